@@ -8,7 +8,9 @@
 //! - [`store`] interns facts, and indexes those of the current step.
 //! - [`plan`] compiles rules to join plans.
 //! - [`seminaive`] executes the plans up to a fixpoint.
+//! - [`observers`] uses it for the rules that read a snapshot of all nodes.
 
+pub(crate) mod observers;
 mod plan;
 pub mod seminaive;
 pub mod store;

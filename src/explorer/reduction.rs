@@ -36,7 +36,8 @@
 //! † The name is our own. Eager steps are closest to singleton ample sets, lasting messages to
 //! counter abstraction, and dead messages to dead-variable reduction.
 //!
-//! Both searches get their symmetries from [`symmetry`], which infers them from the program.
+//! Both searches get their symmetries from [`symmetry`], which infers them from the program, and
+//! both test an invariant only on as many nodes at a time as it reads (`reduction/projection.rs`).
 //! Simplifications that change the program before a search are in `src/verify/simplify/`.
 
 mod colors;
@@ -44,6 +45,7 @@ pub(crate) mod dead;
 mod mutation;
 pub mod names;
 pub(crate) mod observed;
+pub(crate) mod projection;
 pub(crate) mod renaming;
 pub mod symmetry;
 

@@ -6,17 +6,14 @@
 
 use super::ids::{GoalIndex, List, NO_SNAPSHOT, SnapshotWord, StepId};
 use super::moves::ClosureSummary;
-use super::needs_reference_search;
 use super::states::{GlobalState, error_to_bound};
 use super::steps::FAILURE;
 use super::tables::{FairTables, TableAccess, TableQuery};
+use crate::reduction::projection::SnapshotViolations;
 use crate::system::asynchronous::parts::{Parts as _, StatePart};
 use search::system::TransitionError;
 use semantics::budget::Bound;
 use serde::{Deserialize, Serialize};
-
-/// If one state has more global snapshots, the program needs the reference search.
-const MAX_GLOBAL_SNAPSHOTS: usize = 1 << 18;
 
 /// All that observers can see in a state and on its *silent paths*, which consist of steps that no
 /// other node notices. The *silent closure* of a node is all that these paths reach.
@@ -26,12 +23,6 @@ pub struct ObserverView {
     /// so every combination is reachable.
     snapshots: Vec<List<SnapshotWord>>,
     history: u32,
-}
-
-/// A goal, with a global snapshot that violates it.
-pub struct SnapshotViolation {
-    pub goal: GoalIndex,
-    pub snapshots: Vec<SnapshotWord>,
 }
 
 /// Iterates over all ways to take one member of each list. Unlike in `itertools`, the first list
@@ -114,25 +105,19 @@ impl FairTables<'_> {
     pub fn snapshot_violations(
         &mut self,
         state: &GlobalState,
-    ) -> Result<Vec<SnapshotViolation>, Bound> {
+    ) -> Result<SnapshotViolations, Bound> {
         let view = TableAccess::Write(self).observer_view(state)?;
         let snapshots_by_node: Vec<Vec<SnapshotWord>> =
             view.snapshots.iter().map(|&set| self.steps.list(set).to_vec()).collect();
-        let global_snapshots = cartesian_product(&snapshots_by_node);
-        if global_snapshots.len() > MAX_GLOBAL_SNAPSHOTS {
-            return Err(needs_reference_search("one state has too many global snapshots"));
-        }
+        let no_snapshots = vec![NO_SNAPSHOT; self.node_count];
+        let words = self.reference_state(&no_snapshots, state.history, state.adversary);
 
-        let properties = &self.steps.program.properties;
-        let mut violations: Vec<SnapshotViolation> = Vec::new();
-        for snapshots in global_snapshots {
-            for goal in self.contradicted_goals(&snapshots, state)? {
-                let is_safety = goal == FAILURE || !properties[goal as usize].kind.is_eventual();
-                if is_safety && violations.iter().all(|violation| violation.goal != goal) {
-                    violations.push(SnapshotViolation { goal, snapshots: snapshots.clone() });
-                }
-            }
-        }
+        let steps = &mut self.steps;
+        let violations = self
+            .invariants
+            .test(&mut steps.system, words, snapshots_by_node, &steps.budget)
+            .map_err(|bound| error_to_bound(bound.into()))?;
+        self.learned.work += violations.work;
         Ok(violations)
     }
 }

@@ -154,7 +154,7 @@ impl<'p> StemSystem<'p> {
         }
 
         let violations = self.tables.snapshot_violations(state)?;
-        let goals = violations.iter().map(|violation| violation.goal).collect();
+        let goals = violations.by_goal.into_keys().collect();
         let goals = self.tables.steps.intern_set(goals);
         self.violations_by_view.insert(view, goals);
         Ok(goals)

@@ -20,6 +20,7 @@ use super::partial_order::{self, Commutation};
 use super::steps::Steps;
 use super::transitions::Transition;
 use crate::reduction::Reductions;
+use crate::reduction::projection::InvariantTester;
 use crate::reduction::renaming::Renaming;
 use bytemuck::{Pod, cast};
 use dedalus::program::{NodeId, Program, RelationId};
@@ -164,6 +165,7 @@ pub struct FairTables<'p> {
     /// Whether the snapshots of stems are tested, and not only those of loops. See
     /// [`needs_every_snapshot`].
     pub tests_every_snapshot: bool,
+    pub invariants: InvariantTester,
     /// Whether the random runs of [`super::warm_up`] are under way. They guess no dead messages,
     /// and take no batches.
     pub is_warming_up: bool,
@@ -199,6 +201,7 @@ impl<'p> FairTables<'p> {
             may_reorder: !tests_every_snapshot && program.is_supported_by(partial_order::supports),
             node_count,
             tests_every_snapshot,
+            invariants: InvariantTester::new(program, options.reductions.mutation),
             is_warming_up: false,
             max_work: usize::MAX,
         }

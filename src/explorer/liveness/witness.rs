@@ -91,9 +91,9 @@ fn plan_violation(planner: &mut RunPlanner<'_, '_>, goal: GoalIndex) -> Result<(
     }
 
     // No single step violates the goal, so lead each node to its part of a snapshot that does.
-    let violations = planner.tables.snapshot_violations(&planner.state)?;
-    if let Some(violation) = violations.into_iter().find(|violation| violation.goal == goal) {
-        for (node, snapshot) in NodeId::enumerate(violation.snapshots) {
+    let mut violations = planner.tables.snapshot_violations(&planner.state)?;
+    if let Some(snapshots) = violations.by_goal.remove(&goal) {
+        for (node, snapshot) in NodeId::enumerate(snapshots) {
             planner.add_silent_path(node, &|tables, end| tables[end].snapshot == snapshot)?;
         }
     }

@@ -30,6 +30,16 @@ pub enum ReductionBug {
     SilentHistory,
     /// A snapshot subsumes those with fewer facts, even if observers negate them.
     ShowsMore,
+    /// Projections leave out the nodes that an invariant reads through a helper.
+    NarrowHelpers,
+    /// Projections treat an aggregate like any other head.
+    NarrowAggregates,
+    /// Projections assume that blank nodes add no fact to a negated helper.
+    NarrowNegation,
+    /// Projections leave out the nodes that only a runtime error needs.
+    NarrowErrors,
+    /// One combination dismisses an alarm, although the invariant negates facts of all nodes.
+    FirmNegation,
     /// A move is left out although no other move leads to its snapshot.
     MoveUnseen,
     /// A state covers another one whatever their snapshots are.
@@ -54,6 +64,8 @@ pub enum ReductionBug {
     StagedCopy,
     /// A message is staged although a restart can undo that.
     StagedVolatile,
+    /// A message is staged although that changes what snapshots show of a view.
+    StagedViews,
     /// A fact is early although it can keep a message from being sent.
     EarlySends,
     /// A fact is early although a rule remembers when it came.

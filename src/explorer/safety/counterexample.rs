@@ -127,12 +127,7 @@ impl<'b> RunBuilder<'b, '_> {
         goal: u32,
     ) -> Result<(), TransitionError> {
         let view = self.move_system.retry(|system| system.view(state))?;
-        let mut violating = None;
-        self.move_system.test_snapshots(&view, |snapshots, goals| {
-            if violating.is_none() && goals.contains(&goal) {
-                violating = Some(snapshots.to_vec());
-            }
-        })?;
+        let violating = self.move_system.test_snapshots(&view)?.by_goal.remove(&goal);
         let snapshots = violating.expect("internal error: no snapshot violates the goal");
 
         for node in NodeId::range(self.move_system.node_count).rev() {

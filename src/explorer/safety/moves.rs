@@ -50,6 +50,7 @@
 use super::node_states::{NO_SNAPSHOT, NodeState, NodeStateId, NodeStates, NodeStep, NodeStepKind};
 use crate::reduction::ReductionBug;
 use crate::reduction::observed::ObserverPolarities;
+use crate::reduction::projection::InvariantTester;
 use dedalus::plant_bug;
 use dedalus::program::Program;
 use rustc_hash::{FxHashMap, FxHashSet};
@@ -62,9 +63,8 @@ use std::ops::Range;
 /// part of a global state on which the steps of one node depend.
 const MAX_NODE_STATES: usize = 1 << 10;
 
-/// Silent paths are cut so that the snapshots of all nodes have at most about this many
-/// combinations.
-const MAX_COMBINATIONS: usize = 1 << 15;
+/// Silent paths are cut so that the snapshots of one state need at most about this many tests.
+const MAX_SNAPSHOT_TESTS: usize = 1 << 15;
 
 /// The resulting limit on the snapshots of one node stays within these bounds.
 const MIN_SNAPSHOT_LIMIT: usize = 2;
@@ -113,13 +113,12 @@ pub struct MoveTable {
 }
 
 impl MoveTable {
-    pub fn new(program: &Program) -> Self {
-        let has_few_combinations = |&snapshots_per_node: &usize| {
-            let combinations = snapshots_per_node.checked_pow(program.nodes.len() as u32);
-            combinations.is_some_and(|combinations| combinations <= MAX_COMBINATIONS)
+    pub fn new(program: &Program, invariants: &InvariantTester) -> Self {
+        let needs_few_tests = |&snapshots_per_node: &usize| {
+            invariants.max_tests(program.nodes.len(), snapshots_per_node) <= MAX_SNAPSHOT_TESTS
         };
         let max_walked_snapshots = (MIN_SNAPSHOT_LIMIT..=MAX_SNAPSHOT_LIMIT)
-            .take_while(has_few_combinations)
+            .take_while(needs_few_tests)
             .last()
             .unwrap_or(MIN_SNAPSHOT_LIMIT);
         MoveTable {

@@ -10,6 +10,8 @@ use super::NEEDS_FALLBACK;
 use super::moves::{MoveSummary, MoveTable};
 use crate::reduction::ReductionBug;
 use crate::reduction::dead::{DeadMessages, LocalEdge};
+use crate::reduction::projection::InvariantTester;
+pub use crate::reduction::projection::RUNTIME_ERROR;
 use crate::reduction::renaming::Renaming;
 use crate::system::asynchronous::adversary::NO_INJECTIONS;
 use crate::system::asynchronous::parts::{Parts as _, StatePart};
@@ -43,11 +45,8 @@ const MAX_NOTED_STEPS: usize = 1 << 18;
 /// The maximum number of batches of messages that a node can receive in one node state.
 const MAX_BATCHES: usize = 1 << 12;
 
-/// The number of steps or snapshots that are evaluated between two checks of the limits.
-pub const WORK_BETWEEN_CHECKS: usize = 256;
-
-/// The goal that a runtime error violates. All other goals are indices of properties.
-pub const RUNTIME_ERROR: u32 = u32::MAX;
+/// The number of steps that are evaluated between two checks of the limits.
+const WORK_BETWEEN_CHECKS: usize = 256;
 
 /// Takes the place of a node's snapshot if there is none, or if it need not be tested.
 pub const NO_SNAPSHOT: u32 = 0;
@@ -156,6 +155,7 @@ pub struct NodeStates<'p> {
     /// The steps of all node states, each of which owns a range.
     pub steps: Vec<NodeStep>,
     pub moves: MoveTable,
+    pub invariants: InvariantTester,
 }
 
 impl<'p> NodeStates<'p> {
@@ -181,8 +181,10 @@ impl<'p> NodeStates<'p> {
         };
 
         let lists = SliceInterner::starting_with(&[]);
+        let invariants = InvariantTester::new(system.program(), mutation);
         NodeStates {
-            moves: MoveTable::new(system.program()),
+            moves: MoveTable::new(system.program(), &invariants),
+            invariants,
             system,
             layout,
             dead: None,

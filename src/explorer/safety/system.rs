@@ -4,19 +4,16 @@
 //! A state is a slice of words, as in
 //! [`AsynchronousSystem`](crate::system::asynchronous::AsynchronousSystem): a local state and a
 //! buffer for each node, and then, if the program needs them, the precedence, a snapshot for each
-//! node, the history and the adversary. A node has [`NO_SNAPSHOT`] if it is enough to test the
+//! node, the history and the adversary. A node has `NO_SNAPSHOT` if it is enough to test the
 //! snapshots along its silent paths.
 //!
 //! Several threads expand states at once, so the methods for this only read the tables, and return
 //! a [`TableMiss`] if an entry is absent. A single thread then fills it in and tries again
 //! ([`MoveSystem::retry`]), which keeps the search deterministic.
 
-use super::NEEDS_FALLBACK;
 use super::moves::MoveSummary;
-use super::node_states::{
-    NO_SNAPSHOT, NodeState, NodeStates, NodeStep, OutgoingMessages, RUNTIME_ERROR,
-    WORK_BETWEEN_CHECKS,
-};
+use super::node_states::{NodeState, NodeStates, NodeStep, OutgoingMessages};
+use crate::reduction::projection::SnapshotViolations;
 use crate::reduction::renaming::{IDENTITY, RenamingMiss, RenamingScratch};
 use crate::system::asynchronous::{buffer, local, set_buffer};
 use crate::system::local::LocalId;
@@ -28,9 +25,6 @@ use search::system::{BufferId, System as _, TransitionError};
 use search::words::map_growth;
 use std::io;
 use std::ops::Range;
-
-/// If the snapshots of one state have more combinations, the program needs another algorithm.
-const MAX_COMBINATIONS: usize = 1 << 18;
 
 /// Adding newly sent messages to the buffer of a node. Its local state decides which of them can no
 /// longer have an effect, and are dropped as *dead*.
@@ -126,9 +120,10 @@ impl<'p> MoveSystem<'p> {
         match miss {
             TableMiss::Summary(node_state) => self.node_states.summarize(node_state)?,
             TableMiss::ViewViolations(view) => {
-                let mut violated = Vec::new();
-                let tested = self.test_snapshots(&view, |_, goals| violated.extend(goals))?;
-                self.node_states.work += tested;
+                self.node_states.check_limits()?;
+                let violations = self.test_snapshots(&view)?;
+                self.node_states.work += violations.work;
+                let violated = violations.by_goal.into_keys().collect();
                 self.view_violations.insert(view, self.node_states.intern_set(violated));
             }
             TableMiss::Append(append) => {
@@ -270,62 +265,19 @@ impl<'p> MoveSystem<'p> {
             candidates.push(stored_snapshot);
         }
         candidates.extend(silent_snapshots);
-        candidates.retain(|&snapshot| snapshot != NO_SNAPSHOT);
         candidates
     }
 
-    /// Tests each way to choose a snapshot for every node in a view, and returns how many there
-    /// are. If a combination violates goals, `on_violation` gets its snapshots and these goals.
-    pub fn test_snapshots(
-        &mut self,
-        view: &[u32],
-        mut on_violation: impl FnMut(&[u32], Vec<u32>),
-    ) -> Result<usize, TransitionError> {
+    /// Returns the goals that some choice of a snapshot for each node violates in a view.
+    pub fn test_snapshots(&mut self, view: &[u32]) -> Result<SnapshotViolations, TransitionError> {
         let nodes = NodeId::range(self.node_count);
-        let candidates: Vec<Vec<u32>> =
-            nodes.map(|node| self.candidate_snapshots(view, node)).collect();
-        let combinations = candidates.iter().map(Vec::len).fold(1, usize::saturating_mul);
-        if combinations == 0 {
-            return Ok(0);
-        }
-        if combinations > MAX_COMBINATIONS {
-            return Err(NEEDS_FALLBACK);
-        }
+        let candidates = nodes.map(|node| self.candidate_snapshots(view, node)).collect();
 
-        // Observers read neither local states nor buffers, so those words can be blank.
-        let first_snapshot = self.snapshot_words().start;
-        let mut state = vec![0; first_snapshot];
+        // Observers read neither local states nor buffers, so those words can be 0.
+        let mut state = vec![0; self.snapshot_words().start];
         state.extend_from_slice(&view[self.node_count..]);
 
-        let mut selection = vec![0; self.node_count];
-        for tested in 1..=combinations {
-            for (node, &selected) in selection.iter().enumerate() {
-                state[first_snapshot + node] = candidates[node][selected];
-            }
-            let goals = match self.node_states.system.observed_violations(&state) {
-                Err(TransitionError::RuntimeError { .. }) => vec![RUNTIME_ERROR],
-                result => result?,
-            };
-            if !goals.is_empty() {
-                on_violation(&state[self.snapshot_words()], goals);
-            }
-
-            if tested.is_multiple_of(WORK_BETWEEN_CHECKS) {
-                self.node_states.check_limits_with(tested)?;
-            }
-            advance_selection(&mut selection, &candidates);
-        }
-        Ok(combinations)
-    }
-}
-
-/// Advances indices into the lists of `candidates` like an odometer whose first digit is fastest.
-fn advance_selection(selection: &mut [usize], candidates: &[Vec<u32>]) {
-    for (selected, list) in selection.iter_mut().zip(candidates) {
-        *selected += 1;
-        if *selected < list.len() {
-            return;
-        }
-        *selected = 0;
+        let NodeStates { invariants, system, budget, .. } = &mut self.node_states;
+        Ok(invariants.test(system, state, candidates, budget)?)
     }
 }

@@ -43,6 +43,7 @@ use super::network::lanes::{Lanes, Link};
 use super::network::traffic::Traffic;
 use super::network::unordered::UnorderedBuffers;
 use super::network::{EMPTY_BUFFER, MAX_DELIVERIES};
+use crate::eval::observers::ObserverEvaluator;
 use crate::eval::store::FactId;
 use adversary::{Adversary, INITIAL_ADVERSARY_STATE};
 use dedalus::program::{DeliveryOrder, NodeId, Program};
@@ -116,6 +117,8 @@ pub struct AsynchronousSystem<'p> {
     /// `None` unless the program has both history and a global property.
     histories: Option<HistoryTable>,
     contradiction_memo: ContradictionMemo,
+    /// `None` until the first snapshot is tested.
+    observers: Option<ObserverEvaluator>,
     /// The limits for evaluating observer rules and history rules.
     budget: Budget,
     /// A deterministic measure of the time spent on those rules: the number of rules and input
@@ -174,6 +177,7 @@ impl<'p> AsynchronousSystem<'p> {
             tests_every_snapshot: is_observed && snapshots::every_snapshot_matters(program),
             histories: if has_history { Some(HistoryTable::new()) } else { None },
             contradiction_memo: ContradictionMemo::default(),
+            observers: None,
             budget: budget.clone(),
             observer_work: 0,
         }

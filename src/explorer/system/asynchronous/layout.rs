@@ -74,7 +74,7 @@ impl AsynchronousSystem<'_> {
 
     /// The positions of the snapshot words. The range is empty if states have none.
     #[inline]
-    pub(super) fn snapshot_range(&self) -> Range<usize> {
+    pub(crate) fn snapshot_range(&self) -> Range<usize> {
         let start = self.end_of_buffers();
         if self.has_snapshots { start..start + self.program.nodes.len() } else { start..start }
     }

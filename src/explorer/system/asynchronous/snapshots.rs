@@ -5,18 +5,18 @@
 //! if it has none. For `never`, that is a violation. The other two are violated only if such
 //! snapshots recur forever in a fair run, which is for the search to find out.
 //!
-//! Observer rules run on the slow reference evaluator, so the result for each snapshot is memoized.
+//! Many states have the same snapshot, so the result for each one is memoized.
 //! Properties are identified by their indices in [`Program::properties`].
 
 use super::AsynchronousSystem;
 use super::layout::adversary_index;
+use crate::eval::observers::ObserverEvaluator;
 use crate::system::local::{EMPTY_SNAPSHOT, UNDEFINED_SNAPSHOT};
 use dedalus::program::{Fact, Feature, NodeId, Program, PropertyKind};
 use rustc_hash::FxHashMap;
 use search::system::{SystemOutcomes as _, TransitionError};
 use search::words::equal;
-use semantics::eval::naive::Naive;
-use semantics::snapshot::{Snapshot, VisibleNodes, contradicts};
+use semantics::snapshot::VisibleNodes;
 use std::collections::BTreeSet;
 
 /// The properties that each snapshot contradicts, by [`AsynchronousSystem::snapshot_key`].
@@ -136,49 +136,72 @@ impl AsynchronousSystem<'_> {
     }
 
     /// Computes [`Self::contradictions`] without the memo.
-    fn evaluate_properties(&self, state: &[u32]) -> Result<Vec<u32>, TransitionError> {
+    fn evaluate_properties(&mut self, state: &[u32]) -> Result<Vec<u32>, TransitionError> {
         let words = &state[self.snapshot_range()];
         if words.is_empty() || words.contains(&UNDEFINED_SNAPSHOT) {
             return Ok(Vec::new());
         }
 
-        let facts_by_node = self.decode_snapshot_words(words);
-        let history = match &self.histories {
-            Some(histories) => histories.facts(state[self.history_index()]),
-            None => BTreeSet::new(),
-        };
-        let snapshot = Snapshot {
-            latest: facts_by_node.iter().map(Some).collect(),
-            crashed: self.crashed_nodes(state),
-            history: &history,
-        };
-
-        // `never` sees crashed nodes too, whereas `finally` and `finally never` do not. Each of the
-        // two views is evaluated when the first property needs it.
-        let mut evaluator = Naive::within(self.program, self.budget.clone());
-        let mut view_of_all = None;
-        let mut view_of_running = None;
+        // `never` sees crashed nodes too, whereas `finally` and `finally never` do not.
+        let program = self.program;
+        let crashed = self.crashed_nodes(state);
+        let mut evaluated_view = None;
         let mut contradicted = Vec::new();
-        for (index, property) in (0..).zip(&self.program.properties) {
-            if !self.program.is_global(property) {
+        for (index, property) in (0..).zip(&program.properties) {
+            let view = if crashed.contains(&true) {
+                VisibleNodes::for_property(property.kind)
+            } else {
+                VisibleNodes::All
+            };
+            let sees_no_node = view == VisibleNodes::Running && !crashed.contains(&false);
+            if !program.is_global(property) || sees_no_node {
                 continue;
             }
 
-            let running_only = property.kind.is_eventual() && snapshot.crashed.contains(&true);
-            let (view, nodes) = if running_only {
-                (&mut view_of_running, VisibleNodes::Running)
-            } else {
-                (&mut view_of_all, VisibleNodes::All)
-            };
-            let facts = match view {
-                Some(facts) => facts,
-                None => view.insert(snapshot.facts(&mut evaluator, nodes)?),
-            };
-            if facts.as_ref().is_some_and(|facts| contradicts(facts, property)) {
+            if evaluated_view != Some(view) {
+                self.evaluate_observers(state, &crashed, view)?;
+                evaluated_view = Some(view);
+            }
+            let has_fact =
+                self.observers.as_ref().is_some_and(|all| all.has_fact(property.relation));
+            if has_fact != (property.kind == PropertyKind::Finally) {
                 contradicted.push(index);
             }
         }
         Ok(contradicted)
+    }
+
+    /// Applies the observer rules to the snapshot of a state. The result stays in the evaluator.
+    fn evaluate_observers(
+        &mut self,
+        state: &[u32],
+        crashed: &[bool],
+        view: VisibleNodes,
+    ) -> Result<(), TransitionError> {
+        let program = self.program;
+        let words = &state[self.snapshot_range()];
+        let history_index = self.history_index();
+        let observers =
+            self.observers.get_or_insert_with(|| ObserverEvaluator::new(program, &self.budget));
+
+        if let Some(histories) = &self.histories {
+            for fact in histories.facts(state[history_index]) {
+                observers.add_global(fact.relation, &fact.values);
+            }
+        }
+        for (node, &name) in NodeId::enumerate(&program.nodes) {
+            if crashed[node]
+                && let Some(relation) = program.environment.crashed
+            {
+                observers.add_global(relation, &[name]);
+            }
+            if !crashed[node] || view == VisibleNodes::All {
+                for &fact in self.steps.snapshot_facts(words[node]) {
+                    observers.add_shown(name, self.steps.fact(fact));
+                }
+            }
+        }
+        Ok(observers.evaluate()?)
     }
 
     fn decode_snapshot_words(&self, words: &[u32]) -> Vec<BTreeSet<Fact>> {
