@@ -91,8 +91,17 @@ impl<'t, 'p> PlanExecution<'t, 'p> {
         Ok(execution)
     }
 
-    pub fn into_finite_run(self) -> Schedule {
-        Schedule { stem: self.schedule, cycle: Vec::new() }
+    /// Ends the run, after delivering what is still staged, because its snapshot may show that.
+    pub fn into_finite_run(mut self) -> Result<Schedule, PlanError> {
+        if self.tables.tests_every_snapshot {
+            for node in NodeId::range(self.tables.node_count) {
+                let staged = self.take_staged_arrivals(node)?;
+                if staged.has_new_facts {
+                    self.take_exact_step(node, &staged.messages, FaultVariant::default())?;
+                }
+            }
+        }
+        Ok(Schedule { stem: self.schedule, cycle: Vec::new() })
     }
 
     fn execute(&mut self, planned: &PlannedStep) -> Result<(), PlanError> {

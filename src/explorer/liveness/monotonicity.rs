@@ -4,7 +4,7 @@
 //! batch is redundant without evaluating it, so here we read the rules instead:
 //!
 //! - [`staging`] adds the messages that a node stores to its local state one by one, instead of
-//!   trying all batches.
+//!   trying all batches. [`views`] makes sure that no snapshot shows a difference.
 //! - [`early`] facts are stored messages whose effects are monotonic. They arrive as soon as they
 //!   are sent.
 //! - [`additivity`] lets a node drop dead messages, which it will always ignore, although it
@@ -17,17 +17,20 @@ mod additivity;
 mod early;
 mod polarity;
 mod staging;
+mod views;
 
 pub use additivity::{additivity_supports, is_additive};
 pub use early::early_facts_support;
 pub use staging::staging_supports;
+pub use views::retractable_relations;
 
 use crate::reduction::{ReductionBug, Reductions};
 use dedalus::plant_bug;
 use dedalus::program::{Feature, Program, RelationId, RuleKind};
 use early::timing_sensitive_relations;
 use polarity::StepPolarities;
-use staging::{is_staging_invisible, staging_targets};
+use staging::staging_targets;
+use views::is_staging_invisible;
 
 /// What the search may do with the facts of one relation.
 #[derive(Debug, Clone, Copy, Default)]
@@ -54,7 +57,8 @@ pub fn treatments(
     let polarities = StepPolarities::new(program);
     let kept = &polarities.kept;
     let tests_every_snapshot = needs_every_snapshot(program);
-    let may_change_snapshots = tests_every_snapshot && !is_staging_invisible(program, kept);
+    let may_change_snapshots = tests_every_snapshot && !is_staging_invisible(program, &polarities);
+    plant_bug!(reductions.mutation, ReductionBug::StagedViews, may_change_snapshots = false);
     let may_stage =
         reductions.batches && program.is_supported_by(staging_supports) && !may_change_snapshots;
     if !may_stage {

@@ -10,7 +10,9 @@
 
 use super::configurations::{BufferDraft, Configuration, MessageCopy};
 use super::counters::CounterSet;
-use super::ids::{ConfigurationId, List, MessageId, StepId, TransitionId};
+use super::ids::{
+    ConfigurationId, List, MessageId, NO_SNAPSHOT, SnapshotWord, StepId, TransitionId,
+};
 use super::needs_reference_search;
 use super::steps::{StepAction, StepInfo};
 use super::tables::FairTables;
@@ -256,8 +258,8 @@ impl FairTables<'_> {
         let step = self.steps[step_id];
 
         let mut base = Configuration { local: step.effect.to, ..self[from] };
-        if self.tests_every_snapshot && step.action != StepAction::Stage {
-            base.snapshot = step.effect.snapshot;
+        if self.tests_every_snapshot {
+            base.snapshot = self.snapshot_after(&step)?;
         }
         let due = self.due_after(from, step_id, copies);
         let is_due_unchanged = due == self.due(from);
@@ -292,6 +294,25 @@ impl FairTables<'_> {
         };
         self.cache.transitions.push(Transition { from, to, step: step_id, received, kind });
         Ok(())
+    }
+
+    /// Returns the snapshot of the configuration that a step leads to.
+    ///
+    /// In a real run, a staged message arrives in the next step of its node, so no run needs a
+    /// snapshot in between. If that step changes nothing, we give it its snapshot now, which saves
+    /// a configuration.
+    fn snapshot_after(&mut self, step: &StepInfo) -> Result<SnapshotWord, Bound> {
+        if step.action != StepAction::Stage {
+            return Ok(step.effect.snapshot);
+        }
+
+        let idle = self.steps.idle_step(step.effect.to)?;
+        let idle = &self.steps[idle];
+        if idle.changes_local_state() || idle.effect.recorded.is_some() {
+            Ok(NO_SNAPSHOT)
+        } else {
+            Ok(idle.effect.snapshot)
+        }
     }
 
     /// Returns whether the rest of the system can notice when a step is taken.

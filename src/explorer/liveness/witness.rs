@@ -74,7 +74,7 @@ pub fn finite_run(
         return Ok(None);
     };
 
-    let run = execution.into_finite_run();
+    let Some(run) = if_feasible(execution.into_finite_run())? else { return Ok(None) };
     let budget = tables.steps.budget.with_grace_period();
     Ok(confirm_violation(tables.steps.program, goal, run, &budget))
 }

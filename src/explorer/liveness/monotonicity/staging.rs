@@ -29,7 +29,7 @@ use super::{is_lattice, relation_ids};
 use crate::liveness::ids::RelationSubset;
 use crate::reduction::ReductionBug;
 use dedalus::plant_bug;
-use dedalus::program::{Feature, Program, RelationId, Rule, RuleKind, Visibility, When};
+use dedalus::program::{Feature, Program, RelationId, Rule, RuleKind, When};
 
 /// Returns whether the argument for staging covers programs with a feature.
 pub fn staging_supports(feature: Feature) -> bool {
@@ -161,22 +161,4 @@ fn transient_relations(program: &Program) -> RelationSubset {
         }
         transient = next;
     }
-}
-
-/// Returns whether snapshots are the same whether a fact arrives in a step or was staged before it.
-///
-/// For a [`Visibility::Mixed`] relation, a snapshot compares the step with the idle step that the
-/// node could have taken instead (semantics §3), and staging changes that idle step. This does not
-/// matter for a kept relation that no rule deduces.
-pub fn is_staging_invisible(program: &Program, kept: &RelationSubset) -> bool {
-    let mut deduced = RelationSubset::empty(program);
-    for rule in program.rules.iter().filter(|rule| rule.kind == RuleKind::Deductive) {
-        deduced.insert(rule.head.relation);
-    }
-
-    let visibility = program.visibility();
-    let observed = program.observers.iter().flat_map(Rule::reads);
-    observed
-        .filter(|&relation| visibility[relation] == Visibility::Mixed)
-        .all(|relation| kept.contains(relation) && !deduced.contains(relation))
 }
