@@ -28,6 +28,7 @@
 //! | [`moves`] | interleavings of *silent* steps, which no other node notices |
 //! | [`partial_order`] | interleavings of independent steps |
 //! | [`free_steps`], [`pumping`] | the number of copies of a *lasting* message, such as a retry |
+//! | [`repetition`] | whether a message that is harmless to repeat has already arrived |
 //! | [`stems`] | states that another one *covers*, because it can do all that they can |
 //! | [`dead`] | *dead* messages, which their addressee will always ignore |
 //! | [`monotonicity`] | batches of messages that a node stores, and delays of *early* facts |
@@ -83,6 +84,7 @@ mod outcomes;
 pub mod partial_order;
 mod plan;
 mod pumping;
+mod repetition;
 mod rest;
 mod restart;
 mod states;
@@ -165,6 +167,9 @@ fn needs_reference_search(reason: &str) -> Bound {
 /// A long computation does at least this many units of work before it pauses for other jobs.
 const MIN_WORK_BEFORE_PAUSE: usize = 1 << 15;
 
+/// The same, for a search with [`FairSearchOptions::repeats_messages`].
+const MIN_RACING_WORK: usize = 1 << 13;
+
 /// Judging the loops of a complete search pauses once the total work has grown by this factor.
 const JUDGING_WORK_FACTOR: usize = 8;
 
@@ -201,6 +206,9 @@ pub struct FairSearchOptions {
     /// Whether to use the warm-up, symmetry and orbits from the start. They only pay off in large
     /// searches, so tests set this to exercise them on small programs.
     pub is_large: bool,
+    /// Whether to let messages arrive any number of times where that seems harmless
+    /// (`liveness/repetition.rs`). This suits a search for invariants only.
+    pub repeats_messages: bool,
 }
 
 /// A state in which partial-order reduction has left out some moves.
@@ -257,6 +265,7 @@ struct Control {
 ///     choices: None,
 ///     wanted: None,
 ///     is_large: false,
+///     repeats_messages: false,
 /// };
 /// let mut search = FairSearch::new(&program, &Budget::default(), options).unwrap();
 /// let mut store = ShardedStore::default();
@@ -350,6 +359,43 @@ impl<'p> FairSearch<'p> {
 
     fn program(&self) -> &'p Program {
         self.stems.tables.steps.program
+    }
+
+    /// Starts, expands, reviews or concludes the search, whichever is next.
+    fn take_next_action(&mut self, store: &mut dyn StateStore) -> Result<Option<SearchEnd>, Bound> {
+        self.restart_if_newly_lasting();
+        self.restart_if_newly_counted();
+        if !self.control.is_started {
+            self.start(store)?;
+            return Ok(None);
+        }
+        if !self.cover.is_between_rounds() {
+            self.expand(store)?;
+            return Ok(None);
+        }
+
+        // A round has ended, so see what it has found.
+        self.process_notes(store)?;
+        let are_violations_real = self.replay_violations(store)?;
+        if !are_violations_real {
+            return Ok(self.refine_or_give_up());
+        }
+        if self.findings.violations.contains_key(&FAILURE) {
+            return Ok(Some(SearchEnd::Failure));
+        }
+        if self.has_all_wanted_runs() {
+            return Ok(Some(SearchEnd::Complete));
+        }
+        if self.cover.is_complete() {
+            return self.conclude(store);
+        }
+
+        if self.cover.states() >= self.control.next_review {
+            self.review(store)?;
+        } else {
+            self.expand(store)?;
+        }
+        Ok(None)
     }
 
     /// Expands one round of states. A single state can take very long, so this also returns, with
@@ -593,7 +639,7 @@ impl ResumableSearch for FairSearch<'_> {
 
     fn may_pause(&self) -> bool {
         let has_work = self.cover.frontier() > 0 || self.control.has_paused_judging;
-        has_work && self.cover.is_between_rounds()
+        self.options.repeats_messages || (has_work && self.cover.is_between_rounds())
     }
 
     fn advance(&mut self, store: &mut dyn StateStore) -> Result<Option<SearchEnd>, Bound> {
@@ -605,38 +651,17 @@ impl ResumableSearch for FairSearch<'_> {
             tables.steps.budget.max_transitions.saturating_sub(self.cover.transitions);
         tables.check_work()?;
 
-        self.restart_if_newly_lasting();
-        if !self.control.is_started {
-            self.start(store)?;
-            return Ok(None);
-        }
-        if !self.cover.is_between_rounds() {
-            self.expand(store)?;
-            return Ok(None);
+        if !self.options.repeats_messages {
+            return self.take_next_action(store);
         }
 
-        // A round has ended, so see what it has found.
-        self.process_notes(store)?;
-        let are_violations_real = self.replay_violations(store)?;
-        if !are_violations_real {
-            return Ok(self.refine_or_give_up());
+        // This search only races another, which must not wait for any long computation.
+        let pause_at = tables.learned.work + MIN_RACING_WORK.max(tables.learned.work / 4);
+        tables.max_work = tables.max_work.min(pause_at);
+        match self.take_next_action(store) {
+            Err(Bound::Transitions) if self.stems.tables.learned.work > pause_at => Ok(None),
+            result => result,
         }
-        if self.findings.violations.contains_key(&FAILURE) {
-            return Ok(Some(SearchEnd::Failure));
-        }
-        if self.has_all_wanted_runs() {
-            return Ok(Some(SearchEnd::Complete));
-        }
-        if self.cover.is_complete() {
-            return self.conclude(store);
-        }
-
-        if self.cover.states() >= self.control.next_review {
-            self.review(store)?;
-        } else {
-            self.expand(store)?;
-        }
-        Ok(None)
     }
 
     fn finish(&mut self, store: &mut dyn StateStore, end: SearchEnd) -> SearchEnd {

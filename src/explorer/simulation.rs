@@ -33,7 +33,7 @@ pub use outcomes::SampledOutcome;
 
 use bias::{Bias, Focus};
 use corpus::PrefixCorpus;
-use dedalus::program::{DeliveryOrder, Feature, Program};
+use dedalus::program::{DeliveryOrder, Fact, Feature, Program};
 use dedalus::schedule::Schedule;
 use log::Event;
 use outcomes::SampledOutcomes;
@@ -172,6 +172,11 @@ impl<'p> Sampler<'p> {
     /// `None` if no run has violated it.
     pub fn hits(&self) -> &[Option<usize>] {
         &self.run.hits
+    }
+
+    /// Iterates over the facts that nodes have had, sent or been offered so far, without locations.
+    pub fn facts(&self) -> impl Iterator<Item = &Fact> {
+        self.run.system.steps.all_facts()
     }
 
     /// The distinct outcomes of the runs so far.

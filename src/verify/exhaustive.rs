@@ -23,6 +23,7 @@ use explorer::driver::{Driver, SearchEnd, Storage};
 use explorer::liveness::FairSearch;
 use explorer::safety::SafetySearch;
 use reference::{ReferenceSearches, ReferenceStep};
+pub(crate) use safety::deliver_blocking_messages;
 use search::explore::SearchProgress;
 use semantics::budget::Bound;
 use shorten::shorten_violations;
@@ -152,7 +153,7 @@ impl<'d> ExhaustiveSearch<'d> {
     fn start(&mut self, algorithm: Algorithm, storage: &mut Storage<'_>) -> Stage<'d> {
         let stage = match algorithm {
             Algorithm::Safety => Stage::Safety(Box::new(safety::start(&self.task, storage))),
-            Algorithm::Liveness => {
+            Algorithm::Liveness | Algorithm::Repeating => {
                 let Some(driver) = liveness::start(&self.task, storage) else {
                     let reason = "the liveness search is off, or does not support the program";
                     return self.fall_back_on_reference(Evidence::open(self.task.program), reason);
@@ -225,8 +226,9 @@ impl<'d> ExhaustiveSearch<'d> {
 
     /// Lets the reference search take over from the liveness search, which has found `evidence`.
     fn fall_back_on_reference(&mut self, mut evidence: Evidence, reason: &str) -> Stage<'d> {
-        if self.task.choices.is_some() {
-            info!(reason, "ending the task, because no other search can compare choices");
+        // The reference search can neither compare choices nor repeat messages.
+        if self.task.choices.is_some() || self.task.algorithm == Algorithm::Repeating {
+            info!(reason, "ending the task, because no other search can take over");
             evidence.record_stop(StopReason::Bound(Bound::Copies));
             return Stage::Ended(Box::new(evidence));
         }

@@ -4,20 +4,24 @@
 //! [`JobKind`], and add its module and its rows here. A job never decides a verdict: it returns
 //! evidence, whose runs the scheduler replays and whose proofs it audits.
 
+mod key_search;
 mod lead_search;
 mod other_instances;
 mod proofs;
 mod racing_searches;
+mod repeating_search;
 mod simulation;
 mod theorem;
 
 use crate::plan::WorkShare::{Last, Lead, Once, Retried, Steady};
 use crate::plan::{JobKind, JobMethod, Plan, StopCondition, WorkShare};
 use crate::task::{ExhaustiveOptions, OutcomeDetail};
+use key_search::KEY_SEARCH;
 use lead_search::LEAD_SEARCH;
 use other_instances::{RANDOM_INSTANCES, SMALL_INSTANCES, TINY_INSTANCES};
 use proofs::{CONFLUENCE_PROOF, PROOF_WITH_GUESSES, SHORT_PROOF};
 use racing_searches::{REFERENCE_SEARCH, RELAXED_SEARCH};
+use repeating_search::REPEATING_SEARCH;
 use simulation::SIMULATION;
 use theorem::THEOREM;
 
@@ -29,12 +33,13 @@ const M: usize = 1 << 20;
 const OWN_BUDGET: usize = 0;
 
 /// Appends the rows with which all plans end. The *lead search* is the main exhaustive search, and
-/// two others race it on the same task. They rarely beat it, but when they do, it is by orders of
-/// magnitude.
+/// the others race it on the same task. When they beat it, it is often by orders of magnitude.
 macro_rules! with_searches {
     ($($row:expr,)*) => {
         &[
             $($row,)*
+            (KEY_SEARCH, Retried { from: 8 * K, percent: 200 }),
+            (REPEATING_SEARCH, Steady { from: 32 * K, to: usize::MAX, percent: 33 }),
             (RELAXED_SEARCH, Retried { from: 16 * K, percent: 50 }),
             (REFERENCE_SEARCH, Retried { from: 128 * K, percent: 3 }),
             (LEAD_SEARCH, Lead),

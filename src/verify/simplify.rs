@@ -9,11 +9,13 @@
 //! | [`mod@slice`] | drops the rules outside the cone of influence of the `never` properties |
 //! | [`needed_faults`] | drops message loss and crashes, which `never` cannot tell from delays |
 //! | [`invariants`] | gives safety and liveness separate searches |
+//! | [`keys`] | splits a program into one part for each independent key |
 //! | [`relaxation`] | over-approximates the runs, for example by ignoring the order of channels |
 //! | [`choice`] | reduces confluence up to `choice` and inputs to searches for ultimate models |
 
 pub(crate) mod choice;
 pub(crate) mod invariants;
+pub(crate) mod keys;
 mod needed_faults;
 pub(crate) mod relaxation;
 pub mod slice;
@@ -23,7 +25,8 @@ use dedalus::program::feature::SupportsFeature;
 
 /// All simplifications, each with the features that it supports. A simplification is off for a
 /// program with any other feature.
-pub const SUPPORT: [(&str, SupportsFeature); 5] = [
+pub const SUPPORT: [(&str, SupportsFeature); 6] = [
+    (keys::NAME, keys::supports),
     (invariants::NAME, invariants::supports),
     (needed_faults::NAME, needed_faults::supports),
     (slice::NAME, slice::supports),

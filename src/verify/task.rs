@@ -69,6 +69,9 @@ pub(crate) enum Algorithm {
     Liveness,
     /// [`search::explore`], which has no reductions and supports every program.
     Reference,
+    /// The liveness search for `never` properties only, with messages that repeat where that seems
+    /// harmless. It only races other searches, and so has no fallback.
+    Repeating,
 }
 
 impl Algorithm {
@@ -76,7 +79,7 @@ impl Algorithm {
     pub fn name(self) -> &'static str {
         match self {
             Algorithm::Safety => "safety on tables",
-            Algorithm::Liveness => "fair runs on tables",
+            Algorithm::Liveness | Algorithm::Repeating => "fair runs on tables",
             Algorithm::Reference => "reference search",
         }
     }

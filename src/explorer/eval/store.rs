@@ -75,6 +75,11 @@ impl FactTable {
         self.ids.find(hash_fact(fact), |&id| self.facts[id] == *fact).copied()
     }
 
+    /// Iterates over the facts, in the order of their identifiers.
+    pub fn iter(&self) -> impl Iterator<Item = &Fact> {
+        self.facts.iter()
+    }
+
     /// The number of facts. All identifiers in use are smaller.
     pub fn len(&self) -> usize {
         self.facts.len()

@@ -349,6 +349,7 @@ impl FairTables<'_> {
                 plant_bug!(self.steps.mutation, ReductionBug::NeverLasting, return);
                 true
             }
+            SendMode::InStem | SendMode::InLoop if self.is_repeated(id) => true,
             SendMode::InStem | SendMode::InLoop if message.is_pumped => earlier_copies > 0,
             SendMode::InLoop => earlier_copies >= message.max_copies,
             SendMode::InStem | SendMode::Exact => false,

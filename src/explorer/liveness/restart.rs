@@ -10,6 +10,7 @@
 //! `WATERSHED_LOG=info` to see these lines.
 
 use super::configurations::Precision;
+use super::ids::RelationSubset;
 use super::stems::StemMove;
 use super::symmetry::orbits::{may_communicate_forever, orbits_support};
 use super::tables::{ConfigurationCache, TableAccess};
@@ -48,6 +49,10 @@ enum RestartReason<'p> {
     MessageRevived { relation: &'p str },
     /// See [`super::configurations::ConfigurationEntry::class`].
     FirstLastingMessage { relation: &'p str },
+    /// See [`super::repetition`].
+    NotIdempotent { relation: &'p str },
+    /// See [`super::repetition`].
+    RepetitionRefuted,
     /// See [`super::warm_up`].
     WarmUpNeeded,
     /// See [`super::symmetry`].
@@ -72,6 +77,13 @@ impl fmt::Display for RestartReason<'_> {
                 f,
                 "`{relation}` may be resent any number of times, so its copies are no longer \
                  counted, which changes how states are compared"
+            ),
+            Self::NotIdempotent { relation } => write!(
+                f,
+                "a second copy of a `{relation}` message has an effect, so its copies are counted"
+            ),
+            Self::RepetitionRefuted => f.write_str(
+                "a possible violation could not be confirmed, so only resent messages last",
             ),
             Self::WarmUpNeeded => f.write_str(
                 "it has grown enough to be worth a warm-up, in which random runs find the steps \
@@ -156,6 +168,14 @@ impl FairSearch<'_> {
         if let Some(relation) = self.stems.tables.cache.newly_lasting {
             let relation = &self.program().relation(relation).name;
             self.request_restart(RestartReason::FirstLastingMessage { relation });
+        }
+    }
+
+    /// Requests a restart if the messages of a relation have turned out harmful to repeat.
+    pub(super) fn restart_if_newly_counted(&mut self) {
+        if let Some(relation) = self.stems.tables.cache.newly_counted {
+            let relation = &self.program().relation(relation).name;
+            self.request_restart(RestartReason::NotIdempotent { relation });
         }
     }
 
@@ -251,7 +271,18 @@ impl FairSearch<'_> {
     /// Reacts to a violation or an outcome that could not be confirmed. Requests a restart with
     /// more precision if that can help, and otherwise returns the end of the search.
     pub(super) fn refine_or_give_up(&mut self) -> Option<SearchEnd> {
-        let learned = &mut self.stems.tables.learned;
+        let tables = &mut self.stems.tables;
+        if tables.learned.precision == Precision::Separate
+            && !tables.learned.repeated_relations.is_empty()
+            && tables.resends_messages()
+        {
+            tables.learned.repeated_relations = RelationSubset::empty(tables.steps.program);
+            tables.learned.precision = Precision::Joined;
+            self.request_restart(RestartReason::RepetitionRefuted);
+            return None;
+        }
+
+        let learned = &mut tables.learned;
         // Precision only concerns lasting messages.
         if learned.precision == Precision::Separate || learned.lasting_relations.is_empty() {
             return Some(SearchEnd::Bound(needs_reference_search(

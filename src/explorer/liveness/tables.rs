@@ -17,6 +17,7 @@ use super::dead::DeadGuesses;
 use super::ids::{ConfigurationId, List, LocalRef, MessageId, RelationSubset, StepId};
 use super::monotonicity::needs_every_snapshot;
 use super::partial_order::{self, Commutation};
+use super::repetition::unordered_messages;
 use super::steps::Steps;
 use super::transitions::Transition;
 use crate::reduction::Reductions;
@@ -122,6 +123,8 @@ pub struct ConfigurationCache {
     /// the last start. That invalidates [`ConfigurationEntry::class`], so the search has to start
     /// over.
     pub newly_lasting: Option<RelationId>,
+    /// A relation that has left [`SearchMemory::repeated_relations`] since the last start.
+    pub newly_counted: Option<RelationId>,
 }
 
 /// What the search keeps when it starts over, in addition to the steps.
@@ -138,6 +141,8 @@ pub struct SearchMemory {
     pub is_unique: Vec<bool>,
     /// The relations of which some message has been lasting.
     pub lasting_relations: RelationSubset,
+    /// The relations whose messages are always lasting ([`super::repetition`]).
+    pub repeated_relations: RelationSubset,
     /// For each node, whether it has got an early fact: a message that is stored as soon as it is
     /// sent.
     pub has_early_facts: Vec<bool>,
@@ -186,8 +191,14 @@ impl<'p> FairTables<'p> {
     pub fn new(program: &'p Program, budget: &Budget, options: &FairSearchOptions) -> Self {
         let node_count = program.nodes.len();
         let tests_every_snapshot = needs_every_snapshot(program);
+        let repeated_relations = if options.repeats_messages {
+            unordered_messages(program)
+        } else {
+            RelationSubset::empty(program)
+        };
         let learned = SearchMemory {
-            lasting_relations: RelationSubset::empty(program),
+            lasting_relations: repeated_relations.clone(),
+            repeated_relations,
             has_early_facts: vec![false; node_count],
             commuted_steps: vec![0; node_count],
             ..SearchMemory::default()

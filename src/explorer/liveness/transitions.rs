@@ -254,6 +254,9 @@ impl FairTables<'_> {
         copies: &[MessageCopy],
     ) -> Result<(), Bound> {
         self.count_work()?;
+        if !self.steps[step_id].is_known {
+            self.test_idempotence(step_id)?;
+        }
         self.steps.learn(step_id);
         let step = self.steps[step_id];
 

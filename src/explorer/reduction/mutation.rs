@@ -106,4 +106,28 @@ pub enum ReductionBug {
     OutcomeImages,
     /// Outcomes count as real without a replay although messages are lasting.
     Unreplayed,
+    /// A relation without columns is shared among keys, although it depends on them.
+    KeysLeak,
+    /// Keys count as independent although a rule joins two of them.
+    KeysJoined,
+    /// Keys count as independent although a rule negates facts of other keys.
+    KeysNegated,
+    /// Keys count as independent although a rule aggregates over them.
+    KeysAggregated,
+    /// Any rule may read a relation that is pooled from all keys.
+    KeysPooled,
+    /// A column that merges can be a key.
+    KeysMerged,
+    /// An output can be pooled from all keys.
+    KeysOutputs,
+    /// Snapshots can show a pooled relation, although arrivals make its facts false.
+    KeysFlicker,
+    /// Keys count as independent although one cancels the timers of another.
+    KeysCancel,
+    /// A rule may compare its keys after a condition that can fail.
+    KeysHideErrors,
+    /// All keys count as symmetric.
+    KeysAlike,
+    /// The keys that random runs have not seen get no search.
+    KeysUnseen,
 }

@@ -310,6 +310,11 @@ impl LocalSteps {
         self.evaluator.facts().get(id)
     }
 
+    /// Iterates over all facts that have been interned.
+    pub fn all_facts(&self) -> impl Iterator<Item = &Fact> {
+        self.evaluator.facts().iter()
+    }
+
     #[inline]
     pub fn relation_of(&self, fact: FactId) -> RelationId {
         self.fact(fact).relation

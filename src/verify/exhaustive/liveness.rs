@@ -2,7 +2,7 @@
 
 use crate::knowledge::{DivergentRuns, Evidence, KnownStatus, StopReason};
 use crate::statistics::SearchStatistics;
-use crate::task::Task;
+use crate::task::{Algorithm, Task};
 use analysis::faultless::is_faultless;
 use dedalus::program::{Program, RelationId};
 use explorer::driver::{Driver, ResumableSearch as _, SearchEnd, Storage};
@@ -25,6 +25,7 @@ pub fn start<'d>(task: &Task<'d>, storage: &mut Storage<'_>) -> Option<Driver<Fa
         choices: task.choices.map(<[RelationId]>::to_vec),
         wanted: task.wanted_run.clone(),
         is_large: task.options.is_large,
+        repeats_messages: task.algorithm == Algorithm::Repeating,
     };
     let search = FairSearch::new(program, &task.budget.search_share(), options.clone())?;
     let checkpoint_identity = (program, options);

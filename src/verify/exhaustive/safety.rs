@@ -89,7 +89,7 @@ fn find_run(
 ) -> Result<Option<Schedule>, Bound> {
     match search.counterexample(property, budget) {
         Ok(Some(run)) if program.has(Feature::Fifo) => {
-            deliver_dead_messages(program, run, budget).map(Some)
+            deliver_blocking_messages(program, run, budget).map(Some)
         }
         Ok(run) => Ok(run),
         Err(TransitionError::Bound(bound)) => Err(bound),
@@ -101,9 +101,9 @@ fn find_run(
 
 /// Adds the deliveries that a run lacks on ordered channels.
 ///
-/// The search drops *dead* messages, which can no longer have an effect. A real run must still
-/// deliver such a message before any later one on the same channel.
-fn deliver_dead_messages(
+/// A search leaves out messages that do not matter to it, such as *dead* ones, which can no longer
+/// have an effect. A real run must still deliver them before any later one on the same channel.
+pub fn deliver_blocking_messages(
     program: &Program,
     run: Schedule,
     budget: &Budget,
@@ -117,8 +117,8 @@ fn deliver_dead_messages(
             Ok(_) => stem.push(step),
             Err(StepError::OutOfOrder { earlier, from, .. }) => {
                 // Deliver the earlier message first, and then try this step again.
-                let dead_message = Delivered { fact: earlier, from: Some(from), copies: 1 };
-                let delivery = ScheduledStep::new(step.node, [dead_message]);
+                let blocking = Delivered { fact: earlier, from: Some(from), copies: 1 };
+                let delivery = ScheduledStep::new(step.node, [blocking]);
                 remaining.push_front(step);
                 remaining.push_front(delivery);
             }

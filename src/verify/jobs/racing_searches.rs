@@ -61,8 +61,7 @@ enum Attempt {
 
 impl<'d> Job<'d> for RacingSearch<'d> {
     fn is_ready(&mut self, request: &JobRequest<'_, 'd>) -> bool {
-        let Some(task) = request.task else { return false };
-        // Wait until the lead search has begun, because only it tests the initial state.
+        let Some(task) = request.task_to_race() else { return false };
         let Some(lead_algorithm) = request.lead.algorithm else { return false };
 
         // Neither strategy can compare outcomes up to choices.
@@ -70,8 +69,7 @@ impl<'d> Job<'d> for RacingSearch<'d> {
             self.lead_algorithm = Some(lead_algorithm);
             self.variants = self.choose_variants(task, lead_algorithm);
         }
-        // Once the lead search seems to have found a violation, a race would only delay it.
-        !self.variants.is_empty() && !request.lead.progress.violates_invariant
+        !self.variants.is_empty()
     }
 
     fn advance(
@@ -162,7 +160,7 @@ fn assess_relaxed(evidence: Evidence, task: &Task<'_>) -> Attempt {
     let lacks_models = task.options.lists_all_models() && !evidence.models_complete;
     let is_outcome_settled = match task.algorithm {
         // Such a task does not ask about the outcome.
-        Algorithm::Safety => true,
+        Algorithm::Safety | Algorithm::Repeating => true,
         Algorithm::Liveness | Algorithm::Reference => evidence.outcome.holds() && !lacks_models,
     };
     let all_properties_hold = evidence.properties.iter().all(KnownStatus::holds);

@@ -66,7 +66,15 @@ pub(crate) struct JobRequest<'r, 'd> {
     pub budget: &'d Budget,
 }
 
-impl JobRequest<'_, '_> {
+impl<'r, 'd> JobRequest<'r, 'd> {
+    /// Returns the task, if another search should race the lead search on it now. That search must
+    /// have begun, because it tests the initial state. And once it seems to have found a violation,
+    /// a race would only delay it.
+    pub fn task_to_race(&self) -> Option<&'r Task<'d>> {
+        let is_open = self.lead.algorithm.is_some() && !self.lead.progress.violates_invariant;
+        if is_open { self.task } else { None }
+    }
+
     /// Returns the limits of the user, with no more transitions than [`Self::work`].
     pub fn limits(&self) -> Budget {
         Budget {

@@ -1,0 +1,135 @@
+//! Races the lead search (the main exhaustive search) for invariants with a liveness search in
+//! which messages last, so that each can arrive any number of times.
+//!
+//! That search can join states that differ only in their messages. It wins by orders of magnitude
+//! for gossip and for quorums of replies, but loses just as clearly for other programs, and the
+//! rules do not tell us which it will be. So it gets a steady share, and pauses in between.
+
+use super::lead_search::{LEAD_SEARCH, justifies_early_end, show_progress};
+use crate::exhaustive::ExhaustiveSearch;
+use crate::knowledge::{Evidence, KnownStatus, StopReason};
+use crate::plan::JobKind;
+use crate::plan::job::{Job, JobReport, JobRequest, JobResult, Resources};
+use crate::simplify::{relaxation, simplified};
+use crate::task::{Algorithm, ProgramArena, Task};
+use dedalus::program::{Program, RelationId, Rule, RuleKind};
+use explorer::driver::Storage;
+use semantics::budget::Budget;
+use tracing::info;
+
+pub const REPEATING_SEARCH: JobKind = JobKind {
+    name: "lasting messages",
+    create: |programs| Box::new(RepeatingSearch { programs, race: Race::NotStarted }),
+    ..LEAD_SEARCH
+};
+
+/// The search usually wins if messages are resent anyway, so it then gets this many shares.
+const GOSSIP_FACTOR: usize = 4;
+
+struct RepeatingSearch<'d> {
+    programs: &'d ProgramArena,
+    race: Race<'d>,
+}
+
+enum Race<'d> {
+    NotStarted,
+    Running {
+        search: Box<ExhaustiveSearch<'d>>,
+        /// The work of all requests so far.
+        allowed_work: usize,
+        /// Whether the program has lost the order of its channels or timers.
+        is_relaxed: bool,
+    },
+    Lost,
+}
+
+impl<'d> Job<'d> for RepeatingSearch<'d> {
+    fn is_ready(&mut self, request: &JobRequest<'_, 'd>) -> bool {
+        let Some(task) = request.task_to_race() else { return false };
+        if matches!(self.race, Race::NotStarted) {
+            self.race = start(task, self.programs);
+        }
+        matches!(self.race, Race::Running { .. })
+    }
+
+    fn advance(
+        &mut self,
+        request: &JobRequest<'_, 'd>,
+        resources: &mut Resources<'_>,
+    ) -> JobReport {
+        let (Some(task), Race::Running { search, allowed_work, is_relaxed }) =
+            (request.task, &mut self.race)
+        else {
+            return JobReport::default();
+        };
+
+        let work_before = search.work;
+        *allowed_work += request.work * if has_gossip(task.program) { GOSSIP_FACTOR } else { 1 };
+        while search.work < *allowed_work {
+            let dismiss = search.progress.violates_invariant;
+            if let Some(evidence) = search.step(&mut Storage::Memory, dismiss) {
+                let work = search.work - work_before;
+                let result = assess(evidence, task, *is_relaxed);
+                self.race = Race::Lost;
+                return JobReport::new(result, work);
+            }
+            show_progress(request.lead.progress.after(0, search.work), request, resources);
+        }
+        JobReport::new(JobResult::Nothing, search.work - work_before)
+    }
+}
+
+fn start<'d>(task: &Task<'d>, programs: &'d ProgramArena) -> Race<'d> {
+    let program = task.program;
+    let mut sending = program.rules.iter().filter(|rule| rule.kind == RuleKind::Async);
+    if !task.is_about_safety() || !sending.any(|rule| program.is_message(rule.head.relation)) {
+        return Race::Lost;
+    }
+
+    let mut task = task.clone();
+    let relaxed = relaxation::candidates_for_safety(program).into_iter().next();
+    let is_relaxed = relaxed.is_some();
+    if let Some(relaxed) = relaxed {
+        task.program = programs.alloc(relaxed);
+        task = simplified(task, programs);
+    }
+
+    task.algorithm = Algorithm::Repeating;
+    // When memory gets scarce, this search ends and leaves it all to the lead search.
+    task.budget = Budget { max_memory: task.budget.max_memory / 3 * 2, ..task.budget };
+    let search = Box::new(ExhaustiveSearch::new(task, programs));
+    Race::Running { search, allowed_work: 0, is_relaxed }
+}
+
+/// Returns whether a rule seems to send forever: in every step, or whenever a periodic timer fires.
+fn has_gossip(program: &Program) -> bool {
+    let sending = || program.rules.iter().filter(|rule| rule.kind == RuleKind::Async);
+    let events = |rule: &Rule| Vec::from_iter(rule.reads().filter(|&id| program.is_event(id)));
+    let is_periodic = |timer: RelationId| {
+        let mut setting = sending().filter(|rule| rule.head.relation == timer);
+        program.is_timer(timer) && setting.any(|rule| events(rule).iter().all(|&id| id == timer))
+    };
+
+    sending().any(|rule| {
+        program.is_message(rule.head.relation)
+            && rule.negative.is_empty()
+            && events(rule).into_iter().all(is_periodic)
+    })
+}
+
+fn assess(mut evidence: Evidence, task: &Task<'_>, is_relaxed: bool) -> JobResult {
+    if evidence.stop_reason.is_none() && evidence.properties.iter().all(KnownStatus::holds) {
+        info!("dropping the lead search, because the one with lasting messages has overtaken it");
+        return JobResult::Finished(evidence);
+    }
+
+    // The search has replayed its runs, but only on its own program.
+    if !is_relaxed && justifies_early_end(&evidence, task) {
+        if !evidence.has_runtime_error() {
+            evidence.stop_reason = Some(StopReason::Dismissed);
+        }
+        return JobResult::Dismissed(evidence);
+    }
+    info!("giving up on the search with lasting messages");
+    JobResult::Nothing
+}
