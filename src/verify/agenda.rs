@@ -10,7 +10,7 @@ use crate::knowledge::{ErrorFree, Evidence, Knowledge, KnownStatus, StopReason};
 use crate::plan::{Plan, StopCondition, WorkClock};
 use crate::problem::{Goal, Goals, InputDomain, Problem};
 use crate::simplify::choice::ChoiceComparison;
-use crate::simplify::{invariants, simplified};
+use crate::simplify::{history, invariants, simplified};
 use crate::task::{OutcomeDetail, ProgramArena, Task, TaskAim, TaskEnd};
 use dedalus::program::{Feature, Program};
 use semantics::budget::{Bound, Budget};
@@ -32,6 +32,8 @@ pub(crate) struct Agenda<'d> {
     purpose: Option<Purpose>,
     /// The comparison of outcomes that the latest task is part of, if any.
     comparison: Option<ChoiceComparison<'d>>,
+    /// If the latest task lacks some [`history`], the same task with all of it.
+    task_with_history: Option<Task<'d>>,
 
     /// The goals of the searches that ran to their end or to a limit, instead of being *dismissed*
     /// as no longer needed. If one of these goals is still open, another search would do no better.
@@ -79,6 +81,7 @@ impl<'d> Agenda<'d> {
             task: None,
             purpose: None,
             comparison: None,
+            task_with_history: None,
             searched_goals: Vec::new(),
             follows_invariants: false,
             // A question about all instances may come without an instance to search.
@@ -194,6 +197,11 @@ impl<'d> Agenda<'d> {
         }
 
         let mut task = simplified(self.new_task(&purpose, program, known), self.programs);
+        if let Some(smaller) = history::without_unread_history(task.program) {
+            self.task_with_history = Some(task.clone());
+            task.program = self.programs.alloc(smaller);
+            task.simplifications.push(history::NAME);
+        }
         self.comparison = ChoiceComparison::start(&mut task, self.programs);
         info!(
             goals = ?purpose.task_goals(&self.problem.program),
@@ -266,11 +274,19 @@ impl<'d> Agenda<'d> {
     }
 
     /// Takes the result of the current task, and returns it as evidence about the problem. Returns
-    /// `None` if a comparison of outcomes needs a further task first, which then becomes current.
+    /// `None` if that takes a further task, which then becomes current.
     pub fn end_task(&mut self, mut evidence: Evidence, end: TaskEnd) -> Option<Evidence> {
         let task = self.task.take()?;
         let Some(purpose) = &self.purpose else { return Some(evidence) };
         let goals = purpose.task_goals(&self.problem.program);
+        if let Some(full) = self.task_with_history.take()
+            && history::has_false_alarm(&evidence, full.program, &self.budget.with_grace_period())
+        {
+            info!("searching again with all history, because the loop of a run adds to it");
+            self.task = Some(full);
+            return None;
+        }
+
         if task.is_for_verdict() && covers_all_runs(&evidence, &goals) {
             evidence.error_free = ErrorFree::after_search(task.program);
         }

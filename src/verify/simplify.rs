@@ -9,11 +9,13 @@
 //! | [`mod@slice`] | drops the rules outside the cone of influence of the `never` properties |
 //! | [`needed_faults`] | drops message loss and crashes, which `never` cannot tell from delays |
 //! | [`invariants`] | gives safety and liveness separate searches |
+//! | [`history`] | drops the history that no liveness property reads |
 //! | [`keys`] | splits a program into one part for each independent key |
 //! | [`relaxation`] | over-approximates the runs, for example by ignoring the order of channels |
 //! | [`choice`] | reduces confluence up to `choice` and inputs to searches for ultimate models |
 
 pub(crate) mod choice;
+pub(crate) mod history;
 pub(crate) mod invariants;
 pub(crate) mod keys;
 mod needed_faults;
@@ -25,7 +27,8 @@ use dedalus::program::feature::SupportsFeature;
 
 /// All simplifications, each with the features that it supports. A simplification is off for a
 /// program with any other feature.
-pub const SUPPORT: [(&str, SupportsFeature); 6] = [
+pub const SUPPORT: [(&str, SupportsFeature); 7] = [
+    (history::NAME, history::supports),
     (keys::NAME, keys::supports),
     (invariants::NAME, invariants::supports),
     (needed_faults::NAME, needed_faults::supports),

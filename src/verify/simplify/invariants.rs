@@ -96,8 +96,7 @@ pub fn liveness_program(mut program: Program, observers_can_fail: bool) -> Progr
         }
     }
 
-    // The loop of a counterexample must not add to the history, so the history rules stay even if
-    // no goal depends on them.
+    // Dropping history rules can cause false alarms, so we leave that to [`super::history`].
     let properties = program.properties.iter().map(|property| property.relation);
     let history = program.environment.history.iter().copied();
     program.observers = slice_for(&program, properties.chain(history)).observers;
