@@ -133,10 +133,13 @@ impl Job<'_> for ProofJob {
             return !provable_goals(request).is_empty() && budget.check().is_ok();
         }
 
-        // For one instance, a proof is the last resort after a sizable search has hit a limit.
+        // For one instance, a proof is worth trying during a search, or if a sizable one has hit a
+        // limit.
         let search_gave_up =
             known.statistics.transitions >= LARGE_SEARCH / 4 && known.bound().is_some();
-        search_gave_up && !provable_goals(request).is_empty() && proofs_cover_instance(problem)
+        (search_gave_up || !request.clock.has_ended)
+            && !provable_goals(request).is_empty()
+            && proofs_cover_instance(problem)
     }
 
     fn advance(&mut self, request: &JobRequest<'_, '_>, _: &mut Resources<'_>) -> JobReport {
