@@ -52,6 +52,8 @@ pub struct MessageInfo {
     /// The channel, if the message is ordered.
     pub channel: Option<IncomingChannel>,
     pub source: MessageSource,
+    /// The inbox that has only this message.
+    pub alone: List<MessageId>,
     /// The fact that staging adds, or `None` if the message is not staged. To *stage* a message is
     /// to put a fact into its addressee's local state without evaluating any rule, so that the next
     /// step sees it ([`super::monotonicity`]).
@@ -62,6 +64,8 @@ pub struct MessageInfo {
     pub is_early: bool,
     /// Whether some cycle was seen to add copies of it ([`super::pumping`]).
     pub is_pumped: bool,
+    /// Whether some step in the table sends it to its own node, or sets it as a timer.
+    pub is_sent_by_addressee: bool,
     /// The greatest number of copies that were due (counted as in flight) at once, and at least 1.
     pub max_copies: u32,
 }
@@ -137,7 +141,9 @@ impl Steps<'_> {
         };
 
         let id = MessageId::new(self.table.messages.len());
+        let alone = self.intern(&[id]);
         self.table.messages.push(MessageInfo {
+            alone,
             to,
             fact,
             channel,
@@ -147,6 +153,7 @@ impl Steps<'_> {
             // This needs no such guard, because a program with `serial` has no early facts.
             is_early: treatment.is_early,
             is_pumped: false,
+            is_sent_by_addressee: false,
             max_copies: 1,
         });
         self.table.message_ids.insert((to, fact, channel), id);

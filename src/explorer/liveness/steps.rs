@@ -339,10 +339,10 @@ impl Steps<'_> {
     }
 
     /// Returns the action and the inbox with which a node takes a single message.
-    pub fn reception(&mut self, message: MessageId) -> (StepAction, List<MessageId>) {
+    pub fn reception(&self, message: MessageId) -> (StepAction, List<MessageId>) {
         let is_staged = self.message(message).is_staged();
         let action = if is_staged { StepAction::Stage } else { StepAction::Evaluate };
-        (action, self.intern(&[message]))
+        (action, self.message(message).alone)
     }
 
     /// Returns the step that stages or receives a single message.

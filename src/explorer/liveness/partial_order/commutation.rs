@@ -267,8 +267,10 @@ impl FairTables<'_> {
             }
         }
 
-        for batch in known_batches(&self.steps, &[local, after_eager], &messages) {
-            receptions.push((StepAction::Evaluate, batch));
+        if !self.steps.is_serial(local) {
+            for batch in known_batches(&self.steps, &[local, after_eager], &messages) {
+                receptions.push((StepAction::Evaluate, batch));
+            }
         }
         Ok(receptions)
     }

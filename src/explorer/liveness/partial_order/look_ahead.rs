@@ -142,7 +142,10 @@ impl FairTables<'_> {
     ) -> Result<Mail, Bound> {
         let steps = &self.steps;
         let node = steps.local(local).node;
-        let mut in_flight: FxHashSet<MessageId> = steps.list(available).iter().copied().collect();
+        let mut is_in_flight = vec![false; steps.table.messages.len()];
+        for &message in steps.list(available) {
+            is_in_flight[message] = true;
+        }
         let mut visited = FxHashSet::from_iter([local]);
         let mut worklist = steps.local(local).known_steps.clone();
         // For each message that is not in flight, the steps to try again once it is.
@@ -150,11 +153,12 @@ impl FairTables<'_> {
         let mut sent = Vec::new();
 
         while let Some(step) = worklist.pop() {
-            let is_missing = |&message: &MessageId| {
-                !in_flight.contains(&message) && !steps.message(message).is_offer()
-            };
+            let is_missing =
+                |&message: &MessageId| !is_in_flight[message] && !steps.message(message).is_offer();
             if let Some(missing) = steps.inbox(step).iter().copied().find(is_missing) {
-                waiting_for.entry(missing).or_default().push(step);
+                if steps.message(missing).is_sent_by_addressee {
+                    waiting_for.entry(missing).or_default().push(step);
+                }
                 continue;
             }
             if !counters.includes(steps[step].used_counters) {
@@ -162,7 +166,8 @@ impl FairTables<'_> {
             }
 
             for message in steps.sent_and_timers(step) {
-                if in_flight.insert(message) {
+                if !is_in_flight[message] {
+                    is_in_flight[message] = true;
                     worklist.extend(waiting_for.remove(&message).unwrap_or_default());
                     if steps.message(message).to != node {
                         sent.push(message);

@@ -92,6 +92,7 @@ impl Steps<'_> {
                 continue;
             }
             let message = self.intern_message(node, to, fact);
+            self.table.messages[message].is_sent_by_addressee |= to == node;
             match self.message(message).source {
                 MessageSource::Network => sent.push(message),
                 MessageSource::Timer => timers.push(message),
