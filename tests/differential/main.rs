@@ -19,6 +19,7 @@ mod datalog_model;
 mod evaluators;
 mod fault_injection;
 mod goal_search;
+mod keyed;
 mod liveness;
 mod mixed;
 mod proofs;

@@ -10,6 +10,7 @@ pub mod edge_cases;
 pub mod event_logs;
 pub mod general;
 pub mod guarded;
+pub mod keyed;
 pub mod lattices;
 pub mod liveness;
 pub mod local_steps;
