@@ -183,10 +183,10 @@ impl<'p> RandomRun<'p> {
         self.total_steps - self.clock as usize
     }
 
-    /// The work of all runs on evaluating rules. Observer rules weigh more, because they use the
-    /// slower reference evaluator.
+    /// The work of all runs on evaluating rules. Observer rules weigh more, because their work
+    /// does not count the facts that they derive.
     pub fn evaluation_work(&self) -> usize {
-        self.system.steps.work() / 2 + 12 * self.system.observer_work
+        self.system.steps.work() / 2 + 4 * self.system.observer_work
     }
 
     pub fn total_work(&self) -> usize {
