@@ -195,7 +195,7 @@ impl AttemptObject {
         let show_fact = |fact: &Fact| program.show_fact(logged.node, fact);
         let show_message = |message: &LocatedFact| program.show_fact(message.node, &message.fact);
         let missing = match &attempt.step {
-            Ok(step) => logged.holds.difference(&step.derived).map(show_fact).collect(),
+            Ok(step) => logged.holds.difference(&step.derived.to_set()).map(show_fact).collect(),
             Err(_) => Vec::new(),
         };
 

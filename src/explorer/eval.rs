@@ -9,17 +9,19 @@
 //! - [`plan`] compiles rules to join plans.
 //! - [`seminaive`] executes the plans up to a fixpoint.
 //! - [`observers`] uses it for the rules that read a snapshot of all nodes.
+//! - [`sharing`] hands the results to a simulation.
 
 pub(crate) mod observers;
 mod plan;
 pub mod seminaive;
+mod sharing;
 pub mod store;
 
-use semantics::simulate::{Simulation, Simulator};
-use seminaive::SemiNaive;
+use semantics::simulate::Simulator;
+use sharing::SharingEvaluator;
 
-/// The simulator with the semi-naive evaluator, for single runs on large inputs.
-pub const FAST_SIMULATOR: Simulator = |program, budget| {
-    let evaluator = SemiNaive::new(program, budget.clone());
-    Simulation::with_evaluator(program, budget, Box::new(evaluator))
-};
+/// Returns a simulator with the semi-naive evaluator, for single runs on large inputs. It remembers
+/// the results of steps, so it must be used for only one program.
+pub fn fast_simulator() -> Simulator {
+    Simulator::with_evaluator(|program, budget| Box::new(SharingEvaluator::new(program, budget)))
+}

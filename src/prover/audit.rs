@@ -317,7 +317,7 @@ fn violates(trace: &RandomRun, property: &Property) -> bool {
         trace.cycle_start.is_some() && snapshots.next_back().is_some_and(is_violation)
     } else {
         snapshots.any(is_violation)
-            || trace.steps.iter().any(|record| is_violation(&record.derived))
+            || trace.steps.iter().any(|record| contradicts(&record.derived, property))
     }
 }
 

@@ -80,7 +80,7 @@ struct Replay<'a> {
     /// Computes snapshots. `None` if the trace shows none, or once a step has failed.
     simulation: Option<Simulation<'a>>,
     /// The facts of each node's latest step.
-    latest: BTreeMap<NodeId, &'a BTreeSet<Fact>>,
+    latest: BTreeMap<NodeId, BTreeSet<Fact>>,
     /// The number of copies of each message in flight.
     in_flight: BTreeMap<LocatedFact, u64>,
     crashed: BTreeSet<NodeId>,
@@ -113,7 +113,7 @@ impl<'a> Replay<'a> {
         }
         self.update_in_flight(record);
         self.history.extend(&record.recorded);
-        self.latest.insert(record.node, &record.derived);
+        self.latest.insert(record.node, record.derived.to_set());
         if let Some(simulation) = &mut self.simulation {
             let result = simulation.deliver(&record.scheduled());
             if result.is_err() {
@@ -186,7 +186,7 @@ impl<'a> Replay<'a> {
         }
         facts_by_node(self.program, |node| match snapshot.get(&node) {
             Some(facts) => Some(facts.as_ref()),
-            None => self.latest.get(&node).copied(),
+            None => self.latest.get(&node),
         })
     }
 }

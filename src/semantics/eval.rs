@@ -12,15 +12,15 @@ pub use dedalus::program::scalar::{self, RuntimeError};
 use dedalus::program::{Fact, LocatedFact, NodeId, RuleId};
 use std::collections::BTreeSet;
 
-/// The result of a local step (semantics §2).
+/// The result of a local step (semantics §2). `Facts` is the type of its sets of facts.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
-pub struct StepResult {
+pub struct StepResult<Facts = BTreeSet<Fact>> {
     /// D, the set of facts that hold in the step. It contains the input, and everything that
     /// follows from it by the deductive rules, stratum by stratum.
-    pub derived: BTreeSet<Fact>,
+    pub derived: Facts,
     /// The facts that the node keeps for its next step. The inductive rules derive them from D, in
     /// a single pass.
-    pub next: BTreeSet<Fact>,
+    pub next: Facts,
     /// The facts that the node sends. The async rules derive them from D, in a single pass. Facts
     /// for addressees outside the network are dropped.
     pub sent: BTreeSet<LocatedFact>,

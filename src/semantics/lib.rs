@@ -17,6 +17,7 @@
 //! | [`log`] | when a run explains the log of a real system |
 //!
 //! [`budget`] and [`threads`] hold the resources of a computation, here and in all later crates.
+//! [`facts`] has the sets in which a run records its steps.
 //!
 //! ```
 //! use dedalus::program::NodeId;
@@ -39,6 +40,7 @@ pub mod budget;
 pub mod channels;
 pub mod divergence;
 pub mod eval;
+pub mod facts;
 pub mod log;
 pub mod replay;
 pub mod rounds;

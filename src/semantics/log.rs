@@ -126,7 +126,8 @@ impl LoggedStep {
 
         // Inputs that merge occur in the step only as their join.
         let merges = |fact: &Fact| program.relation(fact.relation).lattice.is_some();
-        let has_inputs = self.input.difference(&record.derived).all(merges);
+        let has_inputs =
+            self.input.iter().all(|fact| record.derived.contains(fact) || merges(fact));
         let has_ending = match self.ending {
             Some(LoggedFault::Restart) => record.faults.contains(&Fault::Restart),
             Some(LoggedFault::Crash) => record.crashes(),
@@ -135,7 +136,7 @@ impl LoggedStep {
 
         has_inputs
             && has_ending
-            && self.holds.is_subset(&record.derived)
+            && record.derived.contains_all(&self.holds)
             && self.unsent(record).is_empty()
             && self.unlogged(record, program, guarantees).is_empty()
     }

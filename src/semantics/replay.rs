@@ -90,6 +90,7 @@ mod errors;
 
 use crate::budget::Budget;
 use crate::channels::{Channel, ChannelContents};
+use crate::facts::FactSet;
 use crate::simulate::{Buffer, Precedence, Simulation, StepError, StepRecord};
 use dedalus::program::{Fact, LocatedFact, NodeId, Program};
 use dedalus::schedule::{Delivered, Schedule, ScheduledStep};
@@ -338,7 +339,7 @@ fn steps_of(records: &[StepRecord], node: NodeId) -> impl Iterator<Item = &StepR
 
 /// The state of a run at the start or the end of its loop.
 struct Boundary {
-    carried: Vec<BTreeSet<Fact>>,
+    carried: Vec<FactSet>,
     timers: Vec<BTreeSet<Fact>>,
     buffer: Buffer,
     channels: ChannelContents,
@@ -502,7 +503,7 @@ fn check_channels_repeat(
 fn always_derived(program: &Program, node: NodeId, records: &[StepRecord]) -> Vec<LocatedFact> {
     let mut steps = steps_of(records, node);
     let Some(first) = steps.next() else { return Vec::new() };
-    let mut common = first.derived.clone();
+    let mut common = Vec::from_iter(first.derived.iter().cloned());
     for record in steps {
         let facts = common.into_iter();
         common = facts.filter_map(|fact| still_true(program, fact, &record.derived)).collect();
@@ -511,7 +512,7 @@ fn always_derived(program: &Program, node: NodeId, records: &[StepRecord]) -> Ve
 }
 
 /// Returns the part of a fact that is also true if `facts` hold.
-fn still_true(program: &Program, fact: Fact, facts: &BTreeSet<Fact>) -> Option<Fact> {
+fn still_true(program: &Program, fact: Fact, facts: &FactSet) -> Option<Fact> {
     if facts.contains(&fact) {
         return Some(fact);
     }

@@ -14,15 +14,19 @@
 
 mod durations;
 mod environment;
+mod simulator;
 
 use crate::budget::{Bound, Budget};
 use crate::channels::{CausalPasts, ChannelContents, Channels, MessageCopy, MessageOrder};
 use crate::eval::naive::Naive;
-use crate::eval::{EvalError, LocalStep, StepResult};
+use crate::eval::{EvalError, StepResult};
+use crate::facts::FactSet;
 use dedalus::program::{DeliveryOrder, Fact, Fault, LocatedFact, NodeId, Program, When};
 use dedalus::schedule::{Delivered, ScheduledStep};
 use durations::TimerWaits;
 use environment::AsyncEffects;
+use simulator::StepMemo;
+pub use simulator::{CreateEvaluator, FastEvaluator, Simulator, StepInput};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
@@ -41,10 +45,10 @@ pub struct StepRecord {
     /// sender.
     pub delivered: Vec<Delivered>,
     /// All facts that hold in the step (D in semantics §2). This includes the delivered facts.
-    pub derived: BTreeSet<Fact>,
+    pub derived: FactSet,
     /// The facts that the node carries to its next step. After a restart, these are the durable
     /// ones.
-    pub carried: BTreeSet<Fact>,
+    pub carried: FactSet,
     /// The input that the step took, as an *offer*: the internal fact with which a `may` or `must`
     /// rule allows it.
     pub input: Option<Fact>,
@@ -173,9 +177,9 @@ impl StepError {
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Default)]
 struct NodeState {
     steps: u64,
-    carried: BTreeSet<Fact>,
+    carried: FactSet,
     /// The facts that held in the latest step.
-    latest: Option<BTreeSet<Fact>>,
+    latest: Option<FactSet>,
     /// The state before the latest step, or `None` if there is no such step or the node restarted
     /// in it.
     previous: Option<Arc<NodeState>>,
@@ -189,7 +193,7 @@ struct NodeState {
 /// The facts that the program text gives to a node.
 #[derive(Debug, Clone, Default)]
 struct Given {
-    always: BTreeSet<Fact>,
+    always: FactSet,
     events: BTreeMap<u64, Vec<Fact>>,
 }
 
@@ -220,7 +224,7 @@ pub struct Precedence {
 /// A global state after the last event. It determines which steps can follow.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct SettledState {
-    carried: Vec<BTreeSet<Fact>>,
+    carried: Vec<FactSet>,
     buffer: Buffer,
     channels: ChannelContents,
     causal_pasts: CausalPasts,
@@ -235,9 +239,9 @@ pub struct Simulation<'p> {
     evaluator: Naive<'p>,
     /// A faster replacement for `evaluator` in local steps, for runs that need not confirm a
     /// counterexample.
-    fast: Option<Box<dyn LocalStep>>,
-    /// The results of earlier local steps by node and input, if they are memoized.
-    memo: Option<BTreeMap<(NodeId, BTreeSet<Fact>), StepResult>>,
+    fast: Option<Box<dyn FastEvaluator>>,
+    /// The results of earlier local steps, if they are memoized.
+    memo: Option<StepMemo>,
     given: Vec<Given>,
     nodes: Vec<NodeState>,
     buffer: Buffer,
@@ -245,12 +249,6 @@ pub struct Simulation<'p> {
     channels: Channels,
     past: Past,
 }
-
-/// Creates a simulation in the initial state, like [`Simulation::new`].
-pub type Simulator = for<'p> fn(&'p Program, &Budget) -> Simulation<'p>;
-
-/// The simulator with the reference evaluator.
-pub const REFERENCE: Simulator = |program, budget| Simulation::new(program, budget);
 
 /// A saved state of a [`Simulation`].
 #[derive(Debug, Clone)]
@@ -273,16 +271,16 @@ impl<'p> Simulation<'p> {
     /// been taken.
     pub fn new(program: &'p Program, budget: &Budget) -> Self {
         let mut given = vec![Given::default(); program.nodes.len()];
+        let mut always = vec![Vec::new(); program.nodes.len()];
         for initial in &program.facts {
-            let facts = &mut given[initial.node];
-            match initial.when {
-                When::Always => {
-                    facts.always.insert(initial.fact.clone());
-                }
-                When::Step(step) => {
-                    facts.events.entry(step).or_default().push(initial.fact.clone())
-                }
-            }
+            let facts = match initial.when {
+                When::Always => &mut always[initial.node],
+                When::Step(step) => given[initial.node].events.entry(step).or_default(),
+            };
+            facts.push(initial.fact.clone());
+        }
+        for (given, always) in given.iter_mut().zip(always) {
+            given.always = always.into();
         }
 
         Simulation {
@@ -302,17 +300,7 @@ impl<'p> Simulation<'p> {
     /// Like [`Simulation::new`], but saves the result of each local step. This is useful for a
     /// program that runs many times.
     pub fn memoizing(program: &'p Program, budget: &Budget) -> Self {
-        Simulation { memo: Some(BTreeMap::new()), ..Self::new(program, budget) }
-    }
-
-    /// Like [`Simulation::new`], but another evaluator takes the local steps. Such a run confirms
-    /// no counterexample.
-    pub fn with_evaluator(
-        program: &'p Program,
-        budget: &Budget,
-        evaluator: Box<dyn LocalStep>,
-    ) -> Self {
-        Simulation { fast: Some(evaluator), ..Self::new(program, budget) }
+        Simulation { memo: Some(StepMemo::default()), ..Self::new(program, budget) }
     }
 
     /// Returns to the initial state.
@@ -321,24 +309,6 @@ impl<'p> Simulation<'p> {
         self.buffer.clear();
         self.channels = Channels::default();
         self.past = Past::new(self.program);
-    }
-
-    fn evaluate_step(
-        &mut self,
-        node: NodeId,
-        input: BTreeSet<Fact>,
-    ) -> Result<StepResult, EvalError> {
-        if let Some(fast) = &mut self.fast {
-            return fast.step(node, &input);
-        }
-        let Some(memo) = &mut self.memo else { return self.evaluator.step(node, &input) };
-        let key = (node, input);
-        if let Some(result) = memo.get(&key) {
-            return Ok(result.clone());
-        }
-        let result = self.evaluator.step(node, &key.1)?;
-        memo.insert(key, result.clone());
-        Ok(result)
     }
 
     /// Takes one step. If a message is listed several times, the numbers of copies are added.
@@ -355,10 +325,10 @@ impl<'p> Simulation<'p> {
         let arrivals = self.arrivals(step)?;
 
         let mut input = self.idle_input(step.node);
-        input.extend(arrivals.delivered.iter().map(|delivery| delivery.fact.clone()));
-        input.extend(step.input.clone());
+        input.arriving.extend(arrivals.delivered.iter().map(|delivery| delivery.fact.clone()));
+        input.arriving.extend(step.input.clone());
         let StepResult { derived, next, sent } =
-            self.evaluate_step(step.node, input).map_err(StepError::Eval)?;
+            self.evaluate_step(input).map_err(StepError::Eval)?;
         let effects = AsyncEffects::new(self.program, step.node, sent).map_err(StepError::Eval)?;
         let history = self.history_after(step, &derived).map_err(StepError::Observe)?;
 
@@ -385,7 +355,7 @@ impl<'p> Simulation<'p> {
         let arrivals = self.arrivals(step)?;
         let effects =
             AsyncEffects::new(self.program, step.node, result.sent).map_err(StepError::Eval)?;
-        Ok(self.commit(step, arrivals, result.derived, result.next, effects))
+        Ok(self.commit(step, arrivals, result.derived.into(), result.next.into(), effects))
     }
 
     /// Checks that the network can deliver the messages of a step.
@@ -416,8 +386,8 @@ impl<'p> Simulation<'p> {
         &mut self,
         step: &ScheduledStep,
         arrivals: Arrivals,
-        derived: BTreeSet<Fact>,
-        next: BTreeSet<Fact>,
+        derived: FactSet,
+        next: FactSet,
         effects: AsyncEffects,
     ) -> StepRecord {
         let node = step.node;
@@ -435,7 +405,7 @@ impl<'p> Simulation<'p> {
         let restarts = step.faults.contains(&Fault::Restart);
         let mut carried = next;
         if restarts {
-            carried.retain(|fact| self.program.is_durable(fact.relation));
+            carried = carried.filtered(|fact| self.program.is_durable(fact.relation));
         }
 
         // A new timer counts as a message of the node to itself.
@@ -470,18 +440,18 @@ impl<'p> Simulation<'p> {
     }
 
     /// Returns the input of the next step of a node if it receives nothing.
-    fn idle_input(&self, node: NodeId) -> BTreeSet<Fact> {
+    fn idle_input(&self, node: NodeId) -> StepInput {
         self.idle_input_from(node, &self.nodes[node])
     }
 
-    fn idle_input_from(&self, node: NodeId, state: &NodeState) -> BTreeSet<Fact> {
+    fn idle_input_from(&self, node: NodeId, state: &NodeState) -> StepInput {
         let given = &self.given[node];
-        let mut input: BTreeSet<Fact> = given.always.union(&state.carried).cloned().collect();
-        input.extend(given.events.get(&(state.steps + 1)).into_iter().flatten().cloned());
+        let events = given.events.get(&(state.steps + 1));
+        let mut arriving: BTreeSet<Fact> = events.into_iter().flatten().cloned().collect();
         if state.boots {
-            input.extend(self.program.boot_facts(node));
+            arriving.extend(self.program.boot_facts(node));
         }
-        input
+        StepInput { node, arriving, carried: state.carried.clone(), always: given.always.clone() }
     }
 
     /// Sends the messages of a step, and drops those that can no longer arrive.
@@ -621,12 +591,12 @@ impl<'p> Simulation<'p> {
     }
 
     /// Returns the facts that inductive rules have derived for the next step of a node.
-    pub fn carried(&self, node: NodeId) -> &BTreeSet<Fact> {
+    pub fn carried(&self, node: NodeId) -> &FactSet {
         &self.nodes[node].carried
     }
 
     /// Returns the facts that hold in the latest step of a node, if it has taken a step.
-    pub fn latest(&self, node: NodeId) -> Option<&BTreeSet<Fact>> {
+    pub fn latest(&self, node: NodeId) -> Option<&FactSet> {
         self.nodes[node].latest.as_ref()
     }
 

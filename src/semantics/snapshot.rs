@@ -5,6 +5,7 @@
 
 use crate::eval::EvalError;
 use crate::eval::naive::Naive;
+use crate::facts::{FactSet, SortedFacts};
 use dedalus::program::{Fact, NodeId, Program, Property, PropertyKind};
 use std::collections::BTreeSet;
 
@@ -45,16 +46,16 @@ pub struct Snapshot<'s> {
 /// too.
 pub fn shown(
     program: &Program,
-    before: &BTreeSet<Fact>,
-    during: &BTreeSet<Fact>,
-    after: &BTreeSet<Fact>,
+    before: &FactSet,
+    during: &FactSet,
+    after: &FactSet,
 ) -> BTreeSet<Fact> {
-    let is_shown = |fact: &&Fact| {
-        let has_happened =
-            program.is_event(fact.relation) || before.contains(fact) != during.contains(fact);
-        if has_happened { during.contains(fact) } else { after.contains(fact) }
-    };
-    program.join_cells(during.union(after).filter(is_shown)).into_iter().collect()
+    let changed: BTreeSet<&Fact> = before.symmetric_difference(during).collect();
+    let has_happened = |fact: &Fact| program.is_event(fact.relation) || changed.contains(fact);
+
+    let happened = during.iter().filter(|fact| has_happened(fact));
+    let others = after.iter().filter(|fact| !has_happened(fact));
+    program.join_cells(happened.chain(others)).into_iter().collect()
 }
 
 /// Returns the result of an idle step that a snapshot needs, or `None` if the step fails. The error
@@ -77,8 +78,8 @@ pub fn located(program: &Program, node: NodeId, fact: &Fact) -> Fact {
 }
 
 /// Returns whether a property is contradicted by a snapshot with these facts ([`Snapshot::facts`]).
-pub fn contradicts(facts: &BTreeSet<Fact>, property: &Property) -> bool {
-    let has_fact = facts.iter().any(|fact| fact.relation == property.relation);
+pub fn contradicts(facts: &impl SortedFacts, property: &Property) -> bool {
+    let has_fact = facts.of_relation(property.relation).next().is_some();
     if property.kind == PropertyKind::Finally { !has_fact } else { has_fact }
 }
 

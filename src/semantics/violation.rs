@@ -1,6 +1,7 @@
 //! Checks that a run violates a property of the program.
 
 use crate::budget::Budget;
+use crate::facts::SortedFacts as _;
 use crate::replay::{ClaimError, ImpossibleStep, LassoRun, check_lasso_in, take_step, take_steps};
 use crate::simulate::{Simulation, StepError, StepRecord};
 use crate::snapshot::VisibleNodes;
@@ -77,8 +78,8 @@ pub fn failing_step_in(
 /// Returns `false` if the steps alone show that a run does not violate a property, which saves a
 /// replay.
 pub fn may_violate(program: &Program, records: &[StepRecord], property: &Property) -> bool {
-    let mut facts = records.iter().flat_map(|record| &record.derived);
-    program.is_global(property) || facts.any(|fact| fact.relation == property.relation)
+    let mut facts = records.iter().flat_map(|record| record.derived.of_relation(property.relation));
+    program.is_global(property) || facts.next().is_some()
 }
 
 /// Returns the part of a run that violates a property, or `None` if the run does not violate it.

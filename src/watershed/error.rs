@@ -4,7 +4,7 @@ use dedalus::diagnostic::render::render;
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::program::Program;
 use dedalus::source::{SourceMap, Span};
-use explorer::eval::FAST_SIMULATOR;
+use explorer::eval::fast_simulator;
 use search::system::TransitionError;
 use semantics::budget::Budget;
 use semantics::eval::RuntimeError;
@@ -157,8 +157,10 @@ pub fn runtime_error_diagnostic(program: &Program, failure: &RuntimeFailure) -> 
 
     // Observer rules and ordinary rules are numbered separately, so the identifier is ambiguous. A
     // replay tells which of the two has failed.
-    let failing_step =
-        failing_step_in(&mut FAST_SIMULATOR(program, &Budget::default()), &failure.schedule);
+    let failing_step = failing_step_in(
+        &mut fast_simulator().start(program, &Budget::default()),
+        &failure.schedule,
+    );
     let replayed_rule = failing_step.as_ref().and_then(|step| step.failing_rule(program));
     let rule = replayed_rule.or(program.rules.get(rule_id.index()));
 

@@ -106,8 +106,8 @@ fn node_facts(
         return html! {};
     };
     let derived = &records[last_step].derived;
-    let carried = simulation.carried(node);
-    let facts: Vec<&Fact> = derived.union(carried).filter(|fact| is_shown(program, fact)).collect();
+    let present = derived.with(simulation.carried(node));
+    let facts: Vec<&Fact> = present.iter().filter(|fact| is_shown(program, fact)).collect();
     let mut explainer = Explainer::new(program, records);
     html! {
         @for fact in facts.iter().copied().take(MAX_LISTED) {

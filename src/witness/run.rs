@@ -14,7 +14,7 @@ use semantics::budget::{Bound, Budget};
 use semantics::channels::MessageCopy;
 use semantics::eval::EvalError;
 use semantics::replay::LassoRun;
-use semantics::simulate::{REFERENCE, Simulation, Simulator, StepError, StepRecord};
+use semantics::simulate::{Simulation, Simulator, StepError, StepRecord};
 
 /// How the steps before the rounds are chosen.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -137,12 +137,12 @@ pub trait Chooser {
 
 /// Simulates one fair run according to `policy`.
 pub fn run(program: &Program, policy: SchedulingPolicy, budget: &Budget) -> SimulatedRun {
-    run_with(REFERENCE, program, policy, budget)
+    run_with(&Simulator::default(), program, policy, budget)
 }
 
 /// Like [`run`], with any simulator.
 pub fn run_with(
-    simulator: Simulator,
+    simulator: &Simulator,
     program: &Program,
     policy: SchedulingPolicy,
     budget: &Budget,
@@ -160,7 +160,7 @@ pub fn run_with_chooser(
     chooser: &mut dyn Chooser,
     budget: &Budget,
 ) -> SimulatedRun {
-    Runner::new(REFERENCE, program, budget).follow(chooser)
+    Runner::new(&Simulator::default(), program, budget).follow(chooser)
 }
 
 /// Takes the steps of a run within a budget, and records them.
@@ -194,9 +194,14 @@ impl StepFailure {
 }
 
 impl<'p> Runner<'p> {
-    fn new(simulator: Simulator, program: &'p Program, budget: &Budget) -> Self {
-        let simulation = simulator(program, budget);
-        Runner { simulator, simulation, budget: budget.clone(), records: Vec::new() }
+    fn new(simulator: &Simulator, program: &'p Program, budget: &Budget) -> Self {
+        let simulation = simulator.start(program, budget);
+        Runner {
+            simulator: simulator.clone(),
+            simulation,
+            budget: budget.clone(),
+            records: Vec::new(),
+        }
     }
 
     fn follow(mut self, chooser: &mut dyn Chooser) -> SimulatedRun {

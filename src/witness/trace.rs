@@ -48,7 +48,7 @@ use dedalus::program::{LocatedFact, Program, Property};
 use dedalus::source::{SourceMap, Span};
 use semantics::StepRecord;
 use semantics::budget::Budget;
-use semantics::simulate::{REFERENCE, Simulation, Simulator};
+use semantics::simulate::{Simulation, Simulator};
 
 /// A replayed run.
 #[derive(Debug, Clone)]
@@ -83,13 +83,13 @@ impl<'a> RecordedRun<'a> {
             fact: None,
             property: None,
             shows_idle_steps: false,
-            simulator: REFERENCE,
+            simulator: Simulator::default(),
             max_facts,
         }
     }
 
     fn simulation<'p>(&self, program: &'p Program) -> Simulation<'p> {
-        (self.simulator)(program, &Budget { max_facts: self.max_facts, ..Budget::default() })
+        self.simulator.start(program, &Budget { max_facts: self.max_facts, ..Budget::default() })
     }
 }
 

@@ -370,7 +370,7 @@ impl<'p> Explainer<'p> {
                 &self.program.rules,
                 &self.program.strata,
                 Some(self.location(step)),
-                self.records[step].derived.clone(),
+                self.records[step].derived.to_set(),
                 self.base_facts(step),
             );
             self.moments.insert(step, moment);

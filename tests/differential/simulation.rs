@@ -207,7 +207,7 @@ fn the_fast_simulator_takes_the_same_runs() {
         let Some((program, _)) = read.program else { continue };
         compared += 1;
         let fast = witness::run::run_with(
-            explorer::eval::FAST_SIMULATOR,
+            &explorer::eval::fast_simulator(),
             &program,
             SchedulingPolicy::Seeded(seed),
             &budget,
@@ -219,4 +219,23 @@ fn the_fast_simulator_takes_the_same_runs() {
         );
     }
     seeds::share("valid", compared, count).at_least(1, 2);
+}
+
+/// Returns whether two steps have the same fact at the same address.
+fn share_a_fact(one: &semantics::StepRecord, other: &semantics::StepRecord) -> bool {
+    one.derived.iter().any(|fact| other.derived.iter().any(|same| std::ptr::eq(fact, same)))
+}
+
+#[test]
+fn the_fast_simulator_neither_copies_facts_nor_repeats_steps() {
+    let program =
+        support::load::program("nodes a; n(#a, 0)@1; n(N + 1)@next :- n(N), N < 5; keep n;");
+    let simulator = explorer::eval::fast_simulator();
+    let run =
+        |budget| witness::run::run_with(&simulator, &program, SchedulingPolicy::Fifo, &budget);
+
+    let first = run(Budget::default());
+    assert!(share_a_fact(&first.records[0], &first.records[5]));
+    // With this limit, evaluating any step would fail.
+    assert_eq!(run(Budget { max_facts: 0, ..Budget::default() }), first);
 }

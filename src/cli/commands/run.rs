@@ -12,7 +12,7 @@ use crate::session::limits::RunLimitOptions;
 use crate::session::options::{ProgramOptions, parse_count};
 use dedalus::program::{Program, Property, PropertyKind};
 use dedalus::source::SourceMap;
-use explorer::eval::FAST_SIMULATOR;
+use explorer::eval::fast_simulator;
 use report::document::{Document, Headline, LabeledRow};
 use report::formats::DrawableRuns;
 use report::style::Tone;
@@ -21,7 +21,7 @@ use search::system::TransitionError;
 use semantics::budget::{Bound, Budget};
 use semantics::eval::EvalError;
 use semantics::replay::ImpossibleStep;
-use semantics::simulate::StepRecord;
+use semantics::simulate::{Simulator, StepRecord};
 use semantics::violation::{check_violation, may_violate, violating_part_in};
 use serde::Serialize;
 use verify::RuntimeFailure;
@@ -110,10 +110,11 @@ pub fn run(arguments: &RunArguments, session: &mut Session) -> Result<Exit, Erro
 
     let model = session.load_instance(&arguments.program)?;
     let policy = seed.map_or(SchedulingPolicy::Fifo, |seed| SchedulingPolicy::Seeded(seed as u64));
-    let run = simulate(&model, policy, &budget)?;
+    let simulator = fast_simulator();
+    let run = simulate(&simulator, &model, policy, &budget)?;
     let run_bound = if let SimulationEnd::Stopped(bound) = run.end { Some(bound) } else { None };
     let PropertyCheck { violations, bound: property_bound } =
-        check_properties(&model, &run, &budget)?;
+        check_properties(&simulator, &model, &run, &budget)?;
 
     if run_bound.is_some() && violations.is_empty() {
         // A warning of the analysis may explain why the run does not end.
@@ -122,18 +123,26 @@ pub fn run(arguments: &RunArguments, session: &mut Session) -> Result<Exit, Erro
         session.report(&model.sources, cause.as_slice());
     }
     let bound = property_bound.or(run_bound);
-    let answer =
-        RunAnswer { arguments, model, run, violations, bound, max_facts: budget.max_facts };
+    let answer = RunAnswer {
+        arguments,
+        model,
+        simulator,
+        run,
+        violations,
+        bound,
+        max_facts: budget.max_facts,
+    };
     Ok(session.print_answer(&answer))
 }
 
 /// Simulates one run. If a rule fails, the error has the schedule that leads to the failure.
 fn simulate(
+    simulator: &Simulator,
     model: &Model,
     policy: SchedulingPolicy,
     budget: &Budget,
 ) -> Result<SimulatedRun, Error> {
-    let run = run_with(FAST_SIMULATOR, &model.program, policy, budget);
+    let run = run_with(simulator, &model.program, policy, budget);
     let SimulationEnd::RuntimeError(step, error) = &run.end else { return Ok(run) };
     let EvalError::RuntimeError { rule, error } = *error else {
         unreachable!("internal error: a limit that is reported as the error of a rule")
@@ -153,6 +162,7 @@ struct PropertyCheck {
 
 /// Checks the properties on one run. It is an error if one of their rules fails.
 fn check_properties(
+    simulator: &Simulator,
     model: &Model,
     run: &SimulatedRun,
     budget: &Budget,
@@ -168,7 +178,7 @@ fn check_properties(
 
     let mut violations = Vec::new();
     for &property in properties {
-        match find_violation(program, run, property, &budget.with_grace_period()) {
+        match find_violation(simulator, program, run, property, &budget.with_grace_period()) {
             Ok(violation) => violations.extend(violation),
             Err(impossible) => {
                 let Some(bound) = impossible.why.bound() else {
@@ -183,6 +193,7 @@ fn check_properties(
 
 /// Returns the part of a run that violates a property, replayed by the reference evaluator.
 fn find_violation(
+    simulator: &Simulator,
     program: &Program,
     run: &SimulatedRun,
     property: Property,
@@ -192,7 +203,7 @@ fn find_violation(
         return Ok(None);
     }
     let part = violating_part_in(
-        &mut FAST_SIMULATOR(program, budget),
+        &mut simulator.start(program, budget),
         &run.schedule,
         &property.as_searched(),
     )?;
@@ -251,6 +262,8 @@ fn base_object(
 struct RunAnswer<'a> {
     arguments: &'a RunArguments,
     model: Model,
+    /// The simulator that has taken the run, and remembers its steps.
+    simulator: Simulator,
     run: SimulatedRun,
     violations: Vec<ReplayedViolation>,
     /// The limit that ended the run, or the check of its properties.
@@ -270,7 +283,7 @@ impl RunAnswer<'_> {
 
     fn whole_run(&self) -> RecordedRun<'_> {
         RecordedRun {
-            simulator: FAST_SIMULATOR,
+            simulator: self.simulator.clone(),
             max_facts: self.max_facts,
             ..RecordedRun::new(&self.run.records, self.stem_length())
         }

@@ -135,7 +135,8 @@ impl Comparison<'_> {
     }
 
     fn describe_missing_facts(&self, step: &StepRecord) -> Vec<Text> {
-        let missing: Vec<&Fact> = self.logged.holds.difference(&step.derived).collect();
+        let missing: Vec<&Fact> =
+            self.logged.holds.iter().filter(|fact| !step.derived.contains(fact)).collect();
         if missing.is_empty() {
             return Vec::new();
         }

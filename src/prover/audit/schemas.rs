@@ -19,6 +19,7 @@ use rand::rngs::ChaCha8Rng;
 use rand::{RngExt as _, SeedableRng as _};
 use semantics::StepRecord;
 use semantics::budget::Budget;
+use semantics::facts::SortedFacts as _;
 use semantics::snapshot::located;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -142,8 +143,8 @@ struct TraceEncoder<'e> {
 
 /// What one step of a trace says about a relation.
 struct Observation<'t> {
-    /// The facts of the step or its snapshot, including those of other relations.
-    facts: &'t BTreeSet<Fact>,
+    /// The facts of the relation in the step or its snapshot.
+    facts: Vec<&'t Fact>,
     /// The time at which they were observed.
     time: SmtTerm,
     /// The condition on [`any_time`] under which the relation has these same facts.
@@ -232,7 +233,7 @@ impl<'e> TraceEncoder<'e> {
                 covered.insert(applies.clone());
             }
 
-            for fact in facts.iter().filter(|fact| fact.relation == relation) {
+            for fact in facts {
                 let atom = if is_global {
                     self.atom(fact)
                 } else {
@@ -261,7 +262,7 @@ impl<'e> TraceEncoder<'e> {
         let step = SmtTerm::integer(record.step as i64);
         match self.rules.predicates[relation].time {
             TimeDomain::Static => Some(Observation {
-                facts: &record.derived,
+                facts: record.derived.of_relation(relation).collect(),
                 time: step,
                 applies: SmtTerm::truth(true),
             }),
@@ -274,10 +275,14 @@ impl<'e> TraceEncoder<'e> {
                 } else {
                     step.clone().equals(any_time())
                 };
-                Some(Observation { facts: &record.derived, time: step, applies })
+                Some(Observation {
+                    facts: record.derived.of_relation(relation).collect(),
+                    time: step,
+                    applies,
+                })
             }
             TimeDomain::Global if self.program.is_history(relation) => {
-                let facts = trace.snapshots[index + 1].as_ref()?;
+                let facts = trace.snapshots[index + 1].as_ref()?.of_relation(relation).collect();
                 let position = SmtTerm::integer(index as i64 + 1);
                 let applies = any_time().equals(position.clone());
                 Some(Observation { facts, time: position, applies })

@@ -11,6 +11,7 @@ use itertools::Itertools as _;
 use rand::RngExt as _;
 use rand::rngs::ChaCha8Rng;
 use semantics::budget::Budget;
+use semantics::facts::SortedFacts as _;
 use semantics::snapshot::VisibleNodes;
 use semantics::{Simulation, StepRecord};
 use std::collections::{BTreeMap, BTreeSet};
@@ -299,9 +300,7 @@ pub fn agree(
 
 /// Iterates over the facts of a relation in a step.
 pub fn facts_of(record: &StepRecord, relation: RelationId) -> impl Iterator<Item = &Fact> {
-    // Facts are sorted by their relation first.
-    let least = Fact { relation, values: Box::default() };
-    record.derived.range(least..).take_while(move |fact| fact.relation == relation)
+    record.derived.of_relation(relation)
 }
 
 fn located(steps: &[StepRecord], relation: RelationId) -> impl Iterator<Item = (NodeId, &Fact)> {

@@ -12,6 +12,7 @@
 
 use super::{EvalError, LocalStep, RuntimeError, StepResult, scalar};
 use crate::budget::Budget;
+use crate::facts::SortedFacts;
 use crate::snapshot::located;
 use dedalus::program::binding::value_of;
 use dedalus::program::{
@@ -343,9 +344,8 @@ fn fail_on_least(errors: &RuntimeErrors) -> Result<(), EvalError> {
 }
 
 /// Returns the facts of one relation.
-pub fn of_relation(facts: &BTreeSet<Fact>, relation: RelationId) -> impl Iterator<Item = &Fact> {
-    let first = Fact { relation, values: [].into() };
-    facts.range(first..).take_while(move |fact| fact.relation == relation)
+pub fn of_relation(facts: &impl SortedFacts, relation: RelationId) -> impl Iterator<Item = &Fact> {
+    facts.of_relation(relation)
 }
 
 /// Extends a binding so that the atom becomes equal to the fact. Returns `None` if that is
@@ -453,7 +453,7 @@ pub fn admitted(
 /// Returns an error if an expression fails.
 pub fn is_forbidden(
     rule: &Rule,
-    facts: &BTreeSet<Fact>,
+    facts: &impl SortedFacts,
     binding: &Binding,
 ) -> Result<bool, RuntimeError> {
     for atom in &rule.negative {
@@ -473,7 +473,7 @@ enum Wanted {
 
 fn some_fact_matches(
     atom: &NegatedAtom,
-    facts: &BTreeSet<Fact>,
+    facts: &impl SortedFacts,
     binding: &Binding,
 ) -> Result<bool, RuntimeError> {
     let mut wanted = Vec::new();

@@ -2,6 +2,7 @@
 
 use super::{Simulation, StepError};
 use crate::eval::{EvalError, RuntimeError, StepResult};
+use crate::facts::FactSet;
 use crate::snapshot::{self, Snapshot, VisibleNodes};
 use dedalus::program::{Fact, Feature, LocatedFact, NodeId, Program, RelationId};
 use dedalus::schedule::ScheduledStep;
@@ -92,8 +93,8 @@ impl Simulation<'_> {
     }
 
     /// Returns what the next step of a node would carry and send if it received nothing.
-    fn idle_step(&mut self, node: NodeId) -> Result<(BTreeSet<Fact>, AsyncEffects), EvalError> {
-        let StepResult { next, sent, .. } = self.evaluate_step(node, self.idle_input(node))?;
+    fn idle_step(&mut self, node: NodeId) -> Result<(FactSet, AsyncEffects), EvalError> {
+        let StepResult { next, sent, .. } = self.evaluate_step(self.idle_input(node))?;
         Ok((next, AsyncEffects::new(self.program, node, sent)?))
     }
 
@@ -184,7 +185,7 @@ impl Simulation<'_> {
     pub(super) fn history_after(
         &mut self,
         step: &ScheduledStep,
-        derived: &BTreeSet<Fact>,
+        derived: &FactSet,
     ) -> Result<Option<BTreeSet<Fact>>, EvalError> {
         if self.program.environment.history.is_empty() {
             return Ok(None);
@@ -192,8 +193,9 @@ impl Simulation<'_> {
 
         let mut crashed: Vec<bool> = self.nodes.iter().map(|state| state.crashed).collect();
         crashed[step.node] = step.faults.iter().any(|fault| fault.is_crash());
+        let derived = derived.to_set();
         let mut latest = vec![None; self.nodes.len()];
-        latest[step.node] = Some(derived);
+        latest[step.node] = Some(&derived);
 
         Snapshot { latest, crashed, history: &self.past.history }
             .history_after(&mut self.evaluator, step.node)
@@ -204,8 +206,8 @@ impl Simulation<'_> {
     ///
     /// # Errors
     /// Fails if that step does.
-    pub fn idle_facts(&mut self, node: NodeId) -> Result<BTreeSet<Fact>, EvalError> {
-        Ok(self.evaluate_step(node, self.idle_input(node))?.derived)
+    pub fn idle_facts(&mut self, node: NodeId) -> Result<FactSet, EvalError> {
+        Ok(self.evaluate_step(self.idle_input(node))?.derived)
     }
 
     /// Returns the facts of a node that the current snapshot shows ([`snapshot::shown`]).
@@ -219,10 +221,9 @@ impl Simulation<'_> {
 
         let after = self.idle_facts(node)?;
         let shown = match self.nodes[node].previous.clone() {
-            None => after,
+            None => after.to_set(),
             Some(previous) => {
-                let before =
-                    self.evaluate_step(node, self.idle_input_from(node, &previous))?.derived;
+                let before = self.evaluate_step(self.idle_input_from(node, &previous))?.derived;
                 let during = self.latest(node).unwrap_or(&before);
                 snapshot::shown(self.program, &before, during, &after)
             }

@@ -15,6 +15,7 @@ use semantics::eval::naive::{
     of_relation, row_of_group, satisfying,
 };
 use semantics::eval::scalar;
+use semantics::facts::SortedFacts;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// A derivation of a fact by one rule.
@@ -39,8 +40,8 @@ pub struct Firing {
 pub fn firings(
     rule: &Rule,
     location: Option<Value>,
-    for_positive: &BTreeSet<Fact>,
-    for_negated: &BTreeSet<Fact>,
+    for_positive: &impl SortedFacts,
+    for_negated: &impl SortedFacts,
 ) -> Vec<Firing> {
     let matches = match_body(rule, location, for_positive, for_negated);
     if rule.head.is_aggregated() {
@@ -112,8 +113,8 @@ pub struct InstantiatedBody {
 pub fn bodies(
     rule: &Rule,
     location: Option<Value>,
-    for_positive: &BTreeSet<Fact>,
-    for_negated: &BTreeSet<Fact>,
+    for_positive: &impl SortedFacts,
+    for_negated: &impl SortedFacts,
 ) -> Vec<InstantiatedBody> {
     let matches = match_body(rule, location, for_positive, for_negated);
     matches.into_iter().filter_map(|matched| matched.into_body(rule)).collect()
@@ -125,7 +126,7 @@ pub fn blocked_bodies(
     rule: &Rule,
     location: Option<Value>,
     wanted: &FactPattern,
-    facts: &BTreeSet<Fact>,
+    facts: &impl SortedFacts,
 ) -> Vec<InstantiatedBody> {
     if rule.head.is_aggregated() {
         return Vec::new();
@@ -164,8 +165,8 @@ impl BodyMatch {
 fn match_body(
     rule: &Rule,
     location: Option<Value>,
-    for_positive: &BTreeSet<Fact>,
-    for_negated: &BTreeSet<Fact>,
+    for_positive: &impl SortedFacts,
+    for_negated: &impl SortedFacts,
 ) -> Vec<BodyMatch> {
     let Some(binding) = initial_binding(rule, location) else { return Vec::new() };
     let Ok(joined) = join_positive_atoms(rule, for_positive, binding) else { return Vec::new() };
@@ -196,7 +197,7 @@ pub(super) fn initial_binding(rule: &Rule, location: Option<Value>) -> Option<Bi
 /// for each match of the atoms before it.
 pub(super) fn join_positive_atoms(
     rule: &Rule,
-    facts: &BTreeSet<Fact>,
+    facts: &impl SortedFacts,
     binding: Binding,
 ) -> Result<Vec<BodyMatch>, BTreeSet<FactPattern>> {
     let mut matches = vec![BodyMatch { binding, positive: Vec::new() }];

@@ -144,7 +144,7 @@ impl RoundRobin<'_> {
 
     /// Checks in a fresh simulation that the steps from `loop_start` on are a fair loop.
     fn replay_loop(&self, loop_start: usize) -> Result<LassoRun, LassoError> {
-        let mut simulation = (self.runner.simulator)(self.program, &self.runner.budget);
+        let mut simulation = self.runner.simulator.start(self.program, &self.runner.budget);
         check_lasso_in(&mut simulation, &self.runner.schedule(loop_start))
     }
 

@@ -3,10 +3,11 @@
 use crate::provenance::FactPattern;
 use dedalus::program::{Fact, RelationId, Value};
 use semantics::eval::naive::of_relation;
+use semantics::facts::{FactSet, SortedFacts};
 use std::collections::BTreeSet;
 
 /// Facts of one or several nodes. The first value of each is its location.
-pub(crate) type Facts = BTreeSet<Fact>;
+pub(crate) type Facts = FactSet;
 
 pub(crate) type Relations = BTreeSet<RelationId>;
 
@@ -46,11 +47,14 @@ impl Located for FactPattern {
 }
 
 /// Iterates over the facts that match a pattern, in sorted order.
-pub fn matching<'f>(facts: &'f Facts, pattern: &FactPattern) -> impl Iterator<Item = &'f Fact> {
+pub fn matching<'f>(
+    facts: &'f impl SortedFacts,
+    pattern: &FactPattern,
+) -> impl Iterator<Item = &'f Fact> {
     of_relation(facts, pattern.relation).filter(|fact| pattern.matches(fact))
 }
 
-pub fn first_match<'f>(facts: &'f Facts, pattern: &FactPattern) -> Option<&'f Fact> {
+pub fn first_match<'f>(facts: &'f impl SortedFacts, pattern: &FactPattern) -> Option<&'f Fact> {
     matching(facts, pattern).next()
 }
 

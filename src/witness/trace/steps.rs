@@ -12,6 +12,7 @@ use super::support::Scope;
 use crate::provenance::rules::firings;
 use crate::reorder::received_by_step;
 use dedalus::program::{Fact, Fault, NodeId, Program, RelationKind, RuleKind, Value, When};
+use semantics::facts::FactSet;
 use semantics::snapshot::{VisibleNodes, located};
 use semantics::{Simulation, StepRecord};
 use std::cell::OnceCell;
@@ -165,6 +166,7 @@ impl<'a> Run<'a> {
         let mut simulation = recorded.simulation(program);
         let initial = initial_states(clauses, &mut simulation);
         let mut states = initial.clone();
+        let mut carried = vec![CarriedFacts::default(); program.nodes.len()];
 
         let mut steps = Vec::new();
         let records = recorded.records.iter().zip(received_by_step(recorded.records));
@@ -183,8 +185,9 @@ impl<'a> Run<'a> {
                 stopped_timers.partition(|timer| is_erased(clauses, record, timer));
 
             let state = &mut states[record.node];
+            let next = carried_state(clauses, record, &mut carried[record.node]);
             let NextState { after_writes, after } =
-                replay_step(clauses, &mut simulation, record, state);
+                replay_step(clauses, &mut simulation, record, state, next);
             let before = std::mem::replace(state, after.clone());
 
             steps.push(Step {
@@ -195,7 +198,7 @@ impl<'a> Run<'a> {
                 triggers: collect_triggers(clauses, record, &received),
                 received,
                 before,
-                after_writes: &after_writes | &record.recorded,
+                after_writes: after_writes.with(&record.recorded),
                 after,
                 sent,
                 timers,
@@ -241,7 +244,7 @@ impl<'a> Run<'a> {
 
     /// Returns the index of the last step in which a node has a fact.
     pub fn latest_with(&self, fact: &Fact) -> Option<usize> {
-        let local = Fact { relation: fact.relation, values: fact.arguments().into() };
+        let local = without_location(fact);
         self.steps
             .iter()
             .rposition(|step| step.node == fact.location() && step.record.derived.contains(&local))
@@ -377,42 +380,68 @@ struct NextState {
     after: Facts,
 }
 
-/// Advances the simulation by a step, whose node has stored the facts `before`.
+/// Advances the simulation by a step, whose node has stored the facts `before`, and completes what
+/// the step carries.
 fn replay_step(
     clauses: &Clauses<'_>,
     simulation: &mut Simulation<'_>,
     record: &StepRecord,
     before: &Facts,
+    carried: NextState,
 ) -> NextState {
-    let mut next = carried_state(clauses, record);
-    let dropped = before - &next.after;
+    let dropped: Vec<&Fact> = before.difference(&carried.after).collect();
     let delivery = simulation.deliver(&record.scheduled());
     if delivery.is_err() || dropped.is_empty() {
-        return next;
+        return carried;
     }
 
     // A fact that no rule carries is not gone if the program gives it or derives it again.
     let idle = simulation.idle_facts(record.node).unwrap_or_default();
-    let rederived = &dropped & &stored_facts(clauses, record.node, &idle);
+    let rederived = dropped.into_iter().filter(|fact| idle.contains(&without_location(fact)));
+
     let restarts = record.faults.contains(&Fault::Restart);
     let reads_only_constants =
         |clause: &Clause| clause.reads().all(|read| clauses.is_constant(read));
-    for fact in rederived {
-        // A restart also brings back the initial state, which the step itself may have replaced.
-        if !restarts || clauses.with_head(fact.relation).any(reads_only_constants) {
-            next.after_writes.insert(fact.clone());
-        }
-        next.after.insert(fact);
+    // A restart also brings back the initial state, which the step itself may have replaced.
+    let survives_writes =
+        |fact: &&Fact| !restarts || clauses.with_head(fact.relation).any(reads_only_constants);
+    NextState {
+        after_writes: carried.after_writes.with(rederived.clone().filter(survives_writes)),
+        after: carried.after.with(rederived),
     }
-    next
+}
+
+fn without_location(fact: &Fact) -> Fact {
+    Fact { relation: fact.relation, values: fact.arguments().into() }
+}
+
+/// What a node has last carried, as a record has it and as [`stored_facts`] returns it.
+#[derive(Clone, Default)]
+struct CarriedFacts {
+    recorded: FactSet,
+    stored: Facts,
+}
+
+impl CarriedFacts {
+    /// Returns the stored facts that a step carries. Only those that have changed are copied.
+    fn update(&mut self, clauses: &Clauses<'_>, record: &StepRecord) -> Facts {
+        let changes = self.recorded.symmetric_difference(&record.carried);
+        self.stored = self.stored.toggled(&stored_facts(clauses, record.node, changes));
+        self.recorded = record.carried.clone();
+        self.stored.clone()
+    }
 }
 
 /// Returns what the `@next` rules of a step write, and what is left of that after its faults.
-fn carried_state(clauses: &Clauses<'_>, record: &StepRecord) -> NextState {
+fn carried_state(
+    clauses: &Clauses<'_>,
+    record: &StepRecord,
+    latest: &mut CarriedFacts,
+) -> NextState {
     let program = clauses.program;
     let node = record.node;
     if !record.faults.contains(&Fault::Restart) && !record.crashes() {
-        let carried = stored_facts(clauses, node, &record.carried);
+        let carried = latest.update(clauses, record);
         return NextState { after_writes: carried.clone(), after: carried };
     }
 
@@ -457,7 +486,7 @@ fn final_facts(program: &Program, recorded: &RecordedRun<'_>) -> Facts {
         facts.retain(|fact| fact.location() != program.node_value(record.node));
         facts.extend(record.derived.iter().map(|fact| located(program, record.node, fact)));
     }
-    facts
+    facts.into()
 }
 
 /// Returns the step that shows whether the fact on which two runs differ is permanent. That is

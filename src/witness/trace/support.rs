@@ -13,6 +13,7 @@ use super::steps::{Run, Step};
 use crate::provenance::FactPattern;
 use dedalus::program::{Fact, Value};
 use semantics::eval::naive::Binding;
+use std::collections::BTreeSet;
 
 /// Helpers are followed this deep.
 const MAX_DEPTH: usize = 12;
@@ -54,7 +55,7 @@ pub(crate) struct Support<'c> {
     /// or absent fact sets a provisional chain, the first trigger replaces it, and an input appends
     /// its `may` or `must` rule if that reads state.
     pub chain: Vec<&'c Clause>,
-    visited: Facts,
+    visited: BTreeSet<Fact>,
 }
 
 impl<'c> Support<'c> {

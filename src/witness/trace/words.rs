@@ -15,6 +15,7 @@ use dedalus::source::Span;
 use dedalus::syntax::lexer::lex;
 use itertools::Itertools;
 use semantics::eval::naive::{Binding, of_relation};
+use std::collections::BTreeSet;
 
 /// The names of two runs that are compared, by their index.
 pub const RUN_NAMES: [&str; 2] = ["A", "B"];
@@ -130,7 +131,7 @@ impl Clauses<'_> {
 
     /// Returns the differences between two states, such as `term 1→2`, `+leader` and `−row[a]`.
     pub fn show_changes(&self, before: &Facts, after: &Facts) -> Vec<String> {
-        let mut removed = before - after;
+        let mut removed: BTreeSet<Fact> = before.difference(after).cloned().collect();
         let mut texts = Vec::new();
         for fact in after.difference(before) {
             if self.program.helpers.contains(&fact.relation) {

@@ -97,7 +97,7 @@ fn is_true(
             tally.count("rules that fail");
 
             let rule = &program.rules[*rule];
-            let fired = fires(program, rule, records[*step].node, &records[*step].derived);
+            let fired = fires(program, rule, records[*step].node, &records[*step].derived.to_set());
             check(!derives(program, rule, &fired, records[*step].node, pattern), "it derives one")
         }
     }

@@ -25,6 +25,7 @@ use dedalus::program::{
 };
 use semantics::eval::naive::Naive;
 use semantics::eval::{LocalStep, StepResult};
+use semantics::facts::FactSet;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 /// Stands for more copies than the limit.
@@ -123,8 +124,10 @@ impl NodeState {
         if is_observed {
             let during = seen_by_observers(program, &step.derived);
             let after = self.idle_facts(program, node);
-            let show =
-                |(before, after)| semantics::snapshot::shown(program, &before, &during, &after);
+            let show = |(before, after)| {
+                let [before, during, after] = [before, during, after].map(FactSet::from);
+                semantics::snapshot::shown(program, &before, &during, &after)
+            };
             self.latest = if restarts { after } else { before.zip(after).map(show) };
         }
     }

@@ -121,7 +121,7 @@ fn take_message(in_flight: &mut Vec<LocatedFact>, node: NodeId, seed: usize) -> 
 fn commutes(program: &Program, pair: (Value, Value), seed: usize) -> bool {
     let Some(swap) = Swap::new(program, pair) else { return false };
     let mut evaluator = Naive::new(program, 10_000);
-    let mut latest = vec![StepResult::default(); program.nodes.len()];
+    let mut latest = vec![<StepResult>::default(); program.nodes.len()];
     let mut in_flight = Vec::new();
     let mut history = BTreeSet::new();
 

@@ -87,7 +87,7 @@ impl Flip {
             }
             Flip::Unblocked { holding, pattern } => {
                 let positive: BTreeSet<Fact> = holding.iter().cloned().collect();
-                if !positive.is_subset(derived) {
+                if !derived.contains_all(&positive) {
                     return false;
                 }
                 let true_bodies = bodies(rule, location, &positive, derived);
@@ -96,7 +96,7 @@ impl Flip {
                 fires && ever_derived.any(|fact| pattern.matches(fact))
             }
             Flip::OtherHead { holding, head } => {
-                if !holding.is_subset(derived) {
+                if !derived.contains_all(holding) {
                     return false;
                 }
                 // Both the positive and the negated atoms read all facts of the step.
@@ -105,7 +105,7 @@ impl Flip {
             Flip::Apart { facts } => {
                 let is_ever_true = |fact| node_steps().any(|step| step.derived.contains(fact));
                 facts.iter().all(is_ever_true)
-                    && !node_steps().any(|step| facts.is_subset(&step.derived))
+                    && !node_steps().any(|step| step.derived.contains_all(facts))
             }
         }
     }

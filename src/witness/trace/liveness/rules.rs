@@ -345,7 +345,7 @@ impl<'a> Search<'a> {
                 if !seen.insert(trigger) {
                     continue;
                 }
-                let only_trigger = Facts::from([trigger.clone()]);
+                let only_trigger = Facts::from_iter([trigger.clone()]);
                 if let Some(binding) = clause.body[0].extend(&start, &only_trigger).pop()
                     && clause.head(&binding).overlaps(wanted)
                 {

@@ -112,7 +112,8 @@ impl TraceWriter<'_> {
 
     fn describe_restart(&self, step: &Step<'_>) -> String {
         let clauses = self.clauses;
-        let without_history = &step.after_writes - &step.record.recorded;
+        let without_history =
+            step.after_writes.filtered(|fact| !step.record.recorded.contains(fact));
         let mut erased = clauses.show_changes(&without_history, &step.after);
         for timer in &step.erased_timers {
             erased.push(format!("−timer {}", clauses.show_fact(timer)));

@@ -38,7 +38,7 @@ fn is_among(program: &Program, fact: &Fact, names: &[&str]) -> bool {
 fn run(program: &Program, random: &mut ChaCha8Rng) -> Vec<Seen> {
     let mut naive = Naive::new(program, 10_000);
     let (mut latest, mut steps) =
-        (vec![StepResult::default(); program.nodes.len()], vec![0; program.nodes.len()]);
+        (vec![<StepResult>::default(); program.nodes.len()], vec![0; program.nodes.len()]);
     let (mut flying, mut history, mut snapshots) =
         (Vec::<LocatedFact>::new(), BTreeSet::new(), Vec::new());
     let mut inputs: Vec<u32> =
