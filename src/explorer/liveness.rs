@@ -33,6 +33,7 @@
 //! | [`dead`] | *dead* messages, which their addressee will always ignore |
 //! | [`monotonicity`] | batches of messages that a node stores, and delays of *early* facts |
 //! | [`symmetry`] | states that differ only in names |
+//! | [`sampling`] | combinations of independent endings, beyond those that are listed |
 //!
 //! # Why no fair run is missed
 //!
@@ -87,6 +88,7 @@ mod pumping;
 mod repetition;
 mod rest;
 mod restart;
+mod sampling;
 mod states;
 mod stems;
 mod steps;
@@ -203,8 +205,8 @@ pub struct FairSearchOptions {
     pub choices: Option<Vec<RelationId>>,
     /// A run to look for instead of comparing outcomes.
     pub wanted: Option<WantedRun>,
-    /// Whether to use the warm-up, symmetry and orbits from the start. They only pay off in large
-    /// searches, so tests set this to exercise them on small programs.
+    /// Whether to use the warm-up, symmetry, orbits and samples from the start. They only pay off
+    /// in large searches, so tests set this to exercise them on small programs.
     pub is_large: bool,
     /// Whether to let messages arrive any number of times where that seems harmless
     /// (`liveness/repetition.rs`). This suits a search for invariants only.

@@ -29,6 +29,7 @@
 //! | staging† | batches of stored messages | `liveness/monotonicity/staging.rs` | `batches` |
 //! | early facts† | harmless delays | `liveness/monotonicity/early.rs` | `batches`, `eager` |
 //! | symmetry reduction | states that differ only in names | `liveness/symmetry.rs` | `symmetry` |
+//! | samples of loops† | outcomes beyond `--max-models` | `liveness/sampling.rs` | `tables` |
 //!
 //! `liveness/monotonicity/additivity.rs` extends dead messages to nodes that receive batches, and
 //! `liveness/symmetry/orbits.rs` refines symmetry reduction.

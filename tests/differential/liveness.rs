@@ -92,7 +92,14 @@ fn random_protocols_have_the_answers_of_the_reference_search() {
             is_large: seed.is_multiple_of(2),
             ..ExhaustiveOptions::DEFAULT
         };
-        let checked = check(&program, Some(&reference(&program).expect("no rule fails")), options);
+        let right = reference(&program).expect("no rule fails");
+        let mut checked = check(&program, Some(&right), options);
+        if options.is_large && program.outputs_declared {
+            // With so few models, even a small search takes a sample of its loops.
+            let sampling =
+                ExhaustiveOptions { max_models: 0, detail: OutcomeDetail::Facts, ..options };
+            checked = check(&program, Some(&right), sampling).and(checked);
+        }
         checked.inspect_err(|what| println!("seed {seed}: {what}\n{text}")).unwrap_or("wrong")
     };
     let mut tally: BTreeMap<&str, u64> = BTreeMap::new();
@@ -125,7 +132,7 @@ fn check_snapshots(program: &Program, options: ExhaustiveOptions) -> Result<(), 
 }
 
 /// The deliberate bugs of this search.
-const BUGS: [ReductionBug; 35] = {
+const BUGS: [ReductionBug; 37] = {
     use ReductionBug::*;
     [
         NeverLasting,
@@ -155,6 +162,8 @@ const BUGS: [ReductionBug; 35] = {
         EagerForever,
         Steady,
         OutcomeImages,
+        SampleHasAllFacts,
+        SampleProves,
         Unreplayed,
         Unconfirmed,
         DeadUnseen,
@@ -186,6 +195,7 @@ fn every_deliberate_bug_of_the_search_is_listed() {
 /// - `// faults: restarts 1` allows faults.
 /// - `// reduce: persistent` switches the other reductions off, because they would hide a mistake.
 /// - `// search: large` starts with the random runs and the symmetry of a large search.
+/// - `// models: 1` sets `--max-models`, on which the size of a sample of loops depends.
 /// - `// level: 3` allows the reference search to take over, which would otherwise hide that the
 ///   tables have lost an answer.
 struct Case {
@@ -228,6 +238,11 @@ impl Case {
                 OutcomeDetail::Verdict
             },
             is_large: header("// search: ").any(|size| size == "large"),
+            max_models: header("// models: ")
+                .next()
+                .map_or(ExhaustiveOptions::DEFAULT.max_models, |count| {
+                    count.parse().expect("a number of models")
+                }),
             ..ExhaustiveOptions::DEFAULT
         };
         let bug = |name| {

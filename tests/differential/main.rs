@@ -28,6 +28,7 @@ mod random_programs;
 mod reclaim;
 mod renaming;
 mod replicated_types;
+mod sampling;
 mod simulation;
 mod small_instances;
 mod unknowns;

@@ -11,13 +11,16 @@
 use super::comparison::ComparedOutcomes;
 use super::contradictions::LoopContradiction;
 use super::ids::GoalIndex;
-use super::loops::{LoopEdge, LoopGraph};
+use super::loops::{LoopEdge, LoopGraph, WantedLoops};
 use super::outcomes::{OutcomeReplayer, OutcomeTable};
+use super::sampling::sample_size;
 use super::stems::StoredStems;
 use super::tables::FairTables;
 use super::witness::{confirm_violation, lasso_run};
 use super::{FAILURE, FairSearchOptions, needs_reference_search};
-use dedalus::program::Feature;
+use crate::reduction::ReductionBug;
+use dedalus::plant_bug;
+use dedalus::program::{Feature, Program};
 use dedalus::schedule::Schedule;
 use search::words::number;
 use semantics::budget::Bound;
@@ -61,7 +64,7 @@ pub struct FairFindings {
     pub proved: Vec<GoalIndex>,
     /// What is known about outcomes.
     pub comparison: ComparedOutcomes,
-    /// Whether the comparison comes from a complete search, and so covers all runs.
+    /// Whether the lists of facts in the comparison cover all runs.
     pub is_final: bool,
     /// The number of states in the latest graph of loops.
     pub loop_states: usize,
@@ -78,17 +81,41 @@ impl FairFindings {
         options: &FairSearchOptions,
         coverage: StemCoverage,
     ) -> Result<JudgingResult, Bound> {
-        let program = tables.steps.program;
-        let has_outputs = !program.outputs.is_empty();
-        let tests_never_in_loops =
-            program.has(Feature::GlobalNever) && !tables.tests_every_snapshot;
-        let has_loop_properties = program.has(Feature::Finally) || tests_never_in_loops;
-
-        let graph = if has_outputs || has_loop_properties {
-            LoopGraph::build(tables, &mut stems)?
+        let graph = if !tables.steps.program.outputs.is_empty() {
+            LoopGraph::build(tables, &mut stems, WantedLoops::UpTo(sample_size(options)))?
+        } else if has_loop_properties(tables) {
+            LoopGraph::build(tables, &mut stems, WantedLoops::ForProperties)?
         } else {
             LoopGraph::default()
         };
+        let result = self.judge_graph(tables, stems.reborrow(), &graph, options, coverage)?;
+        if graph.sampled_from.is_none() || result == JudgingResult::FoundNewSteps {
+            return Ok(result);
+        }
+
+        let wanted = if !self.comparison.is_sufficient {
+            WantedLoops::UpTo(usize::MAX)
+        } else if has_loop_properties(tables) {
+            WantedLoops::ForProperties
+        } else {
+            return Ok(result);
+        };
+        tracing::info!("building another graph of loops, because a sample leaves something open");
+        let graph = LoopGraph::build(tables, &mut stems, wanted)?;
+        self.judge_graph(tables, stems, &graph, options, coverage)
+    }
+
+    fn judge_graph(
+        &mut self,
+        tables: &mut FairTables<'_>,
+        mut stems: StoredStems<'_>,
+        graph: &LoopGraph,
+        options: &FairSearchOptions,
+        coverage: StemCoverage,
+    ) -> Result<JudgingResult, Bound> {
+        let program = tables.steps.program;
+        let shows_outcomes = graph.wanted != WantedLoops::ForProperties;
+        let has_loop_properties = has_loop_properties(tables);
         if coverage == StemCoverage::Complete && tables.has_new_steps() {
             tracing::debug!("the graph of loops has new steps, so all guesses are tested again");
             return Ok(JudgingResult::FoundNewSteps);
@@ -111,17 +138,19 @@ impl FairFindings {
         let mut contradicted = BTreeMap::new();
         for component in components {
             if has_loop_properties {
-                self.check_properties(tables, &mut stems, &graph, &component, &mut contradicted)?;
+                self.check_properties(tables, &mut stems, graph, &component, &mut contradicted)?;
             }
-            if has_outputs {
-                outcomes.add_maximal_component(tables, &graph, component)?;
+            if shows_outcomes {
+                outcomes.add_maximal_component(tables, graph, component)?;
             }
         }
 
         if contradicted.contains_key(&FAILURE) {
             return Err(needs_reference_search("an observer rule fails in a loop"));
         }
-        if coverage == StemCoverage::Complete {
+        let may_lack_bad_loops = has_loop_properties && graph.sampled_from.is_some();
+        plant_bug!(tables.steps.mutation, ReductionBug::SampleProves, may_lack_bad_loops = false);
+        if coverage == StemCoverage::Complete && !may_lack_bad_loops {
             for goal in 0..number(program.properties.len()) {
                 let fails_in_loop = contradicted.contains_key(&goal);
                 let fails_in_stem = stems.cover.violations.contains_key(&goal);
@@ -131,15 +160,36 @@ impl FairFindings {
             }
         }
 
-        let comparison = if has_outputs {
-            outcomes.add_images(tables)?;
-            let mut replayer = OutcomeReplayer::new(tables, stems.reborrow(), &graph, outcomes);
-            replayer.judge_outcomes(options, coverage)?
-        } else {
-            ComparedOutcomes::without_outputs(options, coverage)
-        };
-        self.keep_better_comparison(comparison, coverage);
+        if shows_outcomes {
+            outcomes.add_images(tables, image_limit(program, graph, options))?;
+            let replayer = OutcomeReplayer::new(tables, stems.reborrow(), graph, outcomes);
+            self.compare_outcomes(replayer, graph, options, coverage)?;
+        } else if program.outputs.is_empty() {
+            let comparison = ComparedOutcomes::without_outputs(options, coverage);
+            self.keep_better_comparison(comparison, coverage == StemCoverage::Complete);
+        }
         Ok(JudgingResult::Judged)
+    }
+
+    fn compare_outcomes(
+        &mut self,
+        mut replayer: OutcomeReplayer<'_, '_>,
+        graph: &LoopGraph,
+        options: &FairSearchOptions,
+        coverage: StemCoverage,
+    ) -> Result<(), Bound> {
+        let has_all_stems = coverage == StemCoverage::Complete;
+        let Some(starts) = &graph.sampled_from else {
+            self.keep_better_comparison(replayer.judge_outcomes(options, coverage)?, has_all_stems);
+            return Ok(());
+        };
+
+        // A sample lacks runs, just as a partial search does.
+        let mut sample = replayer.judge_outcomes(options, StemCoverage::Partial)?;
+        let has_all_facts = has_all_stems && starts.confirms_facts(replayer.tables, &sample);
+        sample.is_sufficient = starts.accepts(&sample, has_all_facts, options);
+        self.keep_better_comparison(sample, has_all_facts);
+        Ok(())
     }
 
     /// Counts the goals that a fair component contradicts, and looks for runs that violate them.
@@ -169,9 +219,8 @@ impl FairFindings {
         Ok(())
     }
 
-    /// Prefers a comparison with a divergence, then one from a complete search, then the newer one.
-    fn keep_better_comparison(&mut self, new: ComparedOutcomes, coverage: StemCoverage) {
-        let is_final = coverage == StemCoverage::Complete;
+    /// Prefers a comparison with a divergence, then one that covers all runs, then the newer one.
+    fn keep_better_comparison(&mut self, new: ComparedOutcomes, is_final: bool) {
         let is_new_better = match (&self.comparison.divergence, &new.divergence) {
             (None, Some(_)) => true,
             (Some(_), None) => false,
@@ -189,4 +238,18 @@ impl FairFindings {
 fn outcome_limit(options: &FairSearchOptions) -> usize {
     let needed = if options.choices.is_some() { MIN_GROUPED_OUTCOMES } else { MIN_OUTCOMES };
     options.max_models.max(needed)
+}
+
+/// Returns the number of outcomes from which on we add only a sample of their symmetric images.
+fn image_limit(program: &Program, graph: &LoopGraph, options: &FairSearchOptions) -> usize {
+    // If many outcomes can share a model, a limit might cut a list of models that fits.
+    let may_share_models = program.has(Feature::Crashes) || program.compares_inputs();
+    if may_share_models && graph.sampled_from.is_none() { usize::MAX } else { sample_size(options) }
+}
+
+/// Returns whether some property is decided in the graph of loops.
+fn has_loop_properties(tables: &FairTables<'_>) -> bool {
+    let program = tables.steps.program;
+    let tests_never_in_loops = program.has(Feature::GlobalNever) && !tables.tests_every_snapshot;
+    program.has(Feature::Finally) || tests_never_in_loops
 }

@@ -21,6 +21,7 @@ mod starts;
 
 use super::configurations::SendMode;
 use super::ids::{ConfigurationId, List, LoopStateId, StemStateId, StepId, TransitionId};
+use super::sampling::StartSummary;
 use super::states::GlobalState;
 use super::stems::StoredStems;
 use super::tables::{FairTables, TableAccess};
@@ -28,15 +29,14 @@ use super::transitions::Transition;
 use bytemuck::{Pod, cast_slice};
 use dedalus::program::NodeId;
 use rustc_hash::FxHashMap;
-use search::words::{SliceInterner, growth_of};
+use search::words::SliceInterner;
 use semantics::budget::Bound;
 
 /// The number of new states between two checks of time and memory.
 const STATES_PER_BUDGET_CHECK: usize = 256;
 
-/// The edges count this many times against the limit on memory, which leaves room for the copies
-/// that finding components makes.
-const EDGE_MEMORY_FACTOR: usize = 4;
+/// Finding and judging the components takes about this many times the memory of the edges.
+const EDGE_COPIES: usize = 3;
 
 /// A transition between two states of the graph.
 #[derive(Debug, Clone, Copy)]
@@ -55,15 +55,28 @@ pub enum LoopOrigin {
     Edge(LoopEdge),
 }
 
+/// The loops that a graph needs to have.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub enum WantedLoops {
+    /// Those that may contradict a property.
+    #[default]
+    ForProperties,
+    /// All, or a [sample](super::sampling) if some stem has more than this many starts.
+    UpTo(usize),
+}
+
 /// The states and transitions that fair runs may pass infinitely often.
 #[derive(Debug, Default)]
 pub struct LoopGraph {
+    pub wanted: WantedLoops,
     /// Each state as the [`state_key`] of its configurations.
     states: SliceInterner,
     /// The origin of each state.
     pub origins: Vec<LoopOrigin>,
     /// The edges, sorted by their sources.
     pub edges: Vec<LoopEdge>,
+    /// Set if the graph has only a [sample](super::sampling) of the starts.
+    pub sampled_from: Option<StartSummary>,
     /// Memoizes [`FairTables::is_at_rest`].
     is_at_rest: FxHashMap<ConfigurationId, bool>,
 }
@@ -98,13 +111,23 @@ impl FairTables<'_> {
 
 impl LoopGraph {
     /// Builds the graph for the states that the search for stems has found so far.
-    pub fn build(tables: &mut FairTables<'_>, stems: &mut StoredStems<'_>) -> Result<Self, Bound> {
-        let mut graph = starts::graph_of_starts(tables, stems)?;
+    pub fn build(
+        tables: &mut FairTables<'_>,
+        stems: &mut StoredStems<'_>,
+        wanted: WantedLoops,
+    ) -> Result<Self, Bound> {
+        let mut graph = starts::graph_of_starts(tables, stems, wanted)?;
 
         // New states join the end, so this is a breadth-first search.
         let mut expanded = 0;
         while expanded < graph.state_count() {
             tables.check_work()?;
+            if expanded.is_multiple_of(STATES_PER_BUDGET_CHECK) {
+                tables
+                    .steps
+                    .budget
+                    .check_growth(EDGE_COPIES * size_of_val(graph.edges.as_slice()))?;
+            }
             graph.add_edges_from(tables, LoopStateId::new(expanded))?;
             expanded += 1;
         }
@@ -143,8 +166,7 @@ impl LoopGraph {
         if is_new {
             self.origins.push(origin);
             if id.index().is_multiple_of(STATES_PER_BUDGET_CHECK) {
-                let edge_growth = EDGE_MEMORY_FACTOR * growth_of(&self.edges);
-                budget.check_growth(self.states.growth() + edge_growth)?;
+                budget.check_growth(self.states.growth())?;
             }
         }
 

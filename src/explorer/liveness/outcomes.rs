@@ -29,6 +29,7 @@ use bytemuck::cast_slice;
 use dedalus::plant_bug;
 use dedalus::program::{Feature, LocatedFact, NodeId};
 use dedalus::schedule::Schedule;
+use rustc_hash::FxHashSet;
 use search::words::SliceInterner;
 use semantics::budget::Bound;
 use std::collections::BTreeSet;
@@ -140,7 +141,7 @@ pub struct OutcomeTable {
     /// From this many outcomes on, we no longer try to make several flickering facts permanent
     /// together, but still try each by itself.
     limit: usize,
-    /// Whether `limit` has cut off nothing. Even if it has, each fact that some run ends with is in
+    /// Whether no limit has cut anything off. Even if one has, each fact that a run ends with is in
     /// one of the outcomes, and each that some run lacks is missing from one. (The value of a
     /// lattice counts as its parts here.)
     pub is_complete: bool,
@@ -361,23 +362,45 @@ impl OutcomeTable {
         Ok(flickering)
     }
 
-    /// Adds the images of all outcomes under the [symmetries](super::symmetry).
-    pub fn add_images(&mut self, tables: &mut FairTables<'_>) -> Result<(), Bound> {
+    /// Adds the images of all outcomes under the [symmetries](super::symmetry). Beyond `limit`
+    /// outcomes, it adds only those that give some node a set of facts which it has in no other.
+    pub fn add_images(&mut self, tables: &mut FairTables<'_>, limit: usize) -> Result<(), Bound> {
         plant_bug!(tables.steps.mutation, ReductionBug::OutcomeImages, return Ok(()));
 
+        if tables.swaps().is_empty() {
+            return Ok(());
+        }
+
+        let mut seen: FxHashSet<(usize, List<FactId>)> = OutcomeId::range(self.count())
+            .flat_map(|outcome| self.outputs(outcome).iter().copied().enumerate())
+            .collect();
+
         // New images join the end of the table, so the loop applies the swaps to them too. The
-        // swaps generate all permutations, so no image is missed.
+        // swaps generate all permutations, so no image of a node's facts is missed.
         let mut index = 0;
         while index < self.count() {
+            tables.steps.budget.check()?;
             for swap in tables.swaps() {
-                self.add_image(tables, Preimage { outcome: OutcomeId::new(index), swap })?;
+                let preimage = Preimage { outcome: OutcomeId::new(index), swap };
+                let outputs = self.renamed_outputs(tables, preimage);
+                let seen_before = seen.len();
+                seen.extend(outputs.iter().copied().enumerate());
+                if self.count() <= limit || seen.len() > seen_before {
+                    self.add_image(tables, preimage, &outputs)?;
+                } else {
+                    self.is_complete = false;
+                }
             }
             index += 1;
         }
         Ok(())
     }
 
-    fn add_image(&mut self, tables: &mut FairTables<'_>, preimage: Preimage) -> Result<(), Bound> {
+    fn renamed_outputs(
+        &self,
+        tables: &mut FairTables<'_>,
+        preimage: Preimage,
+    ) -> Vec<List<FactId>> {
         let Preimage { outcome, swap } = preimage;
         let mut outputs = vec![CRASHED; tables.node_count];
         for (node, &facts) in NodeId::enumerate(self.outputs(outcome)) {
@@ -385,7 +408,16 @@ impl OutcomeTable {
                 outputs[tables.renamed_node(swap, node)] = tables.renamed_facts(swap, facts);
             }
         }
+        outputs
+    }
 
+    fn add_image(
+        &mut self,
+        tables: &mut FairTables<'_>,
+        preimage: Preimage,
+        outputs: &[List<FactId>],
+    ) -> Result<(), Bound> {
+        let Preimage { outcome, swap } = preimage;
         let original = &self.provenance[outcome];
         let provenance = Provenance {
             adversary: tables.renamed_adversary(swap, original.adversary),
@@ -393,7 +425,7 @@ impl OutcomeTable {
             is_exact: original.is_exact,
             ..Provenance::default()
         };
-        self.intern(tables, &outputs, provenance)?;
+        self.intern(tables, outputs, provenance)?;
         Ok(())
     }
 }

@@ -104,6 +104,10 @@ pub enum ReductionBug {
     Steady,
     /// Under symmetry reduction, the renamed images of the outcomes are not added.
     OutcomeImages,
+    /// A sample of the loops is assumed to show all contested facts.
+    SampleHasAllFacts,
+    /// A property holds although only a sample of the loops was tested.
+    SampleProves,
     /// Outcomes count as real without a replay although messages are lasting.
     Unreplayed,
     /// A relation without columns is shared among keys, although it depends on them.

@@ -392,10 +392,12 @@ fn basis(case: &CheckCase<'_>) -> String {
         }
         Basis::Explored => format!("explored: exhaustive search, for {}", explored_inputs(case)),
         Basis::Runs => {
-            let evidence = if answer.witness.is_some() {
-                "these runs prove the verdict (`explore` finds all contested facts)"
-            } else {
+            let evidence = if answer.witness.is_none() {
                 "a replayed run proves the verdict"
+            } else if case.command == CheckCommand::Explore {
+                "these runs prove the verdict (further facts may be contested)"
+            } else {
+                "these runs prove the verdict (`explore` finds all contested facts)"
             };
             format!("runs: the search stopped early, but {evidence}")
         }

@@ -1,0 +1,94 @@
+//! Tests the samples of loops, with which a search avoids multiplying independent endings.
+
+use dedalus::program::Program;
+use explorer::reduction::Reductions;
+use rand::rngs::ChaCha8Rng;
+use rand::{RngExt as _, SeedableRng as _};
+use semantics::budget::Budget;
+use support::load::program;
+use support::oracles::unreduced::{Verified, compare};
+use support::seeds;
+use verify::Evidence;
+use verify::ultimate_models::{ExhaustiveOptions, OutcomeDetail, explore_instance};
+
+/// Ways in which the ending of a receiver can show in the outcome, or to a property.
+const ENDINGS: [&str; 12] = [
+    "out(1) :- waited();",
+    "out(2) :- got();",
+    "out(3) :- got(), notin waited();",
+    "out(#r1, 4) :- waited(#r1);",
+    "odd(#r1)@next :- waited(#r1), notin odd(#r1); out(5) :- odd();",
+    "twice()@next :- waited(), notin got(); keep twice; out(6) :- twice();",
+    "ack(#s)@async :- m(#r1), waited(#r1); keep ack; out(7) :- ack();",
+    "ping(#r2)@async :- got(#r1), waited(#r1); out(8) :- ping(), waited();",
+    "lattice top(N: max); output top; top(1) :- got(); top(2) :- waited();",
+    "finally got;",
+    "finally never pair; pair() :- waited(#r1), waited(#r2), notin waited(#r3);",
+    "finally never stuck; stuck() :- waited(), notin got();",
+];
+
+/// Returns a program in which each receiver remembers whether it had to wait for its message.
+fn receivers(count: usize, endings: &str) -> Program {
+    program(&format!(
+        "nodes s, r[{count}]; output out; keep got, waited;
+        go(#s)@1; m(#R)@async :- go(), r(R); got() :- m(); out(0) :- go();
+        waited(#R)@next :- r(#R, R), notin got(#R);
+        {endings}"
+    ))
+}
+
+fn explore(program: &Program, options: ExhaustiveOptions) -> Evidence {
+    let budget = Budget { max_transitions: 1_000_000, ..Budget::default() };
+    let options = ExhaustiveOptions { detail: OutcomeDetail::Models, ..options };
+    explore_instance(program, &budget, options, &mut |_| ())
+}
+
+#[test]
+fn a_sample_has_the_facts_of_the_reference_search() {
+    let default = ExhaustiveOptions::DEFAULT;
+    let count = seeds::capped(seeds::size(100, 2_000));
+    let mut sampled = 0;
+    for seed in seeds::range(count) {
+        let mut rng = ChaCha8Rng::seed_from_u64(seed);
+        let endings: String = ENDINGS.into_iter().filter(|_| rng.random_bool(0.3)).collect();
+        let program = receivers(rng.random_range(3..5), &endings);
+        let max_models = rng.random_range(1..5);
+
+        let right =
+            explore(&program, ExhaustiveOptions { reductions: Reductions::NONE, ..default });
+        let found = explore(&program, ExhaustiveOptions { is_large: true, max_models, ..default });
+        assert_eq!(compare(&program, &right, &found), Verified::Same, "seed {seed}: {endings}");
+        assert!(found.certain.is_some(), "seed {seed}");
+        assert!(found.models.iter().all(|model| right.models.contains(model)), "seed {seed}");
+        assert_eq!(found.models.len(), right.models.len().min(max_models), "seed {seed}");
+        // Even without a sample, flickering facts are combined only until the list is full.
+        let may_stop_when_full = endings.contains("ping") && right.models.len() == max_models;
+        if !may_stop_when_full {
+            assert_eq!(found.models_complete, right.models.len() <= max_models, "seed {seed}");
+        }
+        sampled += u64::from(found.models_found < right.models_found);
+    }
+    seeds::share("sampled", sampled, count).at_least(1, 4);
+}
+
+#[test]
+fn independent_endings_are_not_multiplied() {
+    let program = receivers(30, "out(1) :- waited(); out(2) :- got(); finally got;");
+    for is_large in [false, true] {
+        let found = explore(&program, ExhaustiveOptions { is_large, ..ExhaustiveOptions::DEFAULT });
+        assert_eq!(found.bound(), None);
+        assert!(found.properties[0].holds());
+        assert_eq!(found.contested.len(), 30);
+        assert_eq!(found.certain.map(|facts| facts.len()), Some(30));
+        assert_eq!((found.models.len(), found.models_complete), (1000, false));
+    }
+}
+
+#[test]
+fn a_sample_that_may_lack_facts_says_so() {
+    let program = receivers(30, &[ENDINGS[0], ENDINGS[4]].concat());
+    let found = explore(&program, ExhaustiveOptions::DEFAULT);
+    assert_eq!(found.bound(), None);
+    assert!(found.outcome.fails());
+    assert!(!found.has_all_facts(&program) && !found.models_complete);
+}
