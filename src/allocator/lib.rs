@@ -13,8 +13,12 @@ static ALLOCATOR: Cap<MiMalloc> = Cap::new(MiMalloc, usize::MAX);
 /// Makes the allocator hand freed pages back to the system at once. Otherwise, a table that has
 /// grown stays resident twice for a few seconds, which is enough to exceed `--max-memory`. Huge
 /// pages are switched off for the same reason.
+///
+/// On Linux, it also makes large vectors grow by remapping their pages, so that they are never
+/// resident twice.
 pub fn release_promptly() {
     mimalloc::option_set(mimalloc::sys::mi_option_purge_delay, 0);
+    mimalloc::option_set(mimalloc::sys::mi_option_remap_threshold, 1024); // In KiB.
 }
 
 /// Returns the number of bytes that are currently allocated.

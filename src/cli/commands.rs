@@ -35,6 +35,7 @@ pub use definition::command;
 
 use crate::session::console::{Color, Verbosity};
 use crate::session::format::OutputRequest;
+pub use crate::session::memory::used as used_memory;
 use crate::session::{Session, checkpoint, logging, outputs, usage};
 use clap::{ArgMatches, FromArgMatches as _, Parser, Subcommand};
 use semantics::budget::Bound;
@@ -216,11 +217,11 @@ impl Exit {
     }
 }
 
-/// Functions that measure allocated memory. The allocator of the binary provides them.
+/// Functions that measure memory. The binary provides them, because they depend on its allocator.
 #[derive(Debug, Clone, Copy)]
 pub struct MemoryMeter {
-    /// Returns the number of bytes that are allocated now.
-    pub allocated: fn() -> usize,
+    /// Returns the number of bytes that count against `--max-memory` now ([`used_memory`]).
+    pub used: fn() -> usize,
     /// Returns the maximum number of bytes that were allocated at one time since the process
     /// started.
     pub peak: fn() -> usize,

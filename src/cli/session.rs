@@ -9,6 +9,7 @@ pub(crate) mod format;
 pub(crate) mod limits;
 pub(crate) mod list;
 pub(crate) mod logging;
+pub(crate) mod memory;
 pub(crate) mod options;
 pub mod outputs;
 pub(crate) mod progress;
@@ -25,6 +26,7 @@ use crate::session::outputs::OutputFile;
 use crate::session::watchdog::{OutputState, Watchdog};
 use dedalus::diagnostic::render::render;
 use dedalus::diagnostic::{Code, Diagnostic, codes};
+use dedalus::program::Program;
 use dedalus::program::resolve;
 use dedalus::program::unsupported::Unsupported;
 use dedalus::source::SourceMap;
@@ -37,6 +39,7 @@ use std::path::Path;
 use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Instant;
+use verify::Goal;
 use verify::read::Model;
 use verify::statistics::SearchStatistics;
 use watershed::json::{DiagnosticObject, Statistics};
@@ -50,7 +53,7 @@ pub struct Session {
     pub color: Color,
     /// How much to print (`--quiet`, `--verbose`).
     pub verbosity: Verbosity,
-    /// Measures allocated memory.
+    /// Measures memory.
     pub meter: MemoryMeter,
     /// Set by the first signal.
     pub interrupted: Arc<AtomicBool>,
@@ -174,13 +177,21 @@ impl Session {
         self.report(&SourceMap::new(), diagnostics);
     }
 
-    /// Returns a function that shows the progress of a search in one line. Dropping it removes the
-    /// line.
+    /// Returns a function that shows the progress of a search on standard error. Dropping it
+    /// removes the line from a terminal.
     pub fn progress(&self) -> Box<dyn FnMut(SearchProgress)> {
         // Redrawing the line would garble the log, which is on standard error too.
         let is_visible = self.verbosity > Verbosity::Quiet && !logging::is_enabled();
-        let mut line = progress::ProgressLine::new(is_visible);
+        let mut line = progress::ProgressLine::new(is_visible, self);
         Box::new(move |progress| line.update(progress))
+    }
+
+    /// Makes the progress name these goals, instead of the command. If there are none, it keeps
+    /// the previous ones, since `explore` goes on after its verdict.
+    pub fn set_open_goals(&self, program: &Program, goals: impl Iterator<Item = Goal>) {
+        if let Some(text) = progress::describe_goals(program, goals) {
+            self.output().open_goals = Some(text);
+        }
     }
 
     /// Returns the options for the resolver, which rejects the [`Self::unsupported`] features.

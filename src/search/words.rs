@@ -11,27 +11,34 @@ pub use index::{HashIndex, equal, hash};
 pub use lists::ListInterner;
 use serde::{Deserialize, Serialize};
 
-/// Whether a table has filled 7/8 of its capacity, so that it will probably grow soon.
+/// Whether a table has filled 31/32 of its capacity, so that it will probably grow soon.
 #[inline]
 fn is_nearly_full(len: usize, capacity: usize) -> bool {
-    len >= capacity / 8 * 7
+    len >= capacity - capacity / 32
 }
 
-/// The number of bytes that a vector allocates if it grows soon. The new memory has twice the
-/// capacity, and the old memory is in use until the contents are copied.
+/// The number of further bytes that a vector needs at once if it grows soon.
+///
+/// On Linux, that is none: allocators remap the pages of a large vector, and its spare capacity
+/// takes no physical memory. Elsewhere, the limit counts the whole new allocation.
 pub fn growth_of<T>(vector: &Vec<T>) -> usize {
-    if is_nearly_full(vector.len(), vector.capacity()) {
+    if !cfg!(target_os = "linux") && is_nearly_full(vector.len(), vector.capacity()) {
         2 * vector.capacity() * size_of::<T>()
     } else {
         0
     }
 }
 
-/// Like [`growth_of`], for a hash map.
+/// The number of bytes that a hash map allocates if it grows soon. The new memory has twice the
+/// capacity, and the old memory is in use until the entries are moved.
 pub fn map_growth<K, V, H>(map: &std::collections::HashMap<K, V, H>) -> usize {
-    // Each bucket has a control byte besides its entry.
-    let bucket_size = size_of::<(K, V)>() + 1;
-    if is_nearly_full(map.len(), map.capacity()) { 2 * map.capacity() * bucket_size } else { 0 }
+    if is_nearly_full(map.len(), map.capacity()) { 2 * map_size(map) } else { 0 }
+}
+
+/// The number of bytes that a hash map has allocated.
+pub(crate) fn map_size<K, V, H>(map: &std::collections::HashMap<K, V, H>) -> usize {
+    // An eighth of the buckets stay empty, and each has a control byte besides its entry.
+    map.capacity() / 7 * 8 * (size_of::<(K, V)>() + 1)
 }
 
 /// A table of distinct slices of any length.

@@ -112,15 +112,15 @@ impl Default for Budget {
 }
 
 impl Budget {
-    /// Returns the budget for a search: three quarters of the remaining time, and seven tenths of
-    /// the maximum memory. The rest is for judging what the search finds.
+    /// Returns the budget for a search: three quarters of the remaining time, and 93 % of the
+    /// maximum memory. The rest is for judging what the search finds.
     #[must_use]
     pub fn search_share(&self) -> Budget {
         let now = Instant::now();
         let deadline = self
             .deadline
             .map(|deadline| now + deadline.saturating_duration_since(now).mul_f64(0.75));
-        Budget { deadline, max_memory: self.max_memory / 10 * 7, ..self.clone() }
+        Budget { deadline, max_memory: self.max_memory / 100 * 93, ..self.clone() }
     }
 
     /// Returns what is left of the budget after searches with this many states and transitions.

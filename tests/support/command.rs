@@ -51,6 +51,12 @@ pub fn watershed(arguments: &[&str]) -> Output {
     with_input(arguments, "")
 }
 
+/// Decodes output, and drops the progress lines, whose number depends on the speed of the machine.
+fn without_progress(output: Vec<u8>) -> String {
+    let text = String::from_utf8(output).expect("commands print UTF-8");
+    text.split_inclusive('\n').filter(|line| !line.starts_with("watershed: working on ")).collect()
+}
+
 /// Runs the binary with a text on standard input.
 pub fn with_input(arguments: &[&str], input: &str) -> Output {
     let mut child = binary()
@@ -66,7 +72,7 @@ pub fn with_input(arguments: &[&str], input: &str) -> Output {
     Output {
         code: output.status.code(),
         stdout: String::from_utf8(output.stdout).expect("UTF-8"),
-        stderr: String::from_utf8(output.stderr).expect("UTF-8"),
+        stderr: without_progress(output.stderr),
     }
 }
 
@@ -154,6 +160,6 @@ pub fn shell(command: &str, before: i32, directory: &Path) -> (String, i32) {
         .env("NO_COLOR", "1")
         .output()
         .expect("sh runs");
-    let text = String::from_utf8(output.stdout).expect("commands print UTF-8");
+    let text = without_progress(output.stdout);
     (text, output.status.code().expect("no signal ends a command"))
 }

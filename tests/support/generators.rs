@@ -27,3 +27,10 @@ pub mod shrink;
 pub mod stores;
 pub mod symmetric;
 pub mod unknowns;
+
+/// A ring that scrambles numbers, with more states than fit into memory. `bad` never holds, and
+/// there is no property yet.
+pub const HUGE_RING: &str = "nodes r[4]; serial; start()@1; n(#R, 0)@1 :- r(#R, R);
+    next(#r1, r2); next(#r2, r3); next(#r3, r4); next(#r4, r1);
+    m(#R, 1)@async :- start(), next(R); m(#R, (X + N + 1) % 23)@async :- m(X), n(N), next(R);
+    n((3 * N + X) % 23)@next :- m(X), n(N); n(N)@next :- n(N), notin m(_); bad() :- n(23);";

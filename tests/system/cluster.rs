@@ -340,12 +340,12 @@ fn a_process_that_starts_early_stays_until_the_end() {
 }
 
 #[test]
-fn a_process_without_memory_joins_and_names_the_limit() {
+fn a_process_with_little_memory_names_the_limit() {
     let mut file = NamedTempFile::with_suffix(".ded").expect("a temporary file");
-    file.write_all(LARGE.as_bytes()).expect("written");
+    write!(file, "{} output bad;", support::generators::HUGE_RING).expect("written");
     let arguments = ["explore", file.path().to_str().expect("a name in UTF-8"), "--format", "json"];
     let hosts = hostfile(2);
-    let small = start(&[&arguments[..], &["--max-memory", "100K"]].concat(), hosts.path(), 2, 1);
+    let small = start(&[&arguments[..], &["--max-memory", "64MiB"]].concat(), hosts.path(), 2, 1);
     sleep(Duration::from_millis(200));
     let [first, _] =
         [start(&arguments, hosts.path(), 2, 0), small].map(|child| ended_within(child, 60));

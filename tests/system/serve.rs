@@ -178,7 +178,7 @@ fn requests_neither_read_nor_write_files() {
 fn limits_end_a_request_but_not_the_server() {
     for (limits, word) in [
         (["--timeout=1", "--max-memory=4G"], "time"),
-        (["--timeout=600", "--max-memory=4M"], "memory"),
+        (["--timeout=600", "--max-memory=64MiB"], "memory"),
     ] {
         let served = Served::new(&limits);
         for walk in [Value::Null, json!({ "schedule": "", "action": { "reach": "bad" } })] {

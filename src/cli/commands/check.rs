@@ -280,7 +280,10 @@ impl Host for CommandHost<'_> {
 
         let files = request.program.names();
         let shell_words = request.program.shell_words();
+        session.set_open_goals(&problem.program, problem.goals.iter());
         let on_interim = &mut |answer: &ProblemAnswer| {
+            let open = problem.goals.iter().filter(|&goal| answer.known.status(goal).is_open());
+            session.set_open_goals(&problem.program, open);
             let case = CheckCase::new(
                 request.command,
                 &files,

@@ -88,6 +88,7 @@ pub fn run(arguments: &ProveArguments, session: &mut Session) -> Result<Exit, Er
 
     let Model { sources, program, analysis } = model;
     session.report(sources, &obstacles::warnings(&problem));
+    session.set_open_goals(&problem.program, problem.goals.iter());
 
     let valuation = checker.valuation.as_deref();
     // Interim results go to the watchdog, the thread that prints an answer if the command overruns

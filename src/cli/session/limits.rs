@@ -5,7 +5,7 @@
 //! [`ResourceOptions`], [`StepLimitOptions`], [`RunLimitOptions`] or [`LimitOptions`].
 
 use crate::session::options::{collect_errors, malformed, parse_count, parse_seconds, parse_size};
-use crate::session::{Session, list};
+use crate::session::{Session, list, memory};
 use clap::Args;
 use dedalus::diagnostic::Diagnostic;
 use explorer::reduction::Reductions;
@@ -46,7 +46,7 @@ impl ResourceOptions {
 
     fn parse(&self, errors: &mut Vec<Diagnostic>) -> CheckerLimits {
         CheckerLimits {
-            max_memory: parse_size("--max-memory", &self.max_memory, errors),
+            max_memory: parse_max_memory(&self.max_memory, errors),
             timeout: parse_seconds("--timeout", &self.timeout, errors),
             ..CheckerLimits::default()
         }
@@ -223,6 +223,20 @@ impl LimitOptions {
     }
 }
 
+fn parse_max_memory(text: &Option<String>, errors: &mut Vec<Diagnostic>) -> Option<usize> {
+    let bytes = parse_size("--max-memory", text, errors)?;
+    if bytes < memory::MIN_LIMIT {
+        let least = format!("{}MiB", memory::MIN_LIMIT >> 20);
+        let mut error = malformed("--max-memory", text.as_ref()?, &format!("at least `{least}`"));
+        error.help.push(format!(
+            "the process itself can need that much, so write `--max-memory {least}`, or keep a \
+             search small with `--max-states`"
+        ));
+        errors.push(error);
+    }
+    Some(bytes)
+}
+
 fn parse_threads(text: &Option<String>, errors: &mut Vec<Diagnostic>) -> Option<NonZeroUsize> {
     let count = parse_count("--threads", text, errors)?;
     if count == 0 {
@@ -242,7 +256,7 @@ impl Session {
         let budget = limits.budget_from(start);
         let max_memory = limits
             .max_memory
-            .or_else(|| machine::memory_limit().map(|total| total / 4 * 3))
+            .or_else(|| machine::memory_limit().map(|total| (total / 4 * 3).max(memory::MIN_LIMIT)))
             .unwrap_or(usize::MAX);
 
         let mut output = self.output();
@@ -250,11 +264,9 @@ impl Session {
         output.max_memory = Some(max_memory);
 
         Budget {
-            // Computations see only allocated bytes, so keep an eighth in reserve for the
-            // executable, Z3 and fragmentation.
-            max_memory: max_memory / 8 * 7,
+            max_memory: memory::computation_threshold(max_memory),
             interrupted: self.interrupted.clone(),
-            memory: self.meter.allocated,
+            memory: self.meter.used,
             ..budget
         }
     }

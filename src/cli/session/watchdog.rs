@@ -11,7 +11,7 @@
 use crate::commands::{Exit, MemoryMeter};
 use crate::session::console::Verbosity;
 use crate::session::format::{Format, OutputRequest};
-use crate::session::{console, json_text, progress};
+use crate::session::{console, json_text, memory, progress};
 use dedalus::diagnostic::codes;
 use report::document::Headline;
 use report::style::{Style, Tone};
@@ -43,10 +43,6 @@ const MAX_PAUSE: Duration = Duration::from_millis(50);
 /// The maximum speed at which a process can allocate memory, in bytes per second.
 const MAX_ALLOCATION_RATE: f64 = 4e9;
 
-/// The minimum limit that the watchdog enforces, in bytes, because the process itself needs this
-/// much. Computations still respect a smaller limit.
-const MIN_MEMORY_LIMIT: usize = 96 << 20;
-
 /// The escape sequence that erases the current line of a terminal.
 const ERASE_LINE: &str = "\r\u{1b}[2K";
 
@@ -68,6 +64,8 @@ pub struct OutputState {
     /// The goals that are decided so far, while there is no verdict. An answer names the limit that
     /// ended the command, so one is prepared for each limit.
     pub partial_fallbacks: BTreeMap<Bound, PartialAnswer>,
+    /// The goals that are being decided, as the progress names them.
+    pub open_goals: Option<String>,
     /// The size that is being checked, if `--const` has a range.
     pub sizes: Option<SizeSweep>,
     /// The exit code of the answer, once the answer is printed.
@@ -114,7 +112,7 @@ pub struct Watchdog {
     pub ending: Arc<AtomicBool>,
     /// When the command started.
     pub started: Instant,
-    /// Measures the allocated memory.
+    /// Measures the memory.
     pub meter: MemoryMeter,
     /// How to write text.
     pub style: Style,
@@ -143,10 +141,10 @@ impl Watchdog {
 
             let output = lock(&self.output);
             let deadline = output.deadline;
-            let max_memory = output.max_memory.unwrap_or(usize::MAX).max(MIN_MEMORY_LIMIT);
+            let max_memory = output.max_memory.map_or(usize::MAX, memory::watchdog_threshold);
             drop(output);
 
-            let used_memory = machine::resident_bytes().unwrap_or_else(self.meter.allocated);
+            let used_memory = machine::resident_bytes().unwrap_or_else(self.meter.used);
             if interrupted_at.is_some_and(is_overdue) {
                 self.end_process(Bound::Interrupt);
             } else if deadline.is_some_and(is_overdue) {

@@ -9,7 +9,7 @@
 use super::index::{NO_BITS, SignatureTree};
 use super::nth_state;
 use super::order::{CoverOrder, StateDigest};
-use crate::words::{growth_of, map_growth, number};
+use crate::words::{growth_of, map_size, number};
 use rustc_hash::FxHashMap;
 use semantics::budget::{Bound, Budget};
 use serde::{Deserialize, Serialize};
@@ -193,8 +193,12 @@ impl Shard {
         self.accepted.push(AcceptedState { index, is_joinable: false, address, class_start });
     }
 
+    /// The number of bytes that the current offer may make the tables allocate. All shards are
+    /// nearly full at the same time, but only a few of them grow in one offer.
     fn growth(&self) -> usize {
-        growth_of(&self.words) + map_growth(&self.classes)
+        let may_overflow = self.classes.len() + self.offered.len() > self.classes.capacity();
+        let new_classes = if may_overflow { 2 * map_size(&self.classes) } else { 0 };
+        growth_of(&self.words) + new_classes
     }
 }
 
@@ -247,12 +251,12 @@ impl StateStore for ShardedStore {
         offer: &OfferedBatch<'_>,
         budget: &Budget,
     ) -> Result<Vec<AcceptedState>, Bound> {
+        self.distribute(order, offer)?;
         // Measuring every shard is not worth it for a small offer.
         if offer.digests.len() >= SHARDS {
             budget.check_growth(self.shards.iter().map(Shard::growth).sum())?;
         }
 
-        self.distribute(order, offer)?;
         let threads = budget.threads.for_work(WORK_PER_STATE * offer.digests.len());
         threads.share(&mut self.shards, |_, shard| {
             for position in 0..shard.offered.len() {

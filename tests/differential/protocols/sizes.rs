@@ -85,7 +85,7 @@ fn the_command_saves_the_search_on_tables_at_a_limit() {
     // Only a large search reaches a limit on memory.
     let (program, limit) = seeds::size(
         ("termination.ded", "--max-states 2000"),
-        ("termination.ded --const surplus=2", "--max-memory 16MiB"),
+        ("termination.ded --const surplus=3", "--max-memory 64MiB"),
     );
     let saved = format!("{program} --checkpoint {}", file.display());
     assert_eq!(check(&format!("{saved} {limit}")).0, "inconclusive");

@@ -207,7 +207,6 @@ fn a_search_that_is_cut_early_leaves_a_file() {
         ("--max-states", "3000"),
         ("--max-transitions", "500"),
         ("--timeout", "0"),
-        ("--max-memory", "1"),
     ] {
         let cut = watershed(&[&ask[..], &["--checkpoint", &named, option, value]].concat());
         assert!(matches!(cut.code, Some(1 | 3)), "{option} {value}: {cut:#?}");
@@ -220,6 +219,22 @@ fn a_search_that_is_cut_early_leaves_a_file() {
         );
         assert!(!checkpoint.exists(), "a finished search leaves no file");
     }
+}
+
+#[test]
+fn a_search_that_runs_out_of_memory_resumes_with_more() {
+    let directory = directory();
+    let checkpoint = directory.path().join("kept");
+    let named = checkpoint.display().to_string();
+    let program = file(directory.path(), "order.ded", &order_recording(8)).display().to_string();
+    let ask = ["explore", &program, "--format=json", "--no-reduction", "--max-states=300000"];
+
+    let cut = watershed(&[&ask[..], &["--checkpoint", &named, "--max-memory=64MiB"]].concat());
+    assert!(cut.json()["statistics"]["states"].as_u64() < Some(300_000), "{cut:#?}");
+    assert!(checkpoint.exists());
+
+    let resumed = watershed(&[&ask[..], &["--checkpoint", &named]].concat());
+    assert_eq!(answer(&resumed.stdout), answer(&watershed(&ask).stdout));
 }
 
 /// An infinite search is interrupted before the first regular checkpoint. It still leaves a file,

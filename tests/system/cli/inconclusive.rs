@@ -3,7 +3,8 @@
 
 use std::process::Stdio;
 use std::time::Duration;
-use support::command::{binary, corpus, signal_after, watershed, with_input};
+use support::command::{binary, corpus, signal_after, with_input};
+use support::generators::HUGE_RING;
 use support::seeds;
 
 /// A counter that grows forever.
@@ -17,12 +18,16 @@ fn each_bound_is_named() {
         ("--max-transitions", "20", "transitions"),
         ("--max-facts", "3", "facts"),
         ("--timeout", "0", "time"),
-        ("--max-memory", "1", "memory"),
+        ("--max-memory", "64MiB", "memory"),
     ] {
-        let mut arguments = vec!["check", &duel, option, value, "--format", "json"];
-        // After a limit on the search, the solver tries for seconds to find a proof.
-        arguments.extend(seeds::size(Some("--no-theorems"), None));
-        let output = watershed(&arguments);
+        // Only a huge search reaches the smallest limit on memory.
+        let program: &[&str] = if bound == "memory" { &["-", "--no-theorems"] } else { &[&duel] };
+        let mut arguments = [&["check"], program, &[option, value, "--format", "json"]].concat();
+        if bound != "memory" {
+            // After a limit on the search, the solver tries for seconds to find a proof.
+            arguments.extend(seeds::size(Some("--no-theorems"), None));
+        }
+        let output = with_input(&arguments, &format!("{HUGE_RING} output bad;"));
         assert_eq!(output.code, Some(3), "{option}: {output:#?}");
         let json = output.json();
         assert_eq!(json["verdict"], "inconclusive", "{option}");

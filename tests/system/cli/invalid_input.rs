@@ -66,6 +66,8 @@ fn numbers_that_make_no_sense_are_diagnostics() {
         ("--max-transitions", "1.5"),
         ("--max-facts", "0x10"),
         ("--max-memory", "3 gigs"),
+        ("--max-memory", "1"),
+        ("--max-memory", "63MiB"),
         ("--timeout", "-1"),
         ("--timeout", "soon"),
         ("--max-models", "x"),

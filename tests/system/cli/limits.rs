@@ -273,3 +273,26 @@ fn a_timeout_says_which_sizes_are_verified() {
     };
     assert_eq!(json["sizes"]["verified"], verified);
 }
+
+#[cfg(target_os = "linux")]
+#[test]
+fn each_search_uses_most_of_the_memory_but_no_more() {
+    let searches = [
+        ("never bad;", "--threads=1"),
+        ("finally never bad;", "--threads=2"),
+        ("never bad;", "--no-reduction"),
+    ];
+    let percentages = searches.map(|(property, option)| {
+        let arguments =
+            ["check", "-", "--no-theorems", "--max-memory=200M", "--format=json", option];
+        let text = format!("{} {property}", support::generators::HUGE_RING);
+        let answer = with_input(&arguments, &text).json();
+        assert_eq!(answer["basis"], "bound:memory");
+        assert!(answer["frontier"].as_u64() > Some(0), "the search stops by itself: {answer}");
+        answer["statistics"]["peak_bytes"].as_u64().expect("a number") / 2_000_000
+    });
+
+    // A search stops early if one of its hash tables has no room to double.
+    assert!(percentages.iter().all(|used| (75..100).contains(used)), "{percentages:?}");
+    assert!(percentages.iter().any(|&used| used >= 85), "{percentages:?}");
+}
