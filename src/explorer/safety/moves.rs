@@ -110,6 +110,7 @@ pub struct MoveTable {
     /// The distinct snapshots of the silent steps in that walk.
     walked_snapshots: Vec<u32>,
     max_walked_snapshots: usize,
+    max_walked_node_states: usize,
 }
 
 impl MoveTable {
@@ -128,6 +129,8 @@ impl MoveTable {
             last_walk: 0,
             walked_snapshots: Vec::new(),
             max_walked_snapshots,
+            // A single node has no interleavings to save, and its walks would only overlap.
+            max_walked_node_states: if program.nodes.len() == 1 { 1 } else { MAX_NODE_STATES },
         }
     }
 
@@ -204,7 +207,7 @@ impl NodeStates<'_> {
                 snapshots.push(step.snapshot);
             }
 
-            if !self.was_walked(step.to) && visits.len() < MAX_NODE_STATES {
+            if !self.was_walked(step.to) && visits.len() < self.moves.max_walked_node_states {
                 self.entries[step.to].last_walk = self.moves.last_walk;
                 visits.push(SilentVisit { node_state: step.to, incoming: Some(*step) });
             }
