@@ -86,6 +86,8 @@ impl FairTables<'_> {
             return Ok(Saturation { next: from, mail: List::EMPTY, steps: List::EMPTY });
         }
 
+        self.check_work()?;
+
         let local = self[from].local;
         let idle = self.steps.idle_step(local)?;
         if self.is_inevitable(idle) {
