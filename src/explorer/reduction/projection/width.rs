@@ -18,6 +18,7 @@
 //! aggregate, needs all nodes. A runtime error has a support too, because it needs only a part of a
 //! rule's body to be true.
 
+use crate::eval::seminaive::deductive_components;
 use crate::reduction::ReductionBug;
 use dedalus::plant_bug;
 use dedalus::program::{
@@ -54,6 +55,9 @@ impl Width {
     /// Returns the width of the violations of a program's invariants across nodes, and of the
     /// runtime errors of its observer rules.
     pub fn of_violations(program: &Program, mutation: Option<ReductionBug>) -> Width {
+        if may_recurse_forever(program) {
+            return Width::ALL_NODES;
+        }
         let widths = ObserverWidths::new(program, mutation);
 
         let invariants = program.never_relations().filter(|&id| program.relation(id).observer);
@@ -71,6 +75,17 @@ impl Width {
 /// Iterates over the observer rules, apart from those for history.
 fn snapshot_rules(program: &Program) -> impl Iterator<Item = &Rule> {
     program.observers.iter().filter(|rule| rule.kind == RuleKind::Deductive)
+}
+
+/// Returns whether a recursive rule computes new values. Blank nodes could then start an endless
+/// recursion that no real snapshot has.
+fn may_recurse_forever(program: &Program) -> bool {
+    let component_of = deductive_components(program, &program.observers);
+    snapshot_rules(program).any(|rule| {
+        let is_recursive =
+            rule.reads().any(|read| component_of[read] == component_of[rule.head.relation]);
+        is_recursive && rule.exprs().any(Expr::computes)
+    })
 }
 
 struct ObserverWidths<'p> {
