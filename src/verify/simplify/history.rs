@@ -48,6 +48,6 @@ pub fn has_false_alarm(evidence: &Evidence, program: &Program, budget: &Budget) 
     program.properties.iter().zip(&evidence.properties).any(|(property, status)| {
         let Some(run) = status.counterexample() else { return false };
         property.kind.is_eventual()
-            && !matches!(violating_part(program, run, property, budget), Ok(Some(_)))
+            && matches!(violating_part(program, run, property, budget), Ok(None))
     })
 }
