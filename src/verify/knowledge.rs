@@ -161,6 +161,12 @@ impl Evidence {
         open
     }
 
+    /// Returns whether choices or inputs may change the outcome. [`Self::chosen`] does not tell if
+    /// confluence was shown without computing any outcome.
+    pub fn may_have_chosen_facts(&self) -> bool {
+        !self.chosen.is_empty() || (self.outcome.holds() && self.certain.is_none())
+    }
+
     /// Returns whether every fact of every ultimate model is certain, contested or chosen.
     pub fn has_all_facts(&self, program: &Program) -> bool {
         if self.certain.is_none() || !self.undecided.is_empty() {

@@ -272,7 +272,8 @@ impl CheckObject {
         let if_known = |facts: &[_]| {
             if complete || !facts.is_empty() { Some(show_facts(program, facts)) } else { None }
         };
-        let chosen = if program.choices.is_empty() {
+        let are_chosen_unknown = known.chosen.is_empty() && known.may_have_chosen_facts();
+        let chosen = if program.choices.is_empty() || are_chosen_unknown {
             None
         } else {
             Some(show_facts(program, &known.chosen))

@@ -113,7 +113,8 @@ impl<'r, 'd> JobRequest<'r, 'd> {
     pub fn should_generalize(&self) -> bool {
         let JobRequest { problem, plan, known, clock, .. } = self;
         let is_only_goal = problem.goals.outcome && problem.goals.properties.is_empty();
-        let has_single_outcome = known.outcome == KnownStatus::EXPLORED && known.chosen.is_empty();
+        let has_single_outcome =
+            known.outcome == KnownStatus::EXPLORED && !known.may_have_chosen_facts();
         plan.generalizes && clock.has_ended && is_only_goal && has_single_outcome
     }
 }

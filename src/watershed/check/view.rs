@@ -342,10 +342,12 @@ pub fn background_rows(case: &CheckCase<'_>) -> Vec<LabeledRow> {
         let what = format!("{what}{}", valuations::of_one_valuation(case.valuations));
         rows.push(LabeledRow::new("certain", view::facts(show_facts(program, certain), &what)));
     } else if case.answer.verdict == Verdict::Confluent && is_single_instance {
-        rows.push(LabeledRow::new(
-            "certain",
-            "not computed: the outcome is too large for the limits",
-        ));
+        let reason = if program.choices.is_empty() && !program.compares_inputs() {
+            "the outcome is too large for the limits"
+        } else {
+            "the verdict did not need a list of outcomes"
+        };
+        rows.push(LabeledRow::new("certain", format!("not computed: {reason}")));
     }
 
     if known.models_found > 1 {

@@ -52,7 +52,7 @@ fn confluence(case: &CheckCase<'_>) -> String {
 
     // A race may decide the `choice` relations. For a range of sizes we have only the last answer,
     // so we assume that a race did decide them at a smaller size.
-    let choices_may_differ = !answer.known.chosen.is_empty() || case.sizes.is_some();
+    let choices_may_differ = answer.known.may_have_chosen_facts() || case.sizes.is_some();
     if choices_may_differ && !program.choices.is_empty() {
         let names: Vec<String> =
             program.choices.iter().map(|&id| format!("`{}`", program.relation(id).name)).collect();
