@@ -127,7 +127,8 @@ impl TableAccess<'_, '_> {
         state: &GlobalState,
         expansion: &mut Expansion,
     ) -> Result<Inline<TransitionId>, Bound> {
-        let may_reorder = self.may_reorder && !self.learned.uses_orbits;
+        let may_reorder =
+            self.may_reorder && !self.learned.uses_orbits && !self.learned.takes_all_moves;
         if may_reorder
             && self.reductions.eager
             && let Some(transition) = self.find_eager_transition(state)?

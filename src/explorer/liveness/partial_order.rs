@@ -65,6 +65,7 @@
 mod commutation;
 mod eager;
 mod look_ahead;
+mod payoff;
 mod persistent;
 mod uniqueness;
 

@@ -182,6 +182,8 @@ impl FairSearch<'_> {
     /// Reviews a search that has grown: tests its guesses, looks for counterexamples, and switches
     /// on the techniques for large searches.
     pub(super) fn review(&mut self, store: &mut dyn StateStore) -> Result<(), Bound> {
+        self.review_partial_order(store)?;
+
         let states = self.cover.states();
         let are_guesses_right = self.confirm_guesses()?;
         let is_counterexample_enough = self.options.detail == OutcomeDetail::Verdict;

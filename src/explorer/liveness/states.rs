@@ -14,7 +14,7 @@ use search::system::{OMEGA, TransitionError};
 use semantics::budget::Bound;
 
 /// A state of the whole system.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub struct GlobalState {
     /// The configuration of each node.
     pub nodes: Vec<ConfigurationId>,

@@ -133,6 +133,8 @@ pub struct SearchMemory {
     pub precision: Precision,
     /// See [`super::symmetry::orbits`].
     pub uses_orbits: bool,
+    /// Whether partial-order reduction is off, because it has saved too few states.
+    pub takes_all_moves: bool,
     /// The symmetric images of the first this many known steps are known too.
     pub renamed_steps: usize,
     pub dead: DeadGuesses,
