@@ -26,6 +26,7 @@
 //! | coverability | states that another state subsumes | `liveness/stems.rs` | `tables` |
 //! | lasting messages† | counts of resent messages | `liveness/configurations.rs` | `tables` |
 //! | dead messages† | messages without any future effect | `liveness/dead.rs` | `eager` |
+//! | repetition | which requests have arrived | `liveness/repetition.rs` | `tables` |
 //! | staging† | batches of stored messages | `liveness/monotonicity/staging.rs` | `batches` |
 //! | early facts† | harmless delays | `liveness/monotonicity/early.rs` | `batches`, `eager` |
 //! | symmetry reduction | states that differ only in names | `liveness/symmetry.rs` | `symmetry` |
@@ -92,7 +93,7 @@ pub struct Reductions {
     /// once.
     pub eager: bool,
     /// If a set of nodes can receive nothing more until one of them moves, try only the moves of
-    /// these nodes.
+    /// these nodes. Also search independent keys separately.
     pub persistent: bool,
     /// Stage the messages that a node stores (add them to its local state one by one) instead of
     /// trying all batches.
