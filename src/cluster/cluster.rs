@@ -1,7 +1,7 @@
 //! Starts the workers of this process, and passes them the commands of the search in process 0.
 //!
 //! Each worker is a thread with a part of the states. Worker 0, in process 0, receives commands
-//! over a channel, forwards them to all workers, and returns their replies. The thread that gives
+//! over a channel, forwards them to the workers, and returns their replies. The thread that gives
 //! the commands never waits for the network itself, so it can always give up at a limit.
 //!
 //! If a connection breaks, timely reports that by panicking in one thread after another. The
@@ -9,13 +9,16 @@
 //! search ends with [`Bound::Process`].
 
 use crate::dataflow::{Letter, Mailbox};
+use crate::remote::{CallRequest, CallServer, RequestHandler, WorkerProxy};
 use crate::store::{StoreRequest, WorkerStore};
+use explorer::driver::RemoteWorkers;
 use semantics::budget::{Bound, Budget};
 use semantics::threads::{Threads, lock};
 use serde::{Deserialize, Serialize};
 use std::any::Any;
 use std::io;
 use std::net::TcpStream;
+use std::ops::Range;
 use std::sync::atomic::Ordering;
 use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, channel};
 use std::sync::{Arc, Mutex};
@@ -26,13 +29,34 @@ use timely::communication::allocator::zero_copy::initialize::initialize_networki
 use timely::communication::{AllocatorBuilder, Hooks, WorkerGuards};
 use timely::execute::execute_from;
 
-/// A command of process 0 to all workers.
+/// A command of process 0 to the workers.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) enum Command {
     /// Work on the states of a search, and reply.
     Store(StoreRequest),
+    /// Attend to independent work, and reply.
+    Call(CallRequest),
     /// End the process with this exit code.
     Finish(u8),
+}
+
+/// A command on its way to worker 0, which forwards it.
+pub(crate) struct Dispatch {
+    command: Letter,
+    recipients: Range<usize>,
+    replies: Sender<Vec<Letter>>,
+}
+
+/// Sends a command to some workers, and returns the channel on which their replies arrive. If
+/// worker 0 has ended, that channel is closed.
+pub(crate) fn dispatch(
+    commands: &Sender<Dispatch>,
+    command: &Command,
+    recipients: Range<usize>,
+) -> Receiver<Vec<Letter>> {
+    let (replies, receiver) = channel();
+    let _ = commands.send(Dispatch { command: Letter::new(command), recipients, replies });
+    receiver
 }
 
 /// The number of workers, and the connections between their processes.
@@ -49,8 +73,7 @@ pub struct Layout {
 
 /// The workers of this process.
 pub struct Cluster {
-    commands: Sender<Letter>,
-    replies: Receiver<Vec<Letter>>,
+    commands: Sender<Dispatch>,
     /// Each worker of this process sends the exit code when it ends.
     finished: Receiver<u8>,
     guards: WorkerGuards<()>,
@@ -121,11 +144,16 @@ pub fn is_lost_connection(thread: Option<&str>, message: &str) -> bool {
 const JOINER_THREAD: &str = "timely:ending";
 
 impl Cluster {
-    /// Starts the workers of this process. `budget` contains the limits of this process.
+    /// Starts the workers of this process. `budget` contains the limits of this process, and
+    /// `handler` does the independent work that process 0 requests.
     ///
     /// # Errors
     /// Returns an error if the operating system cannot start the threads or set up the connections.
-    pub fn start(layout: Layout, budget: &Budget) -> Result<Cluster, String> {
+    pub fn start(
+        layout: Layout,
+        budget: &Budget,
+        handler: RequestHandler,
+    ) -> Result<Cluster, String> {
         let Layout { workers, process, connections } = layout;
         let all_workers = workers * connections.len().max(1);
         let handles = clone_connections(&connections).map_err(|error| error.to_string())?;
@@ -133,10 +161,9 @@ impl Cluster {
             communication(workers, process, connections).map_err(|error| error.to_string())?;
 
         let (commands, command_receiver) = channel();
-        let (reply_sender, replies) = channel();
         let (finish, finished) = channel();
-        // All workers run the same closure, so worker 0 takes its channels out of a mutex.
-        let channels = Mutex::new(Some((command_receiver, reply_sender)));
+        // All workers run the same closure, so worker 0 takes its channel out of a mutex.
+        let command_receiver = Mutex::new(Some(command_receiver));
 
         // Process 0 decides when the time is over, and what an interrupt means.
         let worker_budget = Budget {
@@ -147,16 +174,18 @@ impl Cluster {
         };
         let guards =
             execute_from(builders, network_guard, WorkerConfig::default(), move |worker| {
-                let coordinator =
-                    if worker.index() == COORDINATOR { lock(&channels).take() } else { None };
-                let exit_code =
-                    WorkerThread { mailbox: Mailbox::new(worker), coordinator }.run(&worker_budget);
+                let coordinator = if worker.index() == COORDINATOR {
+                    lock(&command_receiver).take()
+                } else {
+                    None
+                };
+                let exit_code = WorkerThread { mailbox: Mailbox::new(worker), coordinator }
+                    .run(&worker_budget, &handler);
                 let _ = finish.send(exit_code);
             })?;
 
         Ok(Cluster {
             commands,
-            replies,
             finished,
             guards,
             connections: handles,
@@ -179,6 +208,15 @@ impl Cluster {
         self.local_workers
     }
 
+    /// Returns the workers of the other processes, for process 0.
+    pub(crate) fn remote_workers(&self) -> RemoteWorkers {
+        let mut proxies: RemoteWorkers = Vec::new();
+        for worker in self.local_workers..self.workers {
+            proxies.push(Arc::new(WorkerProxy { commands: self.commands.clone(), worker }));
+        }
+        proxies
+    }
+
     /// The numbers of the processes whose connections broke. `None` if no worker was lost.
     pub fn lost(&self) -> Option<&[usize]> {
         if self.failed == Some(Bound::Process) { Some(&self.lost) } else { None }
@@ -190,9 +228,8 @@ impl Cluster {
             return Err(bound);
         }
 
-        // If worker 0 has ended, waiting for its reply says so.
-        let _ = self.commands.send(Letter::new(command));
-        let replies = self.wait_for_replies();
+        let receiver = dispatch(&self.commands, command, 0..self.workers);
+        let replies = self.wait_for_replies(&receiver);
         if let Err(bound) = replies {
             tracing::info!(%bound, lost = ?self.lost, "the workers take no further commands");
             self.failed = Some(bound);
@@ -200,7 +237,7 @@ impl Cluster {
         replies
     }
 
-    fn wait_for_replies(&mut self) -> Result<Vec<Letter>, Bound> {
+    fn wait_for_replies(&mut self, receiver: &Receiver<Vec<Letter>>) -> Result<Vec<Letter>, Bound> {
         loop {
             match self.budget.check() {
                 Err(Bound::Time) => return Err(Bound::Time),
@@ -213,7 +250,7 @@ impl Cluster {
                 _ => {}
             }
 
-            match self.replies.recv_timeout(POLL_INTERVAL) {
+            match receiver.recv_timeout(POLL_INTERVAL) {
                 Ok(replies) => return Ok(replies),
                 Err(RecvTimeoutError::Timeout) => {}
                 Err(RecvTimeoutError::Disconnected) => {
@@ -243,7 +280,7 @@ impl Cluster {
     /// Ends all processes with this exit code. If the workers no longer reply, they end when this
     /// process does.
     pub fn finish(self, code: u8) {
-        let _ = self.commands.send(Letter::new(&Command::Finish(code)));
+        dispatch(&self.commands, &Command::Finish(code), 0..self.workers);
         let wait = if self.failed.is_some() { REPLY_TIMEOUT } else { SHUTDOWN_TIMEOUT };
         let have_ended = (0..self.local_workers).all(|_| self.finished.recv_timeout(wait).is_ok());
         if have_ended {
@@ -353,35 +390,45 @@ fn join_workers(guards: WorkerGuards<()>) {
 /// The thread of a worker.
 struct WorkerThread<'w> {
     mailbox: Mailbox<'w>,
-    /// The channels for commands and replies. Only worker 0 has them.
-    coordinator: Option<(Receiver<Letter>, Sender<Vec<Letter>>)>,
+    /// The channel for commands. Only worker 0 has it.
+    coordinator: Option<Receiver<Dispatch>>,
 }
 
 impl WorkerThread<'_> {
-    /// Works on one search after another, until a command to finish arrives. Returns the exit code.
-    fn run(mut self, budget: &Budget) -> u8 {
+    /// Carries out commands, until one says to finish. Returns the exit code.
+    fn run(mut self, budget: &Budget, handler: &RequestHandler) -> u8 {
         let mut store = WorkerStore::default();
+        let mut calls = CallServer::default();
         loop {
-            let reply = match self.next_command() {
-                Command::Store(request) => store.handle(request, &self.mailbox, budget),
-                Command::Finish(code) => return code,
-            };
-            self.mailbox.send([(COORDINATOR, reply)]);
-            if let Some((_, replies)) = &self.coordinator {
-                let _ = replies.send(self.mailbox.receive_all());
+            let forwarded = self.forward_next_command();
+            let is_recipient =
+                forwarded.as_ref().is_none_or(|sent| sent.recipients.contains(&COORDINATOR));
+
+            if is_recipient {
+                let reply = match self.mailbox.receive(COORDINATOR).value() {
+                    Command::Store(request) => store.handle(request, &self.mailbox, budget),
+                    Command::Call(request) => calls.handle(request, handler, budget),
+                    Command::Finish(code) => return code,
+                };
+                self.mailbox.send([(COORDINATOR, reply)]);
+            }
+
+            if let Some(Dispatch { recipients, replies, .. }) = forwarded {
+                let _ = replies.send(recipients.map(|from| self.mailbox.receive(from)).collect());
             }
         }
     }
 
-    /// Waits for the next command, which worker 0 first forwards to all workers.
-    fn next_command(&mut self) -> Command {
-        if let Some((commands, _)) = &self.coordinator {
-            // If the channel is closed, no command can come any more, so all workers must end.
-            let command =
-                commands.recv().unwrap_or_else(|_| Letter::new(&Command::Finish(u8::MAX)));
-            let copies = vec![command; self.mailbox.workers()];
-            self.mailbox.send(copies.into_iter().enumerate());
-        }
-        self.mailbox.receive(COORDINATOR).value()
+    /// In worker 0, waits for the next command and sends it to its recipients. The other workers
+    /// return `None`.
+    fn forward_next_command(&mut self) -> Option<Dispatch> {
+        // If the channel is closed, no command can come any more, so all workers must end.
+        let next = self.coordinator.as_ref()?.recv().unwrap_or_else(|_| Dispatch {
+            command: Letter::new(&Command::Finish(u8::MAX)),
+            recipients: 0..self.mailbox.workers(),
+            replies: channel().0,
+        });
+        self.mailbox.send(next.recipients.clone().map(|worker| (worker, next.command.clone())));
+        Some(next)
     }
 }

@@ -1,6 +1,6 @@
 //! The timely dataflow that carries letters between workers.
 //!
-//! All workers run the same sequence of exchanges, and letters from one worker to another keep
+//! Each command gets one reply from each recipient, and letters from one worker to another keep
 //! their order. So a worker knows what the next letter of each other worker contains.
 
 use serde::de::DeserializeOwned;
@@ -100,10 +100,5 @@ impl<'w> Mailbox<'w> {
             wait = POLL_INTERVAL;
         }
         self.unread.borrow_mut()[from].pop_front().expect("the loop ends with a letter")
-    }
-
-    /// Like [`Self::receive`], for the next letter of each worker.
-    pub fn receive_all(&mut self) -> Vec<Letter> {
-        (0..self.workers()).map(|from| self.receive(from)).collect()
     }
 }

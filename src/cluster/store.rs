@@ -10,8 +10,8 @@
 
 use crate::cluster::Command;
 use crate::dataflow::{Letter, Mailbox};
-use crate::{Cluster, Layout};
-use explorer::driver::SharedStore;
+use crate::{Cluster, Layout, RequestHandler};
+use explorer::driver::{RemoteWorkers, SharedStore};
 use search::cover::{
     AcceptedState, CoverOrder, FetchedBatch, OfferedBatch, ShardedStore, StateAddress, StateStore,
     WordOrder,
@@ -97,16 +97,25 @@ impl SharedStore for Workers {
     fn note_unused(&mut self) {
         self.searched_alone = true;
     }
+
+    fn remote_workers(&self) -> RemoteWorkers {
+        self.cluster.remote_workers()
+    }
 }
 
 impl Workers {
-    /// Starts the workers of this process for searches within `budget`.
+    /// Starts the workers of this process for searches within `budget`. They pass requests for
+    /// independent work to `handler`.
     ///
     /// # Errors
     /// Returns an error if the operating system cannot start the threads.
-    pub fn start(budget: &Budget, layout: Layout) -> Result<Workers, String> {
+    pub fn start(
+        budget: &Budget,
+        layout: Layout,
+        handler: RequestHandler,
+    ) -> Result<Workers, String> {
         Ok(Workers {
-            cluster: Cluster::start(layout, budget)?,
+            cluster: Cluster::start(layout, budget, handler)?,
             searched_alone: false,
             are_stores_open: false,
             definitions_sent: 0,

@@ -10,6 +10,8 @@ use search::explore::{CheckpointSlot, SearchProgress};
 use semantics::budget::Bound;
 use std::fmt::Debug;
 use std::io;
+use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
 
 /// Why a search has ended.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -72,7 +74,20 @@ pub trait SharedStore: StateStore + Debug {
     /// Records that a search could not use the store, because the reference search is not
     /// distributed.
     fn note_unused(&mut self);
+
+    /// Returns the workers of the other processes.
+    fn remote_workers(&self) -> RemoteWorkers;
 }
+
+/// A worker of another process, which can do independent work besides storing states.
+pub trait RemoteWorker: Send + Sync {
+    /// Sends a request and waits for the reply. Returns `None` if the worker has no reply, if it is
+    /// lost, or if `cancelled` is set. Calls for one worker must not overlap.
+    fn call(&self, request: Vec<u8>, cancelled: &AtomicBool) -> Option<Vec<u8>>;
+}
+
+/// The workers of all other processes.
+pub type RemoteWorkers = Vec<Arc<dyn RemoteWorker>>;
 
 /// Where a search keeps its states.
 #[derive(Debug)]
@@ -87,6 +102,11 @@ pub enum Storage<'c> {
 }
 
 impl Storage<'_> {
+    /// Returns the workers of the other processes, if there are any.
+    pub fn remote_workers(&self) -> RemoteWorkers {
+        if let Storage::Cluster(store) = self { store.remote_workers() } else { Vec::new() }
+    }
+
     /// Returns the slot for the next search in the checkpoint file, if there is one. `identity`
     /// describes the search, as in [`Driver::new`].
     pub fn slot(&self, identity: &dyn Debug) -> Option<CheckpointSlot> {

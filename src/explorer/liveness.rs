@@ -179,7 +179,7 @@ const JUDGING_WORK_FACTOR: usize = 8;
 const STATES_PER_CHUNK: usize = 1 << 6;
 
 /// How much a caller wants to know about outcomes.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum OutcomeDetail {
     /// Whether they differ.
     Verdict,

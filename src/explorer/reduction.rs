@@ -58,7 +58,7 @@ use serde::{Deserialize, Serialize};
 use std::fmt;
 
 /// Statistics on how much each reduction has left out of a search.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Savings {
     /// The number of stored states that were covered before they were expanded.
     pub covered: usize,

@@ -153,6 +153,11 @@ impl<'p> Sampler<'p> {
         }
     }
 
+    /// Selects other random runs than those of the default seed, which is 0.
+    pub fn set_seed(&mut self, seed: u64) {
+        self.random = SplitMix64::new(seed);
+    }
+
     /// The work so far, in units of about one transition of a search.
     pub fn work(&self) -> usize {
         self.earlier_work + self.run.total_work()

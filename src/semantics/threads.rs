@@ -1,11 +1,11 @@
-//! The threads of one process, and the only way to use them: apply one function to each element of
-//! a list.
+//! The threads of one process, which apply one function to each element of a list.
 //!
 //! One thread works on each element. The order in which elements are processed is not specified.
 //! The result may therefore depend on the number of threads, but only if the function or the way
 //! the list is divided does. Callers must make sure that neither does.
 
 use std::num::NonZeroUsize;
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, LazyLock, Mutex, MutexGuard, OnceLock, PoisonError};
 
 /// The stack of a thread that we start. It is as large as that of a main thread, so that it does
@@ -33,6 +33,18 @@ pub struct Threads {
     /// All threads except the caller's. `None` if the operating system provides none: then the
     /// caller's thread does all the work.
     pool: Arc<OnceLock<Option<rayon::ThreadPool>>>,
+    /// The number of [`ThreadPermit`]s that exist.
+    permits: Arc<AtomicUsize>,
+}
+
+/// The right to keep one more processor busy, until this is dropped.
+#[derive(Debug)]
+pub struct ThreadPermit(Arc<AtomicUsize>);
+
+impl Drop for ThreadPermit {
+    fn drop(&mut self) {
+        self.0.fetch_sub(1, Ordering::Relaxed);
+    }
 }
 
 impl Threads {
@@ -41,7 +53,7 @@ impl Threads {
 
     /// Creates a handle for `count` threads. They start when there is work for them.
     pub fn new(count: NonZeroUsize) -> Self {
-        Threads { count, grain: 1 << 12, pool: Arc::default() }
+        Threads { count, grain: 1 << 12, pool: Arc::default(), permits: Arc::default() }
     }
 
     /// The caller's thread alone.
@@ -74,10 +86,18 @@ impl Threads {
         self.count.get()
     }
 
+    /// Reserves a processor for a thread that the caller starts itself, or returns `None` if all
+    /// are taken. While they are, [`Self::share`] uses only the thread that calls it.
+    pub fn try_reserve(&self) -> Option<ThreadPermit> {
+        let earlier = self.permits.fetch_add(1, Ordering::Relaxed);
+        let permit = ThreadPermit(self.permits.clone());
+        if earlier + 1 < self.count() { Some(permit) } else { None }
+    }
+
     /// Calls `work` once on each thread that could be started, with the number of the thread. The
     /// caller has number 0.
     fn broadcast(&self, work: &(dyn Fn(usize) + Sync)) {
-        if self.count() == 1 {
+        if self.permits.load(Ordering::Relaxed) + 1 >= self.count() {
             return work(0);
         }
         let start = || {

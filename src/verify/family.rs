@@ -9,6 +9,7 @@
 use crate::answer::{Basis, GoalStatus, ProblemAnswer, RuntimeFailure, Verdict};
 use crate::knowledge::{ErrorFree, Evidence, Knowledge, KnownStatus, StopReason};
 pub use crate::other_instances::RefutingCase;
+use crate::parallel::{RemoteWorkers, UnitUpdate, UnitWatcher};
 use crate::plan::{Plan, StopCondition};
 use crate::problem::{Goal, Problem};
 use crate::read::ReadResult;
@@ -37,11 +38,27 @@ pub trait CaseWatcher {
     /// Gets the answer so far whenever a counterexample is found, with the text and the program of
     /// its case.
     fn counterexample(&mut self, _answer: &ProblemAnswer, _text: &str, _read: &ReadResult) {}
+
+    /// Returns the workers of other processes, if they have the same program, goals and plan.
+    fn remote_workers(&mut self) -> RemoteWorkers {
+        Vec::new()
+    }
 }
 
 impl<F: FnMut(SearchProgress)> CaseWatcher for F {
     fn progress(&mut self, progress: SearchProgress) {
         self(progress);
+    }
+}
+
+impl CaseWatcher for UnitWatcher {
+    fn progress(&mut self, progress: SearchProgress) {
+        self.send(UnitUpdate::Progress(progress));
+    }
+
+    fn counterexample(&mut self, answer: &ProblemAnswer, text: &str, read: &ReadResult) {
+        let answer = Box::new(answer.clone());
+        self.send(UnitUpdate::Counterexample(answer, text.to_string(), Box::new(read.clone())));
     }
 }
 
@@ -144,7 +161,7 @@ impl<'f> Family<'f> {
     }
 
     /// Passes the answer for a case to the watcher, if it has the first counterexample.
-    pub fn announce(
+    fn announce(
         &self,
         answer: &ProblemAnswer,
         text: &str,
@@ -153,6 +170,23 @@ impl<'f> Family<'f> {
     ) {
         if self.refutation.is_none() && answer.verdict.is_negative() {
             watcher.counterexample(&self.interim_answer(answer), text, read);
+        }
+    }
+
+    /// Passes on an update about a case that is decided without knowledge of the earlier ones.
+    pub fn forward(&self, update: UnitUpdate, watcher: &mut dyn CaseWatcher) {
+        match update {
+            UnitUpdate::Progress(progress) => {
+                watcher
+                    .progress(progress.after(self.statistics.states, self.statistics.transitions));
+            }
+            UnitUpdate::Counterexample(answer, text, read) => {
+                if self.refutation.is_none() || !answer.violations.is_empty() {
+                    watcher.counterexample(&self.interim_answer(&answer), &text, &read);
+                }
+            }
+            // What holds in one case says nothing about the family.
+            UnitUpdate::Interim(_) => {}
         }
     }
 
@@ -168,6 +202,12 @@ impl<'f> Family<'f> {
         interim.restrictions.clear();
         interim.failing_cases.clone_from(&self.failing);
         interim
+    }
+
+    /// Adds a case in which all goals hold.
+    pub fn add_verified_case(&mut self, statistics: &SearchStatistics) {
+        self.statistics.add(statistics);
+        self.case_count += 1;
     }
 
     /// Adds the answer for one case.

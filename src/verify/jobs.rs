@@ -17,12 +17,15 @@ use crate::plan::WorkShare::{Last, Lead, Once, Retried, Steady};
 use crate::plan::{JobKind, JobMethod, Plan, StopCondition, WorkShare};
 use crate::task::{ExhaustiveOptions, OutcomeDetail};
 use key_search::KEY_SEARCH;
+pub use key_search::parts::PartRequest;
 use lead_search::LEAD_SEARCH;
 use other_instances::{RANDOM_INSTANCES, SMALL_INSTANCES, TINY_INSTANCES};
 use proofs::{CONFLUENCE_PROOF, PROOF_WITH_GUESSES, SHORT_PROOF};
 use racing_searches::{REFERENCE_SEARCH, RELAXED_SEARCH};
 use repeating_search::REPEATING_SEARCH;
 use simulation::SIMULATION;
+pub use simulation::batches::BatchRequest;
+use simulation::batches::SIMULATION_BATCHES;
 use theorem::THEOREM;
 
 // Times and amounts of work are numbers of transitions, written with these factors.
@@ -53,9 +56,10 @@ const CHECK: &[(JobKind, WorkShare)] = with_searches![
     // A unit of simulation is much cheaper than a transition of the search. Its share starts high,
     // because most bugs that it finds at all show up in the first runs.
     (SIMULATION, Steady { from: 6 * K, to: 32 * K, percent: 240 }),
-    (SIMULATION, Steady { from: 32 * K, to: usize::MAX, percent: 120 }),
+    (SIMULATION, Steady { from: 32 * K, to: 2 * M, percent: 120 }),
     // By now the search has taken seconds, so a bug that it has not found is far from the start.
-    (SIMULATION, Steady { from: 2 * M, to: 16 * M, percent: 360 }),
+    (SIMULATION_BATCHES, Steady { from: 2 * M, to: 16 * M, percent: 480 }),
+    (SIMULATION_BATCHES, Steady { from: 16 * M, to: usize::MAX, percent: 120 }),
     (SIMULATION, Last { percent: 0, at_least: 256 * K }),
     (CONFLUENCE_PROOF, Retried { from: 128 * K, percent: 100 }),
     (CONFLUENCE_PROOF, Last { percent: 100, at_least: 2 * M }),

@@ -12,6 +12,7 @@
 //! | decide them for all values of unknown inputs | [`valuations`] |
 //! | look for a counterexample among small instances | [`small_instances`] |
 //! | list ultimate models, without a verdict | [`ultimate_models`], [`datalog_model`] |
+//! | spread independent work over threads and processes | [`parallel`] |
 //! | find out whether a rule ever applies | [`probe`] |
 //!
 //! ```
@@ -37,6 +38,7 @@ pub mod family;
 pub mod jobs;
 pub mod knowledge;
 pub mod other_instances;
+pub mod parallel;
 pub mod plan;
 pub mod probe;
 pub mod problem;

@@ -13,9 +13,10 @@ pub(crate) mod job;
 
 use crate::task::{ExhaustiveOptions, OutcomeDetail};
 pub use job::JobKind;
+use serde::{Deserialize, Serialize};
 
 /// When to stop, unless a limit is reached first. A greater value stops later.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum StopCondition {
     /// Some property is violated, two runs have different outcomes, or all goals are decided.
     Refuted,

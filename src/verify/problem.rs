@@ -8,6 +8,7 @@ use analysis::Analysis;
 use dedalus::program::{Feature, Program, Promise, Property, PropertyKind};
 use prover::obstacle::{ProofObstacle, obstacle};
 use semantics::assumptions::is_excluded;
+use serde::{Deserialize, Serialize};
 use std::borrow::Cow;
 
 /// One question about a program (semantics §3).
@@ -39,7 +40,7 @@ impl Goal {
 }
 
 /// A set of goals.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Goals {
     /// Whether it contains [`Goal::Outcome`].
     pub outcome: bool,

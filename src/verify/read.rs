@@ -41,7 +41,7 @@ pub struct Model {
 }
 
 /// The result of reading a program.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub struct ReadResult {
     /// The texts of the program.
     pub sources: SourceMap,

@@ -6,9 +6,10 @@
 use dedalus::program::NodeId;
 use explorer::reduction::Savings;
 use search::explore::{Exploration, SearchProgress};
+use serde::{Deserialize, Serialize};
 
 /// The statistics of one or several searches.
-#[derive(Debug, Clone, Copy, Default, PartialEq)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Serialize, Deserialize)]
 pub struct SearchStatistics {
     /// The number of distinct states of the last search, including the initial state and the
     /// frontier.

@@ -9,9 +9,10 @@ pub use explorer::liveness::OutcomeDetail;
 use explorer::liveness::WantedRun;
 use explorer::reduction::Reductions;
 use semantics::budget::Budget;
+use serde::{Deserialize, Serialize};
 
 /// What an exhaustive search should find out, and with which reductions.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ExhaustiveOptions {
     /// The maximum number of ultimate models to list (`--max-models`).
     pub max_models: usize,
@@ -61,7 +62,7 @@ pub(crate) const LARGE_SEARCH: usize = 1 << 18;
 
 /// The ways to search all runs. Each falls back on the next one. The first two are the *searches on
 /// tables*, so called because they evaluate each local step once and keep the result in a table.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum Algorithm {
     /// [`explorer::safety`], for `never` properties only.
     Safety,
@@ -95,7 +96,7 @@ pub(crate) enum TaskEnd {
 }
 
 /// What a task is for.
-#[derive(Debug, Clone, Copy)]
+#[derive(Debug, Clone, Copy, Serialize, Deserialize)]
 pub(crate) enum TaskAim {
     /// Deciding this many open goals of the problem.
     Verdict { goal_count: usize },

@@ -13,7 +13,8 @@
 //! | [`facts`] | Enumerates the choices of the `maybe` facts. |
 //! | [`sampler`] | Chooses valuations, and keeps track of what their cases cover. |
 //! | [`instance`] | Reads the program for a valuation, and adds the logs. |
-//! | [`mod@search`] | Searches these programs, in parallel. |
+//! | [`mod@search`] | Adds one case after another to the answer. |
+//! | [`units`] | Searches the program for one valuation, on any thread or machine. |
 //! | [`summary`] | Merges and simplifies the conditions for the answer. |
 
 mod facts;
@@ -21,10 +22,12 @@ mod instance;
 mod sampler;
 mod search;
 mod summary;
+mod units;
 
 use self::search::{CaseSearch, SampleSearcher};
 use crate::answer::{ProblemAnswer, RuntimeFailure, Scope, Verdict};
 use crate::family::{CaseWatcher, Family};
+use crate::parallel::with_queue;
 use crate::plan::{JobMethod, Plan, StopCondition, WorkClock};
 use crate::problem::{Goals, InputDomain, Problem};
 use crate::read::ReadResult;
@@ -43,6 +46,8 @@ use semantics::budget::{Bound, Budget};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 use summary::Summary;
+pub use units::CaseUnit;
+use units::CaseWork;
 
 /// The maximum number of excluded cases that [`first_allowed`] skips, since it delays the answer of
 /// a theorem.
@@ -209,16 +214,17 @@ pub fn search(
     watcher: &mut dyn CaseWatcher,
 ) -> Result<ValuationsAnswer, ValuationsError> {
     let program = with_typed_stand_ins(open);
-    let problem =
-        Problem { goals, inputs: InputDomain::Unknown, ..Problem::new(&program, &open.analysis) };
+    let problem = problem_for_all_values(open, &program, goals);
     if let Some(answer) = decide_without_cases(open, &problem, plan, WorkClock::default(), budget) {
         // Without any valuation, the answer would be vacuous.
         first_allowed(open, |_| true, budget)?;
         return Ok(answer);
     }
 
-    let mut search = CaseSearch::new(open, admits, &problem, plan, budget, watcher);
-    let mut large_case = search.decide_small_cases()?;
+    let work = CaseWork { open, admits, problem: &problem, plan };
+    let workers = watcher.remote_workers();
+    let mut search = CaseSearch::new(work, budget, watcher);
+    let large_case = with_queue(&work, budget, &workers, |queue| search.decide_small_cases(queue))?;
 
     // A search with logs cannot use the prover, so that gets its turn before the large cases do.
     let after_search = WorkClock { work: 0, has_ended: true };
@@ -229,14 +235,22 @@ pub fn search(
         return Ok(answer);
     }
 
-    while let Some(sample) = large_case {
-        search.decide_large_case(sample)?;
-        large_case = search.decide_small_cases()?;
+    if let Some(sample) = large_case {
+        with_queue(&work, budget, &workers, |queue| search.decide_remaining_cases(sample, queue))?;
     }
     if search.cases.is_empty() && search.sampler.bound.is_none() {
         return Err(ValuationsError::without_valuations(open, search.first_exclusion));
     }
     Ok(conclude(open, search, &problem, plan, budget))
+}
+
+/// `program` is the result of [`with_typed_stand_ins`].
+fn problem_for_all_values<'p>(
+    open: &'p OpenProgram,
+    program: &'p Program,
+    goals: Goals,
+) -> Problem<'p> {
+    Problem { goals, inputs: InputDomain::Unknown, ..Problem::new(program, &open.analysis) }
 }
 
 /// Returns the program with a negative number for each unknown integer, and a new symbol for the

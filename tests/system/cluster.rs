@@ -2,6 +2,8 @@
 //! single process.
 #![cfg(feature = "timely")]
 
+mod independent_work;
+
 use cli::commands::test::collect_programs;
 use serde_json::Value;
 use std::io::Write as _;
@@ -19,7 +21,7 @@ use tempfile::NamedTempFile;
 fn corpus() -> Vec<PathBuf> {
     let mut files = Vec::new();
     collect_programs(&root().join("benchmarks/programs"), &mut files).expect("a readable corpus");
-    // A program with unknown inputs has many cases, and these are not distributed.
+    // A program with unknown inputs has many cases, which `independent_work` tests.
     files.retain(|file| !file.components().any(|part| part.as_os_str() == "unknown"));
     assert!(files.len() >= 40, "the corpus has {} programs", files.len());
     files

@@ -8,6 +8,7 @@
 
 pub(super) mod show;
 mod sizes;
+mod units;
 
 use crate::commands::Exit;
 use crate::session::Session;
@@ -23,7 +24,9 @@ use search::explore::SearchProgress;
 use semantics::budget::Budget;
 use show::{set_fallback, show};
 use std::path::PathBuf;
+use units::UnitServer;
 use verify::family::{CaseWatcher, expect_program};
+use verify::parallel::{RemoteWorkers, UnitUpdate};
 use verify::read::{Model, ReadResult};
 use verify::scheduler::{SchedulerContext, decide_in};
 use verify::{Plan, Problem, ProblemAnswer};
@@ -31,6 +34,7 @@ use watershed::check::sizes::SizeSweep;
 use watershed::check::{CheckCase, CheckCommand};
 use watershed::decide::Host;
 use watershed::error::both;
+use watershed::load::LoadedProgram;
 use watershed::{Checker, Error};
 
 /// The arguments of `watershed check`.
@@ -162,14 +166,13 @@ impl<'a> CheckRequest<'a> {
     pub fn run(&self, session: &mut Session) -> Result<Exit, Error> {
         let subject = session.accept(self.checker.load()?)?;
         let has_unknown_inputs = subject.open.is_some();
-        if has_unknown_inputs && self.needs_single_search() {
-            let message =
-                "`--checkpoint`, `--workers` and `--processes` need values for the unknown inputs";
+        if has_unknown_inputs && self.question.checkpoint.is_enabled() {
+            let message = "`--checkpoint` needs values for the unknown inputs";
             let help = "give the values with `--valuation`";
             return Err(Diagnostic::new(codes::NOT_SYMBOLIC, message).help(help).into());
         }
 
-        let backend = match self.start_backend(&subject.model, session)? {
+        let backend = match self.start_backend(&subject, &self.checker, session)? {
             ProcessRole::Leader(backend) => backend,
             ProcessRole::Finished(exit) => return Ok(exit),
         };
@@ -182,11 +185,6 @@ impl<'a> CheckRequest<'a> {
         result
     }
 
-    /// Returns whether the search is saved or distributed, which works only for a single instance.
-    fn needs_single_search(&self) -> bool {
-        self.question.checkpoint.is_enabled() || self.topology.is_some()
-    }
-
     /// Reports warnings. If `--const` has a range, leaves out those that earlier values had too.
     fn warn(&self, sources: &SourceMap, mut warnings: Vec<Diagnostic>, session: &mut Session) {
         if let Some(sizes) = &self.sizes {
@@ -195,8 +193,16 @@ impl<'a> CheckRequest<'a> {
         session.report(sources, &warnings);
     }
 
-    /// Opens the checkpoint or joins the other processes, if the options ask for that.
-    fn start_backend(&self, model: &Model, session: &mut Session) -> Result<ProcessRole, Error> {
+    /// Opens the checkpoint or joins the other processes, if the options ask for that. If `--const`
+    /// has a range, `base` is the checker without a value for it.
+    fn start_backend(
+        &self,
+        subject: &LoadedProgram,
+        base: &Checker,
+        session: &mut Session,
+    ) -> Result<ProcessRole, Error> {
+        let model = &subject.model;
+
         // A key has the settings that must match in order to resume or share a search. The only
         // limit among them is `max_facts`, because it changes what a local step derives.
         let command = self.command.name();
@@ -204,15 +210,40 @@ impl<'a> CheckRequest<'a> {
         let plan = self.checker.plan(self.plan);
         let goals = self.checker.problem(model)?.goals;
         let checkpoint_key = format!("{command} {goals:?} {plan:?} {max_facts}");
-        let cluster_key =
-            format!("{command} {:?} {} {max_facts}", plan.max_method, plan.search.reductions);
 
         let checkpoints =
             self.question.checkpoint.open(&checkpoint_key, model, self.topology.is_some())?;
         session.output().checkpoints.clone_from(&checkpoints);
-        match &self.topology {
-            Some(topology) => join(topology, model, &cluster_key, &self.budget, session),
-            None => Ok(ProcessRole::Leader(SearchBackend::Local(checkpoints))),
+        let Some(topology) = &self.topology else {
+            return Ok(ProcessRole::Leader(SearchBackend::Local(checkpoints)));
+        };
+
+        let server = UnitServer {
+            checker: base.clone(),
+            plan: self.plan,
+            open: subject.open.clone(),
+            goals,
+        };
+        let ranges = self.sizes.as_ref().map(SizeSweep::ranges);
+        let cluster_key = format!("{checkpoint_key} {ranges:?} {}", server.settings());
+        let handler = move |request: &[u8], budget: &Budget| server.reply(request, budget);
+        join(topology, model, &cluster_key, handler, &self.budget, session)
+    }
+
+    /// Hands the answer so far to the watchdog, and its open goals to the progress line.
+    fn set_interim(&self, model: &Model, answer: &ProblemAnswer, session: &Session) {
+        let open = answer.goals.iter().filter(|&goal| answer.known.status(goal).is_open());
+        session.set_open_goals(&model.program, open);
+
+        let files = self.program.names();
+        let shell_words = self.program.shell_words();
+        let Model { sources, program, analysis } = model;
+        let case =
+            CheckCase::new(self.command, &files, &shell_words, sources, program, analysis, answer);
+
+        // One size that holds says nothing about the rest of a range.
+        if self.sizes.is_none() || !case.is_verified() {
+            set_fallback(self, &case, session);
         }
     }
 }
@@ -233,6 +264,17 @@ impl<'a> CommandHost<'a> {
         session: &'a mut Session,
     ) -> Self {
         CommandHost { request, show_progress: session.progress(), session, backend }
+    }
+
+    /// Handles an update from another thread, which is checking `model`.
+    fn update(&mut self, model: &Model, update: UnitUpdate) {
+        match update {
+            UnitUpdate::Progress(progress) => self.progress(progress),
+            UnitUpdate::Interim(answer) => self.request.set_interim(model, &answer, self.session),
+            UnitUpdate::Counterexample(answer, valuation, read) => {
+                self.counterexample(&answer, &valuation, &read);
+            }
+        }
     }
 
     /// Drops `show_progress`, which removes the progress line so that the answer can be printed,
@@ -265,6 +307,10 @@ impl CaseWatcher for CommandHost<'_> {
         );
         set_fallback(self.request, &case, self.session);
     }
+
+    fn remote_workers(&mut self) -> RemoteWorkers {
+        self.backend.storage().remote_workers()
+    }
 }
 
 impl Host for CommandHost<'_> {
@@ -278,26 +324,8 @@ impl Host for CommandHost<'_> {
         let CommandHost { request, session, show_progress, backend } = self;
         let checkpoints = session.output().checkpoints.clone();
 
-        let files = request.program.names();
-        let shell_words = request.program.shell_words();
         session.set_open_goals(&problem.program, problem.goals.iter());
-        let on_interim = &mut |answer: &ProblemAnswer| {
-            let open = problem.goals.iter().filter(|&goal| answer.known.status(goal).is_open());
-            session.set_open_goals(&problem.program, open);
-            let case = CheckCase::new(
-                request.command,
-                &files,
-                &shell_words,
-                &model.sources,
-                &model.program,
-                &model.analysis,
-                answer,
-            );
-            // One size that holds says nothing about the rest of a range.
-            if request.sizes.is_none() || !case.is_verified() {
-                set_fallback(request, &case, session);
-            }
-        };
+        let on_interim = &mut |answer: &ProblemAnswer| request.set_interim(model, answer, session);
         let context = SchedulerContext {
             budget,
             storage: backend.storage(),

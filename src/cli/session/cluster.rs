@@ -26,8 +26,8 @@ pub struct ClusterOptions {
     /// Number of workers in each process [default: 1]
     #[arg(long, value_name = "N", allow_hyphen_values = true)]
     workers: Option<String>,
-    /// Number of processes, which add memory but no speed. Start each with the same program and
-    /// options [default: 1]
+    /// Number of processes, which add memory, and share sizes, cases, keys and random runs. Start
+    /// each with the same program and options [default: 1]
     #[arg(long, value_name = "N", allow_hyphen_values = true)]
     processes: Option<String>,
     /// Zero-based index of this process. Process 0 prints the answer [default: 0]
@@ -217,6 +217,7 @@ pub fn join(
     _: &Topology,
     _: &verify::read::Model,
     _: &str,
+    _: impl Fn(&[u8], &semantics::budget::Budget) -> Option<Vec<u8>>,
     _: &semantics::budget::Budget,
     _: &mut super::Session,
 ) -> Result<ProcessRole, Error> {

@@ -53,3 +53,22 @@ impl Callable for OperandLog {
         Ok(arguments[0])
     }
 }
+
+/// Serializes an optional log, and fails if there is one, because the copy would record nothing.
+pub(super) mod absent {
+    use super::{Arc, OperandLog};
+    use serde::{Deserialize, Deserializer, Serializer};
+
+    type Log = Option<Arc<OperandLog>>;
+
+    pub fn serialize<S: Serializer>(log: &Log, serializer: S) -> Result<S::Ok, S::Error> {
+        match log {
+            Some(_) => Err(serde::ser::Error::custom("cannot serialize a log of operands")),
+            None => serializer.serialize_unit(),
+        }
+    }
+
+    pub fn deserialize<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Log, D::Error> {
+        <()>::deserialize(deserializer).map(|()| None)
+    }
+}

@@ -107,7 +107,7 @@ pub struct Aggregate {
     /// The variables that distinguish tuples with the same value of `variable`. Often empty.
     pub keys: Vec<VariableId>,
     /// Where [`super::scalar::aggregate_group`] records each group, if path conditions need that.
-    #[serde(skip)]
+    #[serde(with = "super::operand_log::absent")]
     pub log: Option<Arc<OperandLog>>,
 }
 

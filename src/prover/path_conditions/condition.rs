@@ -7,11 +7,12 @@ use super::domain::{Domain, FIRST_SYMBOL_PLACE, encode_integer};
 use super::term::{Factor, LinearSum, Term};
 use dedalus::program::rule::{BinaryOperator, Comparator};
 use num_integer::Integer;
+use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 /// How a sum relates to its bound.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub(super) enum BoundKind {
     AtLeast,
     AtMost,
@@ -21,7 +22,7 @@ pub(super) enum BoundKind {
 use BoundKind::{AtLeast, AtMost, Except};
 
 /// One conjunct of a path condition. An equation consists of two.
-#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub(super) struct Constraint {
     /// Its first coefficient is positive, and its coefficients have no common divisor.
     pub sum: LinearSum,
@@ -194,8 +195,8 @@ impl ConditionBuilder {
 }
 
 /// A condition on the unknown constants. The default is true of all values, and clones are cheap.
-#[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub struct PathCondition(pub(super) Arc<[Constraint]>);
+#[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct PathCondition(#[serde(with = "super::term::shared")] pub(super) Arc<[Constraint]>);
 
 impl PathCondition {
     pub(super) fn new(constraints: impl IntoIterator<Item = Constraint>) -> Self {

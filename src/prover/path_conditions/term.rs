@@ -7,6 +7,7 @@
 use super::domain::{encode_arithmetic, encode_integer, unknown_constant};
 use dedalus::program::rule::BinaryOperator::{self, Add, Divide, Multiply, Remainder, Subtract};
 use itertools::Itertools;
+use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -15,23 +16,50 @@ use std::sync::Arc;
 const MAX_COEFFICIENT: i128 = 1 << 40;
 
 /// What a coefficient multiplies.
-#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub(super) enum Factor {
     /// The unknown constant with this number.
     Unknown(usize),
     /// An operation that is not linear, such as `?x * ?y` or `?x / 2`.
-    Operation(BinaryOperator, Arc<Term>, Arc<Term>),
+    Operation(
+        BinaryOperator,
+        #[serde(with = "shared")] Arc<Term>,
+        #[serde(with = "shared")] Arc<Term>,
+    ),
 }
 
 /// A sum of factors, each with a coefficient other than 0.
-#[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub(super) struct LinearSum(pub BTreeMap<Factor, i128>);
 
 /// The value `sum + offset`.
-#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub(super) struct Term {
     pub sum: LinearSum,
     pub offset: i128,
+}
+
+/// Serializes the contents of an [`Arc`].
+pub(super) mod shared {
+    use serde::{Deserialize, Deserializer, Serialize, Serializer};
+    use std::sync::Arc;
+
+    pub fn serialize<T, S>(value: &Arc<T>, serializer: S) -> Result<S::Ok, S::Error>
+    where
+        T: Serialize + ?Sized,
+        S: Serializer,
+    {
+        T::serialize(value, serializer)
+    }
+
+    pub fn deserialize<'de, T, D>(deserializer: D) -> Result<Arc<T>, D::Error>
+    where
+        T: ?Sized,
+        Box<T>: Deserialize<'de>,
+        D: Deserializer<'de>,
+    {
+        Box::<T>::deserialize(deserializer).map(Arc::from)
+    }
 }
 
 /// Applies an operator, or returns `None` beyond 128 bits. Like the solver's, this division by zero

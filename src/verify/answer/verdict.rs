@@ -5,10 +5,12 @@ use crate::problem::{InputDomain, Problem};
 use analysis::Theorem;
 use schemars::JsonSchema;
 use semantics::budget::{Bound, Budget};
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 /// The answer to the questions that a program asks (semantics §3).
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, JsonSchema)]
+#[derive(
+    Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, JsonSchema,
+)]
 #[serde(rename_all = "kebab-case")]
 pub enum Verdict {
     /// All fair runs have the same ultimate model, and every property holds.

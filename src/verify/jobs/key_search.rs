@@ -4,18 +4,21 @@
 //! Each part may do the work of a request. One that needs more starts over when the job is due
 //! again, whereas the results of the others are kept.
 
+pub(super) mod parts;
+
 use super::lead_search::{LEAD_SEARCH, justifies_early_end};
 use crate::knowledge::{Evidence, KnownStatus, StopReason, UltimateModel};
+use crate::parallel::remote::is_self_contained;
+use crate::parallel::{UnitUpdate, with_queue};
+use crate::plan::JobKind;
 use crate::plan::job::{Job, JobReport, JobRequest, JobResult, Resources};
-use crate::plan::{JobKind, Plan};
-use crate::problem::Problem;
-use crate::scheduler::{SchedulerContext, search_without_replay};
 use crate::simplify::keys::{self, Part, lift};
 use crate::task::Task;
 use dedalus::program::{Feature, Program};
+use parts::{PartResult, PartSearches, PartSummary};
+use search::explore::SearchProgress;
 use semantics::budget::{Bound, Budget};
-use semantics::threads::Threads;
-use tracing::{info, info_span};
+use tracing::info;
 
 /// [`keys::split`] tests the features of the task, which has fewer than the problem.
 pub const KEY_SEARCH: JobKind =
@@ -33,7 +36,7 @@ struct KeySearch {
     /// The parts that still need a search. None are left if the job has given up.
     open: Vec<Part>,
     /// The parts in which all goals hold.
-    verified: Vec<(Part, Evidence)>,
+    verified: Vec<(Part, PartSummary)>,
 }
 
 impl Job<'_> for KeySearch {
@@ -46,25 +49,33 @@ impl Job<'_> for KeySearch {
         !self.open.is_empty()
     }
 
-    fn advance(&mut self, request: &JobRequest<'_, '_>, _: &mut Resources<'_>) -> JobReport {
+    fn advance(
+        &mut self,
+        request: &JobRequest<'_, '_>,
+        resources: &mut Resources<'_>,
+    ) -> JobReport {
         let Some(task) = request.task else { return JobReport::default() };
         let mut work = 0;
 
         for wave_size in [PILOT_PARTS, usize::MAX] {
             let wave: Vec<Part> = self.open.drain(..wave_size.min(self.open.len())).collect();
-            let results = search_parts(&wave, task, request);
-            work +=
-                results.iter().map(|result| result.statistics.local_steps as usize).sum::<usize>();
+            let results = search_parts(&wave, task, request, resources);
 
             let mut unfinished = Vec::new();
-            for (part, evidence) in wave.into_iter().zip(results) {
-                if is_verified(&evidence, task) {
-                    self.verified.push((part, evidence));
-                } else if needs_more_work(&evidence) {
-                    unfinished.push(part);
+            for (part, result) in wave.into_iter().zip(results) {
+                let summary = match result {
+                    Ok(summary) => summary,
+                    Err(evidence) => {
+                        self.open.clear();
+                        work += evidence.statistics.local_steps as usize;
+                        return JobReport::new(refutation(&evidence, task), work);
+                    }
+                };
+                work += summary.statistics.local_steps as usize;
+                if summary.is_verified {
+                    self.verified.push((part, summary));
                 } else {
-                    self.open.clear();
-                    return JobReport::new(refutation(&evidence, task), work);
+                    unfinished.push(part);
                 }
             }
             if !unfinished.is_empty() {
@@ -80,14 +91,18 @@ impl Job<'_> for KeySearch {
 
 /// Returns whether results for the parts would tell all that a task asks.
 fn can_use_parts(task: &Task<'_>) -> bool {
-    let splits = task.simplifications.iter().filter(|&&name| name == keys::NAME).count();
     let lacks_models = task.options.lists_all_models() && !has_single_model(task);
 
     // Like persistent sets, the parts leave out the interleavings of independent steps.
     task.options.reductions.persistent
         && task.wanted_run.is_none()
-        && splits < MAX_SPLITS
+        && split_count(task) < MAX_SPLITS
         && !lacks_models
+}
+
+/// Returns how often the original program was split by keys to get that of a task.
+fn split_count(task: &Task<'_>) -> usize {
+    task.simplifications.iter().filter(|&&name| name == keys::NAME).count()
 }
 
 /// Returns whether confluence means that all runs have the same ultimate model.
@@ -96,30 +111,39 @@ fn has_single_model(task: &Task<'_>) -> bool {
     task.choices.is_none() && !program.has(Feature::Inputs) && program.faults.crashes == 0
 }
 
-/// Searches the parts in parallel, each with all the searches of the plan.
-fn search_parts(parts: &[Part], task: &Task<'_>, request: &JobRequest<'_, '_>) -> Vec<Evidence> {
-    let mut task = task.clone();
-    task.simplifications.push(keys::NAME);
-    task.budget = Budget {
-        max_states: task.budget.max_states,
-        threads: Threads::default(),
-        ..request.limits()
-    };
+/// Searches the parts in parallel. Returns a result for each, unless an error ends the list.
+fn search_parts(
+    parts: &[Part],
+    task: &Task<'_>,
+    request: &JobRequest<'_, '_>,
+    resources: &mut Resources<'_>,
+) -> Vec<PartResult> {
+    let searches = PartSearches { parts, task, plan: request.plan };
+    let budget = Budget { max_states: task.budget.max_states, ..request.limits() };
 
-    let plan = request.plan;
-    let mut results = vec![Evidence::default(); parts.len()];
-    request.budget.threads.share(&mut results, |index, result| {
-        *result = search_part(Task { program: &parts[index].program, ..task.clone() }, plan);
-    });
-    results
+    with_queue(&searches, &budget, &resources.storage.remote_workers(), |queue| {
+        if is_self_contained(task.program) {
+            (0..parts.len()).for_each(|index| queue.offer(index));
+        }
+
+        let mut results = Vec::new();
+        let mut earlier = request.lead.progress;
+        for index in 0..parts.len() {
+            results.push(queue.take(&index, &mut |update| show(update, earlier, resources)));
+            let Ok(PartSummary { statistics, .. }) = &results[index] else { break };
+            earlier = earlier.after(statistics.states, statistics.transitions);
+        }
+        results
+    })
 }
 
-fn search_part(task: Task<'_>, plan: Plan) -> Evidence {
-    let _span = info_span!("part").entered();
-    let analysis = analysis::analyze(task.program);
-    let problem = Problem::new(task.program, &analysis);
-    let budget = task.budget.clone();
-    search_without_replay(&problem, plan, Some(task), SchedulerContext::new(&budget, &mut |_| ()))
+/// Shows the progress of a part, added to that of the `earlier` searches.
+fn show(update: UnitUpdate, earlier: SearchProgress, resources: &mut Resources<'_>) {
+    if let UnitUpdate::Progress(progress) = update {
+        // A violation in a part need not be one in the program.
+        let progress = SearchProgress { violates_invariant: false, ..progress };
+        (resources.watch)(progress.after(earlier.states, earlier.transitions));
+    }
 }
 
 fn is_verified(evidence: &Evidence, task: &Task<'_>) -> bool {
@@ -150,7 +174,7 @@ fn refutation(of_part: &Evidence, task: &Task<'_>) -> JobResult {
 }
 
 /// Returns the evidence about a task whose parts are all verified.
-fn combine(parts: &[(Part, Evidence)], task: &Task<'_>) -> Evidence {
+fn combine(parts: &[(Part, PartSummary)], task: &Task<'_>) -> Evidence {
     let mut evidence = Evidence::open(task.program);
     evidence.properties.fill(KnownStatus::EXPLORED);
     evidence.outcome = KnownStatus::EXPLORED;
@@ -159,8 +183,7 @@ fn combine(parts: &[(Part, Evidence)], task: &Task<'_>) -> Evidence {
     }
 
     // A fact that inputs or choices can change in a part may still be certain in the program.
-    let is_exact = |of_part: &Evidence| of_part.certain.is_some() && of_part.chosen.is_empty();
-    if !parts.iter().all(|(_, of_part)| is_exact(of_part)) {
+    if parts.iter().any(|(_, of_part)| of_part.certain.is_none()) {
         return evidence;
     }
 

@@ -6,9 +6,11 @@
 //! each search that is not tiny, and more if a limit ends it. They prove `diffluent` and
 //! `violated` like any other runs. If they show nothing, the answer does not use them.
 
+pub(super) mod batches;
+
 use crate::knowledge::{DivergentRuns, Evidence, KnownStatus, UltimateModel};
 use crate::plan::job::{Job, JobReport, JobRequest, JobResult, Resources};
-use crate::plan::{JobKind, JobMethod};
+use crate::plan::{JobKind, JobMethod, StopCondition};
 use crate::problem::{Goal, Goals, InputDomain};
 use crate::simplify::choice::with_choices_as_outputs;
 use crate::simplify::slice::slice_for_invariants;
@@ -16,6 +18,7 @@ use crate::task::{LARGE_SEARCH, ProgramArena};
 use dedalus::program::{LocatedFact, Program};
 use dedalus::schedule::Schedule;
 use explorer::simulation::{SampledOutcome, Sampler, supports};
+use semantics::budget::Budget;
 use std::collections::{BTreeMap, BTreeSet};
 
 pub const SIMULATION: JobKind = JobKind {
@@ -31,24 +34,18 @@ struct SimulationJob<'d> {
     runs: Option<RandomRuns<'d>>,
 }
 
-impl Job<'_> for SimulationJob<'_> {
+impl<'d> Job<'d> for SimulationJob<'d> {
     fn is_ready(&mut self, request: &JobRequest<'_, '_>) -> bool {
         !wanted_goals(request).is_empty() && request.problem.has_instance()
     }
 
-    fn advance(&mut self, request: &JobRequest<'_, '_>, _: &mut Resources<'_>) -> JobReport {
-        let program = &*request.problem.program;
-        let wanted = wanted_goals(request);
-        let runs = self.runs.get_or_insert_with(|| RandomRuns::new(request, self.programs));
+    fn advance(&mut self, request: &JobRequest<'_, 'd>, _: &mut Resources<'_>) -> JobReport {
+        let runs = self.runs.get_or_insert_with(|| {
+            let program = &request.problem.program;
+            RandomRuns::new(program, request.open_goals(), request.budget, self.programs)
+        });
         let work_before = runs.sampler.work();
-
-        let properties = runs.simulate(&wanted, request);
-        let about_outcome = if wanted.outcome {
-            find_divergence(program, &mut runs.sampler)
-        } else {
-            Evidence::default()
-        };
-        let evidence = Evidence { properties, ..about_outcome }.widen(&runs.goals, program);
+        let evidence = runs.advance(&wanted_goals(request), request.work, request.plan.until);
         JobReport::new(JobResult::Evidence(evidence), runs.sampler.work() - work_before)
     }
 }
@@ -70,6 +67,7 @@ fn wanted_goals(request: &JobRequest<'_, '_>) -> Goals {
 
 /// A simulation that continues from one request to the next.
 struct RandomRuns<'d> {
+    program: &'d Program,
     /// The goals that were open when the runs began. The sampler's program has only these.
     goals: Goals,
     sampler: Sampler<'d>,
@@ -78,24 +76,35 @@ struct RandomRuns<'d> {
 }
 
 impl<'d> RandomRuns<'d> {
-    fn new(request: &JobRequest<'_, '_>, programs: &'d ProgramArena) -> Self {
-        let goals = request.open_goals();
-        let narrowed = goals.narrow(&request.problem.program);
+    fn new(
+        program: &'d Program,
+        goals: Goals,
+        budget: &Budget,
+        programs: &'d ProgramArena,
+    ) -> Self {
+        let narrowed = goals.narrow(program);
         let simulated =
             slice_for_invariants(&narrowed).unwrap_or_else(|| with_choices_as_outputs(&narrowed));
-        let sampler = Sampler::new(programs.alloc(simulated), request.budget);
-        RandomRuns { goals, sampler, allowed_work: 0 }
+        let sampler = Sampler::new(programs.alloc(simulated), budget);
+        RandomRuns { program, goals, sampler, allowed_work: 0 }
+    }
+
+    /// Does up to `work` more units of work, and returns what the runs show about the wanted goals.
+    fn advance(&mut self, wanted: &Goals, work: usize, until: StopCondition) -> Evidence {
+        self.allowed_work += work;
+        let properties = self.simulate(wanted, until);
+        let about_outcome = if wanted.outcome {
+            find_divergence(self.program, &mut self.sampler)
+        } else {
+            Evidence::default()
+        };
+        Evidence { properties, ..about_outcome }.widen(&self.goals, self.program)
     }
 
     /// Takes runs until the work is used up or no more are needed. Returns the status of each
     /// property of [`Self::goals`]. The outcomes of the runs stay in the sampler.
-    fn simulate(
-        &mut self,
-        wanted: &Goals,
-        request: &JobRequest<'_, '_>,
-    ) -> Vec<KnownStatus<Schedule>> {
-        let RandomRuns { goals, sampler, allowed_work } = self;
-        *allowed_work += request.work;
+    fn simulate(&mut self, wanted: &Goals, until: StopCondition) -> Vec<KnownStatus<Schedule>> {
+        let RandomRuns { program, goals, sampler, allowed_work } = self;
         sampler.seeks_violation =
             goals.properties.iter().map(|index| wanted.properties.contains(index)).collect();
         sampler.collects_outcomes = wanted.outcome;
@@ -112,11 +121,11 @@ impl<'d> RandomRuns<'d> {
                 statuses[position] = KnownStatus::Fails(schedule);
                 // For `reachable`, the run is an example, and not a reason to stop.
                 let goal = Goal::Property(goals.properties[position]);
-                if !goal.is_reachability(&request.problem.program) {
+                if !goal.is_reachability(program) {
                     has_violation = true;
                 }
             }
-            if has_violation && request.plan.until.stops_at_violation() {
+            if has_violation && until.stops_at_violation() {
                 break;
             }
         }

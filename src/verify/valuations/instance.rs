@@ -14,9 +14,10 @@ use prover::path_conditions::tracer::Tracer;
 use semantics::assumptions::{Breach, first_breach};
 use semantics::budget::{Bound, Budget};
 use semantics::eval::EvalError;
+use serde::{Deserialize, Serialize};
 
 /// A valuation, in the form in which the solver chooses it.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Sample {
     /// For each fact of [`OpenProgram::distinct`], whether it is present.
     pub is_present: Vec<bool>,

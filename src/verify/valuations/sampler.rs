@@ -144,6 +144,16 @@ impl<'s> Sampler<'s> {
         Some(Sample { is_present, point })
     }
 
+    /// Returns the postponed samples, in the order of [`Self::next_postponed`].
+    pub fn postponed(&self) -> impl Iterator<Item = Sample> {
+        let mut remaining = BTreeMap::new();
+        self.postponed.iter().filter_map(move |is_present| {
+            let of_choice = &self.coverage[is_present].postponed;
+            let (point, _) = remaining.entry(is_present).or_insert(of_choice.iter()).next()?;
+            Some(Sample { is_present: is_present.clone(), point: point.clone() })
+        })
+    }
+
     /// Returns whether a sample of the current batch lies in the case of an earlier one.
     pub fn is_covered(&self, sample: &Sample) -> bool {
         let Coverage { closed, postponed, .. } = &self.coverage[&sample.is_present];

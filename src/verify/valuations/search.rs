@@ -3,26 +3,25 @@
 //! Each sample first gets a short search, in parallel with the others of its batch. The results are
 //! then accepted in the order of the batch, as if there were one thread. A case that needs more
 //! work is postponed until the small ones are decided, because one of them may have a
-//! counterexample.
+//! counterexample. The postponed cases are searched in parallel too.
 
 use super::facts::FactChoices;
 use super::instance::{Admission, Sample, TracedInstance};
 use super::sampler::Sampler;
+use super::units::{CaseResult, CaseSummary, CaseUnit, CaseWork};
 use super::{DecidedCase, ValuationsError};
 use crate::answer::{Basis, ProblemAnswer, Verdict};
 use crate::family::{CaseWatcher, Family};
-use crate::plan::Plan;
-use crate::problem::Problem;
+use crate::parallel::WorkQueue;
 use crate::read::open::OpenProgram;
 use dedalus::diagnostic::Diagnostic;
 use dedalus::program::Program;
 use prover::path_conditions::condition::PathCondition;
 use semantics::budget::{Bound, Budget};
-use semantics::threads::Threads;
 use tracing::info;
 
-/// The maximum number of transitions of a short search.
-const SHORT_SEARCH: usize = 1 << 16;
+/// The maximum number of postponed cases on which others may work ahead.
+const MAX_AHEAD: usize = 256;
 
 /// We give up after this many cases have reached a limit of the user, since more would hardly help.
 const MAX_OVERSIZED: usize = 64;
@@ -75,12 +74,11 @@ impl SampleSearcher<'_> {
 
 pub(super) struct CaseSearch<'s> {
     open: &'s OpenProgram,
-    admits: fn(&Program) -> bool,
-    plan: Plan,
     /// The user's limits, which apply to each case.
     budget: &'s Budget,
     watcher: &'s mut dyn CaseWatcher,
-    has_several_choices: bool,
+    /// Whether there is only one choice of the `maybe` facts, and no sample was searched yet.
+    may_have_one_case: bool,
 
     pub family: Family<'s>,
     pub sampler: Sampler<'s>,
@@ -95,22 +93,14 @@ pub(super) struct CaseSearch<'s> {
 }
 
 impl<'s> CaseSearch<'s> {
-    pub fn new(
-        open: &'s OpenProgram,
-        admits: fn(&Program) -> bool,
-        problem: &'s Problem<'s>,
-        plan: Plan,
-        budget: &'s Budget,
-        watcher: &'s mut dyn CaseWatcher,
-    ) -> Self {
+    pub fn new(work: CaseWork<'s>, budget: &'s Budget, watcher: &'s mut dyn CaseWatcher) -> Self {
+        let CaseWork { open, problem, plan, .. } = work;
         let choices = FactChoices::for_runs(open);
         CaseSearch {
             open,
-            admits,
-            plan,
             budget,
             watcher,
-            has_several_choices: choices.has_several(),
+            may_have_one_case: !choices.has_several(),
             family: Family::new(problem, plan, budget),
             sampler: Sampler::new(open, choices, budget),
             cases: Vec::new(),
@@ -123,123 +113,128 @@ impl<'s> CaseSearch<'s> {
 
     /// Decides cases until only large ones are left, and returns the sample of the next of those.
     /// Returns `None` if no further case is needed.
-    pub fn decide_small_cases(&mut self) -> Result<Option<Sample>, ValuationsError> {
+    pub fn decide_small_cases(
+        &mut self,
+        queue: &mut WorkQueue<'_, '_, CaseWork<'s>>,
+    ) -> Result<Option<Sample>, ValuationsError> {
         while !self.has_stopped {
             let batch = self.sampler.next_batch();
             if batch.is_empty() {
                 return Ok(self.sampler.next_postponed());
             }
-            self.decide_batch(batch)?;
+            self.decide_batch(batch, queue)?;
         }
         Ok(None)
     }
 
-    pub fn decide_large_case(&mut self, sample: Sample) -> Result<(), ValuationsError> {
-        let searched = self.search_here(TracedInstance::new(self.open, sample)?, self.budget)?;
-        self.close(searched);
-        Ok(())
-    }
-
-    fn decide_batch(&mut self, batch: Vec<Sample>) -> Result<(), ValuationsError> {
-        let mut remaining = batch.into_iter();
-        while !self.has_stopped {
-            let uncovered = remaining.by_ref().filter(|sample| !self.sampler.is_covered(sample));
-            let samples: Vec<Sample> = uncovered.take(self.budget.threads.count()).collect();
-            match &samples[..] {
-                [] => break,
-                [sample] => self.decide_alone(sample.clone())?,
-                _ => self.decide_in_parallel(&samples)?,
-            }
-        }
-        Ok(())
-    }
-
-    fn decide_alone(&mut self, sample: Sample) -> Result<(), ValuationsError> {
-        let instance = TracedInstance::new(self.open, sample)?;
-        let is_only_case = !self.has_several_choices
-            && !instance.tracer.has_logs()
-            && instance.condition(self.budget).is_trivial();
-        if is_only_case {
-            let searched = self.search_here(instance, self.budget)?;
-            self.close(searched);
-            return Ok(());
-        }
-
-        let searched = self.search_here(instance, &self.short_budget())?;
-        self.accept_short_search(searched)
-    }
-
-    fn decide_in_parallel(&mut self, samples: &[Sample]) -> Result<(), ValuationsError> {
-        let open = self.open;
-        let searcher = SampleSearcher { open, family: &self.family, admits: self.admits };
-        let budget = self.short_budget();
-        let mut results = Vec::from_iter(samples.iter().map(|_| None));
-        self.budget.threads.share(&mut results, |index, result| {
-            let instance = TracedInstance::new(open, samples[index].clone());
-            *result = Some(instance.and_then(|new| searcher.search(new, &budget, &mut |_| ())));
-        });
-
-        for (sample, result) in samples.iter().zip(results.into_iter().flatten()) {
-            // A single thread would not have searched such a sample.
-            if self.has_stopped || self.sampler.is_covered(sample) {
-                continue;
-            }
-            let searched = result?;
-            if let Some(answer) = &searched.answer {
-                let TracedInstance { text, read, .. } = &searched.instance;
-                self.family.announce(answer, text, read, self.watcher);
-            }
-            self.accept_short_search(searched)?;
-        }
-        Ok(())
-    }
-
-    fn short_budget(&self) -> Budget {
-        let max_transitions = SHORT_SEARCH.min(self.budget.max_transitions);
-        Budget { max_transitions, threads: Threads::default(), ..self.budget.clone() }
-    }
-
-    fn search_here(
+    /// Decides the large case of `first`, and all further cases that are needed.
+    pub fn decide_remaining_cases(
         &mut self,
-        instance: TracedInstance<'s>,
-        budget: &Budget,
-    ) -> Result<SearchedSample<'s>, ValuationsError> {
-        let searcher =
-            SampleSearcher { open: self.open, family: &self.family, admits: self.admits };
-        searcher.search(instance, budget, self.watcher)
+        first: Sample,
+        queue: &mut WorkQueue<'_, '_, CaseWork<'s>>,
+    ) -> Result<(), ValuationsError> {
+        let mut large_case = Some(first);
+        while let Some(sample) = large_case {
+            for later in self.sampler.postponed().take(MAX_AHEAD) {
+                queue.offer(CaseUnit::long(later));
+            }
+            self.decide(&CaseUnit::long(sample), queue)?;
+            large_case = self.decide_small_cases(queue)?;
+        }
+        Ok(())
     }
 
-    /// Closes the case of a short search, or postpones it if more work would tell more.
-    fn accept_short_search(&mut self, short: SearchedSample<'s>) -> Result<(), ValuationsError> {
-        let Some(answer) = short.answer.as_ref().filter(|answer| self.needs_more_work(answer))
-        else {
-            self.close(short);
-            return Ok(());
-        };
-
-        let valuation = &short.instance.text;
-        if answer.verdict == Verdict::Inconclusive {
-            info!(valuation, "postponing a large case, whose search will start over");
-            self.sampler.postpone(&short.instance, short.condition);
-            return Ok(());
+    /// Decides or postpones each sample of a batch, which must not be empty.
+    fn decide_batch(
+        &mut self,
+        batch: Vec<Sample>,
+        queue: &mut WorkQueue<'_, '_, CaseWork<'s>>,
+    ) -> Result<(), ValuationsError> {
+        if std::mem::take(&mut self.may_have_one_case) && self.covers_all_values(&batch[0])? {
+            self.decide(&CaseUnit::long(batch[0].clone()), queue)?;
         }
+
+        let units: Vec<CaseUnit> = batch.into_iter().map(CaseUnit::short).collect();
+        units.iter().for_each(|unit| queue.offer(unit.clone()));
+        for unit in &units {
+            queue.retain(|other| self.is_needed(other));
+            if self.is_needed(unit) {
+                self.decide(unit, queue)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns whether it is known before any search that the case of a sample has no condition.
+    fn covers_all_values(&self, sample: &Sample) -> Result<bool, ValuationsError> {
+        let instance = TracedInstance::new(self.open, sample.clone())?;
+        Ok(!instance.tracer.has_logs() && instance.condition(self.budget).is_trivial())
+    }
+
+    fn is_needed(&self, unit: &CaseUnit) -> bool {
+        let is_covered = unit.is_short && self.sampler.is_covered(&unit.sample);
+        !self.has_stopped && !is_covered
+    }
+
+    fn take(
+        &mut self,
+        unit: &CaseUnit,
+        queue: &mut WorkQueue<'_, '_, CaseWork<'s>>,
+    ) -> Result<CaseResult<'s>, ValuationsError> {
+        queue.take(unit, &mut |update| self.family.forward(update, self.watcher))
+    }
+
+    /// Closes the case of a unit, or postpones it if more work would tell more.
+    fn decide(
+        &mut self,
+        unit: &CaseUnit,
+        queue: &mut WorkQueue<'_, '_, CaseWork<'s>>,
+    ) -> Result<(), ValuationsError> {
+        match self.take(unit, queue)? {
+            CaseResult::Summarized(instance, summary) if summary.verdict.is_positive() => {
+                self.close_verified(instance, summary);
+            }
+            CaseResult::Summarized(instance, summary) => {
+                let valuation = &instance.text;
+                info!(valuation, "postponing a large case, whose search will start over");
+                self.sampler.postpone(&instance, summary.condition);
+            }
+            CaseResult::Unfinished(short) => self.finish_refuted_case(short, queue)?,
+            CaseResult::Final(searched) => self.close(searched),
+        }
+        Ok(())
+    }
+
+    fn finish_refuted_case(
+        &mut self,
+        short: SearchedSample<'s>,
+        queue: &mut WorkQueue<'_, '_, CaseWork<'s>>,
+    ) -> Result<(), ValuationsError> {
+        let valuation = &short.instance.text;
+        info!(valuation, "restarting a refuted case with the full budget, for its other goals");
+        let long = self.take(&CaseUnit::long(short.instance.sample.clone()), queue)?;
 
         // The second search may run out of time before it finds all counterexamples of the first.
-        info!(valuation, "restarting a refuted case with the full budget, for its other goals");
-        let instance = TracedInstance::new(self.open, short.instance.sample.clone())?;
-        let long = self.search_here(instance, self.budget)?;
-        let refuted = |answer: &ProblemAnswer| (answer.violations.len(), answer.witness.is_some());
-        let has_lost_runs = long.answer.as_ref().map(refuted) < Some(refuted(answer));
-        self.close(if has_lost_runs { short } else { long });
+        let refuted = |searched: &SearchedSample<'_>| {
+            let answer = searched.answer.as_ref()?;
+            Some((answer.violations.len(), answer.witness.is_some()))
+        };
+        match long {
+            CaseResult::Final(long) if refuted(&long) >= refuted(&short) => self.close(long),
+            _ => self.close(short),
+        }
         Ok(())
     }
 
-    fn needs_more_work(&self, answer: &ProblemAnswer) -> bool {
-        let was_cut_short = answer.known.bound() == Some(Bound::Transitions)
-            && SHORT_SEARCH < self.budget.max_transitions;
-        let is_enough = answer.verdict.is_positive()
-            || (answer.known.has_violation() && self.plan.until.stops_at_violation());
-        was_cut_short && !is_enough
+    fn close_verified(&mut self, instance: TracedInstance<'s>, summary: CaseSummary) {
+        let CaseSummary { verdict, statistics, condition } = summary;
+        self.sampler.close(&instance, condition.clone());
+        self.family.add_verified_case(&statistics);
+
+        let TracedInstance { sample, text, .. } = instance;
+        let transitions = statistics.transitions;
+        self.cases.push(DecidedCase { sample, valuation: text, condition, verdict, transitions });
+        self.watcher.progress(self.family.progress());
     }
 
     fn close(&mut self, searched: SearchedSample<'s>) {

@@ -76,7 +76,7 @@ fn compare(
     {
         let layout =
             cluster::Layout { workers: workers.get(), process: 0, connections: vec![None] };
-        let mut crew = cluster::Workers::start(budget, layout)?;
+        let mut crew = cluster::Workers::start(budget, layout, std::sync::Arc::new(|_, _| None))?;
         let found = format!("{:?}", run(Some(&mut crew), budget));
         tally.count_if(crew.searched_alone, "not distributed");
         crew.cluster.finish(0);

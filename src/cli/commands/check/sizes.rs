@@ -1,19 +1,27 @@
 //! `watershed check --const n=2..5`: checks each size from the smallest, and shows the answer for
-//! the last one that it tries. A *size* gives one value to each constant that has a range.
+//! the last one that it tries. A *size* gives one value to each constant that has a range. Idle
+//! threads and other processes work ahead on the next sizes ([`verify::parallel`]).
 
 use super::show::show;
+use super::units::{Size, SizeAnswer, SizeResult, SizeWork, with_constants};
 use super::{CheckRequest, CommandHost};
 use crate::commands::Exit;
 use crate::session::Session;
-use crate::session::cluster::SearchBackend;
+use crate::session::cluster::{ProcessRole, SearchBackend};
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::source::SourceMap;
 use dedalus::syntax::load::{SourceInput, pin_sources};
+use std::borrow::Cow;
+use verify::parallel::{WorkQueue, with_queue};
 use verify::{Scope, restriction, valuations};
-use watershed::Error;
 use watershed::check::sizes::{ConstantRange, SizeSweep, describe};
-use watershed::check::warnings::warnings;
+use watershed::decide::DecidedInstance;
 use watershed::json::SpanObject;
+use watershed::load::LoadedProgram;
+use watershed::{Checker, Error};
+
+/// The maximum number of sizes on which others may work ahead.
+const MAX_AHEAD: usize = 64;
 
 /// Removes the ranges from the arguments of `--const`, and returns them. It is an error if one is
 /// malformed or empty.
@@ -56,49 +64,118 @@ fn parse_range(text: &str) -> Result<ConstantRange, Error> {
 /// Checks one size after the other, until one is not verified. The constants of `request` must not
 /// include the ranges.
 pub fn run(
-    mut request: CheckRequest<'_>,
+    request: CheckRequest<'_>,
     ranges: Vec<ConstantRange>,
     session: &mut Session,
 ) -> Result<Exit, Error> {
-    let mut sizes = SizeSweep::new(ranges);
-    if request.needs_single_search() {
-        let message = "`--checkpoint`, `--workers` and `--processes` work on a single search, \
-                       but `--const` has a range";
+    let sizes = SizeSweep::new(ranges);
+    if request.question.checkpoint.is_enabled() {
+        let message = "`--checkpoint` saves a single search, but `--const` has a range";
         let help = format!("check one size at a time, such as `--const {}`", sizes.current()[0]);
         return Err(Diagnostic::new(codes::BAD_CONSTANT, message).help(help).into());
     }
 
     let fixed = request.program.reading.constants.clone();
-    let mut is_first = true;
-    loop {
+    let mut base = request.checker.clone();
+    base.inputs.retain(|input| match input {
+        SourceInput::Constant(text) => fixed.contains(text),
+        _ => true,
+    });
+
+    let mut sweep = SweepCommand { base, request, fixed, sizes };
+    let first = sweep.load_current_size(session)?;
+    pin_sources(&mut sweep.base.inputs, &first.model.sources);
+
+    let role = sweep.request.start_backend(&first, &sweep.base, session);
+    let mut backend = match role.map_err(|error| mention_size(error, &sweep.sizes, session))? {
+        ProcessRole::Leader(backend) => backend,
+        ProcessRole::Finished(exit) => return Ok(exit),
+    };
+
+    let work = SizeWork { checker: sweep.base.clone(), plan: sweep.request.plan };
+    let budget = sweep.request.budget.clone();
+    let workers = backend.storage().remote_workers();
+    let result = with_queue(&work, &budget, &workers, |queue| sweep.run(first, queue, session));
+    backend.finish(result.as_ref().copied().unwrap_or(Exit::Invalid));
+    result
+}
+
+/// A command with ranges, and how far it has come.
+struct SweepCommand<'a> {
+    /// The command, with the constants of the current size.
+    request: CheckRequest<'a>,
+    /// The checker without these constants.
+    base: Checker,
+    /// The arguments of `--const` that are no ranges.
+    fixed: Vec<String>,
+    sizes: SizeSweep,
+}
+
+impl SweepCommand<'_> {
+    /// Checks the sizes from the current one, whose program is `subject`, and prints the answer.
+    fn run(
+        &mut self,
+        mut subject: LoadedProgram,
+        queue: &mut WorkQueue<'_, '_, SizeWork>,
+        session: &mut Session,
+    ) -> Result<Exit, Error> {
+        loop {
+            offer_later_sizes(self.sizes.clone(), queue);
+            if let Ok(problem) = self.request.checker.problem(&subject.model) {
+                session.set_open_goals(&problem.program, problem.goals.iter());
+            }
+
+            let mut host = CommandHost::new(&self.request, SearchBackend::Local(None), session);
+            let size = Size::current(&self.sizes);
+            let result = queue.take(&size, &mut |update| host.update(&subject.model, update));
+            host.finish();
+
+            match result.map_err(|error| mention_size(error, &self.sizes, session))? {
+                SizeResult::Verified(warnings) => {
+                    self.request.warn(&subject.model.sources, warnings, session);
+                }
+                SizeResult::Final(answer) => {
+                    queue.retain(|_| false);
+                    return self.show_answer(*answer, &subject, session);
+                }
+            }
+            self.sizes.advance();
+            subject = self.load_current_size(session)?;
+        }
+    }
+
+    /// Sets the constants of the program, and of the commands that an answer prints, to the current
+    /// size. Then reads the program, and reports its new warnings.
+    fn load_current_size(&mut self, session: &mut Session) -> Result<LoadedProgram, Error> {
+        let SweepCommand { request, base, fixed, sizes } = self;
         tracing::info!("checking with {}", describe(&sizes.current()));
-        select_size(&mut request, &fixed, &sizes);
+        let constants = Size::current(sizes).constants;
+        request.checker = with_constants(base, &constants);
+        request.program.reading.constants = [fixed.clone(), constants].concat();
+        request.sizes = Some(sizes.clone());
+
         session.output().sizes = Some(sizes.clone());
         // The inconclusive answers that were prepared for a sudden limit are about the previous
         // size.
         session.output().partial_fallbacks.clear();
 
         let mut subject =
-            request.checker.load().map_err(|error| mention_size(error, &sizes, session))?;
-        retain_new_warnings(&mut subject.warnings, &subject.model.sources, &sizes, session);
-        let subject = session.accept(subject)?;
-        if is_first {
-            pin_sources(&mut request.checker.inputs, &subject.model.sources);
-            is_first = false;
-        }
+            request.checker.load().map_err(|error| mention_size(error, sizes, session))?;
+        retain_new_warnings(&mut subject.warnings, &subject.model.sources, sizes, session);
+        session.accept(subject)
+    }
 
-        let mut host = CommandHost::new(&request, SearchBackend::Local(None), session);
-        let decided = request.checker.decide(&subject, request.plan, &request.budget, &mut host);
-        host.finish();
-        let mut decided = decided.map_err(|error| mention_size(error, &sizes, session))?;
+    fn show_answer(
+        &self,
+        last: SizeAnswer,
+        subject: &LoadedProgram,
+        session: &mut Session,
+    ) -> Result<Exit, Error> {
+        let SizeAnswer { model, answer, valuations } = last;
+        let open = subject.open.as_deref();
+        let mut decided = DecidedInstance { model: Cow::Owned(model), answer, valuations, open };
 
-        // This case is never printed, so it needs neither file names nor arguments for commands.
-        let case = decided.case(request.command, &[], &[]);
-        if !case.is_verified() {
-            return show(&request, decided, session);
-        }
-        let has_next_size = sizes.advance();
-        if !has_next_size {
+        if decided.case(self.request.command, &[], &[]).is_verified() {
             // Even if this size has a proof for every network, the others may not.
             decided.answer.scope = Scope::ThisInstance;
             decided.answer.restrictions = restriction::of_searched_goals(
@@ -106,29 +183,21 @@ pub fn run(
                 &decided.answer.goals,
                 &decided.answer.known,
             );
-            if let Some(open) = &subject.open {
+            if let Some(open) = open {
                 valuations::cover_all_values(&mut decided.answer, open);
             }
-            return show(&request, decided, session);
         }
-
-        // Unlike `show`, this does not look for rules that never fire, which are normal in the
-        // smaller sizes.
-        let already_reported = &[];
-        request.warn(case.sources, warnings(&case, already_reported), session);
+        show(&self.request, decided, session)
     }
 }
 
-/// Sets the constants of the program, and of the commands that an answer prints, to `fixed` and the
-/// current size.
-fn select_size(request: &mut CheckRequest<'_>, fixed: &[String], sizes: &SizeSweep) {
-    let mut constants = fixed.to_vec();
-    constants.extend(sizes.current().iter().map(ToString::to_string));
-
-    request.checker.inputs.retain(|input| !matches!(input, SourceInput::Constant(_)));
-    request.checker.inputs.extend(constants.iter().cloned().map(SourceInput::Constant));
-    request.program.reading.constants = constants;
-    request.sizes = Some(sizes.clone());
+fn offer_later_sizes(mut sizes: SizeSweep, queue: &mut WorkQueue<'_, '_, SizeWork>) {
+    for _ in 0..MAX_AHEAD {
+        if !sizes.advance() {
+            break;
+        }
+        queue.offer(Size::current(&sizes));
+    }
 }
 
 /// Removes the warnings that an earlier size had in the same place, and adds the current size to

@@ -11,19 +11,22 @@ use dedalus::escape;
 use itertools::Itertools as _;
 use semantics::budget::{Bound, Budget};
 use std::collections::BTreeSet;
+use std::sync::Arc;
 use verify::read::Model;
 use watershed::Error;
 
 /// The maximum number of notes that a process prints while it connects.
 const MAX_NOTES: usize = 10;
 
-/// Connects this process to the others. `question` identifies what every process must search for.
+/// Connects this process to the others. `question` identifies what every process must search for,
+/// and `handler` is the [`cluster::RequestHandler`] for independent work.
 ///
 /// In all processes except process 0, this function returns only when process 0 is finished.
 pub fn join(
     topology: &Topology,
     model: &Model,
     question: &str,
+    handler: impl Fn(&[u8], &Budget) -> Option<Vec<u8>> + Send + Sync + 'static,
     budget: &Budget,
     session: &mut Session,
 ) -> Result<ProcessRole, Error> {
@@ -64,7 +67,7 @@ pub fn join(
     );
 
     let layout = Layout { workers: worker_count, process, connections };
-    let workers = Workers::start(budget, layout).map_err(|error| {
+    let workers = Workers::start(budget, layout, Arc::new(handler)).map_err(|error| {
         not_connected(format!("cannot start the workers: {error}"), "use fewer `--workers`")
     })?;
     if process == 0 {

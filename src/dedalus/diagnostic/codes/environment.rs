@@ -82,8 +82,7 @@ codes! {
          an integer or a symbol, as in a program. Repeat the option for several names.\n\n\
          Only `check` also takes a range of integers, such as `--const n=2..5`, \
          which includes both ends. A range\n\
-         cannot be combined with `--checkpoint`, `--workers` or `--processes`, \
-         which work on a single search.";
+         cannot be combined with `--checkpoint`, which saves a single search.";
 
     NOT_STATIC = "E2124", "a fact whose body is not static",
         "A fact with `@1` can have a body, which is evaluated once before any run, \

@@ -35,8 +35,7 @@ codes! {
 
     NOT_SYMBOLIC = "E1205", "an option that does not support unknown inputs",
         "Unknown inputs are supported for the instance in the program itself, but not with\n\
-         `--instance`, checkpoints or several processes. \
-         Checkpoints and several processes work once you choose\n\
+         `--instance` or checkpoints. Checkpoints work once you choose\n\
          values with `--valuation`. For `--instance`, write the values into the program.";
 
     CONTRADICTORY = "E1206", "contradictory assumptions",

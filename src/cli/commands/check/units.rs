@@ -1,0 +1,197 @@
+//! The units of [parallel work](verify::parallel) that need the options of the command: the check
+//! of one size, and the replies of the other processes to process 0.
+
+use dedalus::diagnostic::Diagnostic;
+use dedalus::syntax::load::SourceInput;
+use search::explore::SearchProgress;
+use semantics::budget::Budget;
+use verify::family::CaseWatcher;
+use verify::jobs::{BatchRequest, PartRequest};
+use verify::parallel::remote::{UnitKind, UnitRequest, decode, encode, read_request};
+use verify::parallel::{UnitUpdate, UnitWatcher, Work};
+use verify::problem::Goals;
+use verify::read::open::OpenProgram;
+use verify::read::{Model, ReadResult};
+use verify::scheduler::{SchedulerContext, Storage, decide_in};
+use verify::valuations::{CaseUnit, SearchedCases};
+use verify::{Plan, Problem, ProblemAnswer};
+use watershed::check::CheckCommand;
+use watershed::check::sizes::SizeSweep;
+use watershed::check::warnings::warnings;
+use watershed::decide::{DecidedInstance, Host};
+use watershed::{Checker, Error};
+
+/// One value for each constant that has a range.
+#[derive(Clone, PartialEq)]
+pub struct Size {
+    /// The values as `--const` takes them.
+    pub constants: Vec<String>,
+    is_last: bool,
+}
+
+impl Size {
+    /// Returns the size at which a sweep is.
+    pub fn current(sizes: &SizeSweep) -> Size {
+        let constants = sizes.current().iter().map(ToString::to_string).collect();
+        Size { constants, is_last: !sizes.clone().advance() }
+    }
+}
+
+/// The result for one size.
+pub enum SizeResult {
+    /// All goals hold, with these warnings, and another size follows.
+    Verified(Vec<Diagnostic>),
+    /// The size is the last one, or it is not verified.
+    Final(Box<SizeAnswer>),
+}
+
+/// A [`DecidedInstance`] that borrows nothing.
+pub struct SizeAnswer {
+    pub model: Model,
+    pub answer: ProblemAnswer,
+    pub valuations: Option<SearchedCases>,
+}
+
+/// Checks single sizes. Each attempt reads the program anew, so it shares nothing with others.
+pub struct SizeWork {
+    /// The checker with pinned sources, and without values for the ranges.
+    pub checker: Checker,
+    pub plan: Plan,
+}
+
+impl Work for SizeWork {
+    type Unit = Size;
+    type Output = Result<SizeResult, Error>;
+
+    fn run(&self, size: &Size, budget: &Budget, watcher: &mut UnitWatcher) -> Self::Output {
+        let _span = tracing::info_span!("size", constants = size.constants.join(", ")).entered();
+        let checker = with_constants(&self.checker, &size.constants);
+        let subject = checker.load()?;
+        let decided = checker.decide(&subject, self.plan, budget, &mut UnitHost(watcher))?;
+
+        // This case is never printed, so it needs neither file names nor arguments for commands.
+        let case = decided.case(CheckCommand::Check, &[], &[]);
+        if case.is_verified() && !size.is_last {
+            // Unlike `show`, this does not look for rules that never fire, which are normal in the
+            // smaller sizes.
+            let already_reported = &[];
+            return Ok(SizeResult::Verified(warnings(&case, already_reported)));
+        }
+
+        let DecidedInstance { model, answer, valuations, .. } = decided;
+        let answer = SizeAnswer { model: model.into_owned(), answer, valuations };
+        Ok(SizeResult::Final(Box::new(answer)))
+    }
+
+    fn request(&self, size: &Size) -> Option<UnitRequest> {
+        if size.is_last { None } else { UnitRequest::new(UnitKind::Size, &size.constants) }
+    }
+
+    fn read_reply(&self, _: &Size, reply: &[u8]) -> Option<Self::Output> {
+        Some(Ok(SizeResult::Verified(decode(reply)?)))
+    }
+}
+
+/// Returns a checker with further arguments of `--const`.
+pub fn with_constants(checker: &Checker, constants: &[String]) -> Checker {
+    let mut checker = checker.clone();
+    checker.inputs.extend(constants.iter().cloned().map(SourceInput::Constant));
+    checker
+}
+
+/// Searches in the memory of this process, and passes all news to the watcher of a unit.
+struct UnitHost<'w>(&'w mut UnitWatcher);
+
+impl CaseWatcher for UnitHost<'_> {
+    fn progress(&mut self, progress: SearchProgress) {
+        self.0.progress(progress);
+    }
+
+    fn counterexample(&mut self, answer: &ProblemAnswer, valuation: &str, read: &ReadResult) {
+        self.0.counterexample(answer, valuation, read);
+    }
+}
+
+impl Host for UnitHost<'_> {
+    fn search(
+        &mut self,
+        model: &Model,
+        problem: &Problem<'_>,
+        plan: Plan,
+        budget: &Budget,
+    ) -> Result<ProblemAnswer, Error> {
+        let watcher = &*self.0;
+        let context = SchedulerContext {
+            budget,
+            storage: Storage::Memory,
+            watch: &mut |progress| watcher.send(UnitUpdate::Progress(progress)),
+            on_interim: Some(&mut |answer| {
+                watcher.send(UnitUpdate::Interim(Box::new(answer.clone())))
+            }),
+        };
+        match decide_in(problem, plan, context) {
+            Ok((answer, _)) => Ok(answer),
+            Err(failure) => Err(Error::with_failing_run(model, &failure)),
+        }
+    }
+}
+
+/// Replies to the requests of process 0.
+pub struct UnitServer {
+    /// The checker of the command. If `--const` has a range, this is [`SizeWork::checker`].
+    pub checker: Checker,
+    /// The plan of the command, before the settings of the checker apply.
+    pub plan: Plan,
+    /// The program, if it has unknown inputs.
+    pub open: Option<Box<OpenProgram>>,
+    pub goals: Goals,
+}
+
+impl UnitServer {
+    /// Describes everything on which the replies depend, apart from the texts of the program.
+    /// Processes must agree on this, or one could verify a size with fewer faults, for example.
+    pub fn settings(&self) -> String {
+        // A new field must be considered here. The plan has the settings that we skip, except for
+        // the limits that come with each request.
+        let Checker {
+            inputs,
+            options,
+            instance,
+            valuation,
+            properties,
+            theorems: _,
+            keep_going: _,
+            limits: _,
+        } = &self.checker;
+        let plan = self.checker.plan(self.plan);
+
+        // The paths of files may differ between machines.
+        let constants: Vec<&SourceInput> =
+            inputs.iter().filter(|input| matches!(input, SourceInput::Constant(_))).collect();
+        format!("{constants:?} {options:?} {instance:?} {valuation:?} {properties:?} {plan:?}")
+    }
+
+    /// Does a unit of work. Returns `None` if process 0 must do it itself.
+    pub fn reply(&self, request: &[u8], budget: &Budget) -> Option<Vec<u8>> {
+        let (UnitRequest { kind, unit }, budget) = read_request(request, budget)?;
+        match kind {
+            UnitKind::Size => self.reply_for_size(decode(&unit)?, &budget),
+            UnitKind::Case => {
+                let case: CaseUnit = decode(&unit)?;
+                let plan = self.checker.plan(self.plan);
+                case.reply(self.open.as_ref()?, self.goals.clone(), plan, &budget)
+            }
+            UnitKind::Part => decode::<PartRequest>(&unit)?.reply(&budget),
+            UnitKind::Batch => decode::<BatchRequest>(&unit)?.reply(&budget),
+        }
+    }
+
+    fn reply_for_size(&self, constants: Vec<String>, budget: &Budget) -> Option<Vec<u8>> {
+        let work = SizeWork { checker: self.checker.clone(), plan: self.plan };
+        let size = Size { constants, is_last: false };
+        match work.run(&size, budget, &mut UnitWatcher::default()).ok()? {
+            SizeResult::Verified(warnings) => encode(&warnings),
+            SizeResult::Final(_) => None,
+        }
+    }
+}
