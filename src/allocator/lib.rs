@@ -1,14 +1,11 @@
-//! The memory allocator of the `watershed` command. It counts allocated bytes for `--max-memory`.
+//! The memory allocator of the `watershed` command. Where the system does not report the
+//! memory of the process, it provides the figures for `--max-memory`.
 //!
 //! Every program that links this crate uses this allocator. It is a separate crate so that it is
 //! always compiled with optimization. We use mimalloc because reading and analyzing a program
 //! consists mostly of small allocations, and takes about 40 % longer with the allocator of glibc.
 
-use cap::Cap;
-use mimalloc::MiMalloc;
-
-#[global_allocator]
-static ALLOCATOR: Cap<MiMalloc> = Cap::new(MiMalloc, usize::MAX);
+pub use counting::{allocated, peak};
 
 /// Makes the allocator hand freed pages back to the system at once. Otherwise, a table that has
 /// grown stays resident twice for a few seconds, which is enough to exceed `--max-memory`. Huge
@@ -21,12 +18,53 @@ pub fn release_promptly() {
     mimalloc::option_set(mimalloc::sys::mi_option_remap_threshold, 1024); // In KiB.
 }
 
-/// Returns the number of bytes that are currently allocated.
-pub fn allocated() -> usize {
-    ALLOCATOR.allocated()
+/// Linux reports the memory of a process, so we do not count each allocation, which would make all
+/// threads contend for one counter. These slow estimates are only needed if `/proc` is missing.
+#[cfg(target_os = "linux")]
+mod counting {
+    #[global_allocator]
+    static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+
+    /// Returns about the number of bytes that are currently allocated.
+    pub fn allocated() -> usize {
+        statistic("\"commit_current\": ").unwrap_or(0)
+    }
+
+    /// Returns about the maximum number of bytes that were allocated at any time.
+    pub fn peak() -> usize {
+        statistic("\"commit_peak\": ").unwrap_or(0)
+    }
+
+    fn statistic(label: &str) -> Option<usize> {
+        let json = mimalloc::stats_json()?;
+        let (_, rest) = json.as_str().split_once(label)?;
+        rest.split(|next: char| !next.is_ascii_digit()).next()?.parse().ok()
+    }
 }
 
-/// Returns the maximum number of bytes that were allocated at any time since the program started.
-pub fn peak() -> usize {
-    ALLOCATOR.max_allocated()
+#[cfg(not(target_os = "linux"))]
+mod counting {
+    #[global_allocator]
+    static ALLOCATOR: cap::Cap<mimalloc::MiMalloc> = cap::Cap::new(mimalloc::MiMalloc, usize::MAX);
+
+    /// Returns the number of bytes that are currently allocated.
+    pub fn allocated() -> usize {
+        ALLOCATOR.allocated()
+    }
+
+    /// Returns the maximum number of bytes that were allocated at any time since the program started.
+    pub fn peak() -> usize {
+        ALLOCATOR.max_allocated()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn a_large_vector_is_counted() {
+        let vector = std::hint::black_box(vec![1_u8; 64 << 20]);
+        for bytes in [super::allocated(), super::peak()] {
+            assert!((vector.len()..2 * vector.len()).contains(&bytes), "{bytes}");
+        }
+    }
 }

@@ -9,9 +9,7 @@ use std::process::ExitCode;
 fn main() -> ExitCode {
     std::panic::set_hook(Box::new(commands::report_panic));
     allocator::release_promptly();
-    let meter = MemoryMeter {
-        used: || commands::used_memory(allocator::allocated()),
-        peak: allocator::peak,
-    };
+    let meter =
+        MemoryMeter { used: || commands::used_memory(allocator::allocated), peak: allocator::peak };
     ExitCode::from(commands::main(std::env::args_os().collect(), meter).code())
 }

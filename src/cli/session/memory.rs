@@ -16,15 +16,11 @@ pub const MIN_LIMIT: usize = 64 << 20;
 const MIN_MARGIN: usize = 4 << 20;
 
 /// Asking the system is slow, so a thread reuses its latest reading for this long.
-const MAX_READING_AGE: Duration = Duration::from_millis(4);
-
-/// A reading is also outdated once this many bytes have been allocated or freed.
-const MAX_READING_DRIFT: usize = 1 << 20;
+const MAX_READING_AGE: Duration = Duration::from_millis(1);
 
 #[derive(Clone, Copy)]
 struct Reading {
     time: Instant,
-    allocated: usize,
     resident: usize,
 }
 
@@ -34,16 +30,15 @@ thread_local! {
 
 /// Returns the physical memory of the process in bytes, or the `allocated` bytes if the system does
 /// not report it. This is usually as cheap as reading a clock.
-pub fn used(allocated: usize) -> usize {
+pub fn used(allocated: fn() -> usize) -> usize {
     if let Some(latest) = LATEST_READING.get()
-        && latest.allocated.abs_diff(allocated) < MAX_READING_DRIFT
         && latest.time.elapsed() < MAX_READING_AGE
     {
         return latest.resident;
     }
 
-    let resident = machine::resident_bytes().unwrap_or(allocated);
-    LATEST_READING.set(Some(Reading { time: Instant::now(), allocated, resident }));
+    let resident = machine::resident_bytes().unwrap_or_else(allocated);
+    LATEST_READING.set(Some(Reading { time: Instant::now(), resident }));
     resident
 }
 
