@@ -1,8 +1,8 @@
 //! Races the lead search (the main exhaustive search) with one search for each independent key
 //! ([`keys`]).
 //!
-//! Each part may do the work of a request. One that needs more starts over when the job is due
-//! again, whereas the results of the others are kept.
+//! Each part may do the work of a request. At the first that needs more, the job ends, and it
+//! starts that part over when it is due again.
 
 pub(super) mod parts;
 
@@ -23,9 +23,6 @@ use tracing::info;
 /// [`keys::split`] tests the features of the task, which has fewer than the problem.
 pub const KEY_SEARCH: JobKind =
     JobKind { name: keys::NAME, create: |_| Box::<KeySearch>::default(), ..LEAD_SEARCH };
-
-/// This many parts go first, to find out whether the work is enough for the others.
-const PILOT_PARTS: usize = 2;
 
 /// A key can consist of this many columns, since a part is split again.
 const MAX_SPLITS: usize = 2;
@@ -57,31 +54,22 @@ impl Job<'_> for KeySearch {
         let Some(task) = request.task else { return JobReport::default() };
         let mut work = 0;
 
-        for wave_size in [PILOT_PARTS, usize::MAX] {
-            let wave: Vec<Part> = self.open.drain(..wave_size.min(self.open.len())).collect();
-            let results = search_parts(&wave, task, request, resources);
-
-            let mut unfinished = Vec::new();
-            for (part, result) in wave.into_iter().zip(results) {
-                let summary = match result {
-                    Ok(summary) => summary,
-                    Err(evidence) => {
-                        self.open.clear();
-                        work += evidence.statistics.local_steps as usize;
-                        return JobReport::new(refutation(&evidence, task), work);
-                    }
-                };
-                work += summary.statistics.local_steps as usize;
-                if summary.is_verified {
-                    self.verified.push((part, summary));
-                } else {
-                    unfinished.push(part);
+        for result in search_parts(&self.open, task, request, resources) {
+            let summary = match result {
+                Ok(summary) => summary,
+                Err(evidence) => {
+                    self.open.clear();
+                    work += evidence.statistics.local_steps as usize;
+                    return JobReport::new(refutation(&evidence, task), work);
                 }
+            };
+            work += summary.statistics.local_steps as usize;
+            if summary.is_verified {
+                self.verified.push((self.open.remove(0), summary));
             }
-            if !unfinished.is_empty() {
-                self.open.splice(..0, unfinished);
-                return JobReport::new(JobResult::Nothing, work);
-            }
+        }
+        if !self.open.is_empty() {
+            return JobReport::new(JobResult::Nothing, work);
         }
 
         info!(parts = self.verified.len(), "dropping the lead search: all keys are verified");
@@ -111,7 +99,7 @@ fn has_single_model(task: &Task<'_>) -> bool {
     task.choices.is_none() && !program.has(Feature::Inputs) && program.faults.crashes == 0
 }
 
-/// Searches the parts in parallel. Returns a result for each, unless an error ends the list.
+/// Searches the parts in parallel. Returns the results up to the first that is not verified.
 fn search_parts(
     parts: &[Part],
     task: &Task<'_>,
@@ -130,7 +118,9 @@ fn search_parts(
         let mut earlier = request.lead.progress;
         for index in 0..parts.len() {
             results.push(queue.take(&index, &mut |update| show(update, earlier, resources)));
-            let Ok(PartSummary { statistics, .. }) = &results[index] else { break };
+            let Ok(PartSummary { is_verified: true, statistics, .. }) = &results[index] else {
+                break;
+            };
             earlier = earlier.after(statistics.states, statistics.transitions);
         }
         results
