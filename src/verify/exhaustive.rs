@@ -23,7 +23,6 @@ use explorer::driver::{Driver, SearchEnd, Storage};
 use explorer::liveness::FairSearch;
 use explorer::safety::SafetySearch;
 use reference::{ReferenceSearches, ReferenceStep};
-pub(crate) use safety::deliver_blocking_messages;
 use search::explore::SearchProgress;
 use semantics::budget::Bound;
 use shorten::shorten_violations;

@@ -20,4 +20,5 @@ pub mod reorder;
 pub mod run;
 pub mod shrink;
 pub mod trace;
+pub mod unblock;
 pub mod why;

@@ -4,14 +4,13 @@ use crate::knowledge::{Evidence, KnownStatus, StopReason};
 use crate::statistics::SearchStatistics;
 use crate::task::Task;
 use dedalus::program::{Feature, Program};
-use dedalus::schedule::{Delivered, Schedule, ScheduledStep};
+use dedalus::schedule::Schedule;
 use explorer::driver::{Driver, ResumableSearch as _, SearchEnd, Storage};
 use explorer::safety::SafetySearch;
 use search::system::TransitionError;
 use semantics::budget::{Bound, Budget};
-use semantics::simulate::{Simulation, StepError};
 use semantics::violation::violating_part;
-use std::collections::VecDeque;
+use witness::unblock::deliver_blocking_messages;
 
 /// Starts the search for a task, which must be [about safety](Task::is_about_safety).
 pub fn start<'d>(task: &Task<'d>, storage: &mut Storage<'_>) -> Driver<SafetySearch<'d>> {
@@ -97,37 +96,4 @@ fn find_run(
             panic!("internal error: a step of the tables fails when it is taken again")
         }
     }
-}
-
-/// Adds the deliveries that a run lacks on ordered channels.
-///
-/// A search leaves out messages that do not matter to it, such as *dead* ones, which can no longer
-/// have an effect. A real run must still deliver them before any later one on the same channel.
-pub fn deliver_blocking_messages(
-    program: &Program,
-    run: Schedule,
-    budget: &Budget,
-) -> Result<Schedule, Bound> {
-    let mut simulation = Simulation::new(program, budget);
-    let mut stem = Vec::new();
-    let mut remaining = VecDeque::from(run.stem);
-    while let Some(step) = remaining.pop_front() {
-        budget.check()?;
-        match simulation.deliver(&step) {
-            Ok(_) => stem.push(step),
-            Err(StepError::OutOfOrder { earlier, from, .. }) => {
-                // Deliver the earlier message first, and then try this step again.
-                let blocking = Delivered { fact: earlier, from: Some(from), copies: 1 };
-                let delivery = ScheduledStep::new(step.node, [blocking]);
-                remaining.push_front(step);
-                remaining.push_front(delivery);
-            }
-            Err(_) => {
-                // The replay will report why this step fails.
-                stem.push(step);
-                break;
-            }
-        }
-    }
-    Ok(Schedule { stem, cycle: Vec::new() })
 }

@@ -4,7 +4,6 @@
 //! let everything else arrive at the end. That can change what the part does, so each result is
 //! replayed, and dropped if it shows nothing.
 
-use crate::exhaustive::deliver_blocking_messages;
 use crate::knowledge::{DivergentRuns, Evidence, KnownStatus};
 use dedalus::program::{Program, Property};
 use dedalus::schedule::Schedule;
@@ -13,6 +12,7 @@ use semantics::divergence::check_divergence;
 use semantics::replay::LassoRun;
 use semantics::violation::violating_part;
 use witness::run::{ScriptedChooser, SimulationEnd, run_with_chooser};
+use witness::unblock::deliver_blocking_messages;
 
 /// We give up on a run that has no fair loop after this many steps.
 const MAX_STEPS: usize = 1 << 12;
