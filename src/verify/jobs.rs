@@ -42,7 +42,7 @@ macro_rules! with_searches {
         &[
             $($row,)*
             (KEY_SEARCH, Retried { from: 8 * K, percent: 400 }),
-            (REPEATING_SEARCH, Steady { from: 32 * K, to: usize::MAX, percent: 33 }),
+            (REPEATING_SEARCH, Steady { from: 64 * K, to: usize::MAX, percent: 25 }),
             (RELAXED_SEARCH, Retried { from: 16 * K, percent: 50 }),
             (REFERENCE_SEARCH, Retried { from: 128 * K, percent: 3 }),
             (LEAD_SEARCH, Lead),

@@ -23,8 +23,8 @@ pub const REPEATING_SEARCH: JobKind = JobKind {
     ..LEAD_SEARCH
 };
 
-/// The search usually wins if messages are resent anyway, so it then gets this many shares.
-const GOSSIP_FACTOR: usize = 4;
+/// The search usually wins if nodes only gossip, so it then gets this many shares.
+const GOSSIP_FACTOR: usize = 6;
 
 struct RepeatingSearch<'d> {
     programs: &'d ProgramArena,
@@ -64,7 +64,7 @@ impl<'d> Job<'d> for RepeatingSearch<'d> {
         };
 
         let work_before = search.work;
-        *allowed_work += request.work * if has_gossip(task.program) { GOSSIP_FACTOR } else { 1 };
+        *allowed_work += request.work * if only_gossips(task.program) { GOSSIP_FACTOR } else { 1 };
         while search.work < *allowed_work {
             let dismiss = search.progress.violates_invariant;
             if let Some(evidence) = search.step(&mut Storage::Memory, dismiss) {
@@ -101,8 +101,9 @@ fn start<'d>(task: &Task<'d>, programs: &'d ProgramArena) -> Race<'d> {
     Race::Running { search, allowed_work: 0, is_relaxed }
 }
 
-/// Returns whether a rule seems to send forever: in every step, or whenever a periodic timer fires.
-fn has_gossip(program: &Program) -> bool {
+/// Returns whether each kind of message is gossip: it is resent in every step or on a periodic
+/// timer, and its contents depend on earlier messages of its kind.
+fn only_gossips(program: &Program) -> bool {
     let sending = || program.rules.iter().filter(|rule| rule.kind == RuleKind::Async);
     let events = |rule: &Rule| Vec::from_iter(rule.reads().filter(|&id| program.is_event(id)));
     let is_periodic = |timer: RelationId| {
@@ -110,11 +111,15 @@ fn has_gossip(program: &Program) -> bool {
         program.is_timer(timer) && setting.any(|rule| events(rule).iter().all(|&id| id == timer))
     };
 
-    sending().any(|rule| {
-        program.is_message(rule.head.relation)
-            && rule.negative.is_empty()
+    let is_gossip = |rule: &Rule| {
+        rule.negative.is_empty()
             && events(rule).into_iter().all(is_periodic)
-    })
+            && program.cone_of_influence(rule.reads())[rule.head.relation]
+    };
+
+    let mut messages =
+        sending().map(|rule| rule.head.relation).filter(|&id| program.is_message(id));
+    messages.all(|id| sending().any(|rule| rule.head.relation == id && is_gossip(rule)))
 }
 
 fn assess(mut evidence: Evidence, task: &Task<'_>, is_relaxed: bool) -> JobResult {
