@@ -182,10 +182,12 @@ fn combine(parts: &[(Part, PartSummary)], task: &Task<'_>) -> Evidence {
         model.extend(of_part.certain.iter().flatten().flat_map(|fact| part.with_images(fact)));
     }
     evidence.certain = Some(model.iter().cloned().collect());
-    if has_single_model(task) {
+
+    if task.choices.is_none() {
+        // This is the model of the runs in which no node crashes.
         evidence.models = vec![model];
         evidence.models_found = 1;
-        evidence.models_complete = true;
+        evidence.models_complete = has_single_model(task);
     }
     evidence
 }
