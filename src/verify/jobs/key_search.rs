@@ -13,7 +13,7 @@ use crate::parallel::{UnitUpdate, with_queue};
 use crate::plan::JobKind;
 use crate::plan::job::{Job, JobReport, JobRequest, JobResult, Resources};
 use crate::simplify::keys::{self, Part, lift};
-use crate::task::Task;
+use crate::task::{LARGE_SEARCH, Task};
 use dedalus::program::{Feature, Program};
 use parts::{PartResult, PartSearches, PartSummary};
 use search::explore::SearchProgress;
@@ -58,8 +58,12 @@ impl Job<'_> for KeySearch {
             let summary = match result {
                 Ok(summary) => summary,
                 Err(evidence) => {
-                    self.open.clear();
                     work += evidence.statistics.local_steps as usize;
+                    // A part shows only one contested fact, whereas a small search lists them all.
+                    if evidence.outcome.fails() && request.clock.work < LARGE_SEARCH / 4 {
+                        break;
+                    }
+                    self.open.clear();
                     return JobReport::new(refutation(&evidence, task), work);
                 }
             };

@@ -37,9 +37,16 @@ pub fn promising_partitions(conditions: &KeyConditions<'_>) -> Vec<Partition> {
         stateful.iter().filter(|&&relation| partition[relation] != Division::Shared).count()
     };
     partitions.retain(|partition| 2 * count_divided(partition) >= stateful.len().max(1));
+    partitions.retain(|partition| divides_arrivals(program, partition));
     partitions.retain(|partition| conditions.are_met(partition));
     partitions.sort_by_key(|partition| Reverse(count_divided(partition)));
     partitions
+}
+
+/// Returns whether some message, timer or input has a key. Otherwise, each part has all schedules.
+fn divides_arrivals(program: &Program, partition: &Partition) -> bool {
+    let mut sending = program.rules.iter().filter(|rule| rule.kind == RuleKind::Async);
+    sending.any(|rule| partition[rule.head.relation] != Division::Shared)
 }
 
 /// Returns the relations that are kept, sent or offered.
