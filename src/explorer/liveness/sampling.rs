@@ -15,7 +15,8 @@
 //! running node takes only [cyclic](super::cycles) steps around one of its rest points. If all
 //! these steps have the facts that are certain in the sample, then so has every outcome. And if
 //! their other outputs are all contested already, no outcome has a fact that the sample lacks. With
-//! symmetry, both lists are closed under renaming, so this carries over to the renamed stems.
+//! symmetry, both lists are closed under renaming, so this carries over to the renamed stems. The
+//! missing loops need no unknown step, because a complete search knows those of all real runs.
 
 use super::comparison::ComparedOutcomes;
 use super::ids::{ConfigurationId, StepId};
@@ -60,6 +61,12 @@ impl StartSummary {
     /// whole graph.
     pub fn confirms_facts(&self, tables: &FairTables<'_>, sample: &ComparedOutcomes) -> bool {
         if sample.divergence.is_none() || !sample.undecided.is_empty() {
+            return false;
+        }
+        // A loop can end with the meet of two lattice values, which no single step outputs.
+        let program = tables.steps.program;
+        let mut contested = sample.contested.iter().map(|located| located.fact.relation);
+        if contested.any(|relation| program.relation(relation).outcome_lattice().is_some()) {
             return false;
         }
         plant_bug!(tables.steps.mutation, ReductionBug::SampleHasAllFacts, return true);
