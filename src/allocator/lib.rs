@@ -52,7 +52,7 @@ mod counting {
         ALLOCATOR.allocated()
     }
 
-    /// Returns the maximum number of bytes that were allocated at any time since the program started.
+    /// Returns the maximum number of bytes that were allocated at any time.
     pub fn peak() -> usize {
         ALLOCATOR.max_allocated()
     }

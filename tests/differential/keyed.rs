@@ -196,17 +196,10 @@ fn each_condition_for_projections_is_needed() {
         (
             FirmNegation,
             "waits(#N) :- r(#N, N), notin got(#N);
-            one(#a, 1); bad() :- one(#a, X), X + X > 0, notin waits(#_);",
+            one(#a, 1); bad() :- got(#_), one(#a, X), X + X > 0, notin waits(#_);",
         ),
     ];
     assert_detected(common, &cases);
-}
-
-#[test]
-fn staging_keeps_what_snapshots_show_of_a_view() {
-    let text = "nodes a, b; never bad; go(#a)@1; m(#b)@async :- go(); keep m, old; up(#a);
-        old()@next :- m(); fresh(#b) :- m(#b), notin old(#b); bad() :- fresh(#b), up(#a);";
-    assert_detected("", &[(ReductionBug::StagedViews, text)]);
 }
 
 /// The shortest loop adds to the history, so it is no counterexample.

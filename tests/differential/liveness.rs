@@ -132,7 +132,7 @@ fn check_snapshots(program: &Program, options: ExhaustiveOptions) -> Result<(), 
 }
 
 /// The deliberate bugs of this search.
-const BUGS: [ReductionBug; 37] = {
+const BUGS: [ReductionBug; 38] = {
     use ReductionBug::*;
     [
         NeverLasting,
@@ -141,6 +141,7 @@ const BUGS: [ReductionBug; 37] = {
         CoverFaults,
         MovesAlike,
         StagedCopy,
+        StagedViews,
         StagedVolatile,
         EarlySends,
         EarlyLatches,
