@@ -10,7 +10,8 @@ use std::net::TcpStream;
 use std::process::{Child, Command, Stdio};
 
 /// A program with infinitely many states.
-const ENDLESS: &str = "nodes a; never bad; n(#a, 0)@1; n(N + 2)@next :- n(N); bad() :- n(7);";
+const ENDLESS: &str =
+    "nodes a; never bad; n(#a, 0)@1; n(N + 2)@next :- n(N); bad() :- n(7000000000);";
 
 /// A running server. Dropping it ends the process.
 pub struct Served {

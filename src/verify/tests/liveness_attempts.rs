@@ -155,8 +155,11 @@ fn an_answer_says_which_job_decided_each_goal() {
         )
     };
     assert_eq!(deciders("fifo;", ExhaustiveOptions::DEFAULT), ["search"]);
-    assert_eq!(deciders("fifo;", AT_ONCE), ["relaxed search"]);
-    assert_eq!(deciders("", AT_ONCE), ["reference search"]);
+    assert_eq!(deciders("fifo;", AT_ONCE), ["independent keys"]);
+
+    let tied = "got(X + Y) :- got(X), got(Y), X == 1, Y == 2;";
+    assert_eq!(deciders(&format!("fifo; {tied}"), AT_ONCE), ["relaxed search"]);
+    assert_eq!(deciders(tied, AT_ONCE), ["reference search"]);
 }
 
 #[test]
