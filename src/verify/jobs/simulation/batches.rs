@@ -19,8 +19,8 @@ pub const SIMULATION_BATCHES: JobKind = JobKind {
     ..SIMULATION
 };
 
-/// The work of one batch.
-const BATCH_WORK: usize = 4 << 20;
+/// The work of one batch. Runs build on earlier ones, so a deep bug needs a long batch.
+const BATCH_WORK: usize = 16 << 20;
 
 /// Batches are due in multiples of this number, since a single one would leave processors idle. It
 /// cannot be the number of threads, on which the answer must not depend.
