@@ -23,7 +23,7 @@ const STATES: Range<usize> = 1 << 14..1 << 17;
 const SAMPLE_SIZE: usize = 1 << 6;
 
 /// The reduction pays if at least one in this many of the moves that it leaves out saves a state.
-const MOVES_PER_SAVED_STATE: usize = 4;
+const MOVES_PER_SAVED_STATE: usize = 3;
 
 impl FairSearch<'_> {
     /// Switches the reduction off if the search has most of the states that it should have saved.
@@ -33,7 +33,7 @@ impl FairSearch<'_> {
     ) -> Result<(), Bound> {
         let tables = &mut self.stems.tables;
         // Other paths have had no time yet to reach the successors of the latest states.
-        let reduced = &self.control.reduced_states[..self.control.reduced_states.len() / 2];
+        let reduced = &self.control.reduced_states[..self.control.reduced_states.len() / 4];
         let count = self.cover.states();
         if tables.learned.takes_all_moves || !STATES.contains(&count) || reduced.len() < SAMPLE_SIZE
         {
