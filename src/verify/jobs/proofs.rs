@@ -147,12 +147,37 @@ impl Job<'_> for ProofJob {
         let audit = audit_in_advance(request, &goals);
         let mut evidence = call_prover(request, &goals, self.limits(request));
 
+        let interrupts_search =
+            request.problem.inputs == InputDomain::Given && !request.clock.has_ended;
+        if interrupts_search && !saves_a_search(&evidence, request) {
+            info!("discarding an attempt that has proved too little to start the search over");
+            evidence = Evidence { statistics: evidence.statistics, ..Evidence::default() };
+        }
+
         let Some(audit) = audit else { return JobReport::new(JobResult::Evidence(evidence), 0) };
         if goals.iter().any(|goal| evidence.status(goal).holds()) {
             evidence.unaudited_rules = audit.unexamined;
         }
         JobReport::new(JobResult::Audited(evidence), 0)
     }
+}
+
+/// Returns whether all open invariants are proved, or all open goals about fair runs. Anything
+/// less, such as the keys of tables, would hardly make the next search smaller than this one.
+fn saves_a_search(evidence: &Evidence, request: &JobRequest<'_, '_>) -> bool {
+    let properties = &request.problem.program.properties;
+    let is_about_fair_runs =
+        |goal: &Goal| goal.property().is_none_or(|index| properties[index].kind.is_eventual());
+    let (fair, invariants): (Vec<Goal>, Vec<Goal>) =
+        request.open_goals().iter().partition(is_about_fair_runs);
+
+    let are_proved = |goals: &[Goal]| {
+        !goals.is_empty() && goals.iter().all(|&goal| evidence.status(goal).holds())
+    };
+    let is_written =
+        |goal: &Goal| goal.property().is_some_and(|index| properties[index].promise.is_none());
+    are_proved(&fair)
+        || (are_proved(&invariants) && (fair.is_empty() || invariants.iter().any(is_written)))
 }
 
 /// Audits the proofs of several goals before they exist, which is possible because an audit tests
