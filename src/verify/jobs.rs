@@ -65,7 +65,7 @@ const CHECK: &[(JobKind, WorkShare)] = with_searches![
     (SIMULATION, Last { percent: 0, at_least: 256 * K }),
     (CONFLUENCE_PROOF, Retried { from: 128 * K, percent: 100 }),
     (CONFLUENCE_PROOF, Last { percent: 100, at_least: 2 * M }),
-    (PROOF_WITH_GUESSES, Retried { from: 4 * M, percent: 25 }),
+    (PROOF_WITH_GUESSES, Retried { from: 1280 * K, percent: 30 }),
     (PROOF_WITH_GUESSES, Last { percent: 100, at_least: 400 * K }),
 ];
 

@@ -175,6 +175,8 @@ struct Scheduler<'d, 'c> {
     lead_work: usize,
     /// The part of `lead_work` that went into earlier tasks.
     lead_work_before_task: usize,
+    /// The work of all searches that have raced the lead search.
+    racing_work: usize,
 
     known: Knowledge,
     /// `None` if no verdict follows, so that runs need no replay.
@@ -207,6 +209,7 @@ impl<'d, 'c: 'd> Scheduler<'d, 'c> {
             lead: LeadStatus::default(),
             lead_work: 0,
             lead_work_before_task: 0,
+            racing_work: 0,
             known: Knowledge::new(Evidence::open(&problem.program)),
             replays: Some(Replays::default()),
             elsewhere: OtherInstances::default(),
@@ -291,6 +294,8 @@ impl<'d, 'c: 'd> Scheduler<'d, 'c> {
         self.rows[index].last_used = Some(clock.work);
         if row.is_lead() {
             self.lead_work += report.work;
+        } else if row.is_search() {
+            self.racing_work += report.work;
         }
         Some(report)
     }
@@ -301,7 +306,13 @@ impl<'d, 'c: 'd> Scheduler<'d, 'c> {
     /// current task, and work that was restored from a checkpoint does not count. Racing searches
     /// are not saved, so each command that resumes would otherwise spend all its time letting them
     /// catch up.
+    ///
+    /// For the proofs that are retried during a search, the work of racing searches counts too,
+    /// because it can take most of the time.
     fn clock_for(&self, row: Row) -> WorkClock {
+        if row.kind.method == JobMethod::Proof && matches!(row.share, WorkShare::Retried { .. }) {
+            return WorkClock { work: self.clock.work + self.racing_work, ..self.clock };
+        }
         let is_racing = row.is_search() && !row.is_lead();
         if !is_racing {
             return self.clock;
