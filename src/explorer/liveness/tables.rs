@@ -250,6 +250,12 @@ impl<'p> FairTables<'p> {
         if self.learned.work > self.max_work { Err(Bound::Transitions) } else { Ok(()) }
     }
 
+    /// The number of questions about the future that were computed since
+    /// [`Self::analyze_known_steps`], and not just looked up.
+    pub fn computed_guesses(&self) -> usize {
+        self.cache.guesses.len()
+    }
+
     /// Returns whether steps have become known since [`Self::analyze_known_steps`].
     pub fn has_new_steps(&self) -> bool {
         self.learned.cycles.analyzed_steps < self.steps.table.known.len()

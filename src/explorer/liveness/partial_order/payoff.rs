@@ -1,4 +1,4 @@
-//! Switches partial-order reduction off if it saves hardly any states.
+//! Switches partial-order reduction off if it costs much and saves hardly any states.
 //!
 //! The reduction leaves out moves, but other paths may lead to the same states. That happens if it
 //! applies only late in a run, for example after the last restart. Its tests can then take most of
@@ -37,6 +37,11 @@ impl FairSearch<'_> {
         let count = self.cover.states();
         if tables.learned.takes_all_moves || !STATES.contains(&count) || reduced.len() < SAMPLE_SIZE
         {
+            return Ok(());
+        }
+
+        // If most answers are memoized, the tests cost so little that any saving is welcome.
+        if tables.computed_guesses() < count {
             return Ok(());
         }
 
