@@ -21,7 +21,11 @@ const TARGETS: [(&str, usize, &[&str]); 25] = [
         70,
         &["line 29 needs L > M, but has L = 2, M = 2", "line 29: row(", "line 41: empty("],
     ),
-    ("05-reset-then-old-key-paced.ded", 80, &["a sets entry[k1]*on answer(b", "line 48: takes("]),
+    (
+        "05-reset-then-old-key-paced.ded",
+        80,
+        &["a sets entry[k1]*on answer(owner", "line 48: takes("],
+    ),
     ("06-stale-transfer-paced.ded", 70, &["c sets shown = 1", "line 45: admits(D)"]),
     ("07-changelog-shuffle.ded", 45, &["line 26: delete stored(K)"]),
     (
