@@ -50,7 +50,12 @@ fn a_sample_has_the_facts_of_the_reference_search() {
     let mut sampled = 0;
     for seed in seeds::range(count) {
         let mut rng = ChaCha8Rng::seed_from_u64(seed);
-        let endings: String = ENDINGS.into_iter().filter(|_| rng.random_bool(0.3)).collect();
+        let mut endings = String::new();
+        for ending in ENDINGS {
+            if rng.random_bool(0.3) {
+                endings.push_str(ending);
+            }
+        }
         let program = receivers(rng.random_range(3..5), &endings);
         let max_models = rng.random_range(1..5);
 
