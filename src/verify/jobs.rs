@@ -58,10 +58,9 @@ const CHECK: &[(JobKind, WorkShare)] = with_searches![
     (SIMULATION, Steady { from: 6 * K, to: 32 * K, percent: 240 }),
     (SIMULATION, Steady { from: 32 * K, to: M, percent: 120 }),
     // By now the search has taken a while, so a bug that it has not found is far from the start.
-    (SIMULATION, Steady { from: M, to: 16 * M, percent: 240 }),
-    // The first batches are paid for soon after the row above ends. Either takes about a tenth of
-    // the time.
-    (SIMULATION_BATCHES, Steady { from: 6 * M, to: usize::MAX, percent: 240 }),
+    (SIMULATION, Steady { from: M, to: 8 * M, percent: 480 }),
+    // The first batches are paid for when the clock has about doubled again.
+    (SIMULATION_BATCHES, Steady { from: 2 * M, to: usize::MAX, percent: 240 }),
     (SIMULATION, Last { percent: 0, at_least: 256 * K }),
     (CONFLUENCE_PROOF, Retried { from: 128 * K, percent: 100 }),
     (CONFLUENCE_PROOF, Last { percent: 100, at_least: 2 * M }),
