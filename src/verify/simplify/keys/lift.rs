@@ -4,7 +4,7 @@
 //! let everything else arrive at the end. That can change what the part does, so each result is
 //! replayed, and dropped if it shows nothing.
 
-use crate::knowledge::{DivergentRuns, Evidence, KnownStatus};
+use crate::knowledge::{DivergentRuns, Evidence, KnownStatus, StopReason};
 use dedalus::program::{Program, Property};
 use dedalus::schedule::Schedule;
 use semantics::budget::Budget;
@@ -18,6 +18,7 @@ use witness::unblock::deliver_blocking_messages;
 const MAX_STEPS: usize = 1 << 12;
 
 /// Returns evidence about `program`, with those counterexamples of a part that could be lifted.
+/// A run that ends with a runtime error counts as one.
 pub fn counterexamples(program: &Program, of_part: &Evidence, budget: &Budget) -> Evidence {
     let budget = &Budget { max_transitions: MAX_STEPS, ..budget.clone() };
     let mut evidence = Evidence::open(program);
@@ -35,6 +36,12 @@ pub fn counterexamples(program: &Program, of_part: &Evidence, budget: &Budget) -
     {
         evidence.contested = vec![lifted.fact.clone()];
         evidence.outcome = KnownStatus::Fails(lifted);
+    }
+
+    if let Some(StopReason::RuntimeError { schedule, .. }) = &of_part.stop_reason
+        && let Ok(lifted) = deliver_blocking_messages(program, schedule.clone(), budget)
+    {
+        evidence.stop_reason = StopReason::from_failing_run(program, &lifted);
     }
     evidence
 }
