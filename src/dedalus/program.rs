@@ -24,6 +24,7 @@ pub mod environment;
 mod fact;
 mod faults;
 pub mod feature;
+pub mod guarantee;
 mod names;
 pub mod operand_log;
 mod order;

@@ -243,6 +243,8 @@ impl ProgramOptions {
             order: reading.network,
             serial: reading.delivery.as_ref().map(|delivery| delivery == "one"),
             drift: reading.drift,
+            guarantees: None,
+            limits_inputs: false,
             faults: reading.faults.clone(),
             synchronous: false,
             gap: None,

@@ -3,6 +3,7 @@
 
 use super::{DeliveryOrder, Fact, NodeId, Program, RelationId, RuleKind, Value};
 use crate::source::Span;
+use itertools::Itertools;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 
@@ -24,6 +25,18 @@ pub struct Delivery {
     pub durations: BTreeSet<(RelationId, RelationId)>,
     /// By how many steps a node can be ahead of another. `None` if there is no limit.
     pub drift: Option<u32>,
+}
+
+impl Delivery {
+    /// Puts the causal relations that are on no connection so far on one of their own.
+    pub(super) fn connect_causal_relations(&mut self) {
+        self.causal = self.causal.iter().copied().unique().collect();
+        let mut unconnected = self.causal.clone();
+        unconnected.retain(|relation| !self.connections.iter().flatten().contains(relation));
+        if !unconnected.is_empty() {
+            self.connections.push(unconnected);
+        }
+    }
 }
 
 /// A declaration `fifo r, s by index;`, which queues the messages that one step sends to one node

@@ -64,6 +64,7 @@ pub use unlocated::ambiguous_locations;
 
 use super::{DeliveryOrder, Environment, Premises, Program, Relation, Rule};
 use crate::diagnostic::{Diagnostic, any_error, codes};
+use crate::program::guarantee::Guarantees;
 use crate::program::unsupported::{self, Unsupported};
 use crate::source::SourceMap;
 use crate::syntax::ast::{Ast, Declaration, ItemKind, TermKind};
@@ -106,6 +107,10 @@ pub struct ResolveOptions {
     pub serial: Option<bool>,
     /// The maximum number of steps that a node can take more than another (`--drift`).
     pub drift: Option<u32>,
+    /// Replaces the guarantees that the program declares and that the options above give.
+    pub guarantees: Option<Guarantees>,
+    /// Whether the caller will limit the `may` rules that have no limit, as `equiv` does.
+    pub limits_inputs: bool,
     /// The faults that runs can have.
     pub faults: FaultOptions,
     /// Whether the program runs in synchronous rounds (semantics §5). Then operational rules may
@@ -155,6 +160,9 @@ pub fn resolve(
     }
     if !any_error(&diagnostics) {
         deliveries::read_sorted_sends(&mut program, trees, &mut diagnostics);
+    }
+    if let Some(guarantees) = &options.guarantees {
+        program.set_guarantees(guarantees);
     }
     if !options.synchronous && !any_error(&diagnostics) {
         lints::impossible_inputs::check(&program, &mut diagnostics);
@@ -405,7 +413,9 @@ fn check_whole_program(
 
     let rejected = if options.synchronous { Some(&unsupported::ROUNDS) } else { options.gap };
     diagnostics.extend(rejected.and_then(|features| features.refusal(program)));
-    diagnostics.extend(environment::unlimited_inputs(program));
+    if !options.limits_inputs {
+        diagnostics.extend(environment::unlimited_inputs(program));
+    }
     diagnostics.extend(unlocated::mismatched_pre_and_post(program));
 
     if any_error(diagnostics) {

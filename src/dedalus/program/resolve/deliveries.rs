@@ -85,7 +85,7 @@ pub fn read(
     }
 
     // `fifo;`, `causal;` and `--network` apply to all messages, so they supersede lists.
-    connect_causal_relations(&mut delivery);
+    delivery.connect_causal_relations();
     if is_all_causal || options.order.is_some() {
         delivery.causal.clear();
     }
@@ -127,16 +127,6 @@ fn add_connection(
         diagnostics.push(error.help("name each relation in one `fifo` declaration"));
     }
     delivery.connections.push(connection);
-}
-
-/// Puts the causal relations that are on no connection so far on one of their own.
-fn connect_causal_relations(delivery: &mut Delivery) {
-    delivery.causal = delivery.causal.iter().copied().unique().collect();
-    let mut unconnected = delivery.causal.clone();
-    unconnected.retain(|relation| !delivery.connections.iter().flatten().contains(relation));
-    if !unconnected.is_empty() {
-        delivery.connections.push(unconnected);
-    }
 }
 
 /// Reads `short < long` in a `timer` declaration, and keeps the order transitive.
