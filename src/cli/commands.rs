@@ -104,7 +104,7 @@ pub enum Command {
     Coordinate(coordinate::CoordinateArguments),
     /// Add rules that garbage-collect facts once they can no longer matter
     Reclaim(reclaim::ReclaimArguments),
-    /// Check whether two programs have the same outcomes
+    /// Check whether two programs have the same outcomes for the same inputs
     Equiv(equiv::EquivArguments),
     /// Validate a real system's log against the program
     Conform(conform::ConformArguments),

@@ -101,7 +101,7 @@ mod witness;
 
 pub use comparison::ComparedOutcomes;
 pub use judge::FairFindings;
-pub use outcomes::{RunEnding, WantedRun};
+pub use outcomes::RunEnding;
 pub use steps::FAILURE;
 
 use crate::driver::{ResumableSearch, SearchEnd};
@@ -204,7 +204,7 @@ pub struct FairSearchOptions {
     /// inputs and the same facts of these relations. The list must be empty if faults are allowed.
     pub choices: Option<Vec<RelationId>>,
     /// A run to look for instead of comparing outcomes.
-    pub wanted: Option<WantedRun>,
+    pub wanted: Option<RunEnding>,
     /// Whether to use the warm-up, symmetry, orbits and samples from the start. They only pay off
     /// in large searches, so tests set this to exercise them on small programs.
     pub is_large: bool,

@@ -13,7 +13,7 @@ use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::schedule::Schedule;
 use replay::replay_divergence;
 pub(crate) use replay::replay_violation;
-pub use replay::{ReplayedDivergence, ReplayedViolation};
+pub use replay::{ReplayedDivergence, ReplayedViolation, settle_history};
 use search::system::TransitionError;
 use semantics::budget::{Bound, Budget};
 use std::collections::BTreeSet;

@@ -106,7 +106,7 @@ pub struct Evidence {
     pub examples: BTreeMap<usize, Schedule>,
     /// The relations whose messages pile up, if the search stopped with [`Bound::Timely`].
     pub piling_relations: BTreeSet<RelationId>,
-    /// A run with the requested ultimate model ([`crate::ultimate_models::run_with_model`]).
+    /// A run with the requested ending ([`crate::ultimate_models::run_with_ending`]).
     pub run: Option<Schedule>,
     /// The results of the prover, one for each attempt, oldest first.
     pub findings: Vec<prover::ProverReport>,

@@ -67,7 +67,7 @@ impl Goals {
     }
 
     /// Keeps only the goals for which `is_wanted` is true.
-    pub(crate) fn retain(&mut self, is_wanted: impl Fn(Goal) -> bool) {
+    pub fn retain(&mut self, is_wanted: impl Fn(Goal) -> bool) {
         if self.outcome && !is_wanted(Goal::Outcome) {
             self.outcome = false;
         }

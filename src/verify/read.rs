@@ -291,7 +291,7 @@ fn several_networks_warning(trees: &[Ast]) -> Option<Diagnostic> {
 /// Returns the error for the commands that cannot handle unknown inputs.
 fn values_needed_error(unknowns: &Unknowns) -> Diagnostic {
     let help = "choose values with `--valuation '?v == 1, …'`, or write them into the program. \
-                Only `check`, `explore` and `prove` answer for all values";
+                `check`, `explore`, `prove`, `faults` and `coordinate` answer for all values";
     if let Some((name, span)) = unknowns.constants.first() {
         let message = format!(
             "the facts have unknown constants, such as `?{name}`, but values are needed here"

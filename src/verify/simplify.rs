@@ -18,7 +18,7 @@ pub(crate) mod choice;
 pub(crate) mod history;
 pub(crate) mod invariants;
 pub(crate) mod keys;
-mod needed_faults;
+pub mod needed_faults;
 pub(crate) mod relaxation;
 pub mod slice;
 

@@ -6,7 +6,7 @@
 
 use dedalus::program::{Program, RelationId};
 pub use explorer::liveness::OutcomeDetail;
-use explorer::liveness::WantedRun;
+use explorer::liveness::RunEnding;
 use explorer::reduction::Reductions;
 use semantics::budget::Budget;
 use serde::{Deserialize, Serialize};
@@ -118,7 +118,7 @@ pub(crate) struct Task<'d> {
     /// relations. The reference search cannot do that.
     pub choices: Option<&'d [RelationId]>,
     /// A run to look for instead of comparing outcomes.
-    pub wanted_run: Option<WantedRun>,
+    pub wanted_run: Option<RunEnding>,
     /// The names of the simplifications that led to this task.
     pub simplifications: Vec<&'static str>,
 }

@@ -1,7 +1,7 @@
 //! Searches the runs of one instance, for questions that need its ultimate models and not a
 //! verdict.
 
-use crate::knowledge::{Evidence, RunEnding, UltimateModel};
+use crate::knowledge::{Evidence, RunEnding};
 use crate::plan::Plan;
 use crate::problem::Problem;
 use crate::scheduler::{SchedulerContext, search_without_replay};
@@ -9,7 +9,6 @@ use crate::task::Task;
 pub use crate::task::{ExhaustiveOptions, OutcomeDetail};
 use dedalus::program::Program;
 use dedalus::schedule::Schedule;
-use explorer::liveness::WantedRun;
 use search::explore::SearchProgress;
 use semantics::budget::Budget;
 
@@ -33,19 +32,17 @@ pub fn explore_instance_in(
     search_task(Task::new(program, options, context.budget.clone()), context)
 }
 
-/// Returns a fair run of `program` with exactly this ultimate model, if there is one and no limit
-/// is reached first. The run has not been replayed yet.
-pub fn run_with_model(
+/// Returns a fair run of `program` with exactly this ending, if there is one and no limit is
+/// reached first. The run has not been replayed yet.
+pub fn run_with_ending(
     program: &Program,
-    model: &UltimateModel,
+    ending: &RunEnding,
     budget: &Budget,
     options: ExhaustiveOptions,
     watch: &mut dyn FnMut(SearchProgress),
 ) -> Option<Schedule> {
-    let ending = RunEnding { model: model.clone(), ..RunEnding::default() };
     let mut task = Task::new(program, options, budget.clone());
-    // Only the model has to match, whichever nodes crash and whichever inputs the run takes.
-    task.wanted_run = Some(WantedRun { ending, is_exact: false });
+    task.wanted_run = Some(ending.clone());
     search_task(task, SchedulerContext::new(budget, watch)).run
 }
 

@@ -1,6 +1,8 @@
 //! The answers of the library. They own their data, and spell facts as the program does, such as
 //! `value(#reg, red)`.
 
+pub mod comparison;
+
 use crate::check::{CheckCase, view};
 use crate::prove::proof::ProveCase;
 use crate::replay::ReplayedSchedule;

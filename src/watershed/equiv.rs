@@ -1,10 +1,21 @@
-//! Decides whether two programs have the same outcomes (`watershed equiv`).
+//! Decides whether two programs have the same outcomes for the same inputs (`watershed equiv`).
 
+mod behaviors;
 pub mod question;
+pub mod signature;
 pub mod view;
 
-use crate::equiv::question::EquivResult;
+use crate::error::both;
+use crate::load::LoadedProgram;
+use crate::{Checker, Error};
+use question::{EquivRequirement, EquivResult};
+use search::explore::SearchProgress;
+use semantics::budget::Budget;
 use verify::read::Model;
+use verify::ultimate_models::ExhaustiveOptions;
+
+/// The default of `--max-models`. It is high because behaviors are compared, and not printed.
+const MAX_BEHAVIORS: usize = 1 << 16;
 
 /// Two programs and the answer of `equiv`, with everything that the output shows.
 #[derive(Debug)]
@@ -17,4 +28,51 @@ pub struct EquivCase {
     pub sides: [Model; 2],
     /// The result of comparing them.
     pub compared: EquivResult,
+}
+
+/// Loads the two programs of a comparison.
+///
+/// # Errors
+/// Returns the errors of both programs. Unknown inputs need values.
+pub fn load(checkers: [&Checker; 2]) -> Result<[LoadedProgram; 2], Error> {
+    let [first, second] = checkers.map(|checker| {
+        let mut checker = checker.clone();
+        checker.options.limits_inputs = true;
+        LoadedProgram::closed(checker.read()?)
+    });
+    Ok(both(first, second)?.into())
+}
+
+impl EquivCase {
+    /// Compares two programs within the limits of `checker`. The caller can fill in `shell_words`.
+    ///
+    /// # Errors
+    /// Fails if the programs have no nodes, if their inputs or outputs do not match, or if a rule
+    /// fails in a reachable step.
+    pub fn decide(
+        checker: &Checker,
+        [first, second]: [LoadedProgram; 2],
+        requirement: EquivRequirement,
+        budget: &Budget,
+        watch: &mut dyn FnMut(SearchProgress),
+    ) -> Result<Self, Error> {
+        let mut sides = [first.into_runnable_model()?, second.into_runnable_model()?];
+        signature::align(&mut sides).map_err(|mismatch| mismatch.error(&sides))?;
+
+        let max_models = checker.limits.max_models.unwrap_or(MAX_BEHAVIORS);
+        let options = ExhaustiveOptions { max_models, ..checker.limits.search_options() };
+        let compared = question::compare(&sides, requirement, budget, options, watch);
+        let compared = compared.map_err(|(side, failure)| {
+            Error::failing_rule(&sides[side].sources, &sides[side].program, &failure)
+        })?;
+
+        for Model { sources, program, .. } in &sides {
+            if let Some(broken_law) = program.broken_law() {
+                return Err(Error::new(sources, [broken_law]));
+            }
+        }
+
+        let files = ["the first program", "the second program"].map(|name| vec![name.to_string()]);
+        Ok(EquivCase { files, shell_words: Default::default(), sides, compared })
+    }
 }

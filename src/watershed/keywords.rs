@@ -109,11 +109,22 @@ keywords! {
     RecheckVerdict { Accepted = "accepted", Refused = "refused", Inconclusive = "inconclusive" }
 
     /// The verdict of `equiv`.
-    EquivVerdict from crate::equiv::question::OutcomeComparison {
+    EquivVerdict {
         Same = "same",
+        Refines = "refines",
         Different = "different",
-        Open = "inconclusive",
+        Inconclusive = "inconclusive",
     }
+
+    /// The verdict of `faults` on a program without `pre` and `post`.
+    ToleranceVerdict {
+        Certified = "certified",
+        Counterexample = "counterexample",
+        Inconclusive = "inconclusive",
+    }
+
+    /// Whether a goal survives one kind of fault.
+    Survival { Yes = "yes", No = "no", Open = "open" }
 
     /// One of two programs that are compared.
     EquivSide { First = "first", Second = "second" }

@@ -88,10 +88,12 @@ pub mod sarif;
 pub mod view;
 
 pub use crate::json::Statistics;
+pub use answer::comparison::{Comparison, Difference};
 pub use answer::{Answer, Divergence, PropertyResult, Replay, Run, Warning};
 pub use checker::Checker;
 pub use dedalus::program::DeliveryOrder;
 pub use error::Error;
+pub use keywords::EquivVerdict;
 pub use semantics::budget::Bound;
 pub use verify::{Basis, Scope, Verdict};
 pub use witness::file::StepObject as Step;

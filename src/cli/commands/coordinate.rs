@@ -17,7 +17,7 @@ use blazes::coordinate::rewrite::{CoordinationPlan, rewrite};
 use blazes::coordinate::{CoordinateAnswer, PlanResult, Prices, view};
 use blazes::keywords::CoordinateVerdict;
 use dedalus::diagnostic::{Diagnostic, codes};
-use dedalus::program::{Program, resolve, unsupported};
+use dedalus::program::{Program, resolve};
 use dedalus::schedule::parse::parse_fact;
 use dedalus::source::SourceMap;
 use dedalus::syntax::ast::Ast;
@@ -73,7 +73,6 @@ pub fn run(arguments: &CoordinateArguments, session: &mut Session) -> Result<Exi
     let (limits, prices, faults) = parse_options(arguments)?;
     let budget = session.budget(&limits);
 
-    session.unsupported = Some(&unsupported::COORDINATE);
     let resolve_options =
         resolve::ResolveOptions { faults, ..session.resolve_options(&arguments.program) };
     let (read, trees) = read_trees(&arguments.program.inputs(), &resolve_options);

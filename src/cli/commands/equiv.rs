@@ -1,28 +1,28 @@
-//! `watershed equiv P… -- Q…`: whether two programs have the same ultimate models.
+//! `watershed equiv P… -- Q…`: whether two programs have the same outcomes for the same inputs.
 
 use crate::commands::Exit;
 use crate::session::Session;
 use crate::session::answer::CommandAnswer;
-use crate::session::format::FormatOptions;
+use crate::session::format::PageOptions;
 use crate::session::limits::LimitOptions;
 use crate::session::options::{ProgramOptions, ReadingOptions};
 use dedalus::diagnostic::{Diagnostic, codes};
-use dedalus::program::unsupported;
 use report::document::Document;
+use report::formats::DrawableRuns;
 use serde::Serialize;
 use std::ffi::{OsStr, OsString};
 use std::path::Path;
-use verify::read::Model;
 use verify::statistics::SearchStatistics;
-use watershed::Error;
-use watershed::equiv::question::{NotComparable, OutcomeComparison, align_outputs, compare};
-use watershed::equiv::{EquivCase, view};
-use watershed::error::both;
+use watershed::equiv::question::{EquivRequirement, OutcomeComparison, unlimited_inputs};
+use watershed::equiv::{self, EquivCase, view};
 use watershed::json::{DiagnosticObject, EquivObject, Statistics};
+use watershed::{Checker, Error};
 
 /// The arguments of `watershed equiv`.
 #[derive(Debug, clap::Args)]
-#[command(after_help = "Example: watershed equiv old.ded -- new.ded")]
+#[command(after_help = "Examples:\n  \
+    watershed equiv old.ded -- new.ded\n  \
+    watershed equiv --refines optimized.ded -- specification.ded")]
 pub struct EquivArguments {
     /// Files that make up the first program; `-` reads standard input
     #[arg(required = true, value_name = "FILE")]
@@ -33,10 +33,13 @@ pub struct EquivArguments {
     /// Compare the facts of these relations instead of the declared outputs, such as `r,s`
     #[arg(long, value_name = "RELATIONS")]
     compare: Option<String>,
+    /// Ask only whether each outcome of the first program is one of the second
+    #[arg(long)]
+    refines: bool,
     #[command(flatten)]
     reading: ReadingOptions,
     #[command(flatten)]
-    format: FormatOptions,
+    page: PageOptions,
     #[command(flatten)]
     limits: LimitOptions,
 }
@@ -45,8 +48,7 @@ pub struct EquivArguments {
 pub fn run(arguments: &EquivArguments, session: &mut Session) -> Result<Exit, Error> {
     Error::if_any(arguments.second.iter().filter_map(|word| misplaced_option(word)).collect())?;
 
-    session.unsupported = Some(&unsupported::EQUIV);
-    let programs = [&arguments.first, &arguments.second].map(|files| ProgramOptions {
+    let mut programs = [&arguments.first, &arguments.second].map(|files| ProgramOptions {
         files: files.clone(),
         compare: arguments.compare.clone(),
         reading: arguments.reading.clone(),
@@ -54,20 +56,25 @@ pub fn run(arguments: &EquivArguments, session: &mut Session) -> Result<Exit, Er
     let limits = arguments.limits.limits()?;
     let budget = session.budget(&limits);
 
-    let [first, second] = programs.each_ref().map(|program| session.load_instance(program));
-    let mut sides: [Model; 2] = both(first, second)?.into();
-    align_outputs(&mut sides).map_err(|why| not_comparable(&why))?;
+    let checkers = programs
+        .each_ref()
+        .map(|program| Checker { limits: limits.clone(), ..session.checker(program) });
+    let [first, second] = equiv::load(checkers.each_ref())?;
+    let subjects = [session.accept(first)?, session.accept(second)?];
 
-    let compared = compare(&sides, &budget, limits.search_options(), &mut session.progress());
-    let compared = compared.map_err(|(side, error)| {
-        Error::failing_rule(&sides[side].sources, &sides[side].program, &error)
-    })?;
-    let case = EquivCase {
-        files: programs.each_ref().map(ProgramOptions::names),
-        shell_words: programs.each_ref().map(ProgramOptions::shell_words),
-        sides,
-        compared,
-    };
+    let requirement =
+        if arguments.refines { EquivRequirement::Refines } else { EquivRequirement::Same };
+    let mut case =
+        EquivCase::decide(&checkers[0], subjects, requirement, &budget, &mut session.progress())?;
+
+    // For `replay`, `--compare` asks for confluence, which needs limits on the inputs.
+    if !unlimited_inputs(&case.sides).is_empty() {
+        for program in &mut programs {
+            program.compare = None;
+        }
+    }
+    case.files = programs.each_ref().map(ProgramOptions::names);
+    case.shell_words = programs.each_ref().map(ProgramOptions::shell_words);
     Ok(session.print_answer(&case))
 }
 
@@ -82,11 +89,6 @@ fn misplaced_option(word: &OsStr) -> Option<Diagnostic> {
         format!("expected a file of the second program after `--`, found the option `{text}`");
     let help = "write options before `--`: `watershed equiv --compare r old.ded -- new.ded`";
     Some(Diagnostic::new(codes::USAGE, message).help(help))
-}
-
-fn not_comparable(why: &NotComparable) -> Diagnostic {
-    Diagnostic::new(codes::NOT_COMPARABLE, format!("the programs cannot be compared: {why}"))
-        .help("name the relations to compare: `--compare r,s`")
 }
 
 impl CommandAnswer for EquivCase {
@@ -107,10 +109,13 @@ impl CommandAnswer for EquivCase {
     }
 
     fn search_statistics(&self) -> SearchStatistics {
-        let mut search = SearchStatistics::default();
-        for side in &self.compared.search {
-            search.add(side);
-        }
-        search
+        self.compared.search
+    }
+
+    fn runs(&self) -> Option<DrawableRuns<'_>> {
+        let OutcomeComparison::Different(difference) = &self.compared.comparison else {
+            return None;
+        };
+        Some(DrawableRuns::Runs(vec![view::trace(self, difference)]))
     }
 }

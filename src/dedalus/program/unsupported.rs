@@ -90,7 +90,7 @@ const WORDS: &[Construct] = &[TIMER, MAY, MUST, HISTORY, REACHABLE, RESTARTED, C
 
 /// What `faults` rejects in synchronous rounds.
 pub const ROUNDS: Unsupported = Unsupported {
-    subject: "`faults`",
+    subject: "`faults` with `pre` and `post`",
     constructs: &[
         (&[Construct::Serial], "each round delivers all of the previous round's messages at once"),
         (
@@ -102,17 +102,7 @@ pub const ROUNDS: Unsupported = Unsupported {
             "a specification for rounds reads `r(X)@k` and `crash` instead",
         ),
     ],
-    instead: "`check --omissions 1` supports it: write the specification as `finally` properties",
-};
-
-/// What `coordinate` rejects.
-pub const COORDINATE: Unsupported = Unsupported {
-    subject: "`coordinate`",
-    constructs: &[
-        (&[MAY], "a plan is judged by one outcome, but each sequence of inputs has its own"),
-        (&[MUST], "a plan cannot tell when a node has taken the last of these steps"),
-    ],
-    instead: "write the inputs as events, such as `put(#a, 1)@1;`",
+    instead: "write the specification as `finally` properties, for which `faults` needs no rounds",
 };
 
 /// What `reclaim` rejects.
@@ -125,22 +115,6 @@ pub const RECLAIM: Unsupported = Unsupported {
     instead: "reclaim the rules of the store in a file of their own, and include the result",
 };
 
-/// What `equiv` rejects.
-pub const EQUIV: Unsupported = Unsupported {
-    subject: "`equiv`",
-    constructs: &[
-        (
-            &[TIMER, MAY, MUST],
-            "the timers and inputs of one program have no counterpart in the runs of the other",
-        ),
-        (
-            &[HISTORY, REACHABLE, RESTARTED, CRASHED],
-            "it compares the outcomes of runs without faults, not properties",
-        ),
-    ],
-    instead: "`explore` lists the outcomes of each program",
-};
-
 /// What `flow` rejects if it derives its graph from a program.
 pub const FLOW: Unsupported = Unsupported {
     subject: "`flow`",
@@ -148,7 +122,7 @@ pub const FLOW: Unsupported = Unsupported {
         WORDS,
         "the labels of Blazes describe streams of messages, without timers, faults or properties",
     )],
-    instead: "annotate the components in the YAML file, or use `check`",
+    instead: "annotate the components in the YAML file, or use `coordinate`",
 };
 
 /// What `run --semantics stratified` rejects.
@@ -162,4 +136,4 @@ pub const STRATIFIED: Unsupported = Unsupported {
 };
 
 /// The lists of all commands and options that have one. The others support every construct.
-pub const ALL: &[&Unsupported] = &[&ROUNDS, &COORDINATE, &RECLAIM, &EQUIV, &FLOW, &STRATIFIED];
+pub const ALL: &[&Unsupported] = &[&ROUNDS, &RECLAIM, &FLOW, &STRATIFIED];

@@ -36,7 +36,7 @@ pub(super) const UNKNOWN_NAME_HELP: &str = "the ready-made properties are \
     `watershed/linearizable`, `watershed/read-your-writes` and `watershed/monotonic-reads`";
 
 /// Returns the text of the file that an include names, or `None` if it is not ready-made.
-pub(super) fn text(include: &str) -> Option<&'static str> {
+pub fn text(include: &str) -> Option<&'static str> {
     FILES.iter().find(|(name, _)| *name == include).map(|(_, text)| *text)
 }
 

@@ -99,7 +99,7 @@ impl OutcomeReplayer<'_, '_> {
         coverage: StemCoverage,
     ) -> Result<ComparedOutcomes, Bound> {
         match &options.wanted {
-            Some(wanted) => self.find_ending(&|ending| wanted.accepts(ending)),
+            Some(wanted) => self.find_ending(&|ending| wanted == ending),
             None => self.compare(options, coverage),
         }
     }

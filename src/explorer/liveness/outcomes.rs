@@ -52,22 +52,6 @@ pub struct RunEnding {
     pub model: BTreeSet<LocatedFact>,
 }
 
-/// Describes a fair run that a search should return.
-#[derive(Debug, Clone)]
-pub struct WantedRun {
-    /// How the run should end.
-    pub ending: RunEnding,
-    /// Whether the crashed nodes and the inputs of `ending` must match too, besides its model.
-    pub is_exact: bool,
-}
-
-impl WantedRun {
-    /// Returns whether a run with this ending will do.
-    pub fn accepts(&self, ending: &RunEnding) -> bool {
-        if self.is_exact { *ending == self.ending } else { ending.model == self.ending.model }
-    }
-}
-
 /// The interned form of a [`LocatedFact`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct LocatedFactId {

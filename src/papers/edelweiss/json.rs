@@ -230,9 +230,9 @@ fn storage_object(case: &ReclaimCase<'_>) -> Option<StorageObject> {
 
 fn check_object(checks: &ReclaimChecks) -> ReclaimCheckObject {
     ReclaimCheckObject {
-        outputs: checks.outputs.comparison.name(),
+        outputs: checks.outputs.comparison.verdict().name(),
         models: checks.outputs.models,
-        faults: checks.faults.first().map(|(_, compared)| compared.comparison.name()),
+        faults: checks.faults.first().map(|(_, compared)| compared.comparison.verdict().name()),
     }
 }
 

@@ -32,7 +32,7 @@ use verify::read::{Model, ReadResult, read_trees};
 use verify::ultimate_models::ExhaustiveOptions;
 use verify::{Basis, Problem, RuntimeFailure, decide};
 use watershed::equiv::question::{
-    DistinguishingRun, EquivRequirement, OutcomeComparison, compare_by,
+    self as equiv, DistinguishingRun, EquivRequirement, OutcomeComparison,
 };
 use watershed::rewrite::names::UsedNames;
 
@@ -372,10 +372,10 @@ pub fn recheck(
 ) -> Result<ReclaimChecks, Box<RuntimeFailure>> {
     let sides = both_sides(program, trees, text);
     let mut compare = |faults: MessageFaults, demand| -> Result<OutputCheck, Box<RuntimeFailure>> {
-        let programs = sides.each_ref().map(|side| side.read(faults).0);
-        let result = compare_by(&programs, demand, budget, options.instance, watch)
+        let [old, new] = sides.each_ref().map(|side| side.read(faults).0);
+        let result = equiv::compare(&[new, old], demand, budget, options.instance, watch)
             .map_err(|(_, error)| error)?;
-        let [_, new_models] = result.models;
+        let [new_models, _] = result.models;
         Ok(OutputCheck { comparison: result.comparison, models: new_models })
     };
 
@@ -394,7 +394,7 @@ pub fn recheck(
         MessageFaults { omissions: 0, ..options.faults },
     ];
     for faults in attempts.into_iter().unique().filter(|&faults| faults != MessageFaults::NONE) {
-        let compared = compare(faults, EquivRequirement::Included)?;
+        let compared = compare(faults, EquivRequirement::Refines)?;
         let is_decided = !matches!(compared.comparison, OutcomeComparison::Open(_));
         checks.faults.push((faults, compared));
         if is_decided {

@@ -206,7 +206,10 @@ impl DivergenceReplayer<'_> {
 ///
 /// A replay requires a loop to leave the history as it is, whereas a search for outcomes ignores
 /// the history, because no output depends on it.
-fn settle_history(
+///
+/// # Errors
+/// Fails if the history keeps growing.
+pub fn settle_history(
     program: &Program,
     schedule: &Schedule,
     budget: &Budget,

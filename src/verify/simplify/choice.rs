@@ -34,7 +34,6 @@ use crate::task::{OutcomeDetail, ProgramArena, Task, TaskAim, TaskEnd};
 use dedalus::program::{FaultLimits, Feature, LocatedFact, Program};
 use dedalus::schedule::Schedule;
 use endings::{Conflict, Differences, EndingsByInputs, RunSpec, endings_by_inputs};
-use explorer::liveness::WantedRun;
 use semantics::budget::Bound;
 use std::ops::ControlFlow::{self, Break, Continue};
 use tracing::info;
@@ -196,8 +195,7 @@ impl<'d> ChoiceComparison<'d> {
     }
 
     fn task_for_run(&self, RunSpec { faults, ending }: RunSpec) -> Task<'d> {
-        let wanted_run = Some(WantedRun { ending, is_exact: true });
-        Task { wanted_run, ..self.task_for_models(faults) }
+        Task { wanted_run: Some(ending), ..self.task_for_models(faults) }
     }
 
     /// Compares the listed models with each other, and with the endings of the runs without faults.

@@ -16,6 +16,7 @@
 //! Crashes stay if some timers are shorter than others. A crash ends the timers of its node,
 //! whereas those of a node that waits would hold up longer ones.
 
+use crate::problem::{Goal, Goals};
 use dedalus::program::{FaultLimits, Feature, Program};
 
 pub(crate) const NAME: &str = "needed faults";
@@ -48,4 +49,11 @@ pub fn without_needless_faults(program: &Program) -> Option<Program> {
         return None;
     }
     Some(Program { faults, ..program.clone() })
+}
+
+/// Returns whether a goal that holds without faults also holds with those of the program.
+pub fn is_immune(program: &Program, goal: Goal) -> bool {
+    let Goal::Property(index) = goal else { return false };
+    let narrowed = Goals { outcome: false, properties: vec![index] }.narrow(program);
+    without_needless_faults(&narrowed).is_some_and(|simpler| !simpler.faults.allow_any())
 }

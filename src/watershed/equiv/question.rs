@@ -1,179 +1,142 @@
-//! Decides whether two programs have the same ultimate models on their instances. This helps to
-//! compare variants that were written by hand.
+//! Compares the behaviors of two programs on their instances (semantics §3).
 //!
-//! Both programs are explored completely, with the same output relations. Then their models are
-//! compared as sets of facts, by name. Suppose that only one program has a certain model. The
-//! answer shows a run of this program that ends with the model, replayed with the reference
-//! evaluator. The exploration of the other program, or a theorem, shows that the other program has
-//! no run with this model.
+//! A *behavior* consists of the inputs that each node takes from `may` rules, and the outcome. We
+//! list those of both programs. If only one of them has a behavior, the answer shows a run with it,
+//! which the reference evaluator has replayed. That the other has no such run rests on its search.
+//!
+//! **Inputs without a limit** have infinitely many sequences, so we give their rules the limit k,
+//! for k = 1, 2, 3 and so on. A run with at most k inputs of a relation cannot exceed that limit,
+//! however many rules the relation has. Hence the lists are exact for such behaviors, and a
+//! difference among them is real. If no run takes k inputs, because guards stop it, the limit has
+//! cut nothing off and the comparison is complete.
 
-use crate::json;
+use super::behaviors::{Behaviors, Inputs, Outcome, SharedFacts};
 use crate::keywords::EquivVerdict;
-use analysis::analyze;
-use dedalus::program::{Constant, LocatedFact, Program};
+use dedalus::program::{LocatedFact, Program};
 use dedalus::schedule::Schedule;
+use itertools::Itertools;
 use search::explore::SearchProgress;
 use semantics::budget::{Bound, Budget};
 use semantics::replay::{LassoRun, check_lasso};
 use std::collections::BTreeSet;
-use verify::knowledge::Knowledge;
-use verify::plan::StopCondition;
+use verify::RuntimeFailure;
+use verify::answer::settle_history;
+use verify::knowledge::RunEnding;
 use verify::read::Model;
 use verify::statistics::SearchStatistics;
-use verify::ultimate_models::{ExhaustiveOptions, OutcomeDetail, run_with_model};
-use verify::{Basis, Plan, Problem, RuntimeFailure, decide};
+use verify::ultimate_models::{ExhaustiveOptions, OutcomeDetail, run_with_ending};
+use witness::shrink::{ScheduleClaim, shrink_schedule};
 
-/// A fact that is spelled out, because two programs number their relations and values differently.
-#[derive(PartialEq, Eq, PartialOrd, Ord)]
-struct NamedFact {
-    relation: String,
-    node: Constant,
-    columns: Vec<Constant>,
+/// The greatest limit that a `may` rule without one gets.
+pub const MAX_INPUTS: u32 = 32;
+
+/// Each attempt to find the run of a behavior is a search, so we give up after this many.
+const MAX_RUN_SEARCHES: usize = 8;
+
+/// What two programs must have in common.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum EquivRequirement {
+    /// They have the same behaviors.
+    Same,
+    /// Each behavior of the first program is one of the second.
+    Refines,
 }
 
-/// Why two programs cannot be compared.
-#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub enum NotComparable {
-    /// Only one program has this output.
-    #[error("only one of the programs has the output `{0}`")]
-    Output(String),
-    /// An output has different numbers of columns in the programs.
-    #[error("`{0}` has {1} columns in one program and {2} in the other, besides its location")]
-    Columns(String, usize, usize),
-    /// The programs have no output in common.
-    #[error("there is no relation that both programs derive")]
-    Nothing,
+impl EquivRequirement {
+    /// Returns the indices of the programs whose behaviors the other one must have.
+    fn sides(self) -> &'static [usize] {
+        match self {
+            EquivRequirement::Same => &[0, 1],
+            EquivRequirement::Refines => &[0],
+        }
+    }
 }
 
-/// A run of one program with an ultimate model that the other program does not have.
+/// A run of one program with a behavior that the other program does not have.
 #[derive(Debug, Clone)]
 pub struct DistinguishingRun {
     /// The program of the run: 0 for the first program, 1 for the second.
     pub side: usize,
+    /// The inputs of the run, node by node.
+    pub inputs: Vec<String>,
     /// The ultimate model of the run.
     pub model: BTreeSet<LocatedFact>,
+    /// How the most similar known outcome of the other program for these inputs differs. `None` if
+    /// no such outcome is known.
+    pub nearest: Option<NearestOutcome>,
     /// The schedule of the run.
     pub schedule: Schedule,
     /// The run, replayed with the reference evaluator.
     pub run: LassoRun,
 }
 
+/// How an outcome of the other program differs from that of a [`DistinguishingRun`].
+#[derive(Debug, Clone)]
+pub struct NearestOutcome {
+    /// The facts that only the run ends with, sorted.
+    pub lacks: Vec<String>,
+    /// The facts that only the other program ends with, sorted.
+    pub has: Vec<String>,
+}
+
 /// The result of a comparison, with evidence.
 #[derive(Debug)]
 pub enum OutcomeComparison {
-    /// The programs have the same ultimate models or, if only inclusion was required, each model of
-    /// the second is one of the first.
+    /// The programs meet the requirement.
     Same,
-    /// The programs have different ultimate models.
+    /// They do not.
     Different(Box<DistinguishingRun>),
     /// A limit was reached before there was an answer.
     Open(Bound),
 }
 
 impl OutcomeComparison {
-    /// Returns the name of the result in answers.
-    pub fn name(&self) -> &'static str {
-        EquivVerdict::from(self).name()
+    /// Returns the verdict for [`EquivRequirement::Same`].
+    pub fn verdict(&self) -> EquivVerdict {
+        match self {
+            OutcomeComparison::Same => EquivVerdict::Same,
+            OutcomeComparison::Different(_) => EquivVerdict::Different,
+            OutcomeComparison::Open(_) => EquivVerdict::Inconclusive,
+        }
     }
 }
 
 /// The result of a comparison, with search statistics.
 #[derive(Debug)]
 pub struct EquivResult {
-    /// Whether the programs have the same ultimate models.
+    /// What was asked.
+    pub requirement: EquivRequirement,
+    /// Whether the programs meet the requirement.
     pub comparison: OutcomeComparison,
-    /// The number of ultimate models of each program.
+    /// The number of behaviors that were found for each program.
     pub models: [usize; 2],
-    /// The search statistics for each program.
-    pub search: [SearchStatistics; 2],
+    /// The sequences of inputs that only the second program is known to accept, shortest first.
+    pub unaccepted: Vec<Vec<String>>,
+    /// If the answer is open and some `may` rule has no limit: the requirement is met by all runs
+    /// with at most this many inputs of each such relation.
+    pub agrees_up_to: Option<u32>,
+    /// The size of all searches.
+    pub search: SearchStatistics,
 }
 
-/// Returns the outputs to compare. If both programs declare outputs, these must be the same. If one
-/// program declares outputs, the other must have them. Otherwise, these are the outputs that both
-/// programs derive.
-fn shared_outputs(first: &Program, second: &Program) -> Result<Vec<String>, NotComparable> {
-    let first_outputs = json::outputs(first);
-    let second_outputs = json::outputs(second);
-    if first.outputs_declared && second.outputs_declared {
-        let only_in_first = first_outputs.iter().find(|name| !second_outputs.contains(name));
-        let only_in_second = second_outputs.iter().find(|name| !first_outputs.contains(name));
-        if let Some(name) = only_in_first.or(only_in_second) {
-            return Err(NotComparable::Output(name.clone()));
+impl EquivResult {
+    /// Returns the first word of the answer.
+    pub fn verdict(&self) -> EquivVerdict {
+        match (self.comparison.verdict(), self.requirement) {
+            (EquivVerdict::Same, EquivRequirement::Refines) => EquivVerdict::Refines,
+            (verdict, _) => verdict,
         }
     }
-
-    let are_declared = first.outputs_declared || second.outputs_declared;
-    let only_second_declares = second.outputs_declared && !first.outputs_declared;
-    let candidates = if only_second_declares { second_outputs } else { first_outputs };
-    let mut outputs = Vec::new();
-    for name in candidates {
-        match (comparable_arity(first, &name), comparable_arity(second, &name)) {
-            (Some(left), Some(right)) if left == right => outputs.push(name),
-            (Some(left), Some(right)) => return Err(NotComparable::Columns(name, left, right)),
-            _ if are_declared => return Err(NotComparable::Output(name)),
-            // An undeclared output that only one program has is not compared.
-            _ => {}
-        }
-    }
-    if outputs.is_empty() { Err(NotComparable::Nothing) } else { Ok(outputs) }
 }
 
-/// Returns the arity of a relation, unless it is missing, generated, or only for observers.
-fn comparable_arity(program: &Program, name: &str) -> Option<usize> {
-    let id = program.relation_named(name)?;
-    let relation = program.relation(id);
-    if program.helpers.contains(&id) || relation.observer { None } else { Some(relation.arity) }
-}
-
-/// Sets the outputs of both programs to the relations that are compared, and analyzes the programs
-/// again.
+/// Compares two programs with the same inputs and outputs, in which no node can crash.
 ///
 /// # Errors
-/// Fails if the outputs of the programs do not match, or if they have none in common.
-pub fn align_outputs(sides: &mut [Model; 2]) -> Result<(), NotComparable> {
-    let outputs = shared_outputs(&sides[0].program, &sides[1].program)?;
-    for Model { program, analysis, .. } in sides {
-        program.outputs = outputs.iter().filter_map(|name| program.relation_named(name)).collect();
-        *analysis = analyze(program);
-    }
-    Ok(())
-}
-
-/// What two programs must have in common.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum EquivRequirement {
-    /// They have the same ultimate models.
-    Same,
-    /// Each ultimate model of the second program is one of the first.
-    Included,
-}
-
-/// Returns whether two programs with the same outputs have the same ultimate models.
-///
-/// # Errors
-/// Returns the same errors as [`compare_by`].
+/// Fails if a rule does in some reachable step. The error has the index of the program.
 ///
 /// # Panics
-/// Panics like [`compare_by`].
+/// Panics if a run does not replay. An internal error is better than a wrong verdict.
 pub fn compare(
-    sides: &[Model; 2],
-    budget: &Budget,
-    options: ExhaustiveOptions,
-    watch: &mut dyn FnMut(SearchProgress),
-) -> Result<EquivResult, (usize, Box<RuntimeFailure>)> {
-    compare_by(sides, EquivRequirement::Same, budget, options, watch)
-}
-
-/// Compares two programs with the same outputs.
-///
-/// # Errors
-/// If a rule fails with a runtime error in some reachable step. The error has the index of the
-/// program.
-///
-/// # Panics
-/// If a run does not replay with the reference evaluator. An internal error is better than a wrong
-/// verdict.
-pub fn compare_by(
     sides: &[Model; 2],
     requirement: EquivRequirement,
     budget: &Budget,
@@ -181,133 +144,191 @@ pub fn compare_by(
     watch: &mut dyn FnMut(SearchProgress),
 ) -> Result<EquivResult, (usize, Box<RuntimeFailure>)> {
     let options = ExhaustiveOptions { detail: OutcomeDetail::Models, ..options };
-    let first = Exploration::new(sides, 0, budget, options, watch)?;
-    let second = Exploration::new(sides, 1, budget, options, watch)?;
+    let mut result = EquivResult {
+        requirement,
+        comparison: OutcomeComparison::Open(Bound::Models),
+        models: [0, 0],
+        unaccepted: Vec::new(),
+        agrees_up_to: None,
+        search: SearchStatistics::default(),
+    };
 
-    let mut difference = None;
-    if requirement == EquivRequirement::Same {
-        difference = first.run_missing_from(&second, budget, options, watch);
-    }
-    if difference.is_none() {
-        difference = second.run_missing_from(&first, budget, options, watch);
-    }
-
-    let bound = first.bound.or(second.bound);
-    let is_met = match requirement {
-        EquivRequirement::Included => second.is_included_in(&first),
-        EquivRequirement::Same => {
-            bound.is_none() && second.is_included_in(&first) && first.is_included_in(&second)
+    for max_inputs in 1..=MAX_INPUTS {
+        let lists = BehaviorLists::new(sides, max_inputs, budget, options, watch)?;
+        for (count, behaviors) in result.models.iter_mut().zip(&lists.behaviors) {
+            *count = behaviors.count.max(*count);
+            result.search.add(&behaviors.statistics);
         }
-    };
-    let comparison = match difference {
-        Some(difference) => OutcomeComparison::Different(Box::new(difference)),
-        None if is_met => OutcomeComparison::Same,
-        // A search can reach its verdict without listing all models, and then names no limit.
-        None => OutcomeComparison::Open(bound.unwrap_or(Bound::Models)),
-    };
-    Ok(EquivResult {
-        comparison,
-        models: [first.known.models_found, second.known.models_found],
-        search: [first.known.statistics, second.known.statistics],
-    })
+
+        match lists.compare(requirement, watch) {
+            OutcomeComparison::Same if lists.may_be_cut(requirement) => {
+                tracing::info!(max_inputs, "no difference so far, so allowing more inputs");
+                result.agrees_up_to = Some(max_inputs);
+            }
+            comparison @ OutcomeComparison::Open(_) => {
+                return Ok(EquivResult { comparison, ..result });
+            }
+            comparison => {
+                let unaccepted = lists.unaccepted_inputs();
+                return Ok(EquivResult { comparison, unaccepted, agrees_up_to: None, ..result });
+            }
+        }
+    }
+    Ok(result)
 }
 
-/// What is known about the ultimate models of one of the two programs.
-struct Exploration<'p> {
-    /// 0 for the first program, 1 for the second.
-    side: usize,
-    program: &'p Program,
-    known: Knowledge,
-    /// The models of `known` by name, in the same order.
-    models: Vec<BTreeSet<NamedFact>>,
-    /// The limit that left the answer inconclusive.
-    bound: Option<Bound>,
+/// Returns the names of the relations for which either program has a `may` rule without a limit.
+pub fn unlimited_inputs(sides: &[Model; 2]) -> BTreeSet<&str> {
+    let mut names = BTreeSet::new();
+    for Model { program, .. } in sides {
+        let unlimited = program.may_rules().filter(|rule| rule.limit.is_none());
+        names.extend(unlimited.map(|rule| program.relation(rule.relation).name.as_str()));
+    }
+    names
 }
 
-impl<'p> Exploration<'p> {
-    /// Explores `sides[side]`, ignoring its properties.
+/// The behaviors of both programs, for one limit on the `may` rules that have none.
+struct BehaviorLists<'a> {
+    sides: &'a [Model; 2],
+    budget: &'a Budget,
+    options: ExhaustiveOptions,
+    unlimited: BTreeSet<&'a str>,
+    max_inputs: usize,
+    facts: SharedFacts,
+    behaviors: [Behaviors; 2],
+}
+
+impl<'a> BehaviorLists<'a> {
     fn new(
-        sides: &'p [Model; 2],
-        side: usize,
-        budget: &Budget,
+        sides: &'a [Model; 2],
+        max_inputs: u32,
+        budget: &'a Budget,
         options: ExhaustiveOptions,
         watch: &mut dyn FnMut(SearchProgress),
     ) -> Result<Self, (usize, Box<RuntimeFailure>)> {
-        let Model { program, analysis, .. } = &sides[side];
-        let problem =
-            Problem::new(program, analysis).with_single_outcome().with_properties(|_| false);
-        let plan = Plan::CHECK
-            .without_proofs()
-            .until(StopCondition::AllContested)
-            .with_search_options(options);
-        let answer = decide(&problem, plan, budget, watch).map_err(|error| (side, error))?;
-
-        let bound = match answer.basis {
-            Basis::Bound(bound) => Some(bound),
-            _ => None,
+        let mut facts = SharedFacts::default();
+        let mut explore = |side: usize| {
+            Behaviors::explore(&sides[side], max_inputs, &mut facts, budget, options, watch)
+                .map_err(|failure| (side, failure))
         };
-        let models = answer.known.models.iter().map(|model| named_facts(program, model)).collect();
-        Ok(Exploration { side, program, known: answer.known, models, bound })
+        let behaviors = [explore(0)?, explore(1)?];
+
+        let unlimited = unlimited_inputs(sides);
+        let max_inputs = max_inputs as usize;
+        Ok(BehaviorLists { sides, budget, options, unlimited, max_inputs, facts, behaviors })
     }
 
-    /// Returns whether every model of this program is known to be a model of the other.
-    fn is_included_in(&self, other: &Self) -> bool {
-        self.known.models_complete && self.models.iter().all(|model| other.models.contains(model))
+    /// Returns the greatest number of inputs that a run takes of one relation without a limit.
+    fn input_count(&self, side: usize, ending: &RunEnding) -> usize {
+        let program = &self.sides[side].program;
+        let names = ending.inputs.iter().map(|input| &program.relation(input.fact.relation).name);
+        let counts = names.filter(|name| self.unlimited.contains(name.as_str())).counts();
+        counts.into_values().max().unwrap_or(0)
     }
 
-    /// Returns whether this program is known to have no run with `model`.
-    fn excludes(&self, model: &BTreeSet<NamedFact>) -> bool {
-        if self.models.contains(model) {
-            return false;
-        }
-        if self.known.models_complete {
-            return true;
-        }
-
-        // Although the list of models is incomplete, a single fact can rule `model` out: it may
-        // lack a fact that every run has, or have one that no run has.
-        let Some(certain) = &self.known.certain else { return false };
-        if !self.known.has_all_facts(self.program) {
-            return false;
-        }
-        let certain = named_facts(self.program, certain);
-        let contested = named_facts(self.program, &self.known.contested);
-        let is_impossible = |fact| !certain.contains(fact) && !contested.contains(fact);
-        !certain.is_subset(model) || model.iter().any(is_impossible)
+    /// Iterates over those behaviors of a program for which the list of the other one is exact.
+    fn comparable(&self, side: usize) -> impl Iterator<Item = (&Inputs, &Outcome, &RunEnding)> {
+        let listed = self.behaviors[side].iter();
+        listed.filter(move |(.., ending)| self.input_count(side, ending) <= self.max_inputs)
     }
 
-    /// Looks for a run of this program with a model that the other one excludes.
-    fn run_missing_from(
+    /// Returns whether more inputs could lead to a behavior that has to be compared.
+    fn may_be_cut(&self, requirement: EquivRequirement) -> bool {
+        requirement.sides().iter().any(|&side| {
+            let mut listed = self.behaviors[side].iter();
+            listed.any(|(.., ending)| self.input_count(side, ending) >= self.max_inputs)
+        })
+    }
+
+    fn compare(
         &self,
-        other: &Self,
-        budget: &Budget,
-        options: ExhaustiveOptions,
+        requirement: EquivRequirement,
+        watch: &mut dyn FnMut(SearchProgress),
+    ) -> OutcomeComparison {
+        let mut is_met = true;
+        let mut excluded = Vec::new();
+        for &side in requirement.sides() {
+            let other = &self.behaviors[1 - side];
+            is_met &= self.behaviors[side].bound.is_none();
+            for (inputs, outcome, _) in self.comparable(side) {
+                is_met &= other.contains(inputs, outcome);
+                if other.excludes(inputs, outcome) {
+                    excluded.push((side, inputs, outcome));
+                }
+            }
+        }
+        if is_met {
+            return OutcomeComparison::Same;
+        }
+
+        excluded.sort_by_key(|(_, inputs, _)| inputs.len());
+        for (side, inputs, outcome) in excluded.into_iter().take(MAX_RUN_SEARCHES) {
+            if let Some(difference) = self.find_run(side, inputs, outcome, watch) {
+                return OutcomeComparison::Different(Box::new(difference));
+            }
+        }
+
+        let [first, second] = &self.behaviors;
+        let bound = self.budget.check().err().or(first.bound).or(second.bound);
+        OutcomeComparison::Open(bound.unwrap_or(Bound::Copies))
+    }
+
+    /// Looks for a short run with a listed behavior.
+    fn find_run(
+        &self,
+        side: usize,
+        inputs: &Inputs,
+        outcome: &Outcome,
         watch: &mut dyn FnMut(SearchProgress),
     ) -> Option<DistinguishingRun> {
-        for (model, named) in self.known.models.iter().zip(&self.models) {
-            if !other.excludes(named) {
-                continue;
-            }
-            if let Some(schedule) = run_with_model(self.program, model, budget, options, watch) {
-                let run = confirm_run(self.program, &schedule, model, budget);
-                return Some(DistinguishingRun {
-                    side: self.side,
-                    model: model.clone(),
-                    schedule,
-                    run,
-                });
-            }
+        let Behaviors { program, by_inputs, .. } = &self.behaviors[side];
+        let ending = &by_inputs[inputs][outcome];
+        let found = run_with_ending(program, ending, self.budget, self.options, watch)?;
+
+        let model = ending.model.clone();
+        let claim =
+            ScheduleClaim::Model { relations: program.outputs.clone(), facts: model.clone() };
+        let short = shrink_schedule(program, &found, &claim, &self.budget.with_half_the_time());
+
+        // The user replays the run on a program that still has its history.
+        let original = &self.sides[side].program;
+        let schedule = settle_history(original, &short, self.budget).unwrap_or(short);
+        let run = confirm_run(program, &schedule, ending, self.budget);
+
+        let nearest = self.nearest_outcome(1 - side, inputs, outcome);
+        let inputs = self.facts.show(inputs);
+        Some(DistinguishingRun { side, inputs, model, nearest, schedule, run })
+    }
+
+    fn nearest_outcome(
+        &self,
+        side: usize,
+        inputs: &Inputs,
+        outcome: &Outcome,
+    ) -> Option<NearestOutcome> {
+        let candidates = self.behaviors[side].by_inputs.get(inputs)?.keys();
+        let nearest = candidates.min_by_key(|other| other.symmetric_difference(outcome).count())?;
+        let show = |facts: Outcome| self.facts.show(&facts).into_iter().sorted().collect();
+        Some(NearestOutcome { lacks: show(outcome - nearest), has: show(nearest - outcome) })
+    }
+
+    fn unaccepted_inputs(&self) -> Vec<Vec<String>> {
+        let first = &self.behaviors[0];
+        if first.bound.is_some() {
+            return Vec::new();
         }
-        None
+        let accepted = self.comparable(1).map(|(inputs, ..)| inputs).dedup();
+        let unaccepted = accepted.filter(|&inputs| !first.by_inputs.contains_key(inputs));
+        unaccepted.map(|inputs| self.facts.show(inputs)).sorted_by_key(Vec::len).collect()
     }
 }
 
-/// Replays a schedule with the reference evaluator, and panics unless it is a fair run with
-/// `model`.
+/// Replays a schedule with the reference evaluator, and panics unless it is a fair run that ends
+/// like this.
 fn confirm_run(
     program: &Program,
     schedule: &Schedule,
-    model: &BTreeSet<LocatedFact>,
+    ending: &RunEnding,
     budget: &Budget,
 ) -> LassoRun {
     // Running out of time must not look like a failed replay.
@@ -315,25 +336,10 @@ fn confirm_run(
     let Ok(run) = check_lasso(program, schedule, &untimed) else {
         panic!("internal error: a run does not replay: {}", schedule.show(program))
     };
-
-    let is_output = |fact: &&LocatedFact| program.outputs.contains(&fact.fact.relation);
-    let reached: BTreeSet<LocatedFact> = run.ultimate.iter().filter(is_output).cloned().collect();
     assert!(
-        reached == *model,
-        "internal error: a run has another ultimate model: {}",
+        run.ultimate_model(program) == ending.model && run.inputs(program) == ending.inputs,
+        "internal error: a run has another behavior: {}",
         schedule.show(program)
     );
     run
-}
-
-fn named_facts<'f>(
-    program: &Program,
-    facts: impl IntoIterator<Item = &'f LocatedFact>,
-) -> BTreeSet<NamedFact> {
-    let spell_out = |LocatedFact { node, fact }: &LocatedFact| NamedFact {
-        relation: program.relation(fact.relation).name.clone(),
-        node: program.constant(program.node_value(*node)),
-        columns: fact.values.iter().map(|&value| program.constant(value)).collect(),
-    };
-    facts.into_iter().map(spell_out).collect()
 }

@@ -17,7 +17,7 @@ pub struct EquivObject {
     pub program: Vec<String>,
     /// The source files of the second program.
     pub other: Vec<String>,
-    /// `same`, `different` or `inconclusive`.
+    /// `same`, `refines`, `different` or `inconclusive`.
     pub verdict: EquivVerdict,
     /// `this-instance`, or `bounded` if a limit was reached.
     pub scope: Scope,
@@ -34,8 +34,14 @@ pub struct EquivObject {
     pub diagnostics: Vec<DiagnosticObject>,
     /// The costs for both programs together.
     pub statistics: Statistics,
-    /// The number of distinct ultimate models of each program.
+    /// The number of behaviors that were found for each program. A behavior is an ultimate model
+    /// together with the inputs from `may` rules.
     pub models: [usize; 2],
+    /// Up to 100 sequences of inputs that only the second program accepts, shortest first.
+    pub unaccepted: Vec<Vec<String>>,
+    /// For an inconclusive answer about `may` rules without a limit: there is no difference in the
+    /// runs with at most this many inputs of each such relation. Otherwise `null`.
+    pub agrees_up_to: Option<u32>,
     /// A run of one program with an outcome that the other program does not have. `null` if the
     /// answer is not `different`.
     pub difference: Option<DifferenceObject>,
@@ -46,6 +52,8 @@ pub struct EquivObject {
 pub struct DifferenceObject {
     /// The program of this run: `first` or `second`.
     pub of: EquivSide,
+    /// The inputs from `may` rules: node by node, and for each node in the order of its steps.
+    pub inputs: Vec<String>,
     /// The ultimate model of the run, sorted.
     pub model: Vec<String>,
     /// The schedule of the run in the syntax of `replay`.
@@ -63,6 +71,7 @@ impl DifferenceObject {
         let (stem, cycle) = difference.run.records.split_at(difference.run.stem);
         DifferenceObject {
             of: if difference.side == 0 { EquivSide::First } else { EquivSide::Second },
+            inputs: difference.inputs.clone(),
             model: show_facts(program, &difference.model),
             schedule: difference.schedule.show(program),
             stem: stem.iter().map(|record| StepObject::new(program, record)).collect(),
@@ -98,7 +107,7 @@ impl EquivObject {
         EquivObject {
             program,
             other,
-            verdict: comparison.into(),
+            verdict: case.compared.verdict(),
             scope,
             basis,
             nodes: nodes(&case.sides[0].program),
@@ -110,6 +119,8 @@ impl EquivObject {
             diagnostics,
             statistics,
             models: case.compared.models,
+            unaccepted: case.compared.unaccepted.iter().take(100).cloned().collect(),
+            agrees_up_to: case.compared.agrees_up_to,
             difference,
         }
     }

@@ -14,7 +14,8 @@ use support::load::try_program;
 use support::oracles::brute_force::{self, Excess, Limits};
 use support::seeds;
 use verify::ultimate_models::ExhaustiveOptions;
-use watershed::equiv::question::{OutcomeComparison, align_outputs, compare};
+use watershed::equiv::question::{EquivRequirement, OutcomeComparison, compare};
+use watershed::equiv::signature::align;
 
 /// Returns a model without one of its rules, or without one literal of a rule. The same model gives
 /// the same variant.
@@ -61,16 +62,22 @@ fn check(model: &Model, tally: &mut Tally) -> Result<(), String> {
     let Some(other) = variant(model) else { return Ok(()) };
     let (Some(first), Some(second)) = (side(model), side(&other)) else { return Ok(()) };
     let mut sides = [first, second];
-    if align_outputs(&mut sides).is_err() {
+    if align(&mut sides).is_err() {
         return Ok(());
     }
     let Some(first) = models(&sides[0].program) else { return Ok(()) };
     let Some(second) = models(&sides[1].program) else { return Ok(()) };
     let expected = [first, second];
-    let compared = compare(&sides, &answers::budget(), ExhaustiveOptions::default(), &mut |_| ());
+    let compared = compare(
+        &sides,
+        EquivRequirement::Same,
+        &answers::budget(),
+        ExhaustiveOptions::default(),
+        &mut |_| (),
+    );
     let comparison =
         compared.map_err(|(_, failure)| format!("a rule fails: {:?}", failure.error))?.comparison;
-    tally.count(comparison.name());
+    tally.count(comparison.verdict().name());
     let is_right = match &comparison {
         OutcomeComparison::Same => expected[0] == expected[1],
         OutcomeComparison::Different(difference) => {
@@ -85,7 +92,7 @@ fn check(model: &Model, tally: &mut Tally) -> Result<(), String> {
     }
     Err(format!(
         "wrong answer `{}` for the models {expected:?} and the variant\n{}",
-        comparison.name(),
+        comparison.verdict().name(),
         other.text()
     ))
 }

@@ -17,7 +17,9 @@ codes! {
          any of `messages`, `rounds` and `waits`. They\n\
          are the costs of one more message, of one more round, \
          and of one more node or message to wait for, in any\n\
-         unit.\n\n\
+         unit. The table `[guarantees]` has numbers from 1 to 65535 for any of \
+         `serial`, `fifo`, `causal`,\n\
+         `shorter`, `timely` and `durable`.\n\n\
          wrong: message = 1.5\n\
          right: messages = 2";
 

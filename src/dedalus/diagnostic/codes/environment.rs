@@ -54,8 +54,8 @@ codes! {
         "Some commands and options do not support `timer`, `may`, \
          `must`, `history`, `reachable`, `restarted` or\n\
          `crashed`. They reject the program and say why, \
-         rather than ignore the keyword. `check`, `explore`,\n\
-         `prove`, `run`, `replay`, `conform` and `test` support all of them.";
+         rather than ignore the keyword. This concerns only\n\
+         `flow`, the rounds of `faults` with `pre` and `post`, and the stratified model.";
 
     ROLE_SIZE = "E2120", "a role without a valid size",
         "`nodes replica[3];` declares the nodes `replica1` to `replica3`. \

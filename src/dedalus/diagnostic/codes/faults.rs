@@ -14,7 +14,8 @@ codes! {
     NOTHING_PROMISED = "E0902", "a program without `pre` or `post`",
         "Two relations define the specification of a program: in the last round, \
          each tuple of `pre` must also be\n\
-         a tuple of `post`.\n\n\
+         a tuple of `post`. Without them, `faults` tests the goals of `check`, of which \
+         one must not be `reachable`.\n\n\
          wrong:  log(M, P)@async :- log(N, P), peer(N, M);\n\
          right:  the same with   pre(P) :- log(N, P);   post(P) :- log(a, P), log(b, P);";
 

@@ -49,5 +49,6 @@ codes! {
          If the programs declare outputs, both must declare\n\
          the same relations. Otherwise, the relations that both \
          programs derive are compared. The relations need\n\
-         the same columns in both programs. `--compare` selects other relations.";
+         the same columns in both programs. `--compare` selects other relations.\n\
+         The programs must also have `may` rules for the same relations.";
 }

@@ -7,7 +7,6 @@ use super::{FairRuns, Judge};
 use crate::knowledge::{DivergentRuns, Evidence, KnownStatus, RunEnding, UltimateModel};
 use dedalus::program::LocatedFact;
 use dedalus::schedule::Schedule;
-use explorer::liveness::WantedRun;
 use search::system::{OutputNumber, SystemOutcomes as _};
 use search::ultimate::{FairRunAnalysis, UltimateModels};
 
@@ -107,8 +106,8 @@ impl Judge<'_> {
         RunEnding { crashed, inputs, model: self.ultimate_model(models, model) }
     }
 
-    fn find_wanted_run(&mut self, wanted: &WantedRun, models: &UltimateModels) -> Option<Schedule> {
-        let model = (0..models.len()).find(|&model| wanted.accepts(&self.ending(models, model)))?;
+    fn find_wanted_run(&mut self, wanted: &RunEnding, models: &UltimateModels) -> Option<Schedule> {
+        let model = (0..models.len()).find(|&model| *wanted == self.ending(models, model))?;
         self.run_with_model(models, model)
     }
 

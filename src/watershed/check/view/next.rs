@@ -3,7 +3,7 @@
 use super::divergence_has_faults;
 use crate::check::{CheckCase, CheckCommand};
 use crate::view::{self, advice};
-use dedalus::program::{Program, Promise, unsupported};
+use dedalus::program::{Program, Promise};
 use itertools::Itertools;
 use report::document::DocumentPart;
 use report::words::counted;
@@ -61,7 +61,7 @@ fn advice_on_limit(case: &CheckCase<'_>) -> Vec<String> {
 
 fn advice_on_verdict(case: &CheckCase<'_>) -> Option<&'static str> {
     match case.answer.verdict {
-        Verdict::Diffluent if coordinate_may_help(case) => {
+        Verdict::Diffluent if !divergence_has_faults(case) => {
             Some("`watershed coordinate` looks for a fix")
         }
         Verdict::Violated if case.answer.violations.iter().any(breaks_key_in_batch) => Some(
@@ -73,12 +73,6 @@ fn advice_on_verdict(case: &CheckCase<'_>) -> Option<&'static str> {
         }
         _ => None,
     }
-}
-
-fn coordinate_may_help(case: &CheckCase<'_>) -> bool {
-    case.open.is_none()
-        && !divergence_has_faults(case)
-        && unsupported::COORDINATE.refusal(case.program).is_none()
 }
 
 /// Returns whether a run violates a key, and has a step that receives several messages.
