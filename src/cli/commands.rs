@@ -98,9 +98,9 @@ pub enum Command {
     Prove(prove::ProveArguments),
     /// List all outcomes, by exhaustive search
     Explore(explore::ExploreArguments),
-    /// Find lost messages and crashes that violate the specification (`pre` and `post`)
+    /// Find out which goals survive lost messages, crashes, restarts and duplicates
     Faults(faults::FaultsArguments),
-    /// Find the cheapest coordination that makes the outcome independent of timing
+    /// Find the cheapest guarantees, such as `fifo` or `durable`, under which all goals hold
     Coordinate(coordinate::CoordinateArguments),
     /// Add rules that garbage-collect facts once they can no longer matter
     Reclaim(reclaim::ReclaimArguments),

@@ -14,7 +14,7 @@ use schemars::generate::SchemaSettings;
 use schemars::{JsonSchema, Schema, SchemaGenerator};
 use watershed::json::{
     CheckObject, ClassificationObject, Envelope, EquivObject, ExplanationObject, ProofObject,
-    RecheckObject, Refusal, ReplayObject, RunObject, TestObject,
+    RecheckObject, Refusal, ReplayObject, RunObject, TestObject, ToleranceObject,
 };
 use witness::file::WitnessFile;
 
@@ -31,6 +31,13 @@ fn output_of<T: JsonSchema>(generator: &mut SchemaGenerator, invocations: &[&str
     schemars::json_schema!({ "description": description, "anyOf": [answer, refusal] })
 }
 
+/// `faults` prints a table, unless the program runs in rounds.
+fn output_of_faults(generator: &mut SchemaGenerator) -> Schema {
+    let table = output_of::<ToleranceObject>(generator, &["faults"]);
+    let rounds = output_of::<FaultsObject>(generator, &["faults"]);
+    schemars::json_schema!({ "anyOf": [table, rounds] })
+}
+
 /// Returns the schema. `#/$defs/check` describes the object of `check`, and so on.
 pub fn schema() -> Schema {
     let mut generator = SchemaSettings::draft2020_12().for_serialize().into_generator();
@@ -41,7 +48,7 @@ pub fn schema() -> Schema {
         ("recheck", output_of::<RecheckObject>(&mut generator, &["prove --recheck"])),
         ("run", output_of::<RunObject>(&mut generator, &["run"])),
         ("replay", output_of::<ReplayObject>(&mut generator, &["replay"])),
-        ("faults", output_of::<FaultsObject>(&mut generator, &["faults"])),
+        ("faults", output_of_faults(&mut generator)),
         ("flow", output_of::<FlowObject>(&mut generator, &["flow"])),
         ("coordinate", output_of::<CoordinateObject>(&mut generator, &["coordinate"])),
         ("reclaim", output_of::<ReclaimObject>(&mut generator, &["reclaim"])),

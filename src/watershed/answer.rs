@@ -2,6 +2,7 @@
 //! `value(#reg, red)`.
 
 pub mod comparison;
+pub mod tolerance;
 
 use crate::check::{CheckCase, view};
 use crate::prove::proof::ProveCase;

@@ -6,7 +6,6 @@
 
 use crate::check::warnings::warnings;
 use crate::check::{CheckCommand, vacuous};
-use crate::decide::SilentHost;
 use crate::limits::{CheckerLimits, MAX_FAULTS};
 use crate::load::LoadedProgram;
 use crate::prove::proof::ProveCase;
@@ -344,7 +343,7 @@ impl Checker {
         let start = Instant::now();
         let budget = self.limits.budget_from(start);
         let subject = self.load()?;
-        let decided = self.decide(&subject, plan, &budget, &mut SilentHost)?;
+        let decided = self.decide(&subject, plan, &budget, &mut |_| ())?;
         let mut case = decided.case(command, &[], &[]);
 
         let is_verbose = false;

@@ -18,6 +18,7 @@ use semantics::budget::{Bound, Budget};
 use std::borrow::Cow;
 use verify::family::{CaseWatcher, expect_program};
 use verify::plan::{StopCondition, WorkClock};
+use verify::problem::Goals;
 use verify::read::open::OpenProgram;
 use verify::read::{Model, ReadResult};
 use verify::scheduler::decide_by_rules;
@@ -39,14 +40,7 @@ pub trait Host: CaseWatcher {
     }
 }
 
-/// A host that shows nothing.
-pub struct SilentHost;
-
-impl CaseWatcher for SilentHost {
-    fn progress(&mut self, _: SearchProgress) {}
-}
-
-impl Host for SilentHost {}
+impl<F: FnMut(SearchProgress)> Host for F {}
 
 /// An answer, and the instance that it is about.
 pub struct DecidedInstance<'m> {
@@ -170,8 +164,21 @@ impl Checker {
         budget: &Budget,
         host: &mut impl Host,
     ) -> Result<DecidedInstance<'m>, Error> {
+        let goals = self.problem(&subject.model)?.goals;
+        self.decide_goals(subject, goals, plan, budget, host)
+    }
+
+    /// Like [`Self::decide`], but for these goals instead of the selected ones.
+    pub fn decide_goals<'m>(
+        &self,
+        subject: &'m LoadedProgram,
+        goals: Goals,
+        plan: Plan,
+        budget: &Budget,
+        host: &mut impl Host,
+    ) -> Result<DecidedInstance<'m>, Error> {
         let model = &subject.model;
-        let problem = self.problem(model)?;
+        let problem = Problem { goals, ..Problem::new(&model.program, &model.analysis) };
         let plan = self.plan(plan);
 
         if let Some(open) = &subject.open {

@@ -20,6 +20,7 @@ mod run_why;
 mod runs;
 mod sizes;
 mod tests_run;
+mod tolerance;
 mod valuations;
 
 pub use classification::{
@@ -36,6 +37,7 @@ pub use run_why::{CitationObject, RunWhyObject};
 pub use runs::{CostObject, ReplayObject, ReplayedRun, RunObject};
 pub use sizes::SizesObject;
 pub use tests_run::{FailureObject, TestObject, TestedProgram};
+pub use tolerance::ToleranceObject;
 pub use valuations::{CaseObject, ValuationsObject};
 
 use crate::check::CheckCase;

@@ -46,9 +46,11 @@
 //   check      what `check` and `explore` add to a verdict: races, vacuity, warnings, the view
 //   prove      proofs for all instances, their certificates, and the view
 //   equiv      compares the outcomes of two programs
+//   tolerance  tests each goal with each kind of fault
 //   replay     runs one schedule with the reference evaluator
 //
 // Shared with the commands and the papers:
+//   series     the plans and counterexamples of questions that check many variants of a program
 //   view       the parts that several views have in common
 //   json       the objects of `--format json`
 //   keywords   the fixed words in these objects, such as verdicts
@@ -85,15 +87,20 @@ pub mod rewrite;
 #[doc(hidden)]
 pub mod sarif;
 #[doc(hidden)]
+pub mod series;
+#[doc(hidden)]
+pub mod tolerance;
+#[doc(hidden)]
 pub mod view;
 
 pub use crate::json::Statistics;
 pub use answer::comparison::{Comparison, Difference};
+pub use answer::tolerance::{FaultResult, FaultTolerance};
 pub use answer::{Answer, Divergence, PropertyResult, Replay, Run, Warning};
 pub use checker::Checker;
-pub use dedalus::program::DeliveryOrder;
+pub use dedalus::program::{DeliveryOrder, FaultKind};
 pub use error::Error;
-pub use keywords::EquivVerdict;
+pub use keywords::{EquivVerdict, Survival, ToleranceVerdict};
 pub use semantics::budget::Bound;
 pub use verify::{Basis, Scope, Verdict};
 pub use witness::file::StepObject as Step;

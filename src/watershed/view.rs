@@ -386,7 +386,7 @@ pub(crate) fn goal_name(program: &Program, goal: Goal) -> String {
 }
 
 /// Returns the name of a goal for a sentence, in backticks if it is a declaration.
-pub(crate) fn quoted_goal(program: &Program, goal: Goal) -> String {
+pub fn quoted_goal(program: &Program, goal: Goal) -> String {
     let name = goal_name(program, goal);
     if goal == Goal::Outcome { name } else { format!("`{name}`") }
 }

@@ -70,7 +70,7 @@ fn complete_subcommand(mut command: clap::Command) -> clap::Command {
     // These commands inherit options from `ReadingOptions` that they reject with an error.
     let rejected_options: &[&str] = match command.get_name() {
         "coordinate" | "reclaim" => &["instance", "valuation"],
-        "faults" => &["valuation"],
+
         _ => &[],
     };
     for id in rejected_options {

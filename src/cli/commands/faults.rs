@@ -1,323 +1,180 @@
-//! `watershed faults`: lineage-driven fault injection in synchronous rounds, as in Molly.
+//! `watershed faults`: which faults a program survives.
 //!
-//! [`ldfi`] searches for lost messages and crashes after which a tuple of `pre` is missing from
-//! `post`. *EOT* is the last round, and messages can be lost only before round *EFF*.
+//! Usually, the answer is a [table](watershed::tolerance) of goals by kinds of fault. A program
+//! with `pre` and `post` runs in Molly's synchronous [`rounds`] instead.
 
 mod diagnostics;
+mod rounds;
 
 use crate::commands::Exit;
 use crate::session::Session;
 use crate::session::answer::CommandAnswer;
-use crate::session::format::{Format, PageOptions};
-use crate::session::limits::RoundLimitOptions;
-use crate::session::options::{SourceOptions, parse_count};
-use clap::ValueEnum;
-use dedalus::diagnostic::{Diagnostic, codes};
-use dedalus::program::{Fact, Program, Spelling};
-use dedalus::schedule::parse::parse_global_fact;
+use crate::session::console::Verbosity;
+use crate::session::format::PageOptions;
+use crate::session::limits::CaseLimitOptions;
+use crate::session::options::{FaultArguments, ProgramOptions};
 use dedalus::source::SourceMap;
-use ldfi::json::FaultsObject;
-use ldfi::json::why::WhyObject;
-use ldfi::keywords::RoundsRun;
-use ldfi::view::{FactExplanation, FaultsCase};
-use ldfi::why::why;
-use ldfi::{
-    CrashMode, FaultSet, FaultsAnswer, FaultsQuestion, LdfiVerdict, MAX_LINEAGE_RUNS,
-    Specification, Sweep, VerdictRule, investigate, sweep, view,
-};
-use report::document::Document;
+use dedalus::syntax::ast::{Ast, Declaration, ItemKind};
+use dedalus::syntax::expand::RelationCatalog;
+use dedalus::syntax::load::{load, pin_sources};
+use report::document::{Document, Headline};
 use report::formats::DrawableRuns;
+use rounds::RoundOptions;
 use semantics::budget::Budget;
 use serde::Serialize;
-use verify::read::Model;
-use watershed::Error;
-use watershed::error::no_nodes;
-use watershed::json::{DiagnosticObject, Statistics};
-use watershed::load::LoadedProgram;
-
-const DEFAULT_EOT: u64 = 3;
-const DEFAULT_EFF: u64 = 2;
-const DEFAULT_SWEEP_EOT: u64 = 10;
+use verify::scheduler::SUDDEN_LIMITS;
+use verify::statistics::SearchStatistics;
+use watershed::json::{DiagnosticObject, Statistics, ToleranceObject};
+use watershed::series::SeriesUpdate;
+use watershed::tolerance::tabulate;
+use watershed::tolerance::view::{self, ToleranceCase};
+use watershed::{Checker, Error, ToleranceVerdict};
 
 /// The arguments of `watershed faults`.
 #[derive(Debug, clap::Args)]
 #[command(
-    after_help = "Specification: rules for `pre` say what is promised, and rules for `post` \
-    what is kept. Each fact of `pre` in the last round needs the same fact in `post`:\n  \
-    pre(#client, X) :- acknowledged(#client, X);\n  \
-    post(#client, X) :- stored(#a, X), stored(#b, X);\n\n\
-    Examples:\n  \
-    watershed faults --eot 6 --eff 4 --crashes 1 program.ded\n  \
-    watershed faults --sweep program.ded\n\n\
-    Rounds fix the order of messages. To combine faults with every message order, state the \
-    specification as a `finally never` property and run \
-    `watershed check --omissions 1 --crashes 1`."
+    after_help = "Each goal of the program is checked with each kind of fault by itself:\n  \
+        watershed faults program.ded\n  \
+        watershed faults --faulty server --restarts 2 program.ded\n\n\
+        A program with the relations `pre` and `post` runs in Molly's synchronous rounds instead. \
+        Each fact of `pre` in the last round needs the same fact in `post`:\n  \
+        watershed faults --eot 6 --eff 4 --crashes 1 molly.ded\n  \
+        watershed faults --sweep molly.ded"
 )]
+#[command(mut_arg("omissions", |option| describe(option, "lost messages [default: 1]")))]
+#[command(mut_arg("crashes", |option| describe(option, "crashes [default: 1; 0 in rounds]")))]
+#[command(mut_arg("restarts", |option| describe(option, "restarts [default: 1]")))]
+#[command(mut_arg("duplications", |option| describe(option, "duplications [default: 1]")))]
 pub struct FaultsArguments {
     #[command(flatten)]
-    program: SourceOptions,
-    /// Number of rounds (EOT, end of time). The specification is checked in the last round
-    /// [default: 3; 10 with `--sweep`]
-    #[arg(long, value_name = "N", allow_hyphen_values = true)]
-    eot: Option<String>,
-    /// Lose only messages that are sent before this round (EFF, end of finite failures) [default:
-    /// 2; EOT - 1 with `--sweep`]
-    #[arg(long, value_name = "N", allow_hyphen_values = true)]
-    eff: Option<String>,
-    /// Maximum number of nodes that crash [default: 0]
-    #[arg(long, value_name = "N", allow_hyphen_values = true)]
-    crashes: Option<String>,
-    /// Choose what a crashed node stops doing
-    #[arg(
-        long = "crash-effect",
-        value_enum,
-        value_name = "EFFECT",
-        default_value_t = CrashEffect::Sends
-    )]
-    crash: CrashEffect,
-    /// Condition under which a run is a counterexample
-    #[arg(long, value_enum, default_value_t = VerdictOption::Invariant)]
-    verdict: VerdictOption,
-    /// Increase the rounds, losses and crashes until there is a counterexample: EOT from 1, for
-    /// each EOT the EFF from 0 to EOT - 1, for each EFF the crashes from 0. `--eot`, `--eff` and
-    /// `--crashes` set the largest numbers
-    #[arg(long)]
-    sweep: bool,
-    /// Find all minimal counterexamples
-    #[arg(long)]
-    all: bool,
-    /// Explain why this fact is in the outcome or not, in a counterexample that loses it, or else
-    /// in the run without faults
-    #[arg(long, value_name = "FACT")]
-    why: Option<String>,
+    program: ProgramOptions,
+    /// Check only this property, such as `two` for `never two`. Can be repeated
+    #[arg(long, value_name = "NAME")]
+    property: Vec<String>,
+    #[command(flatten)]
+    faults: FaultArguments,
+    #[command(flatten)]
+    rounds: RoundOptions,
     #[command(flatten)]
     page: PageOptions,
     #[command(flatten)]
-    limits: RoundLimitOptions,
+    limits: CaseLimitOptions,
 }
 
-/// The effect of a crash (`--crash-effect`).
-#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
-pub enum CrashEffect {
-    /// The node keeps computing, but its messages to other nodes are lost
-    Sends,
-    /// The node takes no further step
-    Stop,
-}
-
-/// The condition under which a run is a counterexample (`--verdict`).
-#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
-pub enum VerdictOption {
-    /// A `pre` tuple has no equal `post` tuple
-    Invariant,
-    /// A `post` tuple of the run without faults is missing, although its `pre` tuple holds
-    Baseline,
+/// Replaces the help for a kind of fault, whose default differs from that of `check`.
+fn describe(option: clap::Arg, faults: &str) -> clap::Arg {
+    option.help(format!("Maximum number of {faults}")).long_help(None)
 }
 
 /// Runs `watershed faults`.
 pub fn run(arguments: &FaultsArguments, session: &mut Session) -> Result<Exit, Error> {
-    let names = arguments.program.options().names();
-    let mut errors = Vec::new();
-    let specification = parse_specification(arguments, &mut errors);
-    let limits = arguments.limits.parse(&mut errors);
-    Error::if_any(errors)?;
+    let limits = arguments.limits.limits()?;
     let budget = session.budget(&limits);
+    let mut checker = Checker { limits, ..session.checker(&arguments.program) };
+    if arguments.rounds != RoundOptions::default() {
+        return rounds::run(arguments, checker, &budget, session);
+    }
 
-    let Model { sources, program, .. } = load(arguments, session)?;
-    let mut fact_to_explain = match &arguments.why {
-        Some(text) => Some(parse_global_fact(&program, "--why", text)?),
-        None => None,
-    };
+    let loaded = load(&checker.inputs);
+    if loaded.has_unreadable_file() {
+        return Err((loaded.sources, loaded.diagnostics).into());
+    }
+    pin_sources(&mut checker.inputs, &loaded.sources);
 
-    let rule = match arguments.verdict {
-        VerdictOption::Invariant => VerdictRule::Invariant,
-        VerdictOption::Baseline => VerdictRule::Baseline,
-    };
-    let max_counterexamples = if arguments.all { limits.search_options().max_models } else { 1 };
-    let question = FaultsQuestion {
-        specification,
-        rule,
-        max_counterexamples,
-        max_lineage_runs: MAX_LINEAGE_RUNS,
-    };
-    let runtime_error = |failure: &ldfi::FailedRun| {
-        Error::new(&sources, [diagnostics::runtime_error(&program, failure)])
-    };
-    let (question, answer, sweep) = if arguments.sweep {
-        let sweep =
-            sweep(&program, &question, &budget).map_err(|failure| runtime_error(&failure))?;
-        (sweep.question, sweep.answer.clone(), Some(sweep))
+    if is_written_for_rounds(&loaded.trees) {
+        rounds::run(arguments, checker, &budget, session)
     } else {
-        let answer =
-            investigate(&program, &question, &budget).map_err(|failure| runtime_error(&failure))?;
-        (question, answer, None)
-    };
-
-    // A web page explains a counterexample even without `--why`.
-    if fact_to_explain.is_none() && arguments.page.format == Format::Html {
-        fact_to_explain = first_lost_fact(&answer);
+        run_table(arguments, checker, &budget, session)
     }
-    let why = fact_to_explain
-        .and_then(|fact| explain(&program, &question, &answer, fact, &budget, session));
-    let warning = diagnostics::check_failure_free_run(&program, &question, &answer);
-    session.report_without_span(warning.as_slice());
-
-    let answer = FaultsReport { files: names, sources, program, question, answer, sweep, why };
-    Ok(session.print_answer(&answer))
 }
 
-/// Loads the program for synchronous rounds.
-fn load(arguments: &FaultsArguments, session: &mut Session) -> Result<Model, Error> {
-    if arguments.program.reading.valuation.is_some() {
-        let diagnostic = Diagnostic::new(codes::USAGE, "`faults` does not accept `--valuation`");
-        return Err(diagnostic.help("write the values into the program").into());
-    }
-
-    let mut checker = session.checker(&arguments.program.options());
-    checker.options.synchronous = true;
-    let model = session.accept(LoadedProgram::closed(checker.read()?)?)?.model;
-
-    let program = &model.program;
-    let mut problems = Vec::new();
-    if program.nodes.is_empty() {
-        problems.push(no_nodes());
-    }
-    problems.extend(diagnostics::check_specification(program));
-    if checker.options.nodes.is_some() && program.spelling == Spelling::FirstColumn {
-        problems.extend(diagnostics::unmentioned_nodes(program));
-    }
-
-    if problems.iter().any(Diagnostic::is_error) {
-        return Err(Error::new(&model.sources, problems));
-    }
-    session.report(&model.sources, &problems);
-    Ok(model)
+/// A program with only one of `pre` and `post` has probably misspelled the other, unless it has
+/// goals of its own.
+fn is_written_for_rounds(trees: &[Ast]) -> bool {
+    let relations = RelationCatalog::collect(trees);
+    let [has_pre, has_post] = ["pre", "post"].map(|name| relations.arity(name).is_some());
+    let has_goals = trees.iter().flat_map(|tree| &tree.items).any(|item| {
+        matches!(
+            item.kind,
+            ItemKind::Declaration(Declaration::Output(_) | Declaration::Property(..))
+        )
+    });
+    if has_goals { has_pre && has_post } else { has_pre || has_post }
 }
 
-/// Parses the options that say which faults may occur, and adds each mistake to `errors`.
-fn parse_specification(arguments: &FaultsArguments, errors: &mut Vec<Diagnostic>) -> Specification {
-    let default_eot = if arguments.sweep { DEFAULT_SWEEP_EOT } else { DEFAULT_EOT };
-    let eot = parse_count("--eot", &arguments.eot, errors).map_or(default_eot, |eot| eot as u64);
-    let default_eff = if arguments.sweep { eot } else { eot.min(DEFAULT_EFF) };
-    let eff = parse_count("--eff", &arguments.eff, errors).map_or(default_eff, |eff| eff as u64);
-    let crashes = parse_count("--crashes", &arguments.crashes, errors).unwrap_or(0);
-
-    let help =
-        "use at least one round, and an EFF that is at most EOT: `--eot 6 --eff 4 --crashes 1`";
-    if eot == 0 {
-        let message = "`--eot 0` allows no rounds";
-        errors.push(Diagnostic::new(codes::FAULT_PARAMETERS, message).help(help));
-    } else if eff > eot {
-        let message = format!(
-            "messages may be lost before round {eff} (`--eff`), \
-             but the last round is {eot} (`--eot`)"
-        );
-        errors.push(Diagnostic::new(codes::FAULT_PARAMETERS, message).help(help));
-    }
-
-    let crash_mode = match arguments.crash {
-        CrashEffect::Sends => CrashMode::LosesSends,
-        CrashEffect::Stop => CrashMode::Stops,
-    };
-    Specification { eot, eff, crashes, crash_mode }
-}
-
-/// The result of a search or a sweep.
-struct FaultsReport {
-    files: Vec<String>,
-    sources: SourceMap,
-    program: Program,
-    question: FaultsQuestion,
-    answer: FaultsAnswer,
-    sweep: Option<Sweep>,
-    why: Option<FactExplanation>,
-}
-
-/// Explains a fact in a counterexample that loses it, or else in the failure-free run. Returns
-/// `None` if there is no run or no time.
-fn explain(
-    program: &Program,
-    question: &FaultsQuestion,
-    answer: &FaultsAnswer,
-    fact: Fact,
+fn run_table(
+    arguments: &FaultsArguments,
+    mut checker: Checker,
     budget: &Budget,
     session: &mut Session,
-) -> Option<FactExplanation> {
-    let failure_free = &answer.failure_free;
-    if failure_free.rounds.is_empty() {
-        return None;
-    }
+) -> Result<Exit, Error> {
+    checker.options.faults = arguments.faults.limits_or(1)?;
+    checker.properties.clone_from(&arguments.property);
+    let subject = session.accept(checker.load()?)?;
 
-    let holds_without_faults = failure_free.outcome.contains(&fact);
-    let is_post = Some(fact.relation) == answer.criteria.post;
-    let counterexample = answer.counterexamples.iter().find(|candidate| {
-        let is_missing_post = is_post && candidate.lost.contains(&fact.values);
-        let disappears = holds_without_faults && !candidate.run.outcome.contains(&fact);
-        !candidate.faults.is_empty() && (is_missing_post || disappears)
-    });
-    if counterexample.is_none() && !holds_without_faults {
-        let name = program.show_global_fact(&fact);
-        let message = format!("{name} is not in the outcome, even without faults");
-        let help = "the answer explains why no rule derives it without faults; it may \
-                    need more rounds (`--eot`)";
-        session.report_without_span(&[Diagnostic::new(codes::WHY_NOT, message).help(help)]);
-    }
+    let files = &arguments.program.names();
+    let shell_words = &arguments.program.shell_words();
+    let shows_traces = session.verbosity == Verbosity::Verbose;
 
-    let no_faults = FaultSet::none();
-    let (run, execution, faults) = match counterexample {
-        Some(counterexample) => {
-            (RoundsRun::Counterexample, &counterexample.run, &counterexample.faults)
+    let mut show_progress = session.progress();
+    let table = tabulate(&checker, subject, budget, &mut |update| match update {
+        SeriesUpdate::Progress(progress) => show_progress(progress),
+        SeriesUpdate::Started(faults, table) => {
+            session.output().open_goals = Some(format!("the runs with {faults}"));
+            set_fallback(&ToleranceCase { files, shell_words, shows_traces, table }, session);
         }
-        None => (RoundsRun::FailureFree, failure_free, &no_faults),
-    };
-    let why = why(program, &question.specification, execution, faults, &fact, budget).ok()?;
-    Some(FactExplanation { fact: program.show_global_fact(&fact), run, why })
+    })?;
+    drop(show_progress);
+
+    session.report(&table.model.sources, &table.warnings);
+    Ok(session.print_answer(&ToleranceCase { files, shell_words, shows_traces, table: &table }))
 }
 
-/// Returns the first `post` tuple that a counterexample loses.
-fn first_lost_fact(answer: &FaultsAnswer) -> Option<Fact> {
-    let values = answer.counterexamples.first()?.lost.first()?.clone();
-    Some(Fact { relation: answer.criteria.post?, values })
+/// Hands the table so far to the watchdog, which prints it if it has to end the command.
+fn set_fallback(case: &ToleranceCase<'_>, session: &Session) {
+    if case.table.verdict() == ToleranceVerdict::Counterexample {
+        session.set_fallback(&ToleranceCase { table: &case.table.stopped_at(None), ..*case });
+        return;
+    }
+    for bound in SUDDEN_LIMITS {
+        let table = &case.table.stopped_at(Some(bound));
+        session.set_partial_fallback(&ToleranceCase { table, ..*case }, bound);
+    }
 }
 
-impl CommandAnswer for FaultsReport {
+impl CommandAnswer for ToleranceCase<'_> {
     fn exit(&self) -> Exit {
-        match self.answer.verdict {
-            LdfiVerdict::Certified => Exit::Yes,
-            LdfiVerdict::Counterexample => Exit::No,
-            LdfiVerdict::Inconclusive(bound) => Exit::at_limit(bound),
-            LdfiVerdict::Vacuous => Exit::Inconclusive,
+        match self.table.verdict() {
+            ToleranceVerdict::Certified => Exit::Yes,
+            ToleranceVerdict::Counterexample => Exit::No,
+            ToleranceVerdict::Inconclusive => {
+                self.table.bound().map_or(Exit::Inconclusive, Exit::at_limit)
+            }
         }
     }
 
-    fn document(&self, _: &Statistics) -> Document<'_> {
-        let FaultsReport { sources, program, question, answer, sweep, why, .. } = self;
-        view::document(&FaultsCase {
-            sources,
-            program,
-            question,
-            answer,
-            sweep: sweep.as_ref(),
-            why: why.as_ref(),
-        })
+    fn document(&self, statistics: &Statistics) -> Document<'_> {
+        view::document(self, statistics)
     }
 
     fn object(&self, diagnostics: Vec<DiagnosticObject>, statistics: Statistics) -> impl Serialize {
-        let FaultsReport { files, sources, program, question, answer, sweep, why } = self;
-        let object =
-            FaultsObject::new(program, files.clone(), question, answer, diagnostics, statistics);
-        let why = why.as_ref().map(|FactExplanation { fact, run, why }| {
-            WhyObject::new(program, sources, fact.clone(), *run, why)
-        });
-        FaultsObject { why, ..object.with_sweep(sweep.as_ref()) }
+        ToleranceObject::new(self, diagnostics, statistics)
+    }
+
+    fn headline(&self) -> Headline {
+        view::headline(self.table)
+    }
+
+    fn search_statistics(&self) -> SearchStatistics {
+        self.table.statistics
     }
 
     fn runs(&self) -> Option<DrawableRuns<'_>> {
-        let runs = view::runs(&self.program, &self.question, &self.answer);
-        Some(DrawableRuns::Rounds(&self.program, runs))
+        let failures = view::failures(self.table).into_iter();
+        Some(DrawableRuns::Runs(failures.map(|(_, failure)| failure.trace()).collect()))
     }
 
     fn sources(&self) -> Option<&SourceMap> {
-        Some(&self.sources)
+        Some(&self.table.model.sources)
     }
 }

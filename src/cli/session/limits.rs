@@ -156,37 +156,6 @@ impl CaseLimitOptions {
     }
 }
 
-/// Options that limit a search in synchronous rounds, which has no transitions, threads or
-/// reductions.
-#[derive(Debug, Clone, Args)]
-#[command(next_help_heading = "Limits")]
-pub struct RoundLimitOptions {
-    /// Maximum number of runs to simulate for a program with columns that merge, tuples, sets or
-    /// maps [default: no limit]
-    #[arg(long, value_name = "N", allow_hyphen_values = true)]
-    max_states: Option<String>,
-    /// Maximum number of facts in one round [default: 1000000]
-    #[arg(long, value_name = "N", allow_hyphen_values = true)]
-    max_facts: Option<String>,
-    #[command(flatten)]
-    resources: ResourceOptions,
-    /// Maximum number of counterexamples that `--all` lists [default: 1000]
-    #[arg(long, value_name = "N", allow_hyphen_values = true)]
-    max_models: Option<String>,
-}
-
-impl RoundLimitOptions {
-    /// Parses the options, and adds a diagnostic to `errors` for each invalid one.
-    pub fn parse(&self, errors: &mut Vec<Diagnostic>) -> CheckerLimits {
-        CheckerLimits {
-            max_states: parse_count("--max-states", &self.max_states, errors),
-            max_facts: parse_count("--max-facts", &self.max_facts, errors),
-            max_models: parse_count("--max-models", &self.max_models, errors),
-            ..self.resources.parse(errors)
-        }
-    }
-}
-
 impl LimitOptions {
     /// Parses the options.
     ///

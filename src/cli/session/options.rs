@@ -149,9 +149,14 @@ impl FaultArguments {
     /// # Errors
     /// Returns a diagnostic for each invalid number.
     pub fn limits(&self) -> Result<resolve::FaultOptions, Vec<Diagnostic>> {
+        self.limits_or(0)
+    }
+
+    /// Like [`Self::limits`], with this number for each kind of fault that no option names.
+    pub fn limits_or(&self, default: usize) -> Result<resolve::FaultOptions, Vec<Diagnostic>> {
         let mut errors = Vec::new();
         let mut limit = |option, text| {
-            let number = parse_count(option, text, &mut errors).unwrap_or(0);
+            let number = parse_count(option, text, &mut errors).unwrap_or(default);
             u32::try_from(number).unwrap_or(u32::MAX).min(MAX_FAULTS)
         };
         let faults = resolve::FaultOptions {

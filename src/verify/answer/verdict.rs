@@ -28,12 +28,12 @@ pub enum Verdict {
 
 impl Verdict {
     /// Returns whether all goals hold.
-    pub(crate) fn is_positive(self) -> bool {
+    pub fn is_positive(self) -> bool {
         matches!(self, Verdict::Confluent | Verdict::Holds)
     }
 
     /// Returns whether some goal is refuted.
-    pub(crate) fn is_negative(self) -> bool {
+    pub fn is_negative(self) -> bool {
         matches!(self, Verdict::Diffluent | Verdict::Violated)
     }
 

@@ -18,6 +18,7 @@
 mod all_cases;
 mod counter_limits;
 mod dead_rules;
+pub mod disabled;
 mod false_literals;
 mod rules;
 

@@ -21,7 +21,7 @@ pub fn check_specification(program: &Program) -> Option<Diagnostic> {
         let fix =
             "define both: in the last round, each tuple of `pre` must also be a tuple of `post`";
         let alternative = "to check `never`, `finally` or the outcome, \
-                           run `watershed check --omissions 1 --crashes 1`";
+                           declare them, and leave out options for rounds such as `--eot`";
         return Some(Diagnostic::new(codes::NOTHING_PROMISED, message).help(fix).help(alternative));
     }
 

@@ -17,7 +17,7 @@ use verify::{Basis, Goal, GoalStatus, Plan, ProblemAnswer, Verdict};
 use watershed::check::vacuous::failed_properties;
 use watershed::check::warnings::warnings;
 use watershed::check::{CheckCase, CheckCommand, vacuous};
-use watershed::decide::{DecidedInstance, SilentHost};
+use watershed::decide::DecidedInstance;
 use watershed::error::no_nodes;
 use watershed::load::LoadedProgram;
 use watershed::{Checker, Error};
@@ -95,7 +95,7 @@ impl<'b> CheckedProgram<'b> {
         let result = if program.nodes.is_empty() {
             Err(Error::from(no_nodes()))
         } else {
-            self.checker.decide(subject, plan, self.budget, &mut SilentHost)
+            self.checker.decide(subject, plan, self.budget, &mut |_| ())
         };
         let decided = match result {
             Ok(decided) => decided,
@@ -339,7 +339,7 @@ impl<'b> CheckedProgram<'b> {
     fn decide_again(&self, checker: &Checker, plan: Plan) -> Option<DecidedInstance<'_>> {
         let subject = self.subject.as_ref()?;
         tracing::info!("checking again, because the first answer does not settle an expectation");
-        checker.decide(subject, plan, self.budget, &mut SilentHost).ok()
+        checker.decide(subject, plan, self.budget, &mut |_| ()).ok()
     }
 }
 

@@ -1,0 +1,69 @@
+//! Shows a [`Counterexample`] as a trace, as commands and as JSON.
+
+use super::{Counterexample, CounterexampleRuns};
+use crate::view::{self, runs};
+use dedalus::escape;
+use schemars::JsonSchema;
+use serde::Serialize;
+use witness::trace::TraceSubject;
+
+/// Runs that refute a goal.
+#[derive(Debug, Clone, Serialize, JsonSchema)]
+pub struct RefutationObject {
+    /// The goal, such as `never two` or `confluence`.
+    pub goal: String,
+    /// The runs in the syntax of `replay`: one for a property, and two for confluence.
+    pub schedules: Vec<String>,
+    /// For confluence, the fact that becomes permanently true in the first run only.
+    pub fact: Option<String>,
+    /// The values of the unknown inputs, for `--valuation`.
+    pub valuation: Option<String>,
+}
+
+impl Counterexample {
+    /// Returns the name of the goal for a sentence.
+    pub fn quoted_goal(&self) -> String {
+        view::quoted_goal(&self.program, self.goal)
+    }
+
+    /// Returns the values of the unknown inputs in these runs, if the program has any.
+    pub fn valuation(&self) -> Option<&str> {
+        Some(&self.program.premises.valuation.as_ref()?.text)
+    }
+
+    /// Returns the runs with their explanation.
+    pub fn trace(&self) -> TraceSubject<'_> {
+        let Counterexample { program, sources, .. } = self;
+        let runs = match &self.runs {
+            CounterexampleRuns::Violation(run) => vec![runs::violation(program, run)],
+            CounterexampleRuns::Divergence(pair) => runs::divergent_runs(program, pair).into(),
+        };
+        TraceSubject::new(program, sources, runs)
+    }
+
+    /// Returns labeled commands that replay the runs on the program that `shell_words` name.
+    pub fn replay_commands(&self, shell_words: &[String]) -> Vec<(String, String)> {
+        let mut words = shell_words.to_vec();
+        if let Some(valuation) = self.valuation()
+            && !words.iter().any(|word| word == "--valuation")
+        {
+            words.extend(["--valuation".to_string(), escape::shell(valuation)]);
+        }
+        view::replay_commands(&words, None, &self.object().schedules)
+    }
+
+    /// Returns the JSON object.
+    pub fn object(&self) -> RefutationObject {
+        let program = &self.program;
+        let fact = match &self.runs {
+            CounterexampleRuns::Violation(_) => None,
+            CounterexampleRuns::Divergence(pair) => Some(&pair.fact),
+        };
+        RefutationObject {
+            goal: view::goal_name(program, self.goal),
+            schedules: self.runs.schedules().iter().map(|run| run.show(program)).collect(),
+            fact: fact.map(|fact| program.show_fact(fact.node, &fact.fact)),
+            valuation: self.valuation().map(str::to_string),
+        }
+    }
+}

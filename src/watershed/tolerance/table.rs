@@ -1,0 +1,199 @@
+//! The table of goals by kinds of fault, and its verdict.
+
+use crate::decide::DecidedInstance;
+use crate::keywords::{Survival, ToleranceVerdict};
+use crate::load::LoadedProgram;
+use crate::series::Counterexample;
+use dedalus::diagnostic::Diagnostic;
+use dedalus::program::FaultKind;
+use semantics::budget::Bound;
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use verify::problem::Goals;
+use verify::read::Model;
+use verify::restriction::Restriction;
+use verify::statistics::SearchStatistics;
+use verify::{Goal, Scope};
+
+/// What is known about one goal under one kind of fault.
+#[derive(Debug, Clone)]
+pub enum FaultCell {
+    /// It is not decided.
+    Open,
+    /// It holds in all runs with at most these faults.
+    Holds,
+    /// It fails in these runs.
+    Fails(Arc<Counterexample>),
+}
+
+impl FaultCell {
+    /// Returns the word in the cell.
+    pub fn survival(&self) -> Survival {
+        match self {
+            FaultCell::Open => Survival::Open,
+            FaultCell::Holds => Survival::Yes,
+            FaultCell::Fails(_) => Survival::No,
+        }
+    }
+
+    /// Returns the runs behind a "no".
+    pub fn counterexample(&self) -> Option<&Counterexample> {
+        if let FaultCell::Fails(counterexample) = self { Some(counterexample) } else { None }
+    }
+}
+
+/// The results for one kind of fault.
+#[derive(Debug, Clone)]
+pub struct FaultColumn {
+    /// The kind, or `None` for the runs without faults.
+    pub kind: Option<FaultKind>,
+    /// The maximum number of such faults in a run.
+    pub count: u32,
+    /// A cell for each of [`FaultTable::goals`].
+    pub cells: Vec<FaultCell>,
+    /// The latest limit that has ended a check.
+    pub bound: Option<Bound>,
+}
+
+impl FaultColumn {
+    /// Returns whether some cell has this word.
+    pub fn has(&self, survival: Survival) -> bool {
+        self.cells.iter().any(|cell| cell.survival() == survival)
+    }
+}
+
+/// Which goals of a program survive which kinds of fault.
+#[derive(Debug, Clone)]
+pub struct FaultTable {
+    /// The program, which allows the faults of all columns.
+    pub model: Model,
+    /// Its unknown inputs, if it has any.
+    pub unknowns: Option<String>,
+    /// The rows.
+    pub goals: Goals,
+    /// The columns. The first one has no faults.
+    pub columns: Vec<FaultColumn>,
+    /// What the searches behind a "yes" take for granted.
+    pub restrictions: BTreeSet<Restriction>,
+    /// The warnings of the check without faults.
+    pub warnings: Vec<Diagnostic>,
+    /// The size of all searches.
+    pub statistics: SearchStatistics,
+}
+
+impl FaultTable {
+    pub(super) fn new(subject: LoadedProgram, goals: Goals) -> Self {
+        let cells = vec![FaultCell::Open; goals.count()];
+        let mut columns = vec![FaultColumn { kind: None, count: 0, cells, bound: None }];
+        for kind in FaultKind::ALL {
+            let count = subject.model.program.faults.max(kind);
+            if count > 0 {
+                columns.push(FaultColumn { kind: Some(kind), count, ..columns[0].clone() });
+            }
+        }
+
+        FaultTable {
+            model: subject.model,
+            unknowns: subject.open.map(|open| open.distinct.to_string()),
+            goals,
+            columns,
+            restrictions: BTreeSet::new(),
+            warnings: Vec::new(),
+            statistics: SearchStatistics::default(),
+        }
+    }
+
+    /// Returns `counterexample` if some cell says no, and `certified` if all say yes.
+    pub fn verdict(&self) -> ToleranceVerdict {
+        let has = |survival| self.columns.iter().any(|column| column.has(survival));
+        if has(Survival::No) {
+            ToleranceVerdict::Counterexample
+        } else if has(Survival::Open) {
+            ToleranceVerdict::Inconclusive
+        } else {
+            ToleranceVerdict::Certified
+        }
+    }
+
+    /// Returns the limit that has left the last open cell open.
+    pub fn bound(&self) -> Option<Bound> {
+        let last = (0..self.columns.len()).rfind(|&column| self.needs_check(column))?;
+        self.columns[last].bound
+    }
+
+    /// Returns the table as it would be if the work ended now, at this limit or an unknown one.
+    #[must_use]
+    pub fn stopped_at(&self, bound: Option<Bound>) -> Self {
+        let mut table = self.clone();
+        for column in &mut table.columns {
+            column.bound = bound;
+        }
+        table
+    }
+
+    /// Returns whether a goal only says that a table has one row for each key.
+    pub fn is_implicit_key(&self, goal: Goal) -> bool {
+        let program = &self.model.program;
+        goal.property().is_some_and(|index| program.is_implicit_key(&program.properties[index]))
+    }
+
+    pub(super) fn open_goals(&self, column: usize) -> Goals {
+        let cells = &self.columns[column].cells;
+        let mut open = self.goals.clone();
+        open.retain(|goal| cells[self.row(goal)].survival() == Survival::Open);
+        open
+    }
+
+    /// Returns whether a column has an open cell that is worth a search. After a counterexample,
+    /// the keys of tables are not.
+    pub(super) fn needs_check(&self, column: usize) -> bool {
+        let is_refuted = self.columns[column].has(Survival::No);
+        self.open_goals(column).iter().any(|goal| !is_refuted || !self.is_implicit_key(goal))
+    }
+
+    fn row(&self, goal: Goal) -> usize {
+        self.goals.iter().position(|other| other == goal).expect("a goal of the table")
+    }
+
+    /// Copies "yes" from the first column for the goals to which these faults make no difference.
+    pub(super) fn inherit(&mut self, column: usize, is_immune: impl Fn(Goal) -> bool) {
+        for goal in self.open_goals(column).iter() {
+            if self.columns[0].cells[self.row(goal)].survival() == Survival::Yes && is_immune(goal)
+            {
+                self.set(column, goal, FaultCell::Holds);
+            }
+        }
+    }
+
+    /// Enters the result of a check.
+    pub(super) fn record(&mut self, column: usize, decided: &DecidedInstance<'_>) {
+        let answer = &decided.answer;
+        self.statistics.add(&answer.known.statistics);
+        if answer.scope != Scope::AllInstances {
+            self.restrictions.extend(answer.restrictions.iter().cloned());
+        }
+
+        // If all goals hold but runtime errors are not ruled out, the column must stay open.
+        let holds = |goal| answer.goal_status(goal).holds() == Some(true);
+        if answer.verdict.is_positive() || !answer.goals.iter().all(holds) {
+            for goal in answer.goals.iter().filter(|&goal| holds(goal)) {
+                self.set(column, goal, FaultCell::Holds);
+            }
+        }
+
+        // Each column includes the runs without faults.
+        for counterexample in decided.counterexamples().into_iter().map(Arc::new) {
+            for other in 0..self.columns.len() {
+                if other == column || counterexample.runs.faulty_runs() == 0 {
+                    self.set(other, counterexample.goal, FaultCell::Fails(counterexample.clone()));
+                }
+            }
+        }
+    }
+
+    fn set(&mut self, column: usize, goal: Goal, cell: FaultCell) {
+        let row = self.row(goal);
+        let old = std::mem::replace(&mut self.columns[column].cells[row], cell);
+        assert!(old.survival() != Survival::Yes, "internal error: a run contradicts a search");
+    }
+}
