@@ -9,7 +9,7 @@ use blazes::coordinate::answer::plan_name;
 use blazes::coordinate::rewrite::{ChannelGraph, CoordinationPlan, SealMethod, rewrite};
 use blazes::coordinate::{
     Aim, CoordinateAnswer, Coordinated, MeasuredRun, PlanCriteria, PlanFailure, PlanResult, Prices,
-    check_full_rewrite, coordinate, seal_everything,
+    check_full_rewrite, find_rewrite, seal_everything,
 };
 use dedalus::program::Program;
 use dedalus::syntax::ast::Ast;
@@ -110,7 +110,7 @@ fn budget() -> Budget {
 
 fn least(subject: &Subject) -> Option<CoordinateAnswer> {
     let Subject { program, analysis, trees, .. } = subject;
-    coordinate(
+    find_rewrite(
         program,
         analysis,
         trees,

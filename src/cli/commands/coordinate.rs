@@ -1,43 +1,36 @@
-//! `watershed coordinate`: the cheapest coordination that makes a program confluent.
-//!
-//! [`blazes::coordinate`] searches for it. The answer compares it with the *full* rewrite P(S) of
-//! Marczak et al., which coordinates every negation and aggregate.
+//! `watershed coordinate`: the cheapest plan with which all goals of a program hold.
+//! [`mod@blazes::coordinate`] searches for it.
 
 use crate::commands::Exit;
 use crate::session::Session;
 use crate::session::answer::CommandAnswer;
+use crate::session::console::Verbosity;
 use crate::session::format::Format;
-use crate::session::limits::LimitOptions;
-use crate::session::options::{FaultArguments, ProgramOptions};
-use analysis::Analysis;
-use blazes::coordinate;
-use blazes::coordinate::answer::CoordinateCase;
+use crate::session::limits::CaseLimitOptions;
+use crate::session::options::{FaultArguments, ProgramOptions, collect_errors};
 use blazes::coordinate::json::CoordinateObject;
-use blazes::coordinate::rewrite::{CoordinationPlan, rewrite};
-use blazes::coordinate::{CoordinateAnswer, PlanResult, Prices, view};
+use blazes::coordinate::{
+    CoordinateOptions, Coordination, PlanKind, Prices, coordinate_loaded, view,
+};
 use blazes::keywords::CoordinateVerdict;
 use dedalus::diagnostic::{Diagnostic, codes};
-use dedalus::program::{Program, resolve};
-use dedalus::schedule::parse::parse_fact;
 use dedalus::source::SourceMap;
-use dedalus::syntax::ast::Ast;
 use dedalus::syntax::load::{SourceInput, read_text};
-use report::document::{Document, Headline};
-use semantics::budget::Bound;
+use report::document::Document;
 use serde::Serialize;
 use std::path::{Path, PathBuf};
-use verify::Basis;
-use verify::read::{Model, read_trees};
+use verify::scheduler::SUDDEN_LIMITS;
 use verify::statistics::SearchStatistics;
-use watershed::Error;
+use watershed::error::both;
 use watershed::json::{DiagnosticObject, Statistics};
-use watershed::limits::CheckerLimits;
-use watershed::load::LoadedProgram;
+use watershed::series::SeriesUpdate;
+use watershed::{Checker, Error};
 
 /// The arguments of `watershed coordinate`.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:\n  \
     watershed coordinate program.ded\n  \
+    watershed coordinate --restarts 1 program.ded\n  \
     watershed coordinate --aim 'total(#r, 10)' program.ded\n  \
     watershed coordinate -o coordinated.ded program.ded")]
 pub struct CoordinateArguments {
@@ -49,13 +42,15 @@ pub struct CoordinateArguments {
     #[command(flatten)]
     faults: FaultArguments,
     #[command(flatten)]
-    limits: LimitOptions,
+    limits: CaseLimitOptions,
+    /// Try only one kind of plan [default: both, if the inputs are fixed]
+    #[arg(long, help_heading = None, value_name = "KIND", conflicts_with = "full")]
+    only: Option<OnlyOption>,
     /// Write the rewrite P(S) of Marczak et al., in which every rule with a negation or an
     /// aggregate waits until its input is complete, and every message is acknowledged
     #[arg(long, help_heading = None)]
     full: bool,
-    /// Read the costs of a message, a round and a wait from this TOML file, with the keys
-    /// `messages`, `rounds` and `waits` [default: 1, 5 and 1]
+    /// Read the prices from this TOML file, which `watershed explain E1402` describes
     #[arg(long, help_heading = None, value_name = "FILE")]
     prices: Option<PathBuf>,
     /// Choose an outcome with this fact, such as `total(#r, 10)`, if the program has several
@@ -67,110 +62,54 @@ pub struct CoordinateArguments {
     pub output_file: Option<PathBuf>,
 }
 
-/// Runs `watershed coordinate`.
-pub fn run(arguments: &CoordinateArguments, session: &mut Session) -> Result<Exit, Error> {
-    let names = arguments.program.names();
-    let (limits, prices, faults) = parse_options(arguments)?;
-    let budget = session.budget(&limits);
-
-    let resolve_options =
-        resolve::ResolveOptions { faults, ..session.resolve_options(&arguments.program) };
-    let (read, trees) = read_trees(&arguments.program.inputs(), &resolve_options);
-    let model = session.accept(LoadedProgram::closed(read)?)?.into_runnable_model()?;
-    let Model { sources, program, analysis } = &model;
-    let aims = parse_aims(&arguments.aim, program)?;
-
-    let options = limits.search_options();
-    let mut progress = session.progress();
-    let answered = if arguments.full {
-        // Check only the original program here. The full rewrite follows below.
-        coordinate::check_without_plan(program, analysis, &budget, options, &mut progress)
-    } else {
-        let criteria = coordinate::PlanCriteria { prices, wanted: &aims };
-        coordinate::coordinate(program, analysis, &trees, criteria, &budget, options, &mut progress)
-    };
-    let answered = answered.map_err(|error| Error::failing_rule(sources, program, &error))?;
-
-    let needs_coordination = !matches!(answered.outcome, PlanResult::Unneeded);
-    let full = if arguments.full || (needs_coordination && budget.check().is_ok()) {
-        coordinate::check_full_rewrite(program, analysis, &trees, &budget, options, &mut progress)
-    } else {
-        None
-    };
-    // This removes the progress line before anything else is printed.
-    drop(progress);
-    if arguments.full && full.is_none() {
-        let message = "the program has no stratified model, so there is no rewrite P(S)";
-        let help = "without `--full`, `coordinate` also tries other coordination";
-        return Err(Diagnostic::new(codes::NO_STRATIFIED_MODEL, message).help(help).into());
-    }
-
-    let shell_words = arguments.program.shell_words();
-    let unchanged = uncoordinated_text(&arguments.program, &model, &trees, &answered);
-    let mut case = CoordinateCase {
-        files: &names,
-        shell_words: &shell_words,
-        sources,
-        program,
-        class: analysis.classification.class,
-        prices,
-        answered: &answered,
-        full: full.as_ref(),
-        robustness: coordinate::PlanRobustness::default(),
-        wants_full: arguments.full,
-        unchanged: &unchanged,
-    };
-    if let Some(chosen) = case.chosen() {
-        case.robustness = coordinate::check_robustness(program, &chosen.trial, &budget, options);
-    }
-    Ok(conclude(arguments, &CoordinateReport { case, analysis }, session))
+/// The values of `--only`.
+#[derive(Debug, Clone, Copy, clap::ValueEnum)]
+enum OnlyOption {
+    /// Guarantees of the environment, such as `fifo` and `durable`
+    Declarations,
+    /// New rules that seal, deduplicate or order messages
+    Rewrites,
 }
 
-/// Warns if the plan costs fault tolerance, writes the coordinated program, and prints the answer.
-fn conclude(
-    arguments: &CoordinateArguments,
-    answer: &CoordinateReport<'_>,
-    session: &mut Session,
-) -> Exit {
-    if let Some(loss) = coordinate::answer::loss_warning(&answer.case) {
-        let warning = Diagnostic::new(codes::PLAN_LOSES_TOLERANCE, loss)
-            .help("`--omissions 1` looks for a plan that survives it");
-        session.report_without_span(&[warning]);
-    }
+/// Runs `watershed coordinate`.
+pub fn run(arguments: &CoordinateArguments, session: &mut Session) -> Result<Exit, Error> {
+    let common = both(arguments.limits.limits(), arguments.faults.apply(&arguments.program));
+    let own = collect_errors(|errors| parse_options(arguments, errors));
+    let ((limits, program), options) = both(common, own)?;
+
+    let budget = session.budget(&limits);
+    let checker = Checker { limits, ..session.checker(&program) };
+    let subject = session.accept(checker.load()?)?;
+    let files = &program.names();
+    let shell_words = &program.shell_words();
+
+    let mut show_progress = session.progress();
+    let answer =
+        coordinate_loaded(&checker, subject, options, &budget, &mut |update| match update {
+            SeriesUpdate::Progress(progress) => show_progress(progress),
+            SeriesUpdate::Started(plan, answer) => {
+                session.output().open_goals = Some(plan.to_string());
+                set_fallback(&CoordinateReport { files, shell_words, answer }, session);
+            }
+        })?;
+    drop(show_progress);
+    session.report(&answer.model.sources, &answer.warnings());
+
     // With `--format html`, the output file gets the web page instead, in `print_answer`.
     if arguments.format != Format::Html
         && let Some(path) = &arguments.output_file
-        && let Some(text) = answer.case.text()
+        && let Some(text) = &answer.text
     {
         session.write_file(path, text);
     }
-    session.print_answer(answer)
+    Ok(session.print_answer(&CoordinateReport { files, shell_words, answer: &answer }))
 }
 
-/// Returns the original program as a single text. If possible, that is the user's file as it is.
-fn uncoordinated_text(
-    options: &ProgramOptions,
-    model: &Model,
-    trees: &[Ast],
-    answered: &CoordinateAnswer,
-) -> String {
-    let overrides_declarations = options.reading.nodes.is_some()
-        || options.compare.is_some()
-        || !options.reading.constants.is_empty();
-    let texts: Vec<&String> = model.sources.files().map(|(_, file)| &file.text).collect();
-    match texts[..] {
-        [text] if !overrides_declarations => text.clone(),
-        _ => rewrite(&model.program, trees, &answered.channels, &CoordinationPlan::Nothing).text,
-    }
-}
-
-/// Parses the options. The error names all that are invalid.
+/// Parses the options of this command alone, and adds each mistake to `errors`.
 fn parse_options(
     arguments: &CoordinateArguments,
-) -> Result<(CheckerLimits, Prices, resolve::FaultOptions), Error> {
-    let mut errors = Vec::new();
-    let limits = arguments.limits.parse(&mut errors);
-
+    errors: &mut Vec<Diagnostic>,
+) -> CoordinateOptions {
     let mut prices = Prices::default();
     if let Some(path) = &arguments.prices {
         match read_prices(path) {
@@ -178,79 +117,64 @@ fn parse_options(
             Err(error) => errors.push(*error),
         }
     }
-    let faults = match arguments.faults.limits() {
-        Ok(faults) => faults,
-        Err(fault_errors) => {
-            errors.extend(fault_errors);
-            resolve::FaultOptions::default()
-        }
-    };
-    arguments.program.reading.reject_replaced_facts("coordinate", &mut errors);
+    arguments.program.reading.reject_replaced_facts("coordinate", errors);
 
-    Error::if_any(errors)?;
-    Ok((limits, prices, faults))
+    let only = match arguments.only {
+        Some(OnlyOption::Declarations) => Some(PlanKind::Declarations),
+        Some(OnlyOption::Rewrites) => Some(PlanKind::Rewrite),
+        None if arguments.full => Some(PlanKind::FullRewrite),
+        None => None,
+    };
+    CoordinateOptions { prices, aims: arguments.aim.clone(), only }
 }
 
-/// Returns the facts after `--aim` in their canonical spelling, so that they can be compared as
-/// text.
-fn parse_aims(texts: &[String], program: &Program) -> Result<Vec<String>, Error> {
-    let mut aims = Vec::new();
-    for text in texts {
-        let aim = parse_fact(program, "--aim", text, None)?;
-        aims.push(program.show_fact(aim.node, &aim.fact));
+/// Hands what is known about declarations to the watchdog, in case it has to end the command.
+fn set_fallback(report: &CoordinateReport<'_>, session: &Session) {
+    if report.answer.declarations.is_none() {
+        return;
     }
-    Ok(aims)
+    let mut answer = report.answer.clone();
+    for bound in SUDDEN_LIMITS {
+        answer.bound = Some(bound);
+        session.set_partial_fallback(&CoordinateReport { answer: &answer, ..*report }, bound);
+    }
 }
 
 struct CoordinateReport<'a> {
-    case: CoordinateCase<'a>,
-    /// The analysis of the original program.
-    analysis: &'a Analysis,
-}
-
-impl CoordinateReport<'_> {
-    /// Returns whether a signal ended the check of the original program, the search for a plan, or
-    /// the check of the full rewrite.
-    fn is_interrupted(&self) -> bool {
-        let CoordinateCase { answered, full, .. } = self.case;
-        let bound_of_full = full.and_then(|full| full.trial.failure.as_ref()?.bound());
-        answered.before.basis == Basis::Bound(Bound::Interrupt)
-            || matches!(answered.outcome, PlanResult::NotFound(Some(Bound::Interrupt)))
-            || bound_of_full == Some(Bound::Interrupt)
-    }
+    files: &'a [String],
+    shell_words: &'a [String],
+    answer: &'a Coordination,
 }
 
 impl CommandAnswer for CoordinateReport<'_> {
     fn exit(&self) -> Exit {
-        match self.case.verdict() {
+        match self.answer.verdict() {
             CoordinateVerdict::Found | CoordinateVerdict::Unneeded => Exit::Yes,
-            _ if self.is_interrupted() => Exit::Interrupted,
-            _ => Exit::Inconclusive,
+            CoordinateVerdict::Impossible => Exit::No,
+            CoordinateVerdict::Inconclusive => {
+                self.answer.bound.map_or(Exit::Inconclusive, Exit::at_limit)
+            }
         }
     }
 
     fn document(&self, _: &Statistics) -> Document<'_> {
-        view::document(&self.case, Some(self.analysis))
+        view::document(self.answer, self.shell_words)
     }
 
     fn object(&self, diagnostics: Vec<DiagnosticObject>, statistics: Statistics) -> impl Serialize {
-        CoordinateObject::new(&self.case, diagnostics, statistics)
+        CoordinateObject::new(self.files, self.answer, diagnostics, statistics)
     }
 
-    fn headline(&self) -> Headline {
-        view::headline(&self.case)
-    }
-
-    fn text(&self, _: &Session) -> Option<String> {
-        Some(view::program(&self.case))
+    fn text(&self, session: &Session) -> Option<String> {
+        Some(view::program(self.answer, self.shell_words, session.verbosity == Verbosity::Verbose))
     }
 
     fn search_statistics(&self) -> SearchStatistics {
-        self.case.answered.before.known.statistics
+        self.answer.statistics()
     }
 
     fn sources(&self) -> Option<&SourceMap> {
-        Some(self.case.sources)
+        Some(&self.answer.model.sources)
     }
 }
 
@@ -258,8 +182,7 @@ fn read_prices(path: &Path) -> Result<Prices, Box<Diagnostic>> {
     let (_, text) = read_text(&SourceInput::Path(path.to_path_buf()))?;
     toml::from_str(&text).map_err(|error| {
         let message = format!("`{}`: {}", path.display(), error.message());
-        let help =
-            "give whole numbers for any of `messages`, `rounds` and `waits`, such as `rounds = 10`";
+        let help = "give whole numbers, such as `rounds = 10` or `guarantees.fifo = 3`";
         Box::new(Diagnostic::new(codes::BAD_PRICES, message).help(help))
     })
 }

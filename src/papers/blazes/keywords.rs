@@ -3,7 +3,12 @@
 
 watershed::keywords! {
     /// The verdict of `coordinate`.
-    CoordinateVerdict { Found = "found", Unneeded = "unneeded", Inconclusive = "inconclusive" }
+    CoordinateVerdict {
+        Found = "found",
+        Unneeded = "unneeded",
+        Impossible = "impossible",
+        Inconclusive = "inconclusive",
+    }
     /// The verdict of `flow`.
     FlowVerdict from crate::flow::question::AnomalyVerdict {
         NoAnomaly = "no-anomaly", Anomaly = "anomaly", Inconclusive = "inconclusive",

@@ -8,8 +8,8 @@
 //!
 //! - [`flow`] (`watershed flow`) is the paper's analysis. It labels each stream of a dataflow graph
 //!   with the anomalies that it may show, and suggests where to seal or order.
-//! - [`coordinate`] (`watershed coordinate`) rewrites a Dedalus program with the cheapest
-//!   coordination that makes it confluent, and model-checks the result.
+//! - [`coordinate`] (`watershed coordinate`) finds the cheapest declarations or rewrite with which
+//!   the goals of a Dedalus program hold, and model-checks the result.
 //! - [`keywords`] has the verdicts and other fixed words that both commands print.
 //!
 //! Neither of the first two modules depends on the other.

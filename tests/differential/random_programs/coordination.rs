@@ -5,7 +5,7 @@
 use super::answers;
 use analysis::{Class, analyze};
 use blazes::coordinate::{
-    PlanCriteria, PlanFailure, PlanResult, Prices, check_full_rewrite, coordinate,
+    PlanCriteria, PlanFailure, PlanResult, Prices, check_full_rewrite, find_rewrite,
 };
 use semantics::budget::Budget;
 use std::collections::BTreeSet;
@@ -112,7 +112,7 @@ fn least(model: &Model, tally: &mut Tally) -> Result<(), String> {
     };
     let prices = Prices::default();
     let budget = budget(2_000);
-    let Ok(answered) = coordinate(
+    let Ok(answered) = find_rewrite(
         &program,
         &analysis,
         &trees,

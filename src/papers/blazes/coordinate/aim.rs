@@ -75,6 +75,8 @@ pub enum Aim {
     Stratified(PrintedModel),
     /// One of these ultimate models of the program itself.
     OneOf(KnownModels),
+    /// Any outcomes, because the program asks only for its properties.
+    Any,
 }
 
 impl Aim {
@@ -83,6 +85,7 @@ impl Aim {
         match self {
             Aim::Stratified(aim) => aim == model,
             Aim::OneOf(known) => known.may_contain(model),
+            Aim::Any => true,
         }
     }
 }
@@ -124,7 +127,7 @@ pub fn ultimate_models(
     options: ExhaustiveOptions,
     watch: &mut dyn FnMut(SearchProgress),
 ) -> KnownModels {
-    if before.known.models_complete && !program.faults.allow_any() {
+    if before.known.models_complete && !program.faults.allow_any() && program.choices.is_empty() {
         return KnownModels::new(program, &before.known);
     }
 

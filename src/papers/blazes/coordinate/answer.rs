@@ -1,4 +1,4 @@
-//! Describes answers of `coordinate` in words, for all output formats.
+//! Describes the search for a rewrite in words, for all output formats.
 
 use crate::coordinate::rewrite::{
     ChannelGraph, CoordinationPlan, QueueSite, QueuedCopies, SealMethod, Sealing,
@@ -15,11 +15,9 @@ use report::words::{counted, listed};
 use std::collections::BTreeSet;
 use verify::Verdict;
 
-/// An answer of `coordinate`, with the program that it is about.
+/// The result of the search for a rewrite, with the program that it is about.
 #[derive(Debug)]
 pub struct CoordinateCase<'a> {
-    /// The names of the files, as given by the user.
-    pub files: &'a [String],
     /// The arguments that name the program to another command, quoted for a shell.
     pub shell_words: &'a [String],
     /// The texts of the files.
@@ -36,11 +34,9 @@ pub struct CoordinateCase<'a> {
     /// its check. `None` if it was not tried, or if the program has no stratified model.
     pub full: Option<&'a Coordinated>,
     /// What the chosen plan does for other networks, and with a lost message.
-    pub robustness: PlanRobustness,
+    pub robustness: &'a PlanRobustness,
     /// Whether the user requested the published rewrite (`--full`).
     pub wants_full: bool,
-    /// The program as one text. It is printed if the program needs no plan.
-    pub unchanged: &'a str,
 }
 
 /// One change that a plan makes.
@@ -52,24 +48,15 @@ pub struct PlanChange {
     pub description: String,
 }
 
-impl CoordinateCase<'_> {
+impl<'a> CoordinateCase<'a> {
     /// Returns the plan to print, if there is one.
-    pub fn chosen(&self) -> Option<&Coordinated> {
+    pub fn chosen(&self) -> Option<&'a Coordinated> {
         if self.wants_full {
             return self.full.filter(|full| full.trial.failure.is_none());
         }
         match &self.answered.outcome {
             PlanResult::Found(cheapest) => Some(cheapest),
             PlanResult::Unneeded | PlanResult::NotFound(_) => None,
-        }
-    }
-
-    /// Returns the program to print: with the plan, or unchanged if it needs none.
-    pub fn text(&self) -> Option<&str> {
-        match self.chosen() {
-            Some(chosen) => Some(&chosen.trial.text),
-            None if self.verdict() == CoordinateVerdict::Unneeded => Some(self.unchanged),
-            None => None,
         }
     }
 
@@ -266,7 +253,7 @@ pub fn describe_check(trial: &PlanCheck) -> String {
     let states = counted(trial.search.states as u64, "state");
     let transitions = counted(trial.search.transitions as u64, "transition");
     let class = trial.class.map_or("", |class| class.name());
-    format!("confluent, {states}, {transitions}, class {class}")
+    format!("{}, {states}, {transitions}, class {class}", trial.result())
 }
 
 /// Describes the intended outcome.
@@ -276,6 +263,7 @@ pub fn describe_aim(aim: &Aim) -> String {
             return format!("the stratified model: {}", describe_model(model));
         }
         Aim::OneOf(known) => known,
+        Aim::Any => return "the properties, with any outcome".to_string(),
     };
     let caveat = if known.is_complete { "" } else { " (not all are known)" };
     match known.models.len() {
@@ -293,7 +281,7 @@ pub fn describe_aim(aim: &Aim) -> String {
 
 /// Returns a note if the chosen plan does not lead to an intended outcome, or if that is unknown.
 pub fn aim_note(case: &CoordinateCase<'_>) -> Option<&'static str> {
-    case.chosen()?;
+    case.chosen()?.trial.model.as_ref()?;
     match case.meets_aim() {
         Some(true) => None,
         Some(false) => Some(

@@ -1,23 +1,34 @@
 //! The JSON object of `coordinate`.
 
+use super::Coordination;
+use super::declarations::{
+    DeclarationAnswer, DeclarationPlan, DeclarationResult, Objection, RejectedDeclarations,
+};
+use super::view::declarations::describe_objection;
 use crate::coordinate::answer::{CoordinateCase, loss_warning, plan_name};
 use crate::coordinate::{Aim, Coordinated, MeasuredRun, PlanAttempt, Price};
 use crate::keywords::CoordinateVerdict;
 use itertools::Itertools;
 use schemars::JsonSchema;
 use serde::Serialize;
+use std::sync::Arc;
+use verify::read::Model;
+use verify::{Basis, Verdict};
 use watershed::json::{
     DiagnosticObject, SpanObject, Statistics, instance_assumptions, nodes, outputs,
 };
+use watershed::series::view::RefutationObject;
 
 /// The answer of `coordinate`.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct CoordinateObject {
     /// The source files of the program, as the user wrote them.
     pub program: Vec<String>,
-    /// `found` if there is a plan, `unneeded` if the program is already confluent, or
-    /// `inconclusive`.
+    /// `found` if there is a plan, `unneeded` if the goals hold without one, `impossible` if none
+    /// works, or `inconclusive`.
     pub verdict: CoordinateVerdict,
+    /// `explored`, or the limit that left the question open.
+    pub basis: String,
     /// The nodes of the network.
     pub nodes: Vec<String>,
     /// The relations whose permanently true facts are compared.
@@ -27,15 +38,15 @@ pub struct CoordinateObject {
     pub assumptions: Vec<String>,
     /// Warnings.
     pub diagnostics: Vec<DiagnosticObject>,
-    /// The costs of checking the original program.
+    /// The costs of checking the program, with and without declarations.
     pub statistics: Statistics,
     /// The verdict on the original program.
     pub before: &'static str,
     /// The number of messages and rounds in a run of the original program. `null` if the run does
-    /// not end in a loop.
+    /// not end in a loop, or if no rewrite was tried.
     pub before_run: Option<RunCost>,
     /// The outcome that a plan should have. `stratified` is the model by strata, and `own` is one
-    /// of the program's ultimate models. `null` if no plan was tried.
+    /// of the program's ultimate models. `null` if no rewrite with an aim was tried.
     pub aim: Option<&'static str>,
     /// Whether the plan has the outcome that `aim` describes. `null` if this is not known, or if
     /// there is no plan.
@@ -47,10 +58,15 @@ pub struct CoordinateObject {
     pub loss: Option<String>,
     /// The cheapest plan that was found. `null` if there is none.
     pub plan: Option<PlanObject>,
+    /// The declarations of that plan.
+    pub declarations: Vec<DeclarationObject>,
+    /// The declarations whose check a limit has ended. No cheaper ones work.
+    pub undecided: Vec<DeclarationObject>,
+    /// If no declarations work: objections of which no plan escapes all.
+    pub conflict: Vec<RejectedObject>,
     /// The complete rewrite from the literature. `null` if there is none for this program.
     pub full: Option<PlanObject>,
-    /// The plans that were tried, but do not make the program confluent or do not have the right
-    /// outcome.
+    /// The plans that were tried, but are not known to work.
     pub rejected: Vec<RejectedObject>,
     /// The program with the plan as text. If no plan is needed, this is the original program.
     pub text: Option<String>,
@@ -67,13 +83,13 @@ pub struct PlanObject {
     pub price: PriceObject,
     /// The number of additional rules.
     pub rules_added: usize,
-    /// The result of checking the program with the plan: `confluent`, or why the plan was rejected.
+    /// The result of checking the program with the plan: its verdict, or why it was rejected.
     pub recheck: String,
     /// The number of states in this check.
     pub states: usize,
     /// The number of transitions in this check.
     pub transitions: usize,
-    /// The only ultimate model of the program with the plan, sorted. `null` if there is none.
+    /// The facts of every outcome with the plan, sorted. `null` if they were not computed.
     pub model: Option<Vec<String>>,
     /// The number of messages and rounds in a run of the program with the plan.
     pub run: Option<RunCost>,
@@ -125,43 +141,135 @@ pub struct RejectedObject {
     pub price: PriceObject,
     /// The reason why it was rejected.
     pub why: String,
+    /// For declarations, the runs that refute a goal of the program with them.
+    pub counterexample: Option<RefutationObject>,
+}
+
+/// One declaration of a plan.
+#[derive(Debug, Clone, Serialize, JsonSchema)]
+pub struct DeclarationObject {
+    /// Its text, such as `fifo ship;`.
+    pub text: String,
+    /// What goes wrong without it.
+    pub excludes: Option<RejectedObject>,
 }
 
 impl CoordinateObject {
     /// Creates the object for the answer of `coordinate`.
     pub fn new(
-        case: &CoordinateCase<'_>,
+        files: &[String],
+        answer: &Coordination,
         diagnostics: Vec<DiagnosticObject>,
         statistics: Statistics,
     ) -> Self {
-        let plan = |coordinated: &Coordinated| plan_object(case, coordinated);
-        let mut assumptions = instance_assumptions(case.program, case.sources);
-        assumptions.extend_from_slice(&case.robustness.assumptions);
-
-        CoordinateObject {
-            program: case.files.to_vec(),
-            verdict: case.verdict(),
-            nodes: nodes(case.program),
-            outputs: outputs(case.program),
-            assumptions: assumptions.into_iter().unique().collect(),
+        let Model { program, sources, .. } = &*answer.model;
+        let basis = match (answer.verdict(), answer.bound) {
+            (CoordinateVerdict::Inconclusive, Some(bound)) => Basis::Bound(bound),
+            _ => Basis::Explored,
+        };
+        let mut object = CoordinateObject {
+            program: files.to_vec(),
+            verdict: answer.verdict(),
+            basis: basis.to_string(),
+            nodes: nodes(program),
+            outputs: outputs(program),
+            assumptions: instance_assumptions(program, sources),
             diagnostics,
             statistics,
-            before: case.before().name(),
-            before_run: case.answered.measured.map(run_cost),
-            aim: match &case.answered.aim {
-                _ if case.wants_full => Some("stratified"),
-                Some(Aim::Stratified(_)) => Some("stratified"),
-                Some(Aim::OneOf(..)) => Some("own"),
-                None => None,
-            },
-            meets_aim: case.meets_aim(),
-            proved: case.robustness.is_proved,
-            loss: loss_warning(case),
-            plan: case.chosen().map(plan),
-            full: case.full.map(plan),
-            rejected: case.rejected().map(|attempt| rejected_object(case, attempt)).collect(),
-            text: case.text().map(str::to_string),
+            before: Verdict::Inconclusive.name(),
+            before_run: None,
+            aim: None,
+            meets_aim: None,
+            proved: false,
+            loss: None,
+            plan: None,
+            declarations: Vec::new(),
+            undecided: Vec::new(),
+            conflict: Vec::new(),
+            full: None,
+            rejected: Vec::new(),
+            text: answer.text.clone(),
+        };
+
+        if let Some(case) = answer.rewrites(&[]) {
+            object.add_rewrites(&case);
         }
+        if let Some(searched) = &answer.declarations {
+            object.add_declarations(searched);
+        }
+        object
+    }
+
+    fn add_rewrites(&mut self, case: &CoordinateCase<'_>) {
+        let assumptions = self.assumptions.iter().chain(&case.robustness.assumptions);
+        self.assumptions = assumptions.unique().cloned().collect();
+        self.before = case.before().name();
+        self.before_run = case.answered.measured.map(run_cost);
+
+        self.aim = match &case.answered.aim {
+            _ if case.wants_full => Some("stratified"),
+            Some(Aim::Stratified(_)) => Some("stratified"),
+            Some(Aim::OneOf(..)) => Some("own"),
+            Some(Aim::Any) | None => None,
+        };
+        self.meets_aim = case.meets_aim();
+        self.proved = case.robustness.is_proved;
+        self.loss = loss_warning(case);
+
+        self.plan = case.chosen().map(|plan| plan_object(case, plan));
+        self.full = case.full.map(|plan| plan_object(case, plan));
+        self.rejected = case.rejected().map(|attempt| rejected_object(case, attempt)).collect();
+    }
+
+    fn add_declarations(&mut self, searched: &DeclarationAnswer) {
+        self.before = searched.before.name();
+        self.rejected.extend(searched.rejected.iter().map(rejected_declarations));
+        match &searched.result {
+            DeclarationResult::Works(plan) if plan.declarations.is_empty() => {}
+            DeclarationResult::Works(plan) => {
+                self.declarations = declaration_objects(plan);
+                self.plan = Some(PlanObject {
+                    name: plan.name(),
+                    measures: Vec::new(),
+                    price: declarations_price(plan),
+                    rules_added: 0,
+                    recheck: searched.after.name().to_string(),
+                    states: searched.latest_search.states,
+                    transitions: searched.latest_search.transitions,
+                    model: searched.certain.clone(),
+                    run: None,
+                    silenced: Vec::new(),
+                });
+            }
+            DeclarationResult::Open(plan, _) => self.undecided = declaration_objects(plan),
+            DeclarationResult::Impossible(conflict) => {
+                self.conflict = conflict.iter().map(rejected_declarations).collect();
+            }
+        }
+    }
+}
+
+fn declaration_objects(plan: &DeclarationPlan) -> Vec<DeclarationObject> {
+    let objects = plan.declarations.iter().map(|declaration| DeclarationObject {
+        text: declaration.text.clone(),
+        excludes: declaration.excludes.as_ref().map(rejected_declarations),
+    });
+    objects.collect()
+}
+
+fn declarations_price(plan: &DeclarationPlan) -> PriceObject {
+    PriceObject { total: plan.price, messages: 0, rounds: 0, waits: 0 }
+}
+
+fn rejected_declarations(rejected: &Arc<RejectedDeclarations>) -> RejectedObject {
+    RejectedObject {
+        name: rejected.plan.name(),
+        price: declarations_price(&rejected.plan),
+        why: describe_objection(&rejected.objection),
+        counterexample: match &rejected.objection {
+            Objection::Refuted(counterexample) => Some(counterexample.object()),
+            _ => None,
+        },
     }
 }
 
@@ -170,6 +278,7 @@ fn rejected_object(case: &CoordinateCase<'_>, attempt: &PlanAttempt) -> Rejected
         name: plan_name(case.program, &case.answered.channels, &attempt.plan),
         price: price_object(case, attempt.price),
         why: attempt.failure.as_ref().map(ToString::to_string).unwrap_or_default(),
+        counterexample: None,
     }
 }
 
@@ -184,10 +293,7 @@ fn plan_object(case: &CoordinateCase<'_>, coordinated: &Coordinated) -> PlanObje
         measures: measures.collect(),
         price: price_object(case, coordinated.price),
         rules_added: trial.rules_added,
-        recheck: trial
-            .failure
-            .as_ref()
-            .map_or_else(|| "confluent".to_string(), ToString::to_string),
+        recheck: trial.result(),
         states: trial.search.states,
         transitions: trial.search.transitions,
         model: trial.model.as_ref().map(|model| model.iter().cloned().collect()),

@@ -50,7 +50,7 @@ pub fn check_robustness(
     let Some((program, analysis)) = read.program else {
         return PlanRobustness::default();
     };
-    let problem = Problem::new(&program, &analysis).with_single_outcome().for_any_inputs();
+    let problem = Problem::new(&program, &analysis).for_any_inputs();
     let proof = decide_by_rules(
         &problem,
         Plan::RECHECK,
@@ -123,7 +123,7 @@ fn check_with_one_omission(
     let program = Program {
         faults: FaultLimits { omissions: 1, ..FaultLimits::default() },
         choices: program.outputs.clone(),
-        outputs_declared: true,
+        outputs_declared: program.asks_for_confluence(),
         ..program.clone()
     };
     let analysis = analysis::analyze(&program);

@@ -5,6 +5,7 @@
 //! A *channel* is an async rule that sends messages, and *sealing* it lets each node find out when
 //! it has received all of the channel's messages.
 
+use super::declarations::GuaranteePrices;
 use crate::coordinate::rewrite::{
     ChannelGraph, CoordinationPlan, QueueSite, RuleChannel, SealMethod, Sealing,
 };
@@ -25,11 +26,13 @@ pub struct Prices {
     pub rounds: u64,
     /// The price of a wait: a rule waits for one node, or a message waits for its turn.
     pub waits: u64,
+    /// The prices of declarations, which are compared only with each other.
+    pub guarantees: GuaranteePrices,
 }
 
 impl Default for Prices {
     fn default() -> Self {
-        Prices { messages: 1, rounds: 5, waits: 1 }
+        Prices { messages: 1, rounds: 5, waits: 1, guarantees: GuaranteePrices::default() }
     }
 }
 

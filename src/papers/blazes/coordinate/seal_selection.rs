@@ -1,5 +1,5 @@
 //! States the choice of seals as an integer program, which gets a further constraint for each plan
-//! that fails. [`crate::coordinate`] explains why the first plan that works is the cheapest.
+//! that fails. [`super::search`] explains why the first plan that works is the cheapest.
 //!
 //! A *point* is a rule that may have to wait until a relation is complete. A *channel* is an async
 //! rule, and a *group* consists of channels that feed each other, whose end is detected by a vote.
@@ -94,7 +94,7 @@ impl SealSelection {
             Choice::Seal(..) | Choice::Vote(_) => false,
         };
         let any_of = self.choices.iter().positions(waits_for_more).collect();
-        self.constraints.push(SelectionConstraint { if_selected: None, any_of });
+        self.constraints.push(SelectionConstraint { if_selected: Vec::new(), any_of });
     }
 }
 
@@ -137,7 +137,7 @@ fn dependency_constraints(channels: &ChannelGraph, choices: &[Choice]) -> Vec<Se
                 vec![by_counts, Choice::Seal(channel, SealMethod::Acknowledgements)]
             };
             let any_of = seals.iter().map(|seal| index_of[seal]).collect();
-            constraints.push(SelectionConstraint { if_selected: Some(index), any_of });
+            constraints.push(SelectionConstraint { if_selected: vec![index], any_of });
         }
     }
     constraints

@@ -1,5 +1,43 @@
-//! Searches for the cheapest plan that works. The documentation of [`crate::coordinate`] explains
-//! the method.
+//! Searches for the cheapest rewrite that works.
+//!
+//! A rewrite either adds *seals*, with which a rule that negates or aggregates a relation waits
+//! until the relation is complete, or it changes how messages are sent: only once, or in a fixed
+//! order. Sealing and ordering are the two strategies of Alvaro et al., *Blazes* (ICDE 2014,
+//! <https://arxiv.org/pdf/1309.3324>). [`super::rewrite`] writes a plan as Dedalus rules.
+//!
+//! **The intended outcome.** A program in DedalusS has a stratified model, which does not depend on
+//! when messages arrive (semantics §4). Seals lead to this model. Other programs may have such a
+//! model if their events and messages are made permanent. There is none if a rule changes state in
+//! place, or if a cycle of rules passes through negation. For programs outside of DedalusS, plans
+//! that send messages once or fix their order are also tried. They are tried in DedalusS too if the
+//! user requests another outcome (`--aim`). Such a plan must lead to one of the program's own
+//! ultimate models.
+//!
+//! **The search for seals.** An integer program selects the rules that wait, and how the *channels*
+//! (async rules) that feed those rules are sealed. It minimizes the price of messages, rounds and
+//! waits.
+//!
+//! 1. At first, no rule has to wait. So the first solution seals nothing.
+//! 2. Each solution is written as a program, and explored on the instance.
+//! 3. If this program is not confluent with the intended outcome, the integer program gets a new
+//!    constraint. At least one more rule must wait, or a rule that waits for one sender must wait
+//!    for all.
+//!
+//! **Why the first plan that works is the cheapest.** Assume that more waiting never breaks a plan
+//! that works, and that the kind of seal does not matter. If a plan fails, each plan that waits for
+//! less then fails, too. So every plan that works meets all constraints, and an optimal solution of
+//! the integer program costs no more than any such plan.
+//!
+//! There are two exceptions. If a limit stopped the check of a cheaper plan, the answer lists this
+//! plan. After 64 failed plans, only the plan that seals everything is tried, which may not be the
+//! cheapest.
+//!
+//! **Other instances.** The search checks plans on the given instance only. Afterwards,
+//! `check_robustness` tries to prove the chosen plan for all instances.
+//!
+//! **Nothing is printed without a check.** Each rewritten program passes through the parser, the
+//! resolver and the classification. Then `check` explores it on the instance, with all properties
+//! and with the faults of the command line.
 //!
 //! A *channel* is an async rule, and a *point* is a rule that may have to wait until a relation is
 //! complete.
@@ -23,7 +61,7 @@ use search::explore::SearchProgress;
 use semantics::budget::{Bound, Budget};
 use std::collections::BTreeSet;
 use verify::ultimate_models::ExhaustiveOptions;
-use verify::{Problem, ProblemAnswer, RuntimeFailure, Verdict, decide};
+use verify::{Problem, ProblemAnswer, RuntimeFailure, decide};
 
 /// A plan that was checked.
 #[derive(Debug, Clone)]
@@ -51,7 +89,7 @@ pub struct Coordinated {
 /// The result of the search for a plan.
 #[derive(Debug, Clone)]
 pub enum PlanResult {
-    /// The program is confluent without a plan, and its outcome has the requested facts.
+    /// The goals hold without a plan, and the outcome has the requested facts.
     Unneeded,
     /// The cheapest plan that works.
     Found(Box<Coordinated>),
@@ -60,7 +98,7 @@ pub enum PlanResult {
     NotFound(Option<Bound>),
 }
 
-/// The answer of `coordinate`.
+/// The result of the search for a rewrite.
 #[derive(Debug, Clone)]
 pub struct CoordinateAnswer {
     /// The channels of the program, and the rules that may have to wait.
@@ -84,7 +122,7 @@ pub struct CoordinateAnswer {
 /// which inductive rules keep `@next` are counted separately.
 const MAX_ATTEMPTS: usize = 64;
 
-/// What [`coordinate`] looks for in a plan, besides confluence.
+/// What [`find_rewrite`] looks for in a plan, besides the goals of the program.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct PlanCriteria<'a> {
     /// The prices by which plans are compared.
@@ -93,11 +131,11 @@ pub struct PlanCriteria<'a> {
     pub wanted: &'a [String],
 }
 
-/// Finds the cheapest coordination that makes the program confluent on its instance.
+/// Finds the cheapest rewrite with which the goals of the program hold on its instance.
 ///
 /// # Errors
 /// Returns an error if a rule of the program fails in some step.
-pub fn coordinate(
+pub fn find_rewrite(
     program: &Program,
     analysis: &Analysis,
     trees: &[Ast],
@@ -108,7 +146,7 @@ pub fn coordinate(
 ) -> Result<CoordinateAnswer, Box<RuntimeFailure>> {
     let baseline = check_without_plan(program, analysis, budget, options, watch)?;
     let certain = print_model(program, baseline.before.known.certain.iter().flatten());
-    if baseline.before.verdict == Verdict::Confluent && has_all(&certain, wanted) {
+    if baseline.before.verdict.is_positive() && has_all(&certain, wanted) {
         return Ok(baseline);
     }
 
@@ -135,7 +173,7 @@ pub fn coordinate(
 }
 
 /// Checks the program without a plan. The `outcome` of the answer is always `Unneeded`, even if the
-/// check fails, and `coordinate` replaces it after searching for a plan.
+/// check fails, and [`find_rewrite`] replaces it after searching for a plan.
 ///
 /// # Errors
 /// Returns an error if a rule of the program fails in some step.
@@ -147,7 +185,7 @@ pub fn check_without_plan(
     watch: &mut dyn FnMut(SearchProgress),
 ) -> Result<CoordinateAnswer, Box<RuntimeFailure>> {
     let channels = ChannelGraph::new(program, &analysis.dependencies);
-    let problem = Problem::new(program, analysis).with_single_outcome();
+    let problem = Problem::new(program, analysis);
     let before = decide(&problem, verify::Plan::CHECK.with_search_options(options), budget, watch)?;
     let measured = measure(program, budget);
     Ok(CoordinateAnswer {
@@ -220,6 +258,11 @@ impl PlanSearch<'_, '_> {
         let CoordinationProblem { program, trees, wanted, .. } = self.problem;
         let stratified_model =
             stratified(program, trees, self.budget).filter(|model| has_all(model, wanted));
+        if !program.asks_for_confluence() {
+            let sealed = if stratified_model.is_some() { self.find_seals(&Aim::Any) } else { None };
+            let price_to_beat = sealed.as_ref().map(|sealed| sealed.price.total(self.prices));
+            return (self.find_order(&Aim::Any, price_to_beat).or(sealed), Aim::Any);
+        }
         if analysis.classification.class <= analysis::Class::DedalusS
             && let Some(model) = stratified_model
         {

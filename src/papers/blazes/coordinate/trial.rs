@@ -3,16 +3,19 @@
 use crate::coordinate::aim::{Aim, PrintedModel, has_all, print_model};
 use crate::coordinate::price::{MeasuredRun, measure, silenced};
 use crate::coordinate::rewrite::{ChannelGraph, CoordinationPlan, Rewritten, rewrite};
-use analysis::Class;
+use analysis::{Analysis, Class};
 use dedalus::program::{Program, RelationId};
 use dedalus::syntax::ast::Ast;
 use dedalus::syntax::load::SourceInput;
 use search::explore::SearchProgress;
 use semantics::budget::{Bound, Budget};
+use verify::plan::StopCondition;
 use verify::read::{ReadResult, read};
 use verify::statistics::SearchStatistics;
 use verify::ultimate_models::ExhaustiveOptions;
-use verify::{Basis, Problem, ProblemAnswer, Scope, Verdict, decide};
+use verify::{Basis, Problem, ProblemAnswer, RuntimeFailure, Scope, Verdict, decide};
+use watershed::check::vacuous::disabled::DisabledRules;
+use watershed::check::{CheckCase, CheckCommand};
 
 /// Why a plan was rejected.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -26,6 +29,9 @@ pub enum PlanFailure {
     /// Messages that the program sends get lost.
     #[error("losing messages that the program sends")]
     LosesMessages,
+    /// The properties hold only because nothing derives this relation any more.
+    #[error("disables the protocol, since nothing derives `{0}`")]
+    Disables(String),
     /// There is only one outcome, but it is not an intended one.
     #[error("confluent, but with a different outcome")]
     OtherModel,
@@ -71,6 +77,17 @@ pub struct PlanCheck {
     pub silenced: Vec<RelationId>,
     /// Why the plan was rejected. `None` if it works.
     pub failure: Option<PlanFailure>,
+}
+
+impl PlanCheck {
+    /// Returns the verdict of `check` if the plan works, and otherwise why it was rejected.
+    pub fn result(&self) -> String {
+        match (&self.failure, &self.model) {
+            (Some(failure), _) => failure.to_string(),
+            (None, Some(_)) => Verdict::Confluent.name().to_string(),
+            (None, None) => Verdict::Holds.name().to_string(),
+        }
+    }
 }
 
 /// The program to coordinate.
@@ -128,13 +145,7 @@ pub fn check_plan(
     };
     trial.class = Some(analysis.classification.class);
 
-    let problem = Problem::new(&program, &analysis).with_single_outcome();
-    let Ok(answer) = decide(
-        &problem,
-        verify::Plan::CHECK.without_proofs().with_search_options(options),
-        budget,
-        watch,
-    ) else {
+    let Ok(answer) = decide_goals(&program, &analysis, aim, budget, options, watch) else {
         trial.failure = Some(PlanFailure::RuntimeError);
         return trial;
     };
@@ -148,6 +159,19 @@ pub fn check_plan(
     trial.failure = match &trial.model {
         Some(model) if aim.may_be_met_by(model) && has_all(model, subject.wanted) => None,
         Some(_) => Some(PlanFailure::OtherModel),
+        None if answer.verdict == Verdict::Holds => {
+            let case = CheckCase::new(
+                CheckCommand::Check,
+                &[],
+                &[],
+                &read.sources,
+                &program,
+                &analysis,
+                &answer,
+            );
+            let disabled = DisabledRules::find(&case, subject.program, options.reductions, budget);
+            disabled.silenced_subject().map(PlanFailure::Disables)
+        }
         None => failure_without_model(&program, &answer),
     };
     if trial.failure.is_none() {
@@ -155,6 +179,35 @@ pub fn check_plan(
         trial.silenced = silenced(subject.program, subject.channels, &program, budget);
     }
     trial
+}
+
+/// Decides the goals of a rewritten program. If it aims at an outcome, it must also have only one,
+/// whatever `choice` allows.
+fn decide_goals(
+    program: &Program,
+    analysis: &Analysis,
+    aim: &Aim,
+    budget: &Budget,
+    options: ExhaustiveOptions,
+    watch: &mut dyn FnMut(SearchProgress),
+) -> Result<ProblemAnswer, Box<RuntimeFailure>> {
+    let plan = verify::Plan::CHECK
+        .without_proofs()
+        .until(StopCondition::Refuted)
+        .with_search_options(options);
+    let problem = Problem::new(program, analysis);
+    if *aim == Aim::Any {
+        return decide(&problem, plan, budget, watch);
+    }
+
+    // A single outcome does not rule out that a fault leads to a new choice.
+    if !program.choices.is_empty() && program.faults.allow_any() {
+        let answer = decide(&problem, plan, budget, watch)?;
+        if !answer.verdict.is_positive() {
+            return Ok(answer);
+        }
+    }
+    decide(&problem.with_single_outcome(), plan, budget, watch)
 }
 
 /// Explains why the check of a plan did not end with a single outcome.

@@ -1,227 +1,62 @@
 //! The answer of `coordinate`: a document, and the program with the document as comments above it.
 
-use crate::coordinate::answer::{
-    CoordinateCase, PlanChange, aim_note, describe_aim, describe_check, describe_full_rewrite,
-    describe_model, describe_price, describe_run, loss_warning, plan_name,
-};
-use crate::coordinate::{Coordinated, PlanResult};
+pub(super) mod declarations;
+mod rewrites;
+
+use super::Coordination;
 use crate::keywords::CoordinateVerdict;
-use analysis::Analysis;
-use dedalus::schedule::Schedule;
-use itertools::Itertools;
-use report::document::{Block, Document, DocumentPart, Headline, LabeledRow, PartVisibility, Text};
-use report::style::{Style, Tone};
+use dedalus::source::SourceMap;
+use report::document::{Block, Document, DocumentPart, PartVisibility};
+use report::style::Style;
 use report::terminal;
-use report::words::show_facts;
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
-use watershed::view;
-use watershed::view::{advice, runs};
-
-/// Returns the first line of the answer.
-pub fn headline(case: &CoordinateCase<'_>) -> Headline {
-    let verdict = case.verdict();
-    if let Some(chosen) = case.chosen() {
-        let name = plan_name(case.program, &case.answered.channels, &chosen.plan);
-        return Headline::new(verdict, Tone::Good, name);
-    }
-    if verdict == CoordinateVerdict::Unneeded {
-        let meaning = format!("the program is already confluent ({})", case.answered.before.basis);
-        return Headline::new(verdict, Tone::Good, meaning);
-    }
-
-    let meaning = if case.wants_full
-        && let Some(full) = case.full
-    {
-        format!("the full rewrite is not known to work: {}", describe_check(&full.trial))
-    } else if let PlanResult::NotFound(Some(bound)) = case.answered.outcome {
-        let reason = advice::meaning(bound);
-        format!("no plan is known to work, and some were not decided, because {reason}")
-    } else {
-        "none of the known plans makes the program confluent with an intended outcome".to_string()
-    };
-    Headline::new(verdict, Tone::Open, meaning)
-}
 
 /// Returns the program that the answer recommends, with the answer as comments above it.
-pub fn program(case: &CoordinateCase<'_>) -> String {
+pub fn program(answer: &Coordination, shell_words: &[String], is_verbose: bool) -> String {
     let style = Style { color: false, width: 120 - "// ".len() };
     let mut text = String::new();
-    let verbose = false;
-    for line in terminal::print(&document(case, None), style, verbose).lines() {
+    for line in terminal::print(&document(answer, shell_words), style, is_verbose).lines() {
         let _ = writeln!(text, "{}", format!("// {line}").trim_end());
     }
-    if let Some(program) = case.text() {
+    if let Some(program) = &answer.text {
         let _ = write!(text, "\n{program}");
     }
     text
 }
 
-/// Returns the answer. With `analysis`, its web page also shows the program and its points of
-/// order.
-pub fn document<'a>(case: &'a CoordinateCase<'a>, analysis: Option<&'a Analysis>) -> Document<'a> {
-    let mut parts = vec![view::rows("answer", rows(case))];
-    if let Some(chosen) = case.chosen() {
-        parts.push(plan_part(case, chosen));
-    }
-    parts.extend(rejected_plans(case));
-    parts.extend(diverging_runs(case));
+/// Returns the answer. Its web page also shows the program, with and without the plan.
+///
+/// # Panics
+/// Panics if no kind of plan has been tried yet.
+pub fn document<'a>(answer: &'a Coordination, shell_words: &'a [String]) -> Document<'a> {
+    let has_rewritten = answer.text.is_some() && answer.plan().is_none();
+    let mut document = match &answer.declarations {
+        Some(searched) if !has_rewritten => declarations::document(answer, searched, shell_words),
+        _ => rewrites::document(&answer.rewrites(shell_words).expect("a search for a plan")),
+    };
 
-    if let Some(analysis) = analysis {
-        let points = analysis.points_of_order.iter().map(|point| point.span).collect();
-        parts.push(
-            DocumentPart::new("program", vec![Block::Program(case.sources, points)])
-                .with_visibility(PartVisibility::OnPage),
-        );
-    }
-    if let Some(chosen) = case.chosen() {
-        let written = Block::Marked(&chosen.trial.text, new_lines(case, &chosen.trial.text));
-        let note = Block::Text("The plan adds the lines marked +.".into());
-        let part = DocumentPart::new("new program", vec![note, written]);
-        parts.push(
-            part.heading("The program with the plan").with_visibility(PartVisibility::OnPage),
-        );
-    }
-    Document { headline: headline(case), parts, ..Document::default() }
-}
-
-fn rows(case: &CoordinateCase<'_>) -> Vec<LabeledRow> {
-    let answered = case.answered;
-    let before =
-        format!("{}; a run takes {}", case.before().name(), describe_run(answered.measured));
-    let mut rows = vec![LabeledRow::new("before", before)];
-    let contested = show_facts(case.program, &answered.before.known.contested);
-    if !contested.is_empty() {
-        rows.push(LabeledRow::new("contested", Text::facts(contested)));
-    }
-    if let Some(aim) = &answered.aim {
-        rows.push(LabeledRow::new("aim", describe_aim(aim)));
-    }
-
-    if let Some(chosen) = case.chosen() {
-        rows.extend(check_rows(case, chosen));
-        rows.extend(effect_rows(case, chosen));
-    } else {
-        rows.extend(view::environment(case.program));
-    }
-    if !case.wants_full
-        && let Some(full) = case.full
+    let sources = &answer.model.sources;
+    let points = answer.model.analysis.points_of_order.iter().map(|point| point.span).collect();
+    let mut listings = vec![DocumentPart::new("program", vec![Block::Program(sources, points)])];
+    if let Some(text) = &answer.text
+        && answer.verdict() == CoordinateVerdict::Found
     {
-        rows.push(LabeledRow::new("full P(S)", describe_full_rewrite(case, full)));
-    }
-    rows
-}
-
-/// Says what was checked about the chosen plan.
-fn check_rows(case: &CoordinateCase<'_>, chosen: &Coordinated) -> Vec<LabeledRow> {
-    let program = case.program;
-    let trial = &chosen.trial;
-    let after = format!("{}; a run takes {}", describe_check(trial), describe_run(trial.measured));
-    let scope = if case.robustness.is_proved {
-        "any number of nodes and any input (proved)"
-    } else {
-        "this network and these facts"
-    };
-
-    let mut rows = vec![LabeledRow::new("after", after), LabeledRow::new("holds for", scope)];
-    let assumptions = case.robustness.assumptions.iter().cloned().map(Text::from);
-    rows.extend(view::labeled("assumes", assumptions));
-    if !program.properties.is_empty() {
-        let properties =
-            program.properties.iter().map(|property| program.show_property(property)).join(", ");
-        rows.push(LabeledRow::new("satisfies", properties));
-    }
-    rows.extend(view::environment(program));
-    if let Some(loss) = loss_warning(case) {
-        let warning = format!("{loss}; `--omissions 1` looks for a plan that survives it");
-        rows.push(LabeledRow::new("warning", warning));
-    }
-    rows
-}
-
-/// Says what the chosen plan leads to, and what it costs.
-fn effect_rows(case: &CoordinateCase<'_>, chosen: &Coordinated) -> Vec<LabeledRow> {
-    let trial = &chosen.trial;
-    let mut rows = Vec::new();
-    if let Some(outcome) = &trial.model {
-        rows.push(LabeledRow::new("outcome", describe_model(outcome)));
-    }
-    let price = describe_price(chosen.price, case.prices);
-    rows.push(LabeledRow::new("price", format!("{price}, an estimate of what the plan adds")));
-    rows.push(LabeledRow::new("new rules", trial.rules_added.to_string()));
-
-    if let Some(note) = aim_note(case) {
-        rows.push(LabeledRow::new("note", note));
-    }
-    for &relation in &trial.silenced {
-        let name = &case.program.relation(relation).name;
-        let note = format!(
-            "no message of `{name}` is sent any more: the plan decides what is absent before the \
-             first step"
-        );
-        rows.push(LabeledRow::new("note", note));
-    }
-    rows
-}
-
-fn plan_part<'a>(case: &CoordinateCase<'_>, chosen: &Coordinated) -> DocumentPart<'a> {
-    let describe = |change: PlanChange| {
-        let span = case.program.rules[change.rule].span;
-        Text::place(case.sources, span).and(format!(": {}", change.description))
-    };
-    let changes = case.changes(&chosen.plan).into_iter().map(describe).collect();
-    DocumentPart::new("plan", vec![Block::List(changes)]).heading("Plan")
-}
-
-fn rejected_plans<'a>(case: &CoordinateCase<'_>) -> Option<DocumentPart<'a>> {
-    let lines = case.rejected().map(|attempt| {
-        let plan = plan_name(case.program, &case.answered.channels, &attempt.plan);
-        let failure = attempt.failure.as_ref().map(ToString::to_string).unwrap_or_default();
-        format!("{}: {plan}: {failure}", attempt.price.total(case.prices))
-    });
-    let items: Vec<Text> = lines.unique().map(Text::from).collect();
-    if items.is_empty() || case.wants_full {
-        return None;
+        let note = Block::Text("The plan adds the lines marked +.".into());
+        let blocks = vec![note, Block::Marked(text, new_lines(sources, text))];
+        listings
+            .push(DocumentPart::new("new program", blocks).heading("The program with the plan"));
     }
 
-    let heading = "Cheaper plans that do not make the program confluent, or are not known to";
-    Some(DocumentPart::new("cheaper plans", vec![Block::List(items)]).heading(heading))
-}
-
-/// Returns the two runs of the program without the plan.
-fn diverging_runs<'a>(case: &'a CoordinateCase<'a>) -> Vec<DocumentPart<'a>> {
-    let Some(witness) = &case.answered.before.witness else { return Vec::new() };
-    let schedules =
-        witness.schedules.each_ref().map(|schedule: &Schedule| schedule.show(case.program));
-
-    let fact = case.program.show_fact(witness.fact.node, &witness.fact.fact);
-    let endings = ["becomes permanently true", "does not"].iter().zip(&schedules);
-    let items =
-        endings.map(|(ends, schedule)| format!("{fact} {ends}: {schedule}").into()).collect();
-    let heading = "Two runs of the program without the plan";
-    let text = DocumentPart::new("runs", vec![Block::List(items)])
-        .heading(heading)
-        .with_visibility(PartVisibility::InTerminal);
-
-    let pictures = Block::Trace(witness::trace::TraceSubject::new(
-        case.program,
-        case.sources,
-        runs::divergent_runs(case.program, witness),
-    ));
-    let commands =
-        Block::Commands(view::replay_commands(case.shell_words, Some("check"), &schedules));
-    vec![
-        text,
-        DocumentPart::new("runs", vec![pictures, commands])
-            .heading(heading)
-            .with_visibility(PartVisibility::OnPage),
-    ]
+    let on_page = listings.into_iter().map(|part| part.with_visibility(PartVisibility::OnPage));
+    document.parts.extend(on_page);
+    document
 }
 
 /// Returns the numbers of the lines that the original program does not have, counted from 1.
-fn new_lines(case: &CoordinateCase<'_>, text: &str) -> Vec<usize> {
+fn new_lines(sources: &SourceMap, text: &str) -> Vec<usize> {
     let mut unmatched: BTreeMap<&str, usize> = BTreeMap::new();
-    for line in case.sources.files().flat_map(|(_, file)| file.text.lines()) {
+    for line in sources.files().flat_map(|(_, file)| file.text.lines()) {
         *unmatched.entry(line.trim()).or_default() += 1;
     }
 

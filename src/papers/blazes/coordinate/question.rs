@@ -1,0 +1,373 @@
+//! Tries declarations and rewrites, and derives the verdict of `coordinate` from both.
+
+use super::answer::{CoordinateCase, loss_warning};
+use super::declarations::{
+    DeclarationAnswer, DeclarationPlan, DeclarationQuestion, DeclarationResult, find_declarations,
+    text,
+};
+use super::price::measure;
+use super::{
+    CoordinateAnswer, Coordinated, PlanCriteria, PlanResult, PlanRobustness, Prices,
+    check_full_rewrite, check_robustness, check_without_plan, find_rewrite,
+};
+use crate::keywords::CoordinateVerdict;
+use analysis::Class;
+use dedalus::diagnostic::{Diagnostic, codes};
+use dedalus::program::Feature;
+use dedalus::schedule::parse::parse_fact;
+use dedalus::syntax::load::pin_sources;
+use itertools::Itertools;
+use semantics::budget::{Bound, Budget};
+use std::sync::Arc;
+use std::time::Instant;
+use verify::read::{Model, read_trees};
+use verify::statistics::SearchStatistics;
+use watershed::load::LoadedProgram;
+use watershed::series::{SeriesUpdate, SeriesWatcher};
+use watershed::{Checker, Error};
+
+/// The default limit on transitions for declarations after the rewrites have failed. Such programs
+/// send forever, so their ordered channels may have infinitely many states.
+const LATE_DECLARATIONS: usize = 1 << 18;
+
+/// A way to coordinate a program.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum PlanKind {
+    /// Declarations such as `fifo` and `durable`.
+    Declarations,
+    /// The cheapest rules that seal, deduplicate or order messages.
+    Rewrite,
+    /// The rewrite P(S) of Marczak et al., which seals everything.
+    FullRewrite,
+}
+
+/// What [`coordinate`] looks for.
+#[derive(Debug, Clone, Default)]
+pub struct CoordinateOptions {
+    /// The prices by which plans of one kind are compared.
+    pub prices: Prices,
+    /// The facts that the outcome must have, such as `total(#r, 10)`.
+    pub aims: Vec<String>,
+    /// The only kind of plan to try.
+    pub only: Option<PlanKind>,
+}
+
+/// The answer of `coordinate`.
+#[derive(Debug, Clone)]
+pub struct Coordination {
+    /// The program without a plan.
+    pub model: Arc<Model>,
+    /// What was asked.
+    pub options: CoordinateOptions,
+    /// The search for declarations, if there was one.
+    pub declarations: Option<DeclarationAnswer>,
+    /// The search for a rewrite, if there was one.
+    rewrites: Option<Arc<Rewrites>>,
+    /// The limit because of which some plans are not decided.
+    pub bound: Option<Bound>,
+    /// The program with the plan as a single text, if the verdict is `found` or `unneeded`.
+    pub text: Option<String>,
+}
+
+#[derive(Debug)]
+struct Rewrites {
+    answered: CoordinateAnswer,
+    full: Option<Coordinated>,
+    robustness: PlanRobustness,
+}
+
+impl Coordination {
+    /// Returns the first word of the answer.
+    pub fn verdict(&self) -> CoordinateVerdict {
+        let of_rewrites = self.rewrites(&[]).map(|case| case.verdict());
+        match (self.declarations.as_ref().map(|answer| &answer.result), of_rewrites) {
+            (_, Some(verdict @ (CoordinateVerdict::Found | CoordinateVerdict::Unneeded))) => {
+                verdict
+            }
+            (Some(DeclarationResult::Works(plan)), _) if plan.declarations.is_empty() => {
+                CoordinateVerdict::Unneeded
+            }
+            (Some(DeclarationResult::Works(_)), _) => CoordinateVerdict::Found,
+            (Some(DeclarationResult::Impossible(_)), _)
+                if self.bound.is_none() && self.options.aims.is_empty() =>
+            {
+                CoordinateVerdict::Impossible
+            }
+            _ => CoordinateVerdict::Inconclusive,
+        }
+    }
+
+    /// Returns the declarations that work, if the answer has some or needs none.
+    pub fn plan(&self) -> Option<&DeclarationPlan> {
+        match &self.declarations.as_ref()?.result {
+            DeclarationResult::Works(plan) => Some(plan),
+            DeclarationResult::Impossible(_) | DeclarationResult::Open(..) => None,
+        }
+    }
+
+    /// Returns the search for a rewrite, if there was one. `shell_words` name the program.
+    pub fn rewrites<'a>(&'a self, shell_words: &'a [String]) -> Option<CoordinateCase<'a>> {
+        let Rewrites { answered, full, robustness } = self.rewrites.as_deref()?;
+        Some(CoordinateCase {
+            shell_words,
+            sources: &self.model.sources,
+            program: &self.model.program,
+            class: self.model.analysis.classification.class,
+            prices: self.options.prices,
+            answered,
+            full: full.as_ref(),
+            robustness,
+            wants_full: self.options.only == Some(PlanKind::FullRewrite),
+        })
+    }
+
+    /// Returns the warnings about the program with the plan.
+    pub fn warnings(&self) -> Vec<Diagnostic> {
+        let mut warnings = Vec::new();
+        if let Some(answer) = &self.declarations {
+            warnings.clone_from(&answer.warnings);
+        }
+        if let Some(loss) = self.rewrites(&[]).and_then(|case| loss_warning(&case)) {
+            let help = "`--omissions 1` looks for a plan that survives it";
+            warnings.push(Diagnostic::new(codes::PLAN_LOSES_TOLERANCE, loss).help(help));
+        }
+        warnings
+    }
+
+    /// Returns the size of the checks of the program, with and without declarations.
+    pub fn statistics(&self) -> SearchStatistics {
+        match (&self.declarations, &self.rewrites) {
+            (Some(answer), _) => answer.statistics,
+            (None, Some(rewrites)) => rewrites.answered.before.known.statistics,
+            (None, None) => SearchStatistics::default(),
+        }
+    }
+}
+
+/// Finds the cheapest plan with which all goals of a program hold, under the faults and within the
+/// limits of its checker.
+///
+/// ```
+/// use blazes::coordinate::{CoordinateOptions, coordinate};
+///
+/// let backup = watershed::Checker::from_text(
+///     "nodes a, b; serial; output copy; table copy(-> value);
+///      may 2 put(#a, V) :- V in {red, blue};
+///      ship(#b, V)@async :- put(V);
+///      copy(V)@next :- ship(V);",
+/// );
+/// let answer = coordinate(&backup, CoordinateOptions::default())?;
+/// assert_eq!(answer.plan().unwrap().name(), "fifo ship;");
+/// # Ok::<(), watershed::Error>(())
+/// ```
+///
+/// # Errors
+/// Fails as `check` does, if the checker replaces facts or selects a property, if an aim is no fact
+/// of the program, or if the requested kind of plan does not exist for it.
+pub fn coordinate(checker: &Checker, options: CoordinateOptions) -> Result<Coordination, Error> {
+    if checker.instance.is_some() || checker.valuation.is_some() || !checker.properties.is_empty() {
+        let message =
+            "`coordinate` does not accept the settings `instance`, `valuation` and `property`";
+        return Err(Diagnostic::new(codes::USAGE, message).into());
+    }
+    let budget = checker.limits.budget_from(Instant::now());
+    coordinate_loaded(checker, checker.load()?, options, &budget, &mut |_| ())
+}
+
+/// Like [`coordinate`], for a caller that has loaded the program and watches the search.
+///
+/// # Errors
+/// Returns the same errors as [`coordinate`].
+pub fn coordinate_loaded(
+    checker: &Checker,
+    mut subject: LoadedProgram,
+    mut options: CoordinateOptions,
+    budget: &Budget,
+    watch: SeriesWatcher<'_, Coordination>,
+) -> Result<Coordination, Error> {
+    let mut checker = checker.clone().keep_going(false);
+    pin_sources(&mut checker.inputs, &subject.model.sources);
+
+    // An aim is about the outcome, so it asks for confluence even if the program does not.
+    let aimed_relations = normalize_aims(&mut options.aims, &subject.model)?;
+    if !aimed_relations.is_empty() && !subject.model.program.asks_for_confluence() {
+        checker.options.outputs = Some(aimed_relations);
+        subject = checker.load()?;
+    }
+
+    let kinds = kinds_to_try(&subject, options.only, budget)?;
+    let model = Arc::new(subject.into_runnable_model()?);
+    let mut answer = Coordination {
+        model,
+        options,
+        declarations: None,
+        rewrites: None,
+        bound: None,
+        text: None,
+    };
+    for kind in kinds {
+        match kind {
+            PlanKind::Declarations => answer.try_declarations(&checker, budget, watch)?,
+            PlanKind::Rewrite | PlanKind::FullRewrite => {
+                answer.try_rewrites(&checker, budget, watch)?
+            }
+        }
+
+        let is_out_of_resources = matches!(answer.bound, Some(Bound::Time | Bound::Interrupt));
+        if answer.text.is_some() || is_out_of_resources {
+            break;
+        }
+    }
+    Ok(answer)
+}
+
+/// Spells the aims so that they can be compared as text, and returns the names of their relations.
+fn normalize_aims(aims: &mut [String], model: &Model) -> Result<Vec<String>, Error> {
+    let program = &model.program;
+    let mut relations = Vec::new();
+    for text in aims {
+        let aim = parse_fact(program, "--aim", text, None)?;
+        *text = program.show_fact(aim.node, &aim.fact);
+        relations.push(program.relation(aim.fact.relation).name.clone());
+    }
+    Ok(relations.into_iter().unique().collect())
+}
+
+/// Returns the kinds of plan in the order in which to try them.
+fn kinds_to_try(
+    subject: &LoadedProgram,
+    only: Option<PlanKind>,
+    budget: &Budget,
+) -> Result<Vec<PlanKind>, Error> {
+    let has_fixed_inputs =
+        subject.open.is_none() && subject.model.program.environment.inputs.is_empty();
+    match (only, has_fixed_inputs) {
+        (None | Some(PlanKind::Declarations), false) => Ok(vec![PlanKind::Declarations]),
+        (Some(_), false) => {
+            let message =
+                "a rewrite needs fixed inputs, but the program has `may`, `must` or unknowns";
+            let help = "remove `--only` and `--full`, so that `coordinate` looks for declarations";
+            Err(Diagnostic::new(codes::USAGE, message).help(help).into())
+        }
+        (Some(kind), true) => Ok(vec![kind]),
+        (None, true) if prefers_rewrites(&subject.model, budget) => {
+            Ok(vec![PlanKind::Rewrite, PlanKind::Declarations])
+        }
+        (None, true) => Ok(vec![PlanKind::Declarations, PlanKind::Rewrite]),
+    }
+}
+
+/// Returns whether a program is written as in the papers. One in DedalusS has an intended outcome,
+/// to which seals lead. One that resends in every step would flood an ordered channel.
+fn prefers_rewrites(model: &Model, budget: &Budget) -> bool {
+    let Model { program, analysis, .. } = model;
+    if !program.asks_for_confluence() || program.has(Feature::Timers) {
+        return false;
+    }
+    analysis.classification.class <= Class::DedalusS
+        || measure(program, budget).is_some_and(|run| run.resent > 0)
+}
+
+impl Coordination {
+    fn try_declarations(
+        &mut self,
+        checker: &Checker,
+        budget: &Budget,
+        watch: SeriesWatcher<'_, Coordination>,
+    ) -> Result<(), Error> {
+        let mut budget = budget.clone();
+        if self.rewrites.is_some() && checker.limits.max_transitions.is_none() {
+            budget.max_transitions = LATE_DECLARATIONS;
+        }
+
+        let CoordinateOptions { prices, aims, .. } = &self.options;
+        let question = DeclarationQuestion {
+            checker,
+            model: &self.model,
+            prices: prices.guarantees,
+            wanted: aims,
+        };
+        let answer = find_declarations(question, &budget, &mut |update| match update {
+            SeriesUpdate::Progress(progress) => watch(SeriesUpdate::Progress(progress)),
+            SeriesUpdate::Started(plan, interim) => {
+                let interim = Coordination { declarations: Some(interim.clone()), ..self.clone() };
+                watch(SeriesUpdate::Started(plan, &interim));
+            }
+        })?;
+
+        match &answer.result {
+            DeclarationResult::Works(plan) => self.text = Some(text::with_plan(checker, plan)),
+            DeclarationResult::Open(_, bound) => self.bound = Some(*bound),
+            DeclarationResult::Impossible(_) => {}
+        }
+        self.declarations = Some(answer);
+        Ok(())
+    }
+
+    fn try_rewrites(
+        &mut self,
+        checker: &Checker,
+        budget: &Budget,
+        watch: SeriesWatcher<'_, Coordination>,
+    ) -> Result<(), Error> {
+        watch(SeriesUpdate::Started("rewrites", self));
+        let rewrites = self.search_rewrites(checker, budget, watch)?;
+        let bound = match (&rewrites.answered.outcome, &rewrites.full) {
+            (PlanResult::NotFound(bound), _) => *bound,
+            (PlanResult::Unneeded, Some(full)) => {
+                full.trial.failure.as_ref().and_then(|why| why.bound())
+            }
+            _ => None,
+        };
+        self.bound = budget.check().err().or(self.bound).or(bound);
+        self.rewrites = Some(Arc::new(rewrites));
+
+        let chosen = self.rewrites(&[]).and_then(|case| case.chosen());
+        self.text = chosen.map(|chosen| chosen.trial.text.clone());
+        if self.verdict() == CoordinateVerdict::Unneeded {
+            self.text = Some(text::with_plan(checker, &DeclarationPlan::default()));
+        }
+        Ok(())
+    }
+
+    fn search_rewrites(
+        &self,
+        checker: &Checker,
+        budget: &Budget,
+        watch: SeriesWatcher<'_, Coordination>,
+    ) -> Result<Rewrites, Error> {
+        let Model { sources, program, analysis } = &*self.model;
+        let (_, trees) = read_trees(&checker.inputs, &checker.options);
+        let options = checker.limits.search_options();
+        let watch = &mut |progress| watch(SeriesUpdate::Progress(progress));
+
+        let wants_full = self.options.only == Some(PlanKind::FullRewrite);
+        let answered = if wants_full {
+            check_without_plan(program, analysis, budget, options, watch)
+        } else {
+            let criteria = PlanCriteria { prices: self.options.prices, wanted: &self.options.aims };
+            find_rewrite(program, analysis, &trees, criteria, budget, options, watch)
+        };
+        let answered = answered.map_err(|error| Error::failing_rule(sources, program, &error))?;
+
+        // The answer compares the cheapest rewrite with the published one.
+        let is_comparable =
+            program.asks_for_confluence() && matches!(answered.outcome, PlanResult::Found(_));
+        let mut full = None;
+        if wants_full || (is_comparable && budget.check().is_ok()) {
+            full = check_full_rewrite(program, analysis, &trees, budget, options, watch);
+        }
+        if wants_full && full.is_none() {
+            let message = "the program has no stratified model, so there is no rewrite P(S)";
+            let help = "without `--full`, `coordinate` also tries other coordination";
+            return Err(Diagnostic::new(codes::NO_STRATIFIED_MODEL, message).help(help).into());
+        }
+
+        let chosen = match &answered.outcome {
+            PlanResult::Found(cheapest) => Some(&**cheapest),
+            _ => full.as_ref().filter(|full| full.trial.failure.is_none()),
+        };
+        let robustness = chosen.map(|plan| check_robustness(program, &plan.trial, budget, options));
+        Ok(Rewrites { answered, full, robustness: robustness.unwrap_or_default() })
+    }
+}

@@ -1,0 +1,237 @@
+//! The search for declarations as a document.
+
+use crate::coordinate::Coordination;
+use crate::coordinate::declarations::{
+    DeclarationAnswer, DeclarationPlan, DeclarationResult, Objection, RejectedDeclarations,
+};
+use dedalus::escape;
+use dedalus::program::guarantee::Guarantee;
+use itertools::Itertools;
+use report::document::{Block, Document, DocumentPart, Headline, LabeledRow, PartVisibility, Text};
+use report::style::Tone;
+use report::words::{conjoined, counted};
+use std::sync::Arc;
+use watershed::view::{self, advice};
+
+/// The maximum number of goals that a row names.
+const MAX_GOALS: usize = 8;
+
+/// Without `--verbose`, an answer without a plan shows at most this many runs.
+const MAX_RUNS: usize = 2;
+
+/// Returns the answer, without the texts of the programs.
+pub fn document<'a>(
+    answer: &Coordination,
+    searched: &'a DeclarationAnswer,
+    shell_words: &[String],
+) -> Document<'a> {
+    let mut parts = vec![view::rows("answer", rows(answer, searched))];
+    match &searched.result {
+        DeclarationResult::Works(plan) | DeclarationResult::Open(plan, _) => {
+            for declaration in &plan.declarations {
+                let Some(excluded) = &declaration.excludes else { continue };
+                let condition = format!("Without `{}`", declaration.text);
+                parts.push(objection_part(&condition, excluded, shell_words));
+            }
+        }
+        DeclarationResult::Impossible(conflict) => {
+            parts.extend(conflict_parts(conflict, shell_words))
+        }
+    }
+
+    parts.extend(rejected_plans(searched));
+    parts.push(view::next(Vec::new(), &next_steps(answer, searched)));
+    Document { headline: headline(answer, searched), parts, ..Document::default() }
+}
+
+fn headline(answer: &Coordination, searched: &DeclarationAnswer) -> Headline {
+    let (tone, meaning) = match (&searched.result, answer.bound) {
+        (DeclarationResult::Works(plan), _) if plan.declarations.is_empty() => {
+            (Tone::Good, "all goals hold without a plan".to_string())
+        }
+        (DeclarationResult::Works(plan), _) => {
+            (Tone::Good, format!("all goals hold with `{}`", plan.name()))
+        }
+        (DeclarationResult::Open(_, first), latest) => {
+            let bound = latest.unwrap_or(*first);
+            (Tone::Open, advice::no_answer(bound, advice::meaning(bound)))
+        }
+        (DeclarationResult::Impossible(_), Some(bound)) => {
+            let reason = advice::meaning(bound);
+            (
+                Tone::Open,
+                format!("no declaration helps, and a rewrite is undecided, because {reason}"),
+            )
+        }
+        (DeclarationResult::Impossible(_), None) if !answer.options.aims.is_empty() => {
+            (Tone::Open, "none of the known plans leads to the requested outcome".to_string())
+        }
+        (DeclarationResult::Impossible(conflict), None) => (Tone::Bad, describe_conflict(conflict)),
+    };
+    Headline::new(answer.verdict(), tone, meaning)
+}
+
+fn describe_conflict(conflict: &[Arc<RejectedDeclarations>]) -> String {
+    let goals = conflict.iter().filter_map(|rejected| match &rejected.objection {
+        Objection::Refuted(counterexample) => Some(counterexample.quoted_goal()),
+        Objection::Unreachable(goal) => Some(goal.clone()),
+        Objection::Disables(_) | Objection::MissesAim | Objection::RuntimeError => None,
+    });
+    let goals = conjoined(&Vec::from_iter(goals.unique()), MAX_GOALS);
+    if disables_protocol(conflict) {
+        format!("no guarantees make {goals} hold without disabling the protocol")
+    } else {
+        format!("no guarantees make {goals} hold, so the rules have to change")
+    }
+}
+
+fn disables_protocol(conflict: &[Arc<RejectedDeclarations>]) -> bool {
+    conflict.iter().any(|rejected| matches!(rejected.objection, Objection::Disables(_)))
+}
+
+fn rows(answer: &Coordination, searched: &DeclarationAnswer) -> Vec<LabeledRow> {
+    let mut rows = vec![LabeledRow::new("goals", conjoined(&searched.goals, MAX_GOALS))];
+    match &searched.result {
+        DeclarationResult::Works(plan) => {
+            if !plan.declarations.is_empty() {
+                let price = format!("{}; no cheaper declarations work", plan.price);
+                rows.push(LabeledRow::new("price", price));
+            }
+            let nodes = counted(answer.model.program.nodes.len() as u64, "node");
+            let scope = format!("this network of {nodes}; a larger one may need more");
+            rows.push(LabeledRow::new("holds for", scope));
+            if let Some(certain) = searched.certain.as_ref().filter(|facts| !facts.is_empty()) {
+                rows.push(LabeledRow::new("certain", Text::facts(certain.clone())));
+            }
+        }
+        DeclarationResult::Open(plan, _) if plan.declarations.is_empty() => {
+            rows.push(LabeledRow::new("so far", "no counterexample, even without a plan"));
+        }
+        DeclarationResult::Open(plan, _) => {
+            let text =
+                format!("no counterexample with `{}`, and nothing cheaper works", plan.name());
+            rows.push(LabeledRow::new("so far", text));
+        }
+        DeclarationResult::Impossible(_) => {
+            let text = "any `serial`, `fifo`, `causal`, `durable`, `timely` and order of timers, \
+                        but not `fifo … by`";
+            rows.push(LabeledRow::new("tried", text));
+        }
+    }
+
+    if let Some(case) = answer.rewrites(&[]) {
+        let tried = counted(case.rejected().count() as u64, "plan");
+        let text = format!("{tried} tried without success, which `--only rewrites` lists");
+        rows.push(LabeledRow::new("rewrites", text));
+    }
+    rows.extend(view::network(&answer.model.program));
+    rows.extend(view::environment(&answer.model.program));
+    rows
+}
+
+fn conflict_parts<'a>(
+    conflict: &'a [Arc<RejectedDeclarations>],
+    shell_words: &[String],
+) -> Vec<DocumentPart<'a>> {
+    let mut parts = Vec::new();
+    let mut runs = 0;
+    for rejected in conflict {
+        let condition = match conflict {
+            [_] => "Whatever is guaranteed".to_string(),
+            _ => with_plan(&rejected.plan),
+        };
+        let mut part = objection_part(&condition, rejected, shell_words);
+        if let Objection::Refuted(_) = rejected.objection {
+            runs += 1;
+            if runs > MAX_RUNS {
+                part.shown = PartVisibility::Verbose;
+            }
+        }
+        parts.push(part);
+    }
+
+    if runs > MAX_RUNS {
+        let note =
+            format!("It takes {runs} counterexamples to rule out every plan; `-v` shows all.");
+        parts.push(DocumentPart::new("runs", vec![Block::Text(note.into())]));
+    }
+    parts
+}
+
+fn with_plan(plan: &DeclarationPlan) -> String {
+    if plan.declarations.is_empty() {
+        "Without a plan".to_string()
+    } else {
+        format!("With `{}`", plan.name())
+    }
+}
+
+/// Shows what goes wrong under a `condition` such as "Without `timely;`".
+fn objection_part<'a>(
+    condition: &str,
+    rejected: &'a RejectedDeclarations,
+    shell_words: &[String],
+) -> DocumentPart<'a> {
+    let sentence = format!("{condition}, {}.", describe_objection(&rejected.objection));
+    let mut blocks = vec![Block::Text(sentence.into())];
+    if let Objection::Refuted(counterexample) = &rejected.objection {
+        // A run with more restrictions is also one of the user's program, unlike one with more on
+        // disk, so those declarations come as a second file.
+        let durable = durable_declarations(&rejected.plan);
+        let mut commands = counterexample.replay_commands(shell_words);
+        if !durable.is_empty() {
+            for (_, command) in &mut commands {
+                *command = format!("echo {} | {command} -", escape::shell(&durable));
+            }
+        }
+        blocks.extend([Block::Trace(counterexample.trace()), Block::Commands(commands)]);
+    }
+    DocumentPart::new("runs", blocks)
+}
+
+fn durable_declarations(plan: &DeclarationPlan) -> String {
+    let lines = plan.declarations.iter();
+    let durable = lines.filter(|line| !line.guarantees.iter().all(Guarantee::is_restriction));
+    durable.map(|line| &line.text).join(" ")
+}
+
+/// Says what goes wrong, as a clause.
+pub fn describe_objection(objection: &Objection) -> String {
+    match objection {
+        Objection::Refuted(counterexample) => match counterexample.valuation() {
+            Some(values) => format!("{} fails for `{values}`", counterexample.quoted_goal()),
+            None => format!("{} fails", counterexample.quoted_goal()),
+        },
+        Objection::Unreachable(goal) => format!("no run shows {goal}"),
+        Objection::Disables(name) => format!("the goals hold, but no rule for `{name}` ever fires"),
+        Objection::MissesAim => "the requested facts are not known to be certain".to_string(),
+        Objection::RuntimeError => "a rule fails with a runtime error".to_string(),
+    }
+}
+
+fn rejected_plans<'a>(searched: &DeclarationAnswer) -> Option<DocumentPart<'a>> {
+    if searched.rejected.is_empty() {
+        return None;
+    }
+    let items = searched.rejected.iter().map(|rejected| {
+        let RejectedDeclarations { plan, objection } = &**rejected;
+        format!("{} (price {}), {}", with_plan(plan), plan.price, describe_objection(objection))
+            .into()
+    });
+    let part = DocumentPart::new("other plans", vec![Block::List(items.collect())]);
+    Some(part.heading("Plans that were checked in vain").with_visibility(PartVisibility::Verbose))
+}
+
+fn next_steps(answer: &Coordination, searched: &DeclarationAnswer) -> Vec<String> {
+    let step = match &searched.result {
+        DeclarationResult::Works(_) if !answer.model.program.faults.allow_any() => {
+            "no faults were allowed, so add `--restarts 1` to learn what has to be `durable`"
+        }
+        DeclarationResult::Impossible(conflict) if disables_protocol(conflict) => {
+            "if those rules need not fire, write `// allow: W0707` above them"
+        }
+        DeclarationResult::Open(..) => "raise the limit, or try a smaller size with `--const`",
+        _ => return Vec::new(),
+    };
+    vec![step.to_string()]
+}
