@@ -11,7 +11,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use verify::problem::Goals;
 use verify::read::Model;
-use verify::restriction::Restriction;
+use verify::restriction::{Restriction, of_instance};
 use verify::statistics::SearchStatistics;
 use verify::{Goal, Scope};
 
@@ -93,11 +93,11 @@ impl FaultTable {
         }
 
         FaultTable {
+            restrictions: of_instance(&subject.model.program),
             model: subject.model,
             unknowns: subject.open.map(|open| open.distinct.to_string()),
             goals,
             columns,
-            restrictions: BTreeSet::new(),
             warnings: Vec::new(),
             statistics: SearchStatistics::default(),
         }

@@ -5,7 +5,7 @@ use crate::json::Statistics;
 use crate::keywords::{Survival, ToleranceVerdict};
 use crate::series::Counterexample;
 use crate::view::{self, MAX_GOALS, MAX_NAMES, advice, scope};
-use dedalus::program::{Fault, FaultLimits, Program};
+use dedalus::program::Fault;
 use itertools::Itertools;
 use report::document::{Block, Document, DocumentPart, Headline, LabeledRow, PartVisibility, Text};
 use report::style::Tone;
@@ -97,7 +97,8 @@ pub fn document<'a>(case: &ToleranceCase<'a>, statistics: &Statistics) -> Docume
     let shown = if case.shows_traces { PartVisibility::Always } else { PartVisibility::OnPage };
     for (_, failure) in failures(table) {
         let commands = Block::Commands(failure.replay_commands(case.shell_words));
-        parts.push(DocumentPart::new("runs", vec![commands]).heading(describe(failure)));
+        let cause = Block::Text(format!("{}.", describe(failure)).into());
+        parts.push(DocumentPart::new("runs", vec![cause, commands]));
         parts.push(view::runs::part(failure.trace()).with_visibility(shown));
     }
 
@@ -154,7 +155,6 @@ fn scope(table: &FaultTable) -> Vec<LabeledRow> {
 
     let mut rows = Vec::from_iter(view::network(program));
     rows.push(LabeledRow::new("faults", faults));
-    rows.extend(view::environment(&Program { faults: FaultLimits::default(), ..program.clone() }));
     if let Some(unknowns) = &table.unknowns {
         rows.push(LabeledRow::new("unknown", format!("{unknowns}: \"yes\" covers all values")));
     }

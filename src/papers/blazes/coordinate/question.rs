@@ -26,9 +26,9 @@ use watershed::load::LoadedProgram;
 use watershed::series::{SeriesUpdate, SeriesWatcher};
 use watershed::{Checker, Error};
 
-/// The default limit on transitions for declarations after the rewrites have failed. Such programs
-/// send forever, so their ordered channels may have infinitely many states.
-const LATE_DECLARATIONS: usize = 1 << 18;
+/// The default limit on the transitions of each check for the second kind of plan. That kind suits
+/// the program less, and often gives it infinitely many states.
+const SECOND_KIND_TRANSITIONS: usize = 1 << 17;
 
 /// A way to coordinate a program.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -205,11 +205,12 @@ pub fn coordinate_loaded(
         bound: None,
         text: None,
     };
+    let mut budget = budget.clone();
     for kind in kinds {
         match kind {
-            PlanKind::Declarations => answer.try_declarations(&checker, budget, watch)?,
+            PlanKind::Declarations => answer.try_declarations(&checker, &budget, watch)?,
             PlanKind::Rewrite | PlanKind::FullRewrite => {
-                answer.try_rewrites(&checker, budget, watch)?
+                answer.try_rewrites(&checker, &budget, watch)?
             }
         }
 
@@ -217,6 +218,7 @@ pub fn coordinate_loaded(
         if answer.text.is_some() || is_out_of_resources {
             break;
         }
+        budget.max_transitions = checker.limits.max_transitions.unwrap_or(SECOND_KIND_TRANSITIONS);
     }
     Ok(answer)
 }
@@ -275,11 +277,6 @@ impl Coordination {
         budget: &Budget,
         watch: SeriesWatcher<'_, Coordination>,
     ) -> Result<(), Error> {
-        let mut budget = budget.clone();
-        if self.rewrites.is_some() && checker.limits.max_transitions.is_none() {
-            budget.max_transitions = LATE_DECLARATIONS;
-        }
-
         let CoordinateOptions { prices, aims, .. } = &self.options;
         let question = DeclarationQuestion {
             checker,
@@ -287,7 +284,7 @@ impl Coordination {
             prices: prices.guarantees,
             wanted: aims,
         };
-        let answer = find_declarations(question, &budget, &mut |update| match update {
+        let answer = find_declarations(question, budget, &mut |update| match update {
             SeriesUpdate::Progress(progress) => watch(SeriesUpdate::Progress(progress)),
             SeriesUpdate::Started(plan, interim) => {
                 let interim = Coordination { declarations: Some(interim.clone()), ..self.clone() };
@@ -312,7 +309,13 @@ impl Coordination {
     ) -> Result<(), Error> {
         watch(SeriesUpdate::Started("rewrites", self));
         let rewrites = self.search_rewrites(checker, budget, watch)?;
+
+        // If no declarations help, the rules have to change, whether or not we find out how.
+        let is_optional = self.declarations.is_some() && checker.limits.max_transitions.is_none();
         let bound = match (&rewrites.answered.outcome, &rewrites.full) {
+            (PlanResult::NotFound(Some(Bound::Transitions | Bound::Copies)), _) if is_optional => {
+                None
+            }
             (PlanResult::NotFound(bound), _) => *bound,
             (PlanResult::Unneeded, Some(full)) => {
                 full.trial.failure.as_ref().and_then(|why| why.bound())

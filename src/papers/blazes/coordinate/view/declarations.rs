@@ -1,6 +1,7 @@
 //! The search for declarations as a document.
 
 use crate::coordinate::Coordination;
+use crate::coordinate::answer::CoordinateCase;
 use crate::coordinate::declarations::{
     DeclarationAnswer, DeclarationPlan, DeclarationResult, Objection, RejectedDeclarations,
 };
@@ -48,6 +49,9 @@ fn headline(answer: &Coordination, searched: &DeclarationAnswer) -> Headline {
     let (tone, meaning) = match (&searched.result, answer.bound) {
         (DeclarationResult::Works(plan), _) if plan.declarations.is_empty() => {
             (Tone::Good, "all goals hold without a plan".to_string())
+        }
+        (DeclarationResult::Works(plan), _) if !searched.warnings.is_empty() => {
+            (Tone::Open, format!("all goals hold with `{}`, but not every rule fires", plan.name()))
         }
         (DeclarationResult::Works(plan), _) => {
             (Tone::Good, format!("all goals hold with `{}`", plan.name()))
@@ -120,13 +124,23 @@ fn rows(answer: &Coordination, searched: &DeclarationAnswer) -> Vec<LabeledRow> 
     }
 
     if let Some(case) = answer.rewrites(&[]) {
-        let tried = counted(case.rejected().count() as u64, "plan");
-        let text = format!("{tried} tried without success, which `--only rewrites` lists");
-        rows.push(LabeledRow::new("rewrites", text));
+        rows.push(rewrites_row(&case));
     }
     rows.extend(view::network(&answer.model.program));
     rows.extend(view::environment(&answer.model.program));
     rows
+}
+
+fn rewrites_row(case: &CoordinateCase<'_>) -> LabeledRow {
+    let failures = Vec::from_iter(case.rejected().flat_map(|attempt| &attempt.failure));
+    let undecided = failures.iter().filter_map(|failure| failure.bound()).count();
+    let failed = failures.len() - undecided;
+    let text = if undecided == 0 {
+        format!("{failed} tried in vain, which `--only rewrites` lists")
+    } else {
+        format!("{failed} tried in vain and {undecided} undecided; `--only rewrites` tries longer")
+    };
+    LabeledRow::new("rewrites", text)
 }
 
 fn conflict_parts<'a>(
@@ -184,7 +198,12 @@ fn objection_part<'a>(
                 *command = format!("echo {} | {command} -", escape::shell(&durable));
             }
         }
-        blocks.extend([Block::Trace(counterexample.trace()), Block::Commands(commands)]);
+
+        let mut trace = counterexample.trace();
+        if let [only] = &mut trace.runs[..] {
+            only.title.clear();
+        }
+        blocks.extend([Block::Trace(trace), Block::Commands(commands)]);
     }
     DocumentPart::new("runs", blocks)
 }
