@@ -16,6 +16,7 @@ mod consistency_models;
 mod coordination;
 mod corpus;
 mod datalog_model;
+mod declarations;
 mod evaluators;
 mod fault_injection;
 mod goal_search;

@@ -7,6 +7,7 @@
 //! it, programs mix the features freely.
 
 mod simulation;
+mod tools;
 
 use rayon::prelude::*;
 use serde_json::Value;

@@ -9,6 +9,7 @@
 pub mod edge_cases;
 pub mod event_logs;
 pub mod general;
+pub mod guarantees;
 pub mod guarded;
 pub mod keyed;
 pub mod lattices;

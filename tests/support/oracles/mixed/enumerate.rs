@@ -42,6 +42,8 @@ pub struct Graph {
     /// The relations whose property some step or snapshot decides, with the number of steps of a
     /// shortest such run.
     pub witnessed: BTreeMap<RelationId, usize>,
+    /// The facts behind the numbers in [`Summary::inputs`].
+    pub inputs: BTreeMap<usize, Fact>,
     pub is_cut: bool,
 }
 
@@ -89,7 +91,11 @@ impl Graph {
             graph: Graph::default(),
         };
         enumeration.visit_all(max_transitions)?;
-        Some(enumeration.graph)
+
+        let Enumeration { mut graph, messages, .. } = enumeration;
+        let numbers = graph.states.iter().flat_map(|state| state.inputs.iter().flatten());
+        graph.inputs = numbers.map(|&number| (number, messages.values[number].clone())).collect();
+        Some(graph)
     }
 }
 

@@ -21,6 +21,8 @@ pub struct Truth {
     pub diffluent: bool,
     /// The ultimate models of all fair runs.
     pub models: BTreeSet<Facts>,
+    /// The same models, each with the inputs of its runs.
+    pub behaviors: BTreeSet<(Vec<Fact>, Facts)>,
     /// For each `reachable` property that holds, the number of steps of a shortest run.
     pub distances: BTreeMap<RelationId, usize>,
     /// Whether a timely run can fire timers in a busy system forever.
@@ -148,6 +150,10 @@ impl<'g> Judge<'g> {
         if program.asks_confluence() {
             let outcomes = self.outcomes(parts);
             truth.diffluent |= !is_confluent(program, &outcomes);
+            for Outcome { inputs, model, .. } in &outcomes {
+                let inputs = inputs.iter().flatten().map(|number| graph.inputs[number].clone());
+                truth.behaviors.insert((inputs.collect(), model.clone()));
+            }
             truth.models.extend(outcomes.into_iter().map(|outcome| outcome.model));
         }
     }
