@@ -28,6 +28,7 @@ pub mod guarantee;
 mod names;
 pub mod operand_log;
 mod order;
+mod origin;
 pub mod premises;
 mod property;
 mod relation;
@@ -39,6 +40,7 @@ mod visibility;
 
 use crate::diagnostic::{Diagnostic, codes};
 use crate::source::Span;
+pub use crate::syntax::ast::HelperKind;
 pub use crate::syntax::expand::Convergence;
 pub use crate::value::{Constant, SymbolId, Symbols, Value};
 pub use comprehension::ComprehensionHelpers;
@@ -114,6 +116,8 @@ pub struct Program {
     pub environment: Environment,
     /// Relations that shorthands such as `table` add. Pictures of runs do not show their facts.
     pub helpers: Vec<RelationId>,
+    /// For each helper that serves a particular relation: its shorthand, and that relation.
+    pub helper_origins: BTreeMap<RelationId, (HelperKind, RelationId)>,
     /// The faults that runs can have. The program text does not say this; commands set it.
     pub faults: FaultLimits,
     /// The facts of the program, sorted and without duplicates. A fact that holds at every node has

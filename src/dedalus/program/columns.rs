@@ -41,17 +41,14 @@ impl Program {
             .any(|property| property.relation == head && self.is_implicit_key(property))
     }
 
-    /// Returns the name under which the author knows a relation: that of the table, if it only
-    /// records writes to one.
-    pub fn source_name(&self, relation: RelationId) -> &str {
-        &self.relation(self.table_written_by(relation).unwrap_or(relation)).name
-    }
-
     /// Describes a column to the user, as in "column `time` of `entry`" or "column 2 of
     /// `update`". `column` is counted from 0, without the location.
     pub fn show_column(&self, relation: RelationId, column: usize) -> String {
         let owner = self.table_written_by(relation).unwrap_or(relation);
-        let name = &self.relation(owner).name;
+        let name = self.source_name(owner);
+        if self.helper_kind(owner).is_some() {
+            return format!("a value in a rule for `{name}`");
+        }
         let Some(columns) = self.columns.get(&owner) else {
             return format!("column {} of `{name}`", column + 1);
         };

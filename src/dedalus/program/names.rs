@@ -45,6 +45,13 @@ impl Program {
             return format!("{present} without {missing}");
         }
 
+        if let Some(promise) = self.promise_name(fact.relation)
+            && let [location, columns @ ..] = &fact.values[..]
+        {
+            let columns = columns.iter().map(|&value| self.show_value(value)).join(", ");
+            return format!("{promise}({columns}) at {}", self.show_value(*location));
+        }
+
         let name = &self.relation(fact.relation).name;
         match fact.values.split_first() {
             Some((_, columns)) if self.environment.unlocated.contains(&fact.relation) => {

@@ -137,6 +137,22 @@ impl Program {
         format!("{keyword} {}", self.relation(property.declared_relation()).name)
     }
 
+    /// Returns the name of the `key` or `seal` whose violations a relation collects, such as
+    /// `key log`. A second key of the same relation is `key log 2`.
+    pub fn promise_name(&self, violations: RelationId) -> Option<String> {
+        let property = self.properties.iter().find(|property| property.relation == violations)?;
+        if !matches!(property.promise, Some(Promise::Key(_) | Promise::Seal(_))) {
+            return None;
+        }
+
+        // Commands remove properties, so we count their helpers, which stay.
+        let stem = |id| self.relation(id).name.trim_end_matches(|c: char| c.is_ascii_digit());
+        let earlier = self.helper_origins.range(..violations);
+        let namesakes = earlier.filter(|&(&id, _)| stem(id) == stem(violations)).count();
+        let name = self.show_property(property);
+        Some(if namesakes == 0 { name } else { format!("{name} {}", namesakes + 1) })
+    }
+
     /// Returns whether `name` names a property: `never two`, or `two` for short.
     pub fn is_named(&self, property: &Property, name: &str) -> bool {
         let is_short_name = match self.convergence(property.relation) {

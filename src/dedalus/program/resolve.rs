@@ -62,12 +62,12 @@ pub use placement::possible_locations;
 pub use suggest::nearest;
 pub use unlocated::ambiguous_locations;
 
-use super::{DeliveryOrder, Environment, Premises, Program, Relation, Rule};
+use super::{DeliveryOrder, Environment, Premises, Program, Relation, RelationId, Rule};
 use crate::diagnostic::{Diagnostic, any_error, codes};
 use crate::program::guarantee::Guarantees;
 use crate::program::unsupported::{self, Unsupported};
 use crate::source::SourceMap;
-use crate::syntax::ast::{Ast, Declaration, ItemKind, TermKind};
+use crate::syntax::ast::{Ast, Declaration, HelperKind, ItemKind, TermKind};
 use crate::syntax::expand::ConstDefinitions;
 use crate::syntax::expand::environment::{EnvironmentHelper, with_helpers};
 use crate::syntax::expand::premises::{PremiseRules, generate_premise_rules};
@@ -79,6 +79,7 @@ use promises::Promises;
 use rules::RulesByRole;
 use rustc_hash::FxHashSet;
 use std::borrow::Cow;
+use std::collections::BTreeMap;
 use suggest::Suggestions;
 use user_types::UserTypes;
 
@@ -260,7 +261,7 @@ fn build_program(
     let given_nodes = network::parse_nodes_option(options, &definitions, diagnostics);
     let given_nodes = given_nodes.as_deref();
     let helpers: FxHashSet<&str> =
-        trees.iter().flat_map(|tree| &tree.helpers).map(String::as_str).collect();
+        trees.iter().flat_map(|tree| &tree.helpers).map(|helper| helper.name.as_str()).collect();
     let constants = collect_constants(trees, given_nodes, options);
     let mut types = UserTypes::collect(trees, &constants, diagnostics);
     let mut drafts = Drafts::collect(trees, &constants, &mut types, diagnostics);
@@ -317,6 +318,7 @@ fn build_program(
         constant_names: definitions.names().map(str::to_string).collect(),
         given_constants: definitions.overrides,
         helpers: drafts.ids().filter(|&id| helpers.contains(drafts.entry(id).name)).collect(),
+        helper_origins: helper_origins(trees, &drafts),
         computed_facts: facts::first_computed(trees, &drafts, &relations),
         relations,
         rules: rules.operational,
@@ -353,6 +355,23 @@ fn build_program(
     premises::read(&mut program, &drafts, expanded.premises, &definitions.roles, diagnostics);
     check_whole_program(&program, &drafts, options, diagnostics);
     program
+}
+
+/// Computes [`Program::helper_origins`].
+fn helper_origins(
+    trees: &[Ast],
+    drafts: &Drafts<'_>,
+) -> BTreeMap<RelationId, (HelperKind, RelationId)> {
+    let mut origins = BTreeMap::new();
+    for helper in trees.iter().flat_map(|tree| &tree.helpers) {
+        if let Some((kind, owner)) = &helper.origin
+            && let Some(id) = drafts.named(&helper.name)
+            && let Some(owner) = drafts.named(owner)
+        {
+            origins.insert(id, (*kind, owner));
+        }
+    }
+    origins
 }
 
 /// Numbers the symbols of the program, of `--nodes`, and of [`ResolveOptions::symbols`].

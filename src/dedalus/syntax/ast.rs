@@ -52,7 +52,7 @@ pub struct Ast {
     /// Comments after the last item.
     pub closing_comments: Vec<Comment>,
     /// The relations that shorthands added to the program. Only its first tree has them.
-    pub helpers: Vec<String>,
+    pub helpers: Vec<Helper>,
     /// The `const` declarations of the program, after they were desugared. Only its first tree
     /// has them.
     pub definitions: ConstDefinitions,
@@ -74,6 +74,33 @@ pub struct Ast {
     /// The positions of the comprehensions whose atoms appear as negations, because this is the
     /// first tree of an [outline](crate::program::resolve::forall).
     pub outlined_comprehensions: Vec<Span>,
+}
+
+/// A relation that a shorthand has added.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Helper {
+    /// Its generated name.
+    pub name: String,
+    /// The shorthand, and the relation that it was written for, which may be a helper too. `None`
+    /// if it serves no relation in particular.
+    pub origin: Option<(HelperKind, String)>,
+}
+
+/// The shorthand that a [`Helper`] implements.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub enum HelperKind {
+    /// An update of a table.
+    Table,
+    /// A rule with `once`.
+    Once,
+    /// A `forall`.
+    Forall,
+    /// A comprehension.
+    Comprehension,
+    /// A rule with `may` or `must`, or one that cancels a timer.
+    Environment,
+    /// The check of a `key`, a `seal`, a `lemma` or a `converge`.
+    Property,
 }
 
 /// The names of the two helper relations that have replaced a comprehension.

@@ -11,7 +11,7 @@
 
 mod access;
 
-use super::ast::{Ast, ItemKind, StringLiteral};
+use super::ast::{Ast, Helper, ItemKind, StringLiteral};
 use super::expand::{self, ConstPrecedence};
 use super::lexer::clip;
 use super::print::print;
@@ -394,9 +394,8 @@ impl<'a> Loader<'a> {
         }
     }
 
-    /// Parses the ready-made files that the program includes. Returns the names of their private
-    /// relations.
-    fn add_ready_made(&mut self) -> Vec<String> {
+    /// Parses the ready-made files that the program includes. Returns their private relations.
+    fn add_ready_made(&mut self) -> Vec<Helper> {
         let Some((first, _)) = self.ready_made.first() else { return Vec::new() };
         // Ready-made files use `#`, and one `#` anywhere means that first columns are no longer
         // locations. That would silently change the meaning of a program without `#`.

@@ -4,7 +4,7 @@
 //! Each is a file in `ready_made/`, which says why its rules are right. The files are part of the
 //! binary, so they can be included where no file can be read.
 
-use super::ast::Ast;
+use super::ast::{Ast, Helper};
 use super::expand::RelationCatalog;
 use super::visit::change::{Part, parts};
 use std::collections::BTreeMap;
@@ -51,8 +51,8 @@ pub fn is_ready_made(source: &str) -> bool {
 }
 
 /// Gives the private relations of the ready-made files names that the program does not write.
-/// Returns these names.
-pub(super) fn rename_private_relations(program: &[Ast], ready_made: &mut [Ast]) -> Vec<String> {
+/// Returns these relations.
+pub(super) fn rename_private_relations(program: &[Ast], ready_made: &mut [Ast]) -> Vec<Helper> {
     let mut relations = RelationCatalog::collect(program);
     let mut new_names = BTreeMap::new();
     parts(ready_made.iter_mut().flat_map(|tree| &mut tree.items), |part| {
@@ -63,5 +63,5 @@ pub(super) fn rename_private_relations(program: &[Ast], ready_made: &mut [Ast]) 
             name.clone_from(new_name);
         }
     });
-    new_names.into_values().collect()
+    relations.added
 }

@@ -105,7 +105,7 @@ impl ImpossibleStep {
     fn describe_error(&self, program: &Program, error: &EvalError) -> String {
         match (error, self.failing_rule(program)) {
             (EvalError::RuntimeError { error, .. }, Some(rule)) => {
-                format!("a rule of {} {error}", program.relation(rule.head.relation).name)
+                format!("a rule of {} {error}", program.source_name(rule.head.relation))
             }
             _ => error.to_string(),
         }

@@ -118,6 +118,7 @@ pub fn program(choices: &mut Choices, fragment: Fragment) -> Program {
         properties: Vec::new(),
         keys: Vec::new(),
         columns: Default::default(),
+        helper_origins: Default::default(),
         table_writes: Default::default(),
         convergences: Vec::new(),
         comprehensions: Vec::new(),

@@ -376,8 +376,8 @@ fn late_history(program: &Program, rule: &Rule) -> Option<Diagnostic> {
                 continue;
             }
 
-            let name = &program.relation(recorded.relation).name;
-            let history = &program.relation(negated.relation).name;
+            let name = program.source_name(recorded.relation);
+            let history = program.source_name(negated.relation);
             let message = format!(
                 "this rule can see a fact of `{name}` one step before `{history}` records it"
             );

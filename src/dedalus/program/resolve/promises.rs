@@ -8,14 +8,14 @@ use crate::diagnostic::{Diagnostic, codes};
 use crate::program::{
     Key, Promise, Property, PropertyKind, Relation, RelationKind, Rule, RuleKind,
 };
-use crate::syntax::ast::{Ast, Name};
+use crate::syntax::ast::{Ast, Helper, Name};
 use crate::syntax::expand::promises::{self, PromiseKind};
 
 /// The declared promises, and the rules that check them.
 pub struct Promises {
     promises: Vec<promises::DesugaredPromise>,
-    /// The names of the generated relations.
-    helpers: Vec<String>,
+    /// The generated relations.
+    helpers: Vec<Helper>,
 }
 
 impl Promises {

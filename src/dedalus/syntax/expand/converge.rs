@@ -11,7 +11,7 @@
 
 use super::{DeclaredRole, RelationCatalog, not_declared, numbered_variables, parse_generated};
 use crate::diagnostic::{Diagnostic, codes};
-use crate::syntax::ast::{Item, Name};
+use crate::syntax::ast::{HelperKind, Item, Name};
 use serde::{Deserialize, Serialize};
 
 /// What a `converge` declaration says about one relation.
@@ -60,7 +60,7 @@ pub(super) fn expand(
         Some(_) | None => format!("{}({hash}B)", relations.running_relation(name.span, &mut items)),
     };
 
-    let differences = relations.fresh(&format!("{name}_differs"));
+    let differences = relations.helper(HelperKind::Property, &name.text, "differs");
     let rules = difference_rules(&name.text, arity, &differences, &replicas, relations);
     items.extend(parse_generated(&format!("finally never {differences}; {rules}"), name.span));
     declared.push(Convergence { relation: name.text.clone(), role, differences });

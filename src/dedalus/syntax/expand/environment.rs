@@ -22,7 +22,8 @@
 use super::{as_term, numbered_variables, parse_generated};
 use crate::source::Span;
 use crate::syntax::ast::{
-    Ast, Atom, Item, ItemKind, LiteralKind, Name, Rule, Shorthand, Term, TermKind, Time, all_items,
+    Ast, Atom, Helper, HelperKind, Item, ItemKind, LiteralKind, Name, Rule, Shorthand, Term,
+    TermKind, Time, all_items,
 };
 
 /// A helper relation.
@@ -82,7 +83,10 @@ pub fn with_helpers(trees: &[Ast]) -> Option<(Vec<Ast>, Vec<EnvironmentHelper>)>
         }
     }
 
-    trees[0].helpers.extend(helpers.iter().map(|helper| helper.name.clone()));
+    for helper in &helpers {
+        let origin = Some((HelperKind::Environment, helper.relation.text.clone()));
+        trees[0].helpers.push(Helper { name: helper.name.clone(), origin });
+    }
     Some((trees, helpers))
 }
 

@@ -5,7 +5,9 @@
 
 use super::{has_update_syntax, parse_generated};
 use crate::source::Span;
-use crate::syntax::ast::{Ast, Atom, Declaration, Item, ItemKind, Name, Rule, all_items};
+use crate::syntax::ast::{
+    Ast, Atom, Declaration, Helper, HelperKind, Item, ItemKind, Name, Rule, all_items,
+};
 use crate::syntax::visit::read::{Part, Visitor, parts};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -22,8 +24,8 @@ pub struct RelationCatalog {
     /// All names of relations that the program writes, also in declarations, and those that were
     /// added.
     taken: BTreeSet<String>,
-    /// The names that [`RelationCatalog::fresh`] returned.
-    pub(crate) added: Vec<String>,
+    /// The relations that have got a fresh name.
+    pub(crate) added: Vec<Helper>,
     /// The result of `running_relation`, once it has been called.
     running: Option<String>,
 }
@@ -122,7 +124,14 @@ impl RelationCatalog {
     /// Returns a name for a new relation: `wanted`, or `wanted` with a number if it is taken.
     pub fn fresh(&mut self, wanted: &str) -> String {
         let name = reserve_name(wanted, "", &mut self.taken);
-        self.added.push(name.clone());
+        self.added.push(Helper { name: name.clone(), origin: None });
+        name
+    }
+
+    /// Returns a fresh name such as `owner_suffix`, for a helper of the relation `owner`.
+    pub(crate) fn helper(&mut self, kind: HelperKind, owner: &str, suffix: &str) -> String {
+        let name = reserve_name(&format!("{owner}_{suffix}"), "", &mut self.taken);
+        self.added.push(Helper { name: name.clone(), origin: Some((kind, owner.to_string())) });
         name
     }
 }

@@ -17,7 +17,7 @@ use super::{
 use crate::diagnostic::{Diagnostic, codes};
 use crate::source::Span;
 use crate::syntax::ast::{
-    Argument, ExprKind, Item, ItemKind, LiteralKind, Name, Rule, Term, TermKind, Time,
+    Argument, ExprKind, HelperKind, Item, ItemKind, LiteralKind, Name, Rule, Term, TermKind, Time,
 };
 use crate::syntax::visit::read::{Part, Visitor};
 use std::collections::BTreeSet;
@@ -72,8 +72,8 @@ pub(super) fn expand(
         message.insert(0, format!("#{location}"));
     }
 
-    let due = relations.fresh(&format!("{name}_due"));
-    let sent = relations.fresh(&format!("{name}_sent"));
+    let due = relations.helper(HelperKind::Once, name, "due");
+    let sent = relations.helper(HelperKind::Once, name, "sent");
     let columns = columns.join(", ");
     let message = message.join(", ");
     let sending_rules = format!(

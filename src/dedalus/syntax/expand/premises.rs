@@ -22,8 +22,8 @@ use super::{
 use crate::diagnostic::{Diagnostic, codes};
 use crate::source::Span;
 use crate::syntax::ast::{
-    Ast, Atom, Declaration, Item, ItemKind, Literal, LiteralKind, Name, Premise, Rule, Term,
-    TermKind, all_items,
+    Ast, Atom, Declaration, Helper, HelperKind, Item, ItemKind, Literal, LiteralKind, Name,
+    Premise, Rule, Term, TermKind, all_items,
 };
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -176,7 +176,7 @@ impl<'t> Generator<'t> {
     }
 
     fn add_rule(&mut self, head: Atom, body: Vec<Literal>, span: Span) {
-        self.output.tree.helpers.push(head.name.text.clone());
+        self.output.tree.helpers.push(Helper { name: head.name.text.clone(), origin: None });
         let rule = Rule { shorthand: None, head, body, closing_comments: Vec::new() };
         self.output.tree.items.push(generated_item(ItemKind::Rule(Box::new(rule)), span));
     }
@@ -268,7 +268,7 @@ impl<'t> Generator<'t> {
             return seen.clone();
         }
 
-        let seen = self.relations.fresh(&format!("{name}_seen"));
+        let seen = self.relations.helper(HelperKind::Property, name, "seen");
         let row = numbered_variables("X", arity).join(", ");
         let exact = self.relations.exact_prefix(name);
         let text = format!(

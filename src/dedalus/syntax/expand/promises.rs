@@ -12,7 +12,8 @@ use super::{
 };
 use crate::diagnostic::{Diagnostic, codes};
 use crate::syntax::ast::{
-    Argument, Ast, Atom, Declaration, ExprKind, Item, ItemKind, Name, Term, TermKind, all_items,
+    Argument, Ast, Atom, Declaration, ExprKind, Helper, HelperKind, Item, ItemKind, Name, Term,
+    TermKind, all_items,
 };
 use crate::syntax::visit::{change, read};
 use itertools::Itertools;
@@ -45,7 +46,7 @@ pub enum PromiseKind {
 pub fn promises(
     trees: &[Ast],
     diagnostics: &mut Vec<Diagnostic>,
-) -> (Vec<DesugaredPromise>, Vec<String>) {
+) -> (Vec<DesugaredPromise>, Vec<Helper>) {
     if !all_items(trees).any(is_promise) {
         return (Vec::new(), Vec::new());
     }
@@ -146,7 +147,7 @@ fn expand_key(
 ) -> Result<DesugaredPromise, Box<Diagnostic>> {
     check_arity("key", atom, relations)?;
     let columns = key_columns(atom, relations.first_column).ok_or_else(|| not_a_key(atom))?;
-    let broken = relations.fresh(&format!("{}_key", atom.name));
+    let broken = relations.helper(HelperKind::Property, &atom.name.text, "key");
     let rules = parse_generated(&key_rules(atom, &columns, &broken, relations), atom.span);
     Ok(DesugaredPromise {
         relation: atom.name.clone(),
@@ -254,7 +255,7 @@ fn expand_seal(
     }
 
     name_wildcards(&mut left, &mut variables);
-    let broken = relations.fresh(&format!("{}_late", left.name));
+    let broken = relations.helper(HelperKind::Property, &left.name.text, "late");
     let rules = parse_generated(&seal_rules(&left, &right, &broken, relations), left.span);
     Ok(DesugaredPromise { relation: left.name, broken, kind: PromiseKind::Seal(right.name), rules })
 }
@@ -329,8 +330,8 @@ fn name_wildcards(atom: &mut Atom, variables: &mut VariableNames) {
 /// r_late(E, L2) :- r(E, L2), r_sealed(E), notin r_before(E, L2);
 /// ```
 fn seal_rules(left: &Atom, right: &Atom, broken: &str, relations: &mut RelationCatalog) -> String {
-    let before = relations.fresh(&format!("{}_before", left.name));
-    let sealed = relations.fresh(&format!("{}_sealed", left.name));
+    let before = relations.helper(HelperKind::Property, &left.name.text, "before");
+    let sealed = relations.helper(HelperKind::Property, &left.name.text, "sealed");
 
     // The columns of `r_sealed` are the variables that both sides share, after the location.
     let mut shared: Vec<String> =

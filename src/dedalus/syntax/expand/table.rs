@@ -24,7 +24,8 @@
 use super::{RelationCatalog, generated_item};
 use crate::diagnostic::{Diagnostic, codes};
 use crate::syntax::ast::{
-    Argument, Ast, Declaration, Item, ItemKind, Name, Rule, Shorthand, Table, Time, all_items,
+    Argument, Ast, Declaration, HelperKind, Item, ItemKind, Name, Rule, Shorthand, Table, Time,
+    all_items,
 };
 use itertools::Itertools;
 use std::collections::BTreeMap;
@@ -75,7 +76,10 @@ struct UpdateHelper {
 
 impl UpdateHelper {
     fn new(table: &Name, suffix: &str, relations: &mut RelationCatalog) -> Self {
-        UpdateHelper { name: relations.fresh(&format!("{table}_{suffix}")), is_used: false }
+        UpdateHelper {
+            name: relations.helper(HelperKind::Table, &table.text, suffix),
+            is_used: false,
+        }
     }
 
     /// Returns a copy of `update` that derives this helper in the same step, with `value` as an
@@ -197,7 +201,11 @@ impl TableExpansion {
                 name: column.text.clone(),
                 variable: variable(column),
                 new_values,
-                next_values: relations.fresh(&format!("{name}_next_{column}")),
+                next_values: relations.helper(
+                    HelperKind::Table,
+                    &name.text,
+                    &format!("next_{column}"),
+                ),
             });
         }
         let key_variables = table.keys.iter().map(variable).collect();

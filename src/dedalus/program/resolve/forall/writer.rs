@@ -25,8 +25,8 @@ use crate::program::resolve::drafts::location_arguments;
 use crate::program::{Program, RelationId, RelationKind, RuleKind};
 use crate::source::Span;
 use crate::syntax::ast::{
-    Argument, Ast, Atom, Comparator, DesugaredComprehension, Expr, ExprKind, Item, ItemKind,
-    Literal, LiteralKind, Rule, Term, TermKind, Time,
+    Argument, Ast, Atom, Comparator, DesugaredComprehension, Expr, ExprKind, HelperKind, Item,
+    ItemKind, Literal, LiteralKind, Rule, Term, TermKind, Time,
 };
 use crate::syntax::expand::{
     RelationCatalog, VariableNames, as_term, generated_item, own_node, parse_generated,
@@ -458,7 +458,7 @@ impl<'p> ForallWriter<'p> {
             }
 
             let suffix = if right.is_empty() { "match" } else { "missing" };
-            let name = self.relations.fresh(&format!("{}_{suffix}", scope.head));
+            let name = self.relations.helper(HelperKind::Forall, &scope.head, suffix);
             let helper = self.add_helper(scope, &name, counterexample, quantifier.span)?;
             quantifier.kind = LiteralKind::Negative(helper);
         }
@@ -598,7 +598,8 @@ impl<'p> ForallWriter<'p> {
         // atoms would be evaluated by one node, and atoms without `#` would be read at the only
         // location.
         let is_unlocated_helper = |atom: &Atom| {
-            self.location(atom).is_none() && self.relations.added.contains(&atom.name.text)
+            let mut helpers = self.relations.added.iter();
+            self.location(atom).is_none() && helpers.any(|helper| helper.name == atom.name.text)
         };
         let reads_global =
             atoms.iter().any(|atom| is_unlocated_helper(atom) || self.is_global(atom));
@@ -613,7 +614,7 @@ impl<'p> ForallWriter<'p> {
 
     /// Defines an empty event relation that stands in for `event`, and returns its negation.
     fn add_marker(&mut self, event: &Atom, location: &TermKind, span: Span) -> Option<Literal> {
-        let marker = self.relations.fresh(&format!("{}_none", event.name));
+        let marker = self.relations.helper(HelperKind::Forall, &event.name.text, "none");
         let hash = self.relations.location_mark();
         let arity = event.arguments.len() - location_arguments(spelling_of(&self.relations));
         let columns = ", _".repeat(arity);

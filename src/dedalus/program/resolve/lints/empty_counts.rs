@@ -23,7 +23,7 @@ pub fn check(program: &Program, diagnostics: &mut Vec<Diagnostic>) {
             let mut columns = head.terms.iter().rev().zip(atom.terms.iter().rev());
             let Some((_, &count)) = columns.find(|(column, _)| is_count(column)) else { continue };
             if requires_zero(rule, count) {
-                let name = &program.relation(atom.relation).name;
+                let name = program.source_name(atom.relation);
                 let warning =
                     empty_group_warning(AggregateFunction::Count, name, head.span, "is at least 1");
                 diagnostics.push(warning.with_label(atom.span, "this rule needs the result 0"));

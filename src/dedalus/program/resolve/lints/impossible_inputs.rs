@@ -63,8 +63,8 @@ fn empty_without(program: &Program, mut empty: BTreeSet<RelationId>) -> BTreeSet
 }
 
 fn needs_arrival(program: &Program, rule: &Rule, atom: &Atom) -> Diagnostic {
-    let input = &program.relation(rule.head.relation).name;
-    let read = &program.relation(atom.relation).name;
+    let input = program.source_name(rule.head.relation);
+    let read = program.source_name(atom.relation);
     let message =
         format!("`{input}` can never happen, because `{read}` holds only when something arrives");
     let label = "false in a step that receives nothing";
@@ -73,8 +73,8 @@ fn needs_arrival(program: &Program, rule: &Rule, atom: &Atom) -> Diagnostic {
 }
 
 fn needs_recovery(program: &Program, rule: &Rule, atom: &Atom) -> Diagnostic {
-    let input = &program.relation(rule.head.relation).name;
-    let read = &program.relation(atom.relation).name;
+    let input = program.source_name(rule.head.relation);
+    let read = program.source_name(atom.relation);
     let message = format!("`{input}` can never happen, because `{read}` needs a restart");
     let label = "a `serial` node takes no input while it recovers";
     Diagnostic::at(codes::INPUT_NEEDS_ARRIVAL, atom.span, message, label)

@@ -61,7 +61,7 @@ fn check_readers(program: &Program, diagnostics: &mut Vec<Diagnostic>) {
             continue;
         }
 
-        let name = &program.relation(rule.head.relation).name;
+        let name = program.source_name(rule.head.relation);
         let sent_to = show_nodes(program, receivers);
         let read_at = show_nodes(program, readers.nodes);
         let message = format!("`{name}` is sent to {sent_to}, but no rule can read it there");
@@ -150,7 +150,7 @@ pub fn check_undeclared_timers(program: &Program, diagnostics: &mut Vec<Diagnost
             continue;
         };
 
-        let name = &program.relation(relation).name;
+        let name = program.source_name(relation);
         let span = rules[0].head.span;
         let message =
             format!("`{name}` is only sent to its sender, and as a message it {difference}");

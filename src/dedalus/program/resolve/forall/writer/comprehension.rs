@@ -33,8 +33,8 @@ use crate::program::resolve::forall::comprehensions::{
 use crate::program::resolve::forall::{expr, is_binding, literal};
 use crate::source::Span;
 use crate::syntax::ast::{
-    Argument, Atom, Comprehension, DesugaredComprehension, Expr, ExprKind, Function, Literal,
-    LiteralKind, Name, TermKind,
+    Argument, Atom, Comprehension, DesugaredComprehension, Expr, ExprKind, Function, HelperKind,
+    Literal, LiteralKind, Name, TermKind,
 };
 use crate::syntax::expand::parse_generated;
 use std::collections::BTreeSet;
@@ -76,8 +76,8 @@ impl ForallWriter<'_> {
         let is_map = comprehension.value.is_some();
         let suffix = if is_map { "map" } else { "set" };
         let names = DesugaredComprehension {
-            elements: self.relations.fresh(&format!("{}_elements", scope.head)),
-            value: self.relations.fresh(&format!("{}_{suffix}", scope.head)),
+            elements: self.relations.helper(HelperKind::Comprehension, &scope.head, "elements"),
+            value: self.relations.helper(HelperKind::Comprehension, &scope.head, suffix),
         };
         let columns = self.add_elements(scope, context, comprehension, &names.elements, span)?;
         let [_, elements] = self.helper_atoms(scope, &names.elements, &columns, span);
