@@ -49,7 +49,7 @@ impl FeedingRules {
         let mut names: Vec<String> = Vec::new();
         for &rule in &self.rules {
             let head = program.rules[rule].head.relation;
-            let name = format!("`{}`", program.relation(head).name);
+            let name = format!("`{}`", program.source_name(head));
             if !names.contains(&name) {
                 names.push(name);
             }

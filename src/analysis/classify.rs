@@ -12,12 +12,16 @@
 //! that body reads only inputs, the collected sets never change, and so are as good as inputs.
 
 use crate::dependency::{CycleFinder, Dependencies, Dependency, Sign};
+use crate::idempotence::can_be_kept;
 use crate::persistence;
 use dedalus::program::{
-    InitialFact, Program, RelationId, RelationKind, RuleId, RuleKind, Spelling, Value, When,
+    HelperKind, InitialFact, Program, RelationId, RelationKind, RuleId, RuleKind, Spelling, Value,
+    When,
 };
 use dedalus::source::Span;
-use std::collections::BTreeMap;
+use itertools::Itertools;
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 /// The sublanguages of Dedalus, the smallest first.
@@ -74,6 +78,27 @@ pub enum ExclusionKind {
     Merges,
 }
 
+/// What the author wrote at the place of an [`Exclusion`].
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub enum Construct {
+    /// A table, or its initial rows.
+    Table,
+    /// A rule with `may` or `must`.
+    Input,
+    /// A rule that sets or cancels a timer.
+    Timer,
+    /// A fact or a relation that holds in single steps.
+    Event,
+    /// A message that is not persisted.
+    Message,
+    /// A column that merges.
+    Lattice,
+    /// A negation, a `forall` or a rule with `once`.
+    Negation,
+    /// An aggregate, a comprehension or an atom with `exact`.
+    Aggregate,
+}
+
 /// One reason why a program is not in a sublanguage: a literal, a rule or a fact.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Exclusion {
@@ -81,7 +106,10 @@ pub struct Exclusion {
     pub keeps_out_of: Class,
     /// The kind of reason.
     pub kind: ExclusionKind,
-    /// The relation that causes the problem.
+    /// What the author wrote.
+    pub construct: Construct,
+    /// The relation that causes the problem. It may be a helper, so show its
+    /// [`Program::source_name`].
     pub relation: RelationId,
     /// The rule, unless the reason is a fact or a declaration.
     pub rule: Option<RuleId>,
@@ -89,8 +117,8 @@ pub struct Exclusion {
     pub span: Span,
     /// The reason as one sentence without a full stop.
     pub message: String,
-    /// A change that removes the reason.
-    pub remedy: String,
+    /// A change that removes the reason, unless it could break the program.
+    pub remedy: Option<String>,
 }
 
 /// The smallest sublanguage that contains a program, with all reasons why no smaller one does.
@@ -111,13 +139,27 @@ impl Classification {
 
 /// Classifies a program. The time is linear in its size.
 pub fn classify(program: &Program, dependencies: &Dependencies) -> Classification {
+    let can_be_kept = can_be_kept(program, dependencies);
     let mut reasons = event_reasons(program);
     reasons.extend(unguarded_async_reasons(program));
+    // The remedies so far all make an event last.
+    for reason in reasons.iter_mut().filter(|reason| !can_be_kept[reason.relation]) {
+        reason.remedy = None;
+    }
+
     reasons.extend(nonmonotonic_reasons(program, dependencies));
     reasons.extend(lattice_reasons(program));
     // Hidden relations are generated for observer rules, so they are not part of the protocol.
     reasons.retain(|reason| !program.is_hidden(reason.relation));
-    reasons.sort_by_key(|reason| (reason.span, reason.kind, reason.rule));
+
+    // A shorthand can stand for many literals. Of their reasons, the strongest one stays.
+    reasons.sort_by_key(|reason| {
+        (reason.span, Reverse(reason.keeps_out_of), reason.kind, reason.rule)
+    });
+    let place = |reason: &Exclusion| {
+        (reason.span, reason.construct, program.source_relation(reason.relation))
+    };
+    let reasons: Vec<Exclusion> = reasons.into_iter().unique_by(place).collect();
 
     let largest_excluded = reasons.iter().map(|reason| reason.keeps_out_of).max();
     let class = match largest_excluded {
@@ -135,15 +177,16 @@ fn lattice_reasons(program: &Program) -> Vec<Exclusion> {
         if relation.lattice.is_none() || program.collects_elements(id) {
             continue;
         }
-        let name = &relation.name;
+        let name = program.source_name(id);
         reasons.push(Exclusion {
             keeps_out_of: Class::DedalusS,
             kind: ExclusionKind::Merges,
+            construct: Construct::Lattice,
             relation: id,
             rule: None,
             span: relation.span,
             message: format!("`{name}` merges a column, which plain Dedalus does not have"),
-            remedy: "use a plain relation with a fact for each contribution".to_string(),
+            remedy: Some("use a plain relation with a fact for each contribution".to_string()),
         });
     }
     reasons
@@ -211,11 +254,12 @@ fn event_fact_reason(program: &Program, step: u64, copies: &[&InitialFact]) -> E
     Exclusion {
         keeps_out_of: Class::DedalusS,
         kind: ExclusionKind::EventFact,
+        construct: event_construct(program, relation),
         relation,
         rule: None,
         span: first.span,
         message: format!("the fact `{fact}@{step}`{elsewhere} is given at a single step"),
-        remedy,
+        remedy: Some(remedy),
     }
 }
 
@@ -226,14 +270,18 @@ fn event_relation_reason(program: &Program, id: RelationId) -> Exclusion {
     let reason = |kind, problem: &str, remedy: &str| Exclusion {
         keeps_out_of: Class::DedalusS,
         kind,
+        construct: event_construct(program, id),
         relation: id,
         rule: None,
         span: relation.span,
         message: format!("`{}` {problem}", relation.name),
-        remedy: remedy.to_string(),
+        remedy: Some(remedy.to_string()),
     };
 
-    if relation.is_edb() {
+    if program.is_built_in(id) {
+        let event = reason(ExclusionKind::EventRelation, "is true only after a fault", "");
+        Exclusion { remedy: None, ..event }
+    } else if relation.is_edb() {
         reason(
             ExclusionKind::EventRelation,
             "is declared `event`: its facts are given at single steps",
@@ -248,6 +296,10 @@ fn event_relation_reason(program: &Program, id: RelationId) -> Exclusion {
     }
 }
 
+fn event_construct(program: &Program, relation: RelationId) -> Construct {
+    if program.is_table(relation) { Construct::Table } else { Construct::Event }
+}
+
 /// Finds the async rules whose messages are not persisted.
 fn unguarded_async_reasons(program: &Program) -> Vec<Exclusion> {
     let guarded = persistence::guarded(program);
@@ -258,27 +310,28 @@ fn unguarded_async_reasons(program: &Program) -> Vec<Exclusion> {
             continue;
         }
 
-        let name = &program.relation(relation).name;
-        let message;
-        let remedy;
-        if program.is_message(relation) || program.is_timer(relation) {
-            let why = "a message is visible only in the step it arrives in";
-            message = format!("`{name}` is sent but never persisted: {why}");
-            remedy = format!("add `{};`", persistence_rule(program, relation));
+        // Timers and inputs are implemented as async rules too.
+        let (construct, problem) = if program.is_message(relation) {
+            let problem = "is sent but never persisted: a message is visible only in the step it \
+                           arrives in";
+            (Construct::Message, problem)
+        } else if program.input_rule(relation).is_some() {
+            (Construct::Input, "can happen at any time, and holds for a single step")
+        } else if program.is_timer(relation) {
+            (Construct::Timer, "is a timer, which holds only in the step in which it fires")
         } else {
-            // Inputs from the environment are implemented as async rules too.
-            message = format!("`{name}` is an extension of Dedalus");
-            remedy = "use facts and messages instead".to_string();
-        }
+            (Construct::Timer, "can be cancelled before it fires")
+        };
 
         reasons.push(Exclusion {
             keeps_out_of: Class::DedalusS,
             kind: ExclusionKind::UnguardedAsync,
+            construct,
             relation,
             rule: Some(id),
             span: rule.head.span,
-            message,
-            remedy,
+            message: format!("`{}` {problem}", program.source_name(relation)),
+            remedy: Some(format!("add `{};`", persistence_rule(program, relation))),
         });
     }
     reasons
@@ -288,6 +341,7 @@ fn unguarded_async_reasons(program: &Program) -> Vec<Exclusion> {
 /// is on a cycle, Dedalusˢ too.
 fn nonmonotonic_reasons(program: &Program, dependencies: &Dependencies) -> Vec<Exclusion> {
     let mut cycles = CycleFinder::new(dependencies);
+    let quantifiers = quantifiers(program);
     let mut reasons = Vec::new();
     for (relation, head, &Dependency { sign, rule, span, .. }) in dependencies.edges() {
         let is_collected = program.collects_elements(head);
@@ -300,7 +354,7 @@ fn nonmonotonic_reasons(program: &Program, dependencies: &Dependencies) -> Vec<E
             || program.relation(relation).is_edb()
             || program.collects_elements(relation)
             || is_constant_helper;
-        if is_allowed || program.is_hidden(head) {
+        if is_allowed || program.is_hidden(head) || quantifiers.contains(&head) {
             continue;
         }
 
@@ -312,24 +366,28 @@ fn nonmonotonic_reasons(program: &Program, dependencies: &Dependencies) -> Vec<E
             Sign::Positive | Sign::Aggregated => ("aggregates over", "aggregate over"),
         };
 
-        let message;
-        let remedy;
-        if program.table_written_by(relation).is_some() {
-            let table = program.source_name(relation);
-            message = format!("`{table}` is a table, whose updates are defined with negation");
-            remedy = "`keep` the updates instead, and derive the rows from them".to_string();
+        let construct = match sign {
+            _ if program.table_written_by(relation).is_some() => Construct::Table,
+            Sign::Negated => Construct::Negation,
+            Sign::Positive | Sign::Aggregated | Sign::Exact => Construct::Aggregate,
+        };
+
+        let (message, remedy) = if let Some(message) = shorthand_message(program, relation) {
+            (message, None)
         } else if is_on_cycle {
             let cycle = cycles.describe(program, relation, head);
-            message = format!("this literal {verb} `{name}` on a cycle: {cycle}");
-            remedy = format!("make `{name}` independent of `{}`", program.relation(head).name);
+            let head = program.source_name(head);
+            let remedy = (head != name).then(|| format!("make `{name}` independent of `{head}`"));
+            (format!("this literal {verb} `{name}` on a cycle: {cycle}"), remedy)
         } else {
-            message = format!("this literal {verb} the derived relation `{name}`");
-            remedy = format!("{imperative} inputs only");
-        }
+            let remedy = format!("{imperative} inputs only");
+            (format!("this literal {verb} the derived relation `{name}`"), Some(remedy))
+        };
 
         reasons.push(Exclusion {
             keeps_out_of: if is_on_cycle { Class::DedalusS } else { Class::DedalusPlus },
             kind: nonmonotonic_kind(sign, is_on_cycle),
+            construct,
             relation,
             rule: Some(rule),
             span,
@@ -338,6 +396,28 @@ fn nonmonotonic_reasons(program: &Program, dependencies: &Dependencies) -> Vec<E
         });
     }
     reasons
+}
+
+/// Returns the helpers that stand for a `forall` of the protocol. A rule negates each of them, so
+/// the negations inside need no report of their own.
+pub(crate) fn quantifiers(program: &Program) -> BTreeSet<RelationId> {
+    let negated = program.visible_rules().flat_map(|rule| &rule.negative).map(|atom| atom.relation);
+    negated.filter(|&id| program.helper_kind(id) == Some(HelperKind::Forall)).collect()
+}
+
+/// Explains why a shorthand is not monotonic, if `read` is one of its helpers.
+fn shorthand_message(program: &Program, read: RelationId) -> Option<String> {
+    let name = program.source_name(read);
+    Some(match program.helper_kind(read)? {
+        HelperKind::Table => {
+            format!("`{name}` is a table, whose updates are defined with negation")
+        }
+        HelperKind::Once => format!("`once` sends `{name}` only if it has not just done so"),
+        HelperKind::Forall => format!("this `forall` in `{name}` is defined with negation"),
+        HelperKind::Comprehension => format!("this comprehension in `{name}` is an aggregate"),
+        HelperKind::Property => format!("this declaration about `{name}` is checked with negation"),
+        HelperKind::Environment => return None,
+    })
 }
 
 fn nonmonotonic_kind(sign: Sign, is_on_cycle: bool) -> ExclusionKind {

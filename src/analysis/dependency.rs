@@ -240,20 +240,26 @@ impl<'a> CycleFinder<'a> {
     /// found, the text lists members of the component.
     pub fn describe(&mut self, program: &Program, from: RelationId, to: RelationId) -> String {
         const SHOWN: usize = 8;
-        let name = |&id: &RelationId| &program.relation(id).name;
+        let name = |&id: &RelationId| program.source_name(id);
 
         let Some(cycle) = self.through(from, to) else {
             let members = &self.dependencies.components[self.dependencies.component(from)];
             let count = members.len();
-            let examples = members.iter().take(SHOWN).map(name).join(", ");
+            let examples = members.iter().take(SHOWN).map(name).unique().join(", ");
             return format!("{count} relations that depend on each other, among them {examples}");
         };
+
+        // A helper has the name of the relation that it serves, which is often next to it.
+        let mut cycle: Vec<&str> = cycle.iter().map(name).dedup().collect();
+        if let [only] = cycle[..] {
+            cycle.push(only);
+        }
         if cycle.len() <= SHOWN {
-            return cycle.iter().map(name).join(" → ");
+            return cycle.join(" → ");
         }
 
-        let start = cycle[..SHOWN - 2].iter().map(name).join(" → ");
-        let end = cycle[cycle.len() - 2..].iter().map(name).join(" → ");
+        let start = cycle[..SHOWN - 2].join(" → ");
+        let end = cycle[cycle.len() - 2..].join(" → ");
         format!("{start} → … ({} more) → {end}", cycle.len() - SHOWN)
     }
 }

@@ -66,14 +66,33 @@ impl DrawnEdge {
     }
 }
 
-/// Returns the edges of the drawing, in order.
+/// Returns the edges of the drawing, in order. A path through helpers becomes a single edge.
 fn edges(program: &Program, dependencies: &Dependencies) -> BTreeSet<DrawnEdge> {
+    let mut worklist = Vec::new();
+    for (read, head, &Dependency { kind, sign, .. }) in dependencies.edges() {
+        let edge = DrawnEdge { read, head, kind, sign, is_point_of_order: false };
+        if let Some(rule) = program.cancellation(head) {
+            worklist.push(DrawnEdge { head: rule.timer, sign: Sign::Negated, ..edge });
+        } else if !program.is_helper(head) {
+            worklist.push(edge);
+        }
+    }
+
     let asynchronous = asynchronous(program, dependencies);
-    let drawn = |(read, head, edge): (RelationId, RelationId, &Dependency)| {
-        let is_point_of_order = edge.sign != Sign::Positive && asynchronous[read];
-        DrawnEdge { read, head, kind: edge.kind, sign: edge.sign, is_point_of_order }
-    };
-    dependencies.edges().map(drawn).filter(|edge| !program.is_hidden(edge.head)).collect()
+    let mut edges = BTreeSet::new();
+    while let Some(mut edge) = worklist.pop() {
+        edge.is_point_of_order = edge.sign != Sign::Positive && asynchronous[edge.read];
+        if !edges.insert(edge) || !program.is_helper(edge.read) {
+            continue;
+        }
+        for (read, earlier) in dependencies.edges_into(edge.read) {
+            let kind = if edge.kind == RuleKind::Deductive { earlier.kind } else { edge.kind };
+            let sign = if edge.sign == Sign::Positive { earlier.sign } else { edge.sign };
+            worklist.push(DrawnEdge { read, kind, sign, ..edge });
+        }
+    }
+    edges.retain(|edge| !program.is_helper(edge.read));
+    edges
 }
 
 /// Returns the drawing in the DOT language.
@@ -84,7 +103,7 @@ pub fn to_dot(program: &Program, dependencies: &Dependencies) -> String {
         String::from("digraph dependencies {\n  rankdir=LR;\n  node [fontname=\"monospace\"];\n");
 
     for (id, relation) in RelationId::enumerate(&program.relations) {
-        if relation.observer || program.is_hidden(id) {
+        if relation.observer || program.is_helper(id) {
             continue;
         }
         let shape = match relation.kind {

@@ -7,12 +7,14 @@
 //! |---|---|
 //! | [`classify`](mod@classify) | Is the program in Dedalus⁺ or Dedalusˢ? |
 //! | [`theorem`] | Does a theorem make all its instances confluent? |
+//! | [`outputs`] | If not, which of its outputs are confluent anyway? |
 //! | [`polarity`] | Do the facts of a relation only grow, or only shrink? |
 //! | [`order`], [`channels`] | Where can the order of deliveries matter, and of which messages? |
 //! | [`safety`] | Do the facts of every node eventually stop changing? |
 //! | [`infinite`] | Can rules create new values forever? |
 //! | [`recurrence`] | Can a relation hold infinitely often? |
 //! | [`persistence`] | Which relations are copied to the next step? |
+//! | [`idempotence`] | Which events could be persisted without breaking their handlers? |
 //! | [`strata`] | In which order does negation force relations to be evaluated? |
 //! | [`convergence`] | Does a `converge` hold only because its relation ends up empty? |
 //! | [`faultless`] | Can a rule fail with a runtime error? |
@@ -29,8 +31,10 @@ pub mod convergence;
 pub mod dependency;
 pub mod dot;
 pub mod faultless;
+pub mod idempotence;
 pub mod infinite;
 pub mod order;
+pub mod outputs;
 pub mod persistence;
 pub mod polarity;
 mod ranges;
@@ -39,7 +43,7 @@ pub mod safety;
 pub mod strata;
 pub mod theorem;
 
-pub use classify::{Class, Classification, Exclusion, ExclusionKind, classify};
+pub use classify::{Class, Classification, Construct, Exclusion, ExclusionKind, classify};
 pub use dependency::{Dependencies, Dependency, Sign};
 pub use order::{Meeting, MeetingKind, PointOfOrder};
 pub use polarity::{Polarity, PolarityFlags};

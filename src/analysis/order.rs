@@ -14,10 +14,14 @@
 //! of the program.
 
 use crate::channels::{FeedingRules, channels, join_with_and};
+use crate::classify::{persistence_rule, quantifiers};
 use crate::dependency::{Dependencies, Sign};
+use crate::idempotence::can_be_kept;
 use crate::persistence;
-use dedalus::program::{Program, RelationId, Rule, RuleId, RuleKind, Term};
+use dedalus::program::{HelperKind, Program, RelationId, Rule, RuleId, RuleKind, Term};
 use dedalus::source::Span;
+use itertools::Itertools;
+use std::collections::BTreeMap;
 
 /// A literal that negates or aggregates a relation which depends on messages.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -63,8 +67,8 @@ pub struct Meeting {
     pub remembered: bool,
     /// The reason why the order matters, as one sentence without a full stop.
     pub message: String,
-    /// A change that makes the order irrelevant.
-    pub guard: String,
+    /// A change that makes the order irrelevant, unless it could break the program.
+    pub guard: Option<String>,
 }
 
 /// Returns all points of order, sorted by rule. Positive literals come before negated ones. The
@@ -80,26 +84,71 @@ pub fn points_of_order(program: &Program, dependencies: &Dependencies) -> Vec<Po
         }
 
         let channels = channels[relation].clone();
-        let name = program.source_name(relation);
-        let what = match dependency.sign {
-            _ if program.collects_elements(relation) => "this comprehension".to_string(),
-            _ if program.table_written_by(relation).is_some() => {
-                format!("updating the table `{name}`")
-            }
-            Sign::Negated => format!("this negation of `{name}`"),
-            Sign::Exact => format!("this read of `{name}`"),
-            Sign::Positive | Sign::Aggregated => format!("this aggregate over `{name}`"),
-        };
         points.push(PointOfOrder {
             rule: dependency.rule,
             span: dependency.span,
             relation,
             sign: dependency.sign,
-            message: format!("{what} depends on the arrival order of {}", channels.names(program)),
+            message: describe_point(program, relation, dependency.sign, &channels),
             channels,
         });
     }
     points
+}
+
+fn describe_point(
+    program: &Program,
+    read: RelationId,
+    sign: Sign,
+    channels: &FeedingRules,
+) -> String {
+    let name = program.source_name(read);
+    let what = match (program.helper_kind(read), sign) {
+        (Some(HelperKind::Comprehension), _) => "this comprehension".to_string(),
+        (Some(HelperKind::Forall), _) => "this `forall`".to_string(),
+        (Some(HelperKind::Table), _) => format!("updating the table `{name}`"),
+        (Some(HelperKind::Once), _) => format!("how often `{name}` is sent"),
+        (Some(HelperKind::Property), _) => format!("this declaration about `{name}`"),
+        (_, Sign::Negated) => format!("this negation of `{name}`"),
+        (_, Sign::Exact) => format!("this read of `{name}`"),
+        (_, Sign::Positive | Sign::Aggregated) => format!("this aggregate over `{name}`"),
+    };
+    format!("{what} depends on the arrival order of {}", channels.names(program))
+}
+
+/// Merges the points of order that stand for a single place in the source, such as a table.
+pub fn written_points(program: &Program, points: &[PointOfOrder]) -> Vec<PointOfOrder> {
+    let quantifiers = quantifiers(program);
+    let mut written: Vec<PointOfOrder> = Vec::new();
+    let mut indices = BTreeMap::new();
+    for point in points {
+        if quantifiers.contains(&program.rules[point.rule].head.relation) {
+            continue;
+        }
+        let place = (point.span, program.source_relation(point.relation));
+        let index = *indices.entry(place).or_insert(written.len());
+        if let Some(first) = written.get_mut(index) {
+            first.channels.join(&point.channels);
+            first.message = describe_point(program, first.relation, first.sign, &first.channels);
+        } else {
+            written.push(point.clone());
+        }
+    }
+    written
+}
+
+/// Returns the meetings in the rules that the author wrote, once each.
+pub fn written_meetings<'m>(program: &Program, meetings: &'m [Meeting]) -> Vec<&'m Meeting> {
+    let is_generated = |id: RuleId| {
+        let rule = &program.rules[id];
+        let head_kind = program.helper_kind(rule.head.relation);
+        program.maintains_table(id)
+            || program.is_comprehension_value(rule.head.relation)
+            || matches!(head_kind, Some(HelperKind::Forall | HelperKind::Property))
+            || rule.reads().any(|read| program.helper_kind(read) == Some(HelperKind::Once))
+    };
+    let written = meetings.iter().filter(|meeting| !is_generated(meeting.rule));
+    written.unique_by(|&meeting| (&meeting.literals, &meeting.message)).collect()
 }
 
 /// Returns for each relation whether it depends on messages. Indexed by [`RelationId`].
@@ -128,6 +177,7 @@ struct MeetingFinder<'a> {
     /// later step.
     stateful: Vec<bool>,
     persisted: Vec<bool>,
+    can_be_kept: Vec<bool>,
     asynchronous: Vec<bool>,
     /// The async rules that feed it without a persisted relation in between.
     transient_feeds: Vec<FeedingRules>,
@@ -160,6 +210,7 @@ impl<'a> MeetingFinder<'a> {
             program,
             stateful: dependencies.depending_on(mutable_state),
             persisted,
+            can_be_kept: can_be_kept(program, dependencies),
             asynchronous: asynchronous(program, dependencies),
             transient_feeds,
             all_feeds: channels(program, dependencies, |_| true),
@@ -234,7 +285,7 @@ impl<'a> MeetingFinder<'a> {
             channels,
             remembered,
             message,
-            guard: self.remedy(transient, growing),
+            guard: self.remedy(transient),
         }
     }
 
@@ -263,28 +314,22 @@ impl<'a> MeetingFinder<'a> {
         }
     }
 
-    /// Returns the changes after which all joined relations only grow.
-    fn remedy(&self, transient: &[Literal], growing: &[Literal]) -> String {
-        let program = self.program;
-        let unkept: Vec<String> = distinct(transient)
-            .filter(|&relation| !program.is_table(relation))
-            .map(|relation| format!("`{};`", crate::classify::persistence_rule(program, relation)))
+    /// Returns the change after which all joined relations only grow, if that is harmless.
+    fn remedy(&self, transient: &[Literal]) -> Option<String> {
+        if !transient.iter().all(|literal| self.can_be_kept[literal.relation]) {
+            return None;
+        }
+        let rules = distinct(transient)
+            .map(|relation| format!("`{};`", persistence_rule(self.program, relation)))
             .take(FeedingRules::SHOWN)
-            .collect();
-
-        let mut changes = Vec::new();
-        if transient.iter().chain(growing).any(|literal| program.is_table(literal.relation)) {
-            changes.push("`keep` every version instead of updating a table".to_string());
-        }
-        if !unkept.is_empty() {
-            changes.push(format!("persist the joined relations: {}", unkept.join(" and ")));
-        }
-        changes.join(", and ")
+            .join(" and ");
+        Some(format!("persist the joined relations: {rules}"))
     }
 
     fn names(&self, literals: &[Literal]) -> String {
         let names: Vec<String> = distinct(literals)
-            .map(|relation| format!("`{}`", self.program.relation(relation).name))
+            .map(|relation| self.program.describe_relation(relation))
+            .unique()
             .collect();
         join_with_and(&names)
     }

@@ -41,6 +41,7 @@
 
 use crate::Analysis;
 use crate::dependency::{CycleFinder, Dependencies};
+use crate::idempotence::can_be_kept;
 use crate::infinite::CounterExtent;
 use crate::persistence::guarded;
 use crate::ranges::Ranges;
@@ -66,6 +67,8 @@ pub enum Instability {
         relation: RelationId,
         /// The async rules that send it forever, in order.
         rules: Vec<RuleId>,
+        /// Whether its handlers are [idempotent](crate::idempotence).
+        can_be_kept: bool,
     },
 }
 
@@ -109,8 +112,12 @@ pub fn instabilities(
         }
     }
 
-    let resent =
-        resent.into_iter().map(|(relation, rules)| Instability::Resent { relation, rules });
+    let can_be_kept = can_be_kept(program, dependencies);
+    let resent = resent.into_iter().map(|(relation, rules)| Instability::Resent {
+        relation,
+        rules,
+        can_be_kept: can_be_kept[relation],
+    });
     cycles.into_values().chain(resent).collect()
 }
 
@@ -244,11 +251,15 @@ pub fn unintended(program: &Program, analysis: &Analysis) -> Vec<Instability> {
                     unintended.push(instability.clone());
                 }
             }
-            Instability::Resent { relation, rules } => {
+            Instability::Resent { relation, rules, can_be_kept } => {
                 let mut rules = rules.clone();
                 rules.retain(|&rule| unprompted.is_recurrent_rule(rule));
                 if !rules.is_empty() {
-                    unintended.push(Instability::Resent { relation: *relation, rules });
+                    unintended.push(Instability::Resent {
+                        relation: *relation,
+                        rules,
+                        can_be_kept: *can_be_kept,
+                    });
                 }
             }
         }
@@ -280,8 +291,8 @@ pub fn warning(program: &Program, instability: &Instability) -> Diagnostic {
                  to a bound",
             )
         }
-        Instability::Resent { relation, rules } => {
-            let name = &program.relation(*relation).name;
+        Instability::Resent { relation, rules, can_be_kept } => {
+            let name = program.source_name(*relation);
             let message = format!(
                 "`{name}` may be sent repeatedly, and holds only in the steps in which a copy \
                  arrives"
@@ -291,10 +302,13 @@ pub fn warning(program: &Program, instability: &Instability) -> Diagnostic {
             for &other in rules[1..].iter().take(MAX_FURTHER_RULES) {
                 warning = warning.with_label(span(other), "and here");
             }
-            let rule = crate::classify::persistence_rule(program, *relation);
-            warning
-                .help(format!("if `{name}` should stay true once it has arrived, write `{rule};`"))
-                .help("if each copy is an event that counts on its own, nothing is missing")
+            if *can_be_kept {
+                let rule = crate::classify::persistence_rule(program, *relation);
+                let help =
+                    format!("if `{name}` should stay true once it has arrived, write `{rule};`");
+                warning = warning.help(help);
+            }
+            warning.help("if each copy is an event that counts on its own, nothing is missing")
         }
     }
 }

@@ -3,22 +3,23 @@
 
 use crate::dependency::{Dependencies, Sign};
 use dedalus::program::{Program, RelationId};
+use std::collections::BTreeMap;
 
 /// Returns the relations of each stratum of the operational deductive rules, the lowest first.
-/// Observer relations are omitted.
+/// Generated relations and those of observers are omitted.
 pub fn by_stratum(program: &Program) -> Vec<Vec<RelationId>> {
-    let mut strata: Vec<Vec<RelationId>> = Vec::new();
-    for (id, relation) in RelationId::enumerate(&program.relations) {
-        if relation.observer || program.is_hidden(id) {
-            continue;
+    group(program, &program.strata)
+}
+
+/// Like [`by_stratum`], for any strata. `stratum_of` is indexed by relation.
+pub fn group(program: &Program, stratum_of: &[usize]) -> Vec<Vec<RelationId>> {
+    let mut strata: BTreeMap<usize, Vec<RelationId>> = BTreeMap::new();
+    for (id, &stratum) in RelationId::enumerate(stratum_of) {
+        if !program.relation(id).observer && !program.is_helper(id) {
+            strata.entry(stratum).or_default().push(id);
         }
-        let stratum = program.strata.get(id.index()).copied().unwrap_or(0);
-        if strata.len() <= stratum {
-            strata.resize(stratum + 1, Vec::new());
-        }
-        strata[stratum].push(id);
     }
-    strata
+    strata.into_values().collect()
 }
 
 /// Computes the stratum of each relation if inductive and async rules count, too. It is the maximum

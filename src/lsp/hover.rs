@@ -11,7 +11,7 @@ use dedalus::source::SourceMap;
 use std::collections::BTreeMap;
 use std::ops::Range;
 use watershed::json::PolarityObject;
-use watershed::view::classification::changes;
+use watershed::view::classification::{changes, with_remedy};
 
 /// The maximum number of reasons to show why a program is not in a smaller class, which is a more
 /// restricted sublanguage such as Dedalus+.
@@ -106,8 +106,8 @@ pub fn relations(
     let mut reasons = vec![Vec::new(); program.relations.len()];
     for reason in &analysis.classification.reasons {
         let (line, _) = sources.line_column(reason.span);
-        reasons[reason.relation]
-            .push(format!("line {line}: {}. To change this: {}.", reason.message, reason.remedy));
+        let text = with_remedy(&reason.message, reason.remedy.as_deref());
+        reasons[program.source_relation(reason.relation)].push(format!("line {line}: {text}"));
     }
 
     let mut descriptions = BTreeMap::new();

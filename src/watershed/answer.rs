@@ -1,6 +1,7 @@
 //! The answers of the library. They own their data, and spell facts as the program does, such as
 //! `value(#reg, red)`.
 
+pub mod classification;
 pub mod comparison;
 pub mod tolerance;
 

@@ -94,6 +94,8 @@ pub mod tolerance;
 pub mod view;
 
 pub use crate::json::Statistics;
+pub use analysis::Class;
+pub use answer::classification::{ClassObstacle, Classification};
 pub use answer::comparison::{Comparison, Difference};
 pub use answer::tolerance::{FaultResult, FaultTolerance};
 pub use answer::{Answer, Divergence, PropertyResult, Replay, Run, Warning};

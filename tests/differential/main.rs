@@ -11,6 +11,7 @@
 
 mod answer_sets;
 mod benchmark_families;
+mod confluent_outputs;
 mod conform;
 mod consistency_models;
 mod coordination;

@@ -18,6 +18,8 @@
 //! S twice. It derives everything that arrives together with the key.
 
 use super::thresholds::{condition_mentions, mentions};
+use crate::dependency::Dependencies;
+use crate::idempotence::can_be_kept;
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::function::Function;
 use dedalus::lattice::Lattice;
@@ -44,6 +46,7 @@ pub fn warnings(program: &Program) -> Vec<Diagnostic> {
     }
 
     let is_transient = transient_relations(program);
+    let can_be_kept = can_be_kept(program, &Dependencies::of(program));
     let mut warnings = Vec::new();
     for rule in program.visible_rules() {
         for (index, atom) in rule.positive.iter().enumerate() {
@@ -53,13 +56,18 @@ pub fn warnings(program: &Program) -> Vec<Diagnostic> {
             {
                 continue;
             }
-            let name = &program.relation(atom.relation).name;
+            let name = program.source_name(atom.relation);
             let message = format!(
                 "`{name}` is not kept, so this depends on which messages arrive in the same step"
             );
             let label = "has only the values of this step";
             let warning = Diagnostic::at(codes::FORGOTTEN_VALUE, atom.span, message, label);
-            warnings.push(warning.help(format!("keep the value: `keep {name};`")));
+            let help = if can_be_kept[atom.relation] {
+                format!("keep the value: `keep {name};`")
+            } else {
+                "merge the values into a relation that is kept, and read that".to_string()
+            };
+            warnings.push(warning.help(help));
         }
     }
     warnings

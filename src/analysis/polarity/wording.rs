@@ -17,6 +17,9 @@ impl SettlingObstacle {
             {
                 format!("the environment decides when `{name}` happens")
             }
+            ObstacleCause::Unkept if !program.is_message(self.relation) => {
+                format!("the timer `{name}` may fire again and again")
+            }
             ObstacleCause::Unkept => {
                 format!("`{name}` may be sent forever and is not kept, so it comes and goes")
             }

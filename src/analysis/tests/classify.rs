@@ -9,7 +9,7 @@ fn classified(text: &str) -> (Class, Vec<(Class, ExclusionKind, String)>) {
     let checked = checked(text);
     let found = analyze(&checked.program).classification;
     let row = |reason: &analysis::Exclusion| {
-        assert!(!reason.message.is_empty() && !reason.remedy.is_empty());
+        assert!(!reason.message.is_empty());
         (reason.keeps_out_of, reason.kind, checked.text(reason.span).to_string())
     };
     (found.class, found.reasons.iter().map(row).collect())
@@ -150,7 +150,7 @@ fn first_column_locations_guard_too() {
     assert_eq!(class(&format!("{base} p(N, N)@next :- p(N, N);")), Class::Dedalus);
     let checked = checked(base);
     let found = analyze(&checked.program).classification;
-    assert_eq!(found.reasons[0].remedy, "add `p(N, X1)@next :- p(N, X1);`");
+    assert_eq!(found.reasons[0].remedy.as_deref(), Some("add `p(N, X1)@next :- p(N, X1);`"));
 }
 
 #[test]

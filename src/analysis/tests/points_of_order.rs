@@ -27,7 +27,7 @@ fn meetings(text: &str) -> Vec<(MeetingKind, Vec<String>, bool)> {
         assert!(
             !meeting.channels.is_empty()
                 && !meeting.message.is_empty()
-                && meeting.guard.contains("@next")
+                && meeting.guard.as_ref().is_none_or(|guard| guard.contains("@next"))
         );
     }
     let texts = |spans: &[dedalus::source::Span]| {

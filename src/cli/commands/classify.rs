@@ -4,12 +4,15 @@
 use crate::commands::Exit;
 use crate::session::Session;
 use crate::session::answer::CommandAnswer;
-use crate::session::format::GraphOptions;
+use crate::session::console::Verbosity;
+use crate::session::format::Format;
 use crate::session::limits::ResourceOptions;
 use crate::session::options::ProgramOptions;
 use analysis::dot::to_dot;
+use dedalus::source::SourceMap;
 use report::document::Document;
 use serde::Serialize;
+use std::path::PathBuf;
 use verify::read::Model;
 use watershed::Error;
 use watershed::json::{ClassificationObject, DiagnosticObject, Statistics};
@@ -20,8 +23,13 @@ use watershed::view::classification;
 pub struct ClassifyArguments {
     #[command(flatten)]
     program: ProgramOptions,
-    #[command(flatten)]
-    format: GraphOptions,
+    /// Output format
+    #[arg(long, default_value = "text")]
+    #[arg(value_parser = Format::parser([Format::Html, Format::Graph]))]
+    format: Format,
+    /// Write the answer to this file, such as `page.html`
+    #[arg(short, long, value_name = "FILE")]
+    output_file: Option<PathBuf>,
     #[command(flatten)]
     resources: ResourceOptions,
 }
@@ -33,13 +41,25 @@ pub fn run(arguments: &ClassifyArguments, session: &mut Session) -> Result<Exit,
     // The class does not depend on the values of unknown inputs.
     let subject = session.checker(&arguments.program).load()?;
     let model = session.accept(subject)?.model;
-    session.report(&model.sources, &model.analysis.warnings(&model.program));
-    Ok(session.print_answer(&ClassifyAnswer { files: arguments.program.names(), model }))
+
+    // These warnings can fill several screens, so the summary only counts them.
+    let is_summary = arguments.format == Format::Text && session.verbosity == Verbosity::Normal;
+    let mut warnings = model.analysis.warnings(&model.program);
+    warnings.retain(|warning| !is_summary || session.request.denies(warning.code));
+    session.report(&model.sources, &warnings);
+
+    let is_verbose = session.verbosity == Verbosity::Verbose;
+    Ok(session.print_answer(&ClassifyAnswer {
+        files: arguments.program.names(),
+        model,
+        is_verbose,
+    }))
 }
 
 struct ClassifyAnswer {
     files: Vec<String>,
     model: Model,
+    is_verbose: bool,
 }
 
 impl CommandAnswer for ClassifyAnswer {
@@ -48,7 +68,7 @@ impl CommandAnswer for ClassifyAnswer {
     }
 
     fn document(&self, _: &Statistics) -> Document<'_> {
-        classification::document(&self.model.program, &self.model.sources, &self.model.analysis)
+        classification::document(&self.model, self.is_verbose)
     }
 
     fn object(&self, diagnostics: Vec<DiagnosticObject>, statistics: Statistics) -> impl Serialize {
@@ -61,6 +81,10 @@ impl CommandAnswer for ClassifyAnswer {
             diagnostics,
             statistics,
         )
+    }
+
+    fn sources(&self) -> Option<&SourceMap> {
+        Some(&self.model.sources)
     }
 
     fn graph(&self) -> Option<String> {

@@ -4,7 +4,8 @@ use crate::json::polarity::{PolarityObject, polarity};
 use crate::json::{DiagnosticObject, SpanObject, Statistics, TheoremObject, nodes, outputs};
 use crate::keywords::{ClassName, ClassReason, EdbKind, LiteralSign, MeetingCause};
 use analysis::channels::FeedingRules;
-use analysis::{Analysis, strata};
+use analysis::outputs::confluent_outputs;
+use analysis::{Analysis, order, strata};
 use dedalus::program::{Program, RelationId, RelationKind, RuleKind};
 use dedalus::source::SourceMap;
 use schemars::JsonSchema;
@@ -23,6 +24,9 @@ pub struct ClassificationObject {
     pub nodes: Vec<String>,
     /// The output relations.
     pub outputs: Vec<String>,
+    /// The outputs that are confluent by their form alone: on any network, all fair runs with the
+    /// same inputs and without faults agree on them.
+    pub confluent_outputs: Vec<String>,
     /// Warnings.
     pub diagnostics: Vec<DiagnosticObject>,
     /// The costs of the command.
@@ -107,8 +111,8 @@ pub struct ReasonObject {
     pub relation: String,
     /// An explanation, which is one sentence.
     pub message: String,
-    /// A change that would remove the reason.
-    pub remedy: String,
+    /// A change that would remove the reason. `null` if none is known to be harmless.
+    pub remedy: Option<String>,
     /// The place in the source.
     #[serde(flatten)]
     pub place: SpanObject,
@@ -150,9 +154,10 @@ pub struct MeetingObject {
     pub remembered: bool,
     /// An explanation, which is one sentence.
     pub message: String,
-    /// A change that would make the rule independent of the message order.
+    /// A change that would make the rule independent of the message order. `null` if none is known
+    /// to be harmless.
     #[serde(rename = "guard")]
-    pub remedy: String,
+    pub remedy: Option<String>,
     /// The places of the literals that must hold together.
     pub literals: Vec<SpanObject>,
     /// The async rules that send these messages, at most eight.
@@ -171,7 +176,7 @@ impl ClassificationObject {
     ) -> Self {
         let class = analysis.classification.class.into();
         let strata_of_all_rules = strata::of_all_rules(&analysis.dependencies)
-            .map(|stratum_of| stratum_names(program, &group_by_stratum(program, &stratum_of)));
+            .map(|stratum_of| stratum_names(program, &strata::group(program, &stratum_of)));
 
         ClassificationObject {
             program: files,
@@ -179,6 +184,7 @@ impl ClassificationObject {
             verdict: class,
             nodes: nodes(program),
             outputs: outputs(program),
+            confluent_outputs: names(program, &confluent_outputs(program, analysis)),
             diagnostics,
             statistics,
             reasons: reasons(program, sources, analysis),
@@ -213,25 +219,12 @@ pub fn edb(program: &Program) -> Vec<EdbObject> {
         .collect()
 }
 
-/// Returns the relations of each stratum, without hidden ones and those of observers. `stratum_of`
-/// is indexed by relation.
-fn group_by_stratum(program: &Program, stratum_of: &[usize]) -> Vec<Vec<RelationId>> {
-    let mut strata = Vec::new();
-    for (id, &stratum) in RelationId::enumerate(stratum_of) {
-        if program.relation(id).observer || program.is_hidden(id) {
-            continue;
-        }
-        if strata.len() <= stratum {
-            strata.resize(stratum + 1, Vec::new());
-        }
-        strata[stratum].push(id);
-    }
-    strata
+fn stratum_names(program: &Program, strata: &[Vec<RelationId>]) -> Vec<Vec<String>> {
+    strata.iter().map(|stratum| names(program, stratum)).collect()
 }
 
-fn stratum_names(program: &Program, strata: &[Vec<RelationId>]) -> Vec<Vec<String>> {
-    let name = |&relation: &RelationId| program.relation(relation).name.clone();
-    strata.iter().map(|stratum| stratum.iter().map(name).collect()).collect()
+fn names(program: &Program, relations: &[RelationId]) -> Vec<String> {
+    relations.iter().map(|&id| program.relation(id).name.clone()).collect()
 }
 
 /// Returns the reasons why a program is not in a smaller class.
@@ -247,7 +240,7 @@ pub(super) fn reasons(
         .map(|reason| ReasonObject {
             keeps_out_of: reason.keeps_out_of.into(),
             kind: reason.kind.into(),
-            relation: program.relation(reason.relation).name.clone(),
+            relation: program.source_name(reason.relation).to_string(),
             message: reason.message.clone(),
             remedy: reason.remedy.clone(),
             place: SpanObject::new(sources, reason.span),
@@ -257,11 +250,10 @@ pub(super) fn reasons(
 
 /// Returns the points of order of a program.
 pub fn points(program: &Program, sources: &SourceMap, analysis: &Analysis) -> Vec<PointObject> {
-    analysis
-        .points_of_order
+    order::written_points(program, &analysis.points_of_order)
         .iter()
         .map(|point| PointObject {
-            relation: program.relation(point.relation).name.clone(),
+            relation: program.source_name(point.relation).to_string(),
             sign: point.sign.into(),
             message: point.message.clone(),
             place: SpanObject::new(sources, point.span),
@@ -271,8 +263,7 @@ pub fn points(program: &Program, sources: &SourceMap, analysis: &Analysis) -> Ve
 }
 
 fn meetings(program: &Program, sources: &SourceMap, analysis: &Analysis) -> Vec<MeetingObject> {
-    analysis
-        .meetings
+    order::written_meetings(program, &analysis.meetings)
         .iter()
         .map(|meeting| MeetingObject {
             kind: meeting.kind.into(),
@@ -297,7 +288,7 @@ pub fn channels(
         .map(|rule| {
             let head = &program.rules[*rule].head;
             ChannelObject {
-                relation: program.relation(head.relation).name.clone(),
+                relation: program.source_name(head.relation).to_string(),
                 place: SpanObject::new(sources, head.span),
             }
         })

@@ -50,7 +50,7 @@ pub fn polarity(
     analysis: &Analysis,
 ) -> Vec<PolarityObject> {
     let ids =
-        (0..program.relations.len() as u32).map(RelationId).filter(|&id| !program.is_hidden(id));
+        (0..program.relations.len() as u32).map(RelationId).filter(|&id| !program.is_helper(id));
     ids.filter_map(|id| PolarityObject::new(program, sources, analysis, id)).collect()
 }
 
@@ -77,7 +77,7 @@ impl PolarityObject {
         let place = |span| SpanObject::new(sources, span);
         let spoiler = spoiler.map(|spoiler| SpoilerObject {
             cause: spoiler.cause.into(),
-            relation: program.relation(spoiler.relation).name.clone(),
+            relation: program.source_name(spoiler.relation).to_string(),
             message: spoiler.message(program),
             place: place(program.rules[spoiler.rule].head.span),
             literals: spoiler.literals.iter().copied().map(place).collect(),

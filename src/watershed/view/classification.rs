@@ -4,47 +4,177 @@
 
 use crate::json::polarity;
 use crate::keywords::OutputStanding;
-use analysis::{Analysis, Class, strata};
+use analysis::outputs::confluent_outputs;
+use analysis::{Analysis, Class, Construct, Exclusion, Theorem, order, strata};
 use dedalus::program::{Program, RelationKind};
-use dedalus::source::SourceMap;
+use dedalus::source::{FileId, SourceMap, Span};
 use itertools::Itertools;
 use report::document::{Block, Document, DocumentPart, Headline, LabeledRow, PartVisibility, Text};
 use report::style::Tone;
-use report::words::{counted, listed};
-use std::collections::BTreeSet;
-use verify::read::LOCATION_MARKER;
+use report::words::{conjoined, counted, listed};
+use std::collections::{BTreeMap, BTreeSet};
+use verify::read::{LOCATION_MARKER, Model};
 
-/// Returns the answer of `classify`.
-pub fn document<'a>(
-    program: &'a Program,
-    sources: &'a SourceMap,
-    analysis: &'a Analysis,
-) -> Document<'a> {
-    let mut rows = Vec::new();
-    if let Some(theorem) = analysis.theorem {
-        rows.push(LabeledRow::new(
-            "confluent",
-            format!(
-                "for any number of nodes and any input ({}): {}",
-                theorem.source, theorem.argument
-            ),
-        ));
-    }
-    rows.push(LabeledRow::new("inputs", inputs(program)));
-    for (stratum, relations) in strata::by_stratum(program).iter().enumerate() {
-        let names: Vec<String> =
-            relations.iter().map(|&id| program.relation(id).name.clone()).collect();
-        rows.push(LabeledRow::new(format!("stratum {stratum}"), listed(&names, usize::MAX)));
+/// The summary names at most this many relations in each row.
+const MAX_NAMES: usize = 3;
+
+/// The summary names at most this many outputs in each row.
+const MAX_OUTPUTS: usize = 5;
+
+/// Returns the answer of `classify`. Unless it is verbose, it fits on a screen.
+pub fn document(model: &Model, is_verbose: bool) -> Document<'_> {
+    let Model { sources, program, analysis } = model;
+    let mut rows = guarantee_rows(program, analysis);
+    if !is_verbose {
+        rows.extend(warnings_row(program, analysis));
     }
 
-    let mut parts = vec![DocumentPart::new("relations", vec![Block::Rows(rows)])];
-    parts.extend(details(program, sources, analysis, PartVisibility::Always));
-    parts.push(polarities(program, sources, analysis));
-    if analysis.always_stabilizes() {
-        let sentence = "Every node stabilizes in every fair run: its facts stop changing.";
-        parts.push(DocumentPart::new("stability", vec![Block::Text(sentence.into())]));
+    let mut parts = vec![super::rows("answer", rows)];
+    if is_verbose {
+        parts.push(super::rows("relations", relation_rows(program)));
+        parts.extend(details(program, sources, analysis, PartVisibility::Always));
+        parts.push(polarities(program, sources, analysis));
+    } else if !analysis.classification.reasons.is_empty() {
+        let summary = super::rows("class", construct_rows(model));
+        parts.push(summary.heading("What keeps the program out of a smaller class"));
+        let hint = "`-v` lists every place, and the rules in which message order can matter.";
+        parts.push(DocumentPart::new("class", vec![Block::Text(hint.into())]));
     }
+
+    let points = analysis.points_of_order.iter().map(|point| point.span).collect();
+    let listing = DocumentPart::new("program", vec![Block::Program(sources, points)]);
+    parts.push(listing.with_visibility(PartVisibility::OnPage));
     Document { headline: headline(analysis.classification.class), parts, ..Document::default() }
+}
+
+/// Returns what the form of the rules guarantees.
+fn guarantee_rows(program: &Program, analysis: &Analysis) -> Vec<LabeledRow> {
+    let mut rows = match analysis.theorem {
+        Some(Theorem { source, argument, .. }) => {
+            let text = format!("for any number of nodes and any input ({source}): {argument}");
+            vec![LabeledRow::new("confluent", text)]
+        }
+        None => output_rows(program, analysis),
+    };
+    if analysis.always_stabilizes() {
+        rows.push(LabeledRow::new("stabilizes", "in every fair run, the facts stop changing"));
+    }
+    rows
+}
+
+/// Counts the warnings of the analysis, which would not fit into the summary.
+fn warnings_row(program: &Program, analysis: &Analysis) -> Option<LabeledRow> {
+    let warnings = analysis.warnings(program);
+    if warnings.is_empty() {
+        return None;
+    }
+    let count = warnings.len();
+    let codes = warnings.iter().map(|warning| warning.code.0).sorted().dedup().join(", ");
+    let text = format!("{count} about how facts change over time, shown by `-v` ({codes})");
+    Some(LabeledRow::new("warnings", text))
+}
+
+/// Says which outputs are confluent by their form, for a program that no theorem covers as a whole.
+fn output_rows(program: &Program, analysis: &Analysis) -> Vec<LabeledRow> {
+    let guaranteed = BTreeSet::from_iter(confluent_outputs(program, analysis));
+    let mut confluent = Vec::new();
+    let mut open = Vec::new();
+    for &output in &program.outputs {
+        // Without a declaration, every relation is an output, but only state is of interest.
+        let is_state = !program.is_event(output) && !analysis.polarity.flags(output).is_constant();
+        if program.outputs_declared || is_state {
+            let names = if guaranteed.contains(&output) { &mut confluent } else { &mut open };
+            names.push(format!("`{}`", program.relation(output).name));
+        }
+    }
+
+    let mut rows = Vec::new();
+    if !confluent.is_empty() {
+        let names = conjoined(&confluent, MAX_OUTPUTS);
+        let text = format!("{names}, on any network, for the same inputs and without faults");
+        rows.push(LabeledRow::new("confluent", text));
+    }
+    if !open.is_empty() {
+        let text = format!("{} may depend on timing", conjoined(&open, MAX_OUTPUTS));
+        rows.push(LabeledRow::new("unknown", text));
+    }
+    rows
+}
+
+/// Returns a row for each construct that keeps the program out of the next smaller class, with the
+/// first place of each relation.
+fn construct_rows(model: &Model) -> Vec<LabeledRow> {
+    let Model { sources, program, analysis } = model;
+    let class = analysis.classification.class;
+    let smaller = if class == Class::Dedalus { Class::DedalusS } else { Class::DedalusPlus };
+    // Even a table that is stratified is a likely place for a race.
+    let is_shown = |reason: &&Exclusion| {
+        reason.keeps_out_of == smaller || reason.construct == Construct::Table
+    };
+    let reasons = analysis.classification.reasons.iter().filter(is_shown);
+
+    let mut by_construct: BTreeMap<Construct, Vec<&Exclusion>> = BTreeMap::new();
+    for reason in reasons.unique_by(|reason| program.source_relation(reason.relation)) {
+        by_construct.entry(reason.construct).or_default().push(reason);
+    }
+
+    let mut rows = Vec::new();
+    for (construct, reasons) in by_construct {
+        let mut text = Text::default();
+        for (index, reason) in reasons.iter().take(MAX_NAMES).enumerate() {
+            let separator = if index == 0 { "" } else { ", " };
+            let name = program.describe_relation(reason.relation);
+            text =
+                text.and(format!("{separator}{name} (")).and(line(sources, reason.span)).and(")");
+        }
+        if reasons.len() > MAX_NAMES {
+            text = text.and(format!(" and {} more", reasons.len() - MAX_NAMES));
+        }
+        let (label, problem) = describe_construct(construct, class);
+        rows.push(LabeledRow::new(label, text.and(": ").and(problem)));
+    }
+    rows
+}
+
+/// Returns the label of a construct's row, and what is the matter with the relations in it.
+fn describe_construct(construct: Construct, class: Class) -> (&'static str, &'static str) {
+    let nonmonotonic = if class == Class::Dedalus { "on a cycle" } else { "not monotonic" };
+    match construct {
+        Construct::Table => ("tables", "mutable"),
+        Construct::Input => ("inputs", "can come at any time"),
+        Construct::Timer => ("timers", "can fire at any time"),
+        Construct::Event => ("facts", "given for a single step"),
+        Construct::Message => ("messages", "visible only on arrival"),
+        Construct::Lattice => ("lattices", "not in plain Dedalus"),
+        Construct::Negation => ("negation", nonmonotonic),
+        Construct::Aggregate => ("aggregates", nonmonotonic),
+    }
+}
+
+/// Returns a link to a line, which names its file unless that is the first one.
+fn line(sources: &SourceMap, span: Span) -> Text {
+    if span.file != FileId(0) {
+        return Text::place(sources, span);
+    }
+    let (line, _) = sources.line_column(span);
+    Text::linked(format!("line {line}"), sources, span)
+}
+
+fn relation_rows(program: &Program) -> Vec<LabeledRow> {
+    let mut rows = vec![LabeledRow::new("inputs", inputs(program))];
+    for (stratum, relations) in strata::by_stratum(program).iter().enumerate() {
+        let names = relations.iter().map(|&id| &program.relation(id).name).join(", ");
+        rows.push(LabeledRow::new(format!("stratum {stratum}"), names));
+    }
+    rows
+}
+
+/// Returns a sentence about a problem, and another one about its remedy if there is one.
+pub fn with_remedy(problem: &str, remedy: Option<&str>) -> String {
+    match remedy {
+        Some(remedy) => format!("{problem}. To avoid this, {remedy}."),
+        None => format!("{problem}."),
+    }
 }
 
 /// Returns the first line of the answer of `classify`.
@@ -55,8 +185,8 @@ pub fn headline(class: Class) -> Headline {
              or aggregated"
         }
         Class::DedalusS => {
-            "there are no input events, every message is persisted, and negation and aggregation \
-             are stratified"
+            "every message is persisted and negation is stratified, so coordination can make it \
+             confluent"
         }
         Class::Dedalus => {
             "the program needs the full language, so its class does not guarantee confluence"
@@ -113,23 +243,21 @@ pub fn details<'a>(
         let mut reasons = Vec::new();
         for reason in &analysis.classification.reasons {
             if reason.keeps_out_of == class {
-                let text = format!("{}. To avoid this, {}.", reason.message, reason.remedy);
+                let text = with_remedy(&reason.message, reason.remedy.as_deref());
                 reasons.push(located(reason.span).and(text));
             }
         }
         parts.extend(list("class", heading, reasons));
     }
 
-    // A comprehension is written out as two literals, which the user knows as one.
-    let points = analysis.points_of_order.iter().unique_by(|point| (point.span, &point.message));
-    let points = points.map(|point| located(point.span).and(point.message.clone()));
+    let points = order::written_points(program, &analysis.points_of_order).into_iter();
+    let points = points.map(|point| located(point.span).and(point.message));
     parts.extend(list("points of order", "Points of order", points.collect()));
 
-    // The rules that apply writes to a table are generated, and already listed as points of order.
     let mut joins = Vec::new();
-    for join in analysis.meetings.iter().filter(|join| !program.maintains_table(join.rule)) {
+    for join in order::written_meetings(program, &analysis.meetings) {
         let place = join.literals.first().map_or_else(Text::default, |&span| located(span));
-        joins.push(place.and(format!("{}. To avoid this, {}.", join.message, join.guard)));
+        joins.push(place.and(with_remedy(&join.message, join.guard.as_deref())));
     }
     parts.extend(list("points of order", "Joins that depend on message timing", joins));
 
@@ -150,10 +278,8 @@ pub fn polarities<'a>(
     analysis: &Analysis,
 ) -> DocumentPart<'a> {
     let mut rows = Vec::new();
-    let generated: BTreeSet<&String> =
-        program.helpers.iter().map(|&id| &program.relation(id).name).collect();
     for relation in polarity(program, sources, analysis) {
-        if generated.contains(&relation.relation) || relation.relation == LOCATION_MARKER {
+        if relation.relation == LOCATION_MARKER {
             continue;
         }
         let changes = changes(&relation.flags, relation.standing);

@@ -74,6 +74,31 @@ impl Generator {
         text
     }
 
+    /// Returns a program in which inputs and a timer take the place of the given events.
+    pub fn program_with_environment(&mut self) -> String {
+        let mut text = self.program().replace("event put, drop, blink;\n", "");
+        text.push_str("offered(#a, 1, u);\n");
+
+        let guard = if self.chance(25) { self.rest(true) } else { String::new() };
+        let _ = writeln!(text, "may {} put(X, Y) :- offered(X, Y){guard};", self.one(&[1, 1, 2]));
+        text.push_str(self.one(&[
+            "may 1 drop(#a, 1);\n",
+            "may 1 drop(#b, 1);\n",
+            "may 1 drop(X) :- item(X, _);\n",
+            "must drop(X) :- item(X, _), notin gone(X);\n",
+        ]));
+
+        let cause = self.one(&["put(X, _)", "drop(X)", "log(X, _)", "log(X, _), notin done(X)"]);
+        let _ = writeln!(text, "timer blink;\nblink(X)@async :- {cause};");
+        if self.chance(30) {
+            let _ = writeln!(text, "delete blink(X)@next :- {};", self.store());
+        }
+        if self.chance(30) {
+            text.push_str(self.one(&["timely;\n", "serial;\n", "causal;\n", "durable log;\n"]));
+        }
+        text
+    }
+
     /// Returns a program without its events.
     pub fn program(&mut self) -> String {
         let mut text = String::from(

@@ -174,7 +174,7 @@ fn a_search_that_ends_refutes_infinitely_many_states() {
         assert_eq!(cut.json()["diagnostics"][0]["code"], "W0704");
     }
     assert!(
-        with_input(&["classify", "-"], stopped).stderr.contains("W0704"),
+        with_input(&["classify", "-v", "-"], stopped).stderr.contains("W0704"),
         "nothing was searched"
     );
 }

@@ -90,7 +90,8 @@ fn not_in_dedalus_s(reason: &Exclusion) -> Diagnostic {
         "{}, so the program is not in DedalusS and has no stratified model",
         reason.message
     );
-    Diagnostic::at(codes::OUTSIDE_DEDALUS_S, reason.span, message, "").help(reason.remedy.clone())
+    let remedy = reason.remedy.as_deref().unwrap_or("run the program without `--semantics`");
+    Diagnostic::at(codes::OUTSIDE_DEDALUS_S, reason.span, message, "").help(remedy)
 }
 
 struct StratifiedAnswer<'a> {
