@@ -22,7 +22,7 @@ use dedalus::syntax::singletons::singletons;
 use dedalus::syntax::visit::{change, read};
 use itertools::Itertools;
 use names::is_node_fact;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// Formats the text like `watershed fmt`, and without singleton variables.
 pub fn format_rewritten(text: String) -> String {
@@ -112,7 +112,8 @@ pub fn merged_items(program: &Program, trees: &[Ast]) -> Vec<Item> {
     if replaces_network {
         items.push(generated_item(network));
     }
-    if replaces_outputs && !program.outputs.is_empty() {
+    // Declaring outputs would add the goal of confluence to a program that has only properties.
+    if replaces_outputs && program.asks_for_confluence() && !program.outputs.is_empty() {
         items.push(generated_item(outputs));
     }
     if let (Some(first_new), Some(first_kept)) = (items.first_mut(), kept.first_mut()) {
@@ -308,4 +309,24 @@ pub fn wrap_as_comments(text: &str) -> Vec<Comment> {
         .into_iter()
         .map(|line| Comment { text: format!("// {line}"), spacing: Spacing::NewLine, span })
         .collect()
+}
+
+/// Returns the lines of a rewritten program that its sources do not have, counted from 1.
+pub fn new_lines(sources: &SourceMap, text: &str) -> Vec<usize> {
+    let mut unmatched: BTreeMap<&str, usize> = BTreeMap::new();
+    for line in sources.files().flat_map(|(_, file)| file.text.lines()) {
+        *unmatched.entry(line.trim()).or_default() += 1;
+    }
+
+    let mut numbers = Vec::new();
+    for (number, line) in (1..).zip(text.lines().map(str::trim)) {
+        if line.is_empty() {
+            continue;
+        }
+        match unmatched.get_mut(line) {
+            Some(count) if *count > 0 => *count -= 1,
+            _ => numbers.push(number),
+        }
+    }
+    numbers
 }

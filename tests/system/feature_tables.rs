@@ -134,7 +134,7 @@ fn each_command_refuses_exactly_its_gaps() {
         ("coordinate P", "", &[]),
         ("conform P LOG", "", &[]),
         ("faults P", "", &[&unsupported::ROUNDS]),
-        ("reclaim P", "", &[&unsupported::RECLAIM]),
+        ("reclaim P", "", &[]),
         ("equiv P -- P", "", &[]),
         ("flow GRAPH", "", &[&unsupported::FLOW]),
         ("run P --semantics stratified", "", &[&unsupported::STRATIFIED]),

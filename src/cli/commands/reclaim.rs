@@ -4,13 +4,14 @@
 use crate::commands::Exit;
 use crate::session::Session;
 use crate::session::answer::CommandAnswer;
-use crate::session::format::FormatOptions;
+use crate::session::format::Format;
 use crate::session::limits::LimitOptions;
 use crate::session::options::{ProgramOptions, parse_count};
-use dedalus::program::unsupported;
+use dedalus::program::resolve::ResolveOptions;
+use dedalus::source::SourceMap;
 use edelweiss::json::ReclaimObject;
 use edelweiss::keywords::ReclaimVerdict;
-use edelweiss::question::{MessageFaults, ReclaimOptions, reclaim};
+use edelweiss::question::{MessageFaults, ReclaimAnswer, ReclaimOptions, reclaim};
 use edelweiss::view;
 use edelweiss::view::ReclaimCase;
 use report::document::{Document, Headline};
@@ -29,8 +30,9 @@ use watershed::load::LoadedProgram;
 pub struct ReclaimArguments {
     #[command(flatten)]
     program: ProgramOptions,
-    #[command(flatten)]
-    format: FormatOptions,
+    /// Output format
+    #[arg(long, default_value = "text", value_parser = Format::parser([Format::Html]))]
+    format: Format,
     #[command(flatten)]
     limits: LimitOptions,
     /// Maximum number of omissions in the check with faults. An omission loses some of the messages
@@ -41,7 +43,7 @@ pub struct ReclaimArguments {
     /// messages that one node sends another in one step [default: 1]
     #[arg(long, help_heading = None, value_name = "N", allow_hyphen_values = true)]
     duplications: Option<String>,
-    /// Also write the new program to this file
+    /// Also write the new program to this file. With `--format html`, write the web page to it
     #[arg(short, long, help_heading = None, value_name = "FILE")]
     pub output_file: Option<PathBuf>,
 }
@@ -63,20 +65,35 @@ pub fn run(arguments: &ReclaimArguments, session: &mut Session) -> Result<Exit, 
     Error::if_any(errors)?;
     let budget = session.budget(&limits);
 
-    session.unsupported = Some(&unsupported::RECLAIM);
-    let (read, trees) =
-        read_trees(&arguments.program.inputs(), &session.resolve_options(&arguments.program));
+    let reading =
+        ResolveOptions { limits_inputs: true, ..session.resolve_options(&arguments.program) };
+    let (read, trees) = read_trees(&arguments.program.inputs(), &reading);
     let Model { sources, program, analysis } =
         session.accept(LoadedProgram::closed(read)?)?.into_runnable_model()?;
     if let Some(error) = compound_node_error(&program, "the new program declares its network") {
         return Err(error.into());
     }
 
+    let shell_words = arguments.program.shell_words();
+    let on_interim = &mut |answer: &ReclaimAnswer| {
+        let case = ReclaimCase {
+            files: &names,
+            shell_words: &shell_words,
+            sources: &sources,
+            program: &program,
+            answer,
+        };
+        if answer.verdict() == ReclaimVerdict::Inconclusive
+            && let Some(bound) = answer.bound
+        {
+            session.set_partial_fallback(&case, bound);
+        }
+    };
     let options = ReclaimOptions { faults, instance: limits.search_options(), mutation: None };
-    let answer = reclaim(&program, &analysis, &trees, options, &budget, &mut session.progress());
+    let answer =
+        reclaim(&program, &analysis, &trees, options, &budget, &mut session.progress(), on_interim);
     let answer = answer.map_err(|error| Error::failing_rule(&sources, &program, &error))?;
 
-    let shell_words = arguments.program.shell_words();
     let case = ReclaimCase {
         files: &names,
         shell_words: &shell_words,
@@ -84,7 +101,9 @@ pub fn run(arguments: &ReclaimArguments, session: &mut Session) -> Result<Exit, 
         program: &program,
         answer: &answer,
     };
-    if let Some(path) = &arguments.output_file
+    // With `--format html`, the output file gets the web page instead, in `print_answer`.
+    if arguments.format != Format::Html
+        && let Some(path) = &arguments.output_file
         && let Some(text) = answer.text()
     {
         session.write_file(path, &text);
@@ -113,6 +132,10 @@ impl CommandAnswer for ReclaimCase<'_> {
 
     fn headline(&self) -> Headline {
         view::headline(self)
+    }
+
+    fn sources(&self) -> Option<&SourceMap> {
+        Some(self.sources)
     }
 
     fn text(&self, _: &Session) -> Option<String> {

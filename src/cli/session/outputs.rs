@@ -48,8 +48,8 @@ pub fn with_implied_format(
     if !is_supported {
         return None;
     }
-    // `coordinate` writes the changed program to the file, unless it writes a page.
-    if name == "coordinate" && format != "html" {
+    // These commands write the changed program to the file, unless they write a page.
+    if matches!(name, "coordinate" | "reclaim") && format != "html" {
         return None;
     }
 

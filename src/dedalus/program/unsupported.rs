@@ -105,16 +105,6 @@ pub const ROUNDS: Unsupported = Unsupported {
     instead: "write the specification as `finally` properties, for which `faults` needs no rounds",
 };
 
-/// What `reclaim` rejects.
-pub const RECLAIM: Unsupported = Unsupported {
-    subject: "`reclaim`",
-    constructs: &[(
-        WORDS,
-        "its result is checked with `equiv`, which compares outcomes for fixed inputs",
-    )],
-    instead: "reclaim the rules of the store in a file of their own, and include the result",
-};
-
 /// What `flow` rejects if it derives its graph from a program.
 pub const FLOW: Unsupported = Unsupported {
     subject: "`flow`",
@@ -136,4 +126,4 @@ pub const STRATIFIED: Unsupported = Unsupported {
 };
 
 /// The lists of all commands and options that have one. The others support every construct.
-pub const ALL: &[&Unsupported] = &[&ROUNDS, &RECLAIM, &FLOW, &STRATIFIED];
+pub const ALL: &[&Unsupported] = &[&ROUNDS, &FLOW, &STRATIFIED];

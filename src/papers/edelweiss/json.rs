@@ -2,17 +2,15 @@
 
 use crate::clause::TextAtom;
 use crate::keywords::{KeptReason, ReclaimVerdict};
-use crate::question::{ReclaimChecks, ReclaimedProgram};
+use crate::question::{ReclaimChecks, ReclaimedProgram, compared_relations};
 use crate::select::Auxiliary;
 use crate::storage::StorageUse;
 use crate::view::{KeptRelation, ReclaimCase};
-use dedalus::program::{Property, RuleKind};
+use dedalus::program::{Program, Property, RuleKind};
 use schemars::JsonSchema;
 use serde::Serialize;
 use std::collections::BTreeMap;
-use watershed::json::{
-    DiagnosticObject, SpanObject, Statistics, instance_assumptions, nodes, outputs,
-};
+use watershed::json::{DiagnosticObject, SpanObject, Statistics, instance_assumptions, nodes};
 
 /// The answer of `reclaim`.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
@@ -140,6 +138,9 @@ pub struct ReclaimCheckObject {
     pub outputs: &'static str,
     /// The number of ultimate models of the new program.
     pub models: usize,
+    /// If `outputs` is `inconclusive` and a `may` rule has no limit: the programs agree in all runs
+    /// with at most this many inputs of each such relation.
+    pub agrees_up_to: Option<u32>,
     /// `same` if the new program has no other outcomes with the requested faults, or
     /// `inconclusive`. `null` if this was not checked.
     pub faults: Option<&'static str>,
@@ -154,13 +155,17 @@ impl ReclaimObject {
     ) -> Self {
         let answer = case.answer;
         let written = &answer.written;
-        let promises = case.program.properties.iter().filter(|property| property.promise.is_some());
+        let promises = case
+            .program
+            .properties
+            .iter()
+            .filter(|property| written.must_check(case.program, property));
         ReclaimObject {
             program: case.files.to_vec(),
             verdict: answer.verdict(),
             basis: answer.bound.map(|bound| format!("bound:{bound}")),
             nodes: nodes(case.program),
-            outputs: outputs(case.program),
+            outputs: compared_relations(case.program, &written.relations),
             assumptions: instance_assumptions(case.program, case.sources),
             diagnostics,
             statistics,
@@ -199,8 +204,9 @@ fn declaration_object(case: &ReclaimCase<'_>, promise: &Property) -> Declaration
     let answer = case.answer;
     let violation =
         answer.broken.iter().find(|violation| violation.property.relation == promise.relation);
-    // Both cases are reached only after all keys and seals have passed their check.
-    let all_promises_hold = answer.checks.is_some() || answer.verdict() == ReclaimVerdict::Nothing;
+    // The programs are compared only after all keys and seals have passed their check.
+    let all_promises_hold =
+        answer.checks.is_some() || (answer.broken.is_empty() && answer.bound.is_none());
     DeclarationObject {
         text: case.program.show_property(promise),
         holds: match violation {
@@ -220,7 +226,7 @@ fn storage_object(case: &ReclaimCase<'_>) -> Option<StorageObject> {
         end: stored.end,
         peak: stored.peak,
         peak_exact: stored.is_exact,
-        relations: stored.relations.clone(),
+        relations: by_source_name(case.program, &stored.relations),
     };
     Some(StorageObject {
         before: case.answer.storage_before.as_ref().map(object),
@@ -228,10 +234,21 @@ fn storage_object(case: &ReclaimCase<'_>) -> Option<StorageObject> {
     })
 }
 
+/// Counts the facts of each helper toward the relation that it serves.
+fn by_source_name(program: &Program, counts: &BTreeMap<String, usize>) -> BTreeMap<String, usize> {
+    let mut merged = BTreeMap::new();
+    for (name, count) in counts {
+        let name = program.relation_named(name).map_or(name.as_str(), |id| program.source_name(id));
+        *merged.entry(name.to_string()).or_default() += count;
+    }
+    merged
+}
+
 fn check_object(checks: &ReclaimChecks) -> ReclaimCheckObject {
     ReclaimCheckObject {
         outputs: checks.outputs.comparison.verdict().name(),
         models: checks.outputs.models,
+        agrees_up_to: checks.outputs.agrees_up_to,
         faults: checks.faults.first().map(|(_, compared)| compared.comparison.verdict().name()),
     }
 }
@@ -242,7 +259,8 @@ fn channel_objects(written: &ReclaimedProgram) -> Vec<ReclaimedChannelObject> {
     let is_carried = |atom: &TextAtom| written.relations.relation(&atom.relation).carrier.is_some();
     let mut channels: BTreeMap<&String, bool> = BTreeMap::new();
     for (index, clause) in written.relations.clauses().enumerate() {
-        if clause.kind == RuleKind::Async && clause.positive().any(is_carried) {
+        let sets_timer = written.relations.relation(&clause.head.relation).is_timer;
+        if clause.kind == RuleKind::Async && !sets_timer && clause.positive().any(is_carried) {
             let is_acknowledged = channels.entry(&clause.head.relation).or_default();
             if written.plan.acknowledged.contains_key(&index) {
                 *is_acknowledged = true;

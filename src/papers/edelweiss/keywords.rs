@@ -12,6 +12,8 @@ watershed::keywords! {
     /// Why `reclaim` cannot free a relation.
     KeptReason {
         Output = "output",
+        Guard = "guard",
+        Durable = "durable",
         Static = "static",
         OwnRule = "own-rule",
         Seal = "seal",

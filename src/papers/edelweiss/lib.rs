@@ -64,9 +64,22 @@
 //!
 //! So both programs have the same ultimate models, and the same verdicts on `never` properties.
 //!
+//! **The environment.** Inputs, timers and `restarted` are events. What the *guard* of a `may`,
+//! `must` or `delete` rule reads is no log, and neither is what a history rule reads. By (1), both
+//! runs therefore have the same offers, cancel the same timers and record the same history, so they
+//! can take the same inputs in the same steps. A rule that sets a timer is never acknowledged. It
+//! derives the same facts in both programs, and so the timers can fire in the same steps too.
+//!
+//! Acknowledgements change which messages are in flight, which is harmless only if the extra ones
+//! can join steps that happen anyway. So there are none under restrictions such as `serial`, `fifo`
+//! and `causal`, with `timely`, which waits for messages in flight, or with `must`, whose steps
+//! receive nothing. Then P and Q send the same messages in the same steps. One of them may become
+//! quiet later than the other, while only its logs change, but a timely run can wait for that with
+//! idle steps, which change nothing in the other.
+//!
 //! **What is checked.** The keys and seals are checked on P, and the programs are compared on the
-//! instance ([`question`]). A difference is an internal error. Nodes that restart without their
-//! state are not covered.
+//! instance ([`question`]). A difference is an internal error. Restarts are not covered, but
+//! `durable` relations keep their facts, because a node may need them to rebuild the others.
 
 pub(crate) mod clause;
 mod items;

@@ -18,7 +18,8 @@ use crate::uses::ReclaimMutation;
 use crate::write::LogRewriter;
 use analysis::Analysis;
 use dedalus::plant_bug;
-use dedalus::program::{Program, resolve};
+use dedalus::program::{Program, Promise, Property, RelationId, resolve};
+use dedalus::source::SourceMap;
 use dedalus::syntax::ast::{Ast, Declaration, Item, ItemKind};
 use dedalus::syntax::expand::own_node;
 use dedalus::syntax::load::SourceInput;
@@ -29,6 +30,7 @@ use semantics::budget::{Bound, Budget};
 use verify::answer::ReplayedViolation;
 use verify::plan::StopCondition;
 use verify::read::{Model, ReadResult, read_trees};
+use verify::scheduler::SUDDEN_LIMITS;
 use verify::ultimate_models::ExhaustiveOptions;
 use verify::{Basis, Problem, RuntimeFailure, decide};
 use watershed::equiv::question::{
@@ -61,6 +63,16 @@ pub struct ReclaimOptions {
     pub mutation: Option<ReclaimMutation>,
 }
 
+impl Default for ReclaimOptions {
+    fn default() -> Self {
+        ReclaimOptions {
+            faults: MessageFaults { omissions: 1, duplications: 1 },
+            instance: ExhaustiveOptions::default(),
+            mutation: None,
+        }
+    }
+}
+
 /// A program in which logs lose entries.
 #[derive(Debug, Clone)]
 pub struct ReclaimedProgram {
@@ -88,6 +100,8 @@ pub struct OutputCheck {
     pub comparison: OutcomeComparison,
     /// The number of ultimate models of the new program.
     pub models: usize,
+    /// If the comparison is open and a `may` rule has no limit: for how many inputs it succeeded.
+    pub agrees_up_to: Option<u32>,
 }
 
 /// The answer of `reclaim`.
@@ -108,14 +122,25 @@ pub struct ReclaimAnswer {
 }
 
 impl ReclaimAnswer {
+    fn unchecked(written: ReclaimedProgram) -> Self {
+        ReclaimAnswer {
+            written,
+            broken: Vec::new(),
+            storage_before: None,
+            storage_after: None,
+            checks: None,
+            bound: None,
+        }
+    }
+
     /// Returns the verdict: `derived`, `nothing`, `violated` or `inconclusive`.
     pub fn verdict(&self) -> ReclaimVerdict {
         if !self.broken.is_empty() {
             ReclaimVerdict::Violated
-        } else if self.bound.is_some() {
-            ReclaimVerdict::Inconclusive
         } else if self.written.plan.freed.is_empty() {
             ReclaimVerdict::Nothing
+        } else if self.bound.is_some() {
+            ReclaimVerdict::Inconclusive
         } else {
             ReclaimVerdict::Derived
         }
@@ -196,7 +221,10 @@ pub fn write(
         grows: growing_logs(&relations),
         relations,
     };
-    written.drop_replaced_versions(program, mutation);
+    let has_versions = VersionedLogs::find(program, &written.relations, mutation).is_some();
+    if has_versions || !written.plan.freed.is_empty() {
+        written.drop_replaced_versions(program, mutation);
+    }
     if !written.plan.freed.is_empty() {
         written.compress_ranges(program);
     }
@@ -204,6 +232,16 @@ pub fn write(
 }
 
 impl ReclaimedProgram {
+    /// Returns whether `reclaim` checks a property of the original program. It checks the keys and
+    /// seals that the author declared, and the key of a table only if the rewrite can rely on it.
+    pub fn must_check(&self, program: &Program, property: &Property) -> bool {
+        if program.is_implicit_key(property) {
+            let table = self.relations.relation(program.source_name(property.relation));
+            return table.is_growing && !self.plan.freed.is_empty();
+        }
+        matches!(property.promise, Some(Promise::Key(_) | Promise::Seal(_)))
+    }
+
     fn drop_replaced_versions(&mut self, original: &Program, mutation: Option<ReclaimMutation>) {
         loop {
             let (program, trees) = self.reread(original);
@@ -262,8 +300,9 @@ impl ReclaimedProgram {
 }
 
 fn growing_logs(relations: &RelationTable) -> Vec<String> {
-    let logs =
-        relations.all.iter().filter(|(_, relation)| relation.is_memory && !relation.is_observed);
+    let logs = relations.all.iter().filter(|(_, relation)| {
+        relation.is_memory && !relation.is_output && !relation.is_specified
+    });
     logs.map(|(name, _)| name.clone()).collect()
 }
 
@@ -287,7 +326,11 @@ fn read_like(
         resolve::FaultOptions { omissions, duplications, ..resolve::FaultOptions::default() };
     read_trees(
         &[input],
-        &resolve::ResolveOptions { faults, ..watershed::rewrite::options_like(program) },
+        &resolve::ResolveOptions {
+            faults,
+            limits_inputs: true,
+            ..watershed::rewrite::options_like(program)
+        },
     )
 }
 
@@ -295,10 +338,12 @@ fn read_like(
 struct Side<'p> {
     text: String,
     program: &'p Program,
+    /// The relations whose outcomes are compared.
+    compared: Vec<String>,
 }
 
 impl<'p> Side<'p> {
-    fn new(items: Vec<Item>, program: &'p Program) -> Self {
+    fn new(items: Vec<Item>, program: &'p Program, compared: Vec<String>) -> Self {
         let is_claim = |item: &Item| {
             matches!(
                 item.kind,
@@ -311,15 +356,19 @@ impl<'p> Side<'p> {
             )
         };
         let items = items.into_iter().filter(|item| !is_claim(item)).collect();
-        Side { text: print_items(items), program }
+        Side { text: print_items(items), program, compared }
     }
 
     fn read(&self, faults: MessageFaults) -> (Model, RelationTable) {
         let (read, trees) = read_like(&self.text, self.program, faults);
-        let Some((program, analysis)) = read.program else {
+        let Some((mut program, _)) = read.program else {
             unreachable!("internal error: a program without its promises has errors");
         };
         let relations = RelationTable::read(&program, &trees);
+
+        program.outputs =
+            self.compared.iter().filter_map(|name| program.relation_named(name)).collect();
+        let analysis = analysis::analyze(&program);
         (Model { sources: read.sources, program, analysis }, relations)
     }
 }
@@ -329,7 +378,18 @@ fn both_sides<'p>(program: &'p Program, trees: &[Ast], text: &str) -> [Side<'p>;
     let (_, new_trees) = read_like(text, program, MessageFaults::NONE);
     let old_items = watershed::rewrite::merged_items(program, trees);
     let new_items = new_trees.into_iter().flat_map(|tree| tree.items).collect();
-    [Side::new(old_items, program), Side::new(new_items, program)]
+    let compared = compared_relations(program, &RelationTable::read(program, trees));
+    [old_items, new_items].map(|items| Side::new(items, program, compared.clone()))
+}
+
+/// Returns the relations whose outcomes must stay the same: the outputs or, if the program asks
+/// only for properties, the derived relations that these read.
+pub fn compared_relations(program: &Program, relations: &RelationTable) -> Vec<String> {
+    if program.asks_for_confluence() {
+        return watershed::json::outputs(program);
+    }
+    let name = |&id: &RelationId| program.relation(id).name.clone();
+    program.outputs.iter().map(name).filter(|name| relations.relation(name).is_specified).collect()
 }
 
 /// The results of the checks of a new program.
@@ -362,6 +422,9 @@ impl ReclaimChecks {
 ///
 /// # Errors
 /// Returns an error if a rule fails with a runtime error in some reachable step.
+///
+/// # Panics
+/// Panics if that happens only in the other program.
 pub fn recheck(
     program: &Program,
     trees: &[Ast],
@@ -373,10 +436,20 @@ pub fn recheck(
     let sides = both_sides(program, trees, text);
     let mut compare = |faults: MessageFaults, demand| -> Result<OutputCheck, Box<RuntimeFailure>> {
         let [old, new] = sides.each_ref().map(|side| side.read(faults).0);
-        let result = equiv::compare(&[new, old], demand, budget, options.instance, watch)
-            .map_err(|(_, error)| error)?;
+        let faults = old.program.faults.clone();
+        let Ok(result) = equiv::compare(&[new, old], demand, budget, options.instance, watch)
+        else {
+            let original = Program { faults, ..program.clone() };
+            let bound = reproduce_failure(&original, options.instance, budget, watch)?;
+            let comparison = OutcomeComparison::Open(bound);
+            return Ok(OutputCheck { comparison, models: 0, agrees_up_to: None });
+        };
         let [new_models, _] = result.models;
-        Ok(OutputCheck { comparison: result.comparison, models: new_models })
+        Ok(OutputCheck {
+            comparison: result.comparison,
+            models: new_models,
+            agrees_up_to: result.agrees_up_to,
+        })
     };
 
     let mut checks = ReclaimChecks {
@@ -408,7 +481,53 @@ pub fn recheck(
     Ok(checks)
 }
 
-/// Rewrites a program and checks the result.
+/// Looks for a runtime error in the author's program, after a comparison has found one in a printed
+/// program, whose rules and runs mean nothing to the author. Returns the limit that prevents this.
+fn reproduce_failure(
+    program: &Program,
+    options: ExhaustiveOptions,
+    budget: &Budget,
+    watch: &mut dyn FnMut(SearchProgress),
+) -> Result<Bound, Box<RuntimeFailure>> {
+    let model = || Model {
+        sources: SourceMap::new(),
+        program: program.clone(),
+        analysis: analysis::analyze(program),
+    };
+    let result =
+        equiv::compare(&[model(), model()], EquivRequirement::Same, budget, options, watch);
+    match result.map_err(|(_, failure)| failure)?.comparison {
+        OutcomeComparison::Open(bound) => Ok(bound),
+        _ => panic!("internal error: a rule fails only in the new program"),
+    }
+}
+
+/// Rewrites a program so that its logs lose entries, and checks the result, like
+/// `watershed reclaim`.
+///
+/// `watch` gets the progress of the searches. Before they start, `on_interim` gets the unchecked
+/// answer once for each of the [`SUDDEN_LIMITS`], so that there is something to print if such a
+/// limit ends the process.
+///
+/// ```
+/// use dedalus::syntax::load::SourceInput;
+/// use edelweiss::keywords::ReclaimVerdict;
+/// use edelweiss::question::reclaim;
+///
+/// let text = "
+///     nodes a, b; output inbox; keep outbox, inbox;
+///     may 1 post(#a, hello);
+///     outbox(X) :- post(X);
+///     inbox(#b, X)@async :- outbox(X);
+/// ";
+/// let input = SourceInput::Text { name: "example".to_string(), text: text.to_string() };
+/// let (read, trees) = verify::read::read_trees(&[input], &Default::default());
+/// let (program, analysis) = read.program.unwrap();
+///
+/// let (options, budget) = Default::default();
+/// let answer = reclaim(&program, &analysis, &trees, options, &budget, &mut |_| (), &mut |_| ());
+/// assert_eq!(answer.unwrap().verdict(), ReclaimVerdict::Derived);
+/// ```
 ///
 /// # Errors
 /// Returns an error if a rule fails with a runtime error in some reachable step.
@@ -423,8 +542,15 @@ pub fn reclaim(
     options: ReclaimOptions,
     budget: &Budget,
     watch: &mut dyn FnMut(SearchProgress),
+    on_interim: &mut dyn FnMut(&ReclaimAnswer),
 ) -> Result<ReclaimAnswer, Box<RuntimeFailure>> {
-    let answer = reclaim_without_panic(program, analysis, trees, options, budget, watch)?;
+    let written = write(program, trees, options.mutation);
+    for bound in SUDDEN_LIMITS {
+        let unchecked = ReclaimAnswer::unchecked(written.clone());
+        on_interim(&ReclaimAnswer { bound: Some(bound), ..unchecked });
+    }
+
+    let answer = check_rewrite(program, analysis, trees, written, options, budget, watch)?;
     if let Some(difference) = answer.difference() {
         panic!("internal error: the new program has another outcome: {:?}", difference.model);
     }
@@ -444,27 +570,35 @@ pub fn reclaim_without_panic(
     watch: &mut dyn FnMut(SearchProgress),
 ) -> Result<ReclaimAnswer, Box<RuntimeFailure>> {
     let written = write(program, trees, options.mutation);
-    let [storage_before, storage_after] = if written.plan.freed.is_empty() {
-        [None, None]
-    } else {
-        both_sides(program, trees, &written.text).map(|side| {
-            let (model, relations) = side.read(MessageFaults::NONE);
-            measure_storage(&model.program, &relations, budget)
-        })
-    };
-    let mut answer = ReclaimAnswer {
-        written,
-        broken: Vec::new(),
-        storage_before,
-        storage_after,
-        checks: None,
-        bound: None,
-    };
+    check_rewrite(program, analysis, trees, written, options, budget, watch)
+}
 
-    if program.properties.iter().any(|property| property.promise.is_some()) {
-        let promises = Problem::new(program, analysis)
-            .without_outcome()
-            .with_properties(|property| property.promise.is_some());
+/// Measures the storage, checks the promises, and compares the programs.
+fn check_rewrite(
+    program: &Program,
+    analysis: &Analysis,
+    trees: &[Ast],
+    written: ReclaimedProgram,
+    options: ReclaimOptions,
+    budget: &Budget,
+    watch: &mut dyn FnMut(SearchProgress),
+) -> Result<ReclaimAnswer, Box<RuntimeFailure>> {
+    let frees_logs = !written.plan.freed.is_empty();
+    let mut answer = ReclaimAnswer::unchecked(written);
+    if frees_logs {
+        // The verdict does not depend on these figures, so they must not use up the time.
+        let budget = budget.with_half_the_time();
+        let sides = both_sides(program, trees, &answer.written.text);
+        [answer.storage_before, answer.storage_after] = sides.map(|side| {
+            let (model, relations) = side.read(MessageFaults::NONE);
+            measure_storage(&model.program, &relations, &budget)
+        });
+    }
+
+    let must_check = |property: &Property| answer.written.must_check(program, property);
+    if program.properties.iter().any(must_check) {
+        let promises =
+            Problem::new(program, analysis).without_outcome().with_properties(must_check);
         let plan = verify::Plan::CHECK
             .until(StopCondition::AllDecided)
             .with_search_options(options.instance);
@@ -479,11 +613,10 @@ pub fn reclaim_without_panic(
         }
     }
 
-    if answer.written.plan.freed.is_empty() {
-        return Ok(answer);
+    if frees_logs {
+        let checks = recheck(program, trees, &answer.written.text, options, budget, watch)?;
+        answer.bound = checks.bound();
+        answer.checks = Some(checks);
     }
-    let checks = recheck(program, trees, &answer.written.text, options, budget, watch)?;
-    answer.bound = checks.bound();
-    answer.checks = Some(checks);
     Ok(answer)
 }

@@ -35,7 +35,7 @@ pub fn can_compress(relations: &RelationTable, name: &str) -> bool {
     let stores_integers = relation.is_memory && relation.holds_integers.last() == Some(&true);
     let has_given_facts = relation.may_have_events || relation.has_static_facts;
     let has_promises = !relation.keys.is_empty() || relations.occurs_in_seal(name);
-    if !stores_integers || relation.is_observed || has_given_facts || has_promises {
+    if !stores_integers || relation.is_observed() || has_given_facts || has_promises {
         return false;
     }
 

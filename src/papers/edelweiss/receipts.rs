@@ -27,6 +27,8 @@ pub enum Receipt {
     Acknowledged(Acknowledged),
     /// The rule must keep sending, usually because a receiver does not remember the message.
     SentForever,
+    /// The rule must keep sending, because the program could notice acknowledgements.
+    Restricted,
 }
 
 /// What a sender stores about an acknowledged message.
@@ -53,6 +55,12 @@ pub fn find_receipts(
         .collect()
 }
 
+/// Returns whether even a redundant message can change the runs of a program, because a timely
+/// timer waits for it, or because it cannot arrive in a `must` step.
+pub fn notices_traffic(program: &Program) -> bool {
+    program.environment.timely || program.environment.inputs.iter().any(|rule| rule.is_fair)
+}
+
 struct ReceiptFinder<'a> {
     program: &'a Program,
     relations: &'a RelationTable,
@@ -66,10 +74,15 @@ impl ReceiptFinder<'_> {
     /// The rule must read only relations that grow, so that it sends its messages forever. Also,
     /// copies after the first must have no effect at the receiver.
     fn whole_receipt(&self, clause: &TextClause) -> Receipt {
-        if clause.kind != RuleKind::Async || !clause.atoms().all(|atom| self.relations.grows(atom))
-        {
+        let sets_timer = self.relations.relation(&clause.head.relation).is_timer;
+        let sends = clause.kind == RuleKind::Async && !sets_timer;
+        if !sends || !clause.atoms().all(|atom| self.relations.grows(atom)) {
             return Receipt::Inapplicable;
         }
+        if self.program.is_restricted() || notices_traffic(self.program) {
+            return Receipt::Restricted;
+        }
+
         let message = &clause.head;
         let Some(addressee) = &message.location else { return Receipt::SentForever };
         let columns: Vec<Column> =
@@ -79,10 +92,7 @@ impl ReceiptFinder<'_> {
             clause.positive().flat_map(TextAtom::variables).cloned().collect();
         bound.extend(clause.location().iter().flat_map(Column::variables).cloned());
         let are_columns_bound = columns.iter().all(|column| column.is_bound(&bound));
-        if !are_columns_bound
-            || self.program.is_restricted()
-            || !self.is_remembered(&message.relation)
-        {
+        if !are_columns_bound || !self.is_remembered(&message.relation) {
             return Receipt::SentForever;
         }
 
@@ -151,7 +161,7 @@ impl ReceiptFinder<'_> {
             return true;
         }
         let mut readers = self.relations.clauses().filter(|clause| clause.reads(message));
-        !relation.is_observed && readers.all(|reader| self.stores_first_copy(reader, message))
+        !relation.is_observed() && readers.all(|reader| self.stores_first_copy(reader, message))
     }
 
     /// Returns whether a rule stores what it derives from a message forever at the same node, and

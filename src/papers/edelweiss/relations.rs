@@ -11,7 +11,7 @@ use crate::clause::{Column, TextAtom, TextClause};
 use dedalus::program::premises::Premise;
 use dedalus::program::{Program, RelationId, RuleKind, Spelling};
 use dedalus::source::Span;
-use dedalus::syntax::ast::{Ast, Declaration, Fact, ItemKind, Rule, Time};
+use dedalus::syntax::ast::{Ast, Declaration, Fact, ItemKind, Rule, Shorthand, Time};
 use itertools::Itertools;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -41,14 +41,20 @@ pub struct RelationInfo {
     pub is_growing: bool,
     /// Whether facts without `@` are given.
     pub has_static_facts: bool,
-    /// Whether facts `@k` are given, or may be.
+    /// Whether facts `@k` are given or may be, or the environment provides facts.
     pub may_have_events: bool,
     /// Whether it is the built-in `node`, whose atoms have no location.
     pub is_builtin: bool,
     /// Whether it is an output.
     pub is_output: bool,
-    /// Whether users or properties read it.
-    pub is_observed: bool,
+    /// Whether a property, an assumption or a history rule reads it.
+    pub is_specified: bool,
+    /// Whether it is an input or a timer, or a `may`, `must` or `delete` rule reads it.
+    pub affects_environment: bool,
+    /// Whether it is declared with `timer`.
+    pub is_timer: bool,
+    /// Whether it is declared with `durable`.
+    pub is_durable: bool,
     /// The sets of columns that identify a fact, without the set of all columns.
     pub keys: Vec<BTreeSet<usize>>,
     /// Whether each column holds integers only.
@@ -56,6 +62,11 @@ pub struct RelationInfo {
 }
 
 impl RelationInfo {
+    /// Returns whether its facts matter beyond the plain rules, so that it must keep all of them.
+    pub fn is_observed(&self) -> bool {
+        self.is_output || self.is_specified || self.affects_environment || self.is_durable
+    }
+
     /// Returns the columns of the declared key, or all columns if there is none.
     pub fn key(&self) -> BTreeSet<usize> {
         self.keys.first().cloned().unwrap_or_else(|| (0..self.arity).collect())
@@ -117,8 +128,10 @@ impl DeclaredSeal {
 /// The rules and relations of a program.
 #[derive(Debug, Clone)]
 pub struct RelationTable {
-    /// All rules, in the order of the text.
+    /// All plain rules, in the order of the text.
     pub rules: Vec<SpannedClause>,
+    /// The rules with `may` and `must`, which only offer their heads.
+    offers: Vec<TextClause>,
     /// The relations by name.
     pub all: BTreeMap<String, RelationInfo>,
     /// The declared seals.
@@ -131,14 +144,23 @@ impl RelationTable {
     /// Reads a program that was resolved from `trees`.
     pub fn read(program: &Program, trees: &[Ast]) -> Self {
         let spelling = program.spelling;
-        let mut table =
-            RelationTable { rules: Vec::new(), all: BTreeMap::new(), seals: Vec::new(), spelling };
-        for relation in &program.relations {
+        let mut table = RelationTable {
+            rules: Vec::new(),
+            offers: Vec::new(),
+            all: BTreeMap::new(),
+            seals: Vec::new(),
+            spelling,
+        };
+        for (id, relation) in RelationId::enumerate(&program.relations) {
             // Assume integers until `add_fact` or `find_integers` finds another value.
             let holds_integers = vec![relation.lattice.is_none(); relation.arity];
             let known = RelationInfo {
                 arity: relation.arity,
                 is_builtin: relation.builtin,
+                may_have_events: program.environment.restarted == Some(id),
+                affects_environment: program.is_timer(id),
+                is_timer: program.is_timer(id),
+                is_durable: program.is_durable(id),
                 holds_integers,
                 ..RelationInfo::default()
             };
@@ -147,6 +169,7 @@ impl RelationTable {
 
         for item in trees.iter().flat_map(|tree| &tree.items) {
             match &item.kind {
+                ItemKind::Rule(rule) if rule.shorthand.is_some() => table.add_guarded_rule(rule),
                 ItemKind::Rule(rule) => table.add_rule(rule, item.span),
                 ItemKind::Fact(fact) => table.add_fact(fact),
                 ItemKind::Declaration(Declaration::Event(names)) => {
@@ -230,6 +253,19 @@ impl RelationTable {
         }
     }
 
+    /// Adds a rule with `may` or `must`, or one that cancels a timer. These are the only shorthands
+    /// that are still in the trees.
+    fn add_guarded_rule(&mut self, rule: &Rule) {
+        let clause = TextClause::read(rule, self.spelling);
+        for atom in clause.atoms().chain([&clause.head]) {
+            self.edit(&atom.relation, |relation| relation.affects_environment = true);
+        }
+        if rule.shorthand != Some(Shorthand::Delete) {
+            self.edit(&clause.head.relation, |relation| relation.may_have_events = true);
+            self.offers.push(clause);
+        }
+    }
+
     fn add_fact(&mut self, fact: &Fact) {
         let atom = TextAtom::read(&fact.atom, self.spelling);
         let Some(relation) = self.all.get_mut(&atom.relation) else { return };
@@ -268,12 +304,14 @@ impl RelationTable {
     /// fault specification or an observer is about them or reads them.
     fn find_observed(&mut self, program: &Program) {
         let name = |id: RelationId| program.relation(id).name.clone();
-        for &id in &program.outputs {
-            self.edit(&name(id), |relation| relation.is_output = true);
+        if program.asks_for_confluence() {
+            for &id in &program.outputs {
+                self.edit(&name(id), |relation| relation.is_output = true);
+            }
         }
 
-        let mut observed: BTreeSet<String> = program.outputs.iter().map(|&id| name(id)).collect();
-        observed.extend(read_by_premises(program).into_iter().map(name));
+        let mut observed: BTreeSet<String> =
+            read_by_premises(program).into_iter().map(name).collect();
         for id in (0..program.relations.len() as u32).map(RelationId) {
             if is_specification(program, id) {
                 for clause in self.definitions(&name(id)) {
@@ -284,7 +322,7 @@ impl RelationTable {
         }
 
         for name in &observed {
-            self.edit(name, |relation| relation.is_observed = true);
+            self.edit(name, |relation| relation.is_specified = true);
         }
     }
 
@@ -333,7 +371,7 @@ impl RelationTable {
         let mut has_changed = true;
         while has_changed {
             has_changed = false;
-            for SpannedClause { clause, .. } in &self.rules {
+            for clause in self.rules.iter().map(|rule| &rule.clause).chain(&self.offers) {
                 let derived = self.integer_head_columns(clause);
                 let Some(head) = self.all.get_mut(&clause.head.relation) else { continue };
                 for (holds_integers, derives_integers) in

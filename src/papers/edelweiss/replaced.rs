@@ -50,6 +50,7 @@ mod layout;
 
 use crate::clause::{Column, TextAtom, TextClause, TextFilter, TextLiteral};
 use crate::items::{NewRule, commented, replace_item};
+use crate::receipts::notices_traffic;
 use crate::relations::RelationTable;
 use crate::uses::ReclaimMutation;
 use dedalus::program::{DeliveryOrder, Program, RuleKind};
@@ -69,8 +70,8 @@ pub struct VersionedLogs<'a> {
     layouts: BTreeMap<&'a str, Layout>,
     /// For each relation with a layout, the logs that cover it.
     covering_logs: BTreeMap<&'a str, Logs<'a>>,
-    /// Whether the network restricts the order of deliveries.
-    is_ordered: bool,
+    /// Whether the program could notice that a replaced entry is no longer sent.
+    must_keep_sending: bool,
     mutation: Option<ReclaimMutation>,
 }
 
@@ -89,7 +90,8 @@ impl<'a> VersionedLogs<'a> {
                     later,
                     layouts: BTreeMap::from([suggestion]),
                     covering_logs: BTreeMap::new(),
-                    is_ordered: program.order != DeliveryOrder::Any,
+                    must_keep_sending: program.order != DeliveryOrder::Any
+                        || notices_traffic(program),
                     mutation,
                 };
                 while let Some((relation, layout)) = versions.infer_layout(program) {
@@ -178,7 +180,7 @@ impl<'a> VersionedLogs<'a> {
             self.layouts.keys().copied().filter(|name| self.is_memory(name)).collect();
         for &name in self.layouts.keys() {
             let needs_all_facts =
-                self.relations.relation(name).is_observed || self.relations.occurs_in_seal(name);
+                self.relations.relation(name).is_observed() || self.relations.occurs_in_seal(name);
             self.covering_logs
                 .insert(name, if needs_all_facts { Logs::new() } else { logs.clone() });
         }

@@ -140,8 +140,12 @@ impl Selection<'_> {
 
             if relation.is_output {
                 self.kept.insert(name.clone(), RetentionReason::Output);
-            } else if relation.is_observed {
+            } else if relation.is_specified {
                 self.kept.insert(name.clone(), RetentionReason::Property);
+            } else if relation.affects_environment {
+                self.kept.insert(name.clone(), RetentionReason::Guard);
+            } else if relation.is_durable {
+                self.kept.insert(name.clone(), RetentionReason::Durable);
             } else if relation.has_static_facts {
                 self.kept.insert(name.clone(), RetentionReason::Static);
             } else if !relation.is_memory {

@@ -33,6 +33,10 @@ pub enum RetentionReason {
     Output,
     /// A property or the specification (`pre` and `post`) is about it, or reads it.
     Property,
+    /// It is an input or a timer, or a `may`, `must` or `delete` rule reads it.
+    Guard,
+    /// It survives restarts.
+    Durable,
     /// It has facts without `@`, which hold in every step.
     Static,
     /// A rule other than plain persistence carries its facts on.
@@ -45,6 +49,8 @@ pub enum RetentionReason {
     Negated,
     /// It is sent forever, and a receiver does not remember it.
     Channel,
+    /// It is sent forever, and the program could notice acknowledgements.
+    Restricted,
     /// What would end a use can become false again.
     Transient,
     /// Another atom of a reading rule may still get facts.
@@ -170,6 +176,7 @@ pub(crate) fn find_uses(
         if !body.can_end() {
             return Err(match receipt {
                 Receipt::SentForever => RetentionReason::Channel,
+                Receipt::Restricted => RetentionReason::Restricted,
                 _ if body.omits_transient_negation => RetentionReason::Transient,
                 _ => RetentionReason::Join,
             });

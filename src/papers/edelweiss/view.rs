@@ -6,10 +6,12 @@ use crate::question::{OutputCheck, ReclaimAnswer, ReclaimChecks};
 use crate::relations::RelationTable;
 use crate::storage::StorageUse;
 use crate::uses::RetentionReason;
-use dedalus::program::{Program, RuleKind};
+use analysis::Dependencies;
+use analysis::idempotence::can_be_kept;
+use dedalus::program::{Program, RelationId, RuleKind};
 use dedalus::source::{SourceMap, Span};
 use itertools::Itertools;
-use report::document::{Document, Headline, LabeledRow};
+use report::document::{Block, Document, DocumentPart, Headline, LabeledRow, PartVisibility};
 use report::style::{Style, Tone};
 use report::terminal;
 use report::words::{counted, listed};
@@ -62,11 +64,12 @@ impl ReclaimCase<'_> {
     /// Returns the relations that keep their facts, in the order of their rules.
     pub fn kept(&self) -> Vec<KeptRelation<'_>> {
         let written = &self.answer.written;
+        let can_be_kept = can_be_kept(self.program, &Dependencies::of(self.program));
         let mut kept = Vec::new();
         for (relation, &reason) in &written.plan.kept {
             let Some(carrier) = written.relations.relation(relation).carrier else { continue };
             let span = written.relations.rules[carrier].span;
-            let Explanation { why, help } = explain(&written.relations, relation, reason);
+            let Explanation { why, help } = explain(self, &can_be_kept, relation, reason);
             kept.push(KeptRelation { relation, reason, span, why, help });
         }
         kept.sort_by_key(|relation| (relation.span.file, relation.span.start));
@@ -79,12 +82,14 @@ impl RetentionReason {
     pub fn keyword(self) -> KeptReason {
         match self {
             RetentionReason::Output | RetentionReason::Property => KeptReason::Output,
+            RetentionReason::Guard => KeptReason::Guard,
+            RetentionReason::Durable => KeptReason::Durable,
             RetentionReason::Static => KeptReason::Static,
             RetentionReason::OwnRule => KeptReason::OwnRule,
             RetentionReason::Seal => KeptReason::Seal,
             RetentionReason::Aggregated => KeptReason::Aggregated,
             RetentionReason::Negated => KeptReason::Negated,
-            RetentionReason::Channel => KeptReason::Channel,
+            RetentionReason::Channel | RetentionReason::Restricted => KeptReason::Channel,
             RetentionReason::Transient => KeptReason::Transient,
             RetentionReason::Join => KeptReason::Join,
             RetentionReason::Returns => KeptReason::Returns,
@@ -109,7 +114,29 @@ impl Explanation {
 }
 
 /// Explains why the relation `name` keeps its facts.
-fn explain(relations: &RelationTable, name: &str, reason: RetentionReason) -> Explanation {
+fn explain(
+    case: &ReclaimCase<'_>,
+    can_be_kept: &[bool],
+    name: &str,
+    reason: RetentionReason,
+) -> Explanation {
+    let program = case.program;
+    let relations = &case.answer.written.relations;
+    let is_table = program.relation_named(name).is_some_and(|id| program.is_table(id));
+    if is_table && !relations.relation(name).is_memory {
+        return Explanation::new("it is a table, whose own rules replace or delete its rows");
+    }
+
+    let id = |atom: &TextAtom| program.relation_named(&atom.relation);
+    let blame_unkept = |culprits: Vec<RelationId>, problem: &str| {
+        let names = list_relations(program, &culprits);
+        let explanation = Explanation::new(format!("{names} {problem}"));
+        if culprits.iter().all(|&culprit| can_be_kept[culprit]) {
+            explanation.help(format!("store {names} with `keep`"))
+        } else {
+            explanation
+        }
+    };
     let readers = relations
         .clauses()
         .filter(|clause| clause.reads_positively(name) && !clause.is_persistence());
@@ -124,6 +151,12 @@ fn explain(relations: &RelationTable, name: &str, reason: RetentionReason) -> Ex
         RetentionReason::Property => {
             Explanation::new("a property, an assumption, `choice`, `pre` or `post` reads it")
         }
+        RetentionReason::Guard => Explanation::new("an input or a timer depends on all its facts"),
+        RetentionReason::Durable => Explanation::new("it is durable, so recovery may need it"),
+        RetentionReason::Restricted => Explanation::new(
+            "it is sent forever, and acknowledgements could change the runs of a program with \
+             `must`, `timely` or restrictions on delivery",
+        ),
         RetentionReason::Static => {
             Explanation::new("facts without `@` hold in every step").help("give these facts `@1`")
         }
@@ -134,25 +167,19 @@ fn explain(relations: &RelationTable, name: &str, reason: RetentionReason) -> Ex
         RetentionReason::Negated => explain_negation(relations, name),
         RetentionReason::Channel => {
             let senders = readers.filter(|clause| clause.kind == RuleKind::Async);
-            let messages = senders.map(|clause| quoted_relation(&clause.head)).dedup();
-            let messages = listed(&messages.collect_vec(), 4);
-            Explanation::new(format!(
-                "{messages} is sent forever, and a receiver does not remember it"
-            ))
-            .help(format!("store {messages} with `keep`"))
+            let messages = senders.filter_map(|clause| id(&clause.head)).collect();
+            blame_unkept(messages, "is sent forever, and a receiver does not remember it")
         }
         RetentionReason::Transient => {
             let negated = readers.flat_map(TextClause::negative);
             let transient = negated.filter(|atom| atom.relation != name && !relations.grows(atom));
-            let transient = listed(&transient.map(quoted_relation).unique().collect_vec(), 4);
-            Explanation::new(format!("{transient} can become false again"))
-                .help(format!("store {transient} with `keep`"))
+            blame_unkept(transient.filter_map(id).collect(), "can become false again")
         }
         RetentionReason::Join => {
             let joined = readers.flat_map(TextClause::positive);
             let varying =
                 joined.filter(|atom| atom.relation != name && !relations.is_constant(atom));
-            explain_join(&varying.map(quoted_relation).unique().collect_vec())
+            explain_join(program, &varying.filter_map(id).collect_vec())
         }
         RetentionReason::Returns => {
             Explanation::new("its facts can recur, and tombstones would take as much space")
@@ -161,8 +188,9 @@ fn explain(relations: &RelationTable, name: &str, reason: RetentionReason) -> Ex
     }
 }
 
-fn quoted_relation(atom: &TextAtom) -> String {
-    format!("`{}`", atom.relation)
+fn list_relations(program: &Program, relations: &[RelationId]) -> String {
+    let names = relations.iter().map(|&id| program.describe_relation(id));
+    listed(&names.unique().collect_vec(), 4)
 }
 
 fn explain_negation(relations: &RelationTable, name: &str) -> Explanation {
@@ -181,17 +209,24 @@ fn explain_negation(relations: &RelationTable, name: &str) -> Explanation {
     )
 }
 
-/// `partners` are the quoted names of the joined relations that are not constant.
-fn explain_join(partners: &[String]) -> Explanation {
+/// `partners` are the joined relations that are not constant.
+fn explain_join(program: &Program, partners: &[RelationId]) -> Explanation {
     if partners.is_empty() {
         return Explanation::new("a rule reads it in every step").help(
             "store what the rule derives with `keep`, or add a condition that eventually disables \
              the rule",
         );
     }
-    let partners = listed(partners, 4);
-    Explanation::new(format!("{partners} may still get facts"))
-        .help(format!("declare a `key` or a `seal` for {partners}"))
+
+    let names = list_relations(program, partners);
+    let explanation = Explanation::new(format!("{names} may still get facts"));
+    // A promise helps only if the author's relation can become complete.
+    let is_volatile =
+        |&id: &RelationId| program.is_event(id) || program.is_table(id) || program.is_helper(id);
+    if partners.iter().any(is_volatile) {
+        return explanation;
+    }
+    explanation.help(format!("declare a `key` or a `seal` for {names}"))
 }
 
 /// Returns the first line of the answer.
@@ -229,10 +264,13 @@ fn describe_freed_logs(case: &ReclaimCase<'_>) -> String {
     format!("{} of {all_logs} {shrink}: {}", freed.len(), listed(&freed, 8))
 }
 
-/// Returns the answer without the program.
+/// Returns the answer. Only its web page shows the programs.
 pub fn document<'a>(case: &'a ReclaimCase<'a>) -> Document<'a> {
     let answer = case.answer;
     let mut rows = Vec::new();
+    if answer.verdict() == ReclaimVerdict::Inconclusive {
+        rows.push(LabeledRow::new("rewrite", describe_freed_logs(case)));
+    }
     if let (Some(before), Some(after)) = (&answer.storage_before, &answer.storage_after) {
         rows.push(LabeledRow::new("storage", describe_storage(before, after)));
     }
@@ -259,7 +297,23 @@ pub fn document<'a>(case: &'a ReclaimCase<'a>) -> Document<'a> {
         let no_next_steps = &[];
         parts.push(view::next(commands, no_next_steps));
     }
+    parts.extend(
+        listings(case).into_iter().map(|part| part.with_visibility(PartVisibility::OnPage)),
+    );
     Document { headline: headline(case), parts, ..Document::default() }
+}
+
+/// Returns the text of the original program, and that of the new one if there is one.
+fn listings<'a>(case: &ReclaimCase<'a>) -> Vec<DocumentPart<'a>> {
+    let original = Block::Program(case.sources, Vec::new());
+    let mut parts = vec![DocumentPart::new("program", vec![original])];
+    if matches!(case.answer.verdict(), ReclaimVerdict::Derived | ReclaimVerdict::Inconclusive) {
+        let text = &case.answer.written.text;
+        let note = Block::Text("The lines marked + are new.".into());
+        let listing = Block::Marked(text, watershed::rewrite::new_lines(case.sources, text));
+        parts.push(DocumentPart::new("new program", vec![note, listing]));
+    }
+    parts
 }
 
 fn check_rows(program: &Program, checks: &ReclaimChecks) -> Vec<LabeledRow> {
@@ -305,7 +359,14 @@ fn describe_comparison(compared: &OutputCheck, success: &str, scope: &str) -> St
             format!("{success} {scope} ({})", counted(compared.models as u64, "ultimate model"))
         }
         OutcomeComparison::Open(bound) => {
-            format!("{scope}: no answer, because {}", advice::meaning(*bound))
+            let why = advice::meaning(*bound);
+            match compared.agrees_up_to {
+                Some(count) => {
+                    let inputs = counted(u64::from(count), "input");
+                    format!("{success} {scope} for up to {inputs} of each kind")
+                }
+                None => format!("{scope}: no answer, because {why}"),
+            }
         }
         OutcomeComparison::Different(_) => format!("other outputs {scope}"),
     }

@@ -69,6 +69,7 @@ impl<'a> LogRewriter<'a> {
             item.leading = std::mem::take(&mut orphans);
 
             match &item.kind {
+                ItemKind::Rule(rule) if rule.shorthand.is_some() => new_items.push(item),
                 ItemKind::Rule(rule) => match self.edit_for(TextClause::read(rule, spelling)) {
                     RuleEdit::Keep => new_items.push(item),
                     RuleEdit::Delete => orphans = item.leading,

@@ -91,8 +91,34 @@ fn check(seed: u64, tally: &mut Tally) -> Result<(), String> {
     }
 }
 
+fn check_with_environment(seed: u64, tally: &mut Tally) -> Result<(), String> {
+    let text = Generator { random: ChaCha8Rng::seed_from_u64(seed) }.program_with_environment();
+    tally.programs += 1;
+    let Some(answer) = answer(&text) else {
+        tally.count("not valid");
+        return Ok(());
+    };
+
+    tally.count(answer.verdict().name());
+    tally.count_by(answer.written.plan.acknowledged.len() as u64, "rules acknowledged");
+    match answer.difference() {
+        Some(_) => Err(format!("another outcome of\n{text}\n// after:\n{}", answer.written.text)),
+        None => Ok(()),
+    }
+}
+
 #[test]
 fn reclaimed_programs_have_the_same_outputs() {
+    campaign(check).share("derived").at_least(1, 3);
+}
+
+#[test]
+fn reclaimed_programs_with_inputs_and_timers_have_the_same_outputs() {
+    campaign(check_with_environment).share("derived").at_least(1, 5);
+}
+
+/// Checks the program of each seed, and fails with the shortest one that changes.
+fn campaign(check: fn(u64, &mut Tally) -> Result<(), String>) -> Tally {
     let count = seeds::count(seeds::size(48, 400)) / 2;
     let found: Vec<(Tally, Result<(), String>)> = seeds::range(count)
         .into_par_iter()
@@ -115,5 +141,5 @@ fn reclaimed_programs_have_the_same_outputs() {
         wrong.len(),
         wrong.iter().min_by_key(|text| text.len()).map_or("", |text| text)
     );
-    tally.share("derived").at_least(1, 3);
+    tally
 }

@@ -177,7 +177,7 @@ impl<'a> VersionedLogs<'a> {
         let others = rule.body[..position].iter().chain(&rule.body[position + 1..]);
         let sends_in_every_step = self.is_memory(&sent.relation)
             && others.filter_map(TextLiteral::atom).all(|atom| self.relations.is_constant(atom));
-        if self.is_ordered
+        if self.must_keep_sending
             || !sends_in_every_step
             || !self.is_filled_without_waiting(&sent.relation)
             || !self.is_stored_on_arrival(message)
