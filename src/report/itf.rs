@@ -285,10 +285,7 @@ fn facts_by_node<'f>(
 /// Returns whether a relation appears in the variable `facts`.
 fn is_exported(program: &Program, id: RelationId) -> bool {
     let relation = program.relation(id);
-    let is_internal = program.input_rule(id).is_some()
-        || program.cancellation(id).is_some()
-        || program.is_hidden(id);
-    !relation.builtin && !relation.observer && !is_internal
+    !relation.builtin && !relation.observer && !program.is_helper(id)
 }
 
 fn fact_object(program: &Program, fact: &Fact) -> Json {

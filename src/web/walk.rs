@@ -154,7 +154,7 @@ fn parse_leniently(program: &Program, text: &str) -> (Schedule, Vec<Diagnostic>)
 fn derived_relations(program: &Program) -> Vec<String> {
     let relations = RelationId::enumerate(&program.relations);
     relations
-        .filter(|(id, relation)| !program.is_hidden(*id) && !relation.is_edb())
+        .filter(|(id, relation)| !program.is_helper(*id) && !relation.is_edb())
         .map(|(_, relation)| relation.name.clone())
         .collect()
 }

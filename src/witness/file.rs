@@ -91,7 +91,7 @@ pub struct LassoObject {
 /// A property, and a run that violates it if there is one.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct InvariantObject {
-    /// The name of the relation.
+    /// The name of the relation, or that of a promise, such as `key log`.
     pub name: String,
     /// The words of the declaration.
     #[schemars(extend("enum" = ["never", "finally", "finally never", "reachable", "converge"]))]
@@ -146,7 +146,7 @@ pub struct StepObject {
     // timeout would outlast that loop, so `timely` lets the timer fire.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub waiting: Vec<String>,
-    /// All facts that hold in the step.
+    /// All facts that hold in the step, except those of generated relations.
     pub derived: Vec<String>,
     /// The messages that the step sends, and the timers that it sets.
     pub sent: Vec<String>,
@@ -167,9 +167,7 @@ impl StepObject {
     pub fn new(program: &Program, record: &StepRecord) -> Self {
         let show = |fact: &Fact| program.show_fact(record.node, fact);
         let show_message = |message: &LocatedFact| program.show_fact(message.node, &message.fact);
-        let is_listed = |fact: &&Fact| {
-            Some(*fact) != record.input.as_ref() && !program.is_hidden(fact.relation)
-        };
+        let is_listed = |fact: &&Fact| !program.is_helper(fact.relation);
 
         let mut deliver = Vec::new();
         let mut senders = Vec::new();
@@ -180,6 +178,7 @@ impl StepObject {
             }
         }
 
+        let recorded = record.recorded.iter().filter(is_listed);
         StepObject {
             node: program.show_node(record.node),
             step: record.step,
@@ -191,7 +190,7 @@ impl StepObject {
             derived: record.derived.iter().filter(is_listed).map(show).collect(),
             sent: record.sent.iter().map(show_message).collect(),
             cancelled: record.cancelled.iter().map(show).collect(),
-            history: record.recorded.iter().map(|fact| program.show_global_fact(fact)).collect(),
+            history: recorded.map(|fact| program.show_global_fact(fact)).collect(),
             columns: named_columns(program, record),
         }
     }
@@ -253,7 +252,12 @@ impl InvariantObject {
             Some(convergence) => {
                 (convergence.relation.clone(), "converge", convergence.role.clone())
             }
-            None => (program.relation(property.relation).name.clone(), property.kind.name(), None),
+            None => {
+                let promise = program.promise_name(property.relation);
+                let name =
+                    promise.unwrap_or_else(|| program.relation(property.relation).name.clone());
+                (name, property.kind.name(), None)
+            }
         };
         InvariantObject {
             name,

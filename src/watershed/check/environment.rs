@@ -46,7 +46,7 @@ fn pile_up_warning(case: &CheckCase<'_>) -> Option<Diagnostic> {
     let label = "its messages pile up";
     let message = format!(
         "the rule for `{}` keeps the system busy, so no timer can be timely",
-        case.program.relation(first.head.relation).name
+        case.program.source_name(first.head.relation)
     );
     let mut warning = Diagnostic::at(codes::STAYS_BUSY, first.span, message, label);
     for rule in rules {
@@ -62,7 +62,7 @@ fn racing_input_warning(program: &Program, input: &InputRule) -> Option<Diagnost
     let dependencies = dependencies(program, input.offer);
     let received = dependencies.iter().find(|&&relation| is_received(program, relation));
     let cause = if let Some(&relation) = received {
-        format!("when `{}` arrives", program.relation(relation).name)
+        format!("when `{}` arrives", program.source_name(relation))
     } else if program.faults.restarts > 0
         && let Some(restarted) = program.environment.restarted
         && dependencies.contains(&restarted)

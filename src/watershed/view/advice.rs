@@ -104,11 +104,11 @@ fn fewer_variants(program: &Program, profile: &StateProfile) -> Option<String> {
     if let Some(&(message, combinations)) = profile.messages.first()
         && combinations >= most_local_states
     {
-        let name = &program.relation(message).name;
+        let name = program.source_name(message);
         return Some(format!("keep fewer `{name}` messages in flight at the same time"));
     }
     let &(relation, _) = profile.relations.first()?;
-    Some(format!("allow fewer values in `{}`", program.relation(relation).name))
+    Some(format!("allow fewer values in `{}`", program.source_name(relation)))
 }
 
 /// Returns what to try after a limit was reached, as imperative clauses with the most promising

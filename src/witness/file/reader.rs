@@ -230,7 +230,9 @@ impl<'a> Reader<'a> {
         kind: PropertyKind,
         name: &str,
     ) -> Option<Property> {
-        let Some(relation) = self.program.relation_named(name) else {
+        let mut declared = self.program.properties.iter().map(|property| property.relation);
+        let promise = declared.find(|&id| self.program.promise_name(id).as_deref() == Some(name));
+        let Some(relation) = promise.or_else(|| self.program.relation_named(name)) else {
             let message = format!("the program has no relation `{name}`");
             return self.fail(codes::UNKNOWN_FACT_IN_SCHEDULE, raw_name, message);
         };

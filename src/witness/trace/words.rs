@@ -154,6 +154,7 @@ impl Clauses<'_> {
             }
             texts.push(self.show_write(&slot, replaced.as_ref(), fact));
         }
+        removed.retain(|fact| !self.program.is_helper(fact.relation));
         texts
             .extend(removed.iter().map(|fact| format!("−{}", self.show_pattern(&self.slot(fact)))));
         texts

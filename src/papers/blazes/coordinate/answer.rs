@@ -11,6 +11,7 @@ use crate::keywords::CoordinateVerdict;
 use analysis::Class;
 use dedalus::program::{Program, RuleId};
 use dedalus::source::SourceMap;
+use itertools::Itertools;
 use report::words::{counted, listed};
 use std::collections::BTreeSet;
 use verify::Verdict;
@@ -113,7 +114,7 @@ impl<'a> CoordinateCase<'a> {
 
     fn channel_change(&self, channel: usize, effect: &str) -> PlanChange {
         let channel = &self.answered.channels.channels[channel];
-        let name = &self.program.relation(channel.relation).name;
+        let name = self.program.source_name(channel.relation);
         PlanChange { rule: channel.rule, description: format!("messages of `{name}` {effect}") }
     }
 
@@ -129,14 +130,8 @@ impl<'a> CoordinateCase<'a> {
 
         for &index in &sealing.points {
             let point = &channels.points[index];
-            let describe = |read| {
-                if self.program.collects_elements(read) {
-                    "a comprehension".to_string()
-                } else {
-                    format!("`{}`", self.program.relation(read).name)
-                }
-            };
-            let names: Vec<String> = point.reads.iter().map(|&(read, _)| describe(read)).collect();
+            let reads = point.reads.iter().map(|&(read, _)| self.program.describe_relation(read));
+            let names: Vec<String> = reads.unique().collect();
             let mut description = format!("waits until {} is complete", listed(&names, 4));
             if sealing.by_sender.contains(&index) {
                 description.push_str(" for the sender that the rule names");
@@ -217,7 +212,7 @@ fn sealing_name(program: &Program, channels: &ChannelGraph, sealing: &Sealing) -
 fn list_messages(program: &Program, channels: &ChannelGraph, chosen: &BTreeSet<usize>) -> String {
     let relations = chosen.iter().map(|&channel| channels.channels[channel].relation);
     let names: BTreeSet<String> =
-        relations.map(|id| format!("`{}`", program.relation(id).name)).collect();
+        relations.map(|id| format!("`{}`", program.source_name(id))).collect();
     listed(&Vec::from_iter(names), 4)
 }
 

@@ -1,7 +1,7 @@
 //! The explanation that `faults --why` adds to its JSON object.
 
 use crate::keywords::{RoundsCause, RoundsClaim, RoundsRun};
-use crate::view::reasons::sentence;
+use crate::view::reasons::{is_about_helper, sentence, without_helpers};
 use crate::why::{LineageCause, LineageClaim, LineageReason, RoundsExplanation, RunPoint};
 use dedalus::program::Program;
 use dedalus::source::SourceMap;
@@ -51,13 +51,28 @@ impl WhyObject {
         run: RoundsRun,
         why: &RoundsExplanation,
     ) -> Self {
-        let reasons = why.reasons.iter().map(|reason| ClaimObject::new(program, sources, reason));
-        WhyObject { fact, run, holds: why.holds(), reasons: reasons.collect() }
+        // Claims about generated relations are left out, so the others get new indices.
+        let mut shown = Vec::from_iter(0..why.reasons.len());
+        shown.retain(|&index| index == 0 || !is_about_helper(program, &why.reasons[index].claim));
+
+        let mut reasons = Vec::new();
+        for &index in &shown {
+            let reason = &why.reasons[index];
+            let premises = without_helpers(program, why, reason);
+            let parts = premises.iter().filter_map(|premise| shown.binary_search(premise).ok());
+            reasons.push(ClaimObject::new(program, sources, reason, parts.collect()));
+        }
+        WhyObject { fact, run, holds: why.holds(), reasons }
     }
 }
 
 impl ClaimObject {
-    fn new(program: &Program, sources: &SourceMap, reason: &LineageReason) -> Self {
+    fn new(
+        program: &Program,
+        sources: &SourceMap,
+        reason: &LineageReason,
+        parts: Vec<usize>,
+    ) -> Self {
         let (claim, when, place) = match &reason.claim {
             LineageClaim::Holds(_, when) => (RoundsClaim::Holds, *when, None),
             LineageClaim::Absent(_, when) => (RoundsClaim::Absent, *when, None),
@@ -92,7 +107,7 @@ impl ClaimObject {
             text: sentence(program, sources, run_index, reason).plain(usize::MAX),
             round,
             place: place.or(rule).map(|span| SpanObject::new(sources, span)),
-            parts: reason.premises.clone(),
+            parts,
         }
     }
 }

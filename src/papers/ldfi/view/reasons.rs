@@ -24,7 +24,7 @@ pub fn explanation_tree(
 
 /// Returns the claims on which a claim rests. A premise about a generated relation is replaced by
 /// its own premises.
-fn without_helpers(
+pub(crate) fn without_helpers(
     program: &Program,
     why: &RoundsExplanation,
     reason: &LineageReason,
@@ -47,7 +47,8 @@ fn without_helpers(
     parts
 }
 
-fn is_about_helper(program: &Program, claim: &LineageClaim) -> bool {
+/// Returns whether a claim is about a generated relation.
+pub(crate) fn is_about_helper(program: &Program, claim: &LineageClaim) -> bool {
     match claim {
         LineageClaim::Holds(fact, _) => program.helpers.contains(&fact.relation),
         LineageClaim::Absent(pattern, _) | LineageClaim::Fails(_, pattern, _) => {

@@ -14,7 +14,7 @@ const MAX_NAMES: usize = 3;
 /// Returns the messages, relations and nodes with the most variants, if the answer is inconclusive.
 pub(super) fn part<'a>(case: &CheckCase<'_>) -> Option<DocumentPart<'a>> {
     let profile = profile_of_large_search(case.answer)?;
-    let relation_name = |relation: RelationId| case.program.relation(relation).name.clone();
+    let relation_name = |relation: RelationId| case.program.source_name(relation).to_string();
     let node_name = |node| case.program.show_node(node);
     let rows = [
         ranking("messages", &profile.messages, relation_name, "combinations in flight"),

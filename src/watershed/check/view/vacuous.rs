@@ -122,7 +122,7 @@ pub fn false_literal(
 pub fn wrong_node(case: &CheckCase<'_>, WrongNode { read, holders }: &WrongNode<'_>) -> Diagnostic {
     let program = case.program;
     let property = program.show_property(read.property);
-    let relation = &program.relation(read.relation).name;
+    let relation = program.source_name(read.relation);
     let node = program.show_node(read.node);
     let holders: Vec<String> =
         holders.iter().map(|&holder| format!("`{}`", program.show_node(holder))).collect();

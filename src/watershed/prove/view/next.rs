@@ -42,7 +42,7 @@ fn steps_toward_proof(proof: &ProveCase<'_>) -> Vec<String> {
     if let Some(attempt) = proof.found.own_answer.known.findings.last()
         && let Some(relation) = attempt.differing
     {
-        let name = &program.relation(relation).name;
+        let name = program.source_name(relation);
         steps.push(format!("the first relation on which runs may differ is `{name}`"));
     }
     let has_unknown_constants = proof.valuation.is_some_and(|text| text.starts_with('?'));

@@ -18,7 +18,7 @@ use crate::flow::read::shape::suggestion_or;
 use crate::flow::yaml::clipped;
 use analysis::Analysis;
 use dedalus::diagnostic::{Diagnostic, codes};
-use dedalus::program::{Program, RelationId, RuleId, RuleKind};
+use dedalus::program::{HelperKind, Program, RelationId, RuleId, RuleKind};
 use dedalus::source::Span;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -241,6 +241,13 @@ fn assign_relations(
             }
         }
     }
+
+    // The rules that a shorthand stands for belong to the component of its relation.
+    for &helper in &program.helpers {
+        if program.helper_kind(helper) != Some(HelperKind::Property) {
+            owners[helper] = owners[program.source_relation(helper)];
+        }
+    }
     owners
 }
 
@@ -251,7 +258,7 @@ fn no_such_rules(
     span: Span,
 ) -> Diagnostic {
     let message = format!("expected a relation that rules derive, found `{}`", clipped(name));
-    let candidates = heads.iter().map(|&head| program.relation(head).name.as_str());
+    let candidates = heads.iter().map(|&head| program.source_name(head));
     let fallback = "a component consists of the rules that derive the relations it names";
     Diagnostic::at(codes::NO_SUCH_RULES, span, message, "no rule derives it")
         .help(suggestion_or(name, candidates, fallback))
