@@ -57,6 +57,9 @@ pub enum Bound {
     /// The values of unknown constants have more cases than `--max-cases`.
     #[error("cases")]
     Cases,
+    /// A `may` rule has no limit, so not all sequences of inputs were compared.
+    #[error("inputs")]
+    Inputs,
     /// The solver could not decide a condition.
     #[error("solver")]
     Solver,

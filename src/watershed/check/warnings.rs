@@ -73,6 +73,7 @@ fn cause_of_limit(case: &CheckCase<'_>, bound: Bound) -> Option<Diagnostic> {
         | Bound::Timely
         | Bound::Law
         | Bound::Cases
+        | Bound::Inputs
         | Bound::Solver
         | Bound::Proof
         | Bound::Process => Vec::new(),

@@ -28,7 +28,7 @@ use verify::ultimate_models::{ExhaustiveOptions, OutcomeDetail, run_with_ending}
 use witness::shrink::{ScheduleClaim, shrink_schedule};
 
 /// The greatest limit that a `may` rule without one gets.
-pub const MAX_INPUTS: u32 = 32;
+const MAX_INPUTS: u32 = 32;
 
 /// Each attempt to find the run of a behavior is a search, so we give up after this many.
 const MAX_RUN_SEARCHES: usize = 8;
@@ -146,7 +146,7 @@ pub fn compare(
     let options = ExhaustiveOptions { detail: OutcomeDetail::Models, ..options };
     let mut result = EquivResult {
         requirement,
-        comparison: OutcomeComparison::Open(Bound::Models),
+        comparison: OutcomeComparison::Open(Bound::Inputs),
         models: [0, 0],
         unaccepted: Vec::new(),
         agrees_up_to: None,

@@ -1,9 +1,7 @@
 //! The answer of `equiv` as a document.
 
 use super::EquivCase;
-use super::question::{
-    DistinguishingRun, EquivRequirement, MAX_INPUTS, OutcomeComparison, unlimited_inputs,
-};
+use super::question::{DistinguishingRun, EquivRequirement, OutcomeComparison, unlimited_inputs};
 use crate::json::{Statistics, instance_assumptions, outputs};
 use crate::view::{self, MAX_NAMES, advice};
 use dedalus::escape;
@@ -31,9 +29,7 @@ pub fn headline(case: &EquivCase) -> Headline {
             };
             (Tone::Good, format!("both programs have the same {outcomes}{condition}"))
         }
-        OutcomeComparison::Open(_) if compared.agrees_up_to == Some(MAX_INPUTS) => {
-            (Tone::Open, "no difference was found, but the inputs have no limit".to_string())
-        }
+
         OutcomeComparison::Open(bound) => {
             (Tone::Open, advice::no_answer(*bound, advice::meaning(*bound)))
         }

@@ -26,6 +26,7 @@ pub fn meaning(bound: Bound) -> &'static str {
         Bound::Models => {
             "there are more outcomes than `--max-models` allows, and each has to be examined"
         }
+        Bound::Inputs => "a `may` rule allows any number of inputs",
         Bound::Cases => "the unknown constants have more cases than `--max-cases` allows",
         Bound::Solver => "the solver could not decide a condition on unknown inputs",
         Bound::Proof => "no proof was found",
@@ -161,7 +162,8 @@ fn remedy(program: &Program, bound: Bound, search: &SearchStatistics) -> String 
                     "keep fewer than {messages} messages in flight to `{node}` at the same time"
                 )
             }
-            None => suggest_raising("--max-transitions", search.transitions),
+            // The limit also counts work that the statistics leave out, so we cannot name a number.
+            None => "raise `--max-transitions`, for example tenfold".to_string(),
         },
         Bound::Facts => "raise `--max-facts` if the step derives finitely many facts",
         Bound::Memory => "raise `--max-memory`",
@@ -173,6 +175,7 @@ fn remedy(program: &Program, bound: Bound, search: &SearchStatistics) -> String 
         }
         Bound::Timely => "send when a timer fires or a message arrives, instead of in every step",
         Bound::Models => "raise `--max-models`",
+        Bound::Inputs => "give each `may` rule a limit, as in `may 2`",
         Bound::Cases => {
             "bound the unknowns that decide how often something repeats, as in \
              `assume ?n <= 10;`, or raise `--max-cases`"

@@ -51,11 +51,14 @@ impl Uncoordinated {
     }
 
     fn add_relay(&mut self, rng: &mut ChaCha8Rng) {
-        self.add(rng, &[
-            "start(#client, 1)@1; start(#client, 2)@2;",
-            "start(#client, 1)@1; may 1 start(#client, 2) :- began(#client);
+        self.add(
+            rng,
+            &[
+                "start(#client, 1)@1; start(#client, 2)@2;",
+                "start(#client, 1)@1; may 1 start(#client, 2) :- began(#client);
                  began()@next :- start(_); keep began;",
-        ]);
+            ],
+        );
         self.add(rng, &["a(#server, X)@async :- start(X);", "a(#server, 1)@async :- start(1);"]);
         self.add(rng, &["c(#relay, X)@async :- start(X);", "c(#relay, 2)@async :- start(2);"]);
         self.add(

@@ -57,10 +57,6 @@ pub fn rewrite(
     let editor = RuleEditor::new(program, &names);
     let mut writer = CoordinationWriter::new(program, &names);
     let mut tree = Ast { items: merged_items(program, trees), ..Ast::default() };
-    if !program.asks_for_confluence() {
-        tree.items
-            .retain(|item| !matches!(item.kind, ItemKind::Declaration(Declaration::Output(_))));
-    }
 
     match plan {
         CoordinationPlan::Nothing => {

@@ -5,12 +5,11 @@ mod rewrites;
 
 use super::Coordination;
 use crate::keywords::CoordinateVerdict;
-use dedalus::source::SourceMap;
 use report::document::{Block, Document, DocumentPart, PartVisibility};
 use report::style::Style;
 use report::terminal;
-use std::collections::BTreeMap;
 use std::fmt::Write as _;
+use watershed::rewrite::new_lines;
 
 /// Returns the program that the answer recommends, with the answer as comments above it.
 pub fn program(answer: &Coordination, shell_words: &[String], is_verbose: bool) -> String {
@@ -51,24 +50,4 @@ pub fn document<'a>(answer: &'a Coordination, shell_words: &'a [String]) -> Docu
     let on_page = listings.into_iter().map(|part| part.with_visibility(PartVisibility::OnPage));
     document.parts.extend(on_page);
     document
-}
-
-/// Returns the numbers of the lines that the original program does not have, counted from 1.
-fn new_lines(sources: &SourceMap, text: &str) -> Vec<usize> {
-    let mut unmatched: BTreeMap<&str, usize> = BTreeMap::new();
-    for line in sources.files().flat_map(|(_, file)| file.text.lines()) {
-        *unmatched.entry(line.trim()).or_default() += 1;
-    }
-
-    let mut numbers = Vec::new();
-    for (number, line) in (1..).zip(text.lines().map(str::trim)) {
-        if line.is_empty() {
-            continue;
-        }
-        match unmatched.get_mut(line) {
-            Some(count) if *count > 0 => *count -= 1,
-            _ => numbers.push(number),
-        }
-    }
-    numbers
 }
