@@ -170,13 +170,11 @@ fn each_column_of_faults_agrees_with_the_enumeration() {
     assert!(tally.of("yes").min(tally.of("no")) > 5 * tally.of("open"), "{tally}");
 }
 
-/// A plan must pass `check`. If there is none, the program must fail even on the best network.
+/// A printed program must pass `check`. If there is none, even the best network must not help.
 fn check_plan(seed: u64, tally: &mut Tally) -> Result<(), String> {
     let mut program = mixed::program(seed, mixed::focus());
     program.valuation = None;
-    if passes(&program) != Some(false) {
-        return Ok(());
-    }
+    let Some(is_unneeded) = passes(&program) else { return Ok(()) };
 
     let mut arguments = on_standard_input(&program);
     arguments.push("--only=declarations".to_string());
@@ -185,11 +183,12 @@ fn check_plan(seed: u64, tally: &mut Tally) -> Result<(), String> {
 
     program.spelling.by_option = false;
     let is_right = match answer["verdict"].as_str() {
-        Some("found") => {
-            tally.count("found");
+        Some(verdict @ ("found" | "unneeded")) => {
+            tally.count("printed");
             let text = answer["text"].as_str().expect("a program");
             let checked = ask("check", &on_standard_input(&program), text);
             matches!(checked["verdict"].as_str(), Some("holds" | "confluent"))
+                && is_unneeded == (verdict == "unneeded")
         }
         Some("impossible") => {
             tally.count("impossible");
@@ -205,6 +204,6 @@ fn check_plan(seed: u64, tally: &mut Tally) -> Result<(), String> {
 #[test]
 fn plans_for_programs_with_any_features_pass_check() {
     let tally = each_seed(seeds::size(80, 2000), check_plan);
-    tally.share("found").at_least(1, 80);
+    tally.share("printed").at_least(1, 10);
     tally.share("impossible").at_least(1, 20);
 }
