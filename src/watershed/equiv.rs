@@ -26,6 +26,8 @@ pub struct EquivCase {
     pub shell_words: [Vec<String>; 2],
     /// The two programs, in the order of the command line.
     pub sides: [Model; 2],
+    /// The relations that are left out because only one program derives them.
+    pub unmatched: Vec<String>,
     /// The result of comparing them.
     pub compared: EquivResult,
 }
@@ -37,7 +39,8 @@ pub struct EquivCase {
 pub fn load(checkers: [&Checker; 2]) -> Result<[LoadedProgram; 2], Error> {
     let [first, second] = checkers.map(|checker| {
         let mut checker = checker.clone();
-        checker.options.limits_inputs = true;
+        // Elsewhere, `--compare` asks for confluence, which needs limits on the inputs.
+        checker.options.limits_inputs = checker.options.outputs.is_some();
         LoadedProgram::closed(checker.read()?)
     });
     Ok(both(first, second)?.into())
@@ -57,6 +60,7 @@ impl EquivCase {
         watch: &mut dyn FnMut(SearchProgress),
     ) -> Result<Self, Error> {
         let mut sides = [first.into_runnable_model()?, second.into_runnable_model()?];
+        let unmatched = signature::unmatched_relations(&sides);
         signature::align(&mut sides).map_err(|mismatch| mismatch.error(&sides))?;
 
         let max_models = checker.limits.max_models.unwrap_or(MAX_BEHAVIORS);
@@ -73,6 +77,6 @@ impl EquivCase {
         }
 
         let files = ["the first program", "the second program"].map(|name| vec![name.to_string()]);
-        Ok(EquivCase { files, shell_words: Default::default(), sides, compared })
+        Ok(EquivCase { files, shell_words: Default::default(), sides, unmatched, compared })
     }
 }

@@ -23,6 +23,9 @@ use watershed::{Checker, Error};
 #[command(after_help = "Examples:\n  \
     watershed equiv old.ded -- new.ded\n  \
     watershed equiv --refines optimized.ded -- specification.ded")]
+#[command(mut_arg("max_models", |option| {
+    option.help("Maximum number of pairs of inputs and outcome in a program [default: 65536]")
+}))]
 pub struct EquivArguments {
     /// Files that make up the first program; `-` reads standard input
     #[arg(required = true, value_name = "FILE")]

@@ -8,7 +8,7 @@ use verify::knowledge::{RunEnding, StopReason};
 use verify::plan::StopCondition;
 use verify::read::Model;
 use verify::statistics::SearchStatistics;
-use verify::ultimate_models::{ExhaustiveOptions, explore_instance};
+use verify::ultimate_models::{ExhaustiveOptions, OutcomeDetail, explore_instance};
 use verify::{Basis, Evidence, Plan, Problem, RuntimeFailure, decide};
 
 /// A fact that is spelled out, because two programs number their relations and values differently.
@@ -81,7 +81,9 @@ impl Behaviors {
         options: ExhaustiveOptions,
         watch: &mut dyn FnMut(SearchProgress),
     ) -> Result<Self, Box<RuntimeFailure>> {
-        let program = searched_program(&model.program, max_inputs);
+        let limited = with_limited_inputs(&model.program, max_inputs);
+        let observer_bound = check_observers(&limited, budget, options, watch)?;
+        let program = without_properties(limited);
         let mut known = search(&program, budget, options, watch)?;
 
         let mut endings = Vec::from_iter(std::mem::take(&mut known.endings));
@@ -107,7 +109,7 @@ impl Behaviors {
         }
 
         let bound = match known.bound() {
-            _ if known.models_complete => None,
+            _ if known.models_complete => observer_bound,
             None if count >= options.max_models => Some(Bound::Models),
             None => Some(Bound::Copies),
             limit => limit,
@@ -139,20 +141,38 @@ impl Behaviors {
     }
 }
 
-fn searched_program(original: &Program, max_inputs: u32) -> Program {
-    let mut program = Program {
-        properties: Vec::new(),
-        observers: Vec::new(),
-        choices: Vec::new(),
-        outputs_declared: true,
-        ..original.clone()
-    };
-    program.environment.history.clear();
-    program.environment.crashed = None;
+fn with_limited_inputs(original: &Program, max_inputs: u32) -> Program {
+    let mut program = original.clone();
     for rule in program.environment.inputs.iter_mut().filter(|rule| !rule.is_fair) {
         rule.limit.get_or_insert(max_inputs);
     }
     program
+}
+
+fn without_properties(mut program: Program) -> Program {
+    program.properties.clear();
+    program.observers.clear();
+    program.environment.history.clear();
+    program.environment.crashed = None;
+    Program { choices: Vec::new(), outputs_declared: true, ..program }
+}
+
+/// Looks for a runtime error in the rules of properties, which makes a program invalid although
+/// they are not compared (semantics §1, *Evaluation*).
+fn check_observers(
+    program: &Program,
+    budget: &Budget,
+    options: ExhaustiveOptions,
+    watch: &mut dyn FnMut(SearchProgress),
+) -> Result<Option<Bound>, Box<RuntimeFailure>> {
+    if !program.observers.iter().any(|rule| rule.can_err) {
+        return Ok(None);
+    }
+    let analysis = analysis::analyze(program);
+    let problem = Problem::new(program, &analysis).without_outcome().with_properties(|_| false);
+    let options = ExhaustiveOptions { detail: OutcomeDetail::Verdict, ..options };
+    let plan = Plan::CHECK.without_proofs().with_search_options(options);
+    Ok(decide(&problem, plan, budget, watch)?.known.bound())
 }
 
 fn search(

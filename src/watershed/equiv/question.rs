@@ -9,6 +9,9 @@
 //! however many rules the relation has. Hence the lists are exact for such behaviors, and a
 //! difference among them is real. If no run takes k inputs, because guards stop it, the limit has
 //! cut nothing off and the comparison is complete.
+//!
+//! The exception is `timely`, whose waiting loops can take inputs that the run itself does not. If
+//! such a program reaches the limit, its list may lack any behavior.
 
 use super::behaviors::{Behaviors, Inputs, Outcome, SharedFacts};
 use crate::keywords::EquivVerdict;
@@ -115,6 +118,8 @@ pub struct EquivResult {
     /// If the answer is open and some `may` rule has no limit: the requirement is met by all runs
     /// with at most this many inputs of each such relation.
     pub agrees_up_to: Option<u32>,
+    /// Whether some outcome that was found has a fact.
+    pub has_facts: bool,
     /// The size of all searches.
     pub search: SearchStatistics,
 }
@@ -132,7 +137,7 @@ impl EquivResult {
 /// Compares two programs with the same inputs and outputs, in which no node can crash.
 ///
 /// # Errors
-/// Fails if a rule does in some reachable step. The error has the index of the program.
+/// Fails if a rule does in some step that is searched. The error has the index of the program.
 ///
 /// # Panics
 /// Panics if a run does not replay. An internal error is better than a wrong verdict.
@@ -150,6 +155,7 @@ pub fn compare(
         models: [0, 0],
         unaccepted: Vec::new(),
         agrees_up_to: None,
+        has_facts: false,
         search: SearchStatistics::default(),
     };
 
@@ -157,6 +163,7 @@ pub fn compare(
         let lists = BehaviorLists::new(sides, max_inputs, budget, options, watch)?;
         for (count, behaviors) in result.models.iter_mut().zip(&lists.behaviors) {
             *count = behaviors.count.max(*count);
+            result.has_facts |= behaviors.iter().any(|(_, outcome, _)| !outcome.is_empty());
             result.search.add(&behaviors.statistics);
         }
 
@@ -165,6 +172,7 @@ pub fn compare(
                 tracing::info!(max_inputs, "no difference so far, so allowing more inputs");
                 result.agrees_up_to = Some(max_inputs);
             }
+            OutcomeComparison::Open(Bound::Inputs) => {}
             comparison @ OutcomeComparison::Open(_) => {
                 return Ok(EquivResult { comparison, ..result });
             }
@@ -234,10 +242,18 @@ impl<'a> BehaviorLists<'a> {
 
     /// Returns whether more inputs could lead to a behavior that has to be compared.
     fn may_be_cut(&self, requirement: EquivRequirement) -> bool {
-        requirement.sides().iter().any(|&side| {
-            let mut listed = self.behaviors[side].iter();
-            listed.any(|(.., ending)| self.input_count(side, ending) >= self.max_inputs)
-        })
+        requirement.sides().iter().any(|&side| self.reaches_limit(side))
+    }
+
+    fn reaches_limit(&self, side: usize) -> bool {
+        let mut listed = self.behaviors[side].iter();
+        listed.any(|(.., ending)| self.input_count(side, ending) >= self.max_inputs)
+    }
+
+    fn may_lack_waiting_loops(&self, side: usize) -> bool {
+        let program = &self.sides[side].program;
+        let is_limited_by_us = program.may_rules().any(|rule| rule.limit.is_none());
+        program.environment.timely && is_limited_by_us && self.reaches_limit(side)
     }
 
     fn compare(
@@ -245,14 +261,15 @@ impl<'a> BehaviorLists<'a> {
         requirement: EquivRequirement,
         watch: &mut dyn FnMut(SearchProgress),
     ) -> OutcomeComparison {
+        let is_exact = [0, 1].map(|side| !self.may_lack_waiting_loops(side));
         let mut is_met = true;
         let mut excluded = Vec::new();
         for &side in requirement.sides() {
             let other = &self.behaviors[1 - side];
-            is_met &= self.behaviors[side].bound.is_none();
+            is_met &= self.behaviors[side].bound.is_none() && is_exact[side];
             for (inputs, outcome, _) in self.comparable(side) {
                 is_met &= other.contains(inputs, outcome);
-                if other.excludes(inputs, outcome) {
+                if is_exact[1 - side] && other.excludes(inputs, outcome) {
                     excluded.push((side, inputs, outcome));
                 }
             }
@@ -270,7 +287,8 @@ impl<'a> BehaviorLists<'a> {
 
         let [first, second] = &self.behaviors;
         let bound = self.budget.check().err().or(first.bound).or(second.bound);
-        OutcomeComparison::Open(bound.unwrap_or(Bound::Copies))
+        let fallback = if is_exact == [true; 2] { Bound::Copies } else { Bound::Inputs };
+        OutcomeComparison::Open(bound.unwrap_or(fallback))
     }
 
     /// Looks for a short run with a listed behavior.

@@ -5,6 +5,7 @@ use analysis::analyze;
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::program::Program;
 use dedalus::source::Span;
+use std::collections::BTreeSet;
 use verify::read::Model;
 
 /// Why two programs cannot be compared.
@@ -53,6 +54,16 @@ pub fn align(sides: &mut [Model; 2]) -> Result<(), NotComparable> {
         *analysis = analyze(program);
     }
     Ok(())
+}
+
+/// Returns the relations that only one program derives, unless the user has chosen the outputs.
+pub fn unmatched_relations(sides: &[Model; 2]) -> Vec<String> {
+    if sides.iter().any(|side| side.program.outputs_declared) {
+        return Vec::new();
+    }
+    let [first, second] =
+        sides.each_ref().map(|side| BTreeSet::from_iter(json::outputs(&side.program)));
+    first.symmetric_difference(&second).cloned().collect()
 }
 
 /// Fails if `sides[side]` has an input that the other program lacks.

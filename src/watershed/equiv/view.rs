@@ -52,8 +52,7 @@ pub fn document<'a>(case: &'a EquivCase, statistics: &Statistics) -> Document<'a
     let parts = match &case.compared.comparison {
         OutcomeComparison::Different(difference) => difference_parts(case, difference),
         OutcomeComparison::Same => {
-            let rows = unaccepted_row(case).into_iter().chain(comparison_rows(case));
-            vec![view::rows("answer", rows.collect())]
+            vec![view::rows("answer", [comparison_rows(case), caveats(case)].concat())]
         }
         OutcomeComparison::Open(_) => open_parts(case),
     };
@@ -69,12 +68,31 @@ fn has_inputs(case: &EquivCase) -> bool {
     case.sides[0].program.has(Feature::Inputs)
 }
 
+/// Says how the programs may differ although the answer is positive.
+fn caveats(case: &EquivCase) -> Vec<LabeledRow> {
+    let mut ignored = vec!["properties, intermediate states and other instances".to_string()];
+    if case.sides.iter().all(|side| !side.program.faults.allow_any()) {
+        ignored[0].insert_str(0, "faults, ");
+    }
+    if !case.unmatched.is_empty() {
+        let names = conjoined(&case.unmatched, MAX_NAMES);
+        ignored.push(format!("{names}, which the programs do not share"));
+    }
+
+    let mut rows = Vec::from_iter(view::labeled("ignores", ignored.into_iter().map(Text::from)));
+    if !case.compared.has_facts {
+        rows.push(LabeledRow::new("but", "no compared fact ever becomes permanently true"));
+    }
+    rows.extend(unaccepted_row(case));
+    rows
+}
+
 /// A program that accepts no input refines almost anything, so the answer says what it refuses.
 fn unaccepted_row(case: &EquivCase) -> Option<LabeledRow> {
     let unaccepted = &case.compared.unaccepted;
     let example = Text::facts(unaccepted.first()?.clone());
     let sequences = counted(unaccepted.len() as u64, "sequence");
-    let text = format!("{} never accepts {sequences} of inputs, such as ", files(case, 0));
+    let text = format!("{} refuses at least {sequences} of inputs, such as ", files(case, 0));
     Some(LabeledRow::new("but", Text::from(text).and(example)))
 }
 
