@@ -137,10 +137,10 @@ impl ReclaimAnswer {
     pub fn verdict(&self) -> ReclaimVerdict {
         if !self.broken.is_empty() {
             ReclaimVerdict::Violated
-        } else if self.written.plan.freed.is_empty() {
-            ReclaimVerdict::Nothing
         } else if self.bound.is_some() {
             ReclaimVerdict::Inconclusive
+        } else if self.written.plan.freed.is_empty() {
+            ReclaimVerdict::Nothing
         } else {
             ReclaimVerdict::Derived
         }
@@ -595,28 +595,51 @@ fn check_rewrite(
         });
     }
 
-    let must_check = |property: &Property| answer.written.must_check(program, property);
-    if program.properties.iter().any(must_check) {
-        let promises =
-            Problem::new(program, analysis).without_outcome().with_properties(must_check);
-        let plan = verify::Plan::CHECK
-            .until(StopCondition::AllDecided)
-            .with_search_options(options.instance);
-        let checked = decide(&promises, plan, budget, watch)?;
-        answer.broken = checked.violations;
-        if !answer.broken.is_empty() {
-            return Ok(answer);
-        }
-        if let Basis::Bound(bound) = checked.basis {
-            answer.bound = Some(bound);
+    answer.check_promises(program, analysis, options.instance, budget, watch)?;
+    if answer.verdict() != ReclaimVerdict::Derived {
+        return Ok(answer);
+    }
+
+    let checks = recheck(program, trees, &answer.written.text, options, budget, watch)?;
+    if let Some((faults, compared)) = checks.faults.last()
+        && matches!(compared.comparison, OutcomeComparison::Different(_))
+    {
+        // The rewrite is not to blame if these faults break a promise on which it relies.
+        let mut faulty = program.clone();
+        faulty.faults.omissions = faults.omissions;
+        faulty.faults.duplications = faults.duplications;
+        answer.check_promises(&faulty, analysis, options.instance, budget, watch)?;
+        if answer.verdict() != ReclaimVerdict::Derived {
             return Ok(answer);
         }
     }
 
-    if frees_logs {
-        let checks = recheck(program, trees, &answer.written.text, options, budget, watch)?;
-        answer.bound = checks.bound();
-        answer.checks = Some(checks);
+    Ok(ReclaimAnswer { bound: checks.bound(), checks: Some(checks), ..answer })
+}
+
+impl ReclaimAnswer {
+    /// Records the promises that the program breaks, or the limit that leaves them open.
+    fn check_promises(
+        &mut self,
+        program: &Program,
+        analysis: &Analysis,
+        options: ExhaustiveOptions,
+        budget: &Budget,
+        watch: &mut dyn FnMut(SearchProgress),
+    ) -> Result<(), Box<RuntimeFailure>> {
+        let must_check = |property: &Property| self.written.must_check(program, property);
+        let promises =
+            Problem::new(program, analysis).without_outcome().with_properties(must_check);
+        if promises.goals.is_empty() {
+            return Ok(());
+        }
+
+        let plan = verify::Plan::CHECK.until(StopCondition::AllDecided);
+        let checked = decide(&promises, plan.with_search_options(options), budget, watch)?;
+        self.broken = checked.violations;
+        if let Basis::Bound(bound) = checked.basis {
+            self.bound = Some(bound);
+        }
+        Ok(())
     }
-    Ok(answer)
 }

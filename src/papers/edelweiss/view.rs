@@ -182,8 +182,12 @@ fn explain(
             explain_join(program, &varying.filter_map(id).collect_vec())
         }
         RetentionReason::Returns => {
-            Explanation::new("its facts can recur, and tombstones would take as much space")
-                .help(format!("declare a `key` for `{name}`"))
+            let explanation =
+                Explanation::new("its facts can recur, and tombstones would take as much space");
+            if relations.relation(name).arity < 2 {
+                return explanation;
+            }
+            explanation.help(format!("declare a `key` for `{name}`"))
         }
     }
 }
@@ -234,14 +238,22 @@ pub fn headline(case: &ReclaimCase<'_>) -> Headline {
     let answer = case.answer;
     let (tone, meaning) = match answer.verdict() {
         ReclaimVerdict::Derived => (Tone::Good, describe_freed_logs(case)),
-        ReclaimVerdict::Nothing => (Tone::Open, "no stored relation can lose facts".to_string()),
+        ReclaimVerdict::Nothing => {
+            (Tone::Open, "no stored relation can lose more facts than it does".to_string())
+        }
         ReclaimVerdict::Violated => {
             let broken: Vec<String> = answer
                 .broken
                 .iter()
                 .map(|violation| format!("`{}`", case.program.show_property(&violation.property)))
                 .collect();
-            (Tone::Bad, format!("the program does not keep its promise {}", listed(&broken, 4)))
+            let mut steps = answer.broken.iter().flat_map(|violation| violation.schedule.steps());
+            let when =
+                if steps.any(|step| !step.faults.is_empty()) { " after a fault" } else { "" };
+            (
+                Tone::Bad,
+                format!("the program does not keep its promise {}{when}", listed(&broken, 4)),
+            )
         }
         ReclaimVerdict::Inconclusive => {
             let why = answer.bound.map_or("", advice::meaning);
@@ -277,7 +289,10 @@ pub fn document<'a>(case: &'a ReclaimCase<'a>) -> Document<'a> {
     if let Some(checks) = &answer.checks {
         rows.extend(check_rows(case.program, checks));
     }
-    if !answer.written.grows.is_empty() && !answer.written.plan.freed.is_empty() {
+    if !answer.written.grows.is_empty()
+        && !answer.written.plan.freed.is_empty()
+        && answer.broken.is_empty()
+    {
         rows.push(LabeledRow::new("grows", listed(&answer.written.grows, 8)));
     }
     for kept in case.kept() {
