@@ -236,10 +236,12 @@ impl Writer {
 
 fn table(header: &[String], rows: &[(Tone, Vec<String>)]) -> Markup {
     html! {
-        table .facts {
-            tr { @for cell in header { th scope="col" { (escape::lines(cell)) } } }
-            @for (_, cells) in rows {
-                tr { @for cell in cells { td { (escape::lines(cell)) } } }
+        div .grid tabindex="0" {
+            table {
+                tr { @for cell in header { th scope="col" { (escape::lines(cell)) } } }
+                @for (_, cells) in rows {
+                    tr { @for cell in cells { td { (escape::lines(cell)) } } }
+                }
             }
         }
     }

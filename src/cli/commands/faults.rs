@@ -33,7 +33,8 @@ use watershed::{Checker, Error, ToleranceVerdict};
 /// The arguments of `watershed faults`.
 #[derive(Debug, clap::Args)]
 #[command(
-    after_help = "Each goal of the program is checked with each kind of fault by itself:\n  \
+    after_help = "Each goal of the program is checked with each kind of fault by itself, whereas \
+        `watershed check --omissions 1 --crashes 1` combines them:\n  \
         watershed faults program.ded\n  \
         watershed faults --faulty server --restarts 2 program.ded\n\n\
         A program with the relations `pre` and `post` runs in Molly's synchronous rounds instead. \
@@ -41,7 +42,7 @@ use watershed::{Checker, Error, ToleranceVerdict};
         watershed faults --eot 6 --eff 4 --crashes 1 molly.ded\n  \
         watershed faults --sweep molly.ded"
 )]
-#[command(mut_arg("omissions", |option| describe(option, "lost messages [default: 1]")))]
+#[command(mut_arg("omissions", |option| describe(option, "omissions [default: 1]")))]
 #[command(mut_arg("crashes", |option| describe(option, "crashes [default: 1; 0 in rounds]")))]
 #[command(mut_arg("restarts", |option| describe(option, "restarts [default: 1]")))]
 #[command(mut_arg("duplications", |option| describe(option, "duplications [default: 1]")))]

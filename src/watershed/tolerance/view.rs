@@ -5,7 +5,7 @@ use crate::json::Statistics;
 use crate::keywords::{Survival, ToleranceVerdict};
 use crate::series::Counterexample;
 use crate::view::{self, MAX_GOALS, MAX_NAMES, advice, scope};
-use dedalus::program::Fault;
+use dedalus::program::{Fault, Feature};
 use itertools::Itertools;
 use report::document::{Block, Document, DocumentPart, Headline, LabeledRow, PartVisibility, Text};
 use report::style::Tone;
@@ -41,7 +41,11 @@ pub fn headline(table: &FaultTable) -> Headline {
     let (tone, meaning) = match verdict {
         ToleranceVerdict::Certified => {
             let faults = alternatives(table.columns.iter().skip(1));
-            (Tone::Good, format!("all goals hold with {faults}"))
+            let program = &table.model.program;
+            let is_everything = table.goals.properties.len() == program.properties.len()
+                && table.goals.outcome == program.asks_for_confluence();
+            let goals = if is_everything { "all goals" } else { "the goals in this table" };
+            (Tone::Good, format!("{goals} hold with {faults}"))
         }
         ToleranceVerdict::Counterexample => (Tone::Bad, describe_failures(table)),
         ToleranceVerdict::Inconclusive => {
@@ -155,6 +159,18 @@ fn scope(table: &FaultTable) -> Vec<LabeledRow> {
 
     let mut rows = Vec::from_iter(view::network(program));
     rows.push(LabeledRow::new("faults", faults));
+    let durable =
+        Vec::from_iter(program.durable.iter().copied().filter(|&id| !program.is_helper(id)));
+    if !durable.is_empty() {
+        rows.push(LabeledRow::new("durable", view::relation_names(program, &durable)));
+    }
+    if program.has(Feature::Reachable) {
+        rows.push(LabeledRow::new(
+            "left out",
+            "`reachable`, which no fault can break; `check` tests it",
+        ));
+    }
+
     if let Some(unknowns) = &table.unknowns {
         rows.push(LabeledRow::new("unknown", format!("{unknowns}: \"yes\" covers all values")));
     }
