@@ -26,7 +26,7 @@ use dedalus::schedule::Schedule;
 use explorer::reduction::Reductions;
 use explorer::simulation::Sampler;
 use itertools::Itertools;
-use semantics::budget::Budget;
+use semantics::budget::{Bound, Budget};
 use semantics::replay::replay;
 use semantics::simulate::Simulation;
 use semantics::snapshot::VisibleNodes;
@@ -135,6 +135,26 @@ impl Prober<'_> {
             };
         }
         truths
+    }
+
+    /// Returns whether the body of some rule is ever true. Unlike [`Self::probe`], this gives up
+    /// only at a limit of the user.
+    ///
+    /// # Errors
+    /// Returns that limit.
+    pub fn is_any_ever_true(&self, rules: &[Rule]) -> Result<bool, Bound> {
+        let sampled = self.sample(rules, SamplingGoal::FirstHits).truths;
+        let has_hit = sampled.iter().any(|&truth| truth != BodyTruth::Unknown);
+        if has_hit || rules.is_empty() {
+            return Ok(has_hit);
+        }
+
+        let program = with_probes(self.program, rules);
+        let evidence = self.search(&program, StopCondition::Violated, &mut self.budget.clone());
+        if evidence.has_open_property() && !evidence.has_violation() {
+            return Err(evidence.bound().unwrap_or(Bound::Copies));
+        }
+        Ok(evidence.has_violation())
     }
 
     /// Like [`Self::probe`], but with random runs only.

@@ -125,12 +125,15 @@ pub struct RejectedDeclarations {
 pub enum Objection {
     /// A goal fails in these runs.
     Refuted(Box<Counterexample>),
-    /// No run shows this `reachable` property.
+    /// No run has a fact of this `reachable` relation.
     Unreachable(String),
     /// The goals hold, but nothing derives this relation, which one of them is about.
     Disables(String),
     /// The outcome is not known to have the facts after `--aim`.
-    MissesAim,
+    MissesAim {
+        /// Whether each is in some outcome, depending on choices or inputs.
+        is_possible: bool,
+    },
     /// A rule fails, because of something that the declarations make durable.
     RuntimeError,
 }

@@ -12,6 +12,7 @@ use super::{
 };
 use crate::keywords::CoordinateVerdict;
 use analysis::Class;
+use analysis::safety::Instability;
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::program::Feature;
 use dedalus::schedule::parse::parse_fact;
@@ -266,7 +267,11 @@ fn prefers_rewrites(model: &Model, budget: &Budget) -> bool {
     if !program.asks_for_confluence() || program.has(Feature::Timers) {
         return false;
     }
+
+    // A single run can miss the resending, but with tables, the rules alone suspect too much.
+    let is_resent = |cause: &Instability| matches!(cause, Instability::Resent { .. });
     analysis.classification.class <= Class::DedalusS
+        || (program.table_writes.is_empty() && analysis.instabilities.iter().any(is_resent))
         || measure(program, budget).is_some_and(|run| run.resent > 0)
 }
 
@@ -293,7 +298,9 @@ impl Coordination {
         })?;
 
         match &answer.result {
-            DeclarationResult::Works(plan) => self.text = Some(text::with_plan(checker, plan)),
+            DeclarationResult::Works(plan) => {
+                self.text = Some(text::with_plan(checker, &self.model.program, plan))
+            }
             DeclarationResult::Open(_, bound) => self.bound = Some(*bound),
             DeclarationResult::Impossible(_) => {}
         }
@@ -328,7 +335,8 @@ impl Coordination {
         let chosen = self.rewrites(&[]).and_then(|case| case.chosen());
         self.text = chosen.map(|chosen| chosen.trial.text.clone());
         if self.verdict() == CoordinateVerdict::Unneeded {
-            self.text = Some(text::with_plan(checker, &DeclarationPlan::default()));
+            self.text =
+                Some(text::with_plan(checker, &self.model.program, &DeclarationPlan::default()));
         }
         Ok(())
     }

@@ -14,7 +14,7 @@ use verify::read::{ReadResult, read};
 use verify::statistics::SearchStatistics;
 use verify::ultimate_models::ExhaustiveOptions;
 use verify::{Basis, Problem, ProblemAnswer, RuntimeFailure, Scope, Verdict, decide};
-use watershed::check::vacuous::disabled::DisabledRules;
+use watershed::check::vacuous::disabled::ProgramChange;
 use watershed::check::{CheckCase, CheckCommand};
 
 /// Why a plan was rejected.
@@ -169,8 +169,18 @@ pub fn check_plan(
                 &analysis,
                 &answer,
             );
-            let disabled = DisabledRules::find(&case, subject.program, options.reductions, budget);
-            disabled.silenced_subject().map(PlanFailure::Disables)
+            let [before, after] = [subject.program, &program].map(std::slice::from_ref);
+            let change = ProgramChange {
+                case: &case,
+                before,
+                after,
+                reductions: options.reductions,
+                budget,
+            };
+            match change.silenced_subject() {
+                Ok(relation) => relation.map(PlanFailure::Disables),
+                Err(bound) => Some(PlanFailure::Undecided(bound)),
+            }
         }
         None => failure_without_model(&program, &answer),
     };

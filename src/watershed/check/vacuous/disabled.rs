@@ -10,103 +10,134 @@
 //!   in `lost() :- ack(X), notin stored(X);`. They are not about `gap` in
 //!   `bad() :- gap(N), N > 1;`, which is a mere symptom.
 
+use super::is_allowed_to_be_dead;
 use super::rules::protocol_rules;
-use super::{DeadRule, all_cases, dead_rules, is_allowed_to_be_dead};
 use crate::check::CheckCase;
-use dedalus::program::{Program, PropertyKind, RelationId, RelationKind, Rule};
+use dedalus::program::{Feature, Program, PropertyKind, RelationId, RelationKind, Rule};
 use dedalus::source::Span;
 use explorer::reduction::Reductions;
-use semantics::budget::Budget;
+use semantics::budget::{Bound, Budget};
 use std::collections::BTreeSet;
 use verify::Goal;
-use verify::probe::{BodyTruth, Prober, SamplingGoal};
+use verify::probe::{BodyTruth, Prober};
 
-/// The rules of a changed program that never fire.
+/// A program before and after a change that has made its goals hold.
 #[derive(Debug)]
-pub struct DisabledRules<'a> {
-    changed: &'a CheckCase<'a>,
-    dead: Vec<DeadRule<'a>>,
-    /// Probes the program before the change.
-    original: Prober<'a>,
+pub struct ProgramChange<'a> {
+    /// The answer for the changed program.
+    pub case: &'a CheckCase<'a>,
+    /// The original program. With unknown inputs, there is one for each case of their values.
+    pub before: &'a [Program],
+    /// The changed program, in the same way.
+    pub after: &'a [Program],
+    /// The reductions that searches may use.
+    pub reductions: Reductions,
+    /// The limits of the user.
+    pub budget: &'a Budget,
 }
 
-impl<'a> DisabledRules<'a> {
-    /// Examines a program whose goals hold after a change. Like W0707, this reports only what it
-    /// can establish with a limited amount of work, and respects `// allow: W0707`.
-    pub fn find(
-        changed: &'a CheckCase<'a>,
-        original: &'a Program,
-        reductions: Reductions,
-        budget: &'a Budget,
-    ) -> Self {
-        let transitions = changed.answer.known.statistics.transitions;
-        let prober = Prober { program: changed.program, reductions, transitions, budget };
-        let dead = if let (Some(open), Some(searched)) = (changed.open, changed.valuations) {
-            all_cases::dead_rules(changed, open, &searched.cases, &prober)
-        } else {
-            let mut rules = protocol_rules(changed.program);
-            rules.retain(|rule| !is_allowed_to_be_dead(changed, rule));
-            let (_, dead) = dead_rules::find(&prober, &rules, SamplingGoal::FirstHits);
-            dead
-        };
-        DisabledRules { changed, dead, original: Prober { program: original, ..prober } }
+impl ProgramChange<'_> {
+    /// Returns the rules that the change keeps from firing, which must not have moved them. Like
+    /// W0707, this reports only what it can establish with a limited amount of work.
+    pub fn disabled_rules(&self) -> Vec<Span> {
+        let mut rules = protocol_rules(self.case.program);
+        rules.retain(|rule| !is_allowed_to_be_dead(self.case, rule));
+
+        let mut dead = self.dead_among(self.after, rules.iter().map(|rule| rule.span).collect());
+
+        let mut dead_anyway = self.dead_among(self.before, dead.clone());
+        if self.case.program.has(Feature::Restarts) {
+            // A recovery rule is dead if nothing is durable, but a good plan brings it to life.
+            let on_disk = |program: &Program| Program {
+                durable: RelationId::range(program.relations.len()).collect(),
+                ..program.clone()
+            };
+            let variants = Vec::from_iter(self.before.iter().map(on_disk));
+            dead_anyway = self.dead_among(&variants, dead_anyway);
+        }
+        dead.retain(|rule| !dead_anyway.contains(rule));
+        dead
     }
 
-    /// Returns the positions of the rules that never fire.
-    pub fn spans(&self) -> Vec<Span> {
-        self.dead.iter().map(|dead| dead.rule.span).collect()
+    fn dead_among(&self, programs: &[Program], mut suspects: Vec<Span>) -> Vec<Span> {
+        for program in programs {
+            let mut rules = Vec::from_iter(protocol_rules(program).into_iter().cloned());
+            rules.retain(|rule| suspects.contains(&rule.span));
+
+            let probed = rules.iter().zip(self.prober(program).probe(&rules));
+            let dead = probed.filter(|&(_, truth)| truth == BodyTruth::Never);
+            suspects = dead.map(|(rule, _)| rule.span).collect();
+        }
+        suspects
     }
 
     /// Returns the name of a relation that a goal is about, and that rules derive only before the
     /// change.
-    pub fn silenced_subject(&self) -> Option<String> {
-        let program = self.original.program;
-        for goal in self.changed.answer.goals.iter() {
-            let subjects = match goal {
-                Goal::Property(index) => {
-                    let property = &self.changed.program.properties[index];
-                    let is_prohibition =
-                        matches!(property.kind, PropertyKind::Never | PropertyKind::FinallyNever);
-                    let name = &self.changed.program.relation(property.relation).name;
-                    match program.relation_named(name) {
-                        Some(relation) if is_prohibition && property.promise.is_none() => {
-                            combined_relations(program, relation)
-                        }
-                        _ => continue,
-                    }
-                }
-                Goal::Outcome if program.outputs.iter().all(|&id| self.is_silent(id)) => {
-                    program.outputs.clone()
-                }
-                Goal::Outcome => continue,
-            };
+    ///
+    /// # Errors
+    /// A verdict depends on this, so it searches until it knows, or reaches a limit of the user.
+    pub fn silenced_subject(&self) -> Result<Option<String>, Bound> {
+        let program = &self.before[0];
+        let goals = self.case.answer.goals.iter();
+        for relations in BTreeSet::from_iter(goals.flat_map(|goal| self.subjects(goal))) {
+            // A rewrite has no shorthands, but keeps the names of the relations behind them.
+            let rules = relations.iter().flat_map(|&relation| writers(program, relation));
+            let heads = BTreeSet::from_iter(rules.map(|rule| head_name(program, rule)));
 
-            let mut silent = subjects.into_iter().filter(|&id| self.is_silent(id));
-            if let Some(relation) = silent.find(|&id| self.was_derived(id)) {
-                return Some(program.relation(relation).name.clone());
+            let changed = rules_for(self.case.program, &heads);
+            if changed.is_empty()
+                || changed.iter().any(|rule| is_allowed_to_be_dead(self.case, rule))
+            {
+                continue;
+            }
+            if !self.some_rule_fires(self.after, &heads)?
+                && self.some_rule_fires(self.before, &heads)?
+            {
+                return Ok(Some(program.relation(relations[0]).name.clone()));
             }
         }
-        None
+        Ok(None)
     }
 
-    /// Returns whether no rule for a relation of the original program fires after the change.
-    fn is_silent(&self, relation: RelationId) -> bool {
-        let head =
-            |program: &Program, rule: &Rule| program.relation(rule.head.relation).name.clone();
-        let original = self.original.program;
-        let heads =
-            BTreeSet::from_iter(writers(original, relation).map(|rule| head(original, rule)));
+    /// Returns groups of relations of the original program. A goal says little if a whole group is
+    /// silent.
+    fn subjects(&self, goal: Goal) -> Vec<Vec<RelationId>> {
+        let program = &self.before[0];
+        let Goal::Property(index) = goal else { return vec![program.outputs.clone()] };
 
-        let mut rules = protocol_rules(self.changed.program);
-        rules.retain(|rule| heads.contains(&head(self.changed.program, rule)));
-        let dead = self.spans();
-        !rules.is_empty() && rules.iter().all(|rule| dead.contains(&rule.span))
+        let property = &self.case.program.properties[index];
+        let is_prohibition =
+            matches!(property.kind, PropertyKind::Never | PropertyKind::FinallyNever);
+        match program.relation_named(&self.case.program.relation(property.relation).name) {
+            Some(relation) if is_prohibition && property.promise.is_none() => {
+                combined_relations(program, relation).into_iter().map(|id| vec![id]).collect()
+            }
+            _ => Vec::new(),
+        }
     }
 
-    fn was_derived(&self, relation: RelationId) -> bool {
-        let rules = Vec::from_iter(writers(self.original.program, relation).cloned());
-        self.original.probe(&rules).iter().any(|&truth| truth != BodyTruth::Never)
+    fn some_rule_fires(&self, programs: &[Program], heads: &BTreeSet<&str>) -> Result<bool, Bound> {
+        for program in programs {
+            if self.prober(program).is_any_ever_true(&rules_for(program, heads))? {
+                return Ok(true);
+            }
+        }
+        Ok(false)
     }
+
+    fn prober<'p>(&'p self, program: &'p Program) -> Prober<'p> {
+        let transitions = self.case.answer.known.statistics.transitions;
+        Prober { program, reductions: self.reductions, transitions, budget: self.budget }
+    }
+}
+
+fn head_name<'p>(program: &'p Program, rule: &Rule) -> &'p str {
+    &program.relation(rule.head.relation).name
+}
+
+fn rules_for(program: &Program, heads: &BTreeSet<&str>) -> Vec<Rule> {
+    let rules = protocol_rules(program).into_iter();
+    rules.filter(|rule| heads.contains(head_name(program, rule))).cloned().collect()
 }
 
 /// Iterates over the written rules that derive a relation, offer it, or update it as a table.
@@ -124,7 +155,8 @@ fn writers(program: &Program, relation: RelationId) -> impl Iterator<Item = &Rul
 /// condition that changes over time.
 fn combined_relations(program: &Program, forbidden: RelationId) -> Vec<RelationId> {
     let changes = |id: &RelationId| program.relation(*id).kind != RelationKind::Static;
-    let is_for_observers = |id| program.relation(id).observer || program.is_hidden(id);
+    let is_for_observers =
+        |id| program.relation(id).observer || program.is_hidden(id) || program.is_helper(id);
 
     let mut combined = Vec::new();
     let mut visited = BTreeSet::new();

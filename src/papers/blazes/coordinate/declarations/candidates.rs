@@ -209,7 +209,10 @@ fn has_timer_between(short: &str, long: &str, selection: &Guarantees) -> bool {
 fn state_relations(program: &Program) -> impl Iterator<Item = RelationId> {
     let inductive = program.rules.iter().filter(|rule| rule.kind == RuleKind::Inductive);
     let reset = program.node_ids().flat_map(|node| program.boot_facts(node));
-    let relations = inductive.map(|rule| rule.head.relation).chain(reset.map(|fact| fact.relation));
+
+    // With unknown inputs, a fact with a body may exist for some values only.
+    let heads = inductive.chain(&program.premises.initial).map(|rule| rule.head.relation);
+    let relations = heads.chain(reset.map(|fact| fact.relation));
     relations.filter(|&id| !program.helpers.contains(&id) && !program.is_built_in(id))
 }
 

@@ -8,20 +8,20 @@ use super::{
 };
 use crate::coordinate::aim::{has_all, print_model};
 use dedalus::diagnostic::{Diagnostic, codes};
-use dedalus::program::Program;
-use dedalus::program::guarantee::{Guarantee, Guarantees};
+use dedalus::program::guarantee::{Guarantee, Guarantees, causal_messages};
+use dedalus::program::{Program, RelationId};
 use dedalus::source::Span;
+use itertools::Itertools;
 use semantics::budget::{Bound, Budget};
 use semantics::simulate::Simulation;
 use std::collections::BTreeSet;
-use std::ops::ControlFlow::{self, Break, Continue};
 use std::sync::Arc;
 use verify::problem::Goals;
 use verify::read::Model;
 use verify::statistics::SearchStatistics;
 use verify::{Basis, Goal, Verdict};
 use watershed::check::CheckCommand;
-use watershed::check::vacuous::disabled::DisabledRules;
+use watershed::check::vacuous::disabled::ProgramChange;
 use watershed::decide::DecidedInstance;
 use watershed::series::{Counterexample, FULL_CHECK, SHORT_CHECK, SeriesUpdate, SeriesWatcher};
 use watershed::view::quoted_goal;
@@ -30,6 +30,9 @@ use watershed::{Checker, Error};
 /// A look ahead may take this many transitions, or a few times those of the check before it.
 const LOOK_AHEAD: usize = 1 << 15;
 const LOOK_AHEAD_FACTOR: usize = 4;
+
+/// The maximum number of further plans to check after one has worked.
+const MAX_TIES: usize = 4;
 
 /// What to find declarations for.
 #[derive(Clone, Copy)]
@@ -92,26 +95,62 @@ struct DeclarationSearch<'a, 'w> {
     watch: SeriesWatcher<'w, DeclarationAnswer>,
 }
 
+/// The result of checking one selection.
+enum Trial {
+    Works,
+    Fails(Vec<Objection>),
+    Open(Bound),
+}
+
 impl DeclarationSearch<'_, '_> {
     fn run(&mut self) -> Result<DeclarationResult, Error> {
         while let Some(selection) = self.candidates.cheapest(self.demands.iter().flatten()) {
             let plan = self.candidates.plan(&selection);
-            tracing::info!(plan = plan.name(), plan.price, "checking the cheapest declarations");
             self.announce(&plan);
 
             match self.check(&selection)? {
-                Break(None) => return Ok(DeclarationResult::Works(self.justify(plan))),
-                Break(Some(bound)) => {
+                Trial::Works => {
+                    let plan = self.break_tie(plan);
+                    return Ok(DeclarationResult::Works(self.justify(plan)));
+                }
+                Trial::Open(bound) => {
                     return Ok(DeclarationResult::Open(self.justify(plan), bound));
                 }
-                Continue(objections) => self.reject(&selection, objections),
+                Trial::Fails(objections) => self.reject(&selection, objections),
             }
             self.look_ahead(&selection)?;
         }
         Ok(DeclarationResult::Impossible(self.conflicting_objections()))
     }
 
+    /// If the plan that has just worked keeps a rule from firing, looks for one with the same price
+    /// that does not.
+    fn break_tie(&mut self, first: DeclarationPlan) -> DeclarationPlan {
+        if first.price == 0 || self.answer.warnings.is_empty() {
+            return first;
+        }
+        let answer_for_first = self.answer.clone();
+
+        let other_than = |selection| Demand { lacks_any: selection, ..Demand::default() };
+        let mut tried = vec![other_than(first.selection.clone())];
+        while tried.len() <= MAX_TIES
+            && let Some(selection) =
+                self.candidates.cheapest(self.demands.iter().flatten().chain(&tried))
+            && self.candidates.plan(&selection).price == first.price
+        {
+            if matches!(self.check(&selection), Ok(Trial::Works)) && self.answer.warnings.is_empty()
+            {
+                return self.candidates.plan(&selection);
+            }
+            tried.push(other_than(selection));
+        }
+
+        self.answer = DeclarationAnswer { statistics: self.answer.statistics, ..answer_for_first };
+        first
+    }
+
     fn announce(&mut self, plan: &DeclarationPlan) {
+        tracing::info!(plan = plan.name(), plan.price, "checking the cheapest declarations");
         let description = if plan.declarations.is_empty() {
             "the program as it is".to_string()
         } else {
@@ -129,14 +168,9 @@ impl DeclarationSearch<'_, '_> {
         checker
     }
 
-    /// Checks the goals under a selection. The search continues if there are objections, and
-    /// otherwise ends, possibly at a limit.
-    fn check(
-        &mut self,
-        selection: &Guarantees,
-    ) -> Result<ControlFlow<Option<Bound>, Vec<Objection>>, Error> {
+    fn check(&mut self, selection: &Guarantees) -> Result<Trial, Error> {
         if let Err(bound) = self.budget.check() {
-            return Ok(Break(Some(bound)));
+            return Ok(Trial::Open(bound));
         }
 
         let added = selection - &self.candidates.declared;
@@ -147,7 +181,7 @@ impl DeclarationSearch<'_, '_> {
             Ok(decided) => decided,
             // The run that fails is one of the user's program, too.
             Err(error) if added.iter().all(Guarantee::is_restriction) => return Err(error),
-            Err(_) => return Ok(Continue(vec![Objection::RuntimeError])),
+            Err(_) => return Ok(Trial::Fails(vec![Objection::RuntimeError])),
         };
 
         let answer = &decided.answer;
@@ -159,49 +193,70 @@ impl DeclarationSearch<'_, '_> {
         }
 
         Ok(match answer.basis {
-            _ if answer.verdict.is_negative() => Continue(objections_of(&decided)),
-            Basis::Bound(bound) => Break(Some(bound)),
-            _ => self.accept(&decided, added.is_empty()),
+            _ if answer.verdict.is_negative() => Trial::Fails(objections_of(&decided)),
+            Basis::Bound(bound) => Trial::Open(bound),
+            _ => self.accept(&decided, selection),
         })
     }
 
     /// Accepts a selection under which all goals hold, unless they do for the wrong reason.
-    fn accept(
-        &mut self,
-        decided: &DecidedInstance<'_>,
-        is_unchanged: bool,
-    ) -> ControlFlow<Option<Bound>, Vec<Objection>> {
-        let DeclarationQuestion { checker, wanted, .. } = self.question;
-        let known = &decided.answer.known;
-        let certain =
-            known.certain.as_ref().map(|facts| print_model(&decided.model.program, facts));
-        if !has_all(&certain.clone().unwrap_or_default(), wanted) {
-            return Continue(vec![Objection::MissesAim]);
+    fn accept(&mut self, decided: &DecidedInstance<'_>, selection: &Guarantees) -> Trial {
+        let checker = self.question.checker;
+        if let Some(objection) = self.missed_aim(decided) {
+            return Trial::Fails(vec![objection]);
         }
 
-        if is_unchanged {
+        if *selection == self.candidates.declared {
             self.answer.warnings = decided.warnings(checker, self.budget);
         } else {
-            let case = decided.case(CheckCommand::Check, &[], &[]);
-            let original = self.original_instance();
-            let disabled =
-                DisabledRules::find(&case, original, checker.limits.reductions, self.budget);
-            if let Some(relation) = disabled.silenced_subject() {
-                return Continue(vec![Objection::Disables(relation)]);
+            let change = ProgramChange {
+                case: &decided.case(CheckCommand::Check, &[], &[]),
+                before: &self.instances(decided, &self.candidates.declared),
+                after: &self.instances(decided, selection),
+                reductions: checker.limits.reductions,
+                budget: self.budget,
+            };
+            match change.silenced_subject() {
+                Ok(None) => {}
+                Ok(Some(relation)) => return Trial::Fails(vec![Objection::Disables(relation)]),
+                Err(bound) => return Trial::Open(bound),
             }
-            self.answer.warnings = Vec::from_iter(dead_rules_warning(&disabled.spans()));
+            self.answer.warnings = Vec::from_iter(dead_rules_warning(&change.disabled_rules()));
         }
 
-        self.answer.certain = certain.map(Vec::from_iter);
-        Break(None)
+        let print = |facts| Vec::from_iter(print_model(&decided.model.program, facts));
+        self.answer.certain = decided.answer.known.certain.as_ref().map(print);
+        Trial::Works
     }
 
-    /// Returns the program without a plan. Unknown inputs have the values of its counterexample.
-    fn original_instance(&self) -> &Program {
-        match self.answer.rejected.first().map(|first| &first.objection) {
-            Some(Objection::Refuted(counterexample)) => &counterexample.program,
-            _ => &self.question.model.program,
+    fn missed_aim(&self, decided: &DecidedInstance<'_>) -> Option<Objection> {
+        let known = &decided.answer.known;
+        let certain = print_model(&decided.model.program, known.certain.iter().flatten());
+        if has_all(&certain, self.question.wanted) {
+            return None;
         }
+        let possible = &certain | &print_model(&decided.model.program, &known.chosen);
+        Some(Objection::MissesAim { is_possible: has_all(&possible, self.question.wanted) })
+    }
+
+    /// Returns the program with these guarantees. Unknown inputs get the values of each case of an
+    /// answer, and those of the first counterexample.
+    fn instances(&self, decided: &DecidedInstance<'_>, guarantees: &Guarantees) -> Vec<Program> {
+        let mut programs = vec![match self.answer.rejected.first().map(|first| &first.objection) {
+            Some(Objection::Refuted(counterexample)) => counterexample.program.clone(),
+            _ => self.question.model.program.clone(),
+        }];
+        if let (Some(open), Some(searched)) = (decided.open, &decided.valuations) {
+            for case in &searched.cases {
+                let read = open.with_valuation(&case.sample.valuation(open));
+                programs.extend(read.into_model().map(|model| model.program));
+            }
+        }
+
+        for program in &mut programs {
+            program.set_guarantees(guarantees);
+        }
+        programs
     }
 
     fn reject(&mut self, selection: &Guarantees, objections: Vec<Objection>) {
@@ -221,17 +276,46 @@ impl DeclarationSearch<'_, '_> {
             Objection::Refuted(counterexample) => {
                 return demands_of(counterexample, selection, &self.candidates, self.budget);
             }
-            Objection::Unreachable(_) | Objection::Disables(_) | Objection::MissesAim => true,
+            Objection::Unreachable(_) | Objection::Disables(_) => true,
+            Objection::MissesAim { is_possible } => !is_possible,
             Objection::RuntimeError => false,
         };
 
         // More runs take fewer restrictions, and vice versa. `durable` can have either effect.
-        let may_help = |guarantee: &&Guarantee| {
-            !guarantee.is_restriction() || selection.contains(guarantee) == needs_more_runs
+        let influential = self.influential_relations(selection, objection);
+        let may_help = |guarantee: &&Guarantee| match guarantee {
+            Guarantee::Durable(name) => influential.contains(name),
+            _ => selection.contains(guarantee) == needs_more_runs,
         };
         let mut demand = Demand::default();
         demand.allow_changes(self.candidates.optional.iter().filter(may_help), selection);
         [demand].into()
+    }
+
+    /// Returns the relations on which an objection without a run can depend. Ordered messages and
+    /// timers count, because they can hold up others.
+    fn influential_relations(&self, selection: &Guarantees, objection: &Objection) -> Vec<String> {
+        let mut program = self.question.model.program.clone();
+        program.set_guarantees(selection);
+
+        let messages = program.message_relations();
+        let is_ordered = |id| {
+            (messages.contains(&id) && program.connection(id).is_some())
+                || program.is_ordered_timer(id)
+        };
+        let is_subject = |id| match objection {
+            Objection::Unreachable(name) => program.relation(id).name == *name,
+            Objection::Disables(name) => {
+                program.relation(id).name == *name
+                    || (self.goals.outcome && program.outputs.contains(&id))
+            }
+            _ => true,
+        };
+
+        let all = || RelationId::range(program.relations.len());
+        let is_needed =
+            program.cone_of_influence(all().filter(|&id| is_subject(id) || is_ordered(id)));
+        all().filter(|&id| is_needed[id]).map(|id| program.relation(id).name.clone()).collect()
     }
 
     fn is_possible(&self, selection: &Guarantees) -> bool {
@@ -274,10 +358,14 @@ impl DeclarationSearch<'_, '_> {
             let Ok(decided) = result else { break };
 
             self.answer.statistics.add(&decided.answer.known.statistics);
-            if !decided.answer.verdict.is_negative() {
+            let mut objections = objections_of(&decided);
+            if decided.answer.verdict.is_positive() {
+                objections.extend(self.missed_aim(&decided));
+            }
+            if objections.is_empty() {
                 break;
             }
-            self.reject(&selection, objections_of(&decided));
+            self.reject(&selection, objections);
         }
         Ok(())
     }
@@ -289,7 +377,14 @@ impl DeclarationSearch<'_, '_> {
             let rest = &plan.selection - &declaration.guarantees;
             let fails =
                 |demands: &BTreeSet<Demand>| !demands.iter().all(|one| one.is_met_by(&rest));
-            let index = self.demands.iter().position(fails);
+            let mut reasons = self.demands.iter().positions(fails);
+
+            // The run that has survived the most also shows why `fifo` is not enough.
+            let index = if causal_messages(&declaration.guarantees).is_empty() {
+                reasons.next()
+            } else {
+                reasons.max_by_key(|&index| self.answer.rejected[index].plan.price)
+            };
             declaration.excludes = index.map(|index| self.restate(index, &rest));
         }
         plan
@@ -336,9 +431,12 @@ fn objections_of(decided: &DecidedInstance<'_>) -> Vec<Objection> {
     let mut objections = Vec::from_iter(refuted.map(Objection::Refuted));
 
     let program = &decided.model.program;
-    for goal in decided.answer.goals.iter().filter(|goal| goal.is_reachability(program)) {
-        if decided.answer.goal_status(goal).holds() == Some(false) {
-            objections.push(Objection::Unreachable(quoted_goal(program, goal)));
+    for (index, property) in program.properties.iter().enumerate() {
+        let goal = Goal::Property(index);
+        if goal.is_reachability(program) && decided.answer.goal_status(goal).holds() == Some(false)
+        {
+            objections
+                .push(Objection::Unreachable(program.relation(property.relation).name.clone()));
         }
     }
     objections
@@ -351,5 +449,5 @@ fn dead_rules_warning(rules: &[Span]) -> Option<Diagnostic> {
     for &rule in others {
         warning = warning.with_label(rule, "never fires");
     }
-    Some(warning.help("if such a rule must fire, declare what it derives as `reachable`"))
+    Some(warning.help("if such a rule must fire, copy its body into a `reachable` property"))
 }

@@ -5,9 +5,9 @@
 //! part of the text. Only the faults, which no declaration can give, must be passed again.
 
 use super::DeclarationPlan;
-use dedalus::program::DeliveryOrder;
 use dedalus::program::guarantee::connections;
 use dedalus::program::resolve::ResolveOptions;
+use dedalus::program::{DeliveryOrder, Program};
 use dedalus::source::{FileId, SourceMap};
 use dedalus::syntax::ast::{Declaration, ItemKind, Name, Term, TermKind};
 use dedalus::syntax::expand::ConstDefinitions;
@@ -22,23 +22,26 @@ use watershed::Checker;
 ///
 /// # Panics
 /// Panics if that text has other guarantees than were checked, which is an internal error.
-pub fn with_plan(checker: &Checker, plan: &DeclarationPlan) -> String {
-    let text = write(checker, plan);
+pub fn with_plan(checker: &Checker, program: &Program, plan: &DeclarationPlan) -> String {
+    let text = write(checker, program, plan);
+    let written = match Checker::from_text(&text).load() {
+        Ok(subject) => subject.model.program.guarantees(),
+        Err(error) => panic!("internal error: the program with its plan is invalid: {error}"),
+    };
 
-    let mut checked = checker.clone();
+    let mut checked = program.clone();
     if !plan.declarations.is_empty() {
-        checked.options.guarantees = Some(plan.selection.clone());
+        checked.set_guarantees(&plan.selection);
     }
-    let [written, checked] =
-        [Checker::from_text(&text), checked].map(|checker| match checker.load() {
-            Ok(subject) => subject.model.program.guarantees(),
-            Err(error) => panic!("internal error: the program with its plan is invalid: {error}"),
-        });
-    assert_eq!(written, checked, "internal error: the plan was not written as it was checked");
+    assert_eq!(
+        written,
+        checked.guarantees(),
+        "internal error: the plan was not written as it was checked"
+    );
     text
 }
 
-fn write(checker: &Checker, plan: &DeclarationPlan) -> String {
+fn write(checker: &Checker, program: &Program, plan: &DeclarationPlan) -> String {
     let loaded = load(&checker.inputs);
     let mut editor = SourceEditor {
         options: &checker.options,
@@ -49,11 +52,12 @@ fn write(checker: &Checker, plan: &DeclarationPlan) -> String {
 
     let files = loaded.sources.files().filter(|(_, file)| !ready_made::is_ready_made(&file.name));
     let mut text = files.map(|(file, _)| editor.edit(&loaded.sources, file)).join("\n");
-    append(&mut text, "From the command line.", &declarations_for(&checker.options));
+    append(&mut text, "From the command line.", &declarations_for(&checker.options, program));
 
     if !plan.declarations.is_empty() {
         // The expectations for `watershed test` describe the original program.
-        text = text.split_inclusive('\n').filter(|line| !line.starts_with("// expect:")).collect();
+        let is_expectation = |line: &str| line.starts_with("// expect:") && !line.contains("*/");
+        text = text.split_inclusive('\n').filter(|line| !is_expectation(line)).collect();
         let lines = Vec::from_iter(plan.declarations.iter().map(|line| line.text.clone()));
         append(&mut text, "Added by `watershed coordinate`.", &lines);
     }
@@ -71,9 +75,10 @@ fn reconnected_messages(plan: &DeclarationPlan) -> BTreeSet<&str> {
     plan.declarations.iter().flat_map(|line| connections(&line.guarantees)).flatten().collect()
 }
 
-fn declarations_for(options: &ResolveOptions) -> Vec<String> {
+fn declarations_for(options: &ResolveOptions, program: &Program) -> Vec<String> {
     let mut lines = Vec::new();
-    if let Some(nodes) = &options.nodes {
+    if options.nodes.is_some() {
+        let nodes = watershed::json::nodes(program);
         lines.push(format!("nodes {};", nodes.join(", ")));
     }
     if let Some(outputs) = &options.outputs {
@@ -107,7 +112,8 @@ impl SourceEditor<'_> {
         let (tree, _) = parser::parse(sources, file);
 
         let mut text = String::new();
-        let mut copied = 0;
+        let byte_order_mark = '\u{feff}';
+        let mut copied = original.len() - original.trim_start_matches(byte_order_mark).len();
         for item in &tree.items {
             let Some(replacement) = self.replacement(&item.kind) else { continue };
             text.push_str(&original[copied..item.span.start as usize]);

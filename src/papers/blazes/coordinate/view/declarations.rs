@@ -17,8 +17,8 @@ use watershed::view::{self, advice};
 /// The maximum number of goals that a row names.
 const MAX_GOALS: usize = 8;
 
-/// Without `--verbose`, an answer without a plan shows at most this many runs.
-const MAX_RUNS: usize = 2;
+/// Without `--verbose`, an answer without a plan shows at most this many objections of a kind.
+const MAX_OBJECTIONS: usize = 2;
 
 /// Returns the answer, without the texts of the programs.
 pub fn document<'a>(
@@ -78,8 +78,8 @@ fn headline(answer: &Coordination, searched: &DeclarationAnswer) -> Headline {
 fn describe_conflict(conflict: &[Arc<RejectedDeclarations>]) -> String {
     let goals = conflict.iter().filter_map(|rejected| match &rejected.objection {
         Objection::Refuted(counterexample) => Some(counterexample.quoted_goal()),
-        Objection::Unreachable(goal) => Some(goal.clone()),
-        Objection::Disables(_) | Objection::MissesAim | Objection::RuntimeError => None,
+        Objection::Unreachable(name) => Some(format!("`reachable {name}`")),
+        Objection::Disables(_) | Objection::MissesAim { .. } | Objection::RuntimeError => None,
     });
     let goals = conjoined(&Vec::from_iter(goals.unique()), MAX_GOALS);
     if disables_protocol(conflict) {
@@ -98,7 +98,7 @@ fn rows(answer: &Coordination, searched: &DeclarationAnswer) -> Vec<LabeledRow> 
     match &searched.result {
         DeclarationResult::Works(plan) => {
             if !plan.declarations.is_empty() {
-                let price = format!("{}; no cheaper declarations work", plan.price);
+                let price = format!("{}; no cheaper plan works", plan.price);
                 rows.push(LabeledRow::new("price", price));
             }
             let nodes = counted(answer.model.program.nodes.len() as u64, "node");
@@ -117,8 +117,8 @@ fn rows(answer: &Coordination, searched: &DeclarationAnswer) -> Vec<LabeledRow> 
             rows.push(LabeledRow::new("so far", text));
         }
         DeclarationResult::Impossible(_) => {
-            let text = "any `serial`, `fifo`, `causal`, `durable`, `timely` and order of timers, \
-                        but not `fifo … by`";
+            let text = "`serial` for whole roles, `fifo` without `by`, `causal`, `durable`, \
+                        `timely` and orders of timers";
             rows.push(LabeledRow::new("tried", text));
         }
     }
@@ -148,25 +148,25 @@ fn conflict_parts<'a>(
     shell_words: &[String],
 ) -> Vec<DocumentPart<'a>> {
     let mut parts = Vec::new();
-    let mut runs = 0;
+    let mut kinds = Vec::new();
     for rejected in conflict {
         let condition = match conflict {
             [_] => "Whatever is guaranteed".to_string(),
             _ => with_plan(&rejected.plan),
         };
         let mut part = objection_part(&condition, rejected, shell_words);
-        if let Objection::Refuted(_) = rejected.objection {
-            runs += 1;
-            if runs > MAX_RUNS {
-                part.shown = PartVisibility::Verbose;
-            }
+
+        let kind = std::mem::discriminant(&rejected.objection);
+        if kinds.iter().filter(|&&earlier| earlier == kind).count() >= MAX_OBJECTIONS {
+            part.shown = PartVisibility::Verbose;
         }
+        kinds.push(kind);
         parts.push(part);
     }
 
-    if runs > MAX_RUNS {
+    if parts.iter().any(|part| part.shown == PartVisibility::Verbose) {
         let note =
-            format!("It takes {runs} counterexamples to rule out every plan; `-v` shows all.");
+            format!("It takes {} checks to rule out every plan; `-v` shows all.", parts.len());
         parts.push(DocumentPart::new("runs", vec![Block::Text(note.into())]));
     }
     parts
@@ -194,8 +194,14 @@ fn objection_part<'a>(
         let durable = durable_declarations(&rejected.plan);
         let mut commands = counterexample.replay_commands(shell_words);
         if !durable.is_empty() {
+            let echo = format!("echo {}", escape::shell(&durable));
+            let reads_stdin = shell_words.iter().any(|word| word == "-");
             for (_, command) in &mut commands {
-                *command = format!("echo {} | {command} -", escape::shell(&durable));
+                *command = if reads_stdin {
+                    format!("(cat; echo; {echo}) | {command}")
+                } else {
+                    format!("{echo} | {command} -")
+                };
             }
         }
 
@@ -221,9 +227,11 @@ pub fn describe_objection(objection: &Objection) -> String {
             Some(values) => format!("{} fails for `{values}`", counterexample.quoted_goal()),
             None => format!("{} fails", counterexample.quoted_goal()),
         },
-        Objection::Unreachable(goal) => format!("no run shows {goal}"),
+        Objection::Unreachable(name) => format!("`{name}` is unreachable"),
         Objection::Disables(name) => format!("the goals hold, but no rule for `{name}` ever fires"),
-        Objection::MissesAim => "the requested facts are not known to be certain".to_string(),
+        Objection::MissesAim { .. } => {
+            "the requested facts are not known to be certain".to_string()
+        }
         Objection::RuntimeError => "a rule fails with a runtime error".to_string(),
     }
 }
