@@ -75,6 +75,7 @@ fn pages_in_a_browser() {
     page(&directory, "scripted.html", &["check", scripted], 1);
     page(&directory, "scripted-run.html", &["run", scripted], 0);
     page(&directory, "scripted-coordinate.html", &["coordinate", scripted], 0);
+    page(&directory, "table.html", &["faults", "tests/golden/tools/register.ded"], 1);
     let kafka = "benchmarks/programs/faults/kafka.ded";
     page(
         &directory,

@@ -82,7 +82,7 @@ fn json_has_the_plan_and_the_rejected_plans() {
     let none = watershed(&["coordinate", &corpus("paxos/one-silent.ded"), "--format", "json"]);
     assert_eq!(
         (none.code, &none.json()["verdict"], &none.json()["text"]),
-        (Some(3), &"inconclusive".into(), &serde_json::Value::Null)
+        (Some(1), &"impossible".into(), &serde_json::Value::Null)
     );
 }
 

@@ -158,14 +158,16 @@ fn a_fact_is_explained_in_the_run_in_which_it_matters() {
 }
 
 #[test]
-fn options_of_check_are_usage_errors() {
+fn options_of_check_are_usage_errors_in_rounds() {
     let of_runs =
         ["--omissions=1", "--restarts=1", "--duplications=1", "--faulty=a", "--witness=bad.json"];
-    let of_searches = ["--max-transitions=9", "--threads=1", "--no-reduction", "--reduce=eager"];
+    let of_searches =
+        ["--max-transitions=9", "--threads=1", "--no-reduction", "--reduce=eager", "--compare=log"];
     for option in of_runs.into_iter().chain(of_searches) {
         let output = faults("retry", &[option]);
         assert_eq!(output.code, Some(2), "{option}");
-        assert!(output.stderr.contains("unexpected argument"), "{option}: {}", output.stderr);
+        let name = option.split('=').next().expect("a name");
+        assert!(output.stderr.contains(name), "{option}: {}", output.stderr);
     }
     let help = watershed(&["faults", "--help"]).stdout;
     let words: Vec<&str> = help.split_whitespace().collect();

@@ -71,7 +71,9 @@ fn scan(text: &str, commands: &[(&str, &str)]) {
             _ => word,
         });
         for format in formats.split(' ') {
-            let output = watershed(&Vec::from_iter(words.clone().chain(["--format", format])));
+            let mut arguments = Vec::from_iter(words.clone());
+            arguments.splice(1..1, ["--format", format]);
+            let output = watershed(&arguments);
             assert!(matches!(output.code, Some(0 | 1 | 3)), "{command}: {output:?}");
 
             for line in output.stdout.lines().chain(output.stderr.lines()) {
@@ -101,6 +103,9 @@ fn no_answer_names_a_generated_relation() {
         ("explore FILE -v --max-states 2000", "text json"),
         ("prove FILE -v --max-states 2000", "text json"),
         ("run FILE -v --seed 1", "text json html itf"),
+        ("faults FILE -v --max-states 2000", "text json"),
+        ("coordinate FILE -v --only declarations --restarts 1 --max-states 2000", "text json"),
+        ("equiv --max-states 2000 FILE -- FILE", "text"),
         ("reclaim FILE --max-states 2000 --compare hello,done,known", "text json"),
     ];
     scan(WITH_ENVIRONMENT, &commands);

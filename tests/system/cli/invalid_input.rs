@@ -292,7 +292,6 @@ fn a_command_rejects_the_options_that_would_have_no_effect() {
         ("run", "--max-models --threads --no-reduction --reduce"),
         ("replay", "--max-states --max-transitions --max-models --threads --no-reduction --reduce"),
         ("explore", "--no-theorems"),
-        ("faults", "--compare"),
         ("conform", "--compare --max-models --threads --no-reduction --reduce"),
     ] {
         let help = watershed(&[command, "--help"]).stdout;
