@@ -104,6 +104,10 @@ impl<'p> GuardSearch<'p> {
         for (relation, _) in program.given_in_any_instance() {
             is_opaque[relation] = true;
         }
+        // The body of a `may` or `must` rule holds in an idle step that the run need not take.
+        for rule in &program.environment.inputs {
+            is_opaque[rule.offer] = true;
+        }
 
         GuardSearch { program, dependencies, rules_of, is_opaque }
     }
