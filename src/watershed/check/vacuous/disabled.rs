@@ -11,9 +11,10 @@
 //!   `bad() :- gap(N), N > 1;`, which is a mere symptom.
 
 use super::is_allowed_to_be_dead;
-use super::rules::protocol_rules;
+use super::rules::{protocol_rules, rules_not_forbidden_by};
 use crate::check::CheckCase;
-use dedalus::program::{Feature, Program, PropertyKind, RelationId, RelationKind, Rule};
+use dedalus::program::columns::TableUpdate;
+use dedalus::program::{Feature, Program, PropertyKind, RelationId, Rule};
 use dedalus::source::Span;
 use explorer::reduction::Reductions;
 use semantics::budget::{Bound, Budget};
@@ -136,25 +137,32 @@ fn head_name<'p>(program: &'p Program, rule: &Rule) -> &'p str {
 }
 
 fn rules_for(program: &Program, heads: &BTreeSet<&str>) -> Vec<Rule> {
-    let rules = protocol_rules(program).into_iter();
+    let rules = permitted_rules(program).into_iter();
     rules.filter(|rule| heads.contains(head_name(program, rule))).cloned().collect()
 }
 
-/// Iterates over the written rules that derive a relation, offer it, or update it as a table.
+/// Returns the written rules that can fire without violating a property. Those of a
+/// `finally never` are among them, since it allows anything for a while.
+fn permitted_rules(program: &Program) -> Vec<&Rule> {
+    let invariants = program.properties.iter().filter(|property| !property.kind.is_eventual());
+    rules_not_forbidden_by(program, invariants)
+}
+
+/// Iterates over the written rules that give a relation facts, directly or through a shorthand.
 fn writers(program: &Program, relation: RelationId) -> impl Iterator<Item = &Rule> {
-    protocol_rules(program).into_iter().filter(move |rule| {
+    permitted_rules(program).into_iter().filter(move |rule| {
         let head = rule.head.relation;
-        let table = program.table_writes.get(&head).map(|(table, _)| *table);
-        let input =
-            program.input_rule(head).map(|index| program.environment.inputs[index].relation);
-        table.or(input).unwrap_or(head) == relation
+        let deletes = program.cancellation(head).is_some()
+            || matches!(program.table_writes.get(&head), Some((_, TableUpdate::Deletion)));
+        !deletes && program.source_relation(head) == relation
     })
 }
 
 /// Returns the relations of the protocol that a forbidden relation needs together with some other
 /// condition that changes over time.
 fn combined_relations(program: &Program, forbidden: RelationId) -> Vec<RelationId> {
-    let changes = |id: &RelationId| program.relation(*id).kind != RelationKind::Static;
+    let is_static = program.static_relations();
+    let changes = |&id: &RelationId| !is_static[program.original(id)];
     let is_for_observers =
         |id| program.relation(id).observer || program.is_hidden(id) || program.is_helper(id);
 

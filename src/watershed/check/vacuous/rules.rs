@@ -11,7 +11,15 @@ use std::collections::{BTreeSet, VecDeque};
 /// Returns the written rules that nodes evaluate and that are meant to fire. That excludes the
 /// rules of ready-made properties, and rules that derive or need a forbidden relation.
 pub fn protocol_rules(program: &Program) -> Vec<&Rule> {
-    let forbidden = forbidden_relations(program, &program.properties);
+    rules_not_forbidden_by(program, &program.properties)
+}
+
+/// Like [`protocol_rules`], but only these properties forbid relations.
+pub fn rules_not_forbidden_by<'p>(
+    program: &'p Program,
+    properties: impl IntoIterator<Item = &'p Property>,
+) -> Vec<&'p Rule> {
+    let forbidden = forbidden_relations(program, properties);
     let meant_to_fire = program.visible_rules().filter(|rule| {
         is_in_user_file(program, rule)
             && !forbidden.contains(&rule.head.relation)
