@@ -159,36 +159,43 @@ pub fn check_plan(
     trial.failure = match &trial.model {
         Some(model) if aim.may_be_met_by(model) && has_all(model, subject.wanted) => None,
         Some(_) => Some(PlanFailure::OtherModel),
-        None if answer.verdict == Verdict::Holds => {
-            let case = CheckCase::new(
-                CheckCommand::Check,
-                &[],
-                &[],
-                &read.sources,
-                &program,
-                &analysis,
-                &answer,
-            );
-            let [before, after] = [subject.program, &program].map(std::slice::from_ref);
-            let change = ProgramChange {
-                case: &case,
-                before,
-                after,
-                reductions: options.reductions,
-                budget,
-            };
-            match change.silenced_subject() {
-                Ok(relation) => relation.map(PlanFailure::Disables),
-                Err(bound) => Some(PlanFailure::Undecided(bound)),
-            }
-        }
+        None if answer.verdict == Verdict::Holds => None,
         None => failure_without_model(&program, &answer),
     };
+    if trial.failure.is_none() {
+        let case = CheckCase::new(
+            CheckCommand::Check,
+            &[],
+            &[],
+            &read.sources,
+            &program,
+            &analysis,
+            &answer,
+        );
+        trial.failure = disabled_protocol(subject.program, &case, budget, options);
+    }
     if trial.failure.is_none() {
         trial.measured = measure(&program, budget);
         trial.silenced = silenced(subject.program, subject.channels, &program, budget);
     }
     trial
+}
+
+/// Objects if a rewrite silences what a property is about. The outputs may fall silent, because
+/// the intended outcome can be empty.
+fn disabled_protocol(
+    original: &Program,
+    case: &CheckCase<'_>,
+    budget: &Budget,
+    options: ExhaustiveOptions,
+) -> Option<PlanFailure> {
+    let [before, after] = [original, case.program].map(std::slice::from_ref);
+    let change = ProgramChange { case, before, after, reductions: options.reductions, budget };
+    match change.silenced_subject(case.answer.goals.iter().filter(|goal| goal.property().is_some()))
+    {
+        Ok(relation) => relation.map(PlanFailure::Disables),
+        Err(bound) => Some(PlanFailure::Undecided(bound)),
+    }
 }
 
 /// Decides the goals of a rewritten program. If it aims at an outcome, it must also have only one,

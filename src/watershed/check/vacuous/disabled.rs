@@ -14,7 +14,7 @@ use super::is_allowed_to_be_dead;
 use super::rules::{protocol_rules, rules_not_forbidden_by};
 use crate::check::CheckCase;
 use dedalus::program::columns::TableUpdate;
-use dedalus::program::{Feature, Program, PropertyKind, RelationId, Rule};
+use dedalus::program::{Feature, HelperKind, Program, PropertyKind, RelationId, Rule, RuleKind};
 use dedalus::source::Span;
 use explorer::reduction::Reductions;
 use semantics::budget::{Bound, Budget};
@@ -72,15 +72,22 @@ impl ProgramChange<'_> {
         suspects
     }
 
-    /// Returns the name of a relation that a goal is about, and that rules derive only before the
-    /// change.
+    /// Returns the name of a relation that one of these goals is about, and that rules derive only
+    /// before the change.
     ///
     /// # Errors
     /// A verdict depends on this, so it searches until it knows, or reaches a limit of the user.
-    pub fn silenced_subject(&self) -> Result<Option<String>, Bound> {
+    pub fn silenced_subject(
+        &self,
+        goals: impl Iterator<Item = Goal>,
+    ) -> Result<Option<String>, Bound> {
         let program = &self.before[0];
-        let goals = self.case.answer.goals.iter();
+
         for relations in BTreeSet::from_iter(goals.flat_map(|goal| self.subjects(goal))) {
+            if relations.iter().any(|&relation| writers(program, relation).next().is_none()) {
+                continue;
+            }
+
             // A rewrite has no shorthands, but keeps the names of the relations behind them.
             let rules = relations.iter().flat_map(|&relation| writers(program, relation));
             let heads = BTreeSet::from_iter(rules.map(|rule| head_name(program, rule)));
@@ -148,24 +155,24 @@ fn permitted_rules(program: &Program) -> Vec<&Rule> {
     rules_not_forbidden_by(program, invariants)
 }
 
-/// Iterates over the written rules that give a relation facts, directly or through a shorthand.
+/// Iterates over the written rules that give a relation facts, and that may fire.
 fn writers(program: &Program, relation: RelationId) -> impl Iterator<Item = &Rule> {
-    permitted_rules(program).into_iter().filter(move |rule| {
-        let head = rule.head.relation;
-        let deletes = program.cancellation(head).is_some()
-            || matches!(program.table_writes.get(&head), Some((_, TableUpdate::Deletion)));
-        !deletes && program.source_relation(head) == relation
-    })
+    permitted_rules(program).into_iter().filter(move |rule| adds_to(program, rule, relation))
+}
+
+/// Returns whether a rule gives a relation facts, directly or through a shorthand.
+fn adds_to(program: &Program, rule: &Rule, relation: RelationId) -> bool {
+    let head = rule.head.relation;
+    let is_nested_body =
+        matches!(program.helper_kind(head), Some(HelperKind::Forall | HelperKind::Comprehension));
+    let deletes = program.cancellation(head).is_some()
+        || matches!(program.table_writes.get(&head), Some((_, TableUpdate::Deletion)));
+    !is_nested_body && !deletes && program.source_relation(head) == relation
 }
 
 /// Returns the relations of the protocol that a forbidden relation needs together with some other
-/// condition that changes over time.
+/// atom that can change.
 fn combined_relations(program: &Program, forbidden: RelationId) -> Vec<RelationId> {
-    let is_static = program.static_relations();
-    let changes = |&id: &RelationId| !is_static[program.original(id)];
-    let is_for_observers =
-        |id| program.relation(id).observer || program.is_hidden(id) || program.is_helper(id);
-
     let mut combined = Vec::new();
     let mut visited = BTreeSet::new();
     let mut stack = vec![(forbidden, false)];
@@ -173,16 +180,30 @@ fn combined_relations(program: &Program, forbidden: RelationId) -> Vec<RelationI
         if !visited.insert((relation, is_combined)) {
             continue;
         }
-        if is_combined && !is_for_observers(relation) {
+        if is_combined && !program.relation(relation).observer {
             combined.push(relation);
             continue;
         }
 
-        for rule in program.rules_and_observers().filter(|rule| rule.head.relation == relation) {
-            let is_combined = is_combined || rule.reads().filter(changes).count() > 1;
+        let counts =
+            |&id: &RelationId| id != relation && !program.is_helper(id) && can_change(program, id);
+        let rules = program.rules_and_observers();
+        for rule in
+            rules.filter(|rule| rule.head.relation == relation || adds_to(program, rule, relation))
+        {
+            let changing = rule.reads().map(|id| program.original(id)).filter(counts).count();
             let needed = rule.positive.iter().map(|atom| program.original(atom.relation));
-            stack.extend(needed.filter(|&id| id != relation).map(|id| (id, is_combined)));
+            stack.extend(needed.filter(counts).map(|id| (id, is_combined || changing > 1)));
         }
     }
     combined
+}
+
+/// Returns whether a relation depends on an event, or on a rule that keeps or sends.
+fn can_change(program: &Program, relation: RelationId) -> bool {
+    let is_needed = program.cone_of_influence(std::iter::once(relation));
+    let mut temporal =
+        program.rules_and_observers().filter(|rule| rule.kind != RuleKind::Deductive);
+    temporal.any(|rule| is_needed[rule.head.relation])
+        || program.environment.events.iter().any(|&id| is_needed[id])
 }

@@ -216,7 +216,7 @@ impl DeclarationSearch<'_, '_> {
                 reductions: checker.limits.reductions,
                 budget: self.budget,
             };
-            match change.silenced_subject() {
+            match change.silenced_subject(self.goals.iter()) {
                 Ok(None) => {}
                 Ok(Some(relation)) => return Trial::Fails(vec![Objection::Disables(relation)]),
                 Err(bound) => return Trial::Open(bound),
