@@ -233,7 +233,7 @@ fn the_corpus_is_coordinated() {
          \n\
          How much coordination does it take to make a program confluent? The published rewrite, P(S), acknowledges\n\
          every message and makes every rule with negation or aggregation wait, which is often more than a program\n\
-         needs. This table compares it with the cheapest plan that `watershed coordinate` could verify, for the\n\
+         needs. This table compares it with the cheapest rewrite that `coordinate` could verify, for the\n\
          corpus programs that are in DedalusS or fail on their own instance.\n\
          \n\
          A *price* is an estimate that charges 1 for each extra message or wait and 5 for each extra round, whereas\n\

@@ -259,9 +259,7 @@ impl PlanSearch<'_, '_> {
         let stratified_model =
             stratified(program, trees, self.budget).filter(|model| has_all(model, wanted));
         if !program.asks_for_confluence() {
-            let sealed = if stratified_model.is_some() { self.find_seals(&Aim::Any) } else { None };
-            let price_to_beat = sealed.as_ref().map(|sealed| sealed.price.total(self.prices));
-            return (self.find_order(&Aim::Any, price_to_beat).or(sealed), Aim::Any);
+            return (self.find_for_properties(analysis, before, stratified_model), Aim::Any);
         }
         if analysis.classification.class <= analysis::Class::DedalusS
             && let Some(model) = stratified_model
@@ -287,6 +285,26 @@ impl PlanSearch<'_, '_> {
             Some(ordered) => (Some(ordered), order_aim),
             None => (sealed, seal_aim.unwrap_or(order_aim)),
         }
+    }
+
+    /// Returns the cheapest plan for a program that accepts any outcome. Seals make events
+    /// permanent, so they are tried only if that gives an outcome which the program may have too.
+    fn find_for_properties(
+        &mut self,
+        analysis: &Analysis,
+        before: &ProblemAnswer,
+        stratified_model: Option<PrintedModel>,
+    ) -> Option<Coordinated> {
+        let program = self.problem.program;
+        let can_seal = stratified_model.is_some_and(|model| {
+            analysis.classification.class <= analysis::Class::DedalusS
+                || ultimate_models(program, before, self.budget, self.options, self.watch)
+                    .may_contain(&model)
+        });
+
+        let sealed = if can_seal { self.find_seals(&Aim::Any) } else { None };
+        let price_to_beat = sealed.as_ref().map(|sealed| sealed.price.total(self.prices));
+        self.find_order(&Aim::Any, price_to_beat).or(sealed)
     }
 
     /// Checks a plan, and adds it to the attempts.

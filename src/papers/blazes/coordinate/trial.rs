@@ -162,7 +162,9 @@ pub fn check_plan(
         None if answer.verdict == Verdict::Holds => None,
         None => failure_without_model(&program, &answer),
     };
-    if trial.failure.is_none() {
+
+    // The stratified model is what the program means, whichever rules it leaves idle.
+    if trial.failure.is_none() && !matches!(aim, Aim::Stratified(_)) {
         let case = CheckCase::new(
             CheckCommand::Check,
             &[],
