@@ -14,7 +14,9 @@ use super::is_allowed_to_be_dead;
 use super::rules::{protocol_rules, rules_not_forbidden_by};
 use crate::check::CheckCase;
 use dedalus::program::columns::TableUpdate;
-use dedalus::program::{Feature, HelperKind, Program, PropertyKind, RelationId, Rule, RuleKind};
+use dedalus::program::{
+    Feature, HelperKind, Program, PropertyKind, RelationId, Rule, RuleKind, When,
+};
 use dedalus::source::Span;
 use explorer::reduction::Reductions;
 use semantics::budget::{Bound, Budget};
@@ -202,8 +204,12 @@ fn combined_relations(program: &Program, forbidden: RelationId) -> Vec<RelationI
 /// Returns whether a relation depends on an event, or on a rule that keeps or sends.
 fn can_change(program: &Program, relation: RelationId) -> bool {
     let is_needed = program.cone_of_influence(std::iter::once(relation));
-    let mut temporal =
-        program.rules_and_observers().filter(|rule| rule.kind != RuleKind::Deductive);
-    temporal.any(|rule| is_needed[rule.head.relation])
-        || program.environment.events.iter().any(|&id| is_needed[id])
+    let temporal = program.rules_and_observers().filter(|rule| rule.kind != RuleKind::Deductive);
+    let timed = program.facts.iter().filter(|given| given.when != When::Always);
+
+    let mut changing = program.environment.events.clone();
+    changing.extend(program.environment.crashed);
+    changing.extend(timed.map(|given| given.fact.relation));
+    changing.extend(temporal.map(|rule| rule.head.relation));
+    changing.into_iter().any(|id| is_needed[id])
 }
