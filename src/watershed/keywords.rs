@@ -124,7 +124,7 @@ keywords! {
     }
 
     /// Whether a goal survives one kind of fault.
-    Survival { Yes = "yes", No = "no", Open = "open" }
+    Survival { Yes = "yes", No = "no", Open = "open", Inapplicable = "n/a" }
 
     /// One of two programs that are compared.
     EquivSide { First = "first", Second = "second" }

@@ -18,7 +18,6 @@ use dedalus::syntax::load::pin_sources;
 use semantics::budget::{Bound, Budget};
 use std::time::Instant;
 pub use table::{FaultCell, FaultColumn, FaultTable};
-use verify::simplify::needed_faults::is_immune;
 use verify::{Basis, Plan};
 
 /// The maximum number of transitions of a check in [`Pass::Short`].
@@ -46,6 +45,14 @@ pub fn tabulate(
     budget: &Budget,
     watch: SeriesWatcher<'_, FaultTable>,
 ) -> Result<FaultTable, Error> {
+    let mut checker = checker.clone().keep_going(false);
+    pin_sources(&mut checker.inputs, &subject.model.sources);
+
+    // Some lemmas are no goals if nodes can crash, so the rows come from a program without faults.
+    let all_faults = subject.model.program.faults;
+    let mut subject = with_only(None, &checker).load()?;
+    subject.model.program.faults = all_faults;
+
     // A fault only adds runs, so it cannot break `reachable`.
     let mut goals = checker.problem(&subject.model)?.goals;
     goals.retain(|goal| !goal.is_reachability(&subject.model.program));
@@ -55,8 +62,6 @@ pub fn tabulate(
         return Err(Diagnostic::new(codes::NOTHING_PROMISED, message).help(help).into());
     }
 
-    let mut checker = checker.clone().keep_going(false);
-    pin_sources(&mut checker.inputs, &subject.model.sources);
     let mut search = TableSearch { checker, table: FaultTable::new(subject, goals), watch };
     for pass in [Pass::Short, Pass::Fair, Pass::Leftover] {
         search.run_pass(pass, budget)?;
@@ -115,16 +120,16 @@ impl TableSearch<'_> {
         budget: &Budget,
     ) -> Result<(), Error> {
         let TableSearch { table, watch, .. } = self;
-        let mut checker = self.checker.clone();
-        checker.options.faults = only(table.columns[column].kind, &checker.options.faults);
+        let checker = with_only(table.columns[column].kind, &self.checker);
         let subject = checker.load()?;
-        table.inherit(column, |goal| is_immune(&subject.model.program, goal));
+        table.prepare(column, &subject.model.program);
 
         while table.needs_check(column) {
             watch(SeriesUpdate::Started(&table.columns[column].heading(), table));
             let goals = table.open_goals(column);
             let mut host = |progress| watch(SeriesUpdate::Progress(progress));
-            let decided = checker.decide_goals(&subject, goals.clone(), plan, share, &mut host)?;
+            let asked = table.goals_in(&subject.model.program, &goals);
+            let decided = checker.decide_goals(&subject, asked, plan, share, &mut host)?;
             table.record(column, &decided);
 
             if column == 0 && decided.answer.verdict.is_positive() {
@@ -141,13 +146,17 @@ impl TableSearch<'_> {
 }
 
 /// Keeps only the faults of one kind, or none at all.
-fn only(kind: Option<FaultKind>, all: &FaultOptions) -> FaultOptions {
+fn with_only(kind: Option<FaultKind>, checker: &Checker) -> Checker {
+    let all = &checker.options.faults;
     let none = FaultOptions { nodes: all.nodes.clone(), ..FaultOptions::default() };
-    match kind {
+
+    let mut checker = checker.clone();
+    checker.options.faults = match kind {
         None => FaultOptions::default(),
         Some(FaultKind::Omission) => FaultOptions { omissions: all.omissions, ..none },
         Some(FaultKind::Crash) => FaultOptions { crashes: all.crashes, ..none },
         Some(FaultKind::Restart) => FaultOptions { restarts: all.restarts, ..none },
         Some(FaultKind::Duplication) => FaultOptions { duplications: all.duplications, ..none },
-    }
+    };
+    checker
 }

@@ -5,13 +5,14 @@ use crate::keywords::{Survival, ToleranceVerdict};
 use crate::load::LoadedProgram;
 use crate::series::Counterexample;
 use dedalus::diagnostic::Diagnostic;
-use dedalus::program::FaultKind;
+use dedalus::program::{FaultKind, Program};
 use semantics::budget::Bound;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use verify::problem::Goals;
 use verify::read::Model;
 use verify::restriction::{Restriction, of_instance};
+use verify::simplify::needed_faults::is_immune;
 use verify::statistics::SearchStatistics;
 use verify::{Goal, Scope};
 
@@ -24,6 +25,8 @@ pub enum FaultCell {
     Holds,
     /// It fails in these runs.
     Fails(Arc<Counterexample>),
+    /// It is a lemma that has no meaning with these faults (W2203).
+    Inapplicable,
 }
 
 impl FaultCell {
@@ -33,6 +36,7 @@ impl FaultCell {
             FaultCell::Open => Survival::Open,
             FaultCell::Holds => Survival::Yes,
             FaultCell::Fails(_) => Survival::No,
+            FaultCell::Inapplicable => Survival::Inapplicable,
         }
     }
 
@@ -155,12 +159,23 @@ impl FaultTable {
         self.goals.iter().position(|other| other == goal).expect("a goal of the table")
     }
 
-    /// Copies "yes" from the first column for the goals to which these faults make no difference.
-    pub(super) fn inherit(&mut self, column: usize, is_immune: impl Fn(Goal) -> bool) {
+    /// Returns those of some rows that are goals of a column's program, as it numbers them.
+    pub(super) fn goals_in(&self, program: &Program, rows: &Goals) -> Goals {
+        let goals = rows.iter().filter_map(|goal| translate(goal, &self.model.program, program));
+        Goals { outcome: rows.outcome, properties: goals.filter_map(Goal::property).collect() }
+    }
+
+    /// Fills the cells of a column that need no check of its program. For example, an invariant
+    /// that holds without faults often cannot tell a lost message from a late one.
+    pub(super) fn prepare(&mut self, column: usize, program: &Program) {
         for goal in self.open_goals(column).iter() {
-            if self.columns[0].cells[self.row(goal)].survival() == Survival::Yes && is_immune(goal)
-            {
-                self.set(column, goal, FaultCell::Holds);
+            let without_faults = self.columns[0].cells[self.row(goal)].survival();
+            match translate(goal, &self.model.program, program) {
+                None => self.set(column, goal, FaultCell::Inapplicable),
+                Some(own) if without_faults == Survival::Yes && is_immune(program, own) => {
+                    self.set(column, goal, FaultCell::Holds);
+                }
+                Some(_) => {}
             }
         }
     }
@@ -177,18 +192,23 @@ impl FaultTable {
         let holds = |goal| answer.goal_status(goal).holds() == Some(true);
         if answer.verdict.is_positive() || !answer.goals.iter().all(holds) {
             for goal in answer.goals.iter().filter(|&goal| holds(goal)) {
-                self.set(column, goal, FaultCell::Holds);
+                self.set(column, self.own_goal(goal, decided), FaultCell::Holds);
             }
         }
 
         // Each column includes the runs without faults.
         for counterexample in decided.counterexamples().into_iter().map(Arc::new) {
+            let goal = self.own_goal(counterexample.goal, decided);
             for other in 0..self.columns.len() {
                 if other == column || counterexample.runs.faulty_runs() == 0 {
-                    self.set(other, counterexample.goal, FaultCell::Fails(counterexample.clone()));
+                    self.set(other, goal, FaultCell::Fails(counterexample.clone()));
                 }
             }
         }
+    }
+
+    fn own_goal(&self, goal: Goal, decided: &DecidedInstance<'_>) -> Goal {
+        translate(goal, &decided.model.program, &self.model.program).expect("a goal of the table")
     }
 
     fn set(&mut self, column: usize, goal: Goal, cell: FaultCell) {
@@ -196,4 +216,14 @@ impl FaultTable {
         let old = std::mem::replace(&mut self.columns[column].cells[row], cell);
         assert!(old.survival() != Survival::Yes, "internal error: a run contradicts a search");
     }
+}
+
+/// Finds a goal in the same program with other faults, which may number its properties differently.
+fn translate(goal: Goal, from: &Program, to: &Program) -> Option<Goal> {
+    let Goal::Property(index) = goal else { return Some(goal) };
+    let wanted = &from.properties[index];
+    let position = to.properties.iter().position(|property| {
+        property.span == wanted.span && to.show_property(property) == from.show_property(wanted)
+    });
+    position.map(Goal::Property)
 }

@@ -142,7 +142,7 @@ fn is_worth_a_row(table: &FaultTable, row: usize, goal: Goal) -> bool {
     table.columns.iter().any(|FaultColumn { cells, .. }| match cells[row].survival() {
         Survival::No => true,
         Survival::Open => written().all(|other| cells[other].survival() == Survival::Yes),
-        Survival::Yes => false,
+        Survival::Yes | Survival::Inapplicable => false,
     })
 }
 
