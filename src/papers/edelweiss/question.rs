@@ -20,7 +20,7 @@ use analysis::Analysis;
 use dedalus::plant_bug;
 use dedalus::program::{Program, Promise, Property, RelationId, resolve};
 use dedalus::source::SourceMap;
-use dedalus::syntax::ast::{Ast, Declaration, Item, ItemKind};
+use dedalus::syntax::ast::{Ast, Atom, Declaration, Item, ItemKind, Literal};
 use dedalus::syntax::expand::own_node;
 use dedalus::syntax::load::SourceInput;
 use dedalus::syntax::print::print;
@@ -344,16 +344,18 @@ struct Side<'p> {
 
 impl<'p> Side<'p> {
     fn new(items: Vec<Item>, program: &'p Program, compared: Vec<String>) -> Self {
-        let is_claim = |item: &Item| {
-            matches!(
-                item.kind,
-                ItemKind::Declaration(
-                    Declaration::Key(_)
-                        | Declaration::Seal(..)
-                        | Declaration::Lemma(_)
-                        | Declaration::Hint(_)
-                )
-            )
+        let is_observer = |atom: &Atom| {
+            program.relation_named(&atom.name.text).is_some_and(|id| program.relation(id).observer)
+        };
+        let is_claim = |item: &Item| match &item.kind {
+            // An observer rule that nothing reads is an error.
+            ItemKind::Declaration(Declaration::Lemma(body)) => {
+                !body.iter().flat_map(Literal::atoms).any(is_observer)
+            }
+            ItemKind::Declaration(
+                Declaration::Key(_) | Declaration::Seal(..) | Declaration::Hint(_),
+            ) => true,
+            _ => false,
         };
         let items = items.into_iter().filter(|item| !is_claim(item)).collect();
         Side { text: print_items(items), program, compared }
