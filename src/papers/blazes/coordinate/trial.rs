@@ -106,7 +106,11 @@ pub struct CoordinationProblem<'a> {
 /// Reads the text of a program with a plan. It has the restrictions and the faults of `original`.
 pub fn read_like(text: &str, original: &Program) -> ReadResult {
     let input = SourceInput::Text { name: "<coordinated>".to_string(), text: text.to_string() };
-    let mut read = read(&[input], &watershed::rewrite::options_like(original));
+    let mut options = watershed::rewrite::options_like(original);
+    // The resolver needs to know of crashes, with which some lemmas are no goals.
+    options.faults.crashes = original.faults.crashes;
+
+    let mut read = read(&[input], &options);
     if let Some((program, _)) = &mut read.program {
         program.faults = original.faults.clone();
     }

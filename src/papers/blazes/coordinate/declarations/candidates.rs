@@ -4,6 +4,7 @@ use super::{DeclarationPlan, GuaranteePrices, PlannedDeclaration};
 use crate::coordinate::cheapest::{SelectionConstraint, cheapest_selection};
 use dedalus::program::guarantee::{Guarantee, Guarantees, causal_messages, connections};
 use dedalus::program::{Feature, Program, RelationId, RuleKind};
+use dedalus::syntax::expand::DeclaredRole;
 use itertools::{Itertools, iproduct};
 use std::collections::BTreeSet;
 
@@ -51,7 +52,7 @@ pub struct Candidates {
 }
 
 impl Candidates {
-    pub fn new(program: &Program, prices: GuaranteePrices) -> Self {
+    pub fn new(program: &Program, roles: &[DeclaredRole], prices: GuaranteePrices) -> Self {
         let name = |id: RelationId| program.relation(id).name.clone();
         let messages = BTreeSet::from_iter(program.message_relations().into_iter().map(name));
         let timers = BTreeSet::from_iter(program.environment.timers.iter().copied().map(name));
@@ -72,7 +73,8 @@ impl Candidates {
         let declared = program.guarantees();
         let optional = &all - &declared;
         let sorted = program.sorted_messages().map(name).collect();
-        Candidates { declared, optional, messages, sorted, roles: roles(program), prices }
+        let roles = serial_groups(program, roles);
+        Candidates { declared, optional, messages, sorted, roles, prices }
     }
 
     /// Returns the cheapest selection that meets all demands, and that declarations can express.
@@ -217,16 +219,12 @@ fn state_relations(program: &Program) -> impl Iterator<Item = RelationId> {
 }
 
 /// The nodes of a role run the same code, so `serial` is for all of them or none.
-fn roles(program: &Program) -> Vec<(String, Guarantees)> {
+fn serial_groups(program: &Program, roles: &[DeclaredRole]) -> Vec<(String, Guarantees)> {
     let role_of = |node| {
-        let value = program.node_value(node);
-        let mut facts = program.facts.iter().map(|given| &given.fact);
-        let membership = facts.find(|fact| {
-            program.premises.roles.contains(&fact.relation) && fact.values[..] == [value]
-        });
-        match membership {
-            Some(fact) => program.relation(fact.relation).name.clone(),
-            None => program.show_node(node),
+        let name = program.show_node(node);
+        match roles.iter().find(|role| role.nodes.contains(&name)) {
+            Some(role) => role.name.text.clone(),
+            None => name,
         }
     };
     let members = program.node_ids().map(|node| (role_of(node), Guarantee::Serial(node)));

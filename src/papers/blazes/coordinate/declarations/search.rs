@@ -11,6 +11,8 @@ use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::program::guarantee::{Guarantee, Guarantees, causal_messages};
 use dedalus::program::{Program, RelationId};
 use dedalus::source::Span;
+use dedalus::syntax::expand::ConstDefinitions;
+use dedalus::syntax::load::load;
 use itertools::Itertools;
 use semantics::budget::{Bound, Budget};
 use semantics::simulate::Simulation;
@@ -68,10 +70,11 @@ pub fn find_declarations(
         statistics: SearchStatistics::default(),
     };
 
+    let roles = ConstDefinitions::of(&load(&question.checker.inputs).trees).roles;
     let mut search = DeclarationSearch {
         question,
         goals,
-        candidates: Candidates::new(program, question.prices),
+        candidates: Candidates::new(program, &roles, question.prices),
         demands: Vec::new(),
         looked_at: BTreeSet::new(),
         answer,

@@ -23,22 +23,39 @@ use watershed::Checker;
 /// # Panics
 /// Panics if that text has other guarantees than were checked, which is an internal error.
 pub fn with_plan(checker: &Checker, program: &Program, plan: &DeclarationPlan) -> String {
-    let text = write(checker, program, plan);
-    let written = match Checker::from_text(&text).load() {
-        Ok(subject) => subject.model.program.guarantees(),
-        Err(error) => panic!("internal error: the program with its plan is invalid: {error}"),
-    };
-
     let mut checked = program.clone();
     if !plan.declarations.is_empty() {
         checked.set_guarantees(&plan.selection);
     }
-    assert_eq!(
-        written,
-        checked.guarantees(),
-        "internal error: the plan was not written as it was checked"
-    );
+
+    // Unlike `--compare`, an `output` can change what a property means (semantics §1, *Helpers of
+    // properties*). The option must then stay an option.
+    let mut text = write(checker, program, plan);
+    if !is_faithful(&text, &checked) {
+        let mut as_declared = checker.clone();
+        let outputs = as_declared.options.outputs.take().unwrap_or_default().join(",");
+        text = write(&as_declared, program, plan);
+        assert!(
+            is_faithful(&text, &checked),
+            "internal error: the plan was not written as checked"
+        );
+        text += &format!("\n// Check this program with `--compare {outputs}`.\n");
+    }
     text
+}
+
+/// Returns whether a text has the guarantees and the observer relations of a program.
+fn is_faithful(text: &str, program: &Program) -> bool {
+    let observers = |program: &Program| {
+        let heads = program.observers.iter().map(|rule| rule.head.relation);
+        let written = heads.filter(|&id| !program.is_helper(id));
+        BTreeSet::from_iter(written.map(|id| program.relation(id).name.clone()))
+    };
+    let Ok(subject) = Checker::from_text(text).crashes(program.faults.crashes).load() else {
+        return false;
+    };
+    let written = &subject.model.program;
+    written.guarantees() == program.guarantees() && observers(written) == observers(program)
 }
 
 fn write(checker: &Checker, program: &Program, plan: &DeclarationPlan) -> String {
