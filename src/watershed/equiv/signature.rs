@@ -5,6 +5,7 @@ use analysis::analyze;
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::program::Program;
 use dedalus::source::Span;
+use itertools::Itertools;
 use std::collections::BTreeSet;
 use verify::read::Model;
 
@@ -56,14 +57,16 @@ pub fn align(sides: &mut [Model; 2]) -> Result<(), NotComparable> {
     Ok(())
 }
 
-/// Returns the relations that only one program derives, unless the user has chosen the outputs.
+/// Returns the derived relations that only one program has, unless the user has chosen the outputs.
 pub fn unmatched_relations(sides: &[Model; 2]) -> Vec<String> {
     if sides.iter().any(|side| side.program.outputs_declared) {
         return Vec::new();
     }
     let [first, second] =
         sides.each_ref().map(|side| BTreeSet::from_iter(json::outputs(&side.program)));
-    first.symmetric_difference(&second).cloned().collect()
+    let is_missing =
+        |name: &&String| sides.iter().any(|side| comparable_arity(&side.program, name).is_none());
+    first.union(&second).filter(is_missing).cloned().collect()
 }
 
 /// Fails if `sides[side]` has an input that the other program lacks.
@@ -81,8 +84,8 @@ fn check_inputs(sides: &[Model; 2], side: usize) -> Result<(), NotComparable> {
 }
 
 /// Returns the outputs to compare. If both programs declare outputs, these must be the same. If one
-/// program declares outputs, the other must have them. Otherwise, these are the outputs that both
-/// programs derive.
+/// program declares outputs, the other must have them. Otherwise, these are the relations that
+/// both have, and that at least one derives.
 fn shared_outputs(first: &Program, second: &Program) -> Result<Vec<String>, NotComparable> {
     let first_outputs = json::outputs(first);
     let second_outputs = json::outputs(second);
@@ -95,8 +98,11 @@ fn shared_outputs(first: &Program, second: &Program) -> Result<Vec<String>, NotC
     }
 
     let are_declared = first.outputs_declared || second.outputs_declared;
-    let only_second_declares = second.outputs_declared && !first.outputs_declared;
-    let candidates = if only_second_declares { second_outputs } else { first_outputs };
+    let candidates = match (first.outputs_declared, second.outputs_declared) {
+        (true, _) => first_outputs,
+        (false, true) => second_outputs,
+        (false, false) => first_outputs.into_iter().chain(second_outputs).unique().collect(),
+    };
     let mut outputs = Vec::new();
     for name in candidates {
         if !are_declared && (is_trigger(first, &name) || is_trigger(second, &name)) {
