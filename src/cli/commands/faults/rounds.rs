@@ -158,7 +158,6 @@ fn inapplicable_options(arguments: &FaultsArguments, checker: &Checker) -> Vec<D
         ("--compare", program.compare.is_some()),
         ("--valuation", program.reading.valuation.is_some()),
         ("--max-transitions", limits.max_transitions.is_some()),
-        ("--threads", limits.threads.is_some()),
         ("--max-cases", limits.max_cases.is_some()),
         ("--reduce` and `--no-reduction", limits.reductions != Reductions::ALL),
     ];
