@@ -121,11 +121,9 @@ impl<'a> CoordinateCase<'a> {
     fn sealing_changes(&self, sealing: &Sealing) -> Vec<PlanChange> {
         let channels = &self.answered.channels;
         let mut changes = Vec::new();
-        for (id, rule) in RuleId::enumerate(&self.program.rules) {
-            if sealing.makes_deductive(rule) {
-                let description = "applies in the same step, without `@next`".to_string();
-                changes.push(PlanChange { rule: id, description });
-            }
+        for rule in sealing.made_deductive(self.program) {
+            let description = "applies in the same step, without `@next`".to_string();
+            changes.push(PlanChange { rule, description });
         }
 
         for &index in &sealing.points {

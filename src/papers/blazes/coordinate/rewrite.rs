@@ -6,6 +6,7 @@
 //! and checked like any other program, so no answer relies on a rewrite being correct.
 //!
 //! - `channels` finds the messages and rules that may need coordination.
+//! - `specification` finds the rules that state properties, which must stay as they are.
 //! - `plan` defines plans: what to coordinate, and how.
 //! - [`seal`] writes seals, and `vote` those of channels that feed each other.
 //! - `order` writes queues that fix the order of deliveries.
@@ -18,6 +19,7 @@ mod editor;
 pub(crate) mod order;
 mod plan;
 pub mod seal;
+mod specification;
 mod vote;
 mod writer;
 

@@ -60,6 +60,7 @@ use dedalus::syntax::ast::Ast;
 use search::explore::SearchProgress;
 use semantics::budget::{Bound, Budget};
 use std::collections::BTreeSet;
+use verify::knowledge::KnownStatus;
 use verify::ultimate_models::ExhaustiveOptions;
 use verify::{Problem, ProblemAnswer, RuntimeFailure, decide};
 
@@ -153,6 +154,7 @@ pub fn find_rewrite(
     let mut search = PlanSearch {
         problem: CoordinationProblem { program, trees, channels: &baseline.channels, wanted },
         costs: CostModel::new(program, &baseline.channels, budget),
+        must_keep_next: must_keep_next(program, &baseline.before),
         prices,
         budget,
         options,
@@ -170,6 +172,13 @@ pub fn find_rewrite(
     };
     let original_models = original_models.map(|known| (known.models, known.is_complete));
     Ok(CoordinateAnswer { attempts, original_models, aim: Some(aim), outcome, ..baseline })
+}
+
+/// Returns whether removing `@next` could hide a violation. A property that compares a relation
+/// with its value in the previous step would compare it with itself.
+fn must_keep_next(program: &Program, before: &ProblemAnswer) -> bool {
+    let properties_hold = before.known.properties.iter().all(KnownStatus::holds);
+    !properties_hold && !Sealing::default().made_deductive(program).is_empty()
 }
 
 /// Checks the program without a plan. The `outcome` of the answer is always `Unneeded`, even if the
@@ -234,6 +243,7 @@ pub fn seal_everything(channels: &ChannelGraph, method: SealMethod) -> Sealing {
 struct PlanSearch<'a, 'w> {
     problem: CoordinationProblem<'a>,
     costs: CostModel,
+    must_keep_next: bool,
     prices: Prices,
     budget: &'a Budget,
     options: ExhaustiveOptions,
@@ -350,6 +360,10 @@ impl PlanSearch<'_, '_> {
 
     /// Returns the cheapest plan with seals that works.
     fn find_seals(&mut self, aim: &Aim) -> Option<Coordinated> {
+        if self.must_keep_next {
+            return self.find_seals_with(aim, InductiveRules::Keep);
+        }
+
         if let Some(sealed) = self.find_seals_with(aim, InductiveRules::MakeDeductive) {
             return Some(sealed);
         }

@@ -15,6 +15,7 @@
 //! A **point** (of order) is a rule that negates or aggregates a relation, or reads its final value
 //! with `exact`, if the relation is not complete from the first step on.
 
+use super::specification::Specification;
 use analysis::{Dependencies, Sign};
 use dedalus::program::{InitialFact, Program, RelationId, RelationKind, RuleId, RuleKind, When};
 use std::collections::{BTreeMap, BTreeSet};
@@ -116,8 +117,8 @@ impl ChannelGraph {
         let groups = form_groups(program, dependencies, &mut channels);
         // Making a property wait would hide its violations instead of preventing them.
         let mut points = find_points(dependencies, &relation_awaits);
-        let is_specification = specification_relations(program);
-        points.retain(|point| !is_specification[program.rules[point.rule].head.relation]);
+        let specification = Specification::of(program);
+        points.retain(|point| !specification.contains(&program.rules[point.rule]));
         ChannelGraph { channels, groups, points }
     }
 
@@ -256,24 +257,5 @@ fn find_points(dependencies: &Dependencies, relation_awaits: &[Awaits]) -> Vec<W
     reads_by_rule
         .into_iter()
         .map(|(rule, reads)| WaitPoint { rule, reads: reads.into_iter().collect() })
-        .collect()
-}
-
-/// Marks the relations that only serve to state properties. Indexed by relation.
-fn specification_relations(program: &Program) -> Vec<bool> {
-    let properties = Vec::from_iter(program.properties.iter().map(|property| property.relation));
-    let temporal = program.rules.iter().filter(|rule| rule.kind != RuleKind::Deductive);
-    let mut protocol = Vec::from_iter(temporal.map(|rule| rule.head.relation));
-    protocol.retain(|relation| !properties.contains(relation));
-    if program.asks_for_confluence() {
-        protocol.extend(program.outputs.iter().chain(&program.choices));
-    }
-
-    let serves_protocol = program.cone_of_influence(protocol.into_iter());
-    let serves_property = program.cone_of_influence(properties.into_iter());
-    serves_property
-        .into_iter()
-        .zip(serves_protocol)
-        .map(|(property, protocol)| property && !protocol)
         .collect()
 }

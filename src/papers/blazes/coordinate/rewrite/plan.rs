@@ -3,7 +3,8 @@
 //! Plans name *channels* (async rules) and *points* (rules that may have to wait) by their indexes
 //! in [`super::ChannelGraph`].
 
-use dedalus::program::{Rule, RuleKind};
+use super::specification::Specification;
+use dedalus::program::{Program, RuleId, RuleKind};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// How nodes learn that a channel is complete.
@@ -36,9 +37,18 @@ pub struct Sealing {
 }
 
 impl Sealing {
-    /// Returns whether the plan removes the `@next` of this rule.
-    pub fn makes_deductive(&self, rule: &Rule) -> bool {
-        !self.keeps_next && rule.kind == RuleKind::Inductive && !rule.is_exact_persistence()
+    /// Returns the rules whose `@next` the plan removes.
+    pub fn made_deductive(&self, program: &Program) -> BTreeSet<RuleId> {
+        if self.keeps_next {
+            return BTreeSet::new();
+        }
+
+        let specification = Specification::of(program);
+        RuleId::enumerate(&program.rules)
+            .filter(|(_, rule)| rule.kind == RuleKind::Inductive && !rule.is_exact_persistence())
+            .filter(|(_, rule)| !specification.contains(rule))
+            .map(|(id, _)| id)
+            .collect()
     }
 }
 

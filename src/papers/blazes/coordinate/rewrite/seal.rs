@@ -83,13 +83,14 @@ pub(super) fn add_seals(
     }
     make_permanent(&transient, items, writer);
 
+    let made_deductive = plan.made_deductive(program);
     for item in items.iter_mut() {
         let ItemKind::Rule(rule) = &mut item.kind else { continue };
         let Some(id) = editor.rule_id(rule) else { continue };
         if let Some(guards) = guards.by_rule.get(&id) {
             editor.add_guards(rule, guards);
         }
-        if plan.makes_deductive(&program.rules[id]) {
+        if made_deductive.contains(&id) {
             rule.head.time = None;
         }
     }
