@@ -161,14 +161,17 @@ fn a_fact_is_explained_in_the_run_in_which_it_matters() {
 fn options_of_check_are_usage_errors_in_rounds() {
     let of_runs =
         ["--omissions=1", "--restarts=1", "--duplications=1", "--faulty=a", "--witness=bad.json"];
-    let of_searches =
-        ["--max-transitions=9", "--threads=1", "--no-reduction", "--reduce=eager", "--compare=log"];
+    let of_searches = ["--max-transitions=9", "--no-reduction", "--reduce=eager", "--compare=log"];
     for option in of_runs.into_iter().chain(of_searches) {
         let output = faults("retry", &[option]);
         assert_eq!(output.code, Some(2), "{option}");
         let name = option.split('=').next().expect("a name");
         assert!(output.stderr.contains(name), "{option}: {}", output.stderr);
     }
+
+    // Rounds use one thread, which is within any limit.
+    assert_eq!(faults("retry", &["--threads=1"]).code, faults("retry", &[]).code);
+
     let help = watershed(&["faults", "--help"]).stdout;
     let words: Vec<&str> = help.split_whitespace().collect();
     assert!(words.join(" ").contains("watershed check --omissions 1"), "{help}");
