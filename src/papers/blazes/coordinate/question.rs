@@ -368,6 +368,12 @@ impl Coordination {
         if wants_full || (is_comparable && budget.check().is_ok()) {
             full = check_full_rewrite(program, analysis, &trees, budget, options, watch);
         }
+        if let Some(full) = &mut full
+            && full.trial.failure.is_none()
+        {
+            full.trial.failure =
+                super::trial::changed_property(program, &full.plan, &answered.before);
+        }
         if wants_full && full.is_none() {
             let message = "the program has no stratified model, so there is no rewrite P(S)";
             let help = "without `--full`, `coordinate` also tries other coordination";

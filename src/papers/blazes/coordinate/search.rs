@@ -53,14 +53,16 @@ use crate::coordinate::rewrite::{
     ChannelGraph, CoordinationPlan, QueueSite, QueuedCopies, SealMethod, Sealing,
 };
 use crate::coordinate::seal_selection::SealSelection;
-use crate::coordinate::trial::{CoordinationProblem, PlanCheck, PlanFailure, check_plan};
+use crate::coordinate::trial::{
+    CoordinationProblem, PlanCheck, PlanFailure, changed_property, check_plan,
+};
 use analysis::Analysis;
 use dedalus::program::Program;
 use dedalus::syntax::ast::Ast;
 use search::explore::SearchProgress;
 use semantics::budget::{Bound, Budget};
 use std::collections::BTreeSet;
-use verify::knowledge::KnownStatus;
+
 use verify::ultimate_models::ExhaustiveOptions;
 use verify::{Problem, ProblemAnswer, RuntimeFailure, decide};
 
@@ -154,7 +156,7 @@ pub fn find_rewrite(
     let mut search = PlanSearch {
         problem: CoordinationProblem { program, trees, channels: &baseline.channels, wanted },
         costs: CostModel::new(program, &baseline.channels, budget),
-        must_keep_next: must_keep_next(program, &baseline.before),
+        before: &baseline.before,
         prices,
         budget,
         options,
@@ -163,7 +165,7 @@ pub fn find_rewrite(
         original_models: None,
         first_bound: None,
     };
-    let (cheapest, aim) = search.run(analysis, &baseline.before);
+    let (cheapest, aim) = search.run(analysis);
 
     let PlanSearch { attempts, original_models, first_bound, .. } = search;
     let outcome = match cheapest {
@@ -172,13 +174,6 @@ pub fn find_rewrite(
     };
     let original_models = original_models.map(|known| (known.models, known.is_complete));
     Ok(CoordinateAnswer { attempts, original_models, aim: Some(aim), outcome, ..baseline })
-}
-
-/// Returns whether removing `@next` could hide a violation. A property that compares a relation
-/// with its value in the previous step would compare it with itself.
-fn must_keep_next(program: &Program, before: &ProblemAnswer) -> bool {
-    let properties_hold = before.known.properties.iter().all(KnownStatus::holds);
-    !properties_hold && !Sealing::default().made_deductive(program).is_empty()
 }
 
 /// Checks the program without a plan. The `outcome` of the answer is always `Unneeded`, even if the
@@ -243,7 +238,8 @@ pub fn seal_everything(channels: &ChannelGraph, method: SealMethod) -> Sealing {
 struct PlanSearch<'a, 'w> {
     problem: CoordinationProblem<'a>,
     costs: CostModel,
-    must_keep_next: bool,
+    /// The answer for the program without a plan.
+    before: &'a ProblemAnswer,
     prices: Prices,
     budget: &'a Budget,
     options: ExhaustiveOptions,
@@ -264,12 +260,12 @@ enum InductiveRules {
 
 impl PlanSearch<'_, '_> {
     /// Returns the cheapest plan that works, if there is one, and the intended outcome.
-    fn run(&mut self, analysis: &Analysis, before: &ProblemAnswer) -> (Option<Coordinated>, Aim) {
+    fn run(&mut self, analysis: &Analysis) -> (Option<Coordinated>, Aim) {
         let CoordinationProblem { program, trees, wanted, .. } = self.problem;
         let stratified_model =
             stratified(program, trees, self.budget).filter(|model| has_all(model, wanted));
         if !program.asks_for_confluence() {
-            return (self.find_for_properties(analysis, before, stratified_model), Aim::Any);
+            return (self.find_for_properties(analysis, stratified_model), Aim::Any);
         }
         if analysis.classification.class <= analysis::Class::DedalusS
             && let Some(model) = stratified_model
@@ -278,7 +274,8 @@ impl PlanSearch<'_, '_> {
             return (self.find_seals(&aim), aim);
         }
 
-        let mut original = ultimate_models(program, before, self.budget, self.options, self.watch);
+        let mut original =
+            ultimate_models(program, self.before, self.budget, self.options, self.watch);
         original.models.retain(|model| has_all(model, wanted));
         self.original_models = Some(original.clone());
 
@@ -302,13 +299,12 @@ impl PlanSearch<'_, '_> {
     fn find_for_properties(
         &mut self,
         analysis: &Analysis,
-        before: &ProblemAnswer,
         stratified_model: Option<PrintedModel>,
     ) -> Option<Coordinated> {
         let program = self.problem.program;
         let can_seal = stratified_model.is_some_and(|model| {
             analysis.classification.class <= analysis::Class::DedalusS
-                || ultimate_models(program, before, self.budget, self.options, self.watch)
+                || ultimate_models(program, self.before, self.budget, self.options, self.watch)
                     .may_contain(&model)
         });
 
@@ -327,6 +323,9 @@ impl PlanSearch<'_, '_> {
             && self.loses_messages(&plan, &trial)
         {
             trial.failure = Some(PlanFailure::LosesMessages);
+        }
+        if trial.failure.is_none() {
+            trial.failure = changed_property(self.problem.program, &plan, self.before);
         }
         self.attempts.push(PlanAttempt {
             plan: plan.clone(),
@@ -360,7 +359,12 @@ impl PlanSearch<'_, '_> {
 
     /// Returns the cheapest plan with seals that works.
     fn find_seals(&mut self, aim: &Aim) -> Option<Coordinated> {
-        if self.must_keep_next {
+        let program = self.problem.program;
+        let published = Sealing::default();
+        let removes_next = !published.made_deductive(program).is_empty();
+        if removes_next
+            && changed_property(program, &CoordinationPlan::Seals(published), self.before).is_some()
+        {
             return self.find_seals_with(aim, InductiveRules::Keep);
         }
 
@@ -389,8 +393,8 @@ impl PlanSearch<'_, '_> {
             let sealing = Sealing { keeps_next, ..selection.cheapest()? };
             match self.attempt(CoordinationPlan::Seals(sealing.clone()), aim) {
                 Ok(coordinated) => return Some(coordinated),
-                // If a plan loses messages, more waiting does not bring them back.
-                Err(PlanFailure::LosesMessages) => return None,
+                // More waiting does not help with these.
+                Err(PlanFailure::LosesMessages | PlanFailure::ChangesProperty(_)) => return None,
                 Err(_) => selection.exclude(&sealing),
             }
         }

@@ -32,6 +32,9 @@ pub enum PlanFailure {
     /// The properties hold only because nothing derives this relation any more.
     #[error("disables the protocol, since nothing derives `{0}`")]
     Disables(String),
+    /// This property may hold only because the rewrite changes what it reads.
+    #[error("changes the meaning of `{0}`")]
+    ChangesProperty(String),
     /// There is only one outcome, but it is not an intended one.
     #[error("confluent, but with a different outcome")]
     OtherModel,
@@ -185,6 +188,20 @@ pub fn check_plan(
         trial.silenced = silenced(subject.program, subject.channels, &program, budget);
     }
     trial
+}
+
+/// Objects if a plan may hide the violation of a property that did not hold `before`.
+pub(super) fn changed_property(
+    program: &Program,
+    plan: &CoordinationPlan,
+    before: &ProblemAnswer,
+) -> Option<PlanFailure> {
+    let CoordinationPlan::Seals(sealing) = plan else { return None };
+    let mut properties = program.properties.iter().zip(&before.known.properties);
+    let (changed, _) = properties.find(|(property, status)| {
+        !status.holds() && sealing.can_hide_violation(program, property)
+    })?;
+    Some(PlanFailure::ChangesProperty(program.show_property(changed)))
 }
 
 /// Objects if a rewrite silences what a property is about. The outputs may fall silent, because

@@ -71,7 +71,8 @@ pub(super) fn add_seals(
     let RewriteContext { program, channels, .. } = context;
     let sealed = channels.awaited_by(&plan.points);
     let guards = Guards::new(context, plan);
-    let transient = transient_inputs(program);
+    let transient =
+        transient_inputs(program).into_iter().map(|id| program.relation(id)).collect_vec();
 
     // If events become permanent, their messages would be sent forever. So the channels without a
     // seal send each message only once.
@@ -153,7 +154,7 @@ impl Guards {
 }
 
 /// Returns the relations of events and messages that do not have their exact persistence rule.
-fn transient_inputs(program: &Program) -> Vec<&Relation> {
+pub(super) fn transient_inputs(program: &Program) -> Vec<RelationId> {
     let is_persisted = persistence::guarded(program);
     let mut is_input = given_as_events(program);
     for rule in program.rules.iter().filter(|rule| rule.kind == RuleKind::Async) {
@@ -161,7 +162,7 @@ fn transient_inputs(program: &Program) -> Vec<&Relation> {
     }
     (0..program.relations.len())
         .filter(|&index| is_input[index] && !is_persisted[index])
-        .map(|index| &program.relations[index])
+        .map(RelationId::new)
         .collect()
 }
 
