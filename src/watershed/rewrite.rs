@@ -4,8 +4,7 @@
 //! A rewrite starts from the author's [`merged_items`] with their comments, adds rules with [fresh
 //! names](names), and formats the result like `watershed fmt`.
 //!
-//! The text is parsed and checked again like any other program, so no answer relies on a rewrite
-//! being correct.
+//! The text is parsed and checked again like any other program.
 
 pub mod names;
 

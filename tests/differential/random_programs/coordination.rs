@@ -135,7 +135,6 @@ fn least(model: &Model, tally: &mut Tally) -> Result<(), String> {
         PlanResult::NotFound(Some(_)) => tally.count("no plan passed, some were cut"),
         PlanResult::Found(found) => {
             tally.count(match &found.plan {
-                blazes::coordinate::rewrite::CoordinationPlan::Nothing => "nothing",
                 blazes::coordinate::rewrite::CoordinationPlan::Once(_) => "sent once",
                 blazes::coordinate::rewrite::CoordinationPlan::Seals(sealing)
                     if sealing.points.is_empty() =>

@@ -96,7 +96,6 @@ impl<'a> CoordinateCase<'a> {
     /// Returns the changes that a plan makes, rule by rule.
     pub fn changes(&self, plan: &CoordinationPlan) -> Vec<PlanChange> {
         let (chosen, effect) = match plan {
-            CoordinationPlan::Nothing => return Vec::new(),
             CoordinationPlan::Seals(sealing) => return self.sealing_changes(sealing),
             CoordinationPlan::Once(chosen) => (chosen, "are sent once each"),
             CoordinationPlan::Order(chosen, QueueSite::Sender, _) => (
@@ -160,7 +159,6 @@ impl<'a> CoordinateCase<'a> {
 pub fn plan_name(program: &Program, channels: &ChannelGraph, plan: &CoordinationPlan) -> String {
     let messages = |chosen| list_messages(program, channels, chosen);
     match plan {
-        CoordinationPlan::Nothing => "nothing".to_string(),
         CoordinationPlan::Once(chosen) => format!("send {} once", messages(chosen)),
         CoordinationPlan::Order(chosen, _, QueuedCopies::Retries) => {
             format!("number {} at the sender, once for all retries", messages(chosen))

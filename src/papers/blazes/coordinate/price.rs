@@ -125,7 +125,7 @@ impl CostModel {
     /// Estimates the price of a plan.
     pub fn plan(&self, channels: &ChannelGraph, plan: &CoordinationPlan) -> Price {
         match plan {
-            CoordinationPlan::Nothing | CoordinationPlan::Once(_) => Price::default(),
+            CoordinationPlan::Once(_) => Price::default(),
             CoordinationPlan::Seals(sealing) => self.sealing(channels, sealing),
             CoordinationPlan::Order(chosen, site, _) => self.queue(chosen, *site),
         }

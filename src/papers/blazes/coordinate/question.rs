@@ -371,8 +371,13 @@ impl Coordination {
         if let Some(full) = &mut full
             && full.trial.failure.is_none()
         {
-            full.trial.failure =
-                super::trial::changed_property(program, &full.plan, &answered.before);
+            full.trial.failure = super::trial::changed_property(
+                program,
+                &answered.channels,
+                &full.plan,
+                &full.trial.text,
+                &answered.before,
+            );
         }
         if wants_full && full.is_none() {
             let message = "the program has no stratified model, so there is no rewrite P(S)";

@@ -3,7 +3,8 @@
 //! The rewrites follow Marczak et al., *Confluence analysis for distributed programs* (2012), §4.2,
 //! and Alvaro et al., *Blazes* (2014). They take the syntax trees of a program and return text as a
 //! person would write it. Comments say what each added rule is for. The text is parsed, resolved
-//! and checked like any other program, so no answer relies on a rewrite being correct.
+//! and checked like any other program. That cannot show that its properties still mean the same,
+//! which `specification` and the check of each plan see to.
 //!
 //! - `channels` finds the messages and rules that may need coordination.
 //! - `specification` finds the rules that state properties, which must stay as they are.
@@ -61,9 +62,6 @@ pub fn rewrite(
     let mut tree = Ast { items: merged_items(program, trees), ..Ast::default() };
 
     match plan {
-        CoordinationPlan::Nothing => {
-            return Rewritten { text: format_rewritten(print(&tree)), rules_added: 0 };
-        }
         CoordinationPlan::Once(chosen) => {
             order::redirect_to_outboxes(&context, &editor, chosen, &mut tree.items);
             order::write_send_once(&context, chosen, &mut writer);

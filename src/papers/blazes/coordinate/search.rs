@@ -32,6 +32,9 @@
 //! plan. After 64 failed plans, only the plan that seals everything is tried, which may not be the
 //! cheapest.
 //!
+//! The argument is only about seals that remove `@next`. Those that keep it are a fallback, and
+//! orders are tried for a few sets of channels, so some other rewrite may well be cheaper.
+//!
 //! **Other instances.** The search checks plans on the given instance only. Afterwards,
 //! `check_robustness` tries to prove the chosen plan for all instances.
 //!
@@ -54,7 +57,7 @@ use crate::coordinate::rewrite::{
 };
 use crate::coordinate::seal_selection::SealSelection;
 use crate::coordinate::trial::{
-    CoordinationProblem, PlanCheck, PlanFailure, changed_property, check_plan,
+    CoordinationProblem, PlanCheck, PlanFailure, changed_property, check_plan, unmet_properties,
 };
 use analysis::Analysis;
 use dedalus::program::Program;
@@ -325,7 +328,13 @@ impl PlanSearch<'_, '_> {
             trial.failure = Some(PlanFailure::LosesMessages);
         }
         if trial.failure.is_none() {
-            trial.failure = changed_property(self.problem.program, &plan, self.before);
+            trial.failure = changed_property(
+                self.problem.program,
+                self.problem.channels,
+                &plan,
+                &trial.text,
+                self.before,
+            );
         }
         self.attempts.push(PlanAttempt {
             plan: plan.clone(),
@@ -359,12 +368,11 @@ impl PlanSearch<'_, '_> {
 
     /// Returns the cheapest plan with seals that works.
     fn find_seals(&mut self, aim: &Aim) -> Option<Coordinated> {
-        let program = self.problem.program;
+        let CoordinationProblem { program, channels, .. } = self.problem;
         let published = Sealing::default();
         let removes_next = !published.made_deductive(program).is_empty();
-        if removes_next
-            && changed_property(program, &CoordinationPlan::Seals(published), self.before).is_some()
-        {
+        let can_hide = |property| published.can_hide_violation(program, channels, property);
+        if removes_next && unmet_properties(program, self.before).any(can_hide) {
             return self.find_seals_with(aim, InductiveRules::Keep);
         }
 

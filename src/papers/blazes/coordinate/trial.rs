@@ -4,7 +4,7 @@ use crate::coordinate::aim::{Aim, PrintedModel, has_all, print_model};
 use crate::coordinate::price::{MeasuredRun, measure, silenced};
 use crate::coordinate::rewrite::{ChannelGraph, CoordinationPlan, Rewritten, rewrite};
 use analysis::{Analysis, Class};
-use dedalus::program::{Program, RelationId};
+use dedalus::program::{Program, Property, RelationId, RuleKind};
 use dedalus::syntax::ast::Ast;
 use dedalus::syntax::load::SourceInput;
 use search::explore::SearchProgress;
@@ -190,18 +190,46 @@ pub fn check_plan(
     trial
 }
 
-/// Objects if a plan may hide the violation of a property that did not hold `before`.
+/// Iterates over the properties that are not known to hold `before` a plan is applied.
+pub(super) fn unmet_properties<'p>(
+    program: &'p Program,
+    before: &'p ProblemAnswer,
+) -> impl Iterator<Item = &'p Property> {
+    let properties = program.properties.iter().zip(&before.known.properties);
+    properties.filter(|(_, status)| !status.holds()).map(|(property, _)| property)
+}
+
+/// Objects if a plan, which gives the program `text`, may hide the violation of a property.
 pub(super) fn changed_property(
     program: &Program,
+    channels: &ChannelGraph,
     plan: &CoordinationPlan,
+    text: &str,
     before: &ProblemAnswer,
 ) -> Option<PlanFailure> {
-    let CoordinationPlan::Seals(sealing) = plan else { return None };
-    let mut properties = program.properties.iter().zip(&before.known.properties);
-    let (changed, _) = properties.find(|(property, status)| {
-        !status.holds() && sealing.can_hide_violation(program, property)
+    let (rewritten, _) = read_like(text, program).program?;
+    let is_hidden_by_seals = |property| match plan {
+        CoordinationPlan::Seals(sealing) => sealing.can_hide_violation(program, channels, property),
+        CoordinationPlan::Once(_) | CoordinationPlan::Order(..) => false,
+    };
+    let changed = unmet_properties(program, before).find(|&property| {
+        is_hidden_by_seals(property) || loses_event(program, &rewritten, property)
     })?;
     Some(PlanFailure::ChangesProperty(program.show_property(changed)))
+}
+
+/// Whether a property sees an event in snapshots that is no event in the rewritten program. It
+/// would then be read at another moment (semantics §3, *The same moment*).
+fn loses_event(program: &Program, rewritten: &Program, property: &Property) -> bool {
+    let is_needed = program.cone_of_influence(std::iter::once(property.relation));
+    let observers = program
+        .observers
+        .iter()
+        .filter(|rule| rule.kind == RuleKind::Deductive && is_needed[rule.head.relation]);
+    observers.flat_map(|rule| rule.reads()).filter(|&read| program.is_event(read)).any(|event| {
+        let counterpart = rewritten.relation_named(&program.relation(event).name);
+        counterpart.is_none_or(|id| !rewritten.is_event(id))
+    })
 }
 
 /// Objects if a rewrite silences what a property is about. The outputs may fall silent, because

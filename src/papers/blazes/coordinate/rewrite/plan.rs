@@ -79,8 +79,6 @@ pub enum QueuedCopies {
 /// A way to coordinate a program.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum CoordinationPlan {
-    /// No coordination.
-    Nothing,
     /// Each message of these channels is sent only once.
     Once(BTreeSet<usize>),
     /// Rules wait until the relations that they read are complete.

@@ -7,6 +7,7 @@
 //! The language does not mark such rules. So in a program with properties, the protocol is only
 //! what messages, timers, outputs and choices depend on.
 
+use super::channels::ChannelGraph;
 use super::plan::Sealing;
 use super::seal::transient_inputs;
 use analysis::persistence;
@@ -29,8 +30,13 @@ impl Specification {
         let sends = program.rules.iter().filter(|rule| rule.kind == RuleKind::Async);
         let mut effects = Vec::from_iter(sends.map(|rule| rule.head.relation));
         effects.extend(&program.choices);
-        if program.asks_for_confluence() {
+        if program.outputs_declared {
             effects.extend(&program.outputs);
+        } else if program.asks_for_confluence() {
+            // Every relation is an output by default, even the helper of a lemma.
+            let is_read = program
+                .cone_of_influence(program.properties.iter().map(|property| property.relation));
+            effects.extend(program.outputs.iter().filter(|&&output| !is_read[output]));
         }
         effects.retain(|&id| program.properties.iter().all(|property| property.relation != id));
 
@@ -47,7 +53,7 @@ impl Specification {
     }
 }
 
-/// How a relation changes when events and messages become permanent.
+/// How seals change the facts of a relation, other than by coordinating the protocol.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Change {
     None,
@@ -59,49 +65,73 @@ impl Sealing {
     /// Returns whether the plan may hide a violation of `property` without repairing it.
     ///
     /// Seals make events and messages permanent, so `bad() :- seen(), notin go()` stops firing
-    /// whatever the protocol does. Removing an `@next` can have the same effect.
-    pub fn can_hide_violation(&self, program: &Program, property: &Property) -> bool {
+    /// whatever the protocol does. Removing an `@next` can have the same effect, and so can
+    /// delaying a view that the property shares with the protocol.
+    pub fn can_hide_violation(
+        &self,
+        program: &Program,
+        channels: &ChannelGraph,
+        property: &Property,
+    ) -> bool {
         let is_read = program.cone_of_influence(std::iter::once(property.relation));
         let retimed = self.made_deductive(program);
         if retimed.iter().any(|&rule| is_read[program.rules[rule].head.relation]) {
             return true;
         }
 
-        match changes_by_permanence(program)[property.relation] {
+        match self.changes(program, channels)[property.relation] {
             Change::None => false,
             Change::MoreFacts => property.kind != PropertyKind::Never,
             Change::Any => true,
         }
     }
+
+    /// Returns the change of each relation, indexed by relation. What the protocol sends or stores
+    /// does not count, because to change that is the purpose of a plan.
+    fn changes(&self, program: &Program, channels: &ChannelGraph) -> Vec<Change> {
+        let specification = Specification::of(program);
+        let is_persisted = persistence::guarded(program);
+        let is_effect = |rule: &Rule| {
+            !specification.contains(rule)
+                && (rule.kind == RuleKind::Async || is_persisted[rule.head.relation])
+        };
+
+        let mut changes = vec![Change::None; program.relations.len()];
+        for relation in transient_inputs(program) {
+            changes[relation] = Change::MoreFacts;
+        }
+        for &point in &self.points {
+            let rule = &program.rules[channels.points[point].rule];
+            let is_output =
+                program.outputs_declared && program.outputs.contains(&rule.head.relation);
+            if !is_effect(rule) && !is_output {
+                changes[rule.head.relation] = Change::Any;
+            }
+        }
+
+        loop {
+            let before = changes.clone();
+            for rule in program.rules_and_observers().filter(|rule| !is_effect(rule)) {
+                let head = rule.head.relation;
+                let records_input = is_persisted[head] && only_copies_input(program, rule);
+                let change = change_of_head(rule, &before);
+                if change == Change::Any || !records_input {
+                    changes[head] = changes[head].max(change);
+                }
+            }
+            if changes == before {
+                return changes;
+            }
+        }
+    }
 }
 
-/// Returns the change of each relation, indexed by relation. What the protocol sends or stores
-/// does not count, because to change that is the purpose of a plan.
-fn changes_by_permanence(program: &Program) -> Vec<Change> {
-    let specification = Specification::of(program);
-    let is_persisted = persistence::guarded(program);
-    let passes_change_on = |rule: &&Rule| {
-        let only_records =
-            rule.positive.len() == 1 && rule.negative.is_empty() && !rule.head.is_aggregated();
-        let stores =
-            is_persisted[rule.head.relation] && (only_records || !specification.contains(rule));
-        rule.kind != RuleKind::Async && !stores
-    };
-
-    let mut changes = vec![Change::None; program.relations.len()];
-    for relation in transient_inputs(program) {
-        changes[relation] = Change::MoreFacts;
-    }
-    loop {
-        let before = changes.clone();
-        for rule in program.rules_and_observers().filter(passes_change_on) {
-            let head = rule.head.relation;
-            changes[head] = changes[head].max(change_of_head(rule, &before));
-        }
-        if changes == before {
-            return changes;
-        }
-    }
+/// Whether the only atom of a rule reads an event or a message that no deductive rule derives.
+fn only_copies_input(program: &Program, rule: &Rule) -> bool {
+    let ([atom], []) = (&rule.positive[..], &rule.negative[..]) else { return false };
+    let mut writers =
+        program.rules_and_observers().filter(|writer| writer.head.relation == atom.relation);
+    writers.all(|writer| writer.kind == RuleKind::Async)
 }
 
 fn change_of_head(rule: &Rule, changes: &[Change]) -> Change {

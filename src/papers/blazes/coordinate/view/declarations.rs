@@ -135,7 +135,9 @@ fn rewrites_row(case: &CoordinateCase<'_>) -> LabeledRow {
     let failures = Vec::from_iter(case.rejected().flat_map(|attempt| &attempt.failure));
     let undecided = failures.iter().filter_map(|failure| failure.bound()).count();
     let failed = failures.len() - undecided;
-    let text = if undecided == 0 {
+    let text = if failures.is_empty() {
+        "none applies".to_string()
+    } else if undecided == 0 {
         format!("{failed} tried in vain, which `--only rewrites` lists")
     } else {
         format!("{failed} tried in vain and {undecided} undecided; `--only rewrites` tries longer")
