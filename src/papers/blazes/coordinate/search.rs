@@ -51,13 +51,13 @@ use crate::coordinate::aim::{
 use crate::coordinate::price::{
     CostModel, MeasuredRun, Price, Prices, measure, sending_once_loses_copies,
 };
-use crate::coordinate::rewrite::order::supports_sequencer;
+use crate::coordinate::rewrite::order::{clocked_channels, supports_sequencer};
 use crate::coordinate::rewrite::{
     ChannelGraph, CoordinationPlan, QueueSite, QueuedCopies, SealMethod, Sealing,
 };
 use crate::coordinate::seal_selection::SealSelection;
 use crate::coordinate::trial::{
-    CoordinationProblem, PlanCheck, PlanFailure, changed_property, check_plan, unmet_properties,
+    CoordinationProblem, PlanCheck, PlanFailure, changed_property, check_plan, properties_at_risk,
 };
 use analysis::Analysis;
 use dedalus::program::Program;
@@ -362,8 +362,14 @@ impl PlanSearch<'_, '_> {
         if !trial.silenced.is_empty() {
             return true;
         }
-        let CoordinationPlan::Once(chosen) = plan else { return false };
-        sending_once_loses_copies(self.problem.program, self.problem.channels, chosen, self.budget)
+        let CoordinationProblem { program, channels, .. } = self.problem;
+        let sent_once = match plan {
+            CoordinationPlan::Seals(_) => return false,
+            CoordinationPlan::Once(chosen) => chosen.clone(),
+            CoordinationPlan::Order(chosen, ..) => chosen - &clocked_channels(program, channels),
+        };
+        !sent_once.is_empty()
+            && sending_once_loses_copies(program, channels, &sent_once, self.budget)
     }
 
     /// Returns the cheapest plan with seals that works.
@@ -372,7 +378,7 @@ impl PlanSearch<'_, '_> {
         let published = Sealing::default();
         let removes_next = !published.made_deductive(program).is_empty();
         let can_hide = |property| published.can_hide_violation(program, channels, property);
-        if removes_next && unmet_properties(program, self.before).any(can_hide) {
+        if removes_next && properties_at_risk(program, self.before).any(can_hide) {
             return self.find_seals_with(aim, InductiveRules::Keep);
         }
 

@@ -4,7 +4,7 @@ use crate::coordinate::aim::{Aim, PrintedModel, has_all, print_model};
 use crate::coordinate::price::{MeasuredRun, measure, silenced};
 use crate::coordinate::rewrite::{ChannelGraph, CoordinationPlan, Rewritten, rewrite};
 use analysis::{Analysis, Class};
-use dedalus::program::{Program, Property, RelationId, RuleKind};
+use dedalus::program::{Program, Property, PropertyKind, RelationId, RuleKind};
 use dedalus::syntax::ast::Ast;
 use dedalus::syntax::load::SourceInput;
 use search::explore::SearchProgress;
@@ -190,13 +190,16 @@ pub fn check_plan(
     trial
 }
 
-/// Iterates over the properties that are not known to hold `before` a plan is applied.
-pub(super) fn unmet_properties<'p>(
+/// Iterates over the properties that coordination may leave violated. These are all but the
+/// invariants that hold `before`, which no delay can break.
+pub(super) fn properties_at_risk<'p>(
     program: &'p Program,
     before: &'p ProblemAnswer,
 ) -> impl Iterator<Item = &'p Property> {
     let properties = program.properties.iter().zip(&before.known.properties);
-    properties.filter(|(_, status)| !status.holds()).map(|(property, _)| property)
+    properties
+        .filter(|(property, status)| property.kind != PropertyKind::Never || !status.holds())
+        .map(|(property, _)| property)
 }
 
 /// Objects if a plan, which gives the program `text`, may hide the violation of a property.
@@ -212,7 +215,7 @@ pub(super) fn changed_property(
         CoordinationPlan::Seals(sealing) => sealing.can_hide_violation(program, channels, property),
         CoordinationPlan::Once(_) | CoordinationPlan::Order(..) => false,
     };
-    let changed = unmet_properties(program, before).find(|&property| {
+    let changed = properties_at_risk(program, before).find(|&property| {
         is_hidden_by_seals(property) || loses_event(program, &rewritten, property)
     })?;
     Some(PlanFailure::ChangesProperty(program.show_property(changed)))

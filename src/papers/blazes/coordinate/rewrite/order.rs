@@ -32,7 +32,7 @@ use crate::coordinate::rewrite::context::RewriteContext;
 use crate::coordinate::rewrite::editor::RuleEditor;
 use crate::coordinate::rewrite::plan::{QueueSite, QueuedCopies};
 use crate::coordinate::rewrite::writer::CoordinationWriter;
-use dedalus::program::{Program, RuleKind};
+use dedalus::program::{Program, RelationId, Rule, RuleKind};
 use dedalus::syntax::ast::{Item, ItemKind};
 use std::collections::BTreeSet;
 
@@ -391,4 +391,26 @@ impl QueueRules<'_, '_> {
             ));
         }
     }
+}
+
+/// Returns the channels that send only in steps with an input event. A queue can tell their
+/// repeated messages apart, because its clock runs until the events are over.
+pub fn clocked_channels(program: &Program, channels: &ChannelGraph) -> BTreeSet<usize> {
+    let mut needs_input: Vec<bool> = RelationId::enumerate(&program.relations)
+        .map(|(id, _)| program.is_event(id) && !program.is_built_in(id))
+        .collect();
+    let reads_input = |rule: &Rule, needs_input: &[bool]| {
+        rule.positive.iter().any(|atom| needs_input[atom.relation])
+    };
+    while let Some(rule) = program.rules.iter().find(|rule| {
+        let is_triggered = rule.kind == RuleKind::Deductive && reads_input(rule, &needs_input);
+        needs_input[rule.head.relation] && !is_triggered
+    }) {
+        needs_input[rule.head.relation] = false;
+    }
+
+    let is_clocked = |&channel: &usize| {
+        reads_input(&program.rules[channels.channels[channel].rule], &needs_input)
+    };
+    (0..channels.channels.len()).filter(is_clocked).collect()
 }

@@ -12,6 +12,7 @@ use super::plan::Sealing;
 use super::seal::transient_inputs;
 use analysis::persistence;
 use dedalus::program::{Program, Property, PropertyKind, Rule, RuleKind};
+use itertools::Itertools as _;
 
 /// The part of a program that seals must leave alone.
 #[derive(Debug)]
@@ -53,7 +54,7 @@ impl Specification {
     }
 }
 
-/// How seals change the facts of a relation, other than by coordinating the protocol.
+/// How a relation changes when events and messages become permanent.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Change {
     None,
@@ -75,62 +76,74 @@ impl Sealing {
     ) -> bool {
         let is_read = program.cone_of_influence(std::iter::once(property.relation));
         let retimed = self.made_deductive(program);
-        if retimed.iter().any(|&rule| is_read[program.rules[rule].head.relation]) {
-            return true;
-        }
-
-        match self.changes(program, channels)[property.relation] {
+        let reads_retimed = retimed.iter().any(|&rule| is_read[program.rules[rule].head.relation]);
+        let sees_permanence = match changes_by_permanence(program)[property.relation] {
             Change::None => false,
             Change::MoreFacts => property.kind != PropertyKind::Never,
             Change::Any => true,
-        }
+        };
+        reads_retimed || sees_permanence || self.delayed_views(program, channels)[property.relation]
     }
 
-    /// Returns the change of each relation, indexed by relation. What the protocol sends or stores
-    /// does not count, because to change that is the purpose of a plan.
-    fn changes(&self, program: &Program, channels: &ChannelGraph) -> Vec<Change> {
+    /// Returns for each relation whether it depends on a view that waits. It does not count if the
+    /// protocol sends, stores or outputs something later, because that is the purpose of a plan.
+    fn delayed_views(&self, program: &Program, channels: &ChannelGraph) -> Vec<bool> {
         let specification = Specification::of(program);
         let is_persisted = persistence::guarded(program);
         let is_effect = |rule: &Rule| {
-            !specification.contains(rule)
-                && (rule.kind == RuleKind::Async || is_persisted[rule.head.relation])
+            let has_effect = rule.kind == RuleKind::Async || is_persisted[rule.head.relation];
+            has_effect && !specification.contains(rule)
         };
 
-        let mut changes = vec![Change::None; program.relations.len()];
-        for relation in transient_inputs(program) {
-            changes[relation] = Change::MoreFacts;
-        }
+        let mut is_delayed = vec![false; program.relations.len()];
         for &point in &self.points {
             let rule = &program.rules[channels.points[point].rule];
             let is_output =
                 program.outputs_declared && program.outputs.contains(&rule.head.relation);
-            if !is_effect(rule) && !is_output {
-                changes[rule.head.relation] = Change::Any;
+            is_delayed[rule.head.relation] |= !is_effect(rule) && !is_output;
+        }
+        while let Some(rule) = program.rules_and_observers().find(|rule| {
+            !is_effect(rule)
+                && !is_delayed[rule.head.relation]
+                && rule.reads().any(|read| is_delayed[read])
+        }) {
+            is_delayed[rule.head.relation] = true;
+        }
+        is_delayed
+    }
+}
+
+/// Returns the change of each relation, indexed by relation.
+fn changes_by_permanence(program: &Program) -> Vec<Change> {
+    let is_persisted = persistence::guarded(program);
+    let mut changes = vec![Change::None; program.relations.len()];
+    for relation in transient_inputs(program) {
+        changes[relation] = Change::MoreFacts;
+    }
+
+    loop {
+        let before = changes.clone();
+        for rule in program.rules_and_observers() {
+            let head = rule.head.relation;
+            let change = change_of_head(rule, &before);
+            let is_permanent_already = is_persisted[head] && only_copies_input(program, rule);
+            if change == Change::Any || !is_permanent_already {
+                changes[head] = changes[head].max(change);
             }
         }
-
-        loop {
-            let before = changes.clone();
-            for rule in program.rules_and_observers().filter(|rule| !is_effect(rule)) {
-                let head = rule.head.relation;
-                let records_input = is_persisted[head] && only_copies_input(program, rule);
-                let change = change_of_head(rule, &before);
-                if change == Change::Any || !records_input {
-                    changes[head] = changes[head].max(change);
-                }
-            }
-            if changes == before {
-                return changes;
-            }
+        if changes == before {
+            return changes;
         }
     }
 }
 
-/// Whether the only atom of a rule reads an event or a message that no deductive rule derives.
+/// Whether a rule reads one event or message that no node deduces, and otherwise static facts.
 fn only_copies_input(program: &Program, rule: &Rule) -> bool {
-    let ([atom], []) = (&rule.positive[..], &rule.negative[..]) else { return false };
-    let mut writers =
-        program.rules_and_observers().filter(|writer| writer.head.relation == atom.relation);
+    let is_static = program.static_relations();
+    let Ok(input) = rule.reads().filter(|&read| !is_static[read]).exactly_one() else {
+        return false;
+    };
+    let mut writers = program.rules_and_observers().filter(|writer| writer.head.relation == input);
     writers.all(|writer| writer.kind == RuleKind::Async)
 }
 
