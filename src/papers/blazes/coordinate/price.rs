@@ -161,55 +161,46 @@ impl CostModel {
     }
 }
 
-/// Returns the message relations that `before` sends and the rewritten program `after` does not.
-/// Each program is simulated for one run in rounds. The rewrite may give a message relation another
-/// name, which is recognized here. The result is sorted by id.
+/// Returns the relations of the messages that the rewritten program `after` loses, sorted by id.
 ///
-/// A rewrite can silence a rule with `notin`: if inductive rules are read as deductive, the negated
-/// fact may hold from the first step on.
+/// We compare what arrives in one run in rounds of each program. A plan may suppress a message that
+/// only a race produces, so a message counts as lost if it also arrives in each of some random runs
+/// of `before`, or if nothing of its relation arrives any more.
 pub fn silenced(
     before: &Program,
     channels: &ChannelGraph,
     after: &Program,
     budget: &Budget,
 ) -> Vec<RelationId> {
-    let sent_before = sent_relations(before, budget);
-    let sent_after = sent_relations(after, budget);
-    let is_silenced = |relation: &RelationId| {
-        let name = &before.relation(*relation).name;
-        sent_before.contains(name) && !sent_after.iter().any(|sent| carries(sent, name))
+    const RANDOM_RUNS: u64 = 32;
+    let messages = BTreeSet::from_iter(channels.channels.iter().map(|channel| channel.relation));
+    let names = BTreeSet::from_iter(messages.iter().map(|&id| before.relation(id).name.as_str()));
+    let facts_in_run = |program: &Program, policy| {
+        let mut facts = BTreeSet::new();
+        for record in run(program, policy, &simulation_budget(program, budget)).records {
+            for fact in &record.derived {
+                if let Some(&name) = names.get(program.relation(fact.relation).name.as_str()) {
+                    facts.insert((name, program.show_fact(record.node, fact)));
+                }
+            }
+        }
+        facts
     };
 
-    let messages: BTreeSet<RelationId> =
-        channels.channels.iter().map(|channel| channel.relation).collect();
-    messages.into_iter().filter(is_silenced).collect()
-}
-
-/// Returns the names of the relations that a run in rounds sends.
-fn sent_relations(program: &Program, budget: &Budget) -> BTreeSet<String> {
-    let records = run(program, SchedulingPolicy::Fifo, &simulation_budget(program, budget)).records;
-    let facts = records.iter().flat_map(|record| &record.sent);
-    facts.map(|fact| program.relation(fact.fact.relation).name.clone()).collect()
-}
-
-/// Returns whether a rewrite may send the messages of `original` under the name `rewritten`. For
-/// example, `vote`, `vote_msg` and `vote_2_queued` all carry `vote`. Trailing underscores are
-/// ignored, because rewrites append them to make names unique.
-fn carries(rewritten: &str, original: &str) -> bool {
-    if rewritten == original {
-        return true;
+    let arrived = facts_in_run(after, SchedulingPolicy::Fifo);
+    let mut lost = &facts_in_run(before, SchedulingPolicy::Fifo) - &arrived;
+    let is_silent = |name: &str| arrived.iter().all(|(other, _)| *other != name);
+    for seed in 0..RANDOM_RUNS {
+        if lost.iter().all(|(name, _)| is_silent(name)) {
+            break;
+        }
+        let in_other_run = facts_in_run(before, SchedulingPolicy::Seeded(seed));
+        lost.retain(|message| is_silent(message.0) || in_other_run.contains(message));
     }
-    // Generated names have `_` for these characters, as in `RewriteContext::new`.
-    let plain = original.replace(['.', '@', '?'], "_");
-    let original = plain.trim_end_matches('_');
-
-    let rewritten = rewritten.trim_end_matches('_');
-    let without_role =
-        ["_msg", "_numbered", "_queued"].iter().find_map(|role| rewritten.strip_suffix(role));
-    let prefix = without_role.unwrap_or(rewritten).trim_end_matches('_');
-
-    let channel_number = prefix.strip_prefix(original).and_then(|rest| rest.strip_prefix('_'));
-    prefix == original || channel_number.is_some_and(|number| number.parse::<usize>().is_ok())
+    messages
+        .into_iter()
+        .filter(|&id| lost.iter().any(|(name, _)| *name == before.relation(id).name))
+        .collect()
 }
 
 /// Returns whether messages get lost if each message of the chosen channels is sent only once. This

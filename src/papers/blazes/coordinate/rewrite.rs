@@ -20,7 +20,7 @@ mod editor;
 pub(crate) mod order;
 mod plan;
 pub mod seal;
-mod specification;
+pub(crate) mod specification;
 mod vote;
 mod writer;
 

@@ -366,6 +366,10 @@ impl PlanSearch<'_, '_> {
         let sent_once = match plan {
             CoordinationPlan::Seals(_) => return false,
             CoordinationPlan::Once(chosen) => chosen.clone(),
+            // This queue is meant to drop retries, but a message for a second input is none.
+            CoordinationPlan::Order(chosen, _, QueuedCopies::Retries) => {
+                chosen & &clocked_channels(program, channels)
+            }
             CoordinationPlan::Order(chosen, ..) => chosen - &clocked_channels(program, channels),
         };
         !sent_once.is_empty()
@@ -408,7 +412,11 @@ impl PlanSearch<'_, '_> {
             match self.attempt(CoordinationPlan::Seals(sealing.clone()), aim) {
                 Ok(coordinated) => return Some(coordinated),
                 // More waiting does not help with these.
-                Err(PlanFailure::LosesMessages | PlanFailure::ChangesProperty(_)) => return None,
+                Err(
+                    PlanFailure::LosesMessages
+                    | PlanFailure::ChangesProperty(_)
+                    | PlanFailure::SurvivesRestart(_),
+                ) => return None,
                 Err(_) => selection.exclude(&sealing),
             }
         }

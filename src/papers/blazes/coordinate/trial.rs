@@ -2,11 +2,13 @@
 
 use crate::coordinate::aim::{Aim, PrintedModel, has_all, print_model};
 use crate::coordinate::price::{MeasuredRun, measure, silenced};
+use crate::coordinate::rewrite::specification::is_weakened_by_permanence;
 use crate::coordinate::rewrite::{ChannelGraph, CoordinationPlan, Rewritten, rewrite};
 use analysis::{Analysis, Class};
 use dedalus::program::{Program, Property, PropertyKind, RelationId, RuleKind};
 use dedalus::syntax::ast::Ast;
 use dedalus::syntax::load::SourceInput;
+use itertools::Itertools as _;
 use search::explore::SearchProgress;
 use semantics::budget::{Bound, Budget};
 use verify::plan::StopCondition;
@@ -35,6 +37,9 @@ pub enum PlanFailure {
     /// This property may hold only because the rewrite changes what it reads.
     #[error("changes the meaning of `{0}`")]
     ChangesProperty(String),
+    /// Keeping this event would turn it into a static fact, which even survives a restart.
+    #[error("makes the event `{0}` survive restarts")]
+    SurvivesRestart(String),
     /// There is only one outcome, but it is not an intended one.
     #[error("confluent, but with a different outcome")]
     OtherModel,
@@ -151,6 +156,12 @@ pub fn check_plan(
         return trial;
     };
     trial.class = Some(analysis.classification.class);
+    if let Some(event) = event_made_static(subject.program, &program)
+        && program.faults.restarts > 0
+    {
+        trial.failure = Some(PlanFailure::SurvivesRestart(event));
+        return trial;
+    }
 
     let Ok(answer) = decide_goals(&program, &analysis, aim, budget, options, watch) else {
         trial.failure = Some(PlanFailure::RuntimeError);
@@ -190,6 +201,15 @@ pub fn check_plan(
     trial
 }
 
+/// Returns the name of an event that is static in the rewritten program.
+fn event_made_static(program: &Program, rewritten: &Program) -> Option<String> {
+    let mut normalized = rewritten.relations.iter().filter(|relation| relation.normalised);
+    let event = normalized.find(|relation| {
+        program.relation_named(&relation.name).is_some_and(|id| program.is_event(id))
+    })?;
+    Some(event.name.clone())
+}
+
 /// Iterates over the properties that coordination may leave violated. These are all but the
 /// invariants that hold `before`, which no delay can break.
 pub(super) fn properties_at_risk<'p>(
@@ -215,8 +235,13 @@ pub(super) fn changed_property(
         CoordinationPlan::Seals(sealing) => sealing.can_hide_violation(program, channels, property),
         CoordinationPlan::Once(_) | CoordinationPlan::Order(..) => false,
     };
-    let changed = properties_at_risk(program, before).find(|&property| {
-        is_hidden_by_seals(property) || loses_event(program, &rewritten, property)
+    let is_at_risk = |property| properties_at_risk(program, before).contains(&property);
+    let changed = program.properties.iter().find(|&property| {
+        let is_prolonged = matches!(plan, CoordinationPlan::Seals(_))
+            && is_weakened_by_permanence(program, property);
+        is_prolonged
+            || (is_at_risk(property)
+                && (is_hidden_by_seals(property) || loses_event(program, &rewritten, property)))
     })?;
     Some(PlanFailure::ChangesProperty(program.show_property(changed)))
 }

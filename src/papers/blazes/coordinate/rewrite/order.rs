@@ -40,8 +40,8 @@ use std::collections::BTreeSet;
 /// that the async rule depends only on static facts and events, through deductive rules.
 ///
 /// There is an exception: a rule that negates an event may send its first message after the last
-/// event. Then the sequencer may start too early. As with all plans, the check of the rewritten
-/// program detects this.
+/// event. Then the sequencer may start too early. The plan then loses that message, and is
+/// rejected.
 pub fn supports_sequencer(program: &Program, channels: &ChannelGraph, channel: usize) -> bool {
     let sending_rule = &program.rules[channels.channels[channel].rule];
     let mut stack: Vec<_> = sending_rule.reads().collect();

@@ -65,9 +65,8 @@ enum Change {
 impl Sealing {
     /// Returns whether the plan may hide a violation of `property` without repairing it.
     ///
-    /// Seals make events and messages permanent, so `bad() :- seen(), notin go()` stops firing
-    /// whatever the protocol does. Removing an `@next` can have the same effect, and so can
-    /// delaying a view that the property shares with the protocol.
+    /// That can happen if it removes an `@next`, or delays a view that the property shares with the
+    /// protocol.
     pub fn can_hide_violation(
         &self,
         program: &Program,
@@ -77,12 +76,8 @@ impl Sealing {
         let is_read = program.cone_of_influence(std::iter::once(property.relation));
         let retimed = self.made_deductive(program);
         let reads_retimed = retimed.iter().any(|&rule| is_read[program.rules[rule].head.relation]);
-        let sees_permanence = match changes_by_permanence(program)[property.relation] {
-            Change::None => false,
-            Change::MoreFacts => property.kind != PropertyKind::Never,
-            Change::Any => true,
-        };
-        reads_retimed || sees_permanence || self.delayed_views(program, channels)[property.relation]
+
+        reads_retimed || self.delayed_views(program, channels)[property.relation]
     }
 
     /// Returns for each relation whether it depends on a view that waits. It does not count if the
@@ -110,6 +105,16 @@ impl Sealing {
             is_delayed[rule.head.relation] = true;
         }
         is_delayed
+    }
+}
+
+/// Returns whether a property may hold only because seals make events and messages permanent. For
+/// example, `bad() :- seen(), notin go()` then stops firing whatever the protocol does.
+pub fn is_weakened_by_permanence(program: &Program, property: &Property) -> bool {
+    match changes_by_permanence(program)[property.relation] {
+        Change::None => false,
+        Change::MoreFacts => property.kind != PropertyKind::Never,
+        Change::Any => true,
     }
 }
 
