@@ -21,6 +21,7 @@ use itertools::Itertools;
 use semantics::budget::{Bound, Budget};
 use std::sync::Arc;
 use std::time::Instant;
+use verify::read::compound_node_error;
 use verify::read::{Model, read_trees};
 use verify::statistics::SearchStatistics;
 use watershed::load::LoadedProgram;
@@ -194,6 +195,12 @@ pub fn coordinate_loaded(
     if !aimed_relations.is_empty() && !subject.model.program.asks_for_confluence() {
         checker.options.outputs = Some(aimed_relations);
         subject = checker.load()?;
+    }
+
+    if let Some(error) =
+        compound_node_error(&subject.model.program, "a plan may have to name each node")
+    {
+        return Err(error.into());
     }
 
     let kinds = kinds_to_try(&subject, options.only, budget)?;
@@ -376,7 +383,6 @@ impl Coordination {
                 &answered.channels,
                 &full.plan,
                 &full.trial.text,
-                &answered.before,
             );
         }
         if wants_full && full.is_none() {

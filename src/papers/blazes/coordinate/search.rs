@@ -57,7 +57,7 @@ use crate::coordinate::rewrite::{
 };
 use crate::coordinate::seal_selection::SealSelection;
 use crate::coordinate::trial::{
-    CoordinationProblem, PlanCheck, PlanFailure, changed_property, check_plan, properties_at_risk,
+    CoordinationProblem, PlanCheck, PlanFailure, changed_property, check_plan,
 };
 use analysis::Analysis;
 use dedalus::program::Program;
@@ -328,13 +328,8 @@ impl PlanSearch<'_, '_> {
             trial.failure = Some(PlanFailure::LosesMessages);
         }
         if trial.failure.is_none() {
-            trial.failure = changed_property(
-                self.problem.program,
-                self.problem.channels,
-                &plan,
-                &trial.text,
-                self.before,
-            );
+            trial.failure =
+                changed_property(self.problem.program, self.problem.channels, &plan, &trial.text);
         }
         self.attempts.push(PlanAttempt {
             plan: plan.clone(),
@@ -382,7 +377,7 @@ impl PlanSearch<'_, '_> {
         let published = Sealing::default();
         let removes_next = !published.made_deductive(program).is_empty();
         let can_hide = |property| published.can_hide_violation(program, channels, property);
-        if removes_next && properties_at_risk(program, self.before).any(can_hide) {
+        if removes_next && program.properties.iter().any(can_hide) {
             return self.find_seals_with(aim, InductiveRules::Keep);
         }
 

@@ -5,12 +5,12 @@ use crate::coordinate::price::{MeasuredRun, measure, silenced};
 use crate::coordinate::rewrite::specification::is_weakened_by_permanence;
 use crate::coordinate::rewrite::{ChannelGraph, CoordinationPlan, Rewritten, rewrite};
 use analysis::{Analysis, Class};
-use dedalus::program::{Program, Property, PropertyKind, RelationId, RuleKind};
+use dedalus::program::{Program, Property, RelationId, RuleKind};
 use dedalus::syntax::ast::Ast;
 use dedalus::syntax::load::SourceInput;
-use itertools::Itertools as _;
 use search::explore::SearchProgress;
 use semantics::budget::{Bound, Budget};
+use std::collections::BTreeSet;
 use verify::plan::StopCondition;
 use verify::read::{ReadResult, read};
 use verify::statistics::SearchStatistics;
@@ -37,7 +37,7 @@ pub enum PlanFailure {
     /// This property may hold only because the rewrite changes what it reads.
     #[error("changes the meaning of `{0}`")]
     ChangesProperty(String),
-    /// Keeping this event would turn it into a static fact, which even survives a restart.
+    /// Keeping this event would bring it back after a restart.
     #[error("makes the event `{0}` survive restarts")]
     SurvivesRestart(String),
     /// There is only one outcome, but it is not an intended one.
@@ -156,7 +156,7 @@ pub fn check_plan(
         return trial;
     };
     trial.class = Some(analysis.classification.class);
-    if let Some(event) = event_made_static(subject.program, &program)
+    if let Some(event) = event_after_restart(subject.program, &program)
         && program.faults.restarts > 0
     {
         trial.failure = Some(PlanFailure::SurvivesRestart(event));
@@ -201,48 +201,43 @@ pub fn check_plan(
     trial
 }
 
-/// Returns the name of an event that is static in the rewritten program.
-fn event_made_static(program: &Program, rewritten: &Program) -> Option<String> {
-    let mut normalized = rewritten.relations.iter().filter(|relation| relation.normalised);
-    let event = normalized.find(|relation| {
-        program.relation_named(&relation.name).is_some_and(|id| program.is_event(id))
-    })?;
-    Some(event.name.clone())
+/// Returns the name of an event that a node of the rewritten program has again after a restart,
+/// because it has become a static fact or initial state.
+fn event_after_restart(program: &Program, rewritten: &Program) -> Option<String> {
+    let at_boot = |program: &Program| {
+        let facts = program.node_ids().flat_map(|node| program.boot_facts(node));
+        BTreeSet::from_iter(facts.map(|fact| program.relation(fact.relation).name.clone()))
+    };
+    let normalized = rewritten.relations.iter().filter(|relation| relation.normalised);
+    let mut lasting = &at_boot(rewritten) - &at_boot(program);
+    lasting.extend(normalized.map(|relation| relation.name.clone()));
+    lasting
+        .into_iter()
+        .find(|name| program.relation_named(name).is_some_and(|id| program.is_event(id)))
 }
 
-/// Iterates over the properties that coordination may leave violated. These are all but the
-/// invariants that hold `before`, which no delay can break.
-pub(super) fn properties_at_risk<'p>(
-    program: &'p Program,
-    before: &'p ProblemAnswer,
-) -> impl Iterator<Item = &'p Property> {
-    let properties = program.properties.iter().zip(&before.known.properties);
-    properties
-        .filter(|(property, status)| property.kind != PropertyKind::Never || !status.holds())
-        .map(|(property, _)| property)
-}
-
-/// Objects if a plan, which gives the program `text`, may hide the violation of a property.
+/// Objects if a plan, which gives the program `text`, may hide the violation of a property. That
+/// includes those that held before, because a plan can cause a violation too.
 pub(super) fn changed_property(
     program: &Program,
     channels: &ChannelGraph,
     plan: &CoordinationPlan,
     text: &str,
-    before: &ProblemAnswer,
 ) -> Option<PlanFailure> {
     let (rewritten, _) = read_like(text, program).program?;
-    let is_hidden_by_seals = |property| match plan {
-        CoordinationPlan::Seals(sealing) => sealing.can_hide_violation(program, channels, property),
-        CoordinationPlan::Once(_) | CoordinationPlan::Order(..) => false,
+    let is_hidden = |property: &Property| match plan {
+        CoordinationPlan::Seals(sealing) => {
+            sealing.can_hide_violation(program, channels, property)
+                || is_weakened_by_permanence(program, property)
+        }
+        CoordinationPlan::Once(chosen) | CoordinationPlan::Order(chosen, ..) => {
+            chosen.iter().any(|&channel| channels.channels[channel].relation == property.relation)
+        }
     };
-    let is_at_risk = |property| properties_at_risk(program, before).contains(&property);
-    let changed = program.properties.iter().find(|&property| {
-        let is_prolonged = matches!(plan, CoordinationPlan::Seals(_))
-            && is_weakened_by_permanence(program, property);
-        is_prolonged
-            || (is_at_risk(property)
-                && (is_hidden_by_seals(property) || loses_event(program, &rewritten, property)))
-    })?;
+    let changed = program
+        .properties
+        .iter()
+        .find(|&property| is_hidden(property) || loses_event(program, &rewritten, property))?;
     Some(PlanFailure::ChangesProperty(program.show_property(changed)))
 }
 

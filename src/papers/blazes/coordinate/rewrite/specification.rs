@@ -142,14 +142,15 @@ fn changes_by_permanence(program: &Program) -> Vec<Change> {
     }
 }
 
-/// Whether a rule reads one event or message that no node deduces, and otherwise static facts.
+/// Whether a rule reads one event or message that no node deduces or merges, and otherwise static facts.
 fn only_copies_input(program: &Program, rule: &Rule) -> bool {
     let is_static = program.static_relations();
     let Ok(input) = rule.reads().filter(|&read| !is_static[read]).exactly_one() else {
         return false;
     };
     let mut writers = program.rules_and_observers().filter(|writer| writer.head.relation == input);
-    writers.all(|writer| writer.kind == RuleKind::Async)
+    program.relation(input).lattice.is_none()
+        && writers.all(|writer| writer.kind == RuleKind::Async)
 }
 
 fn change_of_head(rule: &Rule, changes: &[Change]) -> Change {
