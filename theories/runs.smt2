@@ -358,6 +358,12 @@
   (! (=> (> (size a) (size b)) (exists ((e Element)) (and (ask (in e a)) (not (in e b)))))
   :pattern ((matters a) (size b)) :weight 4)) :named subsets-are-not-larger))
 
+; A step that adds one element raises a count by at most one.
+(assert (! (forall ((a Set) (b Set))
+  (! (=> (> (size a) (+ (size b) 1))
+         (exists ((d Element) (e Element)) (and (ask (in d a)) (ask (in e a)) (not (in d b)) (not (in e b)) (not (= d e)))))
+  :pattern ((matters a) (size b)) :weight 16)) :named subsets-are-nearly-as-large))
+
 (assert (! (forall ((a Set) (b Set) (d Element))
   (! (=> (and (>= (size a) (size b)) (in d b) (not (= a b)))
          (or (ask (in d a)) (exists ((e Element)) (and (ask (in e a)) (not (in e b))))))

@@ -7,8 +7,8 @@ use crate::text::byte_range;
 use dedalus::source::Span;
 use dedalus::syntax::ast::{
     Aggregate, Argument, Ast, Atom, Clause, ClauseKind, Declaration, Expr, ExprKind, Function,
-    Item, ItemKind, Literal, LiteralKind, MergeType, Name, NetworkMember, Premise, Rule, Shorthand,
-    Term, TermKind, Time,
+    HintLiteral, Item, ItemKind, Literal, LiteralKind, MergeType, Name, NetworkMember, Premise,
+    Rule, Shorthand, Term, TermKind, Time,
 };
 use dedalus::syntax::lexer::unescape;
 use std::borrow::Cow;
@@ -129,6 +129,15 @@ impl NameCollector<'_> {
         }
     }
 
+    fn visit_hint(&mut self, body: &[HintLiteral]) {
+        for (_, literal, stamp) in body.iter().flat_map(HintLiteral::leaves) {
+            self.visit_literal(literal);
+            for term in stamp.iter().flatten() {
+                self.visit_declaration_term(term, NameRole::Used);
+            }
+        }
+    }
+
     fn visit_literal(&mut self, literal: &Literal) {
         match &literal.kind {
             LiteralKind::Positive(atom) => {
@@ -193,13 +202,12 @@ impl NameCollector<'_> {
                     self.visit_literal(literal);
                 }
             }
-            Declaration::Hint(body) => {
-                for (_, literal, stamp) in body {
-                    self.visit_literal(literal);
-                    for term in stamp.iter().flatten() {
-                        self.visit_declaration_term(term, Used);
-                    }
+            Declaration::Hint(body) => self.visit_hint(body),
+            Declaration::Rank(_, columns, body) => {
+                for column in columns {
+                    self.visit_declaration_term(column, Used);
                 }
+                self.visit_hint(body);
             }
             Declaration::Premise(Premise::Ring(ring)) => {
                 self.add(NameKind::Relation, Used, ring.span)

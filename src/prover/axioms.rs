@@ -18,7 +18,8 @@
 //! *step* is numbered by its own node, whereas a *position* counts the steps of all nodes in the
 //! order of the run. This file has the vocabulary of such formulas. [`clauses`] writes the
 //! completion, [`schemas`] selects the schemas that are true of a predicate, and [`scope`] says
-//! what their symbols mean. [`snapshots`] and [`values`] cover observers and data. The proof
+//! what their symbols mean. [`snapshots`] covers observers, and [`values`] and
+//! [`maps`] cover data. The proof
 //! strategies that use the axioms are in [`safety`], [`guess`] and [`confluence`].
 //!
 //! **Instantiation.** Triggers, costs and [`SmtTerm::asked`] only guide quantifier instantiation
@@ -35,6 +36,7 @@
 mod clauses;
 pub(crate) mod confluence;
 pub(crate) mod guess;
+mod maps;
 pub(crate) mod safety;
 mod schemas;
 mod scope;
@@ -108,7 +110,7 @@ pub enum BodyTime<'t> {
 }
 
 /// A body as a conjunction, with the triggers that bind its variables.
-#[derive(Default)]
+#[derive(Default, Clone)]
 pub struct BodyFormula {
     pub conjuncts: Vec<SmtTerm>,
     pub triggers: Vec<Trigger>,
@@ -134,6 +136,17 @@ impl BodyFormula {
         let axiom = Axiom::new(name, self.triggers, SmtTerm::all(self.conjuncts), conclusion);
         let binds_all = axiom.variables().iter().all(|variable| bound.contains(variable));
         if binds_all { Some(axiom) } else { None }
+    }
+
+    /// Whether each variable of a term occurs in a trigger.
+    fn binds_all_in(&self, term: &SmtTerm) -> bool {
+        let mut variables = Vec::new();
+        for trigger in &self.triggers {
+            trigger.term().collect_free_variables(&mut variables);
+        }
+        let bound_count = variables.len();
+        term.collect_free_variables(&mut variables);
+        variables.len() == bound_count
     }
 
     /// Returns the formula that the body has a match.

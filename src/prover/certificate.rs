@@ -99,7 +99,7 @@ impl Header {
     }
 }
 
-/// How a claim is derived from the program. The last four variants are those of [`ProofClaim`].
+/// How a claim is derived from the program. The last five variants are those of [`ProofClaim`].
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 enum Origin {
@@ -115,6 +115,7 @@ enum Origin {
     Late(PredicateIndex),
     Stays(PredicateIndex),
     Complete(PredicateIndex),
+    SameAtRest,
 }
 
 impl Origin {
@@ -134,6 +135,7 @@ impl Origin {
             ProofClaim::Late(predicate) => Origin::Late(predicate),
             ProofClaim::Stays(predicate) => Origin::Stays(predicate),
             ProofClaim::Complete(predicate) => Origin::Complete(predicate),
+            ProofClaim::SameAtRest(_) => Origin::SameAtRest,
         }
     }
 }
@@ -147,7 +149,7 @@ enum Method {
     /// By an argument from these claims, without a query.
     Argument(Vec<ClaimIndex>),
     /// By obligations about steps, whose queries follow from this outline.
-    Steps(Outline),
+    Steps(Box<Outline>),
 }
 
 impl Method {
@@ -155,7 +157,7 @@ impl Method {
         match evidence {
             ClaimEvidence::Query(_) => Method::Query,
             ClaimEvidence::Argument { premises, .. } => Method::Argument(premises.clone()),
-            ClaimEvidence::Steps(outline, _) => Method::Steps(outline.clone()),
+            ClaimEvidence::Steps(outline, _) => Method::Steps(Box::new(outline.clone())),
         }
     }
 }

@@ -14,6 +14,7 @@ pub(crate) mod strengthen;
 pub use query::{QueryExtent, predicates_in_assumptions, with_background_axioms};
 
 use crate::axioms::RunSetting;
+use crate::induction::Progress;
 use crate::induction::cubes::NumericFacts;
 use crate::induction::{Outline, cubes};
 use crate::instances::samples::{self, RefutedClaims, SampleSet};
@@ -28,8 +29,10 @@ use crate::translate::rules::{
 use crate::translate::translate;
 use crate::{CandidateCounterexample, ProofLimits, ProofTask};
 use dedalus::program::cube::Cube;
+use dedalus::program::cube::RelationAspect;
 use dedalus::program::{Feature, Promise, Property, PropertyKind};
 use semantics::budget::Budget;
+use std::collections::BTreeMap;
 use std::rc::Rc;
 use strengthen::StrengthenedFrom;
 
@@ -116,6 +119,8 @@ pub enum ProofClaim {
     /// Whenever a group of this aggregate has one member, it has all members that it has in late
     /// steps.
     Complete(PredicateIndex),
+    /// Fair runs with the same inputs come to rest with the same facts of these predicates.
+    SameAtRest(Vec<PredicateIndex>),
 }
 
 impl ProofClaim {
@@ -151,6 +156,7 @@ impl ProofClaim {
             | ProofClaim::Late(predicate)
             | ProofClaim::Stays(predicate)
             | ProofClaim::Complete(predicate) => vec![*predicate],
+            ProofClaim::SameAtRest(outputs) => outputs.clone(),
         }
     }
 
@@ -167,7 +173,8 @@ impl ProofClaim {
             ProofClaim::Ever(_)
             | ProofClaim::Late(_)
             | ProofClaim::Stays(_)
-            | ProofClaim::Complete(_) => true,
+            | ProofClaim::Complete(_)
+            | ProofClaim::SameAtRest(_) => true,
         }
     }
 }
@@ -181,7 +188,7 @@ pub enum ClaimEvidence {
     Argument { reason: &'static str, premises: Vec<ClaimIndex> },
     /// A proof from obligations about a few steps, with a title and a refuted query for each of
     /// them.
-    Steps(Outline, Vec<(String, Refutation)>),
+    Steps(Outline, Vec<(String, Rc<Refutation>)>),
 }
 
 /// Iterates over the claims that a refutation uses, in full or as induction hypotheses.
@@ -203,6 +210,8 @@ pub struct ClaimEntry {
     pub property: Option<usize>,
     /// If the claim is a hint, its index in [`ClausalProgram::hints`].
     pub hint: Option<usize>,
+    /// If the claim follows from a hint about states, the index of that hint.
+    pub implied_by: Option<usize>,
     /// If the claim is a guess, the body that it forbids.
     pub guess: Option<Cube>,
     pub strengthened_from: Option<StrengthenedFrom>,
@@ -213,7 +222,9 @@ pub struct ClaimEntry {
     pub last_query: LastQuery,
     /// Whether a proof from updates that commute might still succeed.
     pub should_try_commuting: bool,
-    /// If a proof from updates that commute has succeeded, its summary for the user.
+    /// The most work that a proof by quiescence has been allowed so far.
+    pub quiescence_work: u64,
+    /// If a proof by commutation or quiescence has succeeded, its summary for the user.
     pub reason: Option<String>,
     /// The counterexample to an obligation about steps, if a proof has ended with one.
     pub counterexample: Option<CandidateCounterexample>,
@@ -240,9 +251,15 @@ pub struct Prover<'p> {
     pub structure: PredicateStructure,
     /// All claims so far, beginning with the properties and the hints of the program.
     pub entries: Vec<ClaimEntry>,
+    /// What is known about each transition system, by the tables that it was built for.
+    pub progress: BTreeMap<Vec<RelationAspect>, Progress>,
+    /// The cache of `routine_invariants`.
+    pub routine: Option<Rc<[Cube]>>,
     // The caches of `sampled_states`.
     training_states: Option<Rc<[NumericFacts]>>,
     held_out_states: Option<Rc<[NumericFacts]>>,
+    /// The work for each of these two sets.
+    sampling_work: u64,
     /// The claims that simulated fair runs speak against. `None` until they are needed.
     pub refuted_by_simulation: Option<RefutedClaims>,
     /// The number of queries so far.
@@ -281,6 +298,9 @@ impl<'p> Prover<'p> {
             structure: PredicateStructure::new(&rules),
             rules,
             entries: Vec::new(),
+            progress: BTreeMap::new(),
+            routine: None,
+            sampling_work: limits.work.max(limits.commuting).max(limits.quiescence) / 8,
             training_states: None,
             held_out_states: None,
             refuted_by_simulation: None,
@@ -302,6 +322,14 @@ impl<'p> Prover<'p> {
             let claim = self.add_claim(ProofClaim::Never(lemma));
             self.entries[claim].hint = Some(index);
         }
+        for (index, hint) in self.rules.hints.clone().iter().enumerate() {
+            if hint.is_about_states()
+                && let Some(lemma) = cubes::implied_lemma(hint, &self.rules)
+            {
+                let claim = self.add_claim(ProofClaim::Never(lemma));
+                self.entries[claim].implied_by = Some(index);
+            }
+        }
     }
 
     /// Adds a claim that is not proved yet.
@@ -311,11 +339,13 @@ impl<'p> Prover<'p> {
             evidence: None,
             property: None,
             hint: None,
+            implied_by: None,
             guess: None,
             strengthened_from: None,
             prerequisites: Vec::new(),
             last_query: LastQuery::default(),
             should_try_commuting: true,
+            quiescence_work: 0,
             reason: None,
             counterexample: None,
         });
@@ -381,7 +411,7 @@ impl<'p> Prover<'p> {
             SampleSet::HeldOut => &mut self.held_out_states,
         };
         let states = cache.get_or_insert_with(|| {
-            let max_work = self.limits.work / 8;
+            let max_work = self.sampling_work;
             let (states, work) =
                 samples::sample_states(self.task.program, &self.rules, set, max_work, self.budget);
             self.work_spent += work;

@@ -43,15 +43,16 @@
 //! | Module | Argument |
 //! |---|---|
 //! | [`operations`] | Each update is broadcast to all replicas. |
-//! | [`gossip`] | Replicas exchange their state until no message changes anything. |
+//! | [`causal`] | The same, if only concurrent updates commute. |
 //! | [`growth`] | Facts are never lost, and each reaches all replicas. This needs no lemma. |
 //! | [`runs`] | For confluence, a node gets the same updates in every run. |
 //!
 //! Each obligation has a name, such as "swap". Tests leave out one at a time as a deliberate bug,
 //! and check that a wrong program is then proved.
 
+mod causal;
 mod counted;
-mod gossip;
+
 mod growth;
 mod lemma;
 mod operations;
@@ -60,7 +61,7 @@ mod queries;
 mod runs;
 mod slices;
 
-pub use slices::{Views, basis, brief_predicates, is_role};
+pub use slices::{Views, basis, brief_predicates, is_role, is_view, propagate_emptiness};
 
 use crate::claims::Prover;
 use crate::counterexample::{self, CandidateCounterexample};
@@ -72,7 +73,6 @@ use crate::translate::rules::{ClausalProgram, ClauseAtom};
 use dedalus::plant_bug;
 use dedalus::program::Program;
 use dedalus::program::cube::Aspect;
-use itertools::Itertools as _;
 use plans::{Dissemination, UpdatePlan};
 use std::collections::BTreeSet;
 
@@ -130,7 +130,9 @@ impl Prover<'_> {
             }
         }
 
-        self.entries[claim].should_try_commuting = induction.is_retry_worthwhile;
+        let is_retry_worthwhile = induction.is_retry_worthwhile;
+        induction.give_up();
+        self.entries[claim].should_try_commuting = is_retry_worthwhile;
         self.entries[claim].counterexample = best_counterexample;
     }
 }
@@ -141,13 +143,12 @@ impl Induction<'_, '_> {
     pub fn follow_plan(&mut self, claim: usize) -> Option<String> {
         let plan = plans::for_claim(self, claim).into_iter().nth(self.outline.plan)?;
         self.stage = Stage::Started;
-        // Gossip reasons about the messages in flight, and ignoring a filter relies on there being
-        // no duplicates among them.
-        let needs_flying = plan.dissemination == Dissemination::Gossip || plan.ignores_filters;
+        // Ignoring a filter relies on there being no duplicates in flight.
+        let needs_flying = plan.ignores_filters;
         self.aspects = if needs_flying {
-            &[Aspect::Flying, Aspect::Kept, Aspect::Sent, Aspect::Happened]
+            &[Aspect::Flying, Aspect::Kept, Aspect::Sent, Aspect::Ever]
         } else {
-            &[Aspect::Kept, Aspect::Sent, Aspect::Happened]
+            &[Aspect::Kept, Aspect::Sent, Aspect::Ever]
         };
 
         let system = self.system.clone();
@@ -166,7 +167,7 @@ impl Induction<'_, '_> {
 
         let reason = match plan.dissemination {
             Dissemination::Operations => attempt.prove_by_operations(),
-            Dissemination::Gossip => attempt.prove_by_gossip(),
+
             Dissemination::Growth => attempt.prove_by_growth(),
             Dissemination::Runs => attempt.prove_by_runs(),
         };
@@ -227,16 +228,12 @@ impl Attempt<'_, '_, '_> {
     fn probe(&mut self, require: impl FnOnce(&mut Self) -> Result<(), Unproved>) -> bool {
         let work_for_guesses = std::mem::take(&mut self.induction.work_for_guesses);
         let counterexample = self.induction.counterexample.take();
-        let dropped = self.induction.dropped.clone();
-        let parts_before = self.induction.outline.parts.clone();
-
+        let explains = std::mem::take(&mut self.induction.explains);
         let holds = require(self).is_ok();
 
         self.induction.work_for_guesses = work_for_guesses;
         self.induction.counterexample = counterexample;
-        self.induction.dropped = dropped;
-        // Put back the parts that the probe dropped from this set, and keep those that it proved.
-        self.induction.outline.parts.extend(parts_before);
+        self.induction.explains = explains;
         holds
     }
 
@@ -317,27 +314,12 @@ impl Attempt<'_, '_, '_> {
     /// Requires that the goal holds in any snapshot in which the replicas agree on all that it
     /// reads.
     fn require_goal_when_equal(&mut self) -> Result<(), Unproved> {
-        let name = "goal";
-        let title = "the property holds once the replicas are equal";
-        let query = self.any_step_query();
-        self.require_goal(name, title, query, &self.system.snapshot, &self.plan.observed)
-    }
-
-    /// Requires that the goal holds in a snapshot, if all replicas have the same facts of the
-    /// `agreed` predicates in it.
-    fn require_goal(
-        &mut self,
-        name: &str,
-        title: &str,
-        mut query: Obligation,
-        snapshot: &EncodedFacts,
-        agreed: &BTreeSet<usize>,
-    ) -> Result<(), Unproved> {
-        query.shown.clear();
+        let mut query = self.induction.new_query("", Vec::new());
+        let snapshot = &self.system.snapshot;
         let encoding = &mut query.encoding;
 
         let elsewhere = anywhere(self.rules);
-        for &predicate in agreed {
+        for &predicate in &self.plan.observed {
             let copy = snapshot.get(&predicate);
             let row = encoding.row(predicate);
             let row_elsewhere = encoding.row_at(predicate, &elsewhere);
@@ -355,20 +337,11 @@ impl Attempt<'_, '_, '_> {
         } else {
             encoding.given.push(has_fact);
         }
-        self.refute(name, title, query)
+        self.refute("goal", "the property holds once the replicas are equal", query)
     }
 
     /// Lists the relations behind some predicates for the user, without generated ones.
     fn names(&self, predicates: impl IntoIterator<Item = usize>) -> String {
-        let relations: BTreeSet<_> = predicates
-            .into_iter()
-            .filter_map(|predicate| {
-                counterexample::user_relation(self.program, self.rules, predicate)
-            })
-            .collect();
-        if relations.is_empty() {
-            return "the state".to_string();
-        }
-        relations.into_iter().map(|id| format!("`{}`", self.program.relation(id).name)).join(", ")
+        counterexample::relation_names(self.program, self.rules, predicates)
     }
 }

@@ -9,13 +9,16 @@
 mod causes;
 mod printer;
 mod step;
+mod trace;
 
 pub(crate) use causes::from_run;
-pub(crate) use step::{STORES, from_obligation};
+pub(crate) use step::from_obligation;
 
 use crate::smt::instantiation::ModelFact;
 use crate::translate::rules::{ClausalProgram, PredicateIndex, predicate_of};
 use dedalus::program::{Program, RelationId};
+use itertools::Itertools as _;
+use std::collections::BTreeSet;
 
 /// The number of lines beyond which a candidate counterexample becomes hard to read.
 const MAX_LINES: usize = 16;
@@ -43,6 +46,17 @@ pub struct CandidateCounterexample {
     /// Whether a simulated run reaches such a state, with these updates in flight. `None` if that
     /// was not checked.
     pub is_reached: Option<bool>,
+    /// What the user can add to get past it.
+    pub remedy: Remedy,
+}
+
+/// What a failed proof lacks.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Remedy {
+    /// A lemma or an assumption that excludes the counterexample.
+    Lemma,
+    /// A `rank` that shows why such steps cannot go on forever.
+    Rank,
 }
 
 impl CandidateCounterexample {
@@ -53,6 +67,7 @@ impl CandidateCounterexample {
             obligation: Some(obligation.to_string()),
             suggested_lemma: None,
             is_reached: None,
+            remedy: Remedy::Lemma,
         }
     }
 
@@ -89,4 +104,30 @@ fn symbol_and_predicate<'f>(
     let (symbol, name) = fact.function.name.split_once('.')?;
     let predicate = rules.predicates.iter().position(|predicate| predicate.name == name)?;
     Some((symbol, predicate))
+}
+
+/// Lists the relations behind some predicates for the user, without generated ones.
+pub fn relation_names(
+    program: &Program,
+    rules: &ClausalProgram,
+    predicates: impl IntoIterator<Item = PredicateIndex>,
+) -> String {
+    let relations: BTreeSet<_> = predicates
+        .into_iter()
+        .filter_map(|predicate| {
+            user_relation(program, rules, predicate)
+                .or_else(|| aggregating_relation(rules, predicate))
+        })
+        .collect();
+    if relations.is_empty() {
+        return "the state".to_string();
+    }
+    relations.into_iter().map(|id| format!("`{}`", program.relation(id).name)).join(", ")
+}
+
+/// If a helper has the members of an aggregate, returns the relation of the rule with that aggregate.
+fn aggregating_relation(rules: &ClausalProgram, members: PredicateIndex) -> Option<RelationId> {
+    let reads_result = |read: PredicateIndex| rules.predicates[read].members() == Some(members);
+    let clause = rules.clauses.iter().find(|clause| clause.body_predicates().any(reads_result))?;
+    rules.predicates[clause.head.predicate].relation
 }

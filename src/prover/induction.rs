@@ -39,6 +39,8 @@
 //! | [`system`] | the program as a transition system |
 //! | [`cubes`] | builds, matches, translates and prints cubes |
 //! | [`queries`] | the obligations of a cube, and the axioms for an obligation |
+//! | [`lemmas`] | checks the lemmas that the user wrote |
+//! | [`routine`], [`provenance`], [`monotonicity`] | invariants from templates, such as types |
 //! | [`search`] | the loop that asks the solver, and adds and drops cubes |
 //! | [`generalize`] | turns a counterexample into a cube |
 //! | [`failure`] | chooses the counterexample that the user sees |
@@ -47,29 +49,33 @@ pub(crate) mod cubes;
 pub(crate) mod encoding;
 mod failure;
 mod generalize;
+mod lemmas;
+mod monotonicity;
+mod provenance;
 mod queries;
+mod routine;
 mod search;
 pub(crate) mod system;
 
-use crate::ProofStatus;
+pub use lemmas::HintStatus;
+pub use provenance::missing_effect;
+
+use crate::ProofAssumption;
 use crate::claims::{ClaimEvidence, ProofClaim, Prover};
-use crate::commutativity::Stage;
+use crate::commutativity::{Stage, Views, is_view};
 use crate::counterexample::CandidateCounterexample;
 use crate::smt::instantiation::Refutation;
 use crate::smt::terms::Axiom;
-use crate::translate::rules::{ClausalProgram, TimeDomain};
+use crate::translate::rules::{ClausalProgram, ClauseLiteral, TimeDomain};
 use cubes::NumericFacts;
 use dedalus::program::PropertyKind;
 use dedalus::program::cube::{Aspect, Cube, RelationAspect};
 use encoding::{EncodedFacts, StepEncoding, truth};
-use search::MAX_WORK;
+
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::rc::Rc;
-use system::SymbolicSystem;
-
-/// The number of the cube that the claim forbids, if the claim is an invariant.
-const GOAL_CUBE: usize = 0;
+use system::{StateCopies, SymbolicSystem};
 
 /// A statement within a proof that has queries of its own.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -107,9 +113,13 @@ impl ProofPart {
 pub struct Outline {
     /// For the rule of commuting updates, the index of the plan.
     pub plan: usize,
-    /// Whether that rule relies on `fifo`.
+    /// The order of deliveries on which that rule relies.
     #[serde(skip)]
-    pub uses_fifo: bool,
+    pub order: Option<ProofAssumption>,
+    /// For the rule of quiescence, the indices of the measures by which the state settles.
+    pub measures: Option<Vec<usize>>,
+    /// The cubes that need no queries because they restate a proved claim, with that claim.
+    pub restated: BTreeMap<usize, usize>,
     /// The cubes, by their numbers.
     pub cubes: BTreeMap<usize, Cube>,
     /// The parts of the proof. During the search, this includes the guesses that queries may assume
@@ -139,11 +149,19 @@ pub struct Obligation {
     /// A state of the node that takes the step, which is only known to be
     /// [reordered](ProofPart::Reordered).
     pub reordered: Option<EncodedFacts>,
+    /// Some tables of a second reachable state, which is later in the run or belongs to another run.
+    pub second: Option<StateCopies>,
+    /// Whether it may assume the cubes that read [`Aspect::Sometime`].
+    pub is_prophetic: bool,
+    /// Whether to compare all counts, which is expensive, and not only those that cause the violation.
+    pub compares_counts: bool,
     /// The aspects of the reachable state, such as `kept` or `flying`, about which cubes are
     /// guessed. An obligation about the first state has none.
     pub aspects: &'static [Aspect],
     /// What to show of a counterexample beside the state.
     pub shown: Vec<ShownFacts>,
+    /// Whether to show the step and the state after it instead.
+    pub is_about_step: bool,
 }
 
 /// Facts that a counterexample lists under a label such as "it sends".
@@ -171,6 +189,12 @@ impl Obligation {
         Obligation { aspects: &[], ..self }
     }
 
+    /// Adds literals to the description of a counterexample.
+    pub fn given(mut self, literals: impl IntoIterator<Item = ClauseLiteral>) -> Obligation {
+        self.encoding.given.extend(literals);
+        self
+    }
+
     fn is_about_first_state(&self) -> bool {
         self.aspects.is_empty()
     }
@@ -184,12 +208,33 @@ pub struct AfterUpdate {
 }
 
 /// The proof of a [`ProofPart`].
-#[derive(Default)]
+#[derive(Default, Clone)]
 struct PartProof {
     /// The refuted queries, with their titles.
-    queries: Vec<(String, Refutation)>,
+    queries: Vec<(String, Rc<Refutation>)>,
     /// The parts that it assumes.
     needs: BTreeSet<ProofPart>,
+}
+
+/// What the proofs about one transition system have found out, so that the next can go on from there.
+#[derive(Clone)]
+pub struct Progress {
+    system: Rc<SymbolicSystem>,
+    cubes: BTreeMap<usize, Cube>,
+    /// The cubes that are proved, along with all that they assume.
+    proofs: BTreeMap<ProofPart, PartProof>,
+    restated: BTreeMap<usize, usize>,
+    suspended: BTreeSet<ProofPart>,
+}
+
+/// The form of guessed cubes.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Vocabulary {
+    /// They may relate any facts and absences.
+    Free,
+    /// The [`provenance`] invariants link the nodes, so a guess either denies two facts, or says what
+    /// one node must have. There are far fewer such guesses that are true by coincidence.
+    History,
 }
 
 /// A proof in progress, with the invariant so far.
@@ -211,8 +256,19 @@ pub struct Induction<'i, 'p> {
     /// Whether claims that are proved later could help a plan with its last obligation, that all
     /// runs have the same updates.
     pub is_retry_worthwhile: bool,
+    /// The predicates, apart from input events, that guesses may read with `ever`.
+    pub ghosts: BTreeSet<usize>,
+    vocabulary: Vocabulary,
+    /// Whether the next counterexample should bring in the [`routine`] invariants.
+    pub wants_routine: bool,
+    /// Whether the user might get to see why an obligation fails.
+    pub explains: bool,
+    /// The tables that the system was built for.
+    tables: Vec<RelationAspect>,
     /// The parts that could not be proved.
-    pub dropped: BTreeSet<ProofPart>,
+    dropped: BTreeSet<ProofPart>,
+    /// Those of them that get another chance once guesses are allowed.
+    suspended: BTreeSet<ProofPart>,
     /// While a certificate is checked, the queries that it must have.
     expected_queries: Option<Vec<Vec<Axiom>>>,
     /// The obligations that [`ProofPart::Required`] refers to.
@@ -226,6 +282,13 @@ impl<'p> Prover<'p> {
     /// Returns the cube that a claim forbids in all states, if the claim is such an invariant.
     pub fn forbidden_cube(&self, claim: usize) -> Option<Cube> {
         let entry = &self.entries[claim];
+        if let Some(hint) = entry.implied_by {
+            return Some(self.rules.hints[hint].clone());
+        }
+        if let Some(cube) = self.restated_cube(claim) {
+            return Some(with_prophecy(cube.clone(), &self.rules));
+        }
+
         let table = match &entry.claim {
             ProofClaim::Snapshots(PropertyKind::Never, predicate) => (Aspect::Plain, *predicate),
             ProofClaim::Never(lemma) => {
@@ -244,92 +307,134 @@ impl<'p> Prover<'p> {
         Some(cubes::any_fact(&self.rules, table))
     }
 
+    /// If a claim is a lemma about runs, returns the equivalent cube with `ever`.
+    fn restated_cube(&self, claim: usize) -> Option<&Cube> {
+        let relation = self.property_of(claim)?.relation;
+        self.rules.restated_lemmas.get(&relation)
+    }
+
+    /// Returns the cubes of the program's lemmas, and of its `never` properties if it has lemmas about
+    /// states, since these are written to be inductive together.
+    fn stated_cubes(&self) -> Vec<Cube> {
+        let hints =
+            Vec::from_iter(self.rules.hints.iter().filter(|cube| cube.is_about_states()).cloned());
+        let is_invariant =
+            |claim| self.property_of(claim).is_some_and(|property| property.promise.is_none());
+        let claims = (0..self.entries.len())
+            .filter(|&claim| self.is_lemma(claim) || (is_invariant(claim) && !hints.is_empty()));
+        let mut cubes = Vec::from_iter(claims.filter_map(|claim| self.forbidden_cube(claim)));
+        cubes.extend(hints);
+        cubes
+    }
+
+    /// Returns the tables that the transition system for a claim must have. With lemmas about states,
+    /// all properties get the same system, so that each lemma is proved only once.
+    fn tables_for(&self, claim: Option<usize>) -> Vec<RelationAspect> {
+        let tables_of = |claim: usize| match self.forbidden_cube(claim) {
+            Some(cube) => Vec::from_iter(cubes::tables(&cube)),
+            None => Vec::from_iter(
+                self.entries[claim]
+                    .claim
+                    .predicates()
+                    .into_iter()
+                    .map(|predicate| (Aspect::Plain, predicate)),
+            ),
+        };
+
+        let mut tables = BTreeSet::from_iter(self.stated_cubes().iter().flat_map(cubes::tables));
+        tables.extend(self.rules.ranks.iter().flat_map(|rule| cubes::tables(&rule.body)));
+        if self.rules.hints.iter().any(Cube::is_about_states) {
+            let properties =
+                (0..self.entries.len()).filter(|&claim| self.property_of(claim).is_some());
+            tables.extend(properties.flat_map(tables_of));
+        }
+        tables.retain(|&(_, predicate)| {
+            system::can_describe(&self.rules, &self.structure, predicate)
+        });
+        tables.extend(claim.into_iter().flat_map(tables_of));
+        tables.into_iter().collect()
+    }
+
     /// Starts a proof about the part of the state that a claim depends on, or returns `None` if no
     /// transition system describes it. The invariant starts with the claim, the lemmas of the
-    /// program, the keys of its tables, and the guess that what observers see outlasts its step.
+    /// program, the keys of its tables, the guess that what observers see outlasts its step, and all
+    /// that earlier proofs have found.
     pub fn start_induction(&mut self, claim: Option<usize>) -> Option<Induction<'_, 'p>> {
-        let mut seeds = Vec::new();
-        let mut tables: Vec<RelationAspect> = Vec::new();
-        if let Some(claim) = claim {
-            seeds.extend(self.forbidden_cube(claim));
-            for predicate in self.entries[claim].claim.predicates() {
-                tables.push((Aspect::Plain, predicate));
-            }
-        }
-        let lemmas = (0..self.entries.len()).filter(|&claim| self.is_lemma(claim));
-        seeds.extend(lemmas.filter_map(|lemma| self.forbidden_cube(lemma)));
-        seeds.extend(self.rules.hints.iter().filter(|cube| cube.is_about_states()).cloned());
+        let tables = self.tables_for(claim);
+        let progress = match self.progress.get(&tables) {
+            Some(progress) => progress.clone(),
+            None => Progress {
+                system: Rc::new(SymbolicSystem::new(self.task.program, &self.rules, &tables)?),
+                cubes: BTreeMap::new(),
+                proofs: BTreeMap::new(),
+                restated: BTreeMap::new(),
+                suspended: BTreeSet::new(),
+            },
+        };
 
-        tables.extend(seeds.iter().flat_map(cubes::tables));
-        let system = SymbolicSystem::new(self.task.program, &self.rules, &tables)?;
-
+        let mut seeds = Vec::from_iter(claim.and_then(|claim| self.forbidden_cube(claim)));
+        seeds.extend(self.stated_cubes());
         seeds.extend(cubes::key_violations(self.task.program, &self.rules));
-        seeds.extend(transient_observations(&system, &self.rules));
-        Some(Induction::new(self, system, seeds))
+        seeds.extend(transient_observations(&progress.system, &self.rules));
+        for earlier in self.progress.values() {
+            let proved = earlier.proofs.keys().filter_map(|part| part.cube_number());
+            seeds.extend(proved.map(|number| earlier.cubes[&number].clone()));
+        }
+
+        let mut induction = Induction::new(self, tables, progress);
+        for cube in seeds {
+            induction.assume(cube);
+        }
+        induction.restate_proved_lemmas();
+        Some(induction)
     }
 
-    /// Looks for an inductive invariant that includes a claim, unless the claim is already proved.
-    /// It stops guessing after `work_for_guesses` units of work.
+    /// Looks for an inductive invariant that includes a claim, unless the claim is already proved. It
+    /// stops guessing after `work_for_guesses` units of work.
     pub fn find_invariant(&mut self, claim: usize, work_for_guesses: u64) {
-        if self.is_proved(claim) || self.is_out_of_budget() || self.forbidden_cube(claim).is_none()
-        {
+        if self.is_proved(claim) || self.is_out_of_budget() {
             return;
         }
+        let Some(cube) = self.forbidden_cube(claim) else { return };
+        let is_about_runs = self.restated_cube(claim).is_some();
         let Some(mut induction) = self.start_induction(Some(claim)) else { return };
+        let Some(goal) = induction.number_of(&cube).map(ProofPart::Reached) else { return };
         induction.work_for_guesses = work_for_guesses;
+        induction.explains = work_for_guesses > 0 || !induction.prover.limits.guesses;
+        if is_about_runs {
+            let events = induction.ghost_events();
+            induction.guess_about_history(&[Aspect::Kept, Aspect::Sent, Aspect::Ever], events);
+        }
 
-        let goal = ProofPart::Reached(GOAL_CUBE);
-        let has_goal = induction.outline.cubes.contains_key(&GOAL_CUBE);
-        let is_proved = has_goal && induction.establish(goal);
+        let is_proved = induction.establish(goal);
         let cubes = induction.outline.cubes.len();
-        tracing::debug!(claim, is_proved, cubes, "searched for an inductive invariant");
+        tracing::debug!(
+            claim,
+            is_proved,
+            cubes,
+            work = induction.prover.work_spent,
+            "searched for an inductive invariant"
+        );
         if is_proved {
             self.entries[claim].evidence = Some(induction.into_evidence(vec![goal]));
-        } else {
-            self.entries[claim].counterexample = induction.counterexample;
+        } else if let Some(counterexample) = induction.give_up() {
+            self.entries[claim].counterexample = Some(counterexample);
         }
-    }
-
-    /// Returns the result for each *hint* of the program, which is a lemma that only proofs read.
-    /// Those that no proof has needed get an attempt of their own, with some further work.
-    pub fn judge_hints(&mut self) -> Vec<ProofStatus> {
-        let hints = self.rules.hints.clone();
-        let mut statuses = vec![ProofStatus::Open(None); hints.len()];
-        for (hint, status) in statuses.iter_mut().enumerate() {
-            if self.is_hint_proved(hint) {
-                *status = ProofStatus::Proved(Default::default());
-            }
-        }
-
-        // The goals may have used up the limit, so the hints get a new one.
-        self.limits.work = self.work_spent + MAX_WORK;
-        if statuses.contains(&ProofStatus::Open(None))
-            && let Some(mut induction) = self.start_induction(None)
-        {
-            induction.work_for_guesses = MAX_WORK / 2;
-            for (status, hint) in statuses.iter_mut().zip(&hints).rev() {
-                if status.proof().is_none() {
-                    *status = induction.judge_hint(hint);
-                }
-            }
-        }
-        statuses
-    }
-
-    /// Whether the hint with this index is proved, as a part of an invariant or as a claim.
-    fn is_hint_proved(&self, hint: usize) -> bool {
-        self.entries.iter().any(|entry| match &entry.evidence {
-            Some(ClaimEvidence::Steps(outline, _)) => {
-                outline.cubes.values().any(|cube| *cube == self.rules.hints[hint])
-            }
-            Some(_) => entry.hint == Some(hint),
-            None => false,
-        })
     }
 
     /// Returns the queries that prove a claim with this outline, or `None` if it cannot have such a
     /// proof. The outline comes from a certificate, so it is not trusted.
     pub fn outlined_queries(&mut self, claim: usize, outline: &Outline) -> Option<Vec<Vec<Axiom>>> {
+        let is_restated = |(number, &lemma): (&usize, &usize)| {
+            outline.needs.contains(&lemma)
+                && self
+                    .restated_cube(lemma)
+                    .is_some_and(|cube| outline.cubes.get(number) == Some(cube))
+        };
+        if !outline.restated.iter().all(is_restated) {
+            return None;
+        }
+
         let goal = self.forbidden_cube(claim);
         let mut induction = self.start_induction(Some(claim))?;
         let cubes_fit = outline.cubes.values().all(|cube| induction.system.can_express(cube));
@@ -340,10 +445,10 @@ impl<'p> Prover<'p> {
         induction.expected_queries = Some(Vec::new());
 
         let implies_claim = match goal {
-            Some(goal) => {
-                outline.parts.contains(&ProofPart::Reached(GOAL_CUBE))
-                    && outline.cubes[&GOAL_CUBE] == goal
-            }
+            Some(goal) => induction
+                .number_of(&goal)
+                .is_some_and(|number| outline.parts.contains(&ProofPart::Reached(number))),
+            None if outline.measures.is_some() => induction.follow_quiescence(claim).is_some(),
             None => induction.follow_plan(claim).is_some(),
         };
         if !implies_claim {
@@ -358,6 +463,19 @@ impl<'p> Prover<'p> {
         }
         induction.expected_queries
     }
+}
+
+/// Lets the last atom of a restated lemma be about any step, if it is a view and not the only atom
+/// that changes.
+fn with_prophecy(mut cube: Cube, rules: &ClausalProgram) -> Cube {
+    let changing = cube.present.iter_mut().filter(|((aspect, _), _)| *aspect == Aspect::Ever);
+    let views = changing.skip(1).filter(|((_, predicate), _)| {
+        is_view(rules, *predicate, Views::All) && !rules.predicates[*predicate].is_event
+    });
+    if let Some(((aspect, _), _)) = views.last() {
+        *aspect = Aspect::Sometime;
+    }
+    cube
 }
 
 /// Returns the cube `latest r(X), notin kept r(X)` for each relation r that a snapshot may read in
@@ -378,31 +496,99 @@ fn transient_observations(system: &SymbolicSystem, rules: &ClausalProgram) -> Ve
 }
 
 impl<'i, 'p> Induction<'i, 'p> {
-    /// Starts with an invariant that has those `seeds` which the system can express.
-    fn new(prover: &'i mut Prover<'p>, system: SymbolicSystem, seeds: Vec<Cube>) -> Self {
-        let mut outline = Outline::default();
-        for (number, cube) in seeds.into_iter().enumerate() {
-            if system.can_express(&cube) {
-                outline.cubes.insert(number, cube);
-                outline.parts.insert(ProofPart::Reached(number));
-            }
-        }
+    fn new(prover: &'i mut Prover<'p>, tables: Vec<RelationAspect>, progress: Progress) -> Self {
+        let Progress { system, cubes, proofs, restated, suspended } = progress;
+        let parts = proofs.keys().copied().collect();
+        let wants_routine = prover.limits.guesses
+            || prover.limits.is_last
+            || prover.rules.hints.iter().any(Cube::is_about_states);
         Induction {
             prover,
-            system: Rc::new(system),
-            outline,
-            aspects: &[Aspect::Kept, Aspect::Latest, Aspect::Flying, Aspect::Happened],
+            system,
+            outline: Outline { cubes, parts, restated, ..Outline::default() },
+            aspects: &[Aspect::Kept, Aspect::Latest, Aspect::Flying, Aspect::Ever],
             work_for_guesses: 0,
             after_updates: Vec::new(),
             counterexample: None,
             stage: Stage::Started,
             is_retry_worthwhile: false,
-            dropped: BTreeSet::new(),
+            ghosts: BTreeSet::new(),
+            vocabulary: Vocabulary::Free,
+            wants_routine,
+            explains: true,
+            tables,
+            dropped: suspended.clone(),
+            suspended,
             expected_queries: None,
             required: Vec::new(),
-            proofs: BTreeMap::new(),
+            proofs,
             presumed_reachable: Vec::new(),
         }
+    }
+
+    /// Adds a cube to the invariant unless it was given up, and returns its number. Returns `None` if
+    /// the system cannot express it.
+    fn assume(&mut self, cube: Cube) -> Option<usize> {
+        if !self.system.can_express(&cube) {
+            return None;
+        }
+        let number = self.number_of(&cube).unwrap_or(self.outline.cubes.len());
+        self.outline.cubes.insert(number, cube);
+        if !self.dropped.contains(&ProofPart::Reached(number)) {
+            self.outline.parts.insert(ProofPart::Reached(number));
+        }
+        Some(number)
+    }
+
+    /// Adds the lemmas that were proved from the axioms about runs.
+    fn restate_proved_lemmas(&mut self) {
+        for claim in 0..self.prover.entries.len() {
+            if let Some(ClaimEvidence::Query(_)) = self.prover.entries[claim].evidence
+                && let Some(cube) = self.prover.restated_cube(claim)
+                && let Some(number) = self.assume(cube.clone())
+                && !self.proofs.contains_key(&ProofPart::Reached(number))
+            {
+                self.outline.restated.insert(number, claim);
+                self.proofs.insert(ProofPart::Reached(number), PartProof::default());
+                self.resume_suspended();
+            }
+        }
+    }
+
+    /// Switches to [`Vocabulary::History`], in which guesses read `events` with `ever`.
+    pub fn guess_about_history(&mut self, aspects: &'static [Aspect], events: BTreeSet<usize>) {
+        self.vocabulary = Vocabulary::History;
+        self.aspects = aspects;
+        self.ghosts = events;
+    }
+
+    /// Returns the events that guesses or lemmas read with `ever`.
+    fn ghost_events(&self) -> BTreeSet<usize> {
+        let named = self.tables.iter().filter(|(aspect, _)| *aspect == Aspect::Ever);
+        let mut events = self.ghosts.clone();
+        events.extend(named.map(|&(_, predicate)| predicate));
+        events.retain(|&event| self.prover.rules.predicates[event].is_event);
+        events
+    }
+
+    /// Keeps the proved cubes for later proofs.
+    fn save_progress(&mut self) {
+        let mut proofs = self.proofs.clone();
+        proofs.retain(|&part, _| part.is_reached() && self.first_unproved(part).is_none());
+        let progress = Progress {
+            system: self.system.clone(),
+            cubes: self.outline.cubes.clone(),
+            proofs,
+            restated: self.outline.restated.clone(),
+            suspended: self.suspended.iter().copied().filter(|part| part.is_reached()).collect(),
+        };
+        self.prover.progress.insert(self.tables.clone(), progress);
+    }
+
+    /// Ends a proof that has failed, and returns its counterexample.
+    pub fn give_up(mut self) -> Option<CandidateCounterexample> {
+        self.save_progress();
+        self.counterexample
     }
 
     /// Whether it only lists the queries of a certificate, and so must not call the solver.
@@ -416,40 +602,47 @@ impl<'i, 'p> Induction<'i, 'p> {
         self.expected_queries.get_or_insert_default().push(axioms);
     }
 
-    fn judge_hint(&mut self, hint: &Cube) -> ProofStatus {
-        let Some(number) = self.number_of(hint) else { return ProofStatus::Open(None) };
-        let is_proved = self.establish(ProofPart::Reached(number));
-        let counterexample = self.counterexample.take();
-        if is_proved {
-            ProofStatus::Proved(Default::default())
-        } else if self.is_sampled(hint) {
-            // A simulated state violates the hint, so it is false, and no obligation is to blame.
-            ProofStatus::Open(Some(CandidateCounterexample {
-                is_reached: Some(true),
-                ..CandidateCounterexample::without_facts("")
-            }))
-        } else {
-            ProofStatus::Open(counterexample)
-        }
-    }
-
     /// Forgets all that depends on the previous plan of commuting updates. The cubes about
     /// reachable states stay, and also become guesses about reordered ones.
     pub fn switch_to_plan(&mut self, plan: usize) {
         self.proofs.retain(|part, _| part.is_reached());
         self.dropped.retain(|part| part.is_reached());
+        self.suspended.retain(|part| part.is_reached());
         self.required.clear();
 
         let outline = &mut self.outline;
         outline.plan = plan;
-        outline.uses_fifo = false;
+        outline.order = None;
         outline.needs.clear();
-        outline.parts.clear();
-        for &number in outline.cubes.keys() {
-            if !self.dropped.contains(&ProofPart::Reached(number)) {
-                outline.parts.extend([ProofPart::Reached(number), ProofPart::Reordered(number)]);
-            }
+        outline.parts.retain(|part| part.is_reached());
+        let numbers = Vec::from_iter(outline.parts.iter().filter_map(|part| part.cube_number()));
+        outline.parts.extend(numbers.into_iter().map(ProofPart::Reordered));
+    }
+
+    /// Requires all obligations or none: after a failure, the certificate has no trace of them.
+    pub fn require_all(&mut self, obligations: Vec<Obligation>) -> bool {
+        let count = self.required.len();
+        if obligations.into_iter().all(|obligation| self.require(obligation)) {
+            return true;
         }
+
+        let is_older =
+            |part: &ProofPart| !matches!(*part, ProofPart::Required(number) if number >= count);
+        self.required.truncate(count);
+        self.outline.parts.retain(is_older);
+        self.proofs.retain(|part, _| is_older(part));
+        self.dropped.retain(is_older);
+        false
+    }
+
+    /// Like [`Self::require`], for an optional obligation, which is worth no guess and no explanation.
+    pub fn probe(&mut self, obligation: Obligation) -> bool {
+        let work_for_guesses = std::mem::take(&mut self.work_for_guesses);
+        let explains = std::mem::take(&mut self.explains);
+        let holds = self.require(obligation);
+        self.work_for_guesses = work_for_guesses;
+        self.explains = explains;
+        holds
     }
 
     /// Tries to prove an obligation, along with the invariant that it needs, and returns whether
@@ -494,9 +687,12 @@ impl<'i, 'p> Induction<'i, 'p> {
     /// Ends a successful proof of `roots` and of the required obligations. The evidence has only
     /// the cubes that these need.
     pub fn into_evidence(mut self, mut roots: Vec<ProofPart>) -> ClaimEvidence {
+        self.save_progress();
         roots.extend(self.outline.parts.iter().filter(|part| part.is_required()));
         let parts = BTreeSet::from_iter(self.with_dependencies(roots));
         self.outline.cubes.retain(|&number, _| parts.contains(&ProofPart::Reached(number)));
+        self.outline.restated.retain(|&number, _| parts.contains(&ProofPart::Reached(number)));
+        self.outline.needs.extend(self.outline.restated.values());
 
         let mut queries = Vec::new();
         for part in &parts {

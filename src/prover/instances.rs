@@ -32,7 +32,7 @@ pub(crate) mod samples;
 pub(crate) mod trace;
 
 use crate::translate::rules::ClausalProgram;
-use crate::translate::{roles, translate};
+use crate::translate::{faulty_nodes, roles, translate};
 use dedalus::program::{
     Destination, Expr, Fact, NodeId, Premise, Program, RelationId, Spelling, SymbolId, Symbols,
     Term, Value, When,
@@ -292,7 +292,7 @@ fn with_new_symbols(symbols: &Symbols, count: usize) -> (Symbols, Vec<Value>) {
 }
 
 /// Returns the nodes that rules, facts of derived relations and declarations name.
-fn named_nodes(program: &Program) -> BTreeSet<Value> {
+pub(crate) fn named_nodes(program: &Program) -> BTreeSet<Value> {
     let mut named: BTreeSet<Value> =
         program.premises.facts.iter().filter_map(|written| written.node).collect();
     for rule in &program.rules {
@@ -315,6 +315,8 @@ fn named_nodes(program: &Program) -> BTreeSet<Value> {
         named.extend(serial.into_iter().map(|node| program.node_value(node)));
     }
 
+    // A counterexample is replayed with the same `--faulty`, so the nodes that it names must exist.
+    named.extend(faulty_nodes(program).unwrap_or_default());
     named.retain(|&node| program.node_of(node).is_some());
     named
 }

@@ -31,6 +31,7 @@
 //! | [`axioms::guess`] | Guesses lemmas, which must then be proved. |
 //! | [`induction`] | Finds inductive invariants of the program as a transition system. |
 //! | [`commutativity`] | Proves convergence and confluence from updates that commute. |
+//! | [`quiescence`] | Proves liveness and confluence by showing that the state settles. |
 //! | [`instances`] | Generates and simulates small instances, whose runs discard false guesses. |
 //! | [`smt`] | Represents formulas, instantiates quantifiers, and calls Z3 or cvc5. |
 //! | [`report`], [`counterexample`] | Say what a proof rests on, or why it failed. |
@@ -42,9 +43,9 @@
 //! The axioms for `never` do not say that messages arrive or that nodes go on, so such a proof
 //! covers lost messages and crashes. It covers duplications unless it uses the axiom that each copy
 //! of a message arrives once. It covers restarts only if the program declares them. The axioms
-//! about fair runs allow no faults, whereas [`commutativity`] says which faults its proofs cover.
-//! `drift` and `timely` only remove runs, and are not used. Only [`induction`] and
-//! [`commutativity`] use `fifo`.
+//! about fair runs allow no faults, whereas [`commutativity`] and [`quiescence`] say which faults they
+//! cover. `drift` and `timely` only remove runs, and are not used. Only the transition system of [`induction`]
+//! uses `fifo` and `--faulty`, and only [`commutativity`] uses `causal`.
 //!
 //! # Example
 //!
@@ -95,12 +96,15 @@ pub mod instances;
 pub mod lattice_laws;
 pub mod obstacle;
 pub mod path_conditions;
+mod quiescence;
 mod report;
 pub mod smt;
 pub mod theory;
 mod translate;
 
-pub use counterexample::{CandidateCounterexample, CounterexampleLine};
+pub use counterexample::{CandidateCounterexample, CounterexampleLine, Remedy};
+pub use induction::HintStatus;
+pub use instances::samples::SimulatedViolation;
 pub use report::{FaultCoverage, ProofBasis, ProofStatus, ProverReport};
 pub use translate::rules::ProofAssumption;
 
@@ -128,11 +132,11 @@ pub const THEOREM: Theorem = Theorem {
 pub fn supports(feature: Feature) -> bool {
     use Feature::*;
     match feature {
-        // These only remove runs, and proofs use no more of them than the order of each channel.
+        // These only remove runs.
         SortedSends | Causal | Durations => true,
         Serial | Fifo | Drift | Timers | Inputs | History | Lattices => true,
         Outcome | Choice | LocalNever | GlobalNever | Finally | Reachable => true,
-        // With these, confluence is not proved ([`covers_fair_runs`]).
+        // With these, the axioms about fair runs do not apply ([`covers_fair_runs`]).
         Omissions | Crashes | SeenCrashes | Restarts | Duplications | Timely | Must => true,
     }
 }
@@ -151,20 +155,24 @@ pub fn covers_fair_runs(program: &Program) -> bool {
 /// take a second.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ProofLimits {
-    /// The maximum total work, not counting proofs from updates that commute.
+    /// The maximum total work, not counting the next two.
     pub work: u64,
     /// The maximum work for proofs from updates that commute.
     pub commuting: u64,
+    /// The maximum work for each proof that the state settles and a goal holds at rest.
+    pub quiescence: u64,
     /// The maximum work for one query about a goal. Other queries get a fraction of it.
     pub query: u64,
     /// Whether to guess lemmas and invariants.
     pub guesses: bool,
+    /// Whether no attempt follows, so that this one must explain what it leaves open.
+    pub is_last: bool,
     /// Whether to leave out claims that simulated runs refute. Tests turn this off, so that the
     /// solver sees false claims.
     pub simulates: bool,
     /// Whether to find out exactly what each proof rests on, and to write its certificate.
     pub certifies: bool,
-    /// An obligation of commuting updates that a test leaves out, to show that it is needed.
+    /// A side condition that a test leaves out, to show that it is needed.
     /// Release builds ignore this.
     pub skipped_obligation: Option<&'static str>,
 }
@@ -174,6 +182,8 @@ impl ProofLimits {
     pub const FIRST: ProofLimits = ProofLimits {
         work: 5_000_000,
         commuting: 5_000_000,
+        quiescence: 10_000_000,
+        is_last: false,
         query: 2_000_000,
         guesses: false,
         simulates: true,
@@ -181,10 +191,22 @@ impl ProofLimits {
         skipped_obligation: None,
     };
 
+    /// The limits for the only attempt of `prove --no-guess`.
+    pub const WRITTEN: ProofLimits = ProofLimits {
+        work: 24_000_000,
+        commuting: 15_000_000,
+        quiescence: 30_000_000,
+        query: 24_000_000,
+        is_last: true,
+        ..Self::FIRST
+    };
+
     /// The limits for the last attempt of `prove`.
     pub const LAST: ProofLimits = ProofLimits {
         work: 100_000_000,
         commuting: 60_000_000,
+        quiescence: 100_000_000,
+        is_last: true,
         query: 24_000_000,
         guesses: true,
         simulates: true,

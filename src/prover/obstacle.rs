@@ -1,10 +1,10 @@
 //! What keeps the prover from handling a goal or a rule. All of it is known before the solver
 //! starts.
 
+use crate::ProofTask;
 use crate::smt::ground::IS_AVAILABLE;
 use crate::translate::rules::{ClauseLiteral, PredicateStructure, predicate_of};
 use crate::translate::translate;
-use crate::{ProofTask, covers_fair_runs};
 use analysis::infinite::CounterExtent;
 use dedalus::program::{
     Condition, Feature, HeadTerm, Program, Promise, RelationId, Rule, RuleKind,
@@ -33,13 +33,7 @@ pub enum ProofObstacle {
     /// say that each group has a size and a maximum, so they would rule out such a step, and
     /// whatever a query says about it would hold vacuously.
     EndlessRecursion(Span),
-    /// The goal is confluence, and the [axioms about fair runs](covers_fair_runs) do not describe
-    /// the program.
-    ConfluenceWithoutFairness,
-    /// The goal is a liveness property that reads history, which only the axioms about fair runs
-    /// could prove, and these do not describe the program.
-    HistoryWithoutFairness,
-    /// The goal is a liveness property, and nodes can crash.
+    /// The goal is confluence or a liveness property, and nodes can crash.
     LivenessWithCrashes,
 }
 
@@ -107,27 +101,11 @@ pub(crate) fn program_obstacle(task: ProofTask<'_>) -> Option<ProofObstacle> {
 }
 
 fn goal_obstacle(program: &Program, property: Option<usize>) -> Option<ProofObstacle> {
-    if covers_fair_runs(program) {
-        return None;
-    }
-    let Some(index) = property else { return Some(ProofObstacle::ConfluenceWithoutFairness) };
-
     // A lemma with `notin` is searched like a liveness property, but proved like an invariant.
-    let property = &program.properties[index];
-    if !property.kind.is_eventual() || property.promise == Some(Promise::Lemma) {
-        return None;
-    }
-
-    let is_needed = program.cone_of_influence([property.relation].into_iter());
-    let reads_history =
-        program.environment.history.iter().any(|&history| is_needed[predicate_of(history)]);
-    if program.has(Feature::Crashes) {
-        Some(ProofObstacle::LivenessWithCrashes)
-    } else if reads_history {
-        Some(ProofObstacle::HistoryWithoutFairness)
-    } else {
-        None
-    }
+    let needs_fairness = property.map(|index| &program.properties[index]).is_none_or(|property| {
+        property.kind.is_eventual() && property.promise != Some(Promise::Lemma)
+    });
+    (needs_fairness && program.has(Feature::Crashes)).then_some(ProofObstacle::LivenessWithCrashes)
 }
 
 /// Finds a rule that may derive infinitely many facts at once, such as `n(X + 1) :- n(X)`.

@@ -7,6 +7,7 @@
 use crate::axioms::confluence::Agreement;
 use crate::claims::{ClaimEvidence, ClaimIndex, Lemma, ProofClaim, Prover, used_claims};
 use crate::counterexample::{self, CandidateCounterexample};
+use crate::induction::HintStatus;
 use crate::induction::{Outline, cubes};
 use crate::smt::terms::AxiomSource;
 use crate::translate::rules::{
@@ -23,9 +24,8 @@ pub struct ProverReport {
     /// and after a timeout or an interrupt, others may be missing too.
     pub properties: Vec<(usize, ProofStatus)>,
     /// The result for each of [`dedalus::program::Premises::hints`], if the attempt has judged
-    /// them. A false hint is open, with a counterexample that [is
-    /// reached](CandidateCounterexample::is_reached).
-    pub hints: Vec<ProofStatus>,
+    /// them.
+    pub hints: Vec<HintStatus>,
     /// The result for confluence, if the task asks for it.
     pub outcome: Option<ProofStatus>,
     /// Without a proof of confluence: the first relation on which runs may differ.
@@ -181,8 +181,7 @@ impl Prover<'_> {
             None => {}
         }
 
-        // An attempt that leaves a goal open is followed by one with guesses.
-        let is_last_attempt = self.limits.guesses || !report.has_open_goal();
+        let is_last_attempt = self.limits.is_last || !report.has_open_goal();
         if self.limits.certifies && self.limits.simulates && is_last_attempt {
             report.hints = self.judge_hints();
         }
@@ -242,7 +241,7 @@ impl Prover<'_> {
             }
             proof.reasons.extend(entry.reason.clone());
             if let Some(ClaimEvidence::Steps(outline, _)) = &entry.evidence {
-                proof.invariants.extend(self.describe_guessed_invariants(claim, outline));
+                proof.invariants.extend(self.describe_guessed_invariants(outline));
             }
             if let ProofClaim::Ever(predicate) | ProofClaim::Late(predicate) = entry.claim {
                 proof.agreed.extend(self.rules.predicates[predicate].relation);
@@ -317,10 +316,8 @@ impl Prover<'_> {
         }
 
         for &claim in &support.claims {
-            if let Some(ClaimEvidence::Steps(outline, _)) = &self.entries[claim].evidence
-                && outline.uses_fifo
-            {
-                assumptions.insert(ProofAssumption::Fifo);
+            if let Some(ClaimEvidence::Steps(outline, _)) = &self.entries[claim].evidence {
+                assumptions.extend(outline.order.clone());
             }
         }
         if self.needs_fairness(goal) {
@@ -400,9 +397,12 @@ impl Prover<'_> {
     }
 
     /// Returns the conjuncts of an inductive invariant that the user has not written, but could.
-    fn describe_guessed_invariants(&self, claim: ClaimIndex, outline: &Outline) -> Vec<String> {
+    fn describe_guessed_invariants(&self, outline: &Outline) -> Vec<String> {
         let mut stated = cubes::key_violations(self.task.program, &self.rules);
-        stated.extend(self.forbidden_cube(claim));
+
+        stated.extend((0..self.entries.len()).filter_map(|claim| self.forbidden_cube(claim)));
+        stated.extend(self.rules.restated_lemmas.values().cloned());
+        stated.extend_from_slice(self.routine.as_deref().unwrap_or_default());
         stated.extend_from_slice(&self.rules.hints);
         outline
             .cubes
@@ -425,7 +425,7 @@ impl Prover<'_> {
         if let Some(guess) = &entry.guess {
             return self.describe_forbidden(guess);
         }
-        if let Some(hint) = entry.hint {
+        if let Some(hint) = entry.hint.or(entry.implied_by) {
             return self.describe_forbidden(&self.rules.hints[hint]);
         }
 
@@ -437,6 +437,7 @@ impl Prover<'_> {
             ProofClaim::Late(predicate) => {
                 format!("all runs have the same facts of `{}` in late steps", name(predicate))
             }
+            ProofClaim::SameAtRest(_) => "all runs come to rest with the same outputs".to_string(),
             ProofClaim::Stays(predicate) => {
                 format!("each fact of `{}` holds in late steps", name(predicate))
             }

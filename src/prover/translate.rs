@@ -23,15 +23,17 @@
 //! | [`rules`] | Defines the result. |
 //! | [`declare`] | Adds a predicate for each relation. |
 //! | [`body`], [`operations`] | Translate one rule. |
-//! | [`premises`] | Translates assumptions and lemmas. |
+//! | [`premises`], [`hints`] | Translate assumptions, lemmas and ranks. |
 //! | [`shared`] | Drops the location of facts that all nodes share. |
 //! | [`sorts`], [`finish`] | Infer the sorts of columns, and give them to all terms. |
-//! | [`structure`], [`auxiliary`] | Analyze the result, and extend it for proofs. |
+//! | [`structure`], [`joins`], [`auxiliary`] | Analyze the result, and extend it for proofs. |
 
 mod auxiliary;
 mod body;
 mod declare;
 mod finish;
+mod hints;
+pub(crate) mod joins;
 mod operations;
 mod premises;
 pub(crate) mod rules;
@@ -40,7 +42,7 @@ pub(crate) mod sorts;
 mod structure;
 
 pub use operations::{arithmetic, compare, precedes};
-pub use premises::roles;
+pub use premises::{faulty_nodes, roles, split_into_roles};
 
 use crate::obstacle::{TranslationError, UntranslatedItem};
 use body::{ClauseBuilder, ProjectionKey, Viewpoint};
@@ -66,6 +68,7 @@ pub fn translate(program: &Program) -> ClausalProgram {
         classes: Classes::new(),
         projections: BTreeMap::new(),
         functions: Vec::new(),
+        empty_sets: Vec::new(),
     };
     translator.declare_predicates();
 
@@ -80,6 +83,8 @@ pub fn translate(program: &Program) -> ClausalProgram {
         seen: _,
         between: _,
         hints: _,
+        restated_lemmas: _,
+        ranks: _,
         constants: _,
         valuation: _,
     } = &program.premises;
@@ -168,6 +173,8 @@ struct Translator<'p> {
     /// The helpers that leave out columns, so that similar atoms can share one.
     projections: BTreeMap<ProjectionKey, PredicateIndex>,
     functions: Vec<UninterpretedFunction>,
+    /// The classes in which the program writes `{}`.
+    empty_sets: Vec<ClassIndex>,
 }
 
 impl Translator<'_> {

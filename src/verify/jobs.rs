@@ -20,7 +20,7 @@ use key_search::KEY_SEARCH;
 pub use key_search::parts::PartRequest;
 use lead_search::LEAD_SEARCH;
 use other_instances::{RANDOM_INSTANCES, SMALL_INSTANCES, TINY_INSTANCES};
-use proofs::{CONFLUENCE_PROOF, PROOF_WITH_GUESSES, SHORT_PROOF};
+use proofs::{CONFLUENCE_PROOF, PROOF_WITH_GUESSES, SHORT_PROOF, WRITTEN_PROOF};
 use racing_searches::{REFERENCE_SEARCH, RELAXED_SEARCH};
 use repeating_search::REPEATING_SEARCH;
 use simulation::SIMULATION;
@@ -89,6 +89,14 @@ const PROVE: &[(JobKind, WorkShare)] = with_searches![
     (SMALL_INSTANCES, Last { percent: 0, at_least: 4 * M }),
 ];
 
+/// A user who works on lemmas wants an answer within seconds, so this leaves out the long jobs.
+const PROVE_WRITTEN: &[(JobKind, WorkShare)] = with_searches![
+    (THEOREM, Once { at: 0, work: OWN_BUDGET }),
+    (SIMULATION, Once { at: 8 * K, work: 256 * K }),
+    (TINY_INSTANCES, Once { at: 8 * K, work: 48 * K }),
+    (WRITTEN_PROOF, Once { at: 8 * K, work: OWN_BUDGET }),
+];
+
 impl Plan {
     /// The plan of `check` and `test`.
     pub const CHECK: Plan = Plan {
@@ -110,6 +118,9 @@ impl Plan {
 
     /// The plan of `prove`.
     pub const PROVE: Plan = Plan { shares: PROVE, until: StopCondition::Refuted, ..Plan::CHECK };
+
+    /// The plan of `prove --no-guess`.
+    pub const PROVE_WRITTEN: Plan = Plan { shares: PROVE_WRITTEN, ..Plan::PROVE };
 
     /// The plan of `prove --recheck`, for the claims of a certificate that need no query.
     pub const RECHECK: Plan = Plan {

@@ -19,8 +19,6 @@ pub enum Restriction {
     /// The messages of a step are queued by a column. This is an index into
     /// [`Delivery::sorted_sends`](dedalus::program::Delivery::sorted_sends).
     SortedSends(usize),
-    /// The messages after `causal` arrive in causal order.
-    Causal,
     /// The first timer is shorter than the second.
     Shorter(RelationId, RelationId),
     /// No node gets more than this many steps ahead of another.
@@ -55,7 +53,7 @@ impl Restriction {
         use Restriction::*;
         match self {
             Assumed(_) | Drift(_) | Timely | FaultFreeInputs => true,
-            SortedSends(_) | Causal | Shorter(..) => true,
+            SortedSends(_) | Shorter(..) => true,
             Valuation(_) | Comparison(_) => true,
             IntegerUnknowns(_) | IntegerInputs(_) | NoRuntimeError => true,
             Constants | GivenFacts | TestedLaws => false,
@@ -108,7 +106,7 @@ fn of_feature(program: &Program, feature: Feature) -> Vec<Restriction> {
         SortedSends => {
             (0..program.delivery.sorted_sends.len()).map(Restriction::SortedSends).collect()
         }
-        Causal => vec![Restriction::Causal],
+        Causal => vec![Restriction::Assumed(ProofAssumption::Causal)],
         Durations => {
             let pairs = program.delivery.durations.iter();
             pairs.map(|&(short, long)| Restriction::Shorter(short, long)).collect()

@@ -63,6 +63,9 @@ pub struct Checker {
     /// Whether a theorem or a proof may replace the search.
     #[doc(hidden)]
     pub theorems: bool,
+    /// Whether `prove` may guess lemmas.
+    #[doc(hidden)]
+    pub guesses: bool,
     /// Whether a check goes on after the first violation.
     #[doc(hidden)]
     pub keep_going: bool,
@@ -97,6 +100,7 @@ impl Checker {
             valuation: None,
             properties: Vec::new(),
             theorems: true,
+            guesses: true,
             keep_going: false,
             limits: CheckerLimits::default(),
         }
@@ -163,6 +167,12 @@ impl Checker {
     /// Allows this many restarts in a run. Each leaves a node only its `durable` facts and timers.
     pub fn restarts(mut self, count: u32) -> Self {
         self.options.faults.restarts = count.min(MAX_FAULTS);
+        self
+    }
+
+    /// Lets [`Self::prove`] use only the lemmas that the program states (`--no-guess`).
+    pub fn no_guess(mut self) -> Self {
+        self.guesses = false;
         self
     }
 

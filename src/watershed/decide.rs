@@ -222,7 +222,9 @@ impl Checker {
         let LoadedProgram { model, bare, .. } = subject;
         let problem =
             Problem { bare: bare.as_ref(), ..self.proof_problem(&model.program, &model.analysis)? };
-        let result = prove(&problem, budget, self.limits.search_options(), watch, on_interim)
+        let plan = if self.guesses { Plan::PROVE } else { Plan::PROVE_WRITTEN };
+        let plan = plan.with_search_options(self.limits.search_options());
+        let result = prove(&problem, plan, budget, watch, on_interim)
             .map_err(|failure| Error::with_failing_run(model, &failure))?;
         if let Some(broken_law) = model.program.broken_law() {
             return Err(Error::new(&model.sources, [broken_law]));

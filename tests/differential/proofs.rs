@@ -20,7 +20,7 @@ use rayon::prelude::*;
 use semantics::budget::Budget;
 use std::collections::BTreeMap;
 use support::generators::proof_samples::{Sample, sample};
-use support::generators::{proof_samples, replicas};
+use support::generators::{proof_samples, replicas, services};
 use support::seeds;
 use verify::problem::Goals;
 use verify::{Goal, GoalStatus, Plan, Problem, decide};
@@ -32,11 +32,11 @@ const INSTANCES: usize = 8;
 const RUN_WORK: u64 = 400_000;
 const PROOF_WORK: u64 = 300_000;
 
-/// Parts of the reasons that the rule of commuting updates gives.
+/// Parts of the reasons that the rules for fair runs give.
 const REASONS: [&str; 6] = [
     "is kept",
     "every replica gets",
-    "come to rest",
+    "the state settles",
     "in every run",
     "applied once",
     "`fifo` orders",
@@ -162,7 +162,7 @@ fn compare(
             "confluence"
         });
         kinds.extend((!proof.invariants.is_empty()).then_some("by an invariant"));
-        kinds.extend((!proof.reasons.is_empty()).then_some("by commuting updates"));
+        kinds.extend((!proof.reasons.is_empty()).then_some("by a rule for fair runs"));
         kinds.extend(
             REASONS
                 .into_iter()
@@ -201,7 +201,14 @@ fn compare(
 }
 
 fn limits(work: u64) -> ProofLimits {
-    ProofLimits { work, query: work, commuting: work, simulates: false, ..ProofLimits::FIRST }
+    ProofLimits {
+        work,
+        query: work,
+        commuting: work,
+        quiescence: work,
+        simulates: false,
+        ..ProofLimits::FIRST
+    }
 }
 
 fn parallel_seeds(default: u64) -> impl ParallelIterator<Item = u64> {
@@ -250,12 +257,13 @@ fn no_search_refutes_what_is_proved() {
     }
 }
 
+/// Compares proofs with searches, and asserts that one program in `share` has a proof of this kind.
+///
 /// With `WATERSHED_WITHOUT=swap` or the name of another obligation, this should fail.
-#[test]
-fn no_search_refutes_what_is_proved_of_replicas() {
+fn compare_family(sample: fn(u64) -> Sample, kind: &str, share: u64) {
     let without = std::env::var("WATERSHED_WITHOUT").ok().map(|name| &*name.leak());
     let check = |seed| {
-        let sample = replicas::sample(seed);
+        let sample = sample(seed);
         let work = if sample.guesses { 8_000_000 } else { 1_000_000 };
         compare(
             &sample,
@@ -274,8 +282,18 @@ fn no_search_refutes_what_is_proved_of_replicas() {
     let mut counts = BTreeMap::new();
     results.iter().flatten().for_each(|&kind| *counts.entry(kind).or_insert(0) += 1);
     println!("{} programs: {counts:?}", results.len());
-    let commuting = counts.get("by commuting updates").copied().unwrap_or(0);
-    seeds::share("by commuting updates", commuting, results.len() as u64).at_least(1, 8);
+    seeds::share(kind, counts.get(kind).copied().unwrap_or(0), results.len() as u64)
+        .at_least(1, share);
+}
+
+#[test]
+fn no_search_refutes_what_is_proved_of_replicas() {
+    compare_family(replicas::sample, "by a rule for fair runs", 8);
+}
+
+#[test]
+fn no_search_refutes_what_is_proved_of_services() {
+    compare_family(services::sample, "the state settles", 10);
 }
 
 /// Asserts that runs and searches of a sample both show the mistake if `wrong` replaces `right` in

@@ -138,8 +138,7 @@ fn load(file: &str) -> (Program, Analysis) {
 
 fn outcome(program: &Program, analysis: &Analysis) -> ProveResult {
     let problem = verify::problem::Problem::new(program, analysis).for_any_inputs();
-    let found =
-        prove(&problem, &Budget::default(), ExhaustiveOptions::default(), &mut |_| (), &mut |_| ());
+    let found = prove(&problem, verify::Plan::PROVE, &Budget::default(), &mut |_| (), &mut |_| ());
     found.unwrap_or_else(|failure| panic!("a rule fails: {:?}", failure.error))
 }
 

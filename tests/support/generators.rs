@@ -24,6 +24,7 @@ pub mod relays;
 pub mod replicas;
 pub mod retries;
 pub mod rounds;
+pub mod services;
 pub mod shrink;
 pub mod stores;
 pub mod symmetric;

@@ -49,6 +49,12 @@ pub struct ProveArguments {
     /// This skips confluence. Can be repeated
     #[arg(long, help_heading = None, value_name = "NAME")]
     property: Vec<String>,
+    /// Use only the lemmas that the program states, and answer within seconds
+    #[arg(long, help_heading = None)]
+    no_guess: bool,
+    /// Save the inferred lemmas to this file, so that `--no-guess` can repeat the proof
+    #[arg(long, help_heading = None, value_name = "FILE", conflicts_with = "no_guess")]
+    save_lemmas: Option<PathBuf>,
     /// Save the counterexample to this file, if one is found
     #[arg(long, help_heading = None, value_name = "FILE")]
     witness: Option<PathBuf>,
@@ -61,7 +67,7 @@ pub struct ProveArguments {
         long,
         help_heading = None,
         value_name = "CERTIFICATE",
-        conflicts_with_all = ["witness", "certificate"]
+        conflicts_with_all = ["witness", "certificate", "no_guess", "save_lemmas"]
     )]
     recheck: Option<PathBuf>,
 }
@@ -73,7 +79,7 @@ pub fn run(arguments: &ProveArguments, session: &mut Session) -> Result<Exit, Er
     let mut options = arguments.faults.apply(&arguments.program)?;
     let budget = session.budget(&limits);
 
-    let mut checker = Checker { limits, ..session.checker(&options) };
+    let mut checker = Checker { limits, guesses: !arguments.no_guess, ..session.checker(&options) };
     for name in &arguments.property {
         checker = checker.property(name);
     }
@@ -91,6 +97,7 @@ pub fn run(arguments: &ProveArguments, session: &mut Session) -> Result<Exit, Er
     session.set_open_goals(&problem.program, problem.goals.iter());
 
     let valuation = checker.valuation.as_deref();
+    let saves_proof = arguments.certificate.is_some() || arguments.save_lemmas.is_some();
     // Interim results go to the watchdog, the thread that prints an answer if the command overruns
     // a limit. `found.cut` is the limit that such a result names.
     let on_interim = &mut |found: &ProveResult| {
@@ -99,9 +106,9 @@ pub fn run(arguments: &ProveArguments, session: &mut Session) -> Result<Exit, Er
             ProveCase { files: &names, shell_words, valuation, sources, program, analysis, found };
         match found.cut {
             Some(bound) => session.set_partial_fallback(&proof, bound),
-            // Exit code 0 promises that the certificate was written, so `write_files` hands over
+            // Exit code 0 promises that the proof was saved, so `write_files` hands over
             // this answer later.
-            None if arguments.certificate.is_some() && proof.exit() == Exit::Yes => {}
+            None if saves_proof && proof.exit() == Exit::Yes => {}
             None => session.set_fallback(&proof),
         }
     };
@@ -122,7 +129,7 @@ pub fn run(arguments: &ProveArguments, session: &mut Session) -> Result<Exit, Er
     Ok(session.print_answer(&proof))
 }
 
-/// Writes the files for `--witness` and `--certificate`.
+/// Writes the files for `--witness`, `--certificate` and `--save-lemmas`.
 fn write_files(arguments: &ProveArguments, proof: &ProveCase<'_>, session: &mut Session) {
     if let Some(path) = &arguments.witness {
         let case = proof.case();
@@ -133,11 +140,18 @@ fn write_files(arguments: &ProveArguments, proof: &ProveCase<'_>, session: &mut 
         }
     }
 
+    let mut are_written = true;
     if let Some(path) = &arguments.certificate {
-        let is_written = session.write_file(path, &proof.certificate());
-        if is_written {
-            session.set_fallback(proof);
-        }
+        are_written &= session.write_file(path, &proof.certificate());
+    }
+    // A failed attempt must not replace the lemmas of an earlier proof.
+    if let Some(path) = &arguments.save_lemmas
+        && proof.is_proved()
+    {
+        are_written &= session.write_file(path, &proof.inferred_lemmas());
+    }
+    if are_written && (arguments.certificate.is_some() || arguments.save_lemmas.is_some()) {
+        session.set_fallback(proof);
     }
 }
 

@@ -13,7 +13,8 @@ use std::path::{Path, PathBuf};
 use watershed::Error;
 
 /// The IDs of the arguments that name output files, for all commands.
-pub const OUTPUTS: [&str; 4] = ["output_file", "witness", "certificate", "checkpoint"];
+pub const OUTPUTS: [&str; 5] =
+    ["output_file", "witness", "certificate", "save_lemmas", "checkpoint"];
 
 /// The IDs of the arguments that name input files, for all commands.
 pub const INPUTS: [&str; 10] = [

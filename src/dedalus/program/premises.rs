@@ -1,6 +1,7 @@
 //! What a program says about all its instances: assumptions, roles, and the facts that each
 //! instance has (semantics §1).
 
+use super::cube::{Cube, NODE, RESTARTED, RankRule};
 use super::{Fact, Program, RelationId, RelationKind, Rule, RuleKind, Value, When};
 use crate::source::Span;
 use serde::{Deserialize, Serialize};
@@ -70,7 +71,12 @@ pub struct Premises {
     pub between: Option<RelationId>,
     /// The lemmas with a word such as `kept` or `earlier`. Only proofs read them, so they are not
     /// among the properties.
-    pub hints: Vec<(super::cube::Cube, Span)>,
+    pub hints: Vec<(Cube, Span)>,
+    /// The other lemmas that can be written with `ever` before each atom, with the relations of
+    /// their properties.
+    pub restated_lemmas: Vec<(RelationId, Cube)>,
+    /// The `rank` declarations.
+    pub ranks: Vec<RankRule>,
     /// The constants whose values rules or assumptions use, such as `quorum = 2`. They do not vary
     /// with the instance.
     pub constants: Vec<String>,
@@ -89,7 +95,7 @@ pub struct AppliedValuation {
 }
 
 impl Premises {
-    /// Returns the relations that assumptions, facts with a body and `hints` read.
+    /// Returns the relations that assumptions, facts with a body, hints and ranks read.
     pub(super) fn reads(&self) -> Vec<RelationId> {
         let mut relations = Vec::new();
         for (premise, _) in &self.assumptions {
@@ -98,9 +104,12 @@ impl Premises {
             }
         }
         relations.extend(self.initial.iter().flat_map(Rule::reads));
-        for (cube, _) in &self.hints {
+        let ranks = self.ranks.iter().map(|rule| &rule.body);
+        for cube in self.hints.iter().map(|(cube, _)| cube).chain(ranks) {
             for &((_aspect, relation), _) in cube.atoms() {
-                relations.push(RelationId::new(relation));
+                if !matches!(relation, NODE | RESTARTED) {
+                    relations.push(RelationId::new(relation));
+                }
             }
         }
         relations

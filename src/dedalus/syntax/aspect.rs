@@ -5,8 +5,7 @@
 
 use serde::{Deserialize, Serialize};
 
-/// Which facts of a relation an atom reads. All but [`Aspect::Plain`] are written as a word before
-/// the atom.
+/// Which facts of a relation an atom reads.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum Aspect {
     /// The facts of any step. In a lemma about states, the relation must be static or history.
@@ -22,31 +21,28 @@ pub enum Aspect {
     Flying,
     /// The messages that were sent so far, whether or not they have arrived.
     Sent,
-    /// The input events so far.
-    Happened,
+    /// The facts of all steps so far, and those that are stored for the next one.
+    Ever,
+    /// The facts of a view in any one step, which may be still to come. Programs cannot write this,
+    /// but the prover reads some lemmas about runs in this way.
+    Sometime,
 }
 
 impl Aspect {
-    /// All aspects except [`Aspect::Plain`].
-    pub const WITH_KEYWORD: [Aspect; 6] = [
-        Aspect::Earlier,
-        Aspect::Kept,
-        Aspect::Latest,
-        Aspect::Flying,
-        Aspect::Sent,
-        Aspect::Happened,
-    ];
+    /// The aspects that are written as a word before an atom.
+    pub const WITH_KEYWORD: [Aspect; 6] =
+        [Aspect::Earlier, Aspect::Kept, Aspect::Latest, Aspect::Flying, Aspect::Sent, Aspect::Ever];
 
     /// Returns what is written before the atom, including the space.
     pub fn prefix(self) -> &'static str {
         match self {
-            Aspect::Plain => "",
+            Aspect::Plain | Aspect::Sometime => "",
             Aspect::Earlier => "earlier ",
             Aspect::Kept => "kept ",
             Aspect::Latest => "latest ",
             Aspect::Flying => "flying ",
             Aspect::Sent => "sent ",
-            Aspect::Happened => "happened ",
+            Aspect::Ever => "ever ",
         }
     }
 }

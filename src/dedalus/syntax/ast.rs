@@ -251,9 +251,10 @@ pub enum Declaration {
     Premise(Premise),
     /// `lemma never p(#A, X), q(#B, X);`: no run has a match, where each atom means "in some step".
     Lemma(Vec<Literal>),
-    /// `lemma never kept p(#A), flying m(#A) from S at T;`: a lemma that only proofs read. Each
-    /// literal comes with its aspect, such as `kept`, and with the terms after `from` and `at`.
-    Hint(Vec<(Aspect, Literal, [Option<Term>; 2])>),
+    /// `lemma never kept p(#A), flying m(#A) from S at T;`: a lemma that only proofs read.
+    Hint(Vec<HintLiteral>),
+    /// `rank owed(C) :- kept dirty(#C);`: a view that shrinks, which only proofs read.
+    Rank(Name, Vec<Term>, Vec<HintLiteral>),
     /// `key r(K, _);`: facts of r that agree in the named columns are equal.
     Key(Vec<Atom>),
     /// `seal r(E, _) :- closed(E);`: once the right side has held, no new fact matches the left
@@ -549,6 +550,30 @@ pub enum LiteralKind {
     /// `forall (peer(M) => acked(M))`: every match of the left side extends to a match of the right
     /// side.
     Forall(Vec<Literal>, Vec<Literal>),
+}
+
+/// A literal of a [`Declaration::Hint`] or a [`Declaration::Rank`].
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum HintLiteral {
+    /// An atom, a comparison or `in`, with its aspect and the terms after `from` and `at`.
+    Simple(Aspect, Box<Literal>, [Option<Term>; 2]),
+    /// `notin (…)`: the literals have no match.
+    Not(Vec<HintLiteral>),
+    /// `forall (… => …)`: every match of the left side extends to one of the right side.
+    Forall(Vec<HintLiteral>, Vec<HintLiteral>),
+}
+
+impl HintLiteral {
+    /// Returns the fields of all simple literals in it, at any depth.
+    pub fn leaves(&self) -> Vec<(Aspect, &Literal, &[Option<Term>; 2])> {
+        match self {
+            HintLiteral::Simple(aspect, literal, stamp) => vec![(*aspect, literal, stamp)],
+            HintLiteral::Not(body) => body.iter().flat_map(Self::leaves).collect(),
+            HintLiteral::Forall(left, right) => {
+                left.iter().chain(right).flat_map(Self::leaves).collect()
+            }
+        }
+    }
 }
 
 /// The comparison operators. `=` is read as `==`.

@@ -10,8 +10,9 @@
 use super::aspect::Aspect;
 use super::ast::{
     Aggregate, Argument, Assumption, Ast, Atom, BinaryOperator, Clause, Comment, Comparator,
-    Declaration, Expr, ExprKind, Function, Item, ItemKind, Lattice, Literal, LiteralKind,
-    MergeType, Name, NetworkMember, Premise, Rule, Shorthand, Spacing, Table, Term, TermKind, Time,
+    Declaration, Expr, ExprKind, Function, HintLiteral, Item, ItemKind, Lattice, Literal,
+    LiteralKind, MergeType, Name, NetworkMember, Premise, Rule, Shorthand, Spacing, Table, Term,
+    TermKind, Time,
 };
 use crate::value::{Constant, OWN_NODE, in_quotes};
 use itertools::Itertools;
@@ -175,8 +176,9 @@ impl Display for Declaration {
                 write!(f, "assume nodes {}", commas(nodes))
             }
             Declaration::Lemma(body) => write!(f, "lemma never {}", commas(body)),
-            Declaration::Hint(body) => {
-                write!(f, "lemma never {}", commas(body.iter().map(hint_literal)))
+            Declaration::Hint(body) => write!(f, "lemma never {}", commas(body)),
+            Declaration::Rank(name, columns, body) => {
+                write!(f, "rank {name}({}) :- {}", commas(columns), commas(body))
             }
             Declaration::Key(atoms) => write!(f, "key {}", commas(atoms)),
             Declaration::Seal(left, right) => write!(f, "seal {left} :- {right}"),
@@ -209,9 +211,25 @@ impl Display for Declaration {
     }
 }
 
-/// Formats a literal of a lemma with its aspect, such as `notin flying m(#A) from S at T`.
-fn hint_literal(hint: &(Aspect, Literal, [Option<Term>; 2])) -> String {
-    let (aspect, literal, [sender, send_time]) = hint;
+impl Display for HintLiteral {
+    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        match self {
+            HintLiteral::Simple(aspect, literal, stamp) => {
+                f.write_str(&with_aspect(*aspect, literal, stamp))
+            }
+            HintLiteral::Not(body) => write!(f, "notin ({})", commas(body)),
+            HintLiteral::Forall(left, right) => {
+                write!(f, "forall ({} => {})", commas(left), commas(right))
+            }
+        }
+    }
+}
+
+fn with_aspect(
+    aspect: Aspect,
+    literal: &Literal,
+    [sender, send_time]: &[Option<Term>; 2],
+) -> String {
     let mut text = match &literal.kind {
         LiteralKind::Negative(atom) => format!("notin {}{atom}", aspect.prefix()),
         _ => format!("{}{literal}", aspect.prefix()),

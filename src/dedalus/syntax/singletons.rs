@@ -4,7 +4,9 @@
 //! loader looks for them before it desugars shorthands, which keeps generated variables out of
 //! the warnings.
 
-use super::ast::{Ast, Declaration, Item, ItemKind, Literal, Premise, TermKind, all_items};
+use super::ast::{
+    Ast, Declaration, HintLiteral, Item, ItemKind, Literal, Premise, TermKind, all_items,
+};
 use super::visit::read::{Part, Visitor, parts};
 use crate::diagnostic::{Diagnostic, codes};
 use crate::source::Span;
@@ -33,8 +35,8 @@ pub fn singletons<'a>(item: &'a Item) -> Vec<(&'a str, Span)> {
         ItemKind::Declaration(
             Declaration::Premise(Premise::Never(body)) | Declaration::Lemma(body),
         ) => body.iter().collect(),
-        ItemKind::Declaration(Declaration::Hint(body)) => {
-            body.iter().map(|(_, literal, _)| literal).collect()
+        ItemKind::Declaration(Declaration::Hint(body) | Declaration::Rank(_, _, body)) => {
+            body.iter().flat_map(HintLiteral::leaves).map(|(_, literal, _)| literal).collect()
         }
         ItemKind::Declaration(_) | ItemKind::Fact(_) | ItemKind::Include(_) => return Vec::new(),
     };

@@ -8,8 +8,9 @@
 
 use super::ast::{
     Aggregate, Argument, Assumption, Ast, Atom, Clause, Comment, Comprehension, Declaration, Expr,
-    ExprKind, Fact, Function, Item, ItemKind, Lattice, Literal, LiteralKind, MergeType, Name,
-    NetworkMember, Premise, Rule, Shorthand, StringLiteral, Table, Term, TermKind, Time,
+    ExprKind, Fact, Function, HintLiteral, Item, ItemKind, Lattice, Literal, LiteralKind,
+    MergeType, Name, NetworkMember, Premise, Rule, Shorthand, StringLiteral, Table, Term, TermKind,
+    Time,
 };
 use crate::source::{FileId, Span};
 
@@ -105,6 +106,23 @@ macro_rules! traversal {
                     }
                 }
 
+                fn hint_literal(&mut self, literal: &'a $($mutable)? HintLiteral) {
+                    match literal {
+                        HintLiteral::Simple(_, literal, [sender, send_time]) => {
+                            let Literal { kind, span, .. } = & $($mutable)? **literal;
+                            self.literal(kind);
+                            self.span(span);
+                            self.visit_all(sender, Self::term);
+                            self.visit_all(send_time, Self::term);
+                        }
+                        HintLiteral::Not(body) => self.visit_all(body, Self::hint_literal),
+                        HintLiteral::Forall(left, right) => {
+                            self.visit_all(left, Self::hint_literal);
+                            self.visit_all(right, Self::hint_literal);
+                        }
+                    }
+                }
+
                 /// Visits an atom.
                 pub fn atom(&mut self, atom: &'a $($mutable)? Atom) {
                     let Atom { exact: _, name, location, arguments, time, span } = atom;
@@ -130,13 +148,11 @@ macro_rules! traversal {
                         Declaration::Premise(Premise::Never(body)) | Declaration::Lemma(body) => {
                             self.literals(body)
                         }
-                        Declaration::Hint(body) => {
-                            for (_, Literal { kind, span, .. }, [sender, send_time]) in body {
-                                self.literal(kind);
-                                self.span(span);
-                                self.visit_all(sender, Self::term);
-                                self.visit_all(send_time, Self::term);
-                            }
+                        Declaration::Hint(body) => self.visit_all(body, Self::hint_literal),
+                        Declaration::Rank(Name { span, .. }, columns, body) => {
+                            self.span(span);
+                            self.visit_all(columns, Self::term);
+                            self.visit_all(body, Self::hint_literal);
                         }
                         Declaration::Premise(Premise::Ring(relation)) => self.relation(relation),
                         Declaration::Roles(members) => self.visit_all(members, Self::member),

@@ -353,7 +353,10 @@ impl<'p> Side<'p> {
                 !body.iter().flat_map(Literal::atoms).any(is_observer)
             }
             ItemKind::Declaration(
-                Declaration::Key(_) | Declaration::Seal(..) | Declaration::Hint(_),
+                Declaration::Key(_)
+                | Declaration::Seal(..)
+                | Declaration::Hint(_)
+                | Declaration::Rank(..),
             ) => true,
             _ => false,
         };

@@ -206,8 +206,10 @@ impl RunModel<'_> {
             Statement::Serial { roles, nodes } => self.are_serial(roles, nodes),
             // This is covered by comparing the facts of each step.
             Statement::Shared(_) => None,
-            // This is checked as a constraint of the transition system.
-            Statement::Fifo => None,
+            // These are checked as constraints of the transition system.
+            Statement::Fifo | Statement::Faulty { .. } => None,
+            // The reference evaluator enforces this, and no axiom describes it.
+            Statement::Causal => None,
             // This only selects schemas of the theory.
             Statement::Ring(_) => None,
         }

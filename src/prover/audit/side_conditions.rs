@@ -4,6 +4,7 @@
 use crate::ProofTask;
 use crate::axioms::confluence::trusts_polarity;
 use crate::claims::Prover;
+use crate::commutativity::brief_predicates;
 use crate::instances::trace::{MAX_ROUNDS, RandomRun, agree, facts_of};
 use analysis::polarity::Settling;
 use dedalus::program::{Program, RelationId};
@@ -84,11 +85,12 @@ fn add_from_analysis(
 
 /// Adds the conditions that decide which axiom schemas apply to each relation.
 fn add_from_translation(prover: &Prover<'_>, conditions: &mut SideConditions) {
+    let brief = brief_predicates(&prover.rules);
     for predicate in 0..prover.task.program.relations.len() {
         for (condition, is_claimed) in [
             (SideCondition::Grows, prover.structure.grows[predicate]),
             (SideCondition::SameAtEachStep, prover.structure.is_deterministic[predicate]),
-            (SideCondition::EventuallyEmpty, prover.rules.predicates[predicate].ends),
+            (SideCondition::EventuallyEmpty, brief.contains(&predicate)),
             (SideCondition::Finite, prover.structure.is_finite[predicate]),
         ] {
             if is_claimed {

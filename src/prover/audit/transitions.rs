@@ -199,7 +199,17 @@ impl TransitionChecker {
         } else {
             expected.carried.iter().any(|fact| fact.relation == relation)
         };
+        // The history before the step is given as empty.
+        let has_history = self.system.tables.contains_key(&(Aspect::Ever, head_predicate));
         carries_wrongly
+            || (has_history
+                && differs_from(
+                    Aspect::Ever,
+                    &program
+                        .join_cells(expected.derived.union(&expected.carried))
+                        .into_iter()
+                        .collect(),
+                ))
             || differs_from(Aspect::Latest, &expected.derived)
             || differs_from(Aspect::Flying, &expected.in_flight)
     }

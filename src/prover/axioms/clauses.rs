@@ -5,7 +5,7 @@
 //! t, namely that q(n, x, Y) holds in step t − 1 for some Y.
 
 use super::{BodyFormula, BodyTime, RunSetting, SymbolicRun, integer_variable};
-use crate::smt::terms::{Axiom, AxiomSource, SmtTerm, Sort};
+use crate::smt::terms::{Axiom, AxiomSource, SmtTerm, Sort, Trigger};
 use crate::translate::rules::{
     ClauseLiteral, NormalClause, PredicateIndex, PredicateKind, TimeDomain,
 };
@@ -49,7 +49,7 @@ impl SymbolicRun<'_> {
     pub(super) fn forward_axiom(&self, index: usize, clause: &NormalClause) -> Option<Axiom> {
         let RunSetting { rules, structure, .. } = self.setting;
         let head = clause.head.predicate;
-        let body = self.clause_body(clause, Direction::Forward);
+        let mut body = self.clause_body(clause, Direction::Forward);
         let time = match self.head_time(clause) {
             HeadTime::At(variable) => variable,
             HeadTime::OneAfter(variable) => variable.plus(1),
@@ -66,6 +66,11 @@ impl SymbolicRun<'_> {
             _ => self.holds(&clause.head, &time),
         };
         let name = format!("rule{}.{}.{index}", self.suffix, rules.predicates[head].name);
+        // The helper for a negation in a cube may only compare some of its columns, so we apply its
+        // clause wherever the solver takes the head to be false.
+        if !body.binds_all_in(&conclusion) {
+            body.triggers.push(Trigger::Absent(conclusion.clone()));
+        }
         let mut axiom = body.implying(name, conclusion)?;
         // The solver gets an instance only if its head leads to a conflict or another instance.
         axiom.is_lazy = true;

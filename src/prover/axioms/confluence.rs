@@ -33,11 +33,14 @@ mod arguments;
 
 pub use arguments::trusts_polarity;
 
+use crate::commutativity::brief_predicates;
+use dedalus::program::RuleKind;
+
 use crate::claims::{ClaimIndex, Lemma, ProofClaim, Prover, Spreading};
 use crate::commutativity::{Views, basis};
 use crate::instances::samples::RefutedClaims;
 use crate::smt::instantiation::QueryLimits;
-use crate::translate::rules::{ClauseLiteral, PredicateIndex, PredicateKind};
+use crate::translate::rules::{ClauseLiteral, PredicateIndex, PredicateKind, TimeDomain};
 use crate::{ProofLimits, covers_fair_runs};
 use std::collections::BTreeSet;
 use std::mem::discriminant;
@@ -66,14 +69,18 @@ enum Pass {
 
 impl Prover<'_> {
     /// Tries to prove the goals about fair runs. Returns the result for confluence, if the task
-    /// asks for it and the axioms about fair runs apply.
+    /// asks for it.
     pub fn prove_fair(&mut self, goals: &[ClaimIndex]) -> Option<Agreement> {
         let axioms_apply = covers_fair_runs(self.task.program);
         for &goal in goals {
             if !self.is_about_fair_runs(goal) {
                 continue;
             }
+            if self.limits.guesses && self.works_in_background() {
+                self.prove_by_quiescence(goal, self.limits.quiescence / 6);
+            }
             self.try_commuting(goal);
+            self.prove_by_quiescence(goal, self.limits.quiescence);
 
             let effort = if self.is_convergence_of_mutable_state(goal) {
                 self.effort_divided_by(16)
@@ -84,7 +91,43 @@ impl Prover<'_> {
                 self.prove_together(&[goal], effort);
             }
         }
-        if self.task.outcome && axioms_apply { Some(self.prove_confluence()) } else { None }
+        if !self.task.outcome {
+            return None;
+        }
+
+        let by_axioms = axioms_apply.then(|| self.prove_confluence());
+        if let Some(Agreement::Proved(_)) = by_axioms {
+            return by_axioms;
+        }
+        let outputs = self.output_predicates();
+        let claim = self
+            .same_at_rest_claim()
+            .unwrap_or_else(|| self.add_claim(ProofClaim::SameAtRest(outputs.clone())));
+        self.prove_by_quiescence(claim, self.limits.quiescence);
+        if self.is_proved(claim) {
+            return Some(Agreement::Proved(vec![claim]));
+        }
+        by_axioms.or(outputs.first().copied().map(Agreement::Open))
+    }
+
+    fn same_at_rest_claim(&self) -> Option<ClaimIndex> {
+        self.entries.iter().position(|entry| matches!(entry.claim, ProofClaim::SameAtRest(_)))
+    }
+
+    /// Whether nodes may still send or compute after the last operation has arrived, as with gossip or a
+    /// buffer. Quiescence then gets a short turn first, because guessing for the wrong rule is slow.
+    fn works_in_background(&self) -> bool {
+        let rules = &self.rules;
+        let brief = brief_predicates(rules);
+        let lasts = |read: &usize| {
+            rules.predicates[*read].time == TimeDomain::Local && !brief.contains(read)
+        };
+        let mut live = rules.clauses.iter().filter(|clause| !clause.needs_any(&brief));
+        live.any(|clause| match clause.kind {
+            RuleKind::Async => rules.predicates[clause.head.predicate].is_message_or_timer(),
+            RuleKind::Inductive => clause.body_predicates().filter(lasts).count() > 1,
+            RuleKind::Deductive => false,
+        })
     }
 
     /// Tries a proof from updates that commute, and charges it to [`ProofLimits::commuting`].
@@ -376,6 +419,9 @@ impl Prover<'_> {
 
     /// Returns the failed claim that best explains how runs may differ on a predicate.
     pub fn claim_explaining_difference(&self, predicate: PredicateIndex) -> Option<ClaimIndex> {
+        if !covers_fair_runs(self.task.program) || !self.rules.hints.is_empty() {
+            return self.same_at_rest_claim();
+        }
         let cone = self.structure.cone([predicate]);
         if cone.iter().any(|&read| self.structure.is_carried[read]) {
             // For mutable state, updates that do not commute say more than a tree of causes.

@@ -33,6 +33,7 @@ use crate::induction::cubes;
 use crate::instances::samples::SampledRuns;
 use crate::smt::instantiation::{QueryLimits, Refutation};
 use crate::translate::rules::PredicateIndex;
+use itertools::Itertools as _;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The maximum cost of an axiom instance in a query about a guess.
@@ -107,16 +108,26 @@ impl Prover<'_> {
 
     /// Tries to prove the safety properties and the lemmas of the program, without guessing.
     pub fn prove_safety(&mut self, goals: &[ClaimIndex]) {
+        self.prove_hints();
+
         // Together with the keys of tables and the hints, many goals are inductive invariants as
         // they stand.
         let has_hints = !self.rules.hints.is_empty();
-        for &goal in goals {
-            let is_supporting = self.priority(goal) == Priority::Supporting;
-            if is_supporting || has_hints || !self.depends_on_counting(goal) {
-                let work_for_guesses = 0;
+        let work_for_guesses = 0;
+        let mut postponed = Vec::new();
+        for goal in goals.iter().copied().sorted_by_key(|&goal| self.priority(goal)) {
+            let is_simple =
+                self.priority(goal) == Priority::Supporting || !self.depends_on_counting(goal);
+            if is_simple || (has_hints && self.rules.lemmas.is_empty()) {
                 self.find_invariant(goal, work_for_guesses);
+            } else if has_hints {
+                postponed.push(goal);
             }
         }
+        if self.limits.guesses {
+            self.prove_lemmas_from_history(goals);
+        }
+
         for claim in self.open_stated_claims() {
             self.add_strengthened(claim, Strengthening::Exact);
         }
@@ -137,7 +148,22 @@ impl Prover<'_> {
             if has_fair_goal || goals.is_empty() { Until::Exhausted } else { Until::Proved(goals) };
         for &divisor in divisors {
             self.prove_stated(until, self.effort_divided_by(divisor));
+            for goal in postponed.drain(..) {
+                self.find_invariant(goal, work_for_guesses);
+            }
         }
+    }
+
+    /// Guesses invariants for the lemmas about runs that depend on state which is overwritten. The
+    /// axioms about runs are weak there. This work does not count against the limit.
+    fn prove_lemmas_from_history(&mut self, goals: &[ClaimIndex]) {
+        let work_left = self.limits.work.saturating_sub(self.work_spent);
+        for &lemma in goals {
+            if self.is_lemma(lemma) && self.depends_on_mutable_state(lemma) {
+                self.find_invariant(lemma, work_left / 2);
+            }
+        }
+        self.limits.work = self.work_spent + work_left;
     }
 
     /// Tries the *stated* claims, which are those that were not guessed, one by one, and then the
@@ -186,7 +212,7 @@ impl Prover<'_> {
     fn open_stated_claims(&self) -> Vec<ClaimIndex> {
         let mut claims = Vec::new();
         for (claim, entry) in self.entries.iter().enumerate() {
-            let is_stated = entry.guess.is_none();
+            let is_stated = entry.guess.is_none() && entry.implied_by.is_none();
             let is_ready = entry.prerequisites.iter().all(|&lemma| self.is_proved(lemma));
             if is_stated && is_ready && !self.is_about_fair_runs(claim) && !self.is_proved(claim) {
                 claims.push(claim);
@@ -220,6 +246,7 @@ impl Prover<'_> {
         // Inductive invariants come first, unless the goals depend on counting, for which lemmas
         // about runs are more promising.
         let depends_on_counting = cone.iter().any(|&predicate| self.rules.is_counting(predicate));
+
         if !depends_on_counting {
             for &goal in &open {
                 self.find_invariant(goal, self.limits.work / 3);

@@ -117,6 +117,9 @@ impl SymbolicRun<'_> {
             axiom.comment.clone_from(&comment);
         }
 
+        if !self.inherits(index) {
+            axioms.extend(self.join_axioms(index));
+        }
         for cancellation in 0..predicate.cancellations.len() {
             let scope = PredicateScope::for_cancellation(self, index, cancellation);
             let suffix = format!(".{}.{cancellation}", predicate.name);
@@ -267,7 +270,12 @@ impl SymbolicRun<'_> {
             if function == AggregateKind::Collection {
                 schemas.push("unions-are-sets");
             }
-            schemas.extend(["groups-have-values", "static-groups-are-fixed"]);
+            // Among the few steps of an encoding, a quorum is static too, but it is no universe.
+            let is_in_step = self.setting.rules.predicates[index].is_encoded();
+            schemas.extend([
+                "groups-have-values",
+                if is_in_step { "other-groups-vary" } else { "static-groups-are-fixed" },
+            ]);
         } else {
             schemas.extend(["groups-have-results", "other-groups-vary"]);
             if self.setting.is_fair {
@@ -334,8 +342,8 @@ impl SymbolicRun<'_> {
             Statement::Serial { .. } | Statement::AllSerial => self.serial_axioms(cone),
             // The translation has already dropped the location.
             Statement::Shared(_) => Vec::new(),
-            // Only the transition system uses this.
-            Statement::Fifo => Vec::new(),
+            // Only proofs about the transition system use these.
+            Statement::Fifo | Statement::Causal | Statement::Faulty { .. } => Vec::new(),
             // `arrival_schemas` covers this.
             Statement::OneInput(_) => Vec::new(),
 

@@ -2,9 +2,10 @@
 //! all runs.
 
 use super::SymbolicRun;
+use super::maps;
 use super::scope::PredicateScope;
 use crate::smt::terms::{Axiom, FunctionSymbol, SmtTerm, Sort, TermHead, Trigger};
-use crate::translate::rules::ClauseConstant;
+use crate::translate::rules::{ClauseConstant, TimeDomain};
 use crate::translate::sorts::overloaded;
 use crate::translate::{arithmetic, precedes};
 use dedalus::program::Value;
@@ -35,9 +36,10 @@ impl SymbolicRun<'_> {
     /// occur in `query`.
     pub fn value_axioms(&self, query: &[Axiom]) -> Vec<Axiom> {
         let rules = self.setting.rules;
-        let functions = value_functions(query);
-
         let mut axioms = symbol_axioms(&rules.constants);
+        let mut functions = value_functions(query);
+        axioms.extend(functions.iter().flat_map(|function| maps::function_axioms(rules, function)));
+        functions.extend(value_functions(&axioms));
         for function in &functions {
             match base_name(function) {
                 Some("in") => axioms.extend(self.set_axioms(function, &functions)),
@@ -46,7 +48,11 @@ impl SymbolicRun<'_> {
                         rules.divisors.iter().map(|&(_, divisor)| divisor).collect();
                     axioms.extend(divisors.into_iter().map(remainder_axiom));
                 }
-                Some("tuple") => axioms.push(tuple_axiom(function)),
+                Some("entry") => axioms.extend(maps::entry_axioms(function)),
+                Some("tuple") => {
+                    axioms.push(tuple_axiom(function));
+                    axioms.extend(tuples_are_not_bottom(function, &functions));
+                }
                 Some("set") => axioms.extend(set_literal_axioms(function)),
                 _ => {}
             }
@@ -66,6 +72,10 @@ impl SymbolicRun<'_> {
             .any(|function| base_name(function) == Some("sum") && function.parameters[0] == *set);
 
         let mut schemas = SET_SCHEMAS.to_vec();
+        // Only a query about one step compares a set with its successor.
+        if self.setting.rules.predicates[self.setting.rules.step].time == TimeDomain::Static {
+            schemas.push("subsets-are-nearly-as-large");
+        }
         if is_summed {
             schemas.push("equal-sets-have-equal-sums");
         }
@@ -137,7 +147,7 @@ fn distinct(terms: &[SmtTerm]) -> SmtTerm {
 }
 
 /// Applies a function to the variables `{prefix}0`, `{prefix}1`, and so on.
-fn apply_to_variables(function: &FunctionSymbol, prefix: &str) -> SmtTerm {
+pub(super) fn apply_to_variables(function: &FunctionSymbol, prefix: &str) -> SmtTerm {
     let sorts = function.parameters.iter().enumerate();
     let variables =
         sorts.map(|(index, sort)| SmtTerm::variable(format!("{prefix}{index}"), sort.clone()));
@@ -178,6 +188,19 @@ fn tuple_axiom(constructor: &FunctionSymbol) -> Axiom {
         &[&left, &right],
         SmtTerm::all(laws),
     )
+}
+
+/// States that no tuple is `{}`, the least value of a lattice, if that is among the `functions`.
+fn tuples_are_not_bottom(
+    constructor: &FunctionSymbol,
+    functions: &BTreeSet<FunctionSymbol>,
+) -> Option<Axiom> {
+    let bottom = functions.iter().find(|function| {
+        base_name(function) == Some("bottom") && function.result == constructor.result
+    })?;
+    let tuple = apply_to_variables(constructor, "x");
+    let differ = tuple.clone().equals(apply_to_variables(bottom, "y")).negated();
+    Some(unconditional(format!("tuples-are-not-bottom.{}", constructor.name), &[&tuple], differ))
 }
 
 /// States that a set such as `{X, Y}` has the listed elements, and no others.

@@ -6,7 +6,7 @@ use super::{CertificateContents, CertificateFlaw, CertificateQuery, Header, Meth
 use crate::claims::strengthen::Strengthening;
 use crate::claims::{ClaimEvidence, ClaimIndex, Lemma, ProofClaim, Prover, QueryExtent, Spreading};
 use crate::commutativity::is_role;
-use crate::induction::{Outline, cubes};
+use crate::induction::cubes;
 use crate::smt::instantiation::axiom_definitions;
 use crate::smt::terms::{Axiom, AxiomSource, Theory};
 use crate::translate::rules::{PredicateIndex, TimeDomain};
@@ -144,6 +144,7 @@ impl AttemptChecker<'_> {
                 let mode = if is_exact { Strengthening::Exact } else { Strengthening::Loose };
                 self.prover.strengthen(goal, mode).into_iter().nth(index).map(ProofClaim::Never)
             }
+            Origin::SameAtRest => Some(ProofClaim::SameAtRest(self.prover.output_predicates())),
             Origin::Guess(ref guess) => cubes::lemma(guess, rules).map(ProofClaim::Never),
             Origin::Spreads(predicate, among)
                 if among.is_none_or(|role| is_role(rules, role)) && is_local(predicate) =>
@@ -176,19 +177,19 @@ impl AttemptChecker<'_> {
         let flaw =
             |problem: &str| CertificateFlaw::in_line(line, format!("claim {claim} {problem}"));
 
-        match method {
-            // A query may use any claim, and its assertions show which ones it does.
-            Method::Query => assume_only(&mut self.prover, &self.claims),
-            Method::Argument(premises) | Method::Steps(Outline { needs: premises, .. }) => {
-                for &used in premises {
-                    if !self.claims.contains(&used) {
-                        return Err(flaw(&format!("rests on claim {used}, which is missing")));
-                    }
-                    self.uses.push(ClaimUse { user: claim, used, is_hypothesis: false, line });
-                }
-                assume_only(&mut self.prover, premises);
+        let premises = match method {
+            Method::Query => None,
+            Method::Argument(premises) => Some(premises),
+            Method::Steps(outline) => Some(&outline.needs),
+        };
+        for &used in premises.into_iter().flatten() {
+            if !self.claims.contains(&used) {
+                return Err(flaw(&format!("rests on claim {used}, which is missing")));
             }
+            self.uses.push(ClaimUse { user: claim, used, is_hypothesis: false, line });
         }
+        // A query may use any claim, and its assertions show which ones it does.
+        assume_only(&mut self.prover, premises.unwrap_or(&self.claims));
 
         let expected = self.derive_queries(claim, method).map_err(flaw)?;
         if expected.len() != section.queries.len() {
@@ -291,6 +292,7 @@ impl AttemptChecker<'_> {
 
         for &claim in &claims {
             contents.properties.extend(prover.entries[claim].property);
+            contents.outcome |= matches!(prover.entries[claim].claim, ProofClaim::SameAtRest(_));
         }
         if prover.task.outcome && covers_fair_runs(prover.task.program) && prover.is_confluent() {
             contents.outcome = true;

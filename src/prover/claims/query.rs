@@ -307,7 +307,7 @@ fn proved_axiom(
             let axiom = fact_implies(name, run, &fact, None, run.holds(&fact, &late()));
             Some(Axiom { is_lazy: true, ..axiom })
         }
-        ProofClaim::Snapshots(..) | ProofClaim::Complete(_) => None,
+        ProofClaim::Snapshots(..) | ProofClaim::Complete(_) | ProofClaim::SameAtRest(_) => None,
     }
 }
 
@@ -379,6 +379,8 @@ fn counterexample_axioms(claim: &ProofClaim, runs: &[SymbolicRun<'_>]) -> Vec<Ax
             let fact = rules.generic_atom(*predicate, "X_");
             vec![run.holds(&fact, &fact_time()).asked(0), run.holds(&fact, &late()).negated()]
         }
+        // Without a counterexample, the query has a model.
+        ProofClaim::SameAtRest(_) => return Vec::new(),
         ProofClaim::Complete(predicate) => {
             let Some(conjuncts) = incomplete_group(run, *predicate) else { return Vec::new() };
             conjuncts

@@ -19,6 +19,7 @@
 use super::lemma::Pairs;
 use super::operations::Broadcasts;
 use super::{Attempt, LocalEcho, Unproved};
+use crate::ProofAssumption;
 use crate::smt::terms::SmtTerm;
 use crate::translate::rules::{ArrivalKind, ClauseLiteral};
 use dedalus::plant_bug;
@@ -53,6 +54,16 @@ impl Attempt<'_, '_, '_> {
         let idempotent_reason = format!("updates ({names}) commute and are idempotent");
         let may_count = repetitions == Repetitions::Agree && self.are_updates_countable();
 
+        // Under `causal`, updates are not meant to commute in general, so that is worth no guesses.
+        let is_causal = may_count && echo != LocalEcho::None && self.are_updates_causal();
+        if is_causal && !self.probe(|attempt| attempt.require_swap(Pairs::All)) {
+            self.require_once(echo)?;
+            self.require_concurrent_swaps()?;
+            return Ok(format!(
+                "concurrent updates ({names}) commute, and `causal` orders the others"
+            ));
+        }
+
         if self.require_swap(Pairs::All).is_ok() {
             if self.probe(Self::require_again) {
                 return Ok(idempotent_reason);
@@ -84,7 +95,7 @@ impl Attempt<'_, '_, '_> {
                 .or_else(|Unproved| self.require_sends_to_self(SendsToSelf::Always))?;
         }
         self.require_swap(Pairs::Unordered)?;
-        self.induction.outline.uses_fifo = true;
+        self.induction.outline.order = Some(ProofAssumption::Fifo);
         Ok(())
     }
 

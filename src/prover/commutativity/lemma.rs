@@ -34,7 +34,6 @@
 //! run need not take. They apply nothing and so satisfy *view*, unless they can start an operation,
 //! which is the case that *snapshot* covers. ∎
 
-use super::plans::Dissemination;
 use super::slices::are_finite;
 use super::{Attempt, LocalEcho, Side, Stage, Unproved};
 use crate::induction::encoding::{EncodedFacts, insert_copy};
@@ -117,11 +116,7 @@ impl Attempt<'_, '_, '_> {
 
     /// Returns a query about a real step that the lemma covers, and the updates that it applies.
     fn applying_step_query(&self, echo: LocalEcho) -> (Obligation, EncodedFacts) {
-        let mut query = if self.plan.dissemination == Dissemination::Gossip {
-            self.late_step_query()
-        } else {
-            self.real_step_query()
-        };
+        let mut query = self.real_step_query();
 
         let mut applied = EncodedFacts::new();
         for &predicate in &self.plan.updates {
@@ -167,17 +162,27 @@ impl Attempt<'_, '_, '_> {
             query.encoding.given.push(ClauseLiteral::Test(same_sender.implies(same_step)));
         }
 
-        let after_a = self.apply(&mut query, &state, &a.batch);
-        let after_a_b = self.apply(&mut query, &after_a, &b.batch);
-        let after_b = self.apply(&mut query, &state, &b.batch);
-        let after_b_a = self.apply(&mut query, &after_b, &a.batch);
-
         let title = format!("any two updates of {} commute", self.names([first, second]));
+        self.require_commutation(&title, query, &state, [&a.batch, &b.batch])
+    }
+
+    /// Requires that both orders of two updates lead from a state to similar ones.
+    pub(super) fn require_commutation(
+        &mut self,
+        title: &str,
+        mut query: Obligation,
+        state: &EncodedFacts,
+        [a, b]: [&EncodedFacts; 2],
+    ) -> Result<(), Unproved> {
+        let after_a = self.apply(&mut query, state, a);
+        let after_a_b = self.apply(&mut query, &after_a, b);
+        let after_b = self.apply(&mut query, state, b);
+        let after_b_a = self.apply(&mut query, &after_b, a);
         let sides = [
             Side { label: "only order 1, 2 gives", state: after_a_b },
             Side { label: "only order 2, 1 gives", state: after_b_a },
         ];
-        self.require_similar("swap", &title, query, sides)
+        self.require_similar("swap", title, query, sides)
     }
 
     /// Requires F(F(s, a), a) ≈ F(s, a).

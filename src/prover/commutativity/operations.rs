@@ -61,7 +61,7 @@ impl Attempt<'_, '_, '_> {
         self.require_alike_in_view()?;
 
         // The goal is about a snapshot, which also reads the latest steps.
-        self.induction.aspects = &[Aspect::Kept, Aspect::Latest, Aspect::Sent, Aspect::Happened];
+        self.induction.aspects = &[Aspect::Kept, Aspect::Latest, Aspect::Sent, Aspect::Ever];
         self.require_goal_when_equal()?;
         Ok(format!("{updates_commute}, and every replica gets all of them"))
     }

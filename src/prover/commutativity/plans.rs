@@ -4,8 +4,8 @@
 //! A certificate names its plan by its index in this list, so the order is part of that format.
 
 use super::slices::{
-    Views, basis_of, brief_predicates, empty_without_other_arrivals, global_cone, is_role,
-    local_cone, propagate_emptiness,
+    Views, basis_of, brief_predicates, empty_without_other_arrivals, is_role, local_cone,
+    propagate_emptiness,
 };
 use crate::claims::ProofClaim;
 use crate::covers_fair_runs;
@@ -24,27 +24,25 @@ const MAX_LAG: usize = 2;
 pub(super) enum Dissemination {
     /// Each update is broadcast ([`super::operations`]).
     Operations,
-    /// Replicas exchange their state until they are quiescent ([`super::gossip`]).
-    Gossip,
+
     /// Each stored fact reaches all replicas ([`super::growth`]).
     Growth,
     /// A node gets the same updates in every run ([`super::runs`]).
     Runs,
 }
 
-impl Dissemination {
-    /// Returns whether the argument covers programs with a feature. Restrictions only remove runs,
-    /// and the transition system has the faults.
-    fn supports(self, feature: Feature) -> bool {
-        use Feature::*;
-        match feature {
-            Serial | Fifo | SortedSends | Causal | Durations | Drift | Timely => true,
-            Timers | Inputs | Must | Lattices | History | Restarts | Duplications => true,
-            Outcome | Choice | LocalNever | GlobalNever | Finally | Reachable => true,
-            Omissions => self == Dissemination::Gossip,
-            // Observers would have to ignore the crashed nodes.
-            Crashes | SeenCrashes => false,
-        }
+/// Returns whether the arguments cover programs with a feature. Restrictions only remove runs,
+/// and the transition system has the faults.
+fn supports(feature: Feature) -> bool {
+    use Feature::*;
+    match feature {
+        Serial | Fifo | SortedSends | Causal | Durations | Drift | Timely => true,
+        Timers | Inputs | Must | Lattices | History | Restarts | Duplications => true,
+        Outcome | Choice | LocalNever | GlobalNever | Finally | Reachable => true,
+        // Every replica must get every update.
+        Omissions => false,
+        // Observers would have to ignore the crashed nodes.
+        Crashes | SeenCrashes => false,
     }
 }
 
@@ -65,8 +63,11 @@ pub(super) struct UpdatePlan {
     pub updates: BTreeSet<usize>,
     /// The predicates that are evaluated by F, the step in which only updates arrive.
     pub cone: BTreeSet<usize>,
-    /// The carried predicates in `cone`.
+    /// The carried predicates in `cone`, apart from the private ones.
     pub slice: BTreeSet<usize>,
+    /// The carried predicates that only local operations change, such as a counter for fresh names.
+    /// Replicas differ in these, so F reads their initial facts instead.
+    pub private: BTreeSet<usize>,
     /// The predicates that have facts in finitely many steps only.
     pub brief: BTreeSet<usize>,
     /// The number of idle steps that it may take until the result of an update is stored.
@@ -81,9 +82,9 @@ pub(super) fn for_claim(induction: &Induction<'_, '_>, claim: usize) -> Vec<Upda
     use Dissemination::*;
     let program = induction.prover.task.program;
     let claim = &induction.prover.entries[claim].claim;
-    let (goal, disseminations) = match *claim {
-        ProofClaim::Snapshots(kind, goal) if kind.is_eventual() => (goal, vec![Operations, Gossip]),
-        ProofClaim::Late(goal) if covers_fair_runs(program) => (goal, vec![Runs]),
+    let (goal, dissemination) = match *claim {
+        ProofClaim::Snapshots(kind, goal) if kind.is_eventual() => (goal, Operations),
+        ProofClaim::Late(goal) if covers_fair_runs(program) => (goal, Runs),
         _ => return Vec::new(),
     };
     let goal_needs_fact = matches!(claim, ProofClaim::Snapshots(PropertyKind::Finally, _));
@@ -91,28 +92,18 @@ pub(super) fn for_claim(induction: &Induction<'_, '_>, claim: usize) -> Vec<Upda
         return Vec::new();
     };
 
-    let mut plans = Vec::new();
-    for dissemination in disseminations {
-        let is_supported = program.is_supported_by(|feature| dissemination.supports(feature));
-        plant_bug!(induction.prover.limits.skipped_obligation, "faults", is_supported = true);
-        if is_supported {
-            for plan in planner.plans_without_lag(dissemination) {
-                plans.extend((0..=MAX_LAG).map(|lag| UpdatePlan { lag, ..plan.clone() }));
-            }
-        }
+    let is_supported = program.is_supported_by(supports);
+    plant_bug!(induction.prover.limits.skipped_obligation, "faults", is_supported = true);
+    if !is_supported {
+        return Vec::new();
     }
 
-    // Messages that never end are probably gossip, so try them as operations only afterwards.
-    let is_unlikely =
-        |plan: &UpdatePlan| plan.dissemination == Operations && planner.may_send_forever(plan);
-    let (unlikely, mut plans): (Vec<_>, Vec<_>) = plans.into_iter().partition(is_unlikely);
-    plans.extend(unlikely);
-
-    if let Some(first) = plans.first()
-        && first.dissemination != Runs
-        && covers_fair_runs(program)
-    {
-        plans.push(UpdatePlan { dissemination: Growth, ..first.clone() });
+    let mut plans = Vec::new();
+    for plan in planner.plans_without_lag(dissemination) {
+        plans.extend((0..=MAX_LAG).map(|lag| UpdatePlan { lag, ..plan.clone() }));
+    }
+    if dissemination == Operations && covers_fair_runs(program) {
+        plans.extend(planner.plans_without_lag(Growth));
     }
     plans
 }
@@ -165,12 +156,7 @@ impl<'s> Planner<'s> {
     fn plans_without_lag(&self, dissemination: Dissemination) -> Vec<UpdatePlan> {
         match dissemination {
             Dissemination::Operations => self.operation_plans(),
-            Dissemination::Gossip => {
-                // The updates are all that can still change the slice in late steps.
-                let plan = self.plan(dissemination, &BTreeSet::new(), &self.brief);
-                let late_cone = local_cone(self.rules, &plan.slice, &self.brief);
-                vec![UpdatePlan { updates: arrivals_among(self.system, &late_cone), ..plan }]
-            }
+
             Dissemination::Runs | Dissemination::Growth => {
                 let empty = empty_without_other_arrivals(self.rules, &self.arrivals);
                 vec![self.plan(dissemination, &self.arrivals, &empty)]
@@ -205,13 +191,18 @@ impl<'s> Planner<'s> {
         updates: &BTreeSet<usize>,
         empty: &BTreeSet<usize>,
     ) -> UpdatePlan {
-        // Gossip also reasons about what quiescent nodes send.
-        let cone = match dissemination {
-            Dissemination::Gossip => global_cone(self.rules, &self.observed, empty),
-            _ => local_cone(self.rules, &self.observed, empty),
+        let cone = local_cone(self.rules, &self.observed, empty);
+        let is_private = |&predicate: &usize| {
+            let writers = |empty: &BTreeSet<usize>| {
+                arrivals_among(self.system, &local_cone(self.rules, &[predicate].into(), empty))
+            };
+            writers(empty).is_empty() && !writers(&BTreeSet::new()).is_empty()
         };
-        let slice =
-            cone.iter().copied().filter(|&predicate| self.rules.has_state(predicate)).collect();
+        let (private, slice) = cone
+            .iter()
+            .copied()
+            .filter(|&predicate| self.rules.has_state(predicate))
+            .partition(is_private);
 
         // Operations compare the basis at two different nodes.
         let views = match dissemination {
@@ -228,16 +219,11 @@ impl<'s> Planner<'s> {
             updates: updates.clone(),
             cone,
             slice,
+            private,
             brief: self.brief.clone(),
             lag: 0,
             ignores_filters: !empty.is_disjoint(&self.filters),
         }
-    }
-
-    /// Whether some rule sends an update without needing a brief fact.
-    fn may_send_forever(&self, plan: &UpdatePlan) -> bool {
-        let mut clauses = plan.updates.iter().flat_map(|&update| self.rules.clauses_of(update));
-        clauses.any(|clause| clause.kind == RuleKind::Async && !clause.needs_any(&self.brief))
     }
 }
 

@@ -133,10 +133,14 @@ impl Attempt<'_, '_, '_> {
         AfterUpdate { query, state }
     }
 
-    /// Returns the part of a state that is in the slice.
+    /// Returns the part of a state that is in the slice, with the initial facts of the private predicates.
     pub(super) fn slice_of(&self, state: &EncodedFacts) -> EncodedFacts {
         let mut slice = state.clone();
         slice.retain(|predicate, _| self.plan.slice.contains(predicate));
+        let first = self.system.kept(Version::Start);
+        slice.extend(
+            first.into_iter().filter(|(predicate, _)| self.plan.private.contains(predicate)),
+        );
         slice
     }
 
@@ -175,7 +179,7 @@ impl Attempt<'_, '_, '_> {
     ) -> EncodedFacts {
         let mut state = self.slice_of(state);
         for _ in 0..self.plan.lag {
-            state = self.apply_at(query, guard, &state, &EncodedFacts::new());
+            state = self.slice_of(&self.apply_at(query, guard, &state, &EncodedFacts::new()));
         }
         state
     }
@@ -253,23 +257,6 @@ impl Attempt<'_, '_, '_> {
     /// Assumes that the *brief* predicates, which have facts in finitely many steps only, are empty
     /// everywhere, and that all events have happened.
     pub(super) fn assume_late(&self, query: &mut Obligation) {
-        let encoding = &mut query.encoding;
-        let kept = self.system.state(Aspect::Kept, Version::Before);
-        let flying = self.system.state(Aspect::Flying, Version::Before);
-        for (predicate, copy) in kept.iter().chain(&flying).chain(&self.system.batch) {
-            if self.plan.brief.contains(predicate) {
-                encoding.forbid(
-                    AxiomSource::Goal,
-                    vec![encoding.has(Some(copy), &encoding.row(*copy))],
-                );
-            }
-        }
-
-        for (event, happened) in self.system.state(Aspect::Happened, Version::Before) {
-            let row = encoding.row(event);
-            let ever_happens = encoding.has(Some(&event), &row);
-            let has_happened = encoding.has(Some(&happened), &row);
-            encoding.forbid(AxiomSource::Goal, vec![ever_happens, !has_happened]);
-        }
+        self.system.assume_ended(&mut query.encoding, &self.plan.brief);
     }
 }

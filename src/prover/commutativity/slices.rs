@@ -128,7 +128,7 @@ pub enum Views {
 }
 
 /// Whether a predicate is a *view*: each step computes it afresh, with deductive rules alone.
-pub(super) fn is_view(rules: &ClausalProgram, predicate: usize, views: Views) -> bool {
+pub fn is_view(rules: &ClausalProgram, predicate: usize, views: Views) -> bool {
     let declaration = &rules.predicates[predicate];
     let is_computed = declaration.time == TimeDomain::Local
         && !declaration.is_kept

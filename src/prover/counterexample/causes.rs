@@ -30,7 +30,13 @@ pub fn from_run(
     model: &PartialModel,
 ) -> CandidateCounterexample {
     let lines = CauseTree::new(program, rules, model).lines();
-    CandidateCounterexample { lines, obligation: None, suggested_lemma: None, is_reached: None }
+    CandidateCounterexample {
+        lines,
+        obligation: None,
+        suggested_lemma: None,
+        is_reached: None,
+        remedy: super::Remedy::Lemma,
+    }
 }
 
 #[derive(Default)]

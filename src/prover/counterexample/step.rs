@@ -1,10 +1,11 @@
-//! Shows a counterexample to an obligation about a few steps, such as a counterexample to
-//! induction, as a table of facts.
+//! Shows a counterexample to an obligation about a few steps, such as two updates that do not
+//! commute, as a table of facts. A single state or step is left to [`super::trace`].
 //!
 //! The table has one labeled *section* for the given facts, one for the state before the steps, and
 //! one for each label of the obligation, such as what a node receives or stores.
 
 use super::printer::ModelPrinter;
+use super::trace;
 use super::{CandidateCounterexample, CounterexampleLine, MAX_LINES, symbol_and_predicate};
 use crate::induction::cubes::{self, NumericFacts};
 use crate::induction::{Induction, Obligation, ShownFacts};
@@ -16,9 +17,6 @@ use dedalus::program::Comparator;
 use dedalus::program::cube::{Aspect, Cube, Operand, RelationAspect};
 use std::cmp::Ordering;
 use std::collections::BTreeSet;
-
-/// The label for the facts that a step carries on. Only the new ones are shown.
-pub const STORES: &str = "it stores";
 
 /// The index of the section with the state.
 const STATE: usize = 1;
@@ -58,12 +56,19 @@ pub fn from_obligation(
     let sections = read_sections(induction, obligation, model);
 
     let mut printer = ModelPrinter::new(program, rules, model);
-    let mut printed = print_sections(&sections, rules, &mut printer);
+    let is_trace = obligation.reordered.is_none() && obligation.shown.is_empty();
+    let mut lines = Vec::new();
+    let mut printed = Vec::new();
+    if is_trace {
+        lines = trace::lines(induction, obligation, model, &mut printer);
+    } else {
+        printed = print_sections(&sections, rules, &mut printer);
+    }
     printed.push(PrintedSection { label: "where", texts: printer.show_compound_values() });
     if has_function(model, "size/") {
         printed.push(PrintedSection { label: "note", texts: vec![NOTE_ON_COUNTS.to_string()] });
     }
-    let lines = tabulate(printed);
+    lines.extend(tabulate(printed));
 
     // To see if the state is reachable, we look for a simulated one whose values are ordered in the
     // same way. That says nothing if the model also relies on the results of a function or the
@@ -88,6 +93,7 @@ pub fn from_obligation(
         obligation: Some(obligation.title.clone()),
         suggested_lemma: lemma.map(|cube| cubes::show(cube, program, rules)),
         is_reached,
+        remedy: super::Remedy::Lemma,
     }
 }
 
@@ -153,9 +159,7 @@ fn print_sections(
         for (table, row) in section.rows() {
             texts.extend(printer.show_row(table, row, &section.facts));
         }
-        if section.label == STORES {
-            texts.retain(|text| !printed[STATE].texts.contains(&format!("kept {text}")));
-        }
+
         printed.push(PrintedSection { label: section.label, texts });
     }
     printed

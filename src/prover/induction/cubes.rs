@@ -6,18 +6,22 @@
 
 mod matching;
 mod print;
+mod terms;
 
 pub use matching::{CubeMatcher, NumericFacts, NumericRow};
 pub use print::{is_writable, show, show_atom};
+pub use terms::{CubeTerms, destructuring, variable_columns};
 
 use crate::claims::Lemma;
-use crate::smt::terms::{SmtTerm, Sort};
-use crate::translate::compare;
-use crate::translate::rules::{ClausalProgram, ClauseAtom, ClauseLiteral, with_location};
-use crate::translate::sorts::overloaded;
-use dedalus::program::cube::Operand::{Constant, Plus, Remainder, Variable};
-use dedalus::program::cube::{Aspect, Cube, Operand, RelationAspect};
-use dedalus::program::{Comparator, Program, Value};
+use crate::smt::terms::Sort;
+use crate::translate::rules::{
+    ClausalProgram, ClauseAtom, ClauseLiteral, NormalClause, PredicateKind, TimeDomain,
+    with_location,
+};
+use dedalus::program::cube::Operand::Variable;
+use dedalus::program::cube::{Aspect, Cube, Destructor, Operand, RelationAspect};
+use dedalus::program::{Comparator, Program, RuleKind};
+use itertools::Itertools as _;
 use std::collections::BTreeMap;
 
 /// A comparison of a cube, with its left and its right side.
@@ -25,67 +29,49 @@ pub type CubeComparison = (Comparator, Operand, Operand);
 
 /// The [class](crate::translate::sorts) and the sort of a column, as in
 /// [`ClausalProgram::columns`].
-pub(super) type Column = (usize, Sort);
+pub type Column = (usize, Sort);
 
 /// Iterates over the tables of all atoms of a cube.
 pub fn tables(cube: &Cube) -> impl Iterator<Item = RelationAspect> {
     cube.atoms().map(|(table, _)| *table)
 }
 
-/// Whether an operand is a constant, or has a variable that a positive atom binds. In a negated
-/// atom, any other variable is a *wildcard*, like `_`.
-pub fn is_bound(cube: &Cube, operand: Operand) -> bool {
-    let Some(variable) = operand.variable() else { return true };
-    cube.present.iter().any(|(_, row)| row.contains(&Variable(variable)))
-}
-
-/// Iterates over all occurrences of variables: in positive atoms, negated atoms and comparisons.
-fn variables_mut(cube: &mut Cube) -> impl Iterator<Item = &mut usize> {
-    let columns = cube.present.iter_mut().chain(&mut cube.absent).flat_map(|(_, row)| row);
-    let sides = cube.tests.iter_mut().flat_map(|(_, left, right)| [left, right]);
-    columns.chain(sides).filter_map(Operand::variable_mut)
-}
-
 /// Numbers the variables in the order in which they first occur.
-fn renumbered(mut cube: Cube) -> Cube {
+pub fn renumbered(mut cube: Cube) -> Cube {
     let mut numbers = BTreeMap::new();
-    for variable in variables_mut(&mut cube) {
+    for variable in cube.variables_mut() {
         let next = numbers.len();
         *variable = *numbers.entry(*variable).or_insert(next);
     }
     cube
 }
 
-/// Tidies a cube whose positive atoms have the variables 0, 1, 2, … as their columns. For example,
-/// `p(A), q(B), A == B` becomes `p(A), q(A)`.
+/// Tidies a guessed cube, so that equal guesses are more likely to look the same.
 pub fn normalized(mut cube: Cube) -> Cube {
-    // Give each wildcard a variable of its own.
-    let bound_count: usize = cube.present.iter().map(|(_, row)| row.len()).sum();
-    let wildcards = variables_mut(&mut cube).filter(|variable| **variable >= bound_count);
-    for (wildcard, number) in wildcards.zip(bound_count..) {
-        *wildcard = number;
-    }
-
-    while let Some((left, right)) = remove_equation(&mut cube) {
-        for variable in variables_mut(&mut cube).filter(|variable| **variable == left) {
-            *variable = right;
+    // A tuple need not be taken apart unless its fields are used.
+    for index in (0..cube.patterns.len()).rev() {
+        let occurrences = cube.variables().into_iter().counts();
+        let (destructor, row) = &cube.patterns[index];
+        let is_unused =
+            |field: &Operand| field.variable().is_some_and(|name| occurrences[&name] == 1);
+        if *destructor == Destructor::Fields && row[1..].iter().all(is_unused) {
+            cube.patterns.remove(index);
         }
     }
 
+    // An atom with only wildcards follows from any other atom of its table.
+    for index in (0..cube.present.len()).rev() {
+        let occurrences = cube.variables().into_iter().counts();
+        let (table, row) = &cube.present[index];
+        let is_blank =
+            row.iter().all(|column| column.variable().is_some_and(|name| occurrences[&name] == 1));
+        if is_blank && cube.present.iter().filter(|(other, _)| other == table).count() > 1 {
+            cube.present.remove(index);
+        }
+    }
     cube.tests.sort();
     cube.absent.sort();
     renumbered(cube)
-}
-
-/// Removes the first equation between two variables, and returns these.
-fn remove_equation(cube: &mut Cube) -> Option<(usize, usize)> {
-    for (index, &test) in cube.tests.iter().enumerate() {
-        if let (Comparator::Eq, Variable(left), Variable(right)) = test {
-            cube.tests.remove(index);
-            return Some((left, right));
-        }
-    }
-    None
 }
 
 /// Returns the cube that any fact of a table matches. Column c is the variable c.
@@ -139,7 +125,7 @@ pub fn key_violations(program: &Program, rules: &ClausalProgram) -> Vec<Cube> {
 /// first atom can prove. The cube may come from a certificate, so it is not trusted.
 pub fn lemma(cube: &Cube, rules: &ClausalProgram) -> Option<Lemma> {
     let &((first_aspect, _), _) = cube.present.first()?;
-    if first_aspect != Aspect::Plain || !cube.absent.is_empty() || cube.is_about_states() {
+    if first_aspect != Aspect::Plain || !is_positive(cube) || cube.is_about_states() {
         return None;
     }
     for (_, predicate) in tables(cube) {
@@ -148,10 +134,11 @@ pub fn lemma(cube: &Cube, rules: &ClausalProgram) -> Option<Lemma> {
         }
     }
 
-    let CubeTerms { rows, comparisons } = terms(cube, rules, "G")?;
+    let terms = CubeTerms::new(cube, rules, "G")?;
     let mut body = Vec::new();
     let mut earlier = Vec::new();
-    for ((aspect, predicate), arguments) in tables(cube).zip(rows) {
+    for &((aspect, predicate), ref row) in &cube.present {
+        let arguments = terms.row((aspect, predicate), row)?;
         let atom = ClauseAtom { predicate, arguments };
         if aspect == Aspect::Earlier {
             earlier.push(atom);
@@ -159,102 +146,72 @@ pub fn lemma(cube: &Cube, rules: &ClausalProgram) -> Option<Lemma> {
             body.push(ClauseLiteral::Positive(atom));
         }
     }
-    body.extend(comparisons);
+    body.extend(terms.conditions(cube)?);
     Some(Lemma { earlier, ..Lemma::new(rules, body) })
 }
 
-/// A cube in the terms of the solver.
-pub struct CubeTerms {
-    /// The arguments of each atom, in the order of [`Cube::atoms`].
-    pub rows: Vec<Vec<SmtTerm>>,
-    pub comparisons: Vec<ClauseLiteral>,
+/// Whether a cube negates nothing but comparisons.
+fn is_positive(cube: &Cube) -> bool {
+    cube.absent.is_empty() && cube.unless.iter().all(only_compares)
 }
 
-/// Translates a cube, with variables whose names start with `prefix`. Returns `None` if columns or
-/// sorts do not fit, or if a comparison has an unbound variable.
-pub fn terms(cube: &Cube, rules: &ClausalProgram, prefix: &str) -> Option<CubeTerms> {
-    let translator = Translator { cube, rules, prefix };
-    let rows = cube.atoms().map(|(table, operands)| translator.row(*table, operands));
-    let comparisons = cube.tests.iter().map(|&test| translator.comparison(test));
-    Some(CubeTerms {
-        rows: rows.collect::<Option<_>>()?,
-        comparisons: comparisons.collect::<Option<_>>()?,
-    })
+fn only_compares(cube: &Cube) -> bool {
+    cube.atoms().next().is_none() && cube.scopes().iter().all(|scope| scope.patterns.is_empty())
 }
 
-/// The arguments of [`terms`].
-struct Translator<'t> {
-    cube: &'t Cube,
-    rules: &'t ClausalProgram,
-    prefix: &'t str,
-}
+/// Returns the lemma about runs that an invariant implies, if there is one.
+///
+/// If facts hold at different times, then some state has all of them in `ever`, and in `sent` if
+/// they can only have arrived. A fact that only `@next` rules derive was `kept` before its step,
+/// but it need not stay, so it can be combined only with static facts.
+pub fn implied_lemma(invariant: &Cube, rules: &ClausalProgram) -> Option<Lemma> {
+    let is_static = |predicate: usize| rules.predicates[predicate].time == TimeDomain::Static;
+    let changing_count = tables(invariant).filter(|&(_, predicate)| !is_static(predicate)).count();
+    let occurrences = invariant.variables().into_iter().counts();
 
-impl Translator<'_> {
-    fn row(&self, table: RelationAspect, operands: &[Operand]) -> Option<Vec<SmtTerm>> {
-        let columns = self.rules.columns(table);
-        let are_plain = operands.iter().all(|operand| matches!(operand, Variable(_) | Constant(_)));
-        if operands.len() != columns.len() || !are_plain {
-            return None;
-        }
-        operands
-            .iter()
-            .zip(&columns)
-            .map(|(&operand, (_, sort))| self.term(operand, sort))
-            .collect()
-    }
-
-    fn comparison(&self, (comparator, left, right): CubeComparison) -> Option<ClauseLiteral> {
-        if !is_bound(self.cube, left) || !is_bound(self.cube, right) {
-            return None;
-        }
-        let sort = self.sort_of_variable(left).or(self.sort_of_variable(right))?;
-        let needs_order = !matches!(comparator, Comparator::Eq | Comparator::Ne);
-        if needs_order && sort != Sort::Int {
-            return None;
-        }
-        Some(ClauseLiteral::Test(compare(
-            comparator,
-            self.term(left, &sort)?,
-            self.term(right, &sort)?,
-        )))
-    }
-
-    /// Returns an operand as a term, if it can have this sort.
-    fn term(&self, operand: Operand, sort: &Sort) -> Option<SmtTerm> {
-        let variable =
-            |number| SmtTerm::variable(format!("{}_{number}", self.prefix), sort.clone());
-        let term = match operand {
-            Variable(number) => variable(number),
-            Constant(Value::Int(integer)) => SmtTerm::integer(integer),
-            Constant(value) => {
-                let mut constants = self.rules.constants.iter();
-                let constant = constants
-                    .find(|constant| constant.value == value && constant.term.sort() == *sort)?;
-                constant.term.clone()
-            }
-            Plus(number, offset) => variable(number).plus(offset),
-            Remainder(_, divisor) if divisor <= 0 => return None,
-            Remainder(number, divisor) => overloaded(
-                "remainder",
-                vec![variable(number), SmtTerm::integer(divisor)],
-                Sort::Int,
-            ),
+    let mut cube = invariant.clone();
+    for ((aspect, predicate), row) in &mut cube.present {
+        let declaration = &rules.predicates[*predicate];
+        let has_only = |is_allowed: fn(&NormalClause) -> bool| {
+            declaration.kind == PredicateKind::Derived
+                && rules.clauses_of(*predicate).all(is_allowed)
         };
-
-        let is_consistent = self.sort_of_variable(operand).is_none_or(|first| first == *sort);
-        if term.sort() == *sort && is_consistent { Some(term) } else { None }
-    }
-
-    /// Returns the sort of the first column in which the variable of an operand occurs.
-    fn sort_of_variable(&self, operand: Operand) -> Option<Sort> {
-        let variable = Variable(operand.variable()?);
-        for (table, row) in self.cube.atoms() {
-            for (&column, (_, sort)) in row.iter().zip(self.rules.columns(*table)) {
-                if column == variable {
-                    return Some(sort);
-                }
+        let is_implied = match aspect {
+            Aspect::Plain | Aspect::Ever => true,
+            Aspect::Sent => has_only(|clause| clause.kind == RuleKind::Async),
+            Aspect::Kept if declaration.is_kept => true,
+            Aspect::Kept => {
+                changing_count == 1
+                    && has_only(|clause| {
+                        clause.kind == RuleKind::Inductive || clause.step == Some(1)
+                    })
             }
+            Aspect::Earlier | Aspect::Latest | Aspect::Flying | Aspect::Sometime => false,
+        };
+        let stamp = row.split_off(declaration.sorts.len());
+        let ignores_stamp =
+            stamp.iter().all(|part| part.variable().is_some_and(|name| occurrences[&name] == 1));
+        if !is_implied || !ignores_stamp {
+            return None;
         }
-        None
+        *aspect = Aspect::Plain;
     }
+    lemma(&cube, rules)
+}
+
+/// Whether a cube reads a step that may be still to come.
+pub fn is_prophetic(cube: &Cube) -> bool {
+    tables(cube).any(|(aspect, _)| aspect == Aspect::Sometime)
+}
+
+/// Numbers the variables that only negations have, right after the bound ones.
+pub fn with_dense_wildcards(mut cube: Cube) -> Cube {
+    let first_wildcard = cube.bound_variables().max().map_or(0, |last| last + 1);
+    let mut numbers = BTreeMap::new();
+    for variable in cube.variables_mut().into_iter().filter(|variable| **variable >= first_wildcard)
+    {
+        let next = first_wildcard + numbers.len();
+        *variable = *numbers.entry(*variable).or_insert(next);
+    }
+    cube
 }

@@ -22,7 +22,7 @@ mod step;
 
 pub use step::EncodedStep;
 
-use crate::smt::terms::{AxiomSource, SmtTerm, Sort};
+use crate::smt::terms::{AxiomSource, SmtTerm, Sort, TermHead};
 use crate::translate::rules::{
     ClausalProgram, ClauseAtom, ClauseLiteral, NormalClause, PredicateKind, PredicateStructure,
     TimeDomain,
@@ -303,16 +303,17 @@ impl StepEncoding {
         self.define(original, PredicateKind::Subset, [(row.to_vec(), body)])
     }
 
-    /// Defines the predicate `name` as the projection of an atom to some columns, and returns the
+    /// Defines the predicate `name` as the projection of a body to some columns, and returns the
     /// literal that it has these columns.
     pub fn project(
         &mut self,
         name: &str,
-        atom: ClauseLiteral,
+        body: Vec<ClauseLiteral>,
         columns: &[SmtTerm],
     ) -> ClauseLiteral {
+        let Some(body) = simplified(body) else { return truth(false) };
         let projection = self.declare_named(name, PredicateKind::Derived, columns);
-        self.add_clause(projection, (columns.to_vec(), vec![atom]));
+        self.add_clause(projection, (columns.to_vec(), body));
         self.has(Some(&projection), columns)
     }
 
@@ -368,14 +369,74 @@ impl StepEncoding {
         self.has(flag.as_ref(), &[])
     }
 
+    /// Adds the same query about a second run of the same instance. Returns the number by which each
+    /// copy in that run exceeds its original.
+    pub fn add_second_run(&mut self) -> usize {
+        let first_copy = self.program.predicates.len();
+        let offset = self.rules.predicates.len() - first_copy;
+        let shifted =
+            |predicate: usize| if predicate < first_copy { predicate } else { predicate + offset };
+        let in_second_run = |body: &[ClauseLiteral]| {
+            let mut body = body.to_vec();
+            for literal in &mut body {
+                if let ClauseLiteral::Positive(atom) | ClauseLiteral::Negative(atom) = literal {
+                    atom.predicate = shifted(atom.predicate);
+                }
+                for term in literal.terms_mut() {
+                    *term = with_own_choices(term);
+                }
+            }
+            body
+        };
+
+        let original = self.clone();
+        for (copy, predicate) in original.rules.predicates.iter().enumerate().skip(first_copy) {
+            let kind = match predicate.kind {
+                PredicateKind::Aggregate(function, members) => {
+                    PredicateKind::Aggregate(function, shifted(members))
+                }
+                kind => kind,
+            };
+            let twin = self.declare_named(&predicate.name, kind, &original.row(copy));
+            for clause in original.rules.clauses_of(copy) {
+                let row = clause.head.arguments.iter().map(with_own_choices).collect();
+                self.add_clause(twin, (row, in_second_run(&clause.body)));
+            }
+        }
+        for (source, body) in &original.forbidden {
+            self.forbid(*source, in_second_run(body));
+        }
+        offset
+    }
+
+    /// Whether the goal of the query forbids all facts of a copy.
+    pub fn is_empty(&self, copy: usize) -> bool {
+        self.forbidden.iter().any(|(source, body)| match &body[..] {
+            [ClauseLiteral::Positive(atom)] if atom.predicate == copy => {
+                *source == AxiomSource::Goal && atom.arguments == self.row(copy)
+            }
+            _ => false,
+        })
+    }
+
     /// Returns the predicates that the query reads with negative polarity, so that a further fact
     /// of them could invalidate a counterexample.
     pub fn negatively_read(&self) -> BTreeSet<usize> {
+        let of_goal = self.forbidden.iter().filter(|(source, _)| *source == AxiomSource::Goal);
+        self.negatively_read_with(of_goal.map(|(_, body)| &body[..]), Vec::new())
+    }
+
+    /// Like [`Self::negatively_read`], with these bodies as the forbidden ones. The predicates in
+    /// `exact` count as read with both polarities.
+    pub fn negatively_read_with<'b>(
+        &self,
+        forbidden: impl Iterator<Item = &'b [ClauseLiteral]>,
+        exact: Vec<usize>,
+    ) -> BTreeSet<usize> {
         let mut stack = Vec::from_iter(occurrences(&self.given, Polarity::Positive));
-        for (source, body) in &self.forbidden {
-            if *source == AxiomSource::Goal {
-                stack.extend(occurrences(body, Polarity::Negative));
-            }
+        stack.extend(forbidden.flat_map(|body| occurrences(body, Polarity::Negative)));
+        for predicate in exact {
+            stack.extend([(predicate, Polarity::Positive), (predicate, Polarity::Negative)]);
         }
 
         let mut visited = BTreeSet::new();
@@ -423,4 +484,16 @@ fn occurrences(
         ClauseLiteral::Negative(atom) => Some((atom.predicate, opposite)),
         ClauseLiteral::Test(_) | ClauseLiteral::Match { .. } => None,
     })
+}
+
+/// Renames the functions by which the solver chooses something about a run, such as `actor`. Those
+/// of values, whose names continue with `/` and their sorts, are the same in all runs.
+fn with_own_choices(term: &SmtTerm) -> SmtTerm {
+    let parts = term.parts().iter().map(with_own_choices).collect();
+    match term.head() {
+        TermHead::Function(function) if !function.name.contains('/') => {
+            SmtTerm::apply(format!("{}@2", function.name), parts, function.result.clone())
+        }
+        head => SmtTerm::new(head.clone(), parts),
+    }
 }

@@ -1,13 +1,14 @@
 //! Explains why no inductive invariant was found. The search meets many counterexamples, of which
 //! the user sees one, if possible with a suggested lemma that would exclude it.
 
-use super::cubes::{self, CubeMatcher};
-use super::search::{MAX_WORK, SmallNumbers};
+use super::cubes::{self, CubeMatcher, NumericFacts};
+use super::search::{FEW_VALUES, MAX_WORK, SmallValues};
 use super::system::Version;
 use super::{Induction, Obligation, ProofPart};
 use crate::counterexample::{self, CandidateCounterexample};
 use crate::instances::samples::SampleSet;
 use crate::smt::instantiation::PartialModel;
+use crate::smt::terms::AxiomSource;
 use dedalus::program::cube::{Aspect, Cube};
 use std::collections::BTreeSet;
 
@@ -123,20 +124,36 @@ impl Induction<'_, '_> {
             .matches_any(&self.prover.sampled_states(SampleSet::HeldOut), 8 * MAX_WORK)
     }
 
-    fn report(&mut self, failure: Failure) {
-        let smaller = if self.work_for_guesses > 0 { self.shrink(&failure) } else { None };
-        let lemma = failure.guess.map(|number| self.outline.cubes[&number].clone());
-        let candidates = smaller.iter().chain([&failure.model]).map(|model| {
-            counterexample::from_obligation(self, &failure.obligation, model, lemma.as_ref())
-        });
+    pub(super) fn report(&mut self, failure: Failure) {
+        let is_shown = self.work_for_guesses > 0 || self.prover.limits.is_last;
+        let mut complete = failure.obligation.clone();
+        if complete.is_about_step {
+            let effects = self
+                .tables_in(Version::After)
+                .into_values()
+                .chain(self.system.step.sent.values().copied());
+            complete.encoding.also_reported.extend(effects);
+        }
+        let smaller = if is_shown && !failure.model.facts.is_empty() {
+            self.shrink(&failure, complete.clone())
+        } else {
+            None
+        };
 
+        let lemma = failure.guess.map(|number| self.outline.cubes[&number].clone());
+        let models = smaller
+            .iter()
+            .map(|model| (&complete, model))
+            .chain([(&failure.obligation, &failure.model)]);
+        let candidates = models.map(|(obligation, model)| {
+            counterexample::from_obligation(self, obligation, model, lemma.as_ref())
+        });
         // The smaller counterexample comes first, so it wins a tie.
         self.counterexample = candidates.min_by_key(Rank::of);
     }
 
     /// Looks for a small counterexample to the same obligation that the same guess excludes.
-    fn shrink(&mut self, failure: &Failure) -> Option<PartialModel> {
-        let mut query = failure.obligation.clone();
+    fn shrink(&mut self, failure: &Failure, mut query: Obligation) -> Option<PartialModel> {
         if let Some(number) = failure.guess {
             let reordered = self.reordered_state_for(number, &failure.obligation);
             let matches_guess =
@@ -146,8 +163,40 @@ impl Induction<'_, '_> {
 
         // Queries assume `outline.parts`, so go back to the invariant at the time of the failure.
         let current = std::mem::replace(&mut self.outline.parts, failure.assumed.clone());
-        let smaller = self.small_counterexample(query, SmallNumbers::SingleDigit);
+        let work_left = self.prover.limits.work.saturating_sub(self.prover.work_spent);
+        self.prover.limits.work = self.prover.work_spent + 2 * MAX_WORK;
+        let smaller = self.minimal_counterexample(query);
+        self.prover.limits.work = self.prover.work_spent + work_left;
         self.outline.parts = current;
         smaller
+    }
+
+    /// Looks for a counterexample with as few values as possible, and then empties one table after the other.
+    fn minimal_counterexample(&mut self, mut query: Obligation) -> Option<PartialModel> {
+        let mut sizes = [true, false].into_iter().flat_map(|has_digits| {
+            (1..=FEW_VALUES).map(move |count| SmallValues { count, has_digits })
+        });
+        let (values, mut model) = sizes
+            .find_map(|values| Some((values, self.small_counterexample(query.clone(), values)?)))?;
+
+        let tables = self.visible_tables(query.aspects, query.reordered.as_ref());
+        for (&table, &copy) in tables.iter().rev() {
+            let is_empty = NumericFacts::in_model(&query.encoding.rules, &tables, &model)
+                .rows_of(table)
+                .is_empty();
+            if is_empty || query.encoding.is_static(table.1) {
+                continue;
+            }
+            let mut smaller = query.clone();
+            smaller.encoding.forbid(
+                AxiomSource::Goal,
+                vec![query.encoding.has(Some(&copy), &query.encoding.row(copy))],
+            );
+            if let Some(smaller_model) = self.small_counterexample(smaller.clone(), values) {
+                query = smaller;
+                model = smaller_model;
+            }
+        }
+        Some(model)
     }
 }

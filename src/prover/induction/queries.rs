@@ -5,16 +5,24 @@
 //! predicate that stands for a relation in one state of a query. A *reordered* state results from
 //! applying updates to one node in another order than a run does.
 
-use super::encoding::{EncodedFacts, StepEncoding, equal, insert_copy, simplified};
-use super::system::{SymbolicSystem, Version};
+use super::Vocabulary;
+use super::system::StateCopies;
+use std::collections::BTreeSet;
+
+use super::cubes::{CubeTerms, is_prophetic};
+use super::encoding::{EncodedFacts, StepEncoding, equal, simplified};
+use super::system::Version;
 use super::{AfterUpdate, Induction, Obligation, ProofPart, ShownFacts, cubes};
 use crate::axioms::SymbolicRun;
 use crate::claims::{predicates_in_assumptions, with_background_axioms};
-use crate::counterexample::STORES;
 use crate::smt::terms::{Axiom, AxiomSource, SmtTerm, TermHead};
 use crate::translate::rules::{AggregateKind, ClauseLiteral, PredicateKind, PredicateStructure};
+use dedalus::plant_bug;
 use dedalus::program::cube::{Aspect, Cube, RelationAspect};
 use std::collections::BTreeMap;
+
+/// The cost of applying an invariant with a negated atom.
+const IMPLICATION_COST: u8 = 12;
 
 /// A body that has no match, with the name and the source of the axiom that says so.
 struct Constraint {
@@ -29,6 +37,7 @@ impl Induction<'_, '_> {
         let mut obligations = Vec::new();
         match part {
             ProofPart::Required(number) => obligations.push(self.required[number].clone()),
+            ProofPart::Reached(number) if self.outline.restated.contains_key(&number) => {}
             ProofPart::Reached(number) => {
                 obligations.extend(self.initiation(number));
                 obligations.extend(self.consecution(number));
@@ -59,33 +68,22 @@ impl Induction<'_, '_> {
 
     /// Returns the obligation that no step leads to a match of the cube with this number.
     fn consecution(&self, number: usize) -> Option<Obligation> {
-        let SymbolicSystem { batch, step, .. } = &*self.system;
-        // These sets only serve to show a counterexample. What has merely arrived or was already
-        // stored is not listed again as derived.
-        let mut derived = step.facts.clone();
-        derived.retain(|&predicate, &mut copy| {
-            let has_arrived = batch.get(&predicate) == Some(&copy);
-            let was_stored =
-                || self.system.copy_of((Aspect::Kept, predicate), Version::Before) == Some(copy);
-            !has_arrived && !was_stored()
-        });
-        let mut violation = EncodedFacts::new();
-        for &((aspect, predicate), _) in &self.outline.cubes[&number].present {
-            insert_copy(
-                &mut violation,
-                predicate,
-                self.system.copy_of((aspect, predicate), Version::After),
-            );
+        let mut query = self.step_query("no step leads to");
+        query.is_prophetic = is_prophetic(&self.outline.cubes[&number]);
+        plant_bug!(
+            self.prover.limits.skipped_obligation,
+            "ordinary first",
+            query.is_prophetic = true
+        );
+        if query.is_prophetic {
+            query.second = Some(self.system.later.clone());
         }
-        let shown = vec![
-            ShownFacts::new("trigger", batch.clone()),
-            ShownFacts::new("it derives", derived),
-            ShownFacts::new(STORES, step.carried.clone()),
-            ShownFacts::new("it sends", step.sent.clone()),
-            ShownFacts::new("the result", violation),
-        ];
+        self.with_match(query, number, Version::After, None)
+    }
 
-        self.with_match(self.new_query("no step leads to", shown), number, Version::After, None)
+    /// Returns a query whose counterexample is shown as a step between two states.
+    pub fn step_query(&self, title: &str) -> Obligation {
+        Obligation { is_about_step: true, ..self.new_query(title, Vec::new()) }
     }
 
     /// Returns a query that so far has only the transition system.
@@ -94,6 +92,10 @@ impl Induction<'_, '_> {
             title: title.to_string(),
             encoding: self.system.encoding.clone(),
             reordered: None,
+            second: None,
+            is_prophetic: false,
+            compares_counts: false,
+            is_about_step: false,
             aspects: self.aspects,
             shown,
         }
@@ -127,37 +129,38 @@ impl Induction<'_, '_> {
         reordered: Option<&EncodedFacts>,
     ) -> Vec<ClauseLiteral> {
         let cube = &self.outline.cubes[&number];
-        let terms = cubes::terms(cube, &encoding.program, &format!("G{number}"))
-            .expect("internal error: a cube that does not fit");
+        let terms = self.terms_of(number);
+        let copy_of = |table| match (table, reordered) {
+            ((Aspect::Kept, predicate), Some(state)) => state.get(&predicate).copied(),
+            _ => self.system.copy_of(table, version),
+        };
+        // The name must not depend on the other cubes, since a certificate lists only those that the
+        // proof needs.
+        let name = format!("cube-{number}-{}-{}", version as u8, reordered.is_some());
+        // Leaving out the tables that the query assumes to be empty spares the solver many cases.
+        let copies = StateCopies::from_iter(
+            cubes::tables(cube)
+                .map(|table| (table, copy_of(table).filter(|&copy| !encoding.is_empty(copy)))),
+        );
+        let mut body = terms.encode(encoding, &name, &|table| copies[&table]);
 
-        let mut body = terms.comparisons;
-        for (index, ((table, operands), row)) in cube.atoms().zip(terms.rows).enumerate() {
-            let copy = match (table, reordered) {
-                ((Aspect::Kept, predicate), Some(state)) => {
-                    body.push(equal(&row[0], &self.system.actor));
-                    state.get(predicate).copied()
-                }
-                _ => self.system.copy_of(*table, version),
-            };
-            let mut atom = encoding.has(copy.as_ref(), &row);
-
-            // A literal cannot have wildcards, so `notin r(X, _)` negates a projection of `r`.
-            let bound_columns: Vec<SmtTerm> = std::iter::zip(operands, row)
-                .filter(|(operand, _)| cubes::is_bound(cube, **operand))
-                .map(|(_, term)| term)
-                .collect();
-            if bound_columns.len() < operands.len() && copy.is_some() {
-                // The name must not depend on the other cubes, since a certificate lists only those
-                // that the proof needs.
-                let version = version as u8;
-                let name = format!("cube-{number}-{index}-{version}-{}", reordered.is_some());
-                atom = encoding.project(&name, atom, &bound_columns);
-            }
-
-            let is_positive = index < cube.present.len();
-            body.push(if is_positive { atom } else { !atom });
+        if reordered.is_some()
+            && let Some((table, row)) =
+                cube.atoms().find(|((aspect, _), _)| *aspect == Aspect::Kept)
+            && let Some(row) = terms.row(*table, row)
+        {
+            body.push(equal(&row[0], &self.system.actor));
         }
         body
+    }
+
+    fn terms_of(&self, number: usize) -> CubeTerms<'_> {
+        CubeTerms::new(
+            &self.outline.cubes[&number],
+            &self.system.encoding.program,
+            &format!("G{number}"),
+        )
+        .expect("internal error: a cube that does not fit")
     }
 
     /// Returns the reordered state of a query, if the cube with this number applies to it.
@@ -198,6 +201,19 @@ impl Induction<'_, '_> {
             .collect()
     }
 
+    /// Like [`Self::visible_tables`], for any version of the reachable state.
+    pub fn tables_in(&self, version: Version) -> BTreeMap<RelationAspect, usize> {
+        let tables = self.visible_tables(self.aspects, None).into_keys();
+        tables.filter_map(|table| Some((table, self.system.copy_of(table, version)?))).collect()
+    }
+
+    /// Like [`Self::visible_tables`], for the second state of an obligation.
+    pub fn second_tables(&self, obligation: &Obligation) -> BTreeMap<RelationAspect, usize> {
+        let Some(second) = &obligation.second else { return BTreeMap::new() };
+        let tables = self.visible_tables(obligation.aspects, None).into_keys();
+        tables.filter_map(|table| Some((table, (*second.get(&table)?)?))).collect()
+    }
+
     fn visible_copy(
         &self,
         table: RelationAspect,
@@ -213,11 +229,24 @@ impl Induction<'_, '_> {
             return if aspect == Aspect::Kept { state.get(&predicate).copied() } else { None };
         }
 
+        let declaration = &system.encoding.program.predicates[predicate];
         let is_wanted = aspects.contains(&aspect);
+        let is_in_lemma = !aspects.is_empty()
+            && self.prover.rules.hints.iter().flat_map(cubes::tables).any(|read| read == table);
         let is_visible = match aspect {
             Aspect::Plain => system.encoding.is_history(predicate),
             Aspect::Latest => is_wanted && system.shows_latest(predicate),
+            Aspect::Kept if self.vocabulary == Vocabulary::History => {
+                is_wanted
+                    && system
+                        .encoding
+                        .program
+                        .has_state(system.encoding.program.head_predicate(predicate))
+            }
             Aspect::Kept => is_wanted && system.guessable.contains(&predicate),
+            Aspect::Ever if declaration.kind == PredicateKind::Input => is_wanted,
+            Aspect::Ever => is_in_lemma || (is_wanted && self.ghosts.contains(&predicate)),
+            Aspect::Sent => is_wanted || is_in_lemma,
             _ => is_wanted,
         };
         if is_visible { system.copy_of(table, Version::Before) } else { None }
@@ -230,7 +259,7 @@ impl Induction<'_, '_> {
         if rules.predicates[predicate].kind == PredicateKind::Arbitrary {
             return false;
         }
-        if rules.predicates[predicate].relation.is_some() {
+        if rules.predicates[predicate].relation.is_some() || Some(predicate) == rules.restarted {
             return true;
         }
 
@@ -238,14 +267,15 @@ impl Induction<'_, '_> {
         let is_generated_relation = predicate < self.prover.task.program.relations.len();
         let collects_it = PredicateKind::Aggregate(AggregateKind::Collection, predicate);
         let has_set_elements = rules.predicates.iter().any(|set| set.kind == collects_it);
-        is_stored && (is_generated_relation || has_set_elements)
+        let is_sent = matches!(aspect, Aspect::Flying | Aspect::Sent);
+        is_sent || (is_stored && (is_generated_relation || has_set_elements))
     }
 
     /// Returns axioms that have no model if an obligation follows from the invariant.
     pub(super) fn axioms(&self, obligation: &Obligation) -> Vec<Axiom> {
         let mut encoding = obligation.encoding.clone();
         let mut constraints = Vec::new();
-        for (index, (source, body)) in encoding.forbidden.drain(..).enumerate() {
+        for (index, (source, body)) in encoding.forbidden.iter().cloned().enumerate() {
             constraints.push(Constraint { name: format!("constraint.{index}"), source, body });
         }
         // Initiation must not assume that some state satisfies the invariant, or a contradictory
@@ -260,16 +290,35 @@ impl Induction<'_, '_> {
         let has_match = run.untimed_body(&encoding.given).into_existential();
         let mut axioms =
             vec![Axiom::fact("counterexample", has_match).because(AxiomSource::Goal, "")];
+        let copies_in = |body: &[ClauseLiteral]| {
+            let mut cone = structure.cone(body.iter().filter_map(ClauseLiteral::predicate));
+            cone.split_off(&encoding.program.predicates.len())
+        };
+        let of_goal = copies_in(&encoding.given);
         for Constraint { name, source, body } in &constraints {
             if let Some(axiom) =
                 run.untimed_body(body).implying(name.clone(), SmtTerm::truth(false))
             {
-                axioms.push(axiom.because(*source, ""));
+                axioms.push(Axiom {
+                    cost: cost_of(*source, body, || !copies_in(body).is_disjoint(&of_goal)),
+                    ..axiom.because(*source, "")
+                });
             }
         }
 
-        let relevant = self.relevant_predicates(&encoding, &constraints, obligation.aspects);
-        let mut axioms = with_background_axioms(axioms, &[run], &structure.cone(relevant));
+        let bodies = constraints.iter().map(|constraint| &constraint.body[..]);
+        let exact = self.exact_predicates(&encoding, obligation);
+        let read =
+            bodies.clone().flatten().chain(&encoding.given).filter_map(ClauseLiteral::predicate);
+
+        let mut axioms =
+            with_background_axioms(axioms, &[run], &structure.cone(read.chain(exact.clone())));
+
+        let needed = encoding.negatively_read_with(bodies, exact);
+        drop_unread_rules(&mut axioms, &encoding, &needed);
+        if !self.is_checking_certificate() {
+            drop_laws_of_sets(&mut axioms, obligation);
+        }
         tune_instantiation(&mut axioms);
         axioms
     }
@@ -280,6 +329,11 @@ impl Induction<'_, '_> {
         for (index, &part) in self.outline.parts.iter().enumerate() {
             let (prefix, number, reordered) = match part {
                 ProofPart::Required(_) => continue,
+                ProofPart::Reached(number)
+                    if !query.is_prophetic && is_prophetic(&self.outline.cubes[&number]) =>
+                {
+                    continue;
+                }
                 ProofPart::Reached(number) => ("invariant", number, None),
                 ProofPart::Reordered(number) => {
                     let Some(state) = self.reordered_state_for(number, query) else { continue };
@@ -292,60 +346,122 @@ impl Induction<'_, '_> {
                 let name = format!("{prefix}.{number}");
                 constraints.push(Constraint { name, source: AxiomSource::Invariant(index), body });
             }
+
+            if let Some(second) = &query.second
+                && part.is_reached()
+                && cubes::tables(&self.outline.cubes[&number])
+                    .all(|table| second.contains_key(&table))
+            {
+                let name = format!("second-invariant.{number}");
+                let body = self.terms_of(number).encode(encoding, &name, &|table| second[&table]);
+                let source = AxiomSource::Invariant(index);
+                constraints.extend(simplified(body).map(|body| Constraint { name, source, body }));
+            }
         }
         constraints
     }
 
-    /// Returns the predicates that a query reads, or that its counterexample should show.
-    fn relevant_predicates(
-        &self,
-        encoding: &StepEncoding,
-        constraints: &[Constraint],
-        aspects: &[Aspect],
-    ) -> Vec<usize> {
+    /// Returns the predicates of which a model must have all facts, because a counterexample shows them or
+    /// an assumption reads them.
+    fn exact_predicates(&self, encoding: &StepEncoding, obligation: &Obligation) -> Vec<usize> {
         // The original query may have read further predicates, through cubes that the certificate
         // leaves out.
         if self.is_checking_certificate() {
             return (0..encoding.rules.predicates.len()).collect();
         }
 
-        let forbidden = constraints.iter().flat_map(|constraint| &constraint.body);
-        let atoms = forbidden.chain(&encoding.given).filter_map(ClauseLiteral::atom);
-        let mut predicates: Vec<usize> = atoms.map(|atom| atom.predicate).collect();
-        predicates.extend(self.visible_tables(aspects, None).into_values());
+        let mut predicates =
+            Vec::from_iter(self.visible_tables(obligation.aspects, None).into_values());
+        predicates.extend(obligation.shown.iter().flat_map(|shown| shown.copies.values()));
+        predicates.extend(obligation.reordered.iter().flat_map(|state| state.values()));
+        predicates.extend(self.second_tables(obligation).into_values());
         predicates.extend(&encoding.also_reported);
         predicates.extend(predicates_in_assumptions(&encoding.rules));
         predicates
     }
 }
 
+/// Leaves out that bodies imply their heads, except for the predicates in `needed`. If nothing reads a
+/// predicate negatively, then further facts of it cannot lead to a contradiction.
+fn drop_unread_rules(axioms: &mut Vec<Axiom>, encoding: &StepEncoding, needed: &BTreeSet<usize>) {
+    let names = BTreeSet::from_iter(
+        needed.iter().map(|&predicate| encoding.rules.predicates[predicate].name.as_str()),
+    );
+    axioms.retain(|axiom| {
+        let rule = axiom.name.strip_prefix("rule.").and_then(|rest| rest.rsplit_once('.'));
+        rule.is_none_or(|(head, _)| names.contains(head))
+    });
+}
+
+/// Leaves out the laws about the sizes of sets that would probably just add members forever.
+fn drop_laws_of_sets(axioms: &mut Vec<Axiom>, obligation: &Obligation) {
+    let is_among = |axiom: &Axiom, prefixes: &[&str]| {
+        prefixes.iter().any(|prefix| axiom.name.starts_with(prefix))
+    };
+    let reads_size = |axiom: &Axiom| {
+        is_among(axiom, &["groups-have-values", "facts-have-causes"])
+            && applies(&axiom.conclusion, "size/")
+    };
+
+    let mut dropped = Vec::new();
+    if !obligation.compares_counts {
+        dropped.push("all-sets-matter");
+    }
+    // A lemma with a prophecy needs just that quorums intersect.
+    if obligation.is_prophetic || !axioms.iter().any(reads_size) {
+        dropped.extend([
+            "subsets-are",
+            "proper-subsets",
+            "sizes-have",
+            "two-elements",
+            "three-sets",
+        ]);
+    }
+    axioms.retain(|axiom| !is_among(axiom, &dropped));
+}
+
 /// Adapts the heuristics for quantifier instantiation, which are made for whole runs, to queries
 /// about a few steps. This cannot make a proof wrong.
-fn tune_instantiation(axioms: &mut Vec<Axiom>) {
-    for axiom in axioms.iter_mut() {
+fn tune_instantiation(axioms: &mut [Axiom]) {
+    for axiom in axioms {
         // The conclusion of a lazy axiom is first taken to be true without telling the solver. A
         // rule with a negated atom, which always has a cost, could then derive a false fact, and so
         // hide a contradiction.
+
         if axiom.cost > 0 {
             axiom.is_lazy = false;
         }
         // Ask for the causes of each aggregate's result. Counts and sums are explained only if
         // something reads them, because comparing their sets is expensive.
-        if axiom.name.starts_with("groups-have-values") && !has_count_or_sum(&axiom.conclusion) {
+        if axiom.name.starts_with("groups-have-values")
+            && !["size/", "sum/"].iter().any(|function| applies(&axiom.conclusion, function))
+        {
             axiom.conclusion = axiom.conclusion.clone().asked(0);
         }
     }
-    axioms.retain(|axiom| !axiom.name.starts_with("all-sets-matter"));
 }
 
-fn has_count_or_sum(formula: &SmtTerm) -> bool {
+/// Whether a formula applies a function whose name has this prefix.
+fn applies(formula: &SmtTerm, prefix: &str) -> bool {
     let mut has_any = false;
     formula.visit(&mut |term| {
         if let TermHead::Function(function) = term.head()
-            && (function.name.starts_with("size/") || function.name.starts_with("sum/"))
+            && function.name.starts_with(prefix)
         {
             has_any = true;
         }
     });
     has_any
+}
+
+/// Returns the cost of applying a constraint. An invariant with a negated atom makes the solver add
+/// facts, to which further invariants apply, so it waits until the others have had their turn.
+/// It waits longest if it reads none of the state that the goal does.
+fn cost_of(source: AxiomSource, body: &[ClauseLiteral], is_near_goal: impl Fn() -> bool) -> u8 {
+    let adds_facts = body.iter().any(|literal| matches!(literal, ClauseLiteral::Negative(_)));
+    match source {
+        AxiomSource::Invariant(_) if adds_facts && !is_near_goal() => 5 * IMPLICATION_COST,
+        AxiomSource::Invariant(_) if adds_facts => IMPLICATION_COST,
+        _ => 0,
+    }
 }

@@ -4,6 +4,8 @@
 //! A *cube* is a conjunction of literals that no reachable state should match. A *part* of the
 //! proof is either this statement about one cube, or an obligation that the caller requires.
 
+use super::Vocabulary;
+use super::cubes;
 use super::cubes::{Column, CubeMatcher, NumericFacts};
 use super::encoding::EncodedFacts;
 use super::failure::Failure;
@@ -12,10 +14,13 @@ use super::system::Version;
 use super::{Induction, Obligation, PartProof, ProofPart};
 use crate::instances::samples::SampleSet;
 use crate::smt::instantiation::{PartialModel, PortfolioEntry, QueryLimits, QueryResult};
-use crate::smt::terms::{AxiomSource, SmtTerm};
+use crate::smt::terms::{Axiom, AxiomSource, SmtTerm};
+use crate::translate::rules::PredicateKind;
 use crate::translate::rules::{ClausalProgram, ClauseLiteral, STAMP};
+
 use dedalus::program::cube::{Aspect, Cube, RelationAspect};
 use std::collections::{BTreeMap, BTreeSet};
+use std::rc::Rc;
 
 /// A part is given up after this many counterexamples.
 const MAX_COUNTEREXAMPLES: usize = 40;
@@ -26,23 +31,26 @@ const QUICK_WORK: u64 = 200_000;
 /// The maximum work for a query about one step.
 pub const MAX_WORK: u64 = 3_000_000;
 
+/// The same for a goal or a lemma of the user, which nothing else can replace.
+const MAX_WORK_FOR_GOAL: u64 = 5 * MAX_WORK;
+
 /// The number of values of each class in a small counterexample, apart from constants.
-const FEW_VALUES: usize = 3;
+pub(super) const FEW_VALUES: usize = 3;
 
 /// An obligation that the solver did not refute.
-struct OpenObligation {
-    obligation: Obligation,
+pub(super) struct OpenObligation {
+    pub obligation: Obligation,
     /// The counterexample, unless the solver ran out of work.
-    model: Option<PartialModel>,
+    pub model: Option<PartialModel>,
 }
 
-/// Which numbers a small counterexample may have.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum SmallNumbers {
-    /// Only a few different ones, as for all other values.
-    Few,
-    /// Those from 0 to 9, which are easy to read.
-    SingleDigit,
+/// The values that a small counterexample may have.
+#[derive(Clone, Copy)]
+pub(super) struct SmallValues {
+    /// The number of values of each class, apart from constants.
+    pub count: usize,
+    /// Whether numbers may instead be all those from 0 to 9, which are easy to read.
+    pub has_digits: bool,
 }
 
 impl Induction<'_, '_> {
@@ -53,13 +61,22 @@ impl Induction<'_, '_> {
         let mut attempted = BTreeSet::new();
         let mut failure_counts = BTreeMap::<ProofPart, usize>::new();
         let mut failures = Vec::new();
+        if self.work_for_guesses > 0 {
+            self.resume_suspended();
+        }
 
         while !self.dropped.contains(&root) && !self.prover.is_out_of_budget() {
             let Some(part) = self.first_unproved(root) else { return true };
             attempted.insert(part);
             let Err(open) = self.prove_part(part) else { continue };
+            if self.add_routine_invariants() {
+                continue;
+            }
             let failure_count = failure_counts.entry(part).or_default();
             *failure_count += 1;
+            if *failure_count == 1 && part != root && self.try_without(part) {
+                continue;
+            }
 
             let assumed = self.outline.parts.clone();
             let guess = if self.deserves_guess(part, *failure_count, work_limit) {
@@ -83,7 +100,9 @@ impl Induction<'_, '_> {
             }
         }
 
-        self.report_best_failure(failures, &attempted);
+        if self.explains {
+            self.report_best_failure(failures, &attempted);
+        }
         false
     }
 
@@ -93,7 +112,47 @@ impl Induction<'_, '_> {
     }
 
     /// Proves a part from the current invariant, or returns its first obligation that stays open.
-    fn prove_part(&mut self, part: ProofPart) -> Result<(), Box<OpenObligation>> {
+    pub(super) fn prove_part(&mut self, part: ProofPart) -> Result<(), Box<OpenObligation>> {
+        let max_work = if self.is_guess(part) { MAX_WORK } else { MAX_WORK_FOR_GOAL };
+        self.prove_part_by(part, |induction, obligation| induction.decide(obligation, max_work))
+    }
+
+    fn is_guess(&self, part: ProofPart) -> bool {
+        self.cube_of(part).is_some_and(|cube| !self.prover.stated_cubes().contains(cube))
+    }
+
+    /// The solver uses whichever guesses come first, and each may need many more. So before we support a
+    /// guess, we try to repeat the proofs that use it without it. Returns whether that has worked.
+    fn try_without(&mut self, part: ProofPart) -> bool {
+        if self.work_for_guesses == 0 || !self.is_guess(part) {
+            return false;
+        }
+        let users = self.proofs.iter().filter(|(_, proof)| proof.needs.contains(&part));
+        let users = Vec::from_iter(users.map(|(&user, _)| user));
+        // A cube about reordered states always needs its base case.
+        let reordered = part.cube_number().map(ProofPart::Reordered);
+        if part.is_reached() && reordered.is_some_and(|twin| self.outline.parts.contains(&twin)) {
+            return false;
+        }
+
+        self.outline.parts.remove(&part);
+        let is_needed = users.into_iter().any(|user| {
+            self.prove_part_by(user, |induction, obligation| {
+                induction.solve(obligation, MAX_WORK / 5)
+            })
+            .is_err()
+        });
+        if is_needed {
+            self.outline.parts.insert(part);
+        }
+        !is_needed
+    }
+
+    fn prove_part_by(
+        &mut self,
+        part: ProofPart,
+        solve: impl Fn(&mut Self, &Obligation) -> QueryResult,
+    ) -> Result<(), Box<OpenObligation>> {
         let assumed: Vec<ProofPart> = self.outline.parts.iter().copied().collect();
         let mut proof = PartProof::default();
         if let ProofPart::Reordered(number) = part {
@@ -102,7 +161,7 @@ impl Induction<'_, '_> {
         }
 
         for obligation in self.obligations(part) {
-            let mut refutation = match self.decide(&obligation) {
+            let mut refutation = match solve(self, &obligation) {
                 QueryResult::Unsatisfiable(refutation) => refutation,
                 QueryResult::Saturated(model) => {
                     return Err(Box::new(OpenObligation { obligation, model: Some(model) }));
@@ -119,7 +178,7 @@ impl Induction<'_, '_> {
                     proof.needs.insert(assumed[index]);
                 }
             }
-            proof.queries.push((obligation.title, refutation));
+            proof.queries.push((obligation.title, Rc::new(refutation)));
         }
         self.proofs.insert(part, proof);
         Ok(())
@@ -128,11 +187,61 @@ impl Induction<'_, '_> {
     /// Gives up a part, and withdraws the proofs that assumed it.
     fn drop_part(&mut self, part: ProofPart) {
         self.dropped.insert(part);
-        self.outline.parts.remove(&part);
+        let was_assumed = self.outline.parts.remove(&part);
+        if was_assumed && self.work_for_guesses == 0 {
+            self.suspended.insert(part);
+        }
+        if was_assumed && part.is_reached() {
+            tracing::trace!(cube = self.show_part(part), "dropped");
+        }
         self.proofs.retain(|_, proof| !proof.needs.contains(&part));
         if let ProofPart::Reached(number) = part {
             self.drop_part(ProofPart::Reordered(number));
         }
+    }
+
+    /// Assumes those parts again that have failed only without guesses.
+    pub(super) fn resume_suspended(&mut self) {
+        for part in std::mem::take(&mut self.suspended) {
+            self.dropped.remove(&part);
+            self.outline.parts.insert(part);
+        }
+    }
+
+    /// Adds the routine invariants if they are wanted, and returns whether any of them is new.
+    pub(super) fn add_routine_invariants(&mut self) -> bool {
+        if !std::mem::take(&mut self.wants_routine) {
+            return false;
+        }
+        let count = self.outline.parts.len();
+        let mut cubes = self.prover.routine_invariants().to_vec();
+        let has_prophecy = self.outline.cubes.values().any(cubes::is_prophetic);
+        if self.vocabulary == Vocabulary::History || has_prophecy {
+            cubes.extend(self.prover.history_invariants(&self.ghost_events(), has_prophecy));
+        }
+        for cube in &cubes {
+            tracing::trace!(
+                cube = cubes::show(cube, self.prover.task.program, &self.prover.rules),
+                "from a template"
+            );
+            if let Some(number) = self.assume(cube.clone())
+                && !self.after_updates.is_empty()
+                && self.outline.parts.contains(&ProofPart::Reached(number))
+                && self.is_new(cube, ProofPart::Reordered)
+            {
+                self.outline.parts.insert(ProofPart::Reordered(number));
+            }
+        }
+        self.outline.parts.len() > count
+    }
+
+    /// Returns the cube of a part, for the log.
+    fn show_part(&self, part: ProofPart) -> Option<String> {
+        Some(cubes::show(
+            self.cube_of(part)?,
+            self.prover.task.program,
+            &self.system.encoding.program,
+        ))
     }
 
     /// Whether to look for a further cube on behalf of a part that has failed this often.
@@ -174,6 +283,16 @@ impl Induction<'_, '_> {
             return Some(number);
         }
 
+        // The facts that matter may have drowned in a large counterexample.
+        let tiny = SmallValues { count: FEW_VALUES - 1, has_digits: false };
+        if is_near_root
+            && open.model.is_some()
+            && let Some(model) = self.small_counterexample(open.obligation.clone(), tiny)
+            && let Some(number) = self.guess_cube(&open.obligation, &model, max_cost)
+        {
+            return Some(number);
+        }
+
         if part.is_reached() && part != root {
             self.presume_reachable(open.obligation.clone());
         }
@@ -197,17 +316,24 @@ impl Induction<'_, '_> {
 
         let is_wanted = |cube: &Cube, state: &BadState<'_>| match state.reordered {
             None => self.is_new(cube, ProofPart::Reached),
-            Some(state) => self.is_new(cube, ProofPart::Reordered) && self.is_local(cube, state),
+            Some(state) => {
+                // A reordered state lacks all facts of other nodes, which a cube must not take for a flaw.
+                let is_at_actor =
+                    cube.present.iter().any(|((aspect, _), _)| *aspect == Aspect::Kept);
+                is_at_actor && self.is_new(cube, ProofPart::Reordered) && self.is_local(cube, state)
+            }
         };
         let mut generalizer = Generalizer::new(&self.system.encoding.program, samples, &is_wanted);
         let cheapest = generalizer.cheapest_cube(&bad_states, max_cost, self.prover.budget);
         self.prover.work_spent += generalizer.work();
         let (cube, excluded) = cheapest?;
 
-        let unused_number = self.outline.cubes.keys().last().map_or(0, |last| last + 1);
-        let number = self.number_of(&cube).unwrap_or(unused_number);
-        self.outline.cubes.insert(number, cube);
-        self.outline.parts.insert(ProofPart::Reached(number));
+        let number = self.assume(cube)?;
+        tracing::trace!(
+            cube = self.show_part(ProofPart::Reached(number)),
+            work = self.prover.work_spent,
+            "guessed"
+        );
         if excluded.reordered.is_some() {
             self.outline.parts.insert(ProofPart::Reordered(number));
         }
@@ -228,21 +354,45 @@ impl Induction<'_, '_> {
         obligation: &'o Obligation,
         model: &PartialModel,
     ) -> Vec<BadState<'o>> {
-        let negated = obligation.encoding.negatively_read();
-        let read_state = |reordered: Option<&'o EncodedFacts>| {
-            let copies = self.visible_tables(obligation.aspects, reordered);
+        // The quorums of a lemma about runs make nearly every absence matter, so none is preferred.
+        let negated = if obligation.is_prophetic {
+            BTreeSet::new()
+        } else {
+            obligation.encoding.negatively_read()
+        };
+        let compares_stamps = self.vocabulary == Vocabulary::Free || self.prover.rules.has_fifo();
+        let read_state = |copies: BTreeMap<RelationAspect, usize>,
+                          reordered: Option<&'o EncodedFacts>| {
             let absence_matters = copies
                 .iter()
-                .filter(|((aspect, _), copy)| negated.contains(copy) || *aspect == Aspect::Happened)
+                .filter(|((aspect, predicate), copy)| {
+                    negated.contains(copy)
+                        || (*aspect == Aspect::Ever
+                            && self.system.encoding.program.predicates[*predicate].kind
+                                == PredicateKind::Input)
+                })
                 .map(|(table, _)| *table)
                 .collect();
-            let facts = NumericFacts::in_model(&obligation.encoding.rules, &copies, model);
-            BadState { facts, absence_matters, reordered }
+            let facts = NumericFacts::in_model(&obligation.encoding.rules, &copies, model)
+                .with_merged_constants();
+            BadState {
+                facts,
+                absence_matters,
+                reordered,
+                vocabulary: self.vocabulary,
+                compares_stamps,
+            }
         };
 
-        let mut states = vec![read_state(None)];
+        let mut states = vec![read_state(self.visible_tables(obligation.aspects, None), None)];
+        if obligation.second.is_some() {
+            states.push(read_state(self.second_tables(obligation), None));
+        }
         if let Some(reordered) = &obligation.reordered {
-            states.push(read_state(Some(reordered)));
+            states.push(read_state(
+                self.visible_tables(obligation.aspects, Some(reordered)),
+                Some(reordered),
+            ));
         }
         states
     }
@@ -252,21 +402,18 @@ impl Induction<'_, '_> {
     fn presume_reachable(&mut self, mut obligation: Obligation) {
         let version =
             if obligation.is_about_first_state() { Version::Start } else { Version::After };
-        let copies: BTreeMap<RelationAspect, usize> = self
-            .visible_tables(self.aspects, None)
-            .into_keys()
-            .filter_map(|table| Some((table, self.system.copy_of(table, version)?)))
-            .collect();
+        let copies = self.tables_in(version);
 
         obligation.encoding.also_reported.extend(copies.values());
-        if let QueryResult::Saturated(model) = self.decide(&obligation) {
-            let state = NumericFacts::in_model(&obligation.encoding.rules, &copies, &model);
+        if let QueryResult::Saturated(model) = self.decide(&obligation, MAX_WORK) {
+            let state = NumericFacts::in_model(&obligation.encoding.rules, &copies, &model)
+                .with_merged_constants();
             self.presumed_reachable.push(state);
         }
     }
 
     /// Refutes an obligation or finds a counterexample, unless the work runs out.
-    fn decide(&mut self, obligation: &Obligation) -> QueryResult {
+    fn decide(&mut self, obligation: &Obligation, max_work: u64) -> QueryResult {
         let quick_answer = self.solve(obligation, QUICK_WORK);
         if !matches!(quick_answer, QueryResult::Exhausted(_)) {
             return quick_answer;
@@ -274,49 +421,97 @@ impl Induction<'_, '_> {
 
         // The solver may be unfolding causes forever, so try a small model before it gets more
         // work.
-        if let Some(model) = self.small_counterexample(obligation.clone(), SmallNumbers::Few) {
-            return QueryResult::Saturated(model);
+        for count in [FEW_VALUES, FEW_VALUES - 1] {
+            match self.solve_small(obligation.clone(), SmallValues { count, has_digits: false }) {
+                QueryResult::Saturated(model) => return QueryResult::Saturated(model),
+                QueryResult::Unsatisfiable(_) => break,
+                QueryResult::Exhausted(_) => {}
+            }
         }
 
         // A query that reorders updates encodes several steps instead of one.
         let steps = if obligation.reordered.is_some() { 4 } else { 1 };
-        self.solve(obligation, steps * MAX_WORK)
+        self.solve(obligation, max_work.max(steps * MAX_WORK))
     }
 
     /// Looks for a counterexample whose states have only a few values of each class. Without this
     /// restriction, the solver invents a new value wherever it can.
     pub(super) fn small_counterexample(
         &mut self,
-        mut obligation: Obligation,
-        numbers: SmallNumbers,
+        obligation: Obligation,
+        values: SmallValues,
     ) -> Option<PartialModel> {
-        let reachable = self.visible_tables(self.aspects, None);
+        if let QueryResult::Saturated(model) = self.solve_small(obligation, values) {
+            Some(model)
+        } else {
+            None
+        }
+    }
+
+    fn solve_small(&mut self, mut obligation: Obligation, values: SmallValues) -> QueryResult {
+        let mut reachable = self.visible_tables(self.aspects, None);
+        let stored = self
+            .system
+            .kept(Version::Before)
+            .into_iter()
+            .filter(|&(predicate, _)| self.prover.rules.predicates[predicate].is_part);
+        reachable.extend(stored.map(|(predicate, copy)| ((Aspect::Kept, predicate), copy)));
         let reordered = self.visible_tables(self.aspects, obligation.reordered.as_ref());
+        let second = self.second_tables(&obligation);
         let encoding = &mut obligation.encoding;
         let rules = encoding.program.clone();
 
-        for ((aspect, predicate), copy) in reachable.into_iter().chain(reordered) {
+        for ((aspect, predicate), copy) in reachable.into_iter().chain(reordered).chain(second) {
             let is_view = aspect == Aspect::Kept && !rules.has_state(predicate);
             if is_view {
                 continue;
             }
             let row = encoding.row(copy);
             let columns = row.iter().zip(rules.columns((aspect, predicate)));
-            let bounds = columns.map(|(value, column)| is_small(&rules, value, column, numbers));
+            let bounds = columns.map(|(value, column)| is_small(&rules, value, column, values));
             let is_large = !ClauseLiteral::Test(SmtTerm::all(bounds));
             encoding.forbid(AxiomSource::Goal, vec![encoding.has(Some(&copy), &row), is_large]);
         }
 
-        match self.solve(&obligation, MAX_WORK / 6) {
-            QueryResult::Saturated(model) => Some(model),
-            QueryResult::Unsatisfiable(_) | QueryResult::Exhausted(_) => None,
-        }
+        self.solve(&obligation, MAX_WORK / 6)
     }
 
     fn solve(&mut self, obligation: &Obligation, max_work: u64) -> QueryResult {
         let effort = QueryLimits { max_cost: None, work: self.prover.limits.query.min(max_work) };
-        self.prover.refute(vec![PortfolioEntry::only(self.axioms(obligation))], effort)
+        let work_before = self.prover.work_spent;
+        let axioms = self.axioms(obligation);
+        let portfolio = if max_work < MAX_WORK {
+            vec![PortfolioEntry::only(axioms)]
+        } else {
+            two_strategies(axioms)
+        };
+        let result = self.prover.refute(portfolio, effort);
+        let answer = match result {
+            QueryResult::Unsatisfiable(_) => "holds",
+            QueryResult::Saturated(_) => "fails",
+            QueryResult::Exhausted(_) => "unknown",
+        };
+        tracing::trace!(
+            answer,
+            work = self.prover.work_spent - work_before,
+            obligation.title,
+            "asked"
+        );
+        result
     }
+}
+
+/// Returns the portfolio for a hard query. Its first entry does not look inside lattice values, which
+/// many proofs only merge.
+fn two_strategies(axioms: Vec<Axiom>) -> Vec<PortfolioEntry> {
+    let mut opaque = axioms.clone();
+    opaque.retain(|axiom| {
+        !axiom.name.starts_with("joins-add") && !axiom.name.starts_with("joins-lose")
+    });
+    vec![
+        PortfolioEntry::only(opaque),
+        PortfolioEntry { widens: true, ..PortfolioEntry::only(axioms) },
+    ]
 }
 
 /// Returns the formula that a value of a column may occur in a small counterexample.
@@ -324,17 +519,17 @@ fn is_small(
     rules: &ClausalProgram,
     value: &SmtTerm,
     (class, sort): Column,
-    numbers: SmallNumbers,
+    values: SmallValues,
 ) -> SmtTerm {
     let is_number = class == STAMP || rules.numbers.contains(&class);
-    if is_number && numbers == SmallNumbers::SingleDigit {
+    if is_number && values.has_digits {
         return SmtTerm::all([
             SmtTerm::integer(0).at_most(value.clone()),
             value.clone().at_most(SmtTerm::integer(9)),
         ]);
     }
 
-    let mut allowed: Vec<SmtTerm> = (0..FEW_VALUES)
+    let mut allowed: Vec<SmtTerm> = (0..values.count)
         .map(|index| SmtTerm::apply(format!("few!{class}!{index}"), Vec::new(), sort.clone()))
         .collect();
     let constants = rules.constants.iter().filter(|constant| constant.class == class);

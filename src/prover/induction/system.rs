@@ -8,9 +8,11 @@
 //! which nothing arrives, because snapshots and `may` rules read it.
 //!
 //! This file encodes what the nodes store. [`network`] adds messages, timers and inputs,
-//! [`snapshots`] adds what observers see, and [`assumptions`] rules out some steps.
+//! [`ghosts`] adds `ever`, [`snapshots`] adds what observers see,
+//! and [`assumptions`] rules out some steps.
 
 mod assumptions;
+mod ghosts;
 mod network;
 mod snapshots;
 
@@ -18,11 +20,11 @@ use super::cubes;
 use super::encoding::{
     EncodedFacts, EncodedStep, PredicateCopy, StepEncoding, anywhere, equal, insert_copy,
 };
-use crate::commutativity::{Views, basis};
-use crate::smt::terms::{SmtOperator, SmtTerm};
+use crate::commutativity::{Views, basis, is_role};
+use crate::smt::terms::{AxiomSource, SmtOperator, SmtTerm};
 use crate::translate::rules::{
     AggregateKind, ArrivalKind, ClausalProgram, ClauseAtom, ClauseLiteral, PredicateKind,
-    TimeDomain,
+    PredicateStructure, TimeDomain,
 };
 use crate::translate::sorts::overloaded;
 use dedalus::program::Program;
@@ -71,6 +73,9 @@ impl<T> IndexMut<Version> for Versions<T> {
     }
 }
 
+/// A state, as the copy of each of its tables.
+pub type StateCopies = BTreeMap<RelationAspect, PredicateCopy>;
+
 /// The transition system for a part of a program.
 pub struct SymbolicSystem {
     /// The clauses and constraints, from which each query starts.
@@ -94,11 +99,18 @@ pub struct SymbolicSystem {
     pub delivered: EncodedFacts,
     /// What the step derives.
     pub step: EncodedStep,
+    /// The next idle step of each node, before the step.
+    pub idle: EncodedStep,
+    /// The tables that never lose a fact, in some later state of the run. It is empty unless a table
+    /// with [`Aspect::Sometime`] is wanted.
+    pub later: StateCopies,
     /// The snapshot before the step: history, and the local predicates that observers or goals
     /// read.
     pub snapshot: EncodedFacts,
     /// The events, messages, timers and offered inputs of the run so far.
     pub past: EncodedFacts,
+    /// The literals that the step loses or duplicates a message, each with the term for its sender.
+    pub message_faults: Vec<(SmtTerm, ClauseLiteral)>,
 }
 
 impl SymbolicSystem {
@@ -107,14 +119,23 @@ impl SymbolicSystem {
     pub fn new(
         program: &Program,
         rules: &ClausalProgram,
-        wanted: &[RelationAspect],
+        tables: &[RelationAspect],
     ) -> Option<SymbolicSystem> {
         let encoding = StepEncoding::new(without_step_numbers(rules.clone()));
-        let wanted: BTreeSet<usize> = wanted.iter().map(|&(_, predicate)| predicate).collect();
-        let roots = wanted.iter().copied().chain(rules.restarts);
+        let wanted: BTreeSet<usize> = tables.iter().map(|&(_, predicate)| predicate).collect();
+        let roles = program
+            .premises
+            .roles
+            .iter()
+            .map(|role| role.index())
+            .filter(|&role| is_role(rules, role));
+        let roots = wanted.iter().copied().chain(rules.restarts).chain([rules.node]).chain(roles);
         let follows_arrivals = true;
         let cone = encoding.program.dependencies(roots, &BTreeSet::new(), follows_arrivals);
-        if !cone.iter().all(|&predicate| is_supported(&encoding, &cone, predicate)) {
+        if !wanted
+            .iter()
+            .all(|&predicate| can_describe(&encoding.program, &encoding.structure, predicate))
+        {
             return None;
         }
         let history: BTreeSet<usize> =
@@ -130,7 +151,10 @@ impl SymbolicSystem {
         system.add_idle_steps(&next_events, Version::After);
         system.add_idle_steps(&next_events, Version::Start);
 
-        system.add_snapshots(&wanted, &history);
+        let observed =
+            tables.iter().filter(|(aspect, _)| matches!(aspect, Aspect::Plain | Aspect::Latest));
+        system.add_snapshots(&observed.map(|&(_, predicate)| predicate).collect(), &history);
+        system.add_ghosts(tables);
         system.add_assumptions(program);
         Some(system)
     }
@@ -164,11 +188,35 @@ impl SymbolicSystem {
         }
     }
 
+    /// Assumes that no node has or receives facts of some predicates, and that none is in flight. If
+    /// they are input events, these have all happened.
+    pub fn assume_ended(&self, encoding: &mut StepEncoding, ended: &BTreeSet<usize>) {
+        let kept = self.state(Aspect::Kept, Version::Before);
+        let flying = self.state(Aspect::Flying, Version::Before);
+        for (predicate, copy) in kept.iter().chain(&flying).chain(&self.batch) {
+            if ended.contains(predicate) {
+                encoding.forbid(
+                    AxiomSource::Goal,
+                    vec![encoding.has(Some(copy), &encoding.row(*copy))],
+                );
+            }
+        }
+
+        for &event in ended.intersection(&self.local) {
+            if encoding.program.predicates[event].kind == PredicateKind::Input {
+                let row = encoding.row(event);
+                let is_still_to_come =
+                    vec![encoding.has(Some(&event), &row), !self.had((Aspect::Ever, event), &row)];
+                encoding.forbid(AxiomSource::Goal, is_still_to_come);
+            }
+        }
+    }
+
     /// Whether a cube, which may come from a certificate, is well-formed and reads only tables of
     /// this system.
     pub fn can_express(&self, cube: &Cube) -> bool {
         cubes::tables(cube).all(|table| self.tables.contains_key(&table))
-            && cubes::terms(cube, &self.encoding.program, "G").is_some()
+            && cubes::CubeTerms::new(cube, &self.encoding.program, "G").is_some()
     }
 
     /// Returns a version of a table, or `None` if it is empty. The system must have this table.
@@ -223,8 +271,11 @@ impl SymbolicSystem {
             batch: EncodedFacts::new(),
             delivered: EncodedFacts::new(),
             step: EncodedStep::default(),
+            idle: EncodedStep::default(),
+            later: StateCopies::new(),
             snapshot: EncodedFacts::new(),
             past: EncodedFacts::new(),
+            message_faults: Vec::new(),
         }
     }
 
@@ -245,7 +296,7 @@ impl SymbolicSystem {
             }
             if kind == PredicateKind::Input {
                 let happened = self.arbitrary_facts(predicate);
-                self.set_copy((Aspect::Happened, predicate), Version::Before, happened);
+                self.set_copy((Aspect::Ever, predicate), Version::Before, happened);
             }
         }
         next_events
@@ -270,6 +321,9 @@ impl SymbolicSystem {
         for predicate in self.local.clone() {
             self.set_copy(self.idle_table(predicate), version, idle.facts.get(&predicate).copied());
         }
+        if matches!(version, Version::Before) {
+            self.idle = idle;
+        }
     }
 
     /// Adds the actor's step, and its effects on the nodes and the network.
@@ -287,7 +341,7 @@ impl SymbolicSystem {
         }
     }
 
-    /// Adds the tables `latest`, `kept` and `happened` of a predicate after the step.
+    /// Adds the tables `latest` and `kept` of a predicate after the step.
     fn update_node_state(&mut self, predicate: usize) {
         let latest = (Aspect::Latest, predicate);
         let before = self.arbitrary_facts(predicate);
@@ -297,16 +351,6 @@ impl SymbolicSystem {
         if self.encoding.program.has_state(predicate) {
             let carried = self.step.carried.get(&predicate).copied();
             self.update_at_actor((Aspect::Kept, predicate), carried);
-        }
-
-        if self.encoding.program.predicates[predicate].kind == PredicateKind::Input {
-            let happened = (Aspect::Happened, predicate);
-            let row = self.encoding.row(predicate);
-            let earlier = vec![self.had(happened, &row)];
-            let is_in_batch = self.encoding.has(self.batch.get(&predicate), &row);
-            let now = vec![is_in_batch, equal(&row[0], &self.actor)];
-            let after = self.encoding.union(predicate, &row, [earlier, now]);
-            self.set_copy(happened, Version::After, after);
         }
     }
 
@@ -399,18 +443,20 @@ fn without_step_numbers(mut rules: ClausalProgram) -> ClausalProgram {
     rules
 }
 
-/// Whether a system for `cone` can describe a predicate. It has no arbitrary global facts, such as
-/// `crashed`, and a local predicate cannot read a global one.
-fn is_supported(encoding: &StepEncoding, cone: &BTreeSet<usize>, predicate: usize) -> bool {
-    let predicates = &encoding.program.predicates;
-    match predicates[predicate].time {
+/// Whether a system can describe a predicate and all that it depends on. It has no arbitrary global
+/// facts, such as `crashed`, and a local predicate cannot read a global one.
+pub fn can_describe(rules: &ClausalProgram, structure: &PredicateStructure, root: usize) -> bool {
+    let predicates = &rules.predicates;
+    let follows_arrivals = true;
+    let cone = rules.dependencies([root], &BTreeSet::new(), follows_arrivals);
+    cone.into_iter().all(|predicate| match predicates[predicate].time {
         TimeDomain::Static => true,
         TimeDomain::Global => predicates[predicate].kind != PredicateKind::Arbitrary,
-        TimeDomain::Local => {
-            let mut reads = encoding.structure.reads(predicate).intersection(cone);
-            reads.all(|&read| predicates[read].time != TimeDomain::Global)
-        }
-    }
+        TimeDomain::Local => structure
+            .reads(predicate)
+            .iter()
+            .all(|&read| predicates[read].time != TimeDomain::Global),
+    })
 }
 
 /// Returns [`SymbolicSystem::guessable`]. A view is cheap if it is in its own [`basis`], which

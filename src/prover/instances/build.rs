@@ -1,8 +1,10 @@
 //! Turns nodes and input facts into a program, and checks that this is a valid instance.
 
 use super::{GeneratedInstance, InputFact, InstanceGenerator, roles_of};
+use crate::ProofAssumption;
+use crate::translate::{faulty_nodes, split_into_roles};
 use dedalus::program::resolve::ambiguous_locations;
-use dedalus::program::{Delivery, Fact, InitialFact, Program, Value, When};
+use dedalus::program::{Delivery, Fact, InitialFact, NodeId, Program, Value, When};
 use semantics::assumptions::{apply_to_inputs, is_excluded};
 use std::collections::BTreeSet;
 
@@ -31,7 +33,21 @@ impl InstanceGenerator {
             .iter()
             .zip(&self.roles)
             .all(|(new, old)| &new.members & &self.fixed_nodes == &old.members & &self.fixed_nodes);
-        roles.len() == self.roles.len() && have_same_fixed_nodes
+        let is_expected = |node: &Value| {
+            self.fixed_nodes.contains(node) || roles.iter().any(|role| role.members.contains(node))
+        };
+        let has_other_nodes = !instance.nodes.iter().all(is_expected);
+        roles.len() == self.roles.len()
+            && have_same_fixed_nodes
+            && (!has_other_nodes || self.allows_other_nodes())
+    }
+
+    /// Whether a network may have nodes without a role that the program does not name.
+    pub(super) fn allows_other_nodes(&self) -> bool {
+        self.rules
+            .assumptions
+            .iter()
+            .all(|(assumption, _)| *assumption != ProofAssumption::NoOtherNodes)
     }
 
     /// Returns the program with these nodes and inputs, without checking its assumptions. Returns
@@ -59,12 +75,21 @@ impl InstanceGenerator {
 
         let serial = self.serial_nodes(&program);
         program.delivery.serial = nodes.iter().map(|node| serial.contains(node)).collect();
-        // The list of faulty nodes was about the old network, so any node may now be faulty.
-        program.faults.nodes = None;
-
+        program.faults.nodes = self.faulty_nodes(&program);
         program.facts.extend(computed);
         program.facts.sort();
         Some(program)
+    }
+
+    /// Returns the nodes of an instance that can have faults, as proofs generalize `--faulty`.
+    fn faulty_nodes(&self, instance: &Program) -> Option<Vec<NodeId>> {
+        let original: Vec<_> =
+            self.roles.iter().map(|role| (role.relation, role.members.clone())).collect();
+        let (roles, mut faulty) = split_into_roles(&faulty_nodes(&self.program)?, &original);
+        for role in roles_of(instance).into_iter().filter(|role| roles.contains(&role.relation)) {
+            faulty.extend(role.members);
+        }
+        Some(instance.node_ids().filter(|&id| faulty.contains(&instance.node_value(id))).collect())
     }
 
     /// Returns the nodes of an instance that receive one message at a time. These are the serial

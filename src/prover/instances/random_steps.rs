@@ -55,6 +55,9 @@ pub(super) fn random_step(
 
 fn random_faults(program: &Program, node: NodeId, random: &mut ChaCha8Rng) -> Vec<Fault> {
     let mut faults = Vec::new();
+    if !program.faults.allow_at(node) {
+        return faults;
+    }
     if program.has(Feature::Restarts) && random.random_bool(RESTART_RATE) {
         faults.push(Fault::Restart);
     }

@@ -6,9 +6,12 @@
 
 mod fair_runs;
 mod reachable;
+mod recorder;
 
 pub use fair_runs::RefutedClaims;
-pub use reachable::{SampleSet, sample_states};
+pub use reachable::{
+    SampleSet, SampledStep, SimulatedViolation, find_violation, sample_states, sample_steps,
+};
 
 use super::InstanceGenerator;
 use super::generate::ORIGINAL_SEED;

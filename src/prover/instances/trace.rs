@@ -162,7 +162,10 @@ impl RandomRun {
             let node = random_node(program, random);
             let mut step = random_step(&mut simulation, node, DELIVERY_RATE, random);
             step.faults.clear();
-            if program.has(Feature::Restarts) && index.is_multiple_of(5) {
+            if program.has(Feature::Restarts)
+                && program.faults.allow_at(node)
+                && index.is_multiple_of(5)
+            {
                 step.faults.push(Fault::Restart);
             }
             trace.take_step(&mut simulation, &step)?;

@@ -54,6 +54,7 @@ impl GroundSolver {
         params.set_u32("arith.solver", 2);
         params.set_bool("arith.propagate_eqs", false);
         params.set_u32("relevancy", 0);
+
         solver.set_params(&params);
 
         // With a scope, Z3 keeps what it has learned from one query to the next.

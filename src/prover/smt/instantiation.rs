@@ -75,12 +75,15 @@ pub struct PortfolioEntry {
     pub axioms: Vec<Axiom>,
     /// Its share of the work, relative to the other entries.
     pub share: u64,
+    /// Whether each round tries more expensive instances than the one before. That keeps an endless
+    /// supply of cheap ones from starving the others, but can swamp the solver.
+    pub widens: bool,
 }
 
 impl PortfolioEntry {
     /// Returns the entry for a portfolio that has no others.
     pub fn only(axioms: Vec<Axiom>) -> Self {
-        PortfolioEntry { axioms, share: 1 }
+        PortfolioEntry { axioms, share: 1, widens: false }
     }
 }
 
@@ -105,8 +108,14 @@ pub fn refute(
     budget: &Budget,
 ) -> (QueryResult, u64) {
     let mut contenders = Vec::new();
-    for (rank, PortfolioEntry { axioms, share }) in (0..).zip(portfolio) {
-        contenders.push(Contender { axioms, share, start_time: rank * HEAD_START, attempt: None });
+    for (rank, PortfolioEntry { axioms, share, widens }) in (0..).zip(portfolio) {
+        contenders.push(Contender {
+            axioms,
+            share,
+            widens,
+            start_time: rank * HEAD_START,
+            attempt: None,
+        });
     }
 
     let mut work = 0;
@@ -116,11 +125,16 @@ pub fn refute(
             break;
         }
 
-        let has_all_axioms = index == contenders.len() - 1;
+        let has_all_axioms =
+            contenders[index].axioms.len() == contenders[contenders.len() - 1].axioms.len();
         let contender = contenders.remove(index);
         let work_before = contender.work();
         let mut attempt = contender.attempt.unwrap_or_else(|| Attempt::new(&contender.axioms));
-        let result = attempt.run_round(QueryLimits { work: limits.work - work, ..limits }, budget);
+        let result = attempt.run_round(
+            QueryLimits { work: limits.work - work, ..limits },
+            contender.widens,
+            budget,
+        );
         work += attempt.work() - work_before;
 
         match result {
@@ -149,6 +163,7 @@ pub fn refute(
 struct Contender {
     axioms: Vec<Axiom>,
     share: u64,
+    widens: bool,
     start_time: u64,
     /// `None` until its first turn, because compiling the axioms takes work.
     attempt: Option<Attempt>,
@@ -205,7 +220,7 @@ impl Attempt {
     }
 
     /// Gives the solver the newly selected instances, and selects further ones from its model.
-    fn run_round(&mut self, limits: QueryLimits, budget: &Budget) -> RoundResult {
+    fn run_round(&mut self, limits: QueryLimits, widens: bool, budget: &Budget) -> RoundResult {
         let Attempt { table, solver, .. } = self;
         for &instance in &table.selected[self.asserted_count..] {
             solver.assert(&table.arena, table.instances[instance].formula);
@@ -221,7 +236,7 @@ impl Attempt {
 
         let cumulative_limits = QueryLimits { work: table.work + limits.work, ..limits };
         let mut round = InstantiationRound::new(table, solver, self.round_count, cumulative_limits);
-        round.run(&self.roots);
+        round.run(&self.roots, widens);
         if round.is_saturated() {
             RoundResult::Saturated(round.into_model())
         } else {

@@ -89,7 +89,7 @@ impl Translator<'_> {
     }
 
     /// Adds a local predicate whose only column is its location.
-    fn declare_step_flag(&mut self, name: &str, kind: PredicateKind) -> PredicateIndex {
+    pub fn declare_step_flag(&mut self, name: &str, kind: PredicateKind) -> PredicateIndex {
         let is_located = true;
         self.add_predicate(name, TimeDomain::Local, is_located, kind, vec![NODES])
     }

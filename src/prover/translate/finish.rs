@@ -4,22 +4,65 @@
 use super::rules::{ClausalProgram, ClauseLiteral, PredicateKind, Statement};
 use super::sorts::{ClassIndex, Classes, NODES};
 use super::{Translator, shared};
+use super::{UninterpretedFunction, joins};
 use crate::smt::terms::SmtTerm;
-use std::collections::BTreeMap;
+use dedalus::function::Function;
+use std::collections::BTreeSet;
 
 impl Translator<'_> {
     pub fn finish(self) -> ClausalProgram {
-        let Translator { mut rules, mut classes, functions, .. } = self;
-        rules.functions = functions.into_iter().map(|entry| entry.function).collect();
+        let Translator { mut rules, mut classes, functions, program, empty_sets, .. } = self;
+        rules.functions = functions.iter().map(|entry| entry.function.clone()).collect();
         shared::drop_locations(&mut rules);
         unconstrain_arbitrary_predicates(&mut rules);
 
         classes.order_fields();
         replace_classes_by_roots(&mut rules, &classes);
-        record_numbers_and_compounds(&mut rules, &classes);
+        let is_opaque = |entry: &&UninterpretedFunction| {
+            !matches!(entry.function, Function::Map | Function::Entries | Function::ToMap)
+        };
+        let mut results = Vec::from_iter(
+            functions.iter().filter(is_opaque).map(|entry| classes.root(entry.result)),
+        );
+        for (relation, predicate) in program.relations.iter().zip(&rules.predicates) {
+            if relation.lattice.as_ref().is_some_and(|lattice| !joins::is_structural(lattice)) {
+                results.extend(predicate.classes.last());
+            }
+        }
+        describe_classes(&mut rules, &classes);
         assign_sorts(&mut rules, &classes);
+
+        let mut bottoms = unknown_classes(&rules, &classes, results);
+        bottoms.extend(rules.compounds.keys());
+        bottoms.extend(empty_sets.into_iter().map(|class| classes.root(class)));
+        rules.join_leaves = joins::leaves(program, &rules, &bottoms);
         rules
     }
+}
+
+/// Returns the classes that may have any value, because it comes from an input, from a constant
+/// map, or from a function or a declared join with a result in `results`.
+fn unknown_classes(
+    rules: &ClausalProgram,
+    classes: &Classes,
+    results: Vec<ClassIndex>,
+) -> BTreeSet<ClassIndex> {
+    let mut worklist = results;
+    for predicate in &rules.predicates {
+        if matches!(predicate.kind, PredicateKind::Input | PredicateKind::Arbitrary) {
+            worklist.extend(&predicate.classes);
+        }
+    }
+    let maps = rules.constants.iter().filter(|constant| constant.value.compound().is_some());
+    worklist.extend(maps.map(|constant| constant.class));
+
+    let mut unknown = BTreeSet::new();
+    while let Some(class) = worklist.pop() {
+        if unknown.insert(class) {
+            worklist.extend(classes.inner_classes(class).unwrap_or_default().values());
+        }
+    }
+    unknown
 }
 
 /// If one rule or fact of a relation has no translation, the axioms must say nothing about the
@@ -49,7 +92,8 @@ fn replace_classes_by_roots(rules: &mut ClausalProgram, classes: &Classes) {
     let columns = rules.predicates.iter_mut().flat_map(|predicate| &mut predicate.classes);
     let constants = rules.constants.iter_mut().map(|constant| &mut constant.class);
     let dividends = rules.divisors.iter_mut().map(|(class, _)| class);
-    for class in columns.chain(constants).chain(dividends) {
+    let pairs = rules.map_functions.iter_mut().map(|function| &mut function.pairs);
+    for class in columns.chain(constants).chain(dividends).chain(pairs) {
         *class = classes.root(*class);
     }
     rules.node_class = NODES;
@@ -58,26 +102,21 @@ fn replace_classes_by_roots(rules: &mut ClausalProgram, classes: &Classes) {
     rules.constants.dedup_by_key(|constant| (constant.class, constant.value));
 }
 
-/// Fills in [`ClausalProgram::numbers`] for the columns and the classes directly inside them, and
-/// [`ClausalProgram::compounds`] at any depth.
-fn record_numbers_and_compounds(rules: &mut ClausalProgram, classes: &Classes) {
-    for &class in rules.predicates.iter().flat_map(|predicate| &predicate.classes) {
+/// Records the sort of each class that occurs in a column, at any depth, and whether it has numbers
+/// or compound values.
+fn describe_classes(rules: &mut ClausalProgram, classes: &Classes) {
+    let mut worklist: Vec<ClassIndex> =
+        rules.predicates.iter().flat_map(|predicate| predicate.classes.clone()).collect();
+    worklist.extend(rules.map_functions.iter().map(|function| function.pairs));
+    while let Some(class) = worklist.pop() {
+        if rules.class_sorts.insert(class, classes.sort(class)).is_some() {
+            continue;
+        }
         if classes.is_number(class) {
             rules.numbers.insert(class);
         }
         if let Some(inner) = classes.inner_classes(class) {
-            rules.compounds.insert(class, inner);
-        }
-    }
-
-    let mut nested: Vec<ClassIndex> =
-        rules.compounds.values().flat_map(BTreeMap::values).copied().collect();
-    rules.numbers.extend(nested.iter().filter(|&&class| classes.is_number(class)));
-    while let Some(class) = nested.pop() {
-        if !rules.compounds.contains_key(&class)
-            && let Some(inner) = classes.inner_classes(class)
-        {
-            nested.extend(inner.values());
+            worklist.extend(inner.values());
             rules.compounds.insert(class, inner);
         }
     }
@@ -104,7 +143,7 @@ fn terms_outside_bodies(rules: &mut ClausalProgram) -> Vec<&mut SmtTerm> {
         terms.extend(&mut clause.location);
     }
     for (_, statement) in &mut rules.assumptions {
-        if let Statement::Serial { nodes, .. } = statement {
+        if let Statement::Serial { nodes, .. } | Statement::Faulty { nodes, .. } = statement {
             terms.extend(nodes);
         }
     }

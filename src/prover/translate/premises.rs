@@ -14,15 +14,15 @@ use super::body::{ClauseBuilder, Viewpoint};
 use super::rules::{
     ClauseAtom, ClauseLiteral, ProofAssumption, Statement, TimeDomain, predicate_of, with_location,
 };
-use super::sorts::{ClassIndex, NODES};
+use super::sorts::NODES;
+use crate::instances::named_nodes;
 use crate::obstacle::{TranslationError, UntranslatedItem};
 use crate::smt::terms::SmtTerm;
-use dedalus::program::cube::{Cube, Operand};
 use dedalus::program::{
-    Comparator, Destination, Expr, Feature, Premise, Program, RelationId, RelationKind, Rule, Value,
+    Destination, Expr, Feature, Premise, Program, RelationId, RelationKind, Rule, Value,
 };
 use semantics::assumptions::why_not_shared;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 /// Returns each role, such as `acceptor` in `nodes acceptor[3]`, with its nodes.
 ///
@@ -55,6 +55,39 @@ pub fn roles(program: &Program) -> Vec<(RelationId, BTreeSet<Value>)> {
     roles
 }
 
+/// Whether a program has goals or lemmas that are likely to fail on a network that lacks a server,
+/// or has a node that takes no part. Other programs are proved for such networks too.
+fn is_about_whole_network(program: &Program) -> bool {
+    let has_state_lemma = program.premises.hints.iter().any(|(cube, _)| cube.is_about_states());
+    let has_inputs = !program.environment.inputs.is_empty();
+    has_state_lemma
+        || program.has(Feature::Finally)
+        || (has_inputs && program.asks_for_confluence())
+}
+
+/// Returns the nodes that can have faults, unless all can.
+pub fn faulty_nodes(program: &Program) -> Option<BTreeSet<Value>> {
+    let ids = program.faults.nodes.as_ref()?;
+    let faulty: BTreeSet<Value> = ids.iter().map(|&id| program.node_value(id)).collect();
+    (faulty.len() < program.nodes.len()).then_some(faulty)
+}
+
+/// Returns the roles all of whose members are among `nodes`, and the rest of these nodes.
+pub fn split_into_roles(
+    nodes: &BTreeSet<Value>,
+    roles: &[(RelationId, BTreeSet<Value>)],
+) -> (Vec<RelationId>, Vec<Value>) {
+    let mut whole_roles = Vec::new();
+    let mut single_nodes: Vec<Value> = nodes.iter().copied().collect();
+    for (role, members) in roles {
+        if members.is_subset(nodes) {
+            whole_roles.push(*role);
+            single_nodes.retain(|node| !members.contains(node));
+        }
+    }
+    (whole_roles, single_nodes)
+}
+
 /// Returns the literal that a node has a role.
 fn has_role(role: RelationId, node: &SmtTerm) -> ClauseLiteral {
     // Any location will do, because all nodes have the same facts of a role, so its location column
@@ -71,18 +104,23 @@ impl Translator<'_> {
         self.assume_declarations();
         self.assume_input_keys();
         self.add_lemmas();
-        for (cube, _) in &program.premises.hints {
-            self.add_hint(cube);
-        }
+        self.add_hints();
 
         let roles = roles(program);
         self.assume_roles(&roles);
         self.assume_serial(&roles);
         self.assume_non_nodes();
+        if is_about_whole_network(program) {
+            self.assume_declared_network(&roles);
+        }
 
         if program.has(Feature::Fifo) {
             self.assume(ProofAssumption::Fifo, Statement::Fifo);
         }
+        if program.has(Feature::Causal) {
+            self.assume(ProofAssumption::Causal, Statement::Causal);
+        }
+        self.assume_faulty(&roles);
         for (index, rule) in program.environment.inputs.iter().enumerate() {
             if rule.limit == Some(1) {
                 let offer = predicate_of(rule.offer);
@@ -167,48 +205,6 @@ impl Translator<'_> {
         }
     }
 
-    /// Adds a hint, and unifies the classes of the columns that it joins or compares. A *class* is
-    /// a set of columns that will get the same sort.
-    fn add_hint(&mut self, cube: &Cube) {
-        let mut class_of_variable = BTreeMap::new();
-        for (operand, class) in self.classify_operands(cube) {
-            if let Operand::Remainder(_, divisor) = operand {
-                self.rules.divisors.push((class, divisor));
-            }
-            if let Operand::Constant(value) = operand {
-                // This records the constant. Its term is not needed yet.
-                self.constant(value, class);
-            } else {
-                let first_class = *class_of_variable.entry(operand.variable()).or_insert(class);
-                self.classes.unify(first_class, class);
-            }
-        }
-        self.rules.hints.push(cube.clone());
-    }
-
-    /// Pairs each occurrence of an operand with the class of its column, or with a new class for
-    /// its comparison.
-    fn classify_operands(&mut self, cube: &Cube) -> Vec<(Operand, ClassIndex)> {
-        let mut operands = Vec::new();
-        for ((_, predicate), row) in cube.atoms() {
-            // The columns of a message can be followed by its sender.
-            let classes = self.rules.predicates[*predicate].classes.iter().copied().chain([NODES]);
-            operands.extend(row.iter().copied().zip(classes));
-        }
-
-        let is_arithmetic = |operand| matches!(operand, Operand::Plus(..) | Operand::Remainder(..));
-        for &(comparator, left, right) in &cube.tests {
-            let class = self.classes.fresh();
-            operands.extend([(left, class), (right, class)]);
-            if is_arithmetic(left) || is_arithmetic(right) {
-                self.classes.mark_numeric(class);
-            } else if !matches!(comparator, Comparator::Eq | Comparator::Ne) {
-                self.classes.mark_ordered(class);
-            }
-        }
-        operands
-    }
-
     fn constants_in_node_columns(&self) -> BTreeSet<Value> {
         self.rules
             .constants
@@ -255,6 +251,30 @@ impl Translator<'_> {
         }
     }
 
+    /// With roles, assumes that each node has one or is declared by name. Without roles, assumes that
+    /// the nodes exist at which rules run or to which they send.
+    fn assume_declared_network(&mut self, roles: &[(RelationId, BTreeSet<Value>)]) {
+        if roles.is_empty() {
+            let named = named_nodes(self.program);
+            for &value in &named {
+                let node = self.constant(value, NODES);
+                let statement = Statement::Exists(vec![self.node_literal(&node)]);
+                self.assume(ProofAssumption::Nodes(named.iter().copied().collect()), statement);
+            }
+            return;
+        }
+
+        let node = self.rules.generic_atom(self.rules.node, "N_").arguments.remove(0);
+        let mut is_outsider = vec![self.node_literal(&node)];
+        is_outsider.extend(roles.iter().map(|&(role, _)| !has_role(role, &node)));
+        let (_, declared) = split_into_roles(&self.program.nodes.iter().copied().collect(), roles);
+        for value in declared {
+            is_outsider
+                .push(!ClauseLiteral::Test(self.constant(value, NODES).equals(node.clone())));
+        }
+        self.assume(ProofAssumption::NoOtherNodes, Statement::Never(is_outsider));
+    }
+
     /// Generalizes from the serial nodes of the instance: if all nodes, or all members of a role,
     /// are serial here, then they are assumed to be so in any network.
     fn assume_serial(&mut self, roles: &[(RelationId, BTreeSet<Value>)]) {
@@ -273,19 +293,21 @@ impl Translator<'_> {
             return;
         }
 
-        let mut serial_roles = Vec::new();
-        let mut single_nodes: Vec<Value> = serial.iter().copied().collect();
-        for (role, members) in roles {
-            if members.is_subset(&serial) {
-                serial_roles.push(*role);
-                single_nodes.retain(|node| !members.contains(node));
-            }
-        }
-
+        let (serial_roles, single_nodes) = split_into_roles(&serial, roles);
         let predicates = serial_roles.iter().copied().map(predicate_of).collect();
         let terms = single_nodes.iter().map(|&node| self.constant(node, NODES)).collect();
         let statement = Statement::Serial { roles: predicates, nodes: terms };
         self.assume(ProofAssumption::Serial(serial_roles, single_nodes), statement);
+    }
+
+    /// Generalizes from `--faulty`, unless that names all nodes of the instance.
+    fn assume_faulty(&mut self, roles: &[(RelationId, BTreeSet<Value>)]) {
+        let Some(faulty) = faulty_nodes(self.program) else { return };
+        let (faulty_roles, single_nodes) = split_into_roles(&faulty, roles);
+        let predicates = faulty_roles.iter().copied().map(predicate_of).collect();
+        let terms = single_nodes.iter().map(|&node| self.constant(node, NODES)).collect();
+        let statement = Statement::Faulty { roles: predicates, nodes: terms };
+        self.assume(ProofAssumption::Faulty(faulty_roles, single_nodes), statement);
     }
 
     /// Assumes that a constant such as `none` in `leader(none)` is not a node, unless the instance

@@ -10,11 +10,12 @@
 
 pub use super::structure::PredicateStructure;
 
-use super::sorts::{ClassIndex, InnerClasses};
+use super::joins::JoinLeaf;
+use super::sorts::{ClassIndex, InnerClasses, ValuePart};
 use crate::obstacle::UntranslatedItem;
 use crate::smt::terms::{SmtTerm, Sort};
 use dedalus::function::Function;
-use dedalus::program::cube::{Aspect, Cube, RelationAspect};
+use dedalus::program::cube::{Aspect, Cube, RankRule, RelationAspect};
 use dedalus::program::{RelationId, RuleKind, Value};
 use dedalus::source::Span;
 use std::collections::{BTreeMap, BTreeSet};
@@ -152,6 +153,12 @@ impl Predicate {
     /// If this is an aggregate, returns the predicate that it aggregates.
     pub fn members(&self) -> Option<PredicateIndex> {
         if let PredicateKind::Aggregate(_, members) = self.kind { Some(members) } else { None }
+    }
+
+    /// Whether an [encoding of steps](crate::induction::encoding) has added it, which gives no classes
+    /// to its columns.
+    pub fn is_encoded(&self) -> bool {
+        self.classes.len() < self.sorts.len()
     }
 
     pub fn is_message_or_timer(&self) -> bool {
@@ -301,6 +308,10 @@ pub enum ProofAssumption {
     /// Each role has at least one member, and every node knows the members of every role. No node
     /// has two roles. The nodes that the program names outside of roles exist, and have no role.
     Roles,
+    /// Each node has a role, or is one of those that the program declares by name.
+    NoOtherNodes,
+    /// The network has these nodes, which the program names.
+    Nodes(Vec<Value>),
     /// No node has this name. Rules use it as a value, and the network of the program has no such
     /// node.
     NoNode(Value),
@@ -308,6 +319,10 @@ pub enum ProofAssumption {
     Serial(Vec<RelationId>, Vec<Value>),
     /// Messages arrive in order, on the same connections as in the program.
     Fifo,
+    /// The same messages as in the program arrive in causal order.
+    Causal,
+    /// Only these roles and nodes restart, or lose or duplicate what they send (`--faulty`).
+    Faulty(Vec<RelationId>, Vec<Value>),
     /// The `may` rule with this index in [`dedalus::program::Environment::inputs`] is applied at
     /// most as often as it says.
     InputLimit(usize),
@@ -336,6 +351,10 @@ pub enum Statement {
     AllSerial,
     /// Messages arrive in order.
     Fifo,
+    /// Messages arrive in causal order.
+    Causal,
+    /// Only the members of these roles, and these further nodes, have faults.
+    Faulty { roles: Vec<PredicateIndex>, nodes: Vec<SmtTerm> },
     /// A run takes at most one of the inputs that this predicate offers.
     OneInput(PredicateIndex),
 }
@@ -346,6 +365,15 @@ pub struct ClauseConstant {
     pub class: ClassIndex,
     pub value: Value,
     pub term: SmtTerm,
+}
+
+/// One of [`Function::Map`], [`Function::Entries`] and [`Function::ToMap`].
+#[derive(Debug, Clone)]
+pub struct MapFunction {
+    /// Its index in [`ClausalProgram::functions`].
+    pub index: usize,
+    /// The class of the pairs of a key and its value.
+    pub pairs: ClassIndex,
 }
 
 /// The translation of a program.
@@ -360,6 +388,9 @@ pub struct ClausalProgram {
     /// The cubes of [`dedalus::program::Premises::hints`]. A *hint* is a lemma that only proofs
     /// read, and its *cube* is the conjunction of literals that it forbids.
     pub hints: Vec<Cube>,
+    /// The lemmas about runs that have an equivalent cube with `ever`, by their properties.
+    pub restated_lemmas: BTreeMap<RelationId, Cube>,
+    pub ranks: Vec<RankRule>,
     /// Maps projections to their history predicates (see [`Self::add_histories`]).
     pub histories: BTreeMap<PredicateIndex, PredicateIndex>,
     /// The predicates of `choice` declarations, if confluence is a goal.
@@ -370,6 +401,8 @@ pub struct ClausalProgram {
     pub node_class: ClassIndex,
     /// `None` until the sorts are inferred.
     pub node_sort: Option<Sort>,
+    /// The sort of each class that occurs in a column, or inside of one.
+    pub class_sorts: BTreeMap<ClassIndex, Sort>,
     /// The classes that contain numbers.
     pub numbers: BTreeSet<ClassIndex>,
     /// The classes that contain tuples or sets, each with the classes inside these.
@@ -384,6 +417,9 @@ pub struct ClausalProgram {
     pub restarted: Option<PredicateIndex>,
     /// The uninterpreted functions, which the solver knows as `function!0`, `function!1`, etc.
     pub functions: Vec<Function>,
+    /// Those of them that build maps or take them apart.
+    pub map_functions: Vec<MapFunction>,
+    pub join_leaves: Vec<JoinLeaf>,
     /// The items of the program that are left out.
     pub untranslated: Vec<UntranslatedItem>,
 }
@@ -436,6 +472,35 @@ impl ClausalProgram {
                 _ => None,
             });
         clauses.chain(lemmas).chain(assumptions).flatten()
+    }
+
+    /// Returns the class and the sort of a place inside the values of a class, if rules use it.
+    pub fn inner_column(&self, class: ClassIndex, part: ValuePart) -> Option<(ClassIndex, Sort)> {
+        let inner = *self.compounds.get(&class)?.get(&part)?;
+        Some((inner, self.class_sorts[&inner].clone()))
+    }
+
+    /// Returns some classes, and those inside their values at any depth.
+    pub fn with_inner_classes(
+        &self,
+        classes: impl IntoIterator<Item = ClassIndex>,
+    ) -> BTreeSet<ClassIndex> {
+        let mut worklist = Vec::from_iter(classes);
+        let mut reached = BTreeSet::new();
+        while let Some(class) = worklist.pop() {
+            if reached.insert(class)
+                && let Some(inner) = self.compounds.get(&class)
+            {
+                worklist.extend(inner.values());
+            }
+        }
+        reached
+    }
+
+    /// If a predicate has the parts of a lattice relation, returns that relation's predicate.
+    pub fn merged_from(&self, parts: PredicateIndex) -> Option<PredicateIndex> {
+        let aggregate = self.predicates.iter().position(|merged| merged.members() == Some(parts));
+        aggregate.filter(|_| self.predicates[parts].is_part)
     }
 
     /// Whether a node may have facts of a predicate between two steps, or before its first one.
@@ -511,6 +576,21 @@ impl ClausalProgram {
             let changing: Vec<&ClauseLiteral> = clause.body.iter().filter(changes).collect();
             matches!(changing[..], [] | [ClauseLiteral::Positive(_)])
         })
+    }
+
+    /// Whether proofs may assume that some messages arrive in the order of their stamps.
+    pub fn has_fifo(&self) -> bool {
+        self.assumptions.iter().any(|(assumption, _)| *assumption == ProofAssumption::Fifo)
+    }
+
+    /// Returns the only literal of a clause that is not static, if that is a positive atom.
+    pub fn sole_trigger<'c>(&self, clause: &'c NormalClause) -> Option<&'c ClauseAtom> {
+        let mut changing =
+            clause.body.iter().filter(|literal| self.time_of(literal) != TimeDomain::Static);
+        changing
+            .next()?
+            .positive_atom()
+            .filter(|_| changing.next().is_none() && clause.step.is_none())
     }
 
     /// Adds a predicate. If its name is taken, a number is appended. Any part of the name that

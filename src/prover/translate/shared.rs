@@ -12,7 +12,7 @@ use super::rules::{
     ClausalProgram, ClauseLiteral, NormalClause, PredicateIndex, PredicateKind, Statement,
     TimeDomain,
 };
-use dedalus::program::cube::{Aspect, Cube, Operand};
+use dedalus::program::cube::{Aspect, Cube, Operand, RelationAspect};
 use std::collections::BTreeSet;
 
 /// Removes the first column of each shared predicate, wherever the predicate occurs.
@@ -45,8 +45,12 @@ pub fn drop_locations(rules: &mut ClausalProgram) {
             *columns = columns[1..].iter().map(|column| column - 1).collect();
         }
     }
-    for hint in &mut rules.hints {
-        drop_locations_in_hint(hint, &shared);
+    let node = rules.node;
+    for cube in rules.hints.iter_mut().chain(rules.restated_lemmas.values_mut()) {
+        drop_locations_in_cube(cube, &[], &shared, node);
+    }
+    for rule in &mut rules.ranks {
+        drop_locations_in_cube(&mut rule.body, &rule.columns, &shared, node);
     }
 }
 
@@ -110,46 +114,32 @@ fn ignores_location(clause: &NormalClause, shared: &BTreeSet<PredicateIndex>) ->
     clause.location.as_ref().is_some_and(|node| node.is_variable() && !used.contains(node))
 }
 
-/// Drops the location of each shared atom in a hint (a lemma that only proofs read), unless the
-/// hint could lose a match by that. An atom that keeps its location has more columns than its
-/// predicate, so the prover will not use the hint.
-fn drop_locations_in_hint(hint: &mut Cube, shared: &BTreeSet<PredicateIndex>) {
-    let original = hint.clone();
-    for ((_, predicate), row) in &mut hint.present {
-        if shared.contains(predicate)
-            && (is_wildcard(row[0], &original) || stays_bound(row[0], &original, shared))
-        {
-            row.remove(0);
+/// Replaces each shared atom `r(#N, X)` of a cube by `r(X), node(N)`, or by `r(X)` alone if N has
+/// no other use. The variables in `exported` are used outside of the cube.
+fn drop_locations_in_cube(
+    cube: &mut Cube,
+    exported: &[usize],
+    shared: &BTreeSet<PredicateIndex>,
+    node: PredicateIndex,
+) {
+    let occurrences = [&cube.variables(), exported].concat();
+    let translate = |(table @ (_, predicate), mut row): (RelationAspect, Vec<Operand>)| {
+        if !shared.contains(&predicate) {
+            return vec![(table, row)];
         }
-    }
-    for ((_, predicate), row) in &mut hint.absent {
-        if shared.contains(predicate)
-            && (is_wildcard(row[0], &original) || is_known_node(row[0], &original, shared))
-        {
-            row.remove(0);
+        let location = row.remove(0);
+        let uses = occurrences.iter().filter(|&&used| location == Operand::Variable(used)).count();
+        let mut atoms = vec![(table, row)];
+        if uses != 1 {
+            atoms.push(((Aspect::Plain, node), vec![location]));
         }
-    }
-}
+        atoms
+    };
 
-/// Whether an operand is a variable that occurs only once in the atoms of a hint.
-fn is_wildcard(operand: Operand, hint: &Cube) -> bool {
-    let occurrences = hint.atoms().flat_map(|(_, row)| row).filter(|&&column| column == operand);
-    operand.variable().is_some() && occurrences.count() == 1
-}
-
-/// Whether a positive atom still has an operand once the shared locations are gone.
-fn stays_bound(operand: Operand, hint: &Cube, shared: &BTreeSet<PredicateIndex>) -> bool {
-    hint.present.iter().any(|((_, predicate), row)| {
-        let remaining = if shared.contains(predicate) { &row[1..] } else { &row[..] };
-        remaining.contains(&operand)
-    })
-}
-
-/// Whether an operand must be a node, because it is the location of a positive atom.
-fn is_known_node(operand: Operand, hint: &Cube, shared: &BTreeSet<PredicateIndex>) -> bool {
-    hint.present.iter().any(|((aspect, predicate), row)| {
-        // Other plain atoms may read history, which has no location.
-        let has_location = *aspect != Aspect::Plain || shared.contains(predicate);
-        has_location && row[0] == operand
-    })
+    cube.visit_scopes(&mut |scope| {
+        scope.present = scope.present.drain(..).flat_map(translate).collect();
+        for atom in std::mem::take(&mut scope.absent) {
+            scope.conjoin(Cube { present: translate(atom), ..Cube::default() }.negated());
+        }
+    });
 }

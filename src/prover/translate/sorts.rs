@@ -11,6 +11,7 @@
 //! on these values is a runtime error, and proofs say nothing about instances with such errors.
 
 use crate::smt::terms::{FunctionSymbol, SmtTerm, Sort, TermHead};
+use dedalus::program::cube::Destructor;
 use petgraph::unionfind::UnionFind;
 use std::collections::BTreeMap;
 use std::rc::Rc;
@@ -28,11 +29,29 @@ const MAX_DEPTH: usize = 4;
 /// The classes inside the values of a class.
 pub type InnerClasses = BTreeMap<ValuePart, ClassIndex>;
 
-/// A place inside a set or a tuple.
+/// A place inside a set, a tuple or a map.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum ValuePart {
     SetElement,
-    TupleField { arity: usize, index: usize },
+    TupleField {
+        arity: usize,
+        index: usize,
+    },
+    /// The keys of a map count as its elements.
+    MapValue,
+}
+
+impl ValuePart {
+    /// Returns the places that a destructor with this many parts reads.
+    pub fn read_by(destructor: Destructor, arity: usize) -> Vec<ValuePart> {
+        match destructor {
+            Destructor::Fields => {
+                (0..arity).map(|index| ValuePart::TupleField { arity, index }).collect()
+            }
+            Destructor::Member => vec![ValuePart::SetElement],
+            Destructor::Entry => vec![ValuePart::SetElement, ValuePart::MapValue],
+        }
+    }
 }
 
 #[derive(Debug, Clone, Default)]
@@ -115,7 +134,7 @@ impl Classes {
             self.classes[class].is_ordered = true;
             for (&part, &inner) in &self.classes[class].inner {
                 let inner = self.root(inner);
-                if part != ValuePart::SetElement && !self.classes[inner].is_ordered {
+                if matches!(part, ValuePart::TupleField { .. }) && !self.classes[inner].is_ordered {
                     worklist.push(inner);
                 }
             }
@@ -132,7 +151,8 @@ impl Classes {
         self.find_or_add_inner(class, ValuePart::SetElement)
     }
 
-    fn find_or_add_inner(&mut self, class: ClassIndex, part: ValuePart) -> ClassIndex {
+    /// Returns the class of a place inside the values of a class.
+    pub fn find_or_add_inner(&mut self, class: ClassIndex, part: ValuePart) -> ClassIndex {
         let root = self.root(class);
         let fresh = self.fresh();
         *self.classes[root].inner.entry(part).or_insert(fresh)

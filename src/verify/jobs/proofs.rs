@@ -25,6 +25,13 @@ pub const SHORT_PROOF: JobKind = JobKind {
     create: |_| Box::new(ProofJob { full_limits: ProofLimits::FIRST }),
 };
 
+/// The only attempt of `prove --no-guess`.
+pub const WRITTEN_PROOF: JobKind = JobKind {
+    name: "written lemmas",
+    create: |_| Box::new(ProofJob { full_limits: ProofLimits::WRITTEN }),
+    ..SHORT_PROOF
+};
+
 /// A longer attempt that also guesses lemmas.
 pub const PROOF_WITH_GUESSES: JobKind = JobKind {
     name: "guessed lemmas",
@@ -75,6 +82,7 @@ impl Job<'_> for ConfluenceProofJob {
             work,
             query: 2 * work,
             commuting: work.max(MIN_COMMUTING_WORK),
+            quiescence: 0,
             simulates: false,
             ..ProofLimits::FIRST
         };
@@ -119,6 +127,7 @@ impl ProofJob {
             work,
             query: self.full_limits.query.min(16 * work),
             commuting: work,
+            quiescence: work,
             guesses: self.full_limits.guesses,
             certifies: false,
             ..ProofLimits::FIRST

@@ -235,13 +235,15 @@ pub fn rows(case: &CheckCase<'_>) -> Vec<LabeledRow> {
 
 /// Returns whether [`view::environment`] already shows a restriction.
 fn has_own_row(restriction: &Restriction) -> bool {
-    use Restriction::{Assumed, Causal, Drift, Shorter, SortedSends, Timely};
+    use Restriction::{Assumed, Drift, Shorter, SortedSends, Timely};
     matches!(
         restriction,
         Assumed(
-            ProofAssumption::Serial(..) | ProofAssumption::Fifo | ProofAssumption::InputLimit(_)
+            ProofAssumption::Serial(..)
+                | ProofAssumption::Fifo
+                | ProofAssumption::Causal
+                | ProofAssumption::InputLimit(_)
         ) | SortedSends(_)
-            | Causal
             | Shorter(..)
             | Drift(_)
             | Timely

@@ -7,6 +7,7 @@ use crate::json::{
 use crate::keywords::ClassName;
 use crate::prove::proof::{ProveCase, covered_faults};
 use crate::view::scope;
+use prover::HintStatus;
 use prover::ProofStatus;
 use report::words::show_facts;
 use schemars::JsonSchema;
@@ -45,6 +46,8 @@ pub struct ProofObject {
     pub witness: Option<WitnessObject>,
     /// The answer for each property and all instances, in the order of the declarations.
     pub invariants: Vec<InvariantObject>,
+    /// The result for each lemma that only proofs read, in the order of the declarations.
+    pub hints: Vec<HintObject>,
     /// Whether all instances are confluent. `null` if this is open, or if the program does not ask.
     pub confluent: Option<bool>,
     /// Warnings.
@@ -171,6 +174,10 @@ impl ProofObject {
             contested,
             witness: witness(&case),
             invariants,
+            hints: proof
+                .hints()
+                .map(|(span, status)| HintObject::new(proof.sources.file_and_line(span), status))
+                .collect(),
             confluent: proof.goal_status(Goal::Outcome).holds(),
             diagnostics,
             statistics,
@@ -192,5 +199,47 @@ impl ProofObject {
             unexamined: scope::unexamined(sources, &found.own_answer.known.unaudited_rules),
             polarity: polarity::polarity(program, sources, analysis),
         }
+    }
+}
+
+/// A lemma that only proofs read.
+#[derive(Debug, Clone, Serialize, JsonSchema)]
+pub struct HintObject {
+    /// Its file and line.
+    pub location: String,
+    /// What is known about it.
+    pub status: HintStatusName,
+    /// If it is not inductive, the lines that show a state, a step and the state after it.
+    pub counterexample: Vec<String>,
+}
+
+/// What is known about a lemma that only proofs read.
+#[derive(Debug, Clone, Serialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum HintStatusName {
+    /// It holds in all reachable states.
+    Proved,
+    /// A run violates it.
+    False,
+    /// A step may break it, even if all lemmas hold before that step.
+    NotInductive,
+    /// It follows from the other lemmas, of which some are not proved.
+    Conditional,
+    /// The prover could not decide it.
+    Unknown,
+}
+
+impl HintObject {
+    fn new(location: String, status: Option<&HintStatus>) -> Self {
+        let (status, counterexample) = match status {
+            Some(HintStatus::Proved) => (HintStatusName::Proved, Vec::new()),
+            Some(HintStatus::False(_)) => (HintStatusName::False, Vec::new()),
+            Some(HintStatus::NotInductive(story)) => {
+                (HintStatusName::NotInductive, story.indented_lines().collect())
+            }
+            Some(HintStatus::Conditional) => (HintStatusName::Conditional, Vec::new()),
+            Some(HintStatus::Unknown) | None => (HintStatusName::Unknown, Vec::new()),
+        };
+        HintObject { location, status, counterexample }
     }
 }

@@ -10,7 +10,8 @@ use dedalus::diagnostic::Diagnostic;
 use dedalus::program::Program;
 use dedalus::source::{SourceMap, Span};
 use explorer::reduction::Reductions;
-use prover::{CandidateCounterexample, FaultCoverage, ProofStatus};
+use itertools::Itertools as _;
+use prover::{CandidateCounterexample, FaultCoverage, HintStatus, ProofStatus};
 use semantics::budget::{Bound, Budget};
 use verify::family::{self, expect_program};
 use verify::knowledge::HoldsBy;
@@ -131,12 +132,22 @@ impl<'a> ProveCase<'a> {
 
     /// Iterates over the lemmas that only the prover reads, each with the result of the latest
     /// attempt at it.
-    pub fn hints(&self) -> impl Iterator<Item = (Span, Option<&'a ProofStatus>)> {
+    pub fn hints(&self) -> impl Iterator<Item = (Span, Option<&'a HintStatus>)> {
         let latest = self.found.own_answer.known.findings.last();
         let hints = self.program.premises.hints.iter().enumerate();
         hints.map(move |(index, (_, span))| {
             (*span, latest.and_then(|attempt| attempt.hints.get(index)))
         })
+    }
+
+    /// Returns the lemmas that the proofs have inferred, as a file to be read together with the program.
+    pub fn inferred_lemmas(&self) -> String {
+        let inferred =
+            self.proofs().flat_map(|(_, proof)| proof.lemmas.iter().chain(&proof.invariants));
+        let declarations = inferred.unique().map(|lemma| format!("lemma {lemma};\n")).join("");
+        format!(
+            "// Inferred by `watershed prove`. Each lemma is proved again before it is used.\n{declarations}"
+        )
     }
 
     /// Returns the warnings about the answer. A proof can be as vacuous as a search, so the runs of

@@ -14,7 +14,7 @@ use verify::problem::Goals;
 use verify::read::ReadResult;
 use verify::read::open::OpenProgram;
 use verify::scheduler::{SUDDEN_LIMITS, SchedulerContext, decide_in};
-use verify::ultimate_models::ExhaustiveOptions;
+
 use verify::valuations::{self, ValuationsAnswer, ValuationsError};
 use verify::{Goal, GoalStatus, Plan, Problem, ProblemAnswer, RuntimeFailure, Verdict, family};
 
@@ -79,8 +79,8 @@ impl ProveResult {
 /// Panics if a run does not replay with the reference evaluator. This is an internal error.
 pub fn prove(
     problem: &Problem<'_>,
+    plan: Plan,
     budget: &Budget,
-    options: ExhaustiveOptions,
     watch: &mut dyn FnMut(SearchProgress),
     on_interim: &mut dyn FnMut(&ProveResult),
 ) -> Result<ProveResult, Box<RuntimeFailure>> {
@@ -88,7 +88,7 @@ pub fn prove(
     let limited = Budget { max_states: budget.max_states.min(MAX_STATES), ..budget.clone() };
     let context =
         SchedulerContext { on_interim: Some(pass_on), ..SchedulerContext::new(&limited, watch) };
-    let (own, others) = decide_in(problem, Plan::PROVE.with_search_options(options), context)?;
+    let (own, others) = decide_in(problem, plan, context)?;
 
     let mut result =
         ProveResult { own_answer: own, other_instances: others, cause: None, cut: None };

@@ -14,13 +14,16 @@ use crate::check::view::{background_rows, violated_properties};
 use crate::json::Statistics;
 use crate::prove::proof::ProveCase;
 use crate::view::{self, MAX_GOALS, advice, classification, quoted_goal, runs, scope};
+use dedalus::program::Promise;
 use dedalus::program::PropertyKind;
-use prover::{CandidateCounterexample, ProofStatus};
+use itertools::Itertools as _;
+use prover::{CandidateCounterexample, HintStatus};
 use report::document::{Block, Document, DocumentPart, Headline, PartVisibility};
 use report::style::Tone;
-use report::words::conjoined;
+use report::words::{conjoined, counted};
 use semantics::budget::Bound;
 use verify::{Goal, Verdict};
+use witness::trace::{RecordedRun, TraceSubject};
 
 /// The maximum number of failed proofs that an answer explains.
 const MAX_STORIES: usize = 2;
@@ -117,6 +120,7 @@ pub fn document<'a>(proof: &ProveCase<'a>, statistics: &Statistics) -> Document<
     if !schedules.is_empty() {
         parts.extend(runs::case_traces(&case).into_iter().next().map(runs::part));
     }
+    parts.extend(false_lemma_part(proof));
     parts.extend(story_parts(proof));
     parts.extend(argument::parts(proof));
     parts.push(view::rows("answer", rows::rows(proof)));
@@ -159,27 +163,60 @@ fn counterexample_schedules(case: &CheckCase<'_>) -> Vec<String> {
     }
 }
 
-/// Returns the failed proofs that an inconclusive answer explains, each with the name of its goal.
-/// Lemmas come first, since the other goals may need them.
+/// Returns the failed proofs that an answer explains, each with the name of its goal. Those of
+/// other goals are left out if a lemma fails, since they may need it.
 fn failed_proofs<'a>(proof: &ProveCase<'a>) -> Vec<(String, &'a CandidateCounterexample)> {
-    if proof.verdict() != Verdict::Inconclusive {
+    if matches!(proof.verdict(), Verdict::Violated | Verdict::Diffluent) {
         return Vec::new();
     }
 
     let mut stories = Vec::new();
     for (span, finding) in proof.hints() {
-        // A lemma that a simulated run refutes is simply false, which its row already says.
-        if let Some(ProofStatus::Open(Some(story))) = finding
-            && story.is_reached.is_none()
-        {
+        if let Some(HintStatus::NotInductive(story)) = finding {
             stories.push((format!("the lemma at {}", proof.sources.file_and_line(span)), story));
         }
     }
-    for (goal, story) in proof.stories() {
+    let has_faulty_lemma = !stories.is_empty() || false_lemma_part(proof).is_some();
+    let is_lemma = |goal: Goal| {
+        goal.property().is_some_and(|index| {
+            matches!(proof.program.properties[index].promise, Some(Promise::Lemma))
+        })
+    };
+    let lemmas_first = proof.stories().sorted_by_key(|&(goal, _)| !is_lemma(goal));
+    for (goal, story) in lemmas_first.filter(|_| !has_faulty_lemma) {
         stories.push((quoted_goal(proof.program, goal), story));
     }
     stories.truncate(MAX_STORIES);
     stories
+}
+
+/// Shows the run that violates the first false lemma, unless a goal is refuted.
+fn false_lemma_part<'a>(proof: &ProveCase<'a>) -> Option<DocumentPart<'a>> {
+    if matches!(proof.verdict(), Verdict::Violated | Verdict::Diffluent) {
+        return None;
+    }
+    let (span, run) = proof.hints().find_map(|(span, status)| match status? {
+        HintStatus::False(run) => Some((span, run)),
+        _ => None,
+    })?;
+    let place = proof.sources.file_and_line(span);
+    let instance =
+        run.instance.as_ref().map(|text| format!(", on the instance `{text}`")).unwrap_or_default();
+    let title = format!(
+        "The lemma at {place} is false after {}{instance}",
+        counted(run.records.len() as u64, "step")
+    );
+    let recorded = RecordedRun {
+        title,
+        shows_idle_steps: true,
+        ..RecordedRun::new(&run.records, run.records.len())
+    };
+    Some(runs::part(TraceSubject {
+        program: &run.program,
+        sources: proof.sources,
+        runs: vec![recorded],
+        in_depth: false,
+    }))
 }
 
 /// Explains the failed proofs, or the likely cause of a counterexample.

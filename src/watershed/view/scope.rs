@@ -134,10 +134,7 @@ fn describe(program: &Program, sources: &SourceMap, restriction: &Restriction) -
             let sorted = &program.delivery.sorted_sends[*index];
             format!("fifo {} by {}", relation_names(program, &sorted.relations()), sorted.name)
         }
-        Restriction::Causal => {
-            let names = relation_names(program, &program.delivery.causal);
-            format!("causal {names}").trim_end().to_string()
-        }
+
         Restriction::Shorter(short, long) => {
             format!("timer {} < {}", program.relation(*short).name, program.relation(*long).name)
         }
@@ -206,6 +203,11 @@ fn describe_assumption(
                 have no role";
             format!("roles ({}) are {text}", roles.join(", "))
         }
+        ProofAssumption::NoOtherNodes => "each node has a role or is declared by name".to_string(),
+        ProofAssumption::Nodes(nodes) => format!(
+            "the network includes {}",
+            nodes.iter().map(|&node| program.show_value(node)).join(", ")
+        ),
         ProofAssumption::NoNode(value) => {
             format!("no node is named {}", program.show_value(*value))
         }
@@ -213,6 +215,15 @@ fn describe_assumption(
             let roles = roles.iter().copied().map(name);
             let nodes = nodes.iter().map(|&node| program.show_value(node));
             format!("serial {}", roles.chain(nodes).join(", ")).trim_end().to_string()
+        }
+        ProofAssumption::Faulty(roles, nodes) => {
+            let roles = roles.iter().copied().map(name);
+            let nodes = nodes.iter().map(|&node| program.show_value(node));
+            format!("faults occur only at {}", roles.chain(nodes).join(", "))
+        }
+        ProofAssumption::Causal => {
+            let names = relation_names(program, &program.delivery.causal);
+            format!("causal {names}").trim_end().to_string()
         }
         ProofAssumption::Fifo if program.delivery.connections.is_empty() => "fifo".to_string(),
         ProofAssumption::Fifo => {

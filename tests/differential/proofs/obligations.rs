@@ -1,5 +1,5 @@
-//! Each side condition of the rule of commuting updates has a wrong program that is proved if the
-//! condition is left out.
+//! Each side condition of the rules of commuting updates and of quiescence has a wrong program that
+//! is proved if the condition is left out. Neither a search nor the audit gets to object.
 
 use super::{is_refuted, task};
 use dedalus::program::resolve::FaultOptions;
@@ -11,19 +11,29 @@ use support::generators::proof_samples::Sample;
 use verify::Goal;
 
 /// Abbreviations, of which each may use the later ones.
-const PARTS: [(&str, &str); 9] = [
-    ("SET", "PEERS keep v; v(X)@next :- put(X); m(#P, X)@async :- put(X), peer(P); v(X)@next :- m(X);"),
+const PARTS: &[(&str, &str)] = &[
+    (
+        "BROKEN",
+        "nodes a; finally never bad; table broken(-> flag); broken(#a, yes)@1;
+         bad() :- broken(_);",
+    ),
+    ("TICKS", "timer t; up(#a); t()@async :- up();"),
+    (
+        "SET",
+        "PEERS keep v; v(X)@next :- put(X); m(#P, X)@async :- put(X), peer(P); v(X)@next :- m(X);",
+    ),
     ("GOSSIP", "PEERS keep v; v(X)@next :- put(X); v(X)@next :- m(X);"),
     ("TIMERS", "timer t, u; t()@async :- peer(_); u()@async :- peer(_);"),
     (
         "TELLS",
-        "keep told; told(P, X)@next :- v(X), peer(P); m(#P, X)@async :- v(X), peer(P), notin told(P, X);
+        "keep told; told(P, X)@next :- v(X), peer(P);
+         m(#P, X)@async :- v(X), peer(P), notin told(P, X);
          lemma never kept told(#_, P, X), notin sent m(#P, X);",
     ),
     (
         "PEERS",
-        "nodes r[2]; converge v among r; peer(#N, P) :- r(#N, N), r(#N, P), P != N; item(1); item(2);
-         may 2 put(#N, X) :- r(#N, N), item(#N, X);",
+        "nodes r[2]; converge v among r; peer(#N, P) :- r(#N, N), r(#N, P), P != N; item(1);
+         item(2); may 2 put(#N, X) :- r(#N, N), item(#N, X);",
     ),
     ("CLIENT", "NETWORK go(#c, 1)@1; go(#c, 2)@2; m(#R, X)@async :- go(#c, X), r(R);"),
     ("NETWORK", "nodes r[2], c; converge v among r;"),
@@ -33,7 +43,7 @@ const PARTS: [(&str, &str); 9] = [
 
 /// An obligation, and a program that needs it. A comment names a fault, or says that no search can
 /// refute the program.
-const MUTANTS: [(&str, &str); 36] = [
+const MUTANTS: &[(&str, &str)] = &[
     ("idle", "CLIENT v(X)@next :- m(X); v(0)@next :- node(_), notin v(0);"),
     ("echo", "SET v(0)@next :- put(_);"),
     ("peel", "CLIENT keep v; two() :- m(X), m(Y), X < Y; v(X)@next :- m(X), notin two();"),
@@ -43,13 +53,18 @@ const MUTANTS: [(&str, &str); 36] = [
     ("again", "CLIENT COUNTER serial; // duplications"),
     (
         "finite",
-        "NETWORK keep v; n(#c, 0)@1; n(N + 1)@next :- n(N); m(#R, N)@async :- n(N), r(R); v(N)@next :- m(N); // infinite",
+        "NETWORK keep v; n(#c, 0)@1; n(N + 1)@next :- n(N); m(#R, N)@async :- n(N), r(R);
+         v(N)@next :- m(N); // infinite",
     ),
-    ("view", "CLIENT timer t; t()@async :- r(_); keep s; s(X)@next :- m(X); v(X) :- s(X), notin t();"),
+    (
+        "view",
+        "CLIENT timer t; t()@async :- r(_); keep s; s(X)@next :- m(X); v(X) :- s(X), notin t();",
+    ),
     (
         "snapshot",
-        "nodes r[2]; converge v among r; timer t; keep done; go(#r1)@1; t()@async :- go(); t()@async :- t();
-         odd()@next :- t(), notin odd(); op() :- odd(), notin t(), notin done(); m(#P)@async :- op(#N), r(P), P != N;
+        "nodes r[2]; converge v among r; timer t; keep done; go(#r1)@1; t()@async :- go();
+         t()@async :- t(); odd()@next :- t(), notin odd();
+         op() :- odd(), notin t(), notin done(); m(#P)@async :- op(#N), r(P), P != N;
          done()@next :- op(); done()@next :- m(); v(1) :- done(); v(2) :- op();",
     ),
     ("faults", "SET // omissions"),
@@ -60,48 +75,152 @@ const MUTANTS: [(&str, &str); 36] = [
     ("goal", "finally never any; SET any(#A) :- v(#A, X), r(#A, A), v(#B, X);"),
     // Counted updates.
     ("duplicates", "CLIENT COUNTER serial; // duplications"),
-    ("brief", "NETWORK serial; m(#R)@async :- r(#c, R); v()@next :- m(), notin v(); v()@next :- v(), notin m();"),
+    (
+        "brief",
+        "NETWORK serial; m(#R)@async :- r(#c, R); v()@next :- m(), notin v();
+         v()@next :- v(), notin m();",
+    ),
     ("once", "NETWORK COUNTER go(#c)@1; go(#c)@2; m(#R, 0)@async :- go(#c), r(R);"),
     (
         "spread each",
-        "CLIENT COUNTER serial; last(X)@next :- go(#c, X); far(#c, r1); m(#R, X)@async :- last(#c, X), far(R);
+        "CLIENT COUNTER serial; last(X)@next :- go(#c, X); far(#c, r1);
+         m(#R, X)@async :- last(#c, X), far(R);
          lemma never kept last(#_, X), r(#_, R), notin sent m(#R, X);",
     ),
-    ("applied twice", "PEERS COUNTER serial; v(T + 1)@next :- put(_), v(T); m(#P, 0)@async :- put(_), r(P);"),
+    (
+        "applied twice",
+        "PEERS COUNTER serial; v(T + 1)@next :- put(_), v(T); m(#P, 0)@async :- put(_), r(P);",
+    ),
     (
         "fifo",
-        "NETWORK serial; table v(-> x); v(X)@next :- m(X); item(1); item(2); may 2 go(#c, X) :- item(#c, X);
-         m(#R, X)@async :- go(#c, X), r(R); lemma never sent m(#_, X) at T, sent m(#_, Y) at T, X != Y;",
+        "NETWORK serial; table v(-> x); v(X)@next :- m(X); item(1); item(2);
+         may 2 go(#c, X) :- item(#c, X); m(#R, X)@async :- go(#c, X), r(R);
+         lemma never sent m(#_, X) at T, sent m(#_, Y) at T, X != Y;",
     ),
     (
         "own order",
-        "PEERS serial; fifo; table v(n -> x); m(#P, N, X)@async :- put(#N, X), peer(P); v(N, X)@next :- m(N, X);
-         v(N, 1)@next :- put(#N, 1); m(#N, N, X)@async :- put(#N, X), X != 1;
+        "PEERS serial; fifo; table v(n -> x); m(#P, N, X)@async :- put(#N, X), peer(P);
+         v(N, X)@next :- m(N, X); v(N, 1)@next :- put(#N, 1);
+         m(#N, N, X)@async :- put(#N, X), X != 1;
          lemma never sent m(#_, _, X) at T, sent m(#_, _, Y) at T, X != Y;",
     ),
-    // Gossip.
-    ("meet", "GOSSIP m(#P, X)@async :- v(X), peer(P), X > 1;"),
-    ("steady", "GOSSIP TIMERS calm() :- peer(_), notin u(); m(#P, X)@async :- t(), calm(), v(X), peer(P);"),
-    ("one event", "GOSSIP TIMERS m(#P, X)@async :- t(), u(), v(X), peer(P);"),
+    // Causal delivery.
+    (
+        "causal",
+        "NETWORK serial; table v(-> x); item(1); item(2); may 2 go(#r1, X) :- item(#r1, X);
+         v(X)@next :- go(X); m(#P, X)@async :- go(#N, X), r(#N, N), r(P), P != N;
+         v(X)@next :- m(X); lemma never flying m(#r1, _);",
+    ),
+    (
+        "in flight",
+        "PEERS serial; causal; table v(-> x); m(#P, X)@async :- put(X), r(P); v(X)@next :- m(X);",
+    ),
+    (
+        "issued together",
+        "NETWORK serial; causal; table v(-> x); item(1); item(2); keep sent;
+         may 1 go(#r1) :- r(#r1, r1), notin sent(); sent()@next :- go();
+         m(#P, X)@async :- go(), item(X), r(P); v(X)@next :- m(X);
+         lemma never flying m(#_, _), notin kept sent(#r1);",
+    ),
+    (
+        "replicas issue",
+        "nodes r[2], c[2]; converge v among r; serial; causal; table v(-> x);
+         may 2 go(#C) :- c(#C, C); m(#R, C)@async :- go(#C), r(R); v(X)@next :- m(X);",
+    ),
+    // Settling.
+    (
+        "no crashes",
+        "nodes a, b; finally never bad; keep got; up(#a); m(#b)@async :- up(); got()@next :- m();
+         needs(#b); bad() :- needs(), notin got(); // crashes",
+    ),
+    (
+        "inputs end",
+        "BROKEN serial; must fix() :- broken(_); delete broken()@next :- fix(); may hit(#a);
+         broken(yes)@next :- hit();",
+    ),
+    (
+        "settles",
+        "BROKEN serial; delete broken()@next :- broken(_);
+         broken(yes)@next :- node(_), notin broken(_);",
+    ),
+    (
+        "bounded",
+        "nodes a; finally never bad; table n(-> x); n(#a, 0)@1; n(X + 1)@next :- n(X);
+         bad() :- n(_); // infinite",
+    ),
+    (
+        "nesting",
+        "nodes a; finally never bad; keep n; n(#a, z)@1; n((X, X))@next :- n(X);
+         bad() :- n(X), notin n((X, X)); // infinite",
+    ),
+    ("undisturbed", "nodes a; finally never bad; TICKS seen()@next :- t(); bad() :- seen();"),
+    (
+        "known rules",
+        "nodes a; finally never bad; up(#a); lattice t(N: max); timer t; t(1)@async :- up();
+         seen()@next :- t(_); on() :- up(), notin seen(); bad() :- up(), notin on();",
+    ),
+    // At rest.
+    ("steady", "nodes a; finally never bad; TICKS serial; bad() :- t();"),
+    (
+        "idle steps",
+        "BROKEN TICKS serial; ready()@next :- up(); delete broken()@next :- ready(), notin t();",
+    ),
+    (
+        "own sends",
+        "nodes a, b; finally never bad; serial; keep got; must tick(#a); up(#b); timer u;
+         u()@async :- up(); u(#b)@1; m(#N)@async :- up(#N), notin u(); got()@next :- m();
+         got()@next :- tick(); bad() :- up(), notin got();",
+    ),
+    ("at rest", "GOSSIP m(#P, X)@async :- v(X), peer(P), X > 1;"),
+    (
+        "alone",
+        "GOSSIP TIMERS calm() :- peer(_), notin u();
+         m(#P, X)@async :- t(), calm(), v(X), peer(P);",
+    ),
     ("cancelled", "GOSSIP TIMERS delete t()@next :- u(); m(#P, X)@async :- t(), v(X), peer(P);"),
     ("must", "GOSSIP may tell(P) :- peer(P); m(#P, X)@async :- tell(P), v(X);"),
     ("reliable", "GOSSIP TELLS // omissions"),
-    ("absorbed", "PEERS TELLS v(X)@next :- put(X); v(X)@next :- m(X); v(X)@next :- v(X), notin put(_);"),
+    (
+        "absorbed",
+        "PEERS TELLS v(X)@next :- put(X); v(X)@next :- m(X); v(X)@next :- v(X), notin put(_);",
+    ),
     (
         "has group",
-        "PEERS keep s; s(X)@next :- put(X); s(X)@next :- m(X); m(#P, X)@async :- s(X), peer(P), X != 0;
-         item(0); v(sum<X>) :- s(X);",
+        "PEERS keep s; s(X)@next :- put(X); s(X)@next :- m(X);
+         m(#P, X)@async :- s(X), peer(P), X != 0; item(0); v(sum<X>) :- s(X);",
     ),
     // Growth.
     ("grows", "CLIENT serial; v(X) :- m(X); v(X)@next :- v(X), notin m(_); v(X)@next :- m(X);"),
     ("reaches", "SET v(0)@next :- put(_);"),
+    // Prophecy.
+    (
+        "ordinary first",
+        "nodes a; never bad; keep x; may go(#a); x()@next :- go(); y() :- x(); s(#a)@1;
+         s()@next :- s(); bad() :- x(); lemma never s(#N), y(#N); lemma never kept x(#_);
+         lemma never latest bad(#_);",
+    ),
     // Confluence.
+    (
+        "only inputs",
+        "RACE keep v, s; may 1 put(#a); put() :- p(), q(); v()@next :- put(); s()@next :- put();
+         lemma never kept v(#N), notin ever put(#N); lemma never ever put(#N), notin kept v(#N);",
+    ),
+    (
+        "fault-free inputs",
+        "nodes a; output v; durable v; keep v, woke; woke(#N)@next :- restarted(#N);
+         may 1 put() :- woke(); v()@next :- put(); lemma never kept v(#N), notin ever put(#N);
+         lemma never ever put(#N), notin kept v(#N); // restarts",
+    ),
     ("agree", "RACE keep v; m(#b)@async :- p(), q(); v()@next :- m();"),
-    ("same copies", "RACE COUNTER serial; keep s; s()@next :- q(); m(#b, 0)@async :- q(); m(#b, 0)@async :- p(), s();"),
+    (
+        "same copies",
+        "RACE COUNTER serial; keep s; s()@next :- q(); m(#b, 0)@async :- q();
+         m(#b, 0)@async :- p(), s();",
+    ),
     (
         "only arrives",
-        "RACE serial; keep s, v; s()@next :- q(); k(#b)@async :- go(); m(#b)@async :- p(), s(); m() :- k();
-         v()@next :- m(), notin k();",
+        "RACE serial; keep s, v; s()@next :- q(); k(#b)@async :- go(); m(#b)@async :- p(), s();
+         m() :- k(); v()@next :- m(), notin k();",
     ),
 ];
 
@@ -110,6 +229,8 @@ fn is_needed(obligation: &'static str, text: &str) -> Result<(), String> {
     let faults = FaultOptions {
         omissions: has("omissions"),
         duplications: has("duplications"),
+        crashes: has("crashes"),
+        restarts: has("restarts"),
         ..FaultOptions::default()
     };
     let full = PARTS.iter().fold(text.to_string(), |text, (name, part)| text.replace(name, part));
@@ -120,6 +241,7 @@ fn is_needed(obligation: &'static str, text: &str) -> Result<(), String> {
             work: 200_000,
             query: 200_000,
             commuting: 1_500_000,
+            quiescence: 3_000_000,
             simulates: false,
             skipped_obligation: without,
             ..ProofLimits::FIRST

@@ -86,19 +86,25 @@ const CHANGES: [(&str, &str); 10] = [
     ("u(K", "m(K"),
 ];
 
-fn mistaken(line: &str, random: &mut ChaCha8Rng) -> String {
-    let changes: Vec<_> = CHANGES.iter().filter(|(old, _)| line.contains(old)).collect();
+/// Returns a line with one of the `changes`, with a literal more or less, or an empty one.
+pub(super) fn mistaken(
+    line: &str,
+    changes: &[(&str, &str)],
+    conditions: &[&'static str],
+    random: &mut ChaCha8Rng,
+) -> String {
+    let changes: Vec<_> = changes.iter().filter(|(old, _)| line.contains(old)).collect();
     match (random.random_range(..8u8), changes.choose(random), line.rsplit_once("), ")) {
         (0..3, Some((old, new)), _) => line.replacen(old, new, 1),
         (3, _, Some((shorter, _))) => format!("{shorter});"),
         (3..7, ..) if line.contains(":-") => {
-            line.replace(");", &format!("), {};", pick(&CONDITIONS, random)))
+            line.replace(");", &format!("), {};", pick(conditions, random)))
         }
         _ => String::new(),
     }
 }
 
-fn pick(options: &[&'static str], random: &mut ChaCha8Rng) -> &'static str {
+pub(super) fn pick(options: &[&'static str], random: &mut ChaCha8Rng) -> &'static str {
     options.choose(random).expect("an option")
 }
 
@@ -113,7 +119,7 @@ pub fn sample(seed: u64) -> Sample {
             parts.join("\n").replace("STATE", state).lines().map(String::from).collect();
         for _ in 0..random.random_range(..3u8) {
             let at = random.random_range(..lines.len());
-            lines[at] = mistaken(&lines[at], random);
+            lines[at] = mistaken(&lines[at], &CHANGES, &CONDITIONS, random);
         }
         let mut text = lines.join("\n");
         let helpers = [
@@ -130,8 +136,10 @@ pub fn sample(seed: u64) -> Sample {
             &["converge v among r;", "converge v among r;", "converge v among r;", "output v;"],
             random,
         );
-        let network =
-            pick(&["", "serial;", "serial;", "serial r;", "serial; fifo;", "fifo;"], random);
+        let network = pick(
+            &["", "serial;", "serial;", "serial r;", "serial; fifo;", "fifo;", "serial; causal;"],
+            random,
+        );
         let fault = if goal == "output v;" { 0 } else { random.random_range(..8u8) };
         let [omissions, duplications, restarts] = [1, 2, 3].map(|kind| u32::from(fault == kind));
         let durable = if restarts == 1 { pick(&["", "durable s;"], random) } else { "" };

@@ -4,13 +4,15 @@ const list = (rule) => seq(rule, repeat(seq(",", rule)));
 
 const declarations = [
   "nodes", "output", "input", "event", "choice", "never", "finally", "durable", "serial", "causal", "drift", "assume",
-  "key", "const", "keep", "timely", "history", "reachable", "lemma",
+  "key", "const", "keep", "timely", "history", "reachable",
 ];
 
-// All words that start an item. They are also names of relations and symbols.
+const aspects = ["earlier", "kept", "latest", "flying", "sent", "ever"];
+
+// All words that start an item or a literal. They are also names of relations and symbols.
 const words = [
   ...declarations, "include", "table", "message", "lattice", "join", "function", "monotone", "morphism", "seal", "maybe", "once",
-  "delete", "may", "must", "converge", "fifo", "timer", "shared", "ring", "forall",
+  "delete", "may", "must", "converge", "fifo", "timer", "shared", "ring", "forall", "lemma", "rank", ...aspects,
 ];
 
 module.exports = grammar({
@@ -26,7 +28,7 @@ module.exports = grammar({
     program: ($) => repeat(seq($._item, choice(";", "."))),
 
     _item: ($) =>
-      choice($.include, $.declaration, $.converge, $.fifo, $.timer, $.table, $.message, $.lattice, $.clause, $.seal, $.may, $.must, $.rule, $.fact),
+      choice($.include, $.declaration, $.lemma, $.rank, $.converge, $.fifo, $.timer, $.table, $.message, $.lattice, $.clause, $.seal, $.may, $.must, $.rule, $.fact),
 
     include: ($) => seq("include", $.string),
 
@@ -36,6 +38,12 @@ module.exports = grammar({
     _kind: () => choice("never", "shared", "once", "ring", "nodes"),
 
     _declared: ($) => choice($._expression, $.comparison, $.role, $.negation, $.member),
+
+    lemma: ($) => seq("lemma", "never", $._literals),
+
+    rank: ($) => seq("rank", field("head", $.atom), $._body),
+
+    aspect: ($) => seq(choice(...aspects), $.atom, optional(seq("from", $._constant)), optional(seq("at", $._constant))),
 
     converge: ($) => seq("converge", list($._name), optional(seq("among", field("role", $._name)))),
 
@@ -88,13 +96,13 @@ module.exports = grammar({
 
     _body: ($) => seq($._arrow, $._literals),
 
-    _literals: ($) => list(choice($.atom, $.negation, $.exact, $.comparison, $.member, $.forall)),
+    _literals: ($) => list(choice($.atom, $.aspect, $.negation, $.exact, $.comparison, $.member, $.forall)),
 
     forall: ($) => seq("forall", "(", $._literals, "=>", $._literals, ")"),
 
     _arrow: ($) => choice(":-", "<-", "←"),
 
-    negation: ($) => seq(choice("notin", "not", "!", "¬"), $.atom),
+    negation: ($) => seq(choice("notin", "not", "!", "¬"), choice($.atom, $.aspect, seq("(", $._literals, ")"))),
 
     exact: ($) => seq("exact", $.atom),
 

@@ -154,6 +154,7 @@ impl UnitServer {
         // A new field must be considered here. The plan has the settings that we skip, except for
         // the limits that come with each request.
         let Checker {
+            guesses: _,
             inputs,
             options,
             instance,

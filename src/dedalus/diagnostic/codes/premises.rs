@@ -21,14 +21,15 @@ codes! {
          right: assume never leader(#A), leader(#B), A != B; leader(#a);";
 
     WRONG_HINT = "E2206", "an unsupported lemma about states",
-        "A lemma with `kept`, `latest`, `flying`, `sent` or `happened` \
+        "A lemma with `kept`, `latest`, `flying`, `sent` or `ever` \
          describes one state of the system, so each relation that\n\
          changes needs one of these words. A lemma with `earlier` compares \
          the steps of one node instead. In both, an atom has a\n\
-         location and only variables or constants, \
-         and a comparison may also use `X + 1` or `X % 2`.\n\n\
+         location. Expressions are limited to tuples, `X + 1`, `X % 2` and `at(M, K)`, \
+         so compute anything else in a rule.\n\
+         The body of a `rank` is read like a lemma about states.\n\n\
          wrong: go(#a)@1; got()@next :- go(); lemma never kept got(#N), notin go(#N);\n\
-         right: go(#a)@1; got()@next :- go(); lemma never kept got(#N), notin happened go(#N);";
+         right: go(#a)@1; got()@next :- go(); lemma never kept got(#N), notin ever go(#N);";
 
     LEMMA_NOT_TESTED = "W2203", "a lemma that is not tested with crashes",
         "`notin` in a lemma means \"in no step of the run\", \
@@ -47,7 +48,7 @@ codes! {
 
     CANNOT_PROVE = "W2207", "a goal that the prover cannot handle",
         "Some goals are beyond the prover, whatever lemmas you add: for example, \
-         confluence under faults, or liveness if nodes\n\
+         confluence or liveness if nodes\n\
          can crash. `prove` says so before it starts, and then only looks \
          for a counterexample to such a goal. Use `check` to\n\
          decide it for one network, and `prove --property` to select the other goals.";

@@ -107,6 +107,7 @@ pub fn read_goals(
             | Declaration::Premise(_)
             | Declaration::Lemma(_)
             | Declaration::Hint(_)
+            | Declaration::Rank(..)
             | Declaration::Durable(_)
             | Declaration::Serial(_)
             | Declaration::Fifo(..)

@@ -6,14 +6,14 @@
 //! prover reads.
 
 use crate::diagnostic::{Diagnostic, codes};
-use crate::program::cube::{Aspect, Cube, Operand, RelationAspect};
+use crate::program::cube::{Aspect, Cube, Destructor, NODE, Operand, RESTARTED, RankRule};
 use crate::program::rule::BinaryOperator;
-use crate::program::{Program, RelationId, RelationKind, RuleKind, Spelling, Value};
+use crate::program::{Comparator, Program, Promise, RelationId, RuleKind, Spelling, Value};
 use crate::source::Span;
 use crate::syntax::ast::{
-    Ast, Atom, Declaration, Expr, ExprKind, ItemKind, Literal, LiteralKind, Term, TermKind,
+    Argument, Ast, Atom, Declaration, Expr, ExprKind, Function, HintLiteral, ItemKind, Literal,
+    LiteralKind, Name, Term, TermKind,
 };
-use crate::syntax::expand::as_term;
 
 /// Why a hint cannot be read.
 struct HintError {
@@ -28,103 +28,223 @@ fn reject<T>(span: Span, help: impl Into<String>) -> Result<T, HintError> {
 /// The terms after `from` and `at`: the sender of a message, and the step in which it was sent.
 type Stamp = [Option<Term>; 2];
 
-/// Fills in the hints of [`Program::premises`].
+/// Fills in the hints, ranks and restated lemmas of [`Program::premises`].
 pub fn read(program: &mut Program, trees: &[Ast], diagnostics: &mut Vec<Diagnostic>) {
     for item in trees.iter().flat_map(|tree| &tree.items) {
-        let ItemKind::Declaration(Declaration::Hint(body)) = &item.kind else { continue };
-        let is_about_states =
-            body.iter().any(|(aspect, ..)| !matches!(aspect, Aspect::Plain | Aspect::Earlier));
-        let reader = HintReader { program, is_about_states, variables: Vec::new() };
-        match reader.cube(body) {
-            Ok(cube) => program.premises.hints.push((cube, item.span)),
-            Err(HintError { span, help }) => {
-                let message = "the prover cannot read this lemma";
-                diagnostics
-                    .push(Diagnostic::at(codes::WRONG_HINT, span, message, "here").help(help));
+        let ItemKind::Declaration(declaration) = &item.kind else { continue };
+        let (keyword, result) = match declaration {
+            Declaration::Hint(body) => ("lemma", add_hint(program, body, item.span)),
+            Declaration::Rank(name, columns, body) => {
+                ("rank", add_rank(program, name, columns, body))
             }
+            Declaration::Lemma(body) => {
+                program.premises.restated_lemmas.extend(restate(program, body, item.span));
+                continue;
+            }
+            _ => continue,
+        };
+        if let Err(HintError { span, help }) = result {
+            let message = format!("the prover cannot read this {keyword}");
+            diagnostics.push(Diagnostic::at(codes::WRONG_HINT, span, message, "here").help(help));
         }
     }
+}
+
+fn add_hint(program: &mut Program, body: &[HintLiteral], span: Span) -> Result<(), HintError> {
+    let mut leaves = body.iter().flat_map(HintLiteral::leaves);
+    let is_about_states =
+        leaves.any(|(aspect, ..)| !matches!(aspect, Aspect::Plain | Aspect::Earlier));
+    let cube = HintReader { is_about_states, ..HintReader::new(program) }.conjunction(body)?;
+
+    let has_negation = !cube.absent.is_empty() || !cube.unless.is_empty();
+    if has_negation && !is_about_states {
+        return reject(span, "with `earlier`, move negations and comparisons of tuples into rules");
+    }
+    program.premises.hints.push((cube, span));
+    Ok(())
+}
+
+fn add_rank(
+    program: &mut Program,
+    name: &Name,
+    head: &[Term],
+    body: &[HintLiteral],
+) -> Result<(), HintError> {
+    let mut reader = HintReader::new(program);
+    let body = reader.conjunction(body)?;
+    let mut columns = Vec::new();
+    for term in head {
+        let Some(variable) = reader.number_of(&term.kind) else {
+            return reject(term.span, "write a variable that a positive atom binds");
+        };
+        columns.push(variable);
+    }
+
+    let ranks = &mut program.premises.ranks;
+    if ranks.iter().any(|rule| rule.name == name.text && rule.columns.len() != columns.len()) {
+        return reject(name.span, "give all rules of a rank the same number of columns");
+    }
+    ranks.push(RankRule { name: name.text.clone(), columns, body });
+    Ok(())
+}
+
+/// Restates a lemma about runs as an equivalent one about states, if it has only positive atoms
+/// and comparisons. Also returns the relation of its property.
+fn restate(program: &Program, body: &[Literal], span: Span) -> Option<(RelationId, Cube)> {
+    let mut lemmas =
+        program.properties.iter().filter(|property| property.promise == Some(Promise::Lemma));
+    let property = lemmas.find(|property| property.span == span)?;
+
+    let mut literals = Vec::new();
+    for literal in body {
+        let aspect = match &literal.kind {
+            LiteralKind::Positive(atom) => {
+                let id = program.relation_named(&atom.name.text)?;
+                let lacks_location = needs_hash(program, id) && atom.location.is_none();
+                if lacks_location || program.relation(id).lattice.is_some() {
+                    return None;
+                }
+                if is_permanent(program, id) { Aspect::Plain } else { Aspect::Ever }
+            }
+            LiteralKind::Comparison(..) | LiteralKind::Member(..) => Aspect::Plain,
+            LiteralKind::Negative(_) | LiteralKind::Forall(..) => return None,
+        };
+        literals.push(HintLiteral::Simple(aspect, Box::new(literal.clone()), [None, None]));
+    }
+    let cube = HintReader::new(program).conjunction(&literals).ok()?;
+    Some((property.relation, cube))
+}
+
+fn is_permanent(program: &Program, id: RelationId) -> bool {
+    program.static_relations()[id] || program.is_history(id)
+}
+
+fn needs_hash(program: &Program, id: RelationId) -> bool {
+    program.spelling == Spelling::Hash && !program.environment.unlocated.contains(&id)
 }
 
 struct HintReader<'r> {
     program: &'r Program,
     /// Whether the hint describes one state of the system, as opposed to a whole run.
     is_about_states: bool,
-    /// The variables by number. A variable that is local to a negated atom is replaced by `_`
+    /// The variables by number. A variable that is local to a negation is replaced by `_`
     /// afterward, so that later literals cannot find it by name.
     variables: Vec<&'r TermKind>,
 }
 
 impl<'r> HintReader<'r> {
-    fn cube(mut self, body: &'r [(Aspect, Literal, Stamp)]) -> Result<Cube, HintError> {
-        // The positive atoms come first, so that the variables they bind get the lowest numbers.
-        let mut cube = Cube::default();
-        for (aspect, literal, stamp) in body {
-            let LiteralKind::Positive(atom) = &literal.kind else { continue };
-            let (read, row) = self.atom(*aspect, atom, stamp)?;
-            if *aspect == Aspect::Earlier && !starts_with_plain_atom_at(&cube, row.first()) {
-                let help = "start the lemma with a plain atom of the same node, to whose step \
-                            `earlier` refers";
-                return reject(literal.span, help);
-            }
-            cube.present.push((read, row));
-        }
+    fn new(program: &'r Program) -> Self {
+        HintReader { program, is_about_states: true, variables: Vec::new() }
+    }
 
-        let bound_count = self.variables.len();
-        for (aspect, literal, stamp) in body {
-            match &literal.kind {
-                LiteralKind::Positive(_) => {}
-                LiteralKind::Negative(atom) if self.is_about_states => {
-                    cube.absent.push(self.atom(*aspect, atom, stamp)?)
-                }
-                LiteralKind::Comparison(left, comparator, right) => {
-                    let left = self.comparison_side(left, bound_count)?;
-                    let right = self.comparison_side(right, bound_count)?;
-                    cube.tests.push((*comparator, left, right));
-                }
-                _ => {
-                    let help = "move this literal into a rule, and read the head of that rule";
-                    return reject(literal.span, help);
-                }
+    /// Reads the positive atoms, then the conditions, and then the negations, so that each finds
+    /// the variables that it needs.
+    fn conjunction(&mut self, body: &'r [HintLiteral]) -> Result<Cube, HintError> {
+        let mut cube = Cube::default();
+        for literal in body {
+            if let HintLiteral::Simple(aspect, literal, stamp) = literal
+                && let LiteralKind::Positive(atom) = &literal.kind
+            {
+                self.add_atom(&mut cube, *aspect, atom, stamp)?;
             }
-            // The unbound variables of a negated atom are local to it.
+        }
+        for literal in body {
+            if let HintLiteral::Simple(_, literal, _) = literal {
+                self.add_condition(&mut cube, literal)?;
+            }
+        }
+        for literal in body {
+            let bound_count = self.variables.len();
+            if let Some(negated) = self.negated_part(literal)? {
+                cube.conjoin(negated.negated());
+            }
             self.variables[bound_count..].fill(&TermKind::Anonymous);
         }
         Ok(cube)
     }
 
-    /// Returns what an atom reads, which is its relation under a keyword (`aspect`), and its row:
-    /// location, columns and stamp.
-    fn atom(
+    /// If a literal says that some cube has no match, returns that cube.
+    fn negated_part(&mut self, literal: &'r HintLiteral) -> Result<Option<Cube>, HintError> {
+        match literal {
+            HintLiteral::Simple(aspect, literal, stamp) => {
+                let LiteralKind::Negative(atom) = &literal.kind else { return Ok(None) };
+                let mut cube = Cube::default();
+                self.add_atom(&mut cube, *aspect, atom, stamp)?;
+                Ok(Some(cube))
+            }
+            HintLiteral::Not(body) => self.conjunction(body).map(Some),
+            HintLiteral::Forall(left, right) => {
+                let mut exception = self.conjunction(left)?;
+                exception.conjoin(self.conjunction(right)?.negated());
+                Ok(Some(exception))
+            }
+        }
+    }
+
+    /// Adds a positive atom, whose row has its location, its columns and its stamp.
+    fn add_atom(
         &mut self,
+        cube: &mut Cube,
         aspect: Aspect,
         atom: &'r Atom,
         stamp: &'r Stamp,
-    ) -> Result<(RelationAspect, Vec<Operand>), HintError> {
+    ) -> Result<(), HintError> {
+        let mut row = Vec::new();
+        if let Some(location) = &atom.location {
+            row.push(self.term(&location.kind, location.span)?);
+        }
+        for argument in &atom.arguments {
+            let (Argument::Expr(expr), None) = (argument, &atom.time) else {
+                return reject(atom.span, "use no aggregate and no `@`");
+            };
+            row.push(self.pattern(cube, expr)?);
+        }
+
+        let has_stamp = stamp.iter().any(Option::is_some);
+        if let Some(built_in) = self.built_in(aspect, atom)
+            && row.len() == 1
+            && !has_stamp
+        {
+            cube.present.push(((aspect, built_in), row));
+            return Ok(());
+        }
+
         let relation = self.relation(atom)?;
         self.check_aspect(aspect, relation, atom.span)?;
         self.check_arity(atom, relation)?;
+        if needs_hash(self.program, relation) && atom.location.is_none() {
+            row.insert(0, self.fresh_variable());
+        }
+        if aspect == Aspect::Earlier && !starts_with_plain_atom_at(cube, row.first()) {
+            let help = "start the lemma with a plain atom of the same node, to whose step \
+                `earlier` refers";
+            return reject(atom.span, help);
+        }
 
-        // An argument that is more than a variable or a constant becomes `None`.
-        let location = atom.location.iter().map(|location| Some(&location.kind));
-        let mut terms: Vec<Option<&TermKind>> =
-            location.chain(atom.arguments.iter().map(as_term)).collect();
         if matches!(aspect, Aspect::Flying | Aspect::Sent) && self.program.is_message(relation) {
             for part in stamp {
-                terms.push(Some(part.as_ref().map_or(&TermKind::Anonymous, |term| &term.kind)));
+                let term = part.as_ref().map_or(&TermKind::Anonymous, |term| &term.kind);
+                row.push(self.term(term, atom.span)?);
             }
-        } else if stamp.iter().any(Option::is_some) {
+        } else if has_stamp {
             return reject(
                 atom.span,
                 "`from` and `at` are for messages that are `flying` or `sent`",
             );
         }
+        cube.present.push(((aspect, relation.index()), row));
+        Ok(())
+    }
 
-        let row: Option<Vec<Operand>> =
-            terms.into_iter().map(|term| self.term_operand(term?)).collect();
-        match row {
-            Some(row) if atom.time.is_none() => Ok(((aspect, relation.index()), row)),
-            _ => reject(atom.span, "use only variables and constants, and no `@`"),
+    /// Recognizes the built-in relations, which the program need not have.
+    fn built_in(&self, aspect: Aspect, atom: &Atom) -> Option<usize> {
+        if self.program.relation_named(&atom.name.text).is_some() {
+            return None;
+        }
+        match (aspect, atom.name.text.as_str()) {
+            (Aspect::Plain, "node") => Some(NODE),
+            (Aspect::Kept, "restarted") => Some(RESTARTED),
+            _ => None,
         }
     }
 
@@ -149,39 +269,39 @@ impl<'r> HintReader<'r> {
     /// Checks that the keyword before an atom suits its relation.
     fn check_aspect(&self, aspect: Aspect, id: RelationId, span: Span) -> Result<(), HintError> {
         let program = self.program;
-        let is_permanent = program.static_relations()[id] || program.is_history(id);
+        let is_permanent = is_permanent(program, id);
         let is_sent = program
             .rules
             .iter()
             .any(|rule| rule.head.relation == id && rule.kind == RuleKind::Async);
         let (is_suitable, help) = match aspect {
             Aspect::Plain if self.is_about_states => {
-                (is_permanent, "write `kept`, `flying` or `happened` before it")
+                (is_permanent, "write `kept`, `flying` or `ever` before it")
             }
             Aspect::Plain | Aspect::Earlier => (
                 !is_permanent && !self.is_about_states,
                 "with `earlier`, use only plain atoms of relations that change",
             ),
-            Aspect::Kept | Aspect::Latest => {
+            Aspect::Kept | Aspect::Latest | Aspect::Ever | Aspect::Sometime => {
                 (!is_permanent, "history and static relations need no keyword")
             }
             Aspect::Flying => (is_sent, "`flying` is for messages and timers"),
             Aspect::Sent => (is_sent && !program.is_timer(id), "`sent` is for messages"),
-            Aspect::Happened => {
-                (program.relation(id).kind == RelationKind::Event, "`happened` is for input events")
-            }
         };
         if is_suitable { Ok(()) } else { reject(span, help) }
     }
 
-    /// Checks that an atom has all columns, and a location exactly if its relation has one.
+    /// Checks that an atom has all columns, and a location exactly if its relation has one. A role
+    /// is the same at all nodes, so it needs none.
     fn check_arity(&self, atom: &Atom, id: RelationId) -> Result<(), HintError> {
         let arity = self.program.relation(id).arity;
         let is_located = !self.program.environment.unlocated.contains(&id);
-        let needs_hash = is_located && self.program.spelling == Spelling::Hash;
+
         let has_location_column = is_located && self.program.spelling == Spelling::FirstColumn;
         let arguments = if has_location_column { arity + 1 } else { arity };
-        if atom.arguments.len() == arguments && atom.location.is_some() == needs_hash {
+        let is_role = self.program.premises.roles.contains(&id);
+        let is_location_right = is_role || atom.location.is_some() == needs_hash(self.program, id);
+        if atom.arguments.len() == arguments && is_location_right {
             return Ok(());
         }
         let name = &atom.name.text;
@@ -190,53 +310,202 @@ impl<'r> HintReader<'r> {
         reject(atom.span, help)
     }
 
-    /// Reads a side of a comparison, which may use only the first `bound_count` variables.
-    fn comparison_side(
+    /// Adds a comparison or a literal with `in`. Other literals are skipped.
+    fn add_condition(&mut self, cube: &mut Cube, literal: &'r Literal) -> Result<(), HintError> {
+        match &literal.kind {
+            LiteralKind::Member(element, set) => {
+                let set = self.whole(cube, set)?;
+                self.destructure(cube, Destructor::Member, set, [element])
+            }
+            LiteralKind::Comparison(left, comparator, right) => {
+                self.add_comparison(cube, left, *comparator, right)
+            }
+            LiteralKind::Positive(_) | LiteralKind::Negative(_) => Ok(()),
+            LiteralKind::Forall(..) => reject(literal.span, "write `forall (… => …)`"),
+        }
+    }
+
+    fn add_comparison(
         &mut self,
-        expr: &'r Expr,
-        bound_count: usize,
-    ) -> Result<Operand, HintError> {
-        if let Some(operand) = self.expr_operand(expr)
-            && operand.variable().is_none_or(|variable| variable < bound_count)
+        cube: &mut Cube,
+        left: &'r Expr,
+        comparator: Comparator,
+        right: &'r Expr,
+    ) -> Result<(), HintError> {
+        if let (Some(left), Some(right)) = (tuple_fields(left), tuple_fields(right))
+            && left.len() == right.len()
         {
-            return Ok(operand);
+            let mut pairs = Vec::new();
+            for (left, right) in left.iter().zip(right) {
+                pairs.push((self.value(cube, left)?, self.value(cube, right)?));
+            }
+            cube.conjoin(lexicographic(comparator, &pairs));
+            return Ok(());
         }
-        let help = "write a constant, `X`, `X + 1` or `X % 2`, for a variable of a positive atom";
-        reject(expr.span, help)
-    }
 
-    fn term_operand(&mut self, term: &'r TermKind) -> Option<Operand> {
-        if matches!(term, TermKind::Constant(_) | TermKind::Unknown(_)) {
-            return self.program.symbols.value(term.constant()?).map(Operand::Constant);
-        }
-        if *term != TermKind::Anonymous
-            && let Some(number) = self.variables.iter().position(|known| *known == term)
-        {
-            return Some(Operand::Variable(number));
-        }
-        self.variables.push(term);
-        Some(Operand::Variable(self.variables.len() - 1))
-    }
-
-    fn expr_operand(&mut self, expr: &'r Expr) -> Option<Operand> {
-        match &expr.kind {
-            ExprKind::Term(term) => self.term_operand(term),
-            ExprKind::Binary(operator, left, right) => {
-                let Operand::Variable(variable) = self.expr_operand(left)? else { return None };
-                let Operand::Constant(Value::Int(number)) = self.expr_operand(right)? else {
-                    return None;
-                };
-                match operator {
-                    BinaryOperator::Add => Some(Operand::Plus(variable, number)),
-                    BinaryOperator::Remainder if number > 0 => {
-                        Some(Operand::Remainder(variable, number))
-                    }
-                    _ => None,
+        // An equation can take a map or a tuple apart, and so bind variables.
+        if comparator == Comparator::Eq {
+            for (side, opposite) in [(left, right), (right, left)] {
+                if let Some([map, key]) = lookup_arguments(side)
+                    && matches!(opposite.kind, ExprKind::Term(_))
+                {
+                    let map = self.whole(cube, map)?;
+                    return self.destructure(cube, Destructor::Entry, map, [key, opposite]);
+                }
+                if let Some(fields) = tuple_fields(side) {
+                    let tuple = self.whole(cube, opposite)?;
+                    return self.destructure(cube, Destructor::Fields, tuple, fields);
                 }
             }
-            _ => None,
+        }
+
+        let test = (comparator, self.value(cube, left)?, self.value(cube, right)?);
+        cube.tests.push(test);
+        Ok(())
+    }
+
+    /// Adds that the parts of `whole` match some patterns.
+    fn destructure(
+        &mut self,
+        cube: &mut Cube,
+        destructor: Destructor,
+        whole: Operand,
+        parts: impl IntoIterator<Item = &'r Expr>,
+    ) -> Result<(), HintError> {
+        let before_inner_patterns = cube.patterns.len();
+        let mut row = vec![whole];
+        for part in parts {
+            row.push(self.pattern(cube, part)?);
+        }
+        cube.patterns.insert(before_inner_patterns, (destructor, row));
+        Ok(())
+    }
+
+    /// Reads a column of an atom or a part of a value, which may bind variables.
+    fn pattern(&mut self, cube: &mut Cube, expr: &'r Expr) -> Result<Operand, HintError> {
+        if let ExprKind::Term(term) = &expr.kind {
+            return self.term(term, expr.span);
+        }
+        let variable = self.fresh_variable();
+        if let Some(fields) = tuple_fields(expr) {
+            self.destructure(cube, Destructor::Fields, variable, fields)?;
+        } else {
+            let value = self.value(cube, expr)?;
+            cube.tests.push((Comparator::Eq, variable, value));
+        }
+        Ok(variable)
+    }
+
+    /// Reads a value that is to be taken apart.
+    fn whole(&mut self, cube: &mut Cube, expr: &'r Expr) -> Result<Operand, HintError> {
+        match self.value(cube, expr)? {
+            variable @ Operand::Variable(_) => Ok(variable),
+            _ => reject(expr.span, "write a variable that has a tuple, a set or a map"),
         }
     }
+
+    /// Reads an expression whose variables are bound.
+    fn value(&mut self, cube: &mut Cube, expr: &'r Expr) -> Result<Operand, HintError> {
+        if let Some([map, key]) = lookup_arguments(expr) {
+            let value = self.fresh_variable();
+            let row = vec![self.whole(cube, map)?, self.pattern(cube, key)?, value];
+            cube.patterns.push((Destructor::Entry, row));
+            return Ok(value);
+        }
+
+        let operand = match &expr.kind {
+            ExprKind::Term(term @ TermKind::Constant(_)) => Some(self.term(term, expr.span)?),
+            ExprKind::Term(term) => self.number_of(term).map(Operand::Variable),
+            ExprKind::Binary(operator, left, right) => {
+                arithmetic(*operator, self.value(cube, left)?, self.value(cube, right)?)
+            }
+            _ => None,
+        };
+        let help = "write a constant, `X`, `X + 1`, `X % 2` or `at(M, K)`, with variables that a \
+            positive atom or an earlier pattern binds; compute anything else in a rule";
+        operand.map_or_else(|| reject(expr.span, help), Ok)
+    }
+
+    fn term(&mut self, term: &'r TermKind, span: Span) -> Result<Operand, HintError> {
+        if matches!(term, TermKind::Constant(_) | TermKind::Unknown(_)) {
+            return match term.constant().and_then(|constant| self.program.symbols.value(constant)) {
+                Some(value) => Ok(Operand::Constant(value)),
+                None => reject(span, "use only variables and known constants"),
+            };
+        }
+        if let Some(number) = self.number_of(term) {
+            return Ok(Operand::Variable(number));
+        }
+        self.variables.push(term);
+        Ok(Operand::Variable(self.variables.len() - 1))
+    }
+
+    fn fresh_variable(&mut self) -> Operand {
+        self.variables.push(&TermKind::Anonymous);
+        Operand::Variable(self.variables.len() - 1)
+    }
+
+    /// Finds a variable that is in scope.
+    fn number_of(&self, term: &TermKind) -> Option<usize> {
+        self.variables.iter().position(|&known| known == term && *known != TermKind::Anonymous)
+    }
+}
+
+fn tuple_fields(expr: &Expr) -> Option<&[Expr]> {
+    if let ExprKind::Apply(Function::Tuple, fields) = &expr.kind { Some(fields) } else { None }
+}
+
+/// Returns the arguments of a call of `at`.
+fn lookup_arguments(expr: &Expr) -> Option<&[Expr]> {
+    match &expr.kind {
+        ExprKind::Apply(Function::Named(name), arguments) if name.text == "at" => Some(arguments),
+        _ => None,
+    }
+}
+
+fn arithmetic(operator: BinaryOperator, left: Operand, right: Operand) -> Option<Operand> {
+    let Operand::Constant(Value::Int(number)) = right else { return None };
+    let offset = match (operator, left) {
+        (BinaryOperator::Add, _) => number,
+        (BinaryOperator::Subtract, _) => number.checked_neg()?,
+        (BinaryOperator::Remainder, Operand::Variable(variable)) if number > 0 => {
+            return Some(Operand::Remainder(variable, number));
+        }
+        _ => return None,
+    };
+    match left {
+        Operand::Variable(variable) => Some(Operand::Plus(variable, offset)),
+        Operand::Constant(value) => {
+            Some(Operand::Constant(Value::Int(value.integer()?.checked_add(offset)?)))
+        }
+        Operand::Plus(..) | Operand::Remainder(..) => None,
+    }
+}
+
+/// Compares two tuples, given the pairs of their fields. For example, `(A, B) <= (C, D)` becomes
+/// `notin (A > C), notin (A == C, B > D)`.
+fn lexicographic(comparator: Comparator, pairs: &[(Operand, Operand)]) -> Cube {
+    let equal_prefix = |length: usize| {
+        let tests = pairs[..length].iter().map(|&(left, right)| (Comparator::Eq, left, right));
+        Cube { tests: tests.collect(), ..Cube::default() }
+    };
+    let wrong_way = match comparator {
+        Comparator::Eq => return equal_prefix(pairs.len()),
+        Comparator::Ne => return equal_prefix(pairs.len()).negated(),
+        Comparator::Lt | Comparator::Le => Comparator::Gt,
+        Comparator::Gt | Comparator::Ge => Comparator::Lt,
+    };
+
+    let mut cube = Cube::default();
+    for (field, &(left, right)) in pairs.iter().enumerate() {
+        let mut first_difference = equal_prefix(field);
+        first_difference.tests.push((wrong_way, left, right));
+        cube.unless.push(first_difference);
+    }
+    if matches!(comparator, Comparator::Lt | Comparator::Gt) {
+        cube.unless.push(equal_prefix(pairs.len()));
+    }
+    cube
 }
 
 fn starts_with_plain_atom_at(cube: &Cube, node: Option<&Operand>) -> bool {

@@ -50,9 +50,9 @@ fn outside_rule(item: &Item, span: Span) -> Diagnostic {
                 "to give each node a fact about itself, add a body: `owner(self)@1 :- node(self);`",
             ),
         ),
-        ItemKind::Declaration(Declaration::Lemma(_) | Declaration::Hint(_)) => {
-            ("a lemma", Some(name_the_node))
-        }
+        ItemKind::Declaration(
+            Declaration::Lemma(_) | Declaration::Hint(_) | Declaration::Rank(..),
+        ) => ("a lemma", Some(name_the_node)),
         ItemKind::Declaration(Declaration::Premise(_)) => ("an assumption", Some(name_the_node)),
         ItemKind::Declaration(Declaration::Clause(_)) => {
             ("a function", Some("pass `self` as an argument from the rule that calls it"))

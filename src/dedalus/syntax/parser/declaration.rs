@@ -18,6 +18,7 @@ impl Parser<'_> {
             "input" => self.inputs(),
             "output" => self.relation_names().map(Declaration::Output),
             "event" => self.relation_names().map(Declaration::Event),
+            "rank" => self.rank(),
             "choice" => self.relation_names().map(Declaration::Choice),
             "durable" => self.relation_names().map(Declaration::Durable),
             "timer" => self.list(Self::timer_chain).map(Declaration::Timer),

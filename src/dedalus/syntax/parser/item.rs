@@ -8,7 +8,7 @@ use crate::syntax::token::TokenKind;
 
 const ITEM: &str = "an include, a declaration, a fact or a rule";
 /// The keywords that can start an item.
-pub const ITEM_KEYWORDS: [&str; 36] = [
+pub const ITEM_KEYWORDS: [&str; 37] = [
     "include",
     "nodes",
     "output",
@@ -45,6 +45,7 @@ pub const ITEM_KEYWORDS: [&str; 36] = [
     "may",
     "must",
     "lemma",
+    "rank",
 ];
 
 const END_HELP: &str = "each item ends with `;` or `.`";

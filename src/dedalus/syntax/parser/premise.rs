@@ -3,7 +3,7 @@
 
 use super::{Parsed, Parser};
 use crate::syntax::aspect::Aspect;
-use crate::syntax::ast::{Declaration, Literal, LiteralKind, Premise, Term};
+use crate::syntax::ast::{Declaration, HintLiteral, Literal, LiteralKind, Premise, Term};
 use crate::syntax::token::TokenKind;
 
 impl Parser<'_> {
@@ -67,15 +67,57 @@ impl Parser<'_> {
         Aspect::WITH_KEYWORD.into_iter().find(|aspect| aspect.prefix().trim_end() == word)
     }
 
-    /// Parses a literal such as `notin flying m(#A) from S at T`. The array has the terms after
-    /// `from` and `at`. Comments stay pending, so that the enclosing item takes them.
-    fn hint_literal(&mut self) -> Parsed<(Aspect, Literal, [Option<Term>; 2])> {
+    /// Parses what follows `rank`.
+    pub(super) fn rank(&mut self) -> Parsed<Declaration> {
+        let help = "name a view that shrinks: `rank owed(C) :- kept dirty(#C);`";
+        let name = self.name("the name of the rank", help)?;
+        self.expect(TokenKind::LeftParen, "`(`", help)?;
+        let mut columns = Vec::new();
+        if self.kind() != TokenKind::RightParen {
+            columns = self.list(|parser| parser.term("a variable", help))?;
+        }
+        self.expect(TokenKind::RightParen, "`,` or `)`", help)?;
+
+        if !self.kind().is_arrow() {
+            return Err(self.unexpected("`:-`", help));
+        }
+        self.advance();
+        Ok(Declaration::Rank(name, columns, self.list(Self::hint_literal)?))
+    }
+
+    /// Comments stay pending, so that the enclosing item takes them.
+    fn hint_literal(&mut self) -> Parsed<HintLiteral> {
+        let is_forall = self.word() == "forall";
+        let is_negation = matches!(self.word(), "notin" | "not") || self.kind() == TokenKind::Bang;
+        if !(is_forall || is_negation) || self.kind_ahead(1) != TokenKind::LeftParen {
+            return self.simple_hint_literal();
+        }
+
+        let help =
+            "write `notin (kept p(#A, X), X > 1)` or `forall (peer(#A, B) => kept p(#B, _))`";
+        let start = self.advance().span(self.file);
+        self.advance();
+        self.enter_nesting(start)?;
+        let body = self.list(Self::hint_literal)?;
+        let literal = if is_forall {
+            self.expect(TokenKind::Implies, "`,` or `=>`", help)?;
+            HintLiteral::Forall(body, self.list(Self::hint_literal)?)
+        } else {
+            HintLiteral::Not(body)
+        };
+        self.expect(TokenKind::RightParen, "`,` or `)`", help)?;
+        self.nesting -= 1;
+        Ok(literal)
+    }
+
+    /// Parses a literal such as `notin flying m(#A) from S at T`.
+    fn simple_hint_literal(&mut self) -> Parsed<HintLiteral> {
         let start = self.span();
         let is_negated = self.at_negation();
         let aspect = if is_negated { self.aspect_ahead(1) } else { self.aspect_ahead(0) };
         let Some(aspect) = aspect else {
             let literal = self.leaving_comments(Self::literal_without_comments)?;
-            return Ok((Aspect::Plain, literal, [None, None]));
+            return Ok(HintLiteral::Simple(Aspect::Plain, Box::new(literal), [None, None]));
         };
 
         // Skip the negation and the aspect.
@@ -90,7 +132,7 @@ impl Parser<'_> {
         let sender = self.optional_term_after("from")?;
         let send_time = self.optional_term_after("at")?;
         let literal = Literal { kind, span: start.to(self.previous_span()), leading: Vec::new() };
-        Ok((aspect, literal, [sender, send_time]))
+        Ok(HintLiteral::Simple(aspect, Box::new(literal), [sender, send_time]))
     }
 
     fn optional_term_after(&mut self, keyword: &str) -> Parsed<Option<Term>> {

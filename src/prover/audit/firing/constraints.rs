@@ -489,7 +489,7 @@ impl<'c> BodyConstraints<'c> {
                     fields.values().take(arity).map(|&field| self.fresh_in_class(field, depth + 1));
                 SymbolicValue::Compound(CompoundShape::Tuple, fields.collect())
             }
-            None => self.fresh_scalar(),
+            Some((ValuePart::MapValue, _)) | None => self.fresh_scalar(),
         }
     }
 

@@ -4,13 +4,15 @@
 //! A model has only integers, so simulated values are mapped to integers too. That mapping may
 //! confuse two values, which is harmless because matches only guide guesses and explanations.
 
-use super::{CubeComparison, renumbered};
+use super::CubeComparison;
 use crate::smt::instantiation::PartialModel;
 use crate::smt::terms::TermHead;
 use crate::translate::rules::ClausalProgram;
-use dedalus::program::cube::{Aspect, Cube, Operand, RelationAspect};
+use dedalus::program::cube::{Aspect, Cube, Destructor, Operand, RelationAspect};
 use dedalus::program::{Comparator, Value};
+use dedalus::value::CompoundShape;
 use std::collections::BTreeMap;
+use std::collections::BTreeSet;
 
 /// A fact of a table.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -27,8 +29,10 @@ pub struct NumericRow {
 #[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct NumericFacts {
     pub rows: BTreeMap<RelationAspect, Vec<NumericRow>>,
-    /// The integers that stand for the constants of the program, if a solver has chosen them.
-    pub constants: BTreeMap<Value, i64>,
+    /// The integers that stand for the constants of the program, if a solver has chosen them. A constant has one for each of its sorts.
+    pub constants: BTreeMap<Value, BTreeSet<i64>>,
+    /// For each tuple, set and map, the rows of a destructor, which start with the whole value.
+    pub parts: BTreeMap<(Destructor, i64), Vec<NumericRow>>,
 }
 
 impl NumericFacts {
@@ -40,8 +44,21 @@ impl NumericFacts {
         model: &PartialModel,
     ) -> NumericFacts {
         let rows = copies.keys().map(|&table| (table, Vec::new())).collect();
-        let mut facts = NumericFacts { rows, constants: BTreeMap::new() };
+        let mut facts = NumericFacts { rows, ..NumericFacts::default() };
         for entry in &model.facts {
+            match (entry.function.name.split_once('/'), &entry.arguments[..]) {
+                (Some(("tuple", _)), fields) => {
+                    facts.add_parts(Destructor::Fields, entry.value, fields)
+                }
+                (Some(("in", _)), &[element, set]) if entry.value == 1 => {
+                    facts.add_parts(Destructor::Member, set, &[element])
+                }
+                (Some(("entry", _)), &[key, value, map]) if entry.value == 1 => {
+                    facts.add_parts(Destructor::Entry, map, &[key, value])
+                }
+                _ => {}
+            }
+
             // The solver knows the predicate `p` as the function `r.p`, and "true" as 1.
             if let Some(name) = entry.function.name.strip_prefix("r.")
                 && entry.value == 1
@@ -57,11 +74,22 @@ impl NumericFacts {
                 if let TermHead::Function(function) = constant.term.head()
                     && *function == entry.function
                 {
-                    facts.constants.insert(constant.value, entry.value);
+                    facts.constants.entry(constant.value).or_default().insert(entry.value);
                 }
             }
         }
         facts
+    }
+
+    /// Gives each constant the same integer in all sorts, which matching needs. That is the least one,
+    /// because only the values of ordered sorts are small and must keep their order.
+    pub fn with_merged_constants(mut self) -> NumericFacts {
+        let rows = self.rows.values_mut().chain(self.parts.values_mut()).flatten();
+        for value in rows.flat_map(|row| &mut row.values) {
+            let aliases = self.constants.values().find(|aliases| aliases.contains(value));
+            *value = aliases.and_then(BTreeSet::first).copied().unwrap_or(*value);
+        }
+        self
     }
 
     /// Returns the integer that stands for a simulated value. As in the language, symbols come
@@ -81,6 +109,15 @@ impl NumericFacts {
         self.rows.get(&table).map_or(&[], Vec::as_slice)
     }
 
+    /// Returns the size of a state, without its ghosts.
+    pub fn row_count(&self) -> usize {
+        self.rows
+            .iter()
+            .filter(|((aspect, _), _)| *aspect != Aspect::Ever)
+            .map(|(_, rows)| rows.len())
+            .sum()
+    }
+
     /// Adds a fact whose step does not matter.
     pub fn add(&mut self, table: RelationAspect, values: Vec<i64>) {
         self.add_in_step(table, values, 0);
@@ -97,44 +134,49 @@ impl NumericFacts {
         }
     }
 
-    /// Whether the comparisons and the negated atoms of a cube are true. `binding` has the values
-    /// of its first variables, and the others are wildcards.
-    pub fn satisfies(&self, cube: &Cube, binding: &[i64]) -> bool {
-        cube.tests.iter().all(|test| self.may_pass(test, binding))
-            && !cube.absent.iter().any(|(table, row)| self.contains(*table, row, binding))
+    /// Returns the ways to take a value apart.
+    pub fn parts_of(&self, destructor: Destructor, whole: i64) -> &[NumericRow] {
+        self.parts.get(&(destructor, whole)).map_or(&[], Vec::as_slice)
     }
 
-    fn contains(&self, table: RelationAspect, operands: &[Operand], binding: &[i64]) -> bool {
-        let fits = |(&operand, &value): (&Operand, &i64)| {
-            self.evaluate(operand, binding).is_none_or(|expected| expected == value)
-        };
-        self.rows_of(table).iter().any(|row| operands.iter().zip(&row.values).all(fits))
-    }
-
-    /// Whether a comparison is true, or has a variable that is still unbound.
-    fn may_pass(&self, &(comparator, left, right): &CubeComparison, binding: &[i64]) -> bool {
-        let Some(left) = self.evaluate(left, binding) else { return true };
-        let Some(right) = self.evaluate(right, binding) else { return true };
-        match comparator {
-            Comparator::Eq => left == right,
-            Comparator::Ne => left != right,
-            Comparator::Lt => left < right,
-            Comparator::Le => left <= right,
-            Comparator::Gt => left > right,
-            Comparator::Ge => left >= right,
+    /// Notes how a simulated value can be taken apart, at any depth.
+    pub fn add_value(&mut self, value: Value) {
+        let Some(compound) = value.compound() else { return };
+        let whole = Self::encode(value);
+        let parts: Vec<i64> = compound.parts().iter().copied().map(Self::encode).collect();
+        match compound.shape() {
+            CompoundShape::Tuple => self.add_parts(Destructor::Fields, whole, &parts),
+            CompoundShape::Set => {
+                for element in parts {
+                    self.add_parts(Destructor::Member, whole, &[element]);
+                }
+            }
+            CompoundShape::Map => {
+                for entry in parts.chunks(2) {
+                    self.add_parts(Destructor::Member, whole, &entry[..1]);
+                    self.add_parts(Destructor::Entry, whole, entry);
+                }
+            }
+        }
+        for &part in compound.parts() {
+            self.add_value(part);
         }
     }
 
-    /// Returns the value of an operand, or `None` if its variable is unbound.
-    fn evaluate(&self, operand: Operand, binding: &[i64]) -> Option<i64> {
-        Some(match operand {
-            Operand::Variable(variable) => *binding.get(variable)?,
-            Operand::Constant(value) => {
-                self.constants.get(&value).copied().unwrap_or_else(|| NumericFacts::encode(value))
-            }
-            Operand::Plus(variable, offset) => binding.get(variable)?.saturating_add(offset),
-            Operand::Remainder(variable, divisor) => binding.get(variable)? % divisor,
-        })
+    fn add_parts(&mut self, destructor: Destructor, whole: i64, parts: &[i64]) {
+        let rows = self.parts.entry((destructor, whole)).or_default();
+        if !rows.iter().any(|row| row.values[1..] == *parts) {
+            rows.push(NumericRow {
+                values: [&[whole], parts].concat(),
+                first_step: 0,
+                last_step: 0,
+            });
+        }
+    }
+
+    /// Whether a cube has a match that extends a binding, which must have room for its variables.
+    pub fn satisfies(&self, cube: &Cube, binding: &mut [Option<i64>]) -> bool {
+        Join { facts: self, binding, visits: 0 }.has_match(cube)
     }
 }
 
@@ -159,72 +201,180 @@ fn encode_compound(value: Value) -> i64 {
     (packed << HASH_BITS) + (value.hash_word() >> (u64::BITS - HASH_BITS)) as i64
 }
 
-/// Finds matches of a cube, with a nested-loop join.
+/// Finds matches of a cube.
 pub struct CubeMatcher {
-    /// Its variables are numbered in the order in which atoms bind them.
     cube: Cube,
-    /// The values of these variables, after a successful match.
-    pub binding: Vec<i64>,
+    /// The values of its variables, after a successful match.
+    pub binding: Vec<Option<i64>>,
     /// The effort so far: 1 for each row that it has looked at, and 2 for each partial match.
     pub visits: u64,
 }
 
 impl CubeMatcher {
     pub fn new(cube: &Cube) -> CubeMatcher {
-        CubeMatcher { cube: renumbered(cube.clone()), binding: Vec::new(), visits: 0 }
+        let variable_count = cube.variables().into_iter().max().map_or(0, |last| last + 1);
+        CubeMatcher { cube: cube.clone(), binding: vec![None; variable_count], visits: 0 }
     }
 
     /// Whether the cube has a match among some facts.
     pub fn matches(&mut self, facts: &NumericFacts) -> bool {
-        self.binding.clear();
-        let no_deadline = u64::MAX;
-        self.matches_from(facts, 0, no_deadline)
+        self.binding.fill(None);
+        let mut join = Join { facts, binding: &mut self.binding, visits: 0 };
+        let has_match = join.extend(&self.cube, 0, NO_DEADLINE, OnMatch::KeepBinding);
+        self.visits += join.visits;
+        has_match
+    }
+
+    /// Returns the distinct values of some variables in all matches.
+    pub fn project(&self, facts: &NumericFacts, variables: &[usize]) -> Vec<Vec<i64>> {
+        // Each match is excluded in turn, until there is no other.
+        let mut matcher =
+            CubeMatcher { cube: self.cube.clone(), binding: self.binding.clone(), visits: 0 };
+        let mut rows = Vec::new();
+        while matcher.matches(facts) {
+            let row: Vec<i64> =
+                variables.iter().filter_map(|&variable| matcher.binding[variable]).collect();
+            let is_same = variables.iter().zip(&row).map(|(&variable, &value)| {
+                (Comparator::Eq, Operand::Variable(variable), Operand::Constant(Value::Int(value)))
+            });
+            matcher.cube.unless.push(Cube { tests: is_same.collect(), ..Cube::default() });
+            rows.push(row);
+        }
+        rows
     }
 
     /// Whether the cube has a match in one of the states. It gives up after `max_visits`.
     pub fn matches_any(&mut self, states: &[NumericFacts], max_visits: u64) -> bool {
         states.iter().any(|state| self.visits < max_visits && self.matches(state))
     }
+}
 
-    /// Extends the binding to the positive atoms from the index `atom` on. An `earlier` atom must
-    /// hold by `deadline`, the last step in which the first atom does.
-    fn matches_from(&mut self, facts: &NumericFacts, atom: usize, deadline: u64) -> bool {
-        self.visits += 2;
-        let Some(&((aspect, predicate), _)) = self.cube.present.get(atom) else {
-            return facts.satisfies(&self.cube, &self.binding);
-        };
-        let is_earlier = aspect == Aspect::Earlier;
-        let table = if is_earlier { (Aspect::Plain, predicate) } else { (aspect, predicate) };
+const NO_DEADLINE: u64 = u64::MAX;
 
-        let bound_count = self.binding.len();
-        for row in facts.rows_of(table) {
-            self.visits += 1;
-            if is_earlier && row.first_step > deadline {
-                continue;
-            }
-            self.binding.truncate(bound_count);
-            if !self.bind(facts, atom, row) {
-                continue;
-            }
-            let deadline = if atom == 0 { row.last_step } else { deadline };
-            if self.matches_from(facts, atom + 1, deadline) {
-                return true;
-            }
-        }
-        false
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum OnMatch {
+    KeepBinding,
+    RestoreBinding,
+}
+
+/// A nested-loop join.
+struct Join<'j> {
+    facts: &'j NumericFacts,
+    binding: &'j mut [Option<i64>],
+    visits: u64,
+}
+
+impl Join<'_> {
+    fn has_match(&mut self, cube: &Cube) -> bool {
+        self.extend(cube, 0, NO_DEADLINE, OnMatch::RestoreBinding)
     }
 
-    /// Binds the new variables of an atom to the values of a row. Returns whether its other columns
-    /// agree with the row, and no comparison is false so far.
-    fn bind(&mut self, facts: &NumericFacts, atom: usize, row: &NumericRow) -> bool {
-        let (_, operands) = &self.cube.present[atom];
-        for (&operand, &value) in operands.iter().zip(&row.values) {
-            match facts.evaluate(operand, &self.binding) {
-                None => self.binding.push(value),
-                Some(expected) if expected != value => return false,
-                Some(_) => {}
+    /// Extends the binding to the positive atoms and then the patterns, from the index `next` on.
+    /// An `earlier` atom must hold by `deadline`, the last step in which the first atom does.
+    fn extend(&mut self, cube: &Cube, next: usize, deadline: u64, on_match: OnMatch) -> bool {
+        if !cube.tests.iter().all(|test| self.may_pass(test)) {
+            return false;
+        }
+        self.visits += 2;
+
+        let facts = self.facts;
+        let (operands, rows, latest_start) = match cube.present.get(next) {
+            Some(((Aspect::Earlier, predicate), row)) => {
+                (row, facts.rows_of((Aspect::Plain, *predicate)), deadline)
+            }
+            Some(((Aspect::Sometime, predicate), row)) => {
+                (row, facts.rows_of((Aspect::Ever, *predicate)), NO_DEADLINE)
+            }
+            Some((table, row)) => (row, facts.rows_of(*table), NO_DEADLINE),
+            None => {
+                let Some((destructor, row)) = cube.patterns.get(next - cube.present.len()) else {
+                    return self.satisfies_negations(cube);
+                };
+                let Some(whole) = self.evaluate(row[0]) else { return false };
+                (row, facts.parts_of(*destructor, whole), NO_DEADLINE)
+            }
+        };
+
+        rows.iter().any(|row| {
+            self.visits += 1;
+            let deadline = if next == 0 { row.last_step } else { deadline };
+            let is_pattern = next >= cube.present.len();
+            let fits = row.first_step <= latest_start
+                && (!is_pattern || row.values.len() == operands.len());
+            fits && self.bind(operands, &row.values, on_match, |join| {
+                join.extend(cube, next + 1, deadline, on_match)
+            })
+        })
+    }
+
+    /// Matches operands against values, and goes on with `rest` if they agree.
+    fn bind(
+        &mut self,
+        operands: &[Operand],
+        values: &[i64],
+        on_match: OnMatch,
+        rest: impl FnOnce(&mut Self) -> bool,
+    ) -> bool {
+        let ([operand, operands @ ..], [value, values @ ..]) = (operands, values) else {
+            return rest(self);
+        };
+        match *operand {
+            Operand::Variable(variable) if self.binding[variable].is_none() => {
+                self.binding[variable] = Some(*value);
+                let has_match = self.bind(operands, values, on_match, rest);
+                if !has_match || on_match == OnMatch::RestoreBinding {
+                    self.binding[variable] = None;
+                }
+                has_match
+            }
+            _ => {
+                self.evaluate(*operand) == Some(*value)
+                    && self.bind(operands, values, on_match, rest)
             }
         }
-        self.cube.tests.iter().all(|test| facts.may_pass(test, &self.binding))
+    }
+
+    fn satisfies_negations(&mut self, cube: &Cube) -> bool {
+        self.visits += 2 * cube.absent.len() as u64;
+        !cube.absent.iter().any(|(table, row)| self.contains(*table, row))
+            && !cube.unless.iter().any(|nested| self.has_match(nested))
+    }
+
+    fn contains(&self, table: RelationAspect, operands: &[Operand]) -> bool {
+        let fits = |(&operand, &value): (&Operand, &i64)| {
+            self.evaluate(operand).is_none_or(|expected| expected == value)
+        };
+        self.facts.rows_of(table).iter().any(|row| operands.iter().zip(&row.values).all(fits))
+    }
+
+    /// Whether a comparison is true, or has a variable that is still unbound.
+    fn may_pass(&self, &(comparator, left, right): &CubeComparison) -> bool {
+        let Some(left) = self.evaluate(left) else { return true };
+        let Some(right) = self.evaluate(right) else { return true };
+        match comparator {
+            Comparator::Eq => left == right,
+            Comparator::Ne => left != right,
+            Comparator::Lt => left < right,
+            Comparator::Le => left <= right,
+            Comparator::Gt => left > right,
+            Comparator::Ge => left >= right,
+        }
+    }
+
+    /// Returns the value of an operand, or `None` if its variable is unbound.
+    #[inline]
+    fn evaluate(&self, operand: Operand) -> Option<i64> {
+        Some(match operand {
+            Operand::Variable(variable) => self.binding[variable]?,
+            Operand::Constant(value) => self
+                .facts
+                .constants
+                .get(&value)
+                .and_then(BTreeSet::first)
+                .copied()
+                .unwrap_or_else(|| NumericFacts::encode(value)),
+            Operand::Plus(variable, offset) => self.binding[variable]?.saturating_add(offset),
+            Operand::Remainder(variable, divisor) => self.binding[variable]? % divisor,
+        })
     }
 }

@@ -1,8 +1,8 @@
 //! Prints cubes in the syntax of lemmas, so that users can paste them into their programs.
 
-use super::{tables, variables_mut};
-use crate::translate::rules::ClausalProgram;
-use dedalus::program::cube::{Cube, Operand, RelationAspect};
+use super::tables;
+use crate::translate::rules::{AggregateKind, ClausalProgram, PredicateKind};
+use dedalus::program::cube::{Cube, Destructor, Operand, RelationAspect};
 use dedalus::program::{Expr, HeadTerm, Program, RelationId, Rule, Spelling, Term, VariableId};
 use itertools::Itertools as _;
 use std::collections::BTreeMap;
@@ -14,13 +14,63 @@ const STAMP_VARIABLES: [&str; 2] = ["From", "At"];
 
 /// Whether a cube is about states and names no generated relation, so that a lemma can state it.
 pub fn is_writable(cube: &Cube, rules: &ClausalProgram) -> bool {
-    cube.is_about_states()
-        && tables(cube).all(|(_, predicate)| rules.predicates[predicate].relation.is_some())
+    let has_name = |predicate: usize| {
+        let whole = rules.merged_from(predicate).unwrap_or(predicate);
+        let is_built_in = predicate == rules.node || Some(predicate) == rules.restarted;
+        is_built_in || rules.predicates[whole].relation.is_some()
+    };
+    cube.is_about_states() && tables(cube).all(|(_, predicate)| has_name(predicate))
 }
 
 /// Returns a cube as a lemma would write it, such as `flying grant(#N), notin kept token(#N)`.
 pub fn show(cube: &Cube, program: &Program, rules: &ClausalProgram) -> String {
-    let names = variable_names(cube, program, rules);
+    let cube = with_whole_values(cube.clone(), rules);
+    show_scope(&cube, &variable_names(&cube, program, rules), program, rules)
+}
+
+/// Replaces the parts of lattice relations by these relations, and for sets by `X in S`.
+fn with_whole_values(mut cube: Cube, rules: &ClausalProgram) -> Cube {
+    let mut last_variable = cube.variables().into_iter().max().unwrap_or(0);
+    let mut rewrite = |((aspect, predicate), mut row): (RelationAspect, Vec<Operand>)| {
+        let mut literals = Cube::default();
+        let merged = rules.merged_from(predicate).unwrap_or(predicate);
+        if rules.predicates[merged].kind
+            == PredicateKind::Aggregate(AggregateKind::Collection, predicate)
+        {
+            last_variable += 1;
+            let set = Operand::Variable(last_variable);
+            let element =
+                std::mem::replace(&mut row[rules.predicates[merged].sorts.len() - 1], set);
+            literals.patterns.push((Destructor::Member, vec![set, element]));
+        }
+        literals.present.push(((aspect, merged), row));
+        literals
+    };
+
+    cube.visit_scopes(&mut |scope| {
+        let inner_patterns = std::mem::take(&mut scope.patterns);
+        for atom in std::mem::take(&mut scope.present) {
+            scope.conjoin(rewrite(atom));
+        }
+        scope.patterns.extend(inner_patterns);
+        for atom in std::mem::take(&mut scope.absent) {
+            let literals = rewrite(atom);
+            if literals.patterns.is_empty() {
+                scope.absent.extend(literals.present);
+            } else {
+                scope.unless.push(literals);
+            }
+        }
+    });
+    cube
+}
+
+fn show_scope(
+    cube: &Cube,
+    names: &BTreeMap<usize, String>,
+    program: &Program,
+    rules: &ClausalProgram,
+) -> String {
     let operand = |operand: &Operand| match operand {
         Operand::Variable(variable) => names[variable].clone(),
         Operand::Constant(value) => program.show_value(*value),
@@ -32,11 +82,22 @@ pub fn show(cube: &Cube, program: &Program, rules: &ClausalProgram) -> String {
     };
 
     let mut literals: Vec<String> = cube.present.iter().map(atom).collect();
+    for (destructor, row) in &cube.patterns {
+        let texts: Vec<String> = row.iter().map(operand).collect();
+        literals.push(match destructor {
+            Destructor::Fields => format!("{} == ({})", texts[0], texts[1..].join(", ")),
+            Destructor::Member => format!("{} in {}", texts[1], texts[0]),
+            Destructor::Entry => format!("at({}, {}) == {}", texts[0], texts[1], texts[2]),
+        });
+    }
     for negated in &cube.absent {
         literals.push(format!("notin {}", atom(negated)));
     }
     for (comparator, left, right) in &cube.tests {
         literals.push(format!("{} {comparator} {}", operand(left), operand(right)));
+    }
+    for nested in &cube.unless {
+        literals.push(format!("notin ({})", show_scope(nested, names, program, rules)));
     }
     literals.join(", ")
 }
@@ -56,7 +117,8 @@ pub fn show_atom(
         .collect();
 
     let relation = program.relations.get(predicate);
-    let has_location = !program.environment.unlocated.contains(&RelationId(predicate as u32));
+    let has_location = predicate != rules.node
+        && !program.environment.unlocated.contains(&RelationId(predicate as u32));
     if has_location {
         // The translation drops the location of a relation that all nodes share.
         if relation.is_some_and(|relation| relation.arity == width) {
@@ -69,7 +131,11 @@ pub fn show_atom(
         }
     }
 
-    let name = relation.map_or(&rules.predicates[predicate].name, |relation| &relation.name);
+    let name = match relation {
+        Some(relation) => &relation.name,
+        None if predicate == rules.node => "node",
+        None => &rules.predicates[predicate].name,
+    };
     format!("{}{name}({}){stamp}", aspect.prefix(), columns.join(", "))
 }
 
@@ -79,21 +145,25 @@ fn variable_names(
     program: &Program,
     rules: &ClausalProgram,
 ) -> BTreeMap<usize, String> {
-    let occurrences = variables_mut(&mut cube.clone()).map(|variable| *variable).counts();
-    let mut names = BTreeMap::new();
+    let occurrences = cube.variables().into_iter().counts();
+    let mut stems = Vec::new();
     for ((_, predicate), row) in cube.atoms() {
         for (column, operand) in row.iter().enumerate() {
-            let Some(variable) = operand.variable() else { continue };
-            if names.contains_key(&variable) {
-                continue;
-            }
-            let name = if occurrences[&variable] == 1 {
-                "_".to_string()
-            } else {
-                unused_name(column_name(program, rules, *predicate, column), &names)
-            };
-            names.insert(variable, name);
+            stems.extend(
+                operand
+                    .variable()
+                    .map(|variable| (variable, column_name(program, rules, *predicate, column))),
+            );
         }
+    }
+    // The others are parts of values.
+    stems.extend(cube.variables().into_iter().map(|variable| (variable, "X")));
+
+    let mut names = BTreeMap::new();
+    for (variable, stem) in stems.into_iter().unique_by(|&(variable, _)| variable) {
+        let name =
+            if occurrences[&variable] == 1 { "_".to_string() } else { unused_name(stem, &names) };
+        names.insert(variable, name);
     }
     names
 }

@@ -3,16 +3,20 @@
 //! The costs are heuristics: the more likely a condition is to be true by coincidence, the more it
 //! costs. Only columns of the same [class](crate::translate::sorts) are compared.
 
-use super::{BadState, NEGATION_COST, ROLE_COST};
+use super::{BadState, MEMBER_COST, NEGATION_COST, ROLE_COST};
 use crate::commutativity::is_role;
+use crate::induction::Vocabulary;
 use crate::induction::cubes::{self, Column, CubeComparison};
-use crate::smt::terms::Sort;
+use crate::smt::terms::{SmtTerm, Sort, TermHead};
 use crate::translate::rules::{ClausalProgram, STAMP};
+use crate::translate::sorts::ValuePart;
 use dedalus::program::Comparator::{Eq, Gt, Le, Lt, Ne};
 use dedalus::program::Value;
+use dedalus::program::cube::Aspect;
 use dedalus::program::cube::Operand::{Constant, Plus, Remainder, Variable};
-use dedalus::program::cube::{Cube, Operand, RelationAspect};
+use dedalus::program::cube::{Cube, Destructor, Operand, RelationAspect};
 use itertools::Itertools as _;
+use std::collections::BTreeSet;
 
 /// The costs of comparing two columns: `X != Y`, and `X != Y + 1`.
 const EQUALITY_COST: usize = 1;
@@ -25,7 +29,7 @@ const BELOW_INTEGER_COST: usize = 5;
 const OTHER_INTEGER_COST: usize = 6;
 
 /// The further cost of negating a table that is not in [`BadState::absence_matters`].
-const IRRELEVANT_ABSENCE_COST: usize = 4;
+const IRRELEVANT_ABSENCE_COST: usize = 5;
 
 /// The maximum number of negated atoms for each table.
 const MAX_NEGATIONS: usize = 64;
@@ -38,23 +42,36 @@ pub(super) struct Condition {
 
 /// Returns the conditions on some atoms, whether true or not. The columns of the atoms must be the
 /// variables 0, 1, 2, …. Of two conditions with the same cost, the weaker one comes first.
+/// Also returns the number of variables, including those that only a condition has.
 pub(super) fn candidates(
     rules: &ClausalProgram,
     atoms: &Cube,
     state: &BadState<'_>,
-) -> Vec<Condition> {
+) -> (Vec<Condition>, usize) {
     let columns: Vec<Column> =
-        cubes::tables(atoms).flat_map(|table| rules.columns(table)).collect();
+        cubes::variable_columns(atoms, rules).unwrap_or_default().into_values().collect();
     let mut builder =
         Builder { rules, columns: &columns, next_wildcard: columns.len(), conditions: Vec::new() };
-    for variable in 0..columns.len() {
+    for variable in columns.iter().positions(|(class, _)| *class != STAMP || state.compares_stamps)
+    {
         builder.compare_with_variables(variable);
         builder.compare_with_constants(variable);
+        builder.deny_initial_tuples(variable);
+        builder.deny_members(variable);
     }
+    let is_at_one_node = atoms.present.iter().all(|((aspect, _), row)| {
+        matches!(aspect, Aspect::Kept | Aspect::Ever) && row.first() == Some(&Variable(0))
+    });
     for &table in state.facts.rows.keys() {
-        builder.negate(table, state);
+        let are_distinct =
+            BTreeSet::from_iter(cubes::tables(atoms).chain([table])).len() > atoms.present.len();
+        let is_local =
+            matches!(table.0, Aspect::Kept | Aspect::Ever) && is_at_one_node && are_distinct;
+        if is_local || state.vocabulary == Vocabulary::Free {
+            builder.negate(table, state);
+        }
     }
-    builder.conditions
+    (builder.conditions, builder.next_wildcard)
 }
 
 struct Builder<'b> {
@@ -84,7 +101,7 @@ impl<'b> Builder<'b> {
         let (class, sort) = &self.columns[left];
         let order_cost = self.order_cost(*class);
         for right in self.variables_of(*class).filter(|&right| right != left) {
-            // `!=` and `==` are symmetric, so one direction is enough.
+            // `!=` is symmetric, so one direction is enough.
             if right < left {
                 self.add_comparison(EQUALITY_COST, (Ne, Variable(left), Variable(right)));
             }
@@ -92,9 +109,7 @@ impl<'b> Builder<'b> {
                 self.add_comparison(order_cost, (Le, Variable(left), Variable(right)));
                 self.add_comparison(order_cost, (Lt, Variable(left), Variable(right)));
             }
-            if right < left {
-                self.add_comparison(EQUALITY_COST, (Eq, Variable(left), Variable(right)));
-            }
+
             if self.rules.numbers.contains(class) {
                 for comparator in [Ne, Gt, Eq] {
                     let comparison = (comparator, Variable(left), Plus(right, 1));
@@ -144,27 +159,102 @@ impl<'b> Builder<'b> {
         }
     }
 
+    /// Adds `notin (X == (0, 0))` for each tuple of constants with which a table starts.
+    fn deny_initial_tuples(&mut self, variable: usize) {
+        let rules = self.rules;
+        let heads =
+            rules.clauses.iter().filter(|clause| clause.step == Some(1)).map(|clause| &clause.head);
+        let values = heads
+            .flat_map(|head| head.arguments.iter().zip(&rules.predicates[head.predicate].classes));
+        let constant = |term: &SmtTerm| {
+            Some(Constant(rules.constants.iter().find(|constant| constant.term == *term)?.value))
+        };
+
+        for (term, &class) in values {
+            let is_tuple = matches!(term.head(), TermHead::Function(function) if function.name.starts_with("tuple/"));
+            if is_tuple
+                && class == self.columns[variable].0
+                && let Some(mut row) = term.parts().iter().map(constant).collect::<Option<Vec<_>>>()
+            {
+                row.insert(0, Variable(variable));
+                let literal =
+                    Cube { patterns: vec![(Destructor::Fields, row)], ..Cube::default() }.negated();
+                self.conditions.push(Condition { cost: EQUALITY_COST, literal });
+            }
+        }
+    }
+
+    /// Adds `notin (X in S)` if a variable is a set.
+    fn deny_members(&mut self, set: usize) {
+        let (class, _) = self.columns[set];
+        let Some((element_class, _)) = self.rules.inner_column(class, ValuePart::SetElement) else {
+            return;
+        };
+        for element in self.variables_of(element_class) {
+            let patterns = vec![(Destructor::Member, vec![Variable(set), Variable(element)])];
+            let literal = Cube { patterns, ..Cube::default() }.negated();
+            self.conditions.push(Condition { cost: MEMBER_COST + 1, literal });
+        }
+    }
+
     /// Adds the negated atoms of a table.
     fn negate(&mut self, table: RelationAspect, state: &BadState<'_>) {
         let (_, predicate) = table;
         for row in self.negated_rows(table) {
+            let is_history = state.vocabulary == Vocabulary::History;
+            if is_history && row.first() != Some(&Variable(0)) {
+                continue;
+            }
             // Each wildcard makes the invariant weaker, so it has a cost.
             let wildcards = self.count_avoidable_wildcards(predicate, &row);
             let cost = if is_role(self.rules, predicate) && wildcards == 0 {
                 ROLE_COST
             } else if state.absence_matters.contains(&table) {
                 NEGATION_COST + wildcards
+            } else if is_history {
+                NEGATION_COST + wildcards + 1
             } else {
                 NEGATION_COST + wildcards + IRRELEVANT_ABSENCE_COST
             };
-            let literal = Cube { absent: vec![(table, row)], ..Cube::default() };
+            let row = row.into_iter().map(|operand| self.with_own_wildcard(operand)).collect();
+            let atom = Cube { present: vec![(table, row)], ..Cube::default() };
+            self.conditions.push(Condition {
+                cost,
+                literal: Cube { absent: atom.present.clone(), ..Cube::default() },
+            });
+            if table.0 == Aspect::Flying && state.absence_matters.contains(&table) {
+                self.deny_later(&atom, cost + EQUALITY_COST);
+            }
+        }
+    }
+
+    /// Adds `notin (flying m(…) at U, T < U)`. On an ordered channel, a stale message is harmless if its
+    /// repair is behind it.
+    fn deny_later(&mut self, atom: &Cube, cost: usize) {
+        let (table, row) = &atom.present[0];
+        let has_stamp = self.rules.columns(*table).last().is_some_and(|(class, _)| *class == STAMP);
+        let Some(&position) = row.last().filter(|_| has_stamp && self.rules.has_fifo()) else {
+            return;
+        };
+        for earlier in self.variables_of(STAMP) {
+            let literal =
+                Cube { tests: vec![(Lt, Variable(earlier), position)], ..atom.clone() }.negated();
             self.conditions.push(Condition { cost, literal });
         }
     }
 
+    /// Renames a wildcard, because no two may be the same variable.
+    fn with_own_wildcard(&mut self, operand: Operand) -> Operand {
+        if operand != Variable(self.columns.len()) {
+            return operand;
+        }
+        self.next_wildcard += 1;
+        Variable(self.next_wildcard - 1)
+    }
+
     /// Returns the ways to fill each column of a table with a bound variable, a symbol or a
     /// wildcard. The stamp of a message, which is its sender and time, gets only wildcards.
-    fn negated_rows(&mut self, table: RelationAspect) -> Vec<Vec<Operand>> {
+    fn negated_rows(&self, table: RelationAspect) -> Vec<Vec<Operand>> {
         let (_, predicate) = table;
         let width = self.rules.predicates[predicate].sorts.len();
         let mut rows = vec![Vec::new()];
@@ -175,8 +265,7 @@ impl<'b> Builder<'b> {
                 let symbols = self.constants_of(class).filter(|value| value.integer().is_none());
                 options.extend(symbols.map(Constant));
             }
-            options.push(Variable(self.next_wildcard));
-            self.next_wildcard += 1;
+            options.push(Variable(self.columns.len()));
 
             let combinations = rows.iter().cartesian_product(&options);
             rows = combinations.map(|(row, &option)| [&row[..], &[option]].concat()).collect();

@@ -26,9 +26,10 @@ impl SymbolicSystem {
                 // This applies whichever node takes the step.
                 Statement::AllSerial => self.serial_violations(&[truth(true)]),
                 Statement::Serial { roles, nodes } => {
-                    self.serial_violations(&self.actor_is_among(roles, nodes))
+                    self.serial_violations(&self.is_among(&self.actor, roles, nodes))
                 }
                 Statement::Fifo => self.fifo_violations(program),
+                Statement::Faulty { roles, nodes } => self.faults_outside(roles, nodes),
                 _ => continue,
             };
             for body in violations {
@@ -54,7 +55,7 @@ impl SymbolicSystem {
         let row = self.encoding.row(event);
         vec![
             self.has_row((Aspect::Kept, event), version, &row),
-            self.has_row((Aspect::Happened, event), version, &row),
+            self.has_row((Aspect::Ever, event), version, &row),
         ]
     }
 
@@ -72,12 +73,28 @@ impl SymbolicSystem {
         ]
     }
 
-    /// Returns literals of which one is true if the actor has one of the roles or is one of the
+    /// Returns literals of which one is true if a node has one of the roles or is one of the
     /// nodes.
-    fn actor_is_among(&self, roles: &[usize], nodes: &[SmtTerm]) -> Vec<ClauseLiteral> {
-        let actor = std::slice::from_ref(&self.actor);
-        let has_role = roles.iter().map(|role| self.encoding.has(Some(role), actor));
-        has_role.chain(nodes.iter().map(|node| equal(node, &self.actor))).collect()
+    fn is_among(&self, node: &SmtTerm, roles: &[usize], nodes: &[SmtTerm]) -> Vec<ClauseLiteral> {
+        let has_role =
+            roles.iter().map(|role| self.encoding.has(Some(role), std::slice::from_ref(node)));
+        has_role.chain(nodes.iter().map(|named| equal(named, node))).collect()
+    }
+
+    /// Returns the bodies in which a node has a fault, although it is none of these.
+    fn faults_outside(&self, roles: &[usize], nodes: &[SmtTerm]) -> Vec<Vec<ClauseLiteral>> {
+        let mut faults = self.message_faults.clone();
+        if let Some(restarts) = self.encoding.program.restarts {
+            let actor = std::slice::from_ref(&self.actor);
+            faults.push((self.actor.clone(), self.encoding.has(self.batch.get(&restarts), actor)));
+        }
+
+        let violation = |(node, has_fault): (SmtTerm, ClauseLiteral)| {
+            let is_reliable =
+                self.is_among(&node, roles, nodes).into_iter().map(|literal| !literal);
+            std::iter::once(has_fault).chain(is_reliable).collect()
+        };
+        faults.into_iter().map(violation).collect()
     }
 
     /// Returns the messages and timers of which each delivery is one row. A message with a lattice

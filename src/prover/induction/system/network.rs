@@ -38,7 +38,7 @@ impl SymbolicSystem {
 
     /// Adds what has happened, and what was sent, set or offered, before the step.
     pub(super) fn add_past(&mut self) {
-        self.past = self.state(Aspect::Happened, Version::Before);
+        self.past = self.state(Aspect::Ever, Version::Before);
         for predicate in self.local.clone() {
             self.add_past_facts(predicate, RuleKind::Async);
         }
@@ -202,6 +202,13 @@ impl SymbolicSystem {
         } else {
             None
         };
+
+        // A fault is charged to the sender. Undeclared duplications are covered at any node.
+        let sender = &stamped[row.len()];
+        self.message_faults.push((sender.clone(), encoding.has(lost.as_ref(), &stamped)));
+        if program.has(Feature::Duplications) {
+            self.message_faults.push((sender.clone(), is_duplicated.clone()));
+        }
 
         let waits = vec![was_flying, !is_delivered];
         let departs = vec![is_sent_now.clone(), !encoding.has(lost.as_ref(), &stamped)];

@@ -72,7 +72,9 @@ impl CompiledAxiom {
         for triggers in &axiom.triggers {
             let mut flattener = Flattener { arena, slots: &mut slots, patterns: Vec::new() };
             for trigger in triggers {
-                flattener.add_trigger(trigger);
+                let whole = equated_variable(&axiom.premise, trigger.term());
+                let result_slot = flattener.slots.iter().position(|slot| Some(slot) == whole);
+                flattener.add_trigger(trigger, result_slot);
             }
             assert!(
                 (0..variable_count).all(|slot| flattener.binds(slot)),
@@ -127,6 +129,19 @@ impl CompiledAxiom {
     }
 }
 
+/// Returns the X of a conjunct `X == term`. A tuple pattern then need not be matched against all tuples.
+fn equated_variable<'p>(premise: &'p SmtTerm, term: &SmtTerm) -> Option<&'p SmtTerm> {
+    match (premise.head(), premise.parts()) {
+        (TermHead::Operator(SmtOperator::And), conjuncts) => {
+            conjuncts.iter().find_map(|conjunct| equated_variable(conjunct, term))
+        }
+        (TermHead::Operator(SmtOperator::Equal), sides) if sides.contains(term) => {
+            sides.iter().find(|side| side.is_variable())
+        }
+        _ => None,
+    }
+}
+
 fn contains_ask(term: &SmtTerm) -> bool {
     matches!(term.head(), TermHead::Operator(SmtOperator::Ask(_)))
         || term.parts().iter().any(contains_ask)
@@ -140,14 +155,14 @@ struct Flattener<'f> {
 }
 
 impl Flattener<'_> {
-    fn add_trigger(&mut self, trigger: &Trigger) {
+    fn add_trigger(&mut self, trigger: &Trigger, result_slot: Option<usize>) {
         let kind = match trigger {
             Trigger::Present(_) => TriggerKind::Present,
             Trigger::Absent(_) => TriggerKind::Absent,
             Trigger::Asked(_) => TriggerKind::Asked,
             Trigger::Mentioned(_) => TriggerKind::Mentioned,
         };
-        self.add_term(trigger.term(), kind, None);
+        self.add_term(trigger.term(), kind, result_slot);
     }
 
     /// Appends a pattern for a term, followed by those for its nested terms.

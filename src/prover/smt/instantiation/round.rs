@@ -31,6 +31,10 @@ use std::rc::Rc;
 /// After selecting its first instance, a round still tries those that cost at most this much more.
 const COST_WINDOW: u32 = 2;
 
+/// A long chain of invariants would take hundreds of such rounds. So in a query about a few steps, round
+/// n goes on until it has selected n instances, up to this number.
+const MIN_BATCH: usize = 32;
+
 /// The cost up to which the causes in a new instance are selected along with it.
 const LOOKAHEAD_COST: u32 = 2;
 
@@ -141,8 +145,8 @@ pub struct InstantiationRound<'r> {
     queue: BTreeMap<u32, VecDeque<Action>>,
     /// The cost of the current action.
     cost: u32,
-    /// The cost after which the round ends. It is `None` until an instance is selected.
-    cutoff: Option<u32>,
+    /// The cost of the first instance that was selected.
+    first_cost: Option<u32>,
     /// The fact whose causes the latest instance describes.
     explaining: Option<FactIndex>,
 }
@@ -168,13 +172,18 @@ impl<'r> InstantiationRound<'r> {
             evaluations: 0,
             queue: BTreeMap::new(),
             cost: 0,
-            cutoff: None,
+            first_cost: None,
             explaining: None,
         }
     }
 
-    /// Tries the instances `roots` and all that they lead to, as far as the limits allow.
-    pub fn run(&mut self, roots: &[InstanceIndex]) {
+    /// Tries the instances `roots` and all that they lead to, as far as the limits allow. For
+    /// `widens`, see [`super::PortfolioEntry`].
+    pub fn run(&mut self, roots: &[InstanceIndex], widens: bool) {
+        let window = if widens { (1 + self.number) * COST_WINDOW } else { COST_WINDOW };
+        let min_batch =
+            if self.limits.wants_exact_model() { MIN_BATCH.min(self.number as usize) } else { 0 };
+        let enough = self.table.selected.len() + min_batch;
         for &instance in roots {
             let root = TriggeredInstance { instance, matched: Rc::new([]) };
             self.schedule(0, Action::TryInstance(root));
@@ -184,7 +193,8 @@ impl<'r> InstantiationRound<'r> {
             && let Some(mut cheapest) = self.queue.first_entry()
         {
             self.cost = *cheapest.key();
-            let is_cut_off = self.cutoff.is_some_and(|cutoff| self.cost > cutoff);
+            let is_cut_off = self.first_cost.is_some_and(|first| self.cost > first + window)
+                && self.table.selected.len() >= enough;
             if is_cut_off || self.limits.max_cost.is_some_and(|max_cost| self.cost > max_cost) {
                 break;
             }
@@ -200,7 +210,7 @@ impl<'r> InstantiationRound<'r> {
 
     /// Whether [`Self::run`] has finished without selecting an instance or running out of work.
     pub fn is_saturated(&self) -> bool {
-        let has_selected = self.cutoff.is_some();
+        let has_selected = self.first_cost.is_some();
         !has_selected && self.has_work_left()
     }
 
@@ -291,8 +301,8 @@ impl InstantiationRound<'_> {
 
     fn select(&mut self, instance: InstanceIndex) {
         let is_new = self.table.select(instance);
-        if is_new && self.cutoff.is_none() {
-            self.cutoff = Some(self.cost + COST_WINDOW);
+        if is_new && self.first_cost.is_none() {
+            self.first_cost = Some(self.cost);
         }
     }
 

@@ -7,8 +7,8 @@ use super::{ClauseBuilder, TypedTerm};
 use crate::obstacle::TranslationError;
 use crate::smt::terms::{SmtTerm, Sort};
 use crate::translate::operations::{arithmetic, bottom, compare, if_then_else, membership, minus};
-use crate::translate::rules::{ClauseConstant, ClauseLiteral, escaped};
-use crate::translate::sorts::{ClassIndex, Classes};
+use crate::translate::rules::{ClauseConstant, ClauseLiteral, MapFunction, escaped};
+use crate::translate::sorts::{ClassIndex, Classes, ValuePart};
 use crate::translate::{Translator, UninterpretedFunction};
 use dedalus::function::Function;
 use dedalus::lattice::Lattice;
@@ -226,6 +226,9 @@ impl Translator<'_> {
                 SmtTerm::apply("tuple", fields, sort)
             }
             Some((CompoundShape::Set, parts)) => {
+                if parts.is_empty() {
+                    self.empty_sets.push(class);
+                }
                 let mut elements = Vec::new();
                 for &part in parts {
                     let element_class = self.classes.elements(class);
@@ -264,6 +267,32 @@ impl Translator<'_> {
             parameters,
             result,
         });
-        self.functions.len() - 1
+        let index = self.functions.len() - 1;
+        self.declare_map_function(index);
+        index
+    }
+
+    /// If a function builds maps or takes them apart, relates the classes of its keys and values.
+    fn declare_map_function(&mut self, index: usize) {
+        let UninterpretedFunction { function, parameters, result } = &self.functions[index];
+        let classes = &mut self.classes;
+        let (map, pairs) = match function {
+            Function::Map => (*result, classes.fresh()),
+            Function::Entries => (parameters[0], classes.elements(*result)),
+            Function::ToMap => (*result, classes.elements(parameters[0])),
+            _ => return,
+        };
+
+        for (field, part) in [ValuePart::SetElement, ValuePart::MapValue].into_iter().enumerate() {
+            let in_map = classes.find_or_add_inner(map, part);
+            let in_pair = classes.field(pairs, 2, field);
+            classes.unify(in_map, in_pair);
+            if *function == Function::Map {
+                for &parameter in parameters.iter().skip(field).step_by(2) {
+                    classes.unify(in_map, parameter);
+                }
+            }
+        }
+        self.rules.map_functions.push(MapFunction { index, pairs });
     }
 }

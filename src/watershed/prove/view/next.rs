@@ -6,7 +6,7 @@ use crate::view;
 use dedalus::aggregate::AggregateFunction;
 use dedalus::program::{HeadTerm, Property, PropertyKind, Rule};
 use dedalus::source::Span;
-use prover::CandidateCounterexample;
+use prover::{CandidateCounterexample, Remedy};
 use verify::{Goal, GoalStatus, Verdict};
 
 /// Returns the suggestions, as clauses without a full stop.
@@ -63,13 +63,6 @@ fn steps_toward_proof(proof: &ProveCase<'_>) -> Vec<String> {
     let with_counterexample = failed.iter().find(|(_, story)| !story.lines.is_empty());
     if let Some((_, story)) = with_counterexample.or(failed.first()) {
         steps.push(advice_on_story(story));
-        let is_convergence_open =
-            open_properties(proof).any(|property| program.convergence(property.relation).is_some());
-        if is_convergence_open && !program.table_writes.is_empty() {
-            let step = "convergence is often easier to prove if replicas `keep` their updates and \
-                derive the state as a view";
-            steps.push(step.to_string());
-        }
     }
 
     // If neither an open goal nor a limit is to blame, there was nothing to prove.
@@ -87,6 +80,9 @@ fn advice_on_story(story: &CandidateCounterexample) -> String {
     let text = if story.is_reached == Some(true) {
         "change the rules so that both results agree, which the proof needs even if later \
          messages repair the difference"
+    } else if story.remedy == Remedy::Rank {
+        "if such steps cannot go on forever, name a view that they shrink and that no other step grows, as in \
+         `rank owed(C) :- kept dirty(#C);`, or else rule out this state with `lemma never`"
     } else if let Some(lemma) = &story.suggested_lemma {
         &format!(
             "`lemma never {lemma};` would exclude this state, but it is only a guess from \

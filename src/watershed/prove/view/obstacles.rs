@@ -59,14 +59,6 @@ fn cannot_prove(program: &Program, obstacle: ProofObstacle, goals: &[Goal]) -> D
         ProofObstacle::EndlessRecursion(_) => {
             ("if a recursion may compute new values forever", use_check)
         }
-        ProofObstacle::ConfluenceWithoutFairness => (
-            "with faults, `timely` or `must`",
-            "for replicas, `converge` can be proved with all of these but crashes",
-        ),
-        ProofObstacle::HistoryWithoutFairness => (
-            "on history if there are faults, `timely`, `must` or a `may` rule without a limit",
-            "state the property in terms of what nodes keep",
-        ),
         ProofObstacle::LivenessWithCrashes => {
             ("if nodes can crash", "with `--crashes`, only `never` can be proved")
         }

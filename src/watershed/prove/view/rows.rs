@@ -5,7 +5,7 @@ use crate::check::view::outcome_rows;
 use crate::prove::proof::{ProveCase, covered_faults};
 use crate::view::{self, MAX_NAMES, classification, labeled, scope};
 use dedalus::program::Promise;
-use prover::{CandidateCounterexample, ProofStatus};
+use prover::HintStatus;
 use report::document::{LabeledRow, Text};
 use report::words::{conjoined, counted, listed};
 use std::collections::BTreeSet;
@@ -120,23 +120,36 @@ fn goal_rows(proof: &ProveCase<'_>) -> Vec<LabeledRow> {
         rows.push(view::property(program, property, status));
     }
 
-    for (span, finding) in proof.hints() {
-        let status = match finding {
-            Some(ProofStatus::Proved(_)) => ": proved under the program's assumptions",
-            Some(ProofStatus::Open(Some(CandidateCounterexample {
-                is_reached: Some(true),
-                ..
-            }))) => ": false in a simulated run, and not used",
-            _ => ": not proved, and not used",
-        };
-        rows.push(LabeledRow::new("lemma", Text::place(proof.sources, span).and(status)));
-    }
+    rows.extend(hint_rows(proof));
 
     if default_goals.outcome && !default_goals.properties.is_empty() {
         rows.push(LabeledRow::new(
             "outcome",
             describe_status(proof, Goal::Outcome, &default_goals),
         ));
+    }
+    rows
+}
+
+/// Returns a row for each lemma that only proofs read. There can be dozens, so the proved ones share a row.
+fn hint_rows(proof: &ProveCase<'_>) -> Vec<LabeledRow> {
+    let mut rows = Vec::new();
+    for (span, finding) in proof.hints() {
+        let status = match finding {
+            Some(HintStatus::Proved) => continue,
+            Some(HintStatus::False(_)) => ": false in a simulated run, and not used",
+            Some(HintStatus::NotInductive(_)) => ": not inductive, and not used",
+            Some(HintStatus::Conditional) => ": needs a lemma or a property that is not proved",
+            Some(HintStatus::Unknown) | None => ": not proved, and not used",
+        };
+        rows.push(LabeledRow::new("lemma", Text::place(proof.sources, span).and(status)));
+    }
+
+    let count = proof.hints().count();
+    if rows.len() < count {
+        let text =
+            format!("{} of {count} proved under the program's assumptions", count - rows.len());
+        rows.insert(0, LabeledRow::new("lemmas", text));
     }
     rows
 }

@@ -29,7 +29,7 @@
 (declaration
   [
     "nodes" "output" "input" "event" "choice" "never" "finally" "durable" "serial" "causal" "drift" "assume" "key"
-    "const" "keep" "timely" "history" "reachable" "lemma" "shared" "once" "ring"
+    "const" "keep" "timely" "history" "reachable" "shared" "once" "ring"
   ] @keyword)
 (negation ["notin" "not"] @keyword.operator)
 (forall "forall" @keyword.operator)
@@ -45,3 +45,7 @@
 [":-" "<-" "←" "=>" "==" "=" "!=" "<" "<=" ">" ">=" "+" "-" "*" "/" "%" "|" "!" "¬"] @operator
 ["," ";" "." ":"] @punctuation.delimiter
 ["(" ")" "{" "}" "[" "]"] @punctuation.bracket
+
+(lemma ["lemma" "never"] @keyword)
+(rank "rank" @keyword)
+(aspect ["earlier" "kept" "latest" "flying" "sent" "ever" "from" "at"] @keyword)

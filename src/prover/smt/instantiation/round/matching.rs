@@ -5,6 +5,7 @@
 //! multi-pattern, and joined with the facts so far for the other patterns. Two terms count as equal
 //! if they have the same value in the model.
 
+use super::ModelFact;
 use super::evaluation::{FALSE, TRUE};
 use super::{
     Action, Binding, BoundTerm, FactIndex, InstantiationRound, NO_VARIABLES, TriggeredInstance,
@@ -107,7 +108,7 @@ impl InstantiationRound<'_> {
         let candidates: Vec<FactIndex> = scanned
             .iter()
             .copied()
-            .filter(|&fact| agrees_with_bound_slots(pattern, &self.facts[fact].arguments, binding))
+            .filter(|&fact| agrees_with_bound_slots(pattern, &self.facts[fact], binding))
             .collect();
         self.table.work += (scanned.len() / SCANNED_FACTS_PER_WORK_UNIT) as u64;
         self.table.work += (candidates.len() / JOINED_FACTS_PER_WORK_UNIT) as u64;
@@ -168,10 +169,14 @@ fn unify_slot(slot: &mut Option<BoundTerm>, candidate: BoundTerm) -> bool {
     bound.value == candidate.value
 }
 
-/// A cheap test that rules out most facts, given their arguments, before the binding is copied.
-fn agrees_with_bound_slots(pattern: &FlatPattern, values: &[i64], binding: &Binding) -> bool {
-    pattern.arguments.iter().zip(values).all(|(argument, &value)| match *argument {
-        PatternArgument::Slot(slot) => binding[slot].is_none_or(|bound| bound.value == value),
-        PatternArgument::Ground(_) => true,
-    })
+/// A cheap test that rules out most facts before the binding is copied.
+fn agrees_with_bound_slots(pattern: &FlatPattern, fact: &ModelFact, binding: &Binding) -> bool {
+    let agrees = |slot: usize, value| binding[slot].is_none_or(|bound| bound.value == value);
+    pattern.result_slot.is_none_or(|slot| agrees(slot, fact.value))
+        && pattern.arguments.iter().zip(&*fact.arguments).all(
+            |(argument, &value)| match *argument {
+                PatternArgument::Slot(slot) => agrees(slot, value),
+                PatternArgument::Ground(_) => true,
+            },
+        )
 }

@@ -1,0 +1,115 @@
+//! Checks the *hints* of a program, which are the lemmas that only proofs read.
+//!
+//! As in Ivy, a lemma is to blame only if a step breaks it although all lemmas held before. A lemma
+//! that merely needs such a lemma is reported as waiting for it.
+
+use super::failure::Failure;
+use super::search::MAX_WORK;
+use super::{Induction, ProofPart};
+use crate::claims::Prover;
+use crate::counterexample::CandidateCounterexample;
+use crate::instances::samples::{SimulatedViolation, find_violation};
+use dedalus::program::cube::Cube;
+
+/// What is known about a lemma that only proofs read.
+#[derive(Debug, Clone)]
+pub enum HintStatus {
+    /// It holds in all reachable states.
+    Proved,
+    /// A run violates it.
+    False(Box<SimulatedViolation>),
+    /// The first state or some step may violate it, even if all lemmas hold before that step.
+    NotInductive(CandidateCounterexample),
+    /// It follows from the other lemmas, of which some are not proved.
+    Conditional,
+    /// The prover could not decide it.
+    Unknown,
+}
+
+impl Prover<'_> {
+    /// Tries to prove each hint about states. This work does not count against the limit, so a
+    /// further lemma takes none from the goals.
+    pub fn prove_hints(&mut self) {
+        let hints = self.rules.hints.clone();
+        if !hints.iter().any(Cube::is_about_states) {
+            return;
+        }
+
+        let work_left = self.limits.work.saturating_sub(self.work_spent);
+        self.limits.work = self.work_spent + hints.len() as u64 * work_left.min(2 * MAX_WORK);
+        if let Some(mut induction) = self.start_induction(None) {
+            induction.explains = false;
+            for number in Vec::from_iter(hints.iter().filter_map(|hint| induction.number_of(hint)))
+            {
+                induction.establish(ProofPart::Reached(number));
+            }
+            induction.save_progress();
+        }
+        for claim in 0..self.entries.len() {
+            if self.entries[claim].implied_by.is_some() {
+                self.find_invariant(claim, 0);
+            }
+        }
+        self.limits.work = self.work_spent + work_left;
+    }
+
+    /// Returns the result for each hint. Those that no proof has needed may get a few guesses.
+    pub fn judge_hints(&mut self) -> Vec<HintStatus> {
+        (0..self.rules.hints.len()).map(|hint| self.judge_hint(hint)).collect()
+    }
+
+    fn judge_hint(&mut self, hint: usize) -> HintStatus {
+        let cube = self.rules.hints[hint].clone();
+        if !cube.is_about_states() {
+            let is_proved =
+                self.proved_claims().any(|claim| self.entries[claim].hint == Some(hint));
+            return if is_proved { HintStatus::Proved } else { HintStatus::Unknown };
+        }
+
+        // The goals may have used up the limit, so each hint gets a new one.
+        self.limits.work = self.work_spent + 2 * MAX_WORK;
+        self.start_induction(None)
+            .map_or(HintStatus::Unknown, |mut induction| induction.judge(&cube))
+    }
+}
+
+impl Induction<'_, '_> {
+    fn judge(&mut self, hint: &Cube) -> HintStatus {
+        let Some(part) = self.number_of(hint).map(ProofPart::Reached) else {
+            return HintStatus::Unknown;
+        };
+        if self.first_unproved(part).is_none() {
+            return HintStatus::Proved;
+        }
+
+        if self.is_sampled(hint)
+            && let Some(violation) = find_violation(
+                self.prover.task.program,
+                &self.prover.rules,
+                hint,
+                self.prover.budget,
+            )
+        {
+            return HintStatus::False(Box::new(violation));
+        }
+
+        if self.prover.limits.guesses {
+            self.work_for_guesses = MAX_WORK / 2;
+        }
+        self.explains = false;
+        if self.establish(part) {
+            self.save_progress();
+            return HintStatus::Proved;
+        }
+
+        self.add_routine_invariants();
+        for cube in self.prover.stated_cubes() {
+            self.outline.parts.extend(self.number_of(&cube).map(ProofPart::Reached));
+        }
+        let Err(open) = self.prove_part(part) else { return HintStatus::Conditional };
+        let Some(model) = open.model else { return HintStatus::Unknown };
+        let assumed = self.outline.parts.clone();
+        self.report(Failure { obligation: open.obligation, model, assumed, guess: None });
+        self.counterexample.take().map_or(HintStatus::Unknown, HintStatus::NotInductive)
+    }
+}

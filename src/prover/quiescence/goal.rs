@@ -1,0 +1,294 @@
+//! The obligations that the goal holds in a state [at rest](super::rest).
+//!
+//! A snapshot shows facts of real steps as well as idle ones, so a goal can fail whenever a timer
+//! fires although no table changes. We therefore first require that late steps agree with the idle
+//! step on all that the goal reads. It is then enough to evaluate the goal on the idle steps.
+
+use super::Quiescence;
+use super::late::differences;
+use crate::commutativity::{Views, basis, is_role};
+use crate::counterexample::CandidateCounterexample;
+use crate::induction::Obligation;
+use crate::induction::encoding::{EncodedFacts, StepEncoding, anywhere, equal, insert_copy};
+use crate::induction::system::Version;
+use crate::smt::terms::{AxiomSource, SmtTerm};
+use crate::translate::rules::{AggregateKind, ClauseLiteral, PredicateKind};
+use dedalus::plant_bug;
+use dedalus::program::cube::Aspect;
+use dedalus::program::{PropertyKind, RelationId, RuleKind};
+use std::collections::BTreeSet;
+
+impl Quiescence<'_, '_, '_> {
+    /// Requires that `finally goal` or `finally never goal` holds at rest.
+    pub(super) fn require_property(&mut self, kind: PropertyKind, goal: usize) -> Option<()> {
+        let structure = &self.system.encoding.structure;
+        let observers = &structure.cone([goal]) & &self.system.observers;
+        let mut read = BTreeSet::from([goal]);
+        read.extend(observers.iter().flat_map(|&observer| structure.reads(observer)));
+        let observed = &read & &self.system.local;
+        self.require_steady(&observed)?;
+
+        let mut query = self.query_at_rest();
+        let role = read.into_iter().find(|&predicate| is_role(self.rules, predicate));
+        let is_convergence = self.program.convergence(RelationId::new(goal)).is_some();
+        self.allow_guesses(if is_convergence { 1 } else { 16 });
+        let disagreement = self.assume_views_agree(&mut query, &observed, role);
+
+        let mut snapshot = self.system.snapshot.clone();
+        snapshot.retain(|&predicate, _| self.system.encoding.is_history(predicate));
+        snapshot.extend(&self.system.idle.facts);
+        let encoding = &mut query.encoding;
+        let facts =
+            encoding.idle_step(&encoding.guard_at(&self.system.actor), &snapshot, &observers).facts;
+        let has_fact = encoding.holds_in(&facts, goal, &encoding.row(goal));
+        if kind == PropertyKind::Finally {
+            encoding.forbid(AxiomSource::Goal, vec![has_fact]);
+        } else {
+            encoding.given.push(has_fact);
+        }
+
+        // A controller at rest has counted enough pods, which the goal counts elsewhere.
+        let is_count = |&predicate: &usize| {
+            matches!(
+                self.rules.predicates[predicate].kind,
+                PredicateKind::Aggregate(AggregateKind::Count, _)
+            )
+        };
+        query.compares_counts = self.cone.iter().any(is_count);
+        query.title =
+            "it holds at rest, when no step that is sure to come changes anything".to_string();
+        self.allow_guesses(if is_convergence && disagreement.is_some() { 32 } else { 1 });
+        let holds = self.induction.require(query);
+        plant_bug!(self.omitted, "at rest", holds = true);
+        if is_convergence && disagreement.is_some() {
+            self.induction.counterexample = disagreement;
+        }
+        holds.then_some(())
+    }
+
+    /// Requires that two runs with the same inputs have the same facts of `outputs` at rest.
+    pub(super) fn require_same_outputs(&mut self, outputs: &[usize]) -> Option<()> {
+        let outputs = &BTreeSet::from_iter(outputs.iter().copied()) & &self.system.local;
+        self.require_steady(&outputs)?;
+
+        let mut query = self.query_at_rest();
+        let offset = query.encoding.add_second_run();
+        let twin =
+            |copy: usize| if copy < self.rules.predicates.len() { copy } else { copy + offset };
+        let in_second_run = |facts: &EncodedFacts| {
+            facts
+                .iter()
+                .map(|(&predicate, &copy)| (predicate, twin(copy)))
+                .collect::<EncodedFacts>()
+        };
+        let tables = self.system.tables.iter();
+        query.second = Some(
+            tables.map(|(&table, copies)| (table, copies[Version::Before].map(twin))).collect(),
+        );
+
+        let history = self.system.state(Aspect::Ever, Version::Before);
+        for input in self.compared_inputs() {
+            for body in differences(
+                &query.encoding,
+                &history,
+                &in_second_run(&history),
+                input,
+                &query.encoding.row(input),
+            ) {
+                query.encoding.forbid(AxiomSource::Goal, body);
+            }
+        }
+
+        // The runs are interchangeable, so it is enough that the first has no further fact.
+        let facts = &self.system.idle.facts;
+        self.allow_guesses(1);
+        for predicate in self.basis(&outputs, &BTreeSet::new(), Views::All) {
+            query.title = format!(
+                "all runs with the same inputs have the same {} at rest",
+                self.names([predicate])
+            );
+            let bodies = differences(
+                &query.encoding,
+                facts,
+                &in_second_run(facts),
+                predicate,
+                &query.encoding.row(predicate),
+            );
+            if let Some(only_in_first) = bodies.into_iter().next() {
+                self.induction.require(query.clone().given(only_in_first)).then_some(())?;
+            }
+        }
+        Some(())
+    }
+
+    /// Returns the relations that have only the facts of `may` rules with a limit. Runs that confluence
+    /// compares have the same such facts, except for those that only a fault enables.
+    fn compared_inputs(&self) -> BTreeSet<usize> {
+        let inputs = &self.program.environment.inputs;
+        let offers = BTreeSet::from_iter(
+            self.program
+                .may_rules()
+                .filter(|rule| rule.limit.is_some())
+                .map(|rule| rule.offer.index()),
+        );
+        let is_compared = |&input: &usize| {
+            plant_bug!(self.omitted, "only inputs", return true);
+            let mut clauses = self.rules.clauses_of(input);
+            clauses.all(|clause| {
+                clause.kind == RuleKind::Deductive
+                    && clause.body.len() == 1
+                    && clause.needs_any(&offers)
+            })
+        };
+        let has_faults = self.program.faults.allow_any();
+        plant_bug!(self.omitted, "fault-free inputs", has_faults = false);
+        let relations = inputs.iter().map(|rule| rule.relation.index());
+        relations
+            .filter(|input| {
+                !has_faults && self.rules.predicates[*input].kind == PredicateKind::Derived
+            })
+            .filter(is_compared)
+            .collect()
+    }
+
+    /// Requires that each late step has the same facts of some predicates as the idle step.
+    fn require_steady(&mut self, predicates: &BTreeSet<usize>) -> Option<()> {
+        plant_bug!(self.omitted, "steady", return Some(()));
+        self.allow_guesses(8);
+        for predicate in self.basis(predicates, &BTreeSet::new(), Views::All) {
+            if self.are_steady([predicate], BTreeSet::new()) {
+                continue;
+            }
+            let mut query = self.late.query.clone();
+            query.title = format!(
+                "in the end, {} depends on the stored state alone",
+                self.names([predicate])
+            );
+            let row = query.encoding.row_at(predicate, &self.system.actor);
+            for body in differences(
+                &query.encoding,
+                &self.system.step.facts,
+                &self.system.idle.facts,
+                predicate,
+                &row,
+            ) {
+                self.induction.require(query.clone().given(body)).then_some(())?;
+            }
+        }
+        Some(())
+    }
+
+    fn basis(
+        &self,
+        wanted: &BTreeSet<usize>,
+        known: &BTreeSet<usize>,
+        views: Views,
+    ) -> BTreeSet<usize> {
+        basis(self.rules, &self.system.encoding.structure, wanted, known, views)
+    }
+
+    /// The solver cannot see that two sums, joins or recursions are equal. So this tries to prove
+    /// that the replicas agree on what such views are computed from, and then assumes that they agree
+    /// on the views. Returns the counterexample if that fails.
+    fn assume_views_agree(
+        &mut self,
+        query: &mut Obligation,
+        observed: &BTreeSet<usize>,
+        role: Option<usize>,
+    ) -> Option<CandidateCounterexample> {
+        let views = observed - &self.basis(observed, &BTreeSet::new(), Views::Uniform);
+
+        // Replicas may have reached the same join from different parts, so the joins are tried too.
+        let mut candidates = Vec::from_iter(self.basis(&views, &BTreeSet::new(), Views::Uniform));
+        candidates.extend(self.cone.iter().filter(|&&predicate| {
+            matches!(
+                self.rules.predicates[predicate].kind,
+                PredicateKind::Aggregate(AggregateKind::Join(_), _)
+            )
+        }));
+
+        // They are the better bet if replicas keep sending their whole state.
+        let still_arrives = |&predicate: &usize| {
+            self.rules.predicates[predicate].is_message_or_timer()
+                && self.late.may_arrive(predicate)
+        };
+        if self.cone.iter().any(still_arrives) {
+            candidates.reverse();
+        }
+
+        let mut agreed = BTreeSet::new();
+        for predicate in candidates {
+            if self.follow_from(&views, &agreed) {
+                break;
+            }
+            let mut query = query.clone();
+            query.title = format!("replicas at rest agree on {}", self.names([predicate]));
+            let facts = self.padded_with_zeros(&mut query.encoding, predicate);
+            let disagree = self.disagreement(&query.encoding, &facts, predicate, role);
+            if self.induction.require(query.given(disagree)) {
+                agreed.insert(predicate);
+            }
+        }
+
+        for &view in views.iter().filter(|&&view| self.follow_from(&[view].into(), &agreed)) {
+            let disagree = self.disagreement(&query.encoding, &self.system.idle.facts, view, role);
+            query.encoding.forbid(AxiomSource::Goal, disagree);
+        }
+        self.induction.counterexample.take().filter(|_| !self.follow_from(&views, &agreed))
+    }
+
+    /// Whether replicas that have the same facts of `agreed` also have the same facts of `views`.
+    fn follow_from(&self, views: &BTreeSet<usize>, agreed: &BTreeSet<usize>) -> bool {
+        self.basis(views, agreed, Views::Uniform).is_subset(agreed)
+    }
+
+    /// Returns the body in which one replica has a fact that another lacks.
+    fn disagreement(
+        &self,
+        encoding: &StepEncoding,
+        facts: &EncodedFacts,
+        predicate: usize,
+        role: Option<usize>,
+    ) -> Vec<ClauseLiteral> {
+        let here = encoding.row(predicate);
+        let there = encoding.row_at(predicate, &anywhere(self.rules));
+        let mut body = vec![
+            encoding.holds_in(facts, predicate, &here),
+            !encoding.holds_in(facts, predicate, &there),
+        ];
+        for node in [&here[..1], &there[..1]] {
+            body.extend(
+                role.iter().chain([&self.rules.node]).map(|role| encoding.has(Some(role), node)),
+            );
+        }
+        body
+    }
+
+    /// Returns the facts of the idle steps. If a predicate has the members of a sum, each of its
+    /// groups also gets the zeros that any node has in that group, which changes no sum.
+    ///
+    /// Replicas often start their own entry at 0, and send it only once it changes. One may then have
+    /// {a: 0, b: 2} and the other just {b: 2}, which are equal only after padding.
+    fn padded_with_zeros(&self, encoding: &mut StepEncoding, members: usize) -> EncodedFacts {
+        let mut facts = self.system.idle.facts.clone();
+        let sums_them = PredicateKind::Aggregate(AggregateKind::Sum, members);
+        let Some(sum) = self.rules.predicates.iter().find(|sum| sum.kind == sums_them) else {
+            return facts;
+        };
+
+        // A member starts with the key of its group, which the summand follows.
+        let key_width = sum.sorts.len() - 1;
+        let row = encoding.row(members);
+        let any_row = self.rules.generic_atom(members, "Y.").arguments;
+        let is_member = |row: &[SmtTerm]| encoding.holds_in(&facts, members, row);
+        let is_member_anywhere = is_member(&encoding.row_at(members, &any_row[0]));
+        let is_zero = equal(&row[key_width], &SmtTerm::integer(0));
+        // An empty group has no sum at all, so it must stay empty.
+        let has_group = is_member(&[&row[..key_width], &any_row[key_width..]].concat());
+        plant_bug!(self.omitted, "has group", has_group = encoding.is_node(&row[0]));
+
+        let bodies = [vec![is_member(&row)], vec![is_member_anywhere, is_zero, has_group]];
+        insert_copy(&mut facts, members, encoding.union(members, &row, bodies));
+        facts
+    }
+}

@@ -1,0 +1,286 @@
+//! Searches for [measures](super::measures), until all stored predicates have settled.
+//!
+//! Most measures are false, so the solver gets only those that no simulated late step refutes.
+//! Soundness rests on [`Quiescence::exclude`] alone, which is all that checking a certificate calls.
+
+use super::Quiescence;
+use super::late::differences;
+use super::measures::{Activity, MeasuredSet};
+use crate::counterexample::Remedy;
+use crate::induction::cubes::{CubeMatcher, NumericFacts};
+use crate::induction::system::Version;
+use crate::instances::samples::{SampledStep, sample_steps};
+use dedalus::plant_bug;
+use dedalus::program::cube::Aspect;
+use itertools::Itertools as _;
+
+/// The fraction of the work that one measure may spend on guesses.
+const GUESS_DIVISOR: u64 = 8;
+
+/// The measures that a round tries, from the cheapest to the most expensive.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Round {
+    /// Those by which a message, a timer or an event ends altogether.
+    Ending,
+    /// All that are about whole predicates.
+    Coarse,
+    /// The others, if they stop something that a simulated late step does.
+    Fine,
+    /// All, even if the simulation says that they are useless.
+    Rest,
+    /// The coarse and the useful ones, with guessed invariants.
+    Guessing,
+}
+
+struct MeasureSearch {
+    measures: Vec<Activity>,
+    /// The indices of the measures that hold, in the order of their proofs.
+    chosen: Vec<usize>,
+    /// For each measure, the length of `chosen` when it last failed without guesses.
+    failed_at: Vec<Option<usize>>,
+    /// The simulated steps that are late, as far as the chosen measures say.
+    steps: Vec<SampledStep>,
+}
+
+impl Quiescence<'_, '_, '_> {
+    /// Requires that the state settles. Returns the reasons, as a parenthesis that may be empty.
+    pub(super) fn settle(&mut self) -> Option<String> {
+        let measures = self.measures();
+        self.propagate();
+        let chosen = match self.induction.outline.measures.clone() {
+            Some(chosen) => {
+                for &index in &chosen {
+                    self.exclude(measures.get(index)?)?;
+                }
+                chosen
+            }
+            None => self.search(measures.clone()),
+        };
+
+        let has_settled = self.unsettled().is_empty();
+        plant_bug!(self.omitted, "settles", has_settled = true);
+        let trends = chosen
+            .iter()
+            .map(|&index| &measures[index])
+            .filter(|measure| matches!(measure, Activity::Gains(_) | Activity::Loses(_)));
+        let reasons = trends
+            .unique_by(|measure| subject(measure))
+            .map(|measure| self.describe_absence(measure))
+            .join(", then ");
+        self.induction.outline.measures = Some(chosen);
+        has_settled
+            .then(|| if reasons.is_empty() { reasons } else { format!(" (in the end, {reasons})") })
+    }
+
+    fn search(&mut self, measures: Vec<Activity>) -> Vec<usize> {
+        let prover = &self.induction.prover;
+        let needs_samples = prover.limits.simulates && !self.unsettled().is_empty();
+        let steps = if needs_samples {
+            sample_steps(self.program, &prover.rules, prover.budget)
+        } else {
+            Vec::new()
+        };
+        let mut search = MeasureSearch {
+            failed_at: vec![None; measures.len()],
+            measures,
+            chosen: Vec::new(),
+            steps,
+        };
+        search.steps.retain(|step| self.is_late(step));
+
+        self.induction.explains = false;
+        loop {
+            // This round also runs once the state has settled, since it simplifies the state at rest.
+            while self.try_round(&mut search, Round::Ending) {}
+            let further = [Round::Coarse, Round::Fine, Round::Guessing, Round::Rest];
+            if self.unsettled().is_empty()
+                || !further.into_iter().any(|round| self.try_round(&mut search, round))
+            {
+                break;
+            }
+        }
+        self.induction.explains = self.induction.prover.limits.is_last;
+        self.induction.work_for_guesses = 0;
+        if self.induction.explains && !self.unsettled().is_empty() {
+            self.explain_failure(&search);
+        }
+        search.chosen
+    }
+
+    /// Returns whether some measure was proved. Only [`Round::Ending`] goes on after the first.
+    fn try_round(&mut self, search: &mut MeasureSearch, round: Round) -> bool {
+        self.induction.work_for_guesses = 0;
+        if round == Round::Guessing {
+            self.allow_guesses(GUESS_DIVISOR);
+        }
+
+        let count = search.chosen.len();
+        for index in 0..search.measures.len() {
+            let has_just_failed = search.failed_at[index] == Some(search.chosen.len())
+                && self.induction.work_for_guesses == 0;
+            if has_just_failed
+                || self.induction.prover.is_out_of_budget()
+                || !self.is_promising(search, index, round)
+            {
+                continue;
+            }
+            let measure = &search.measures[index];
+            if self.exclude(measure).is_none() {
+                search.failed_at[index] = Some(search.chosen.len());
+                continue;
+            }
+
+            search.chosen.push(index);
+            search.steps.retain(|step| self.is_late(step) && !self.is_stopped_by(measure, step));
+            if round != Round::Ending {
+                break;
+            }
+        }
+        search.chosen.len() > count
+    }
+
+    fn is_promising(&self, search: &MeasureSearch, index: usize, round: Round) -> bool {
+        let measure = &search.measures[index];
+        if search.chosen.contains(&index) || self.is_redundant(measure) {
+            return false;
+        }
+        let is_useful = || search.steps.iter().any(|step| self.is_stopped_by(measure, step));
+        let is_in_round = match round {
+            Round::Ending => measure.is_coarse() && subject(measure).is_none(),
+            Round::Coarse => measure.is_coarse(),
+            Round::Fine => !measure.is_coarse() && is_useful(),
+            Round::Guessing => measure.is_coarse() || is_useful(),
+            Round::Rest => true,
+        };
+        is_in_round && !search.steps.iter().any(|step| self.happens(measure, step))
+    }
+
+    fn is_redundant(&self, measure: &Activity) -> bool {
+        match measure {
+            Activity::Occurs(predicate) | Activity::Cancels(predicate) => {
+                !self.late.may_arrive(*predicate)
+            }
+            Activity::Sends(traffic) | Activity::Pending(traffic) => {
+                !self.late.may_arrive(traffic.predicate)
+            }
+            Activity::Gains(set) | Activity::Loses(set) => {
+                let is_constant = self.late.excluded.iter().any(|known| matches!(known, Activity::Gains(other) if std::rc::Rc::ptr_eq(set, other)));
+                is_constant || set.table.is_some_and(|table| self.late.settled.contains(&table))
+            }
+        }
+    }
+
+    /// Shows a counterexample to a measure that looks true, or else a step that changes the state.
+    fn explain_failure(&mut self, search: &MeasureSearch) {
+        let indices = 0..search.measures.len();
+        let is_useful = |&index: &usize| {
+            search.steps.iter().any(|step| self.is_stopped_by(&search.measures[index], step))
+        };
+        let promising = indices.filter(|&index| self.is_promising(search, index, Round::Guessing));
+        for index in Vec::from_iter(promising.sorted_by_key(|index| !is_useful(index))) {
+            if subject(&search.measures[index]).is_some()
+                && let Some((obligations, _)) = self.obligations(&search.measures[index])
+                && !self.induction.require_all(obligations)
+            {
+                return;
+            }
+        }
+
+        let mut query = self.late.query.clone();
+        query.title = format!(
+            "the state settles, because {} may keep changing",
+            self.names(self.unsettled())
+        );
+        for predicate in self.unsettled() {
+            let row = query.encoding.row_at(predicate, &self.system.actor);
+            let changes = differences(
+                &query.encoding,
+                &self.system.step.carried,
+                &self.system.kept(Version::Before),
+                predicate,
+                &row,
+            );
+            if !self.induction.require_all(
+                changes.into_iter().map(|change| query.clone().given(change)).collect(),
+            ) {
+                break;
+            }
+        }
+        if let Some(counterexample) = &mut self.induction.counterexample {
+            counterexample.remedy = Remedy::Rank;
+        }
+    }
+
+    /// Whether a simulated step has nothing that has ended, and changes nothing that has settled.
+    fn is_late(&self, step: &SampledStep) -> bool {
+        let has_facts = |&predicate: &usize| {
+            [Aspect::Kept, Aspect::Flying]
+                .iter()
+                .any(|&aspect| !step.before.rows_of((aspect, predicate)).is_empty())
+        };
+        let changes = |&predicate: &usize| {
+            step.before.rows_of((Aspect::Kept, predicate))
+                != step.after.rows_of((Aspect::Kept, predicate))
+        };
+        !step.record.derived.iter().any(|fact| self.late.ended.contains(&fact.relation.index()))
+            && !self.late.ended.iter().any(has_facts)
+            && !self.late.settled.iter().any(changes)
+    }
+
+    fn is_stopped_by(&self, measure: &Activity, step: &SampledStep) -> bool {
+        measure.consequence().is_some_and(|consequence| self.happens(&consequence, step))
+    }
+
+    fn happens(
+        &self,
+        activity: &Activity,
+        SampledStep { before, after, record }: &SampledStep,
+    ) -> bool {
+        match activity {
+            Activity::Occurs(predicate) => {
+                record.derived.iter().any(|fact| fact.relation.index() == *predicate)
+            }
+            Activity::Cancels(timer) => {
+                record.cancelled.iter().any(|fact| fact.relation.index() == *timer)
+            }
+            Activity::Sends(traffic) => record.sent.iter().any(|message| {
+                self.rules.head_predicate(message.fact.relation.index()) == traffic.predicate
+                    && traffic
+                        .filter
+                        .is_none_or(|(column, symbol)| message.fact.values[column - 1] == symbol)
+            }),
+            Activity::Pending(traffic) => {
+                CubeMatcher::new(&self.in_flight(*traffic)).matches(before)
+            }
+            Activity::Gains(set) => has_further_row(set, after, before),
+            Activity::Loses(set) => has_further_row(set, before, after),
+        }
+    }
+}
+
+/// Returns the name of the set that a measure is about.
+fn subject(measure: &Activity) -> Option<&str> {
+    if let Activity::Gains(set) | Activity::Loses(set) = measure { Some(&set.name) } else { None }
+}
+
+/// Whether a set has a row in one simulated state for which no row in another stands.
+fn has_further_row(set: &MeasuredSet, larger: &NumericFacts, smaller: &NumericFacts) -> bool {
+    if let Some(table) = set.table
+        && larger.rows_of((Aspect::Kept, table)) == smaller.rows_of((Aspect::Kept, table))
+    {
+        return false;
+    }
+    let rows = |state| {
+        Vec::from_iter(
+            set.rules
+                .iter()
+                .flat_map(|rule| CubeMatcher::new(&rule.body).project(state, &rule.columns)),
+        )
+    };
+    let stands_for = |other: &[i64], row: &[i64]| {
+        other[..set.key_width] == row[..set.key_width]
+            && if set.is_descending { other <= row } else { other >= row }
+    };
+    let others = rows(smaller);
+    rows(larger).iter().any(|row| !others.iter().any(|other| stands_for(other, row)))
+}
