@@ -61,7 +61,9 @@ mod queries;
 mod runs;
 mod slices;
 
-pub use slices::{Views, basis, brief_predicates, is_role, is_view, propagate_emptiness};
+pub use slices::{
+    Views, basis, brief_predicates, is_role, is_view, propagate_emptiness, unfold_views,
+};
 
 use crate::claims::Prover;
 use crate::counterexample::{self, CandidateCounterexample};

@@ -6,7 +6,7 @@
 
 use super::Quiescence;
 use super::late::differences;
-use crate::commutativity::{Views, basis, is_role};
+use crate::commutativity::{Views, basis, is_role, is_view, unfold_views};
 use crate::counterexample::CandidateCounterexample;
 use crate::induction::Obligation;
 use crate::induction::encoding::{EncodedFacts, StepEncoding, anywhere, equal, insert_copy};
@@ -102,7 +102,7 @@ impl Quiescence<'_, '_, '_> {
         // The runs are interchangeable, so it is enough that the first has no further fact.
         let facts = &self.system.idle.facts;
         self.allow_guesses(1);
-        for predicate in self.basis(&outputs, &BTreeSet::new(), Views::All) {
+        for predicate in self.basis(&outputs, Views::All) {
             query.title = format!(
                 "all runs with the same inputs have the same {} at rest",
                 self.names([predicate])
@@ -155,7 +155,7 @@ impl Quiescence<'_, '_, '_> {
     fn require_steady(&mut self, predicates: &BTreeSet<usize>) -> Option<()> {
         plant_bug!(self.omitted, "steady", return Some(()));
         self.allow_guesses(8);
-        for predicate in self.basis(predicates, &BTreeSet::new(), Views::All) {
+        for predicate in self.basis(predicates, Views::All) {
             if self.are_steady([predicate], BTreeSet::new()) {
                 continue;
             }
@@ -178,13 +178,8 @@ impl Quiescence<'_, '_, '_> {
         Some(())
     }
 
-    fn basis(
-        &self,
-        wanted: &BTreeSet<usize>,
-        known: &BTreeSet<usize>,
-        views: Views,
-    ) -> BTreeSet<usize> {
-        basis(self.rules, &self.system.encoding.structure, wanted, known, views)
+    fn basis(&self, wanted: &BTreeSet<usize>, views: Views) -> BTreeSet<usize> {
+        basis(self.rules, &self.system.encoding.structure, wanted, &BTreeSet::new(), views)
     }
 
     /// The solver cannot see that two sums, joins or recursions are equal. So this tries to prove
@@ -196,10 +191,10 @@ impl Quiescence<'_, '_, '_> {
         observed: &BTreeSet<usize>,
         role: Option<usize>,
     ) -> Option<CandidateCounterexample> {
-        let views = observed - &self.basis(observed, &BTreeSet::new(), Views::Uniform);
+        let views = observed - &self.basis(observed, Views::Uniform);
 
         // Replicas may have reached the same join from different parts, so the joins are tried too.
-        let mut candidates = Vec::from_iter(self.basis(&views, &BTreeSet::new(), Views::Uniform));
+        let mut candidates = Vec::from_iter(self.basis(&views, Views::Uniform));
         candidates.extend(self.cone.iter().filter(|&&predicate| {
             matches!(
                 self.rules.predicates[predicate].kind,
@@ -239,7 +234,13 @@ impl Quiescence<'_, '_, '_> {
 
     /// Whether replicas that have the same facts of `agreed` also have the same facts of `views`.
     fn follow_from(&self, views: &BTreeSet<usize>, agreed: &BTreeSet<usize>) -> bool {
-        self.basis(views, agreed, Views::Uniform).is_subset(agreed)
+        let structure = &self.system.encoding.structure;
+        let mut leaves = structure.cone(views.clone());
+        leaves.retain(|&predicate| {
+            agreed.contains(&predicate) || !is_view(self.rules, predicate, Views::Uniform)
+        });
+        let computed = structure.cone_avoiding(views.clone(), &leaves);
+        unfold_views(self.rules, structure, views, &computed).is_subset(agreed)
     }
 
     /// Returns the body in which one replica has a fact that another lacks.
