@@ -16,6 +16,11 @@ impl Program {
         self.helper_origins.get(&relation).map(|&(kind, _)| kind)
     }
 
+    /// Returns whether `once` has generated a relation, for its body or for what it has sent.
+    pub fn is_helper_of_once(&self, relation: RelationId) -> bool {
+        self.helper_kind(relation) == Some(HelperKind::Once)
+    }
+
     /// Returns the relation that a helper serves, such as the table that it updates, or the head of
     /// the rule with its `forall`. Any other relation is returned as it is.
     pub fn source_relation(&self, relation: RelationId) -> RelationId {

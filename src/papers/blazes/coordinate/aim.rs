@@ -4,6 +4,7 @@
 //! relation is complete before a rule negates or aggregates it.
 
 use crate::coordinate::rewrite::with_permanent_inputs;
+use dedalus::program::RuleKind;
 use dedalus::program::{DeliveryOrder, FaultLimits, LocatedFact, Program, Rule, resolve};
 use dedalus::syntax::ast::Ast;
 use dedalus::syntax::load::SourceInput;
@@ -96,7 +97,18 @@ impl Aim {
 /// Returns `None` if a cycle of rules passes through negation, if a rule fails or changes state in
 /// place, or if the computation reaches a limit.
 pub fn stratified(program: &Program, trees: &[Ast], budget: &Budget) -> Option<PrintedModel> {
-    if let Some(model) = stratified_model(program, budget) {
+    // The model reads `@next` as "at once", with which `once` would never send. So it gets no
+    // memory.
+    let without_memory = |variant: &Program| {
+        let mut forgetful = variant.clone();
+        forgetful.rules.retain(|rule| {
+            let original = program.relation_named(&variant.relation(rule.head.relation).name);
+            rule.kind != RuleKind::Inductive
+                || !original.is_some_and(|id| program.is_helper_of_once(id))
+        });
+        forgetful
+    };
+    if let Some(model) = stratified_model(&without_memory(program), budget) {
         return Some(print_model(program, &model.ok()?));
     }
 
@@ -114,7 +126,7 @@ pub fn stratified(program: &Program, trees: &[Ast], budget: &Budget) -> Option<P
         ..resolve::ResolveOptions::default()
     };
     let (permanent, _) = read(&[input], &options).program?;
-    let model = stratified_model(&permanent, budget)?.ok()?;
+    let model = stratified_model(&without_memory(&permanent), budget)?.ok()?;
     Some(print_model(&permanent, &model))
 }
 

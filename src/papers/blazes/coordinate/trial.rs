@@ -5,7 +5,7 @@ use crate::coordinate::price::{MeasuredRun, measure, silenced};
 use crate::coordinate::rewrite::specification::is_weakened_by_permanence;
 use crate::coordinate::rewrite::{ChannelGraph, CoordinationPlan, Rewritten, rewrite};
 use analysis::{Analysis, Class};
-use dedalus::program::{Program, Property, RelationId, RuleKind};
+use dedalus::program::{Program, Property, RelationId, Rule, RuleKind};
 use dedalus::syntax::ast::Ast;
 use dedalus::syntax::load::SourceInput;
 use search::explore::SearchProgress;
@@ -231,7 +231,9 @@ pub(super) fn changed_property(
                 || is_weakened_by_permanence(program, property)
         }
         CoordinationPlan::Once(chosen) | CoordinationPlan::Order(chosen, ..) => {
-            chosen.iter().any(|&channel| channels.channels[channel].relation == property.relation)
+            let read = momentary_sources(program, vec![property.relation]);
+            property.kind.is_eventual()
+                && chosen.iter().any(|&channel| read.contains(&channels.channels[channel].relation))
         }
     };
     let changed = program
@@ -239,6 +241,20 @@ pub(super) fn changed_property(
         .iter()
         .find(|&property| is_hidden(property) || loses_event(program, &rewritten, property))?;
     Some(PlanFailure::ChangesProperty(program.show_property(changed)))
+}
+
+/// Returns some relations and those from which they are deduced, up to the ones that are persisted.
+fn momentary_sources(program: &Program, mut worklist: Vec<RelationId>) -> BTreeSet<RelationId> {
+    let is_persisted = analysis::persistence::guarded(program);
+    let mut sources = BTreeSet::new();
+    while let Some(relation) = worklist.pop() {
+        if !is_persisted[relation] && sources.insert(relation) {
+            let deduces_it =
+                |rule: &&Rule| rule.kind == RuleKind::Deductive && rule.head.relation == relation;
+            worklist.extend(program.rules_and_observers().filter(deduces_it).flat_map(Rule::reads));
+        }
+    }
+    sources
 }
 
 /// Whether a property sees an event in snapshots that is no event in the rewritten program. It
@@ -249,7 +265,8 @@ fn loses_event(program: &Program, rewritten: &Program, property: &Property) -> b
         .observers
         .iter()
         .filter(|rule| rule.kind == RuleKind::Deductive && is_needed[rule.head.relation]);
-    observers.flat_map(|rule| rule.reads()).filter(|&read| program.is_event(read)).any(|event| {
+    let seen = momentary_sources(program, observers.flat_map(|rule| rule.reads()).collect());
+    seen.into_iter().filter(|&read| program.is_event(read)).any(|event| {
         let counterpart = rewritten.relation_named(&program.relation(event).name);
         counterpart.is_none_or(|id| !rewritten.is_event(id))
     })

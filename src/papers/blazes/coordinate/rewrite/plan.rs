@@ -46,7 +46,9 @@ impl Sealing {
         let specification = Specification::of(program);
         RuleId::enumerate(&program.rules)
             .filter(|(_, rule)| rule.kind == RuleKind::Inductive && !rule.is_exact_persistence())
-            .filter(|(_, rule)| !specification.contains(rule))
+            .filter(|(_, rule)| {
+                !specification.contains(rule) && !program.is_helper_of_once(rule.head.relation)
+            })
             .map(|(id, _)| id)
             .collect()
     }

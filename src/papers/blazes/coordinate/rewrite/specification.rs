@@ -142,7 +142,8 @@ fn changes_by_permanence(program: &Program) -> Vec<Change> {
     }
 }
 
-/// Whether a rule reads one event or message that no node deduces or merges, and otherwise static facts.
+/// Whether a rule reads one event or message that no node deduces or merges, and otherwise static
+/// facts.
 fn only_copies_input(program: &Program, rule: &Rule) -> bool {
     let is_static = program.static_relations();
     let Ok(input) = rule.reads().filter(|&read| !is_static[read]).exactly_one() else {
