@@ -125,7 +125,8 @@ pub fn relation_names(
     relations.into_iter().map(|id| format!("`{}`", program.relation(id).name)).join(", ")
 }
 
-/// If a helper has the members of an aggregate, returns the relation of the rule with that aggregate.
+/// If a helper has the members of an aggregate, returns the relation of the rule with that
+/// aggregate.
 fn aggregating_relation(rules: &ClausalProgram, members: PredicateIndex) -> Option<RelationId> {
     let reads_result = |read: PredicateIndex| rules.predicates[read].members() == Some(members);
     let clause = rules.clauses.iter().find(|clause| clause.body_predicates().any(reads_result))?;

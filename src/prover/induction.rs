@@ -149,11 +149,13 @@ pub struct Obligation {
     /// A state of the node that takes the step, which is only known to be
     /// [reordered](ProofPart::Reordered).
     pub reordered: Option<EncodedFacts>,
-    /// Some tables of a second reachable state, which is later in the run or belongs to another run.
+    /// Some tables of a second reachable state, which is later in the run or belongs to another
+    /// run.
     pub second: Option<StateCopies>,
     /// Whether it may assume the cubes that read [`Aspect::Sometime`].
     pub is_prophetic: bool,
-    /// Whether to compare all counts, which is expensive, and not only those that cause the violation.
+    /// Whether to compare all counts, which is expensive, and not only those that cause the
+    /// violation.
     pub compares_counts: bool,
     /// The aspects of the reachable state, such as `kept` or `flying`, about which cubes are
     /// guessed. An obligation about the first state has none.
@@ -216,7 +218,8 @@ struct PartProof {
     needs: BTreeSet<ProofPart>,
 }
 
-/// What the proofs about one transition system have found out, so that the next can go on from there.
+/// What the proofs about one transition system have found out, so that the next can go on from
+/// there.
 #[derive(Clone)]
 pub struct Progress {
     system: Rc<SymbolicSystem>,
@@ -232,8 +235,8 @@ pub struct Progress {
 enum Vocabulary {
     /// They may relate any facts and absences.
     Free,
-    /// The [`provenance`] invariants link the nodes, so a guess either denies two facts, or says what
-    /// one node must have. There are far fewer such guesses that are true by coincidence.
+    /// The [`provenance`] invariants link the nodes, so a guess either denies two facts, or says
+    /// what one node must have. There are far fewer such guesses that are true by coincidence.
     History,
 }
 
@@ -313,8 +316,8 @@ impl<'p> Prover<'p> {
         self.rules.restated_lemmas.get(&relation)
     }
 
-    /// Returns the cubes of the program's lemmas, and of its `never` properties if it has lemmas about
-    /// states, since these are written to be inductive together.
+    /// Returns the cubes of the program's lemmas, and of its `never` properties if it has lemmas
+    /// about states, since these are written to be inductive together.
     fn stated_cubes(&self) -> Vec<Cube> {
         let hints =
             Vec::from_iter(self.rules.hints.iter().filter(|cube| cube.is_about_states()).cloned());
@@ -327,8 +330,8 @@ impl<'p> Prover<'p> {
         cubes
     }
 
-    /// Returns the tables that the transition system for a claim must have. With lemmas about states,
-    /// all properties get the same system, so that each lemma is proved only once.
+    /// Returns the tables that the transition system for a claim must have. With lemmas about
+    /// states, all properties get the same system, so that each lemma is proved only once.
     fn tables_for(&self, claim: Option<usize>) -> Vec<RelationAspect> {
         let tables_of = |claim: usize| match self.forbidden_cube(claim) {
             Some(cube) => Vec::from_iter(cubes::tables(&cube)),
@@ -357,8 +360,8 @@ impl<'p> Prover<'p> {
 
     /// Starts a proof about the part of the state that a claim depends on, or returns `None` if no
     /// transition system describes it. The invariant starts with the claim, the lemmas of the
-    /// program, the keys of its tables, the guess that what observers see outlasts its step, and all
-    /// that earlier proofs have found.
+    /// program, the keys of its tables, the guess that what observers see outlasts its step, and
+    /// all that earlier proofs have found.
     pub fn start_induction(&mut self, claim: Option<usize>) -> Option<Induction<'_, 'p>> {
         let tables = self.tables_for(claim);
         let progress = match self.progress.get(&tables) {
@@ -389,8 +392,8 @@ impl<'p> Prover<'p> {
         Some(induction)
     }
 
-    /// Looks for an inductive invariant that includes a claim, unless the claim is already proved. It
-    /// stops guessing after `work_for_guesses` units of work.
+    /// Looks for an inductive invariant that includes a claim, unless the claim is already proved.
+    /// It stops guessing after `work_for_guesses` units of work.
     pub fn find_invariant(&mut self, claim: usize, work_for_guesses: u64) {
         if self.is_proved(claim) || self.is_out_of_budget() {
             return;
@@ -526,8 +529,8 @@ impl<'i, 'p> Induction<'i, 'p> {
         }
     }
 
-    /// Adds a cube to the invariant unless it was given up, and returns its number. Returns `None` if
-    /// the system cannot express it.
+    /// Adds a cube to the invariant unless it was given up, and returns its number. Returns `None`
+    /// if the system cannot express it.
     fn assume(&mut self, cube: Cube) -> Option<usize> {
         if !self.system.can_express(&cube) {
             return None;
@@ -635,7 +638,8 @@ impl<'i, 'p> Induction<'i, 'p> {
         false
     }
 
-    /// Like [`Self::require`], for an optional obligation, which is worth no guess and no explanation.
+    /// Like [`Self::require`], for an optional obligation, which is worth no guess and no
+    /// explanation.
     pub fn probe(&mut self, obligation: Obligation) -> bool {
         let work_for_guesses = std::mem::take(&mut self.work_for_guesses);
         let explains = std::mem::take(&mut self.explains);

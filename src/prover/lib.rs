@@ -43,9 +43,9 @@
 //! The axioms for `never` do not say that messages arrive or that nodes go on, so such a proof
 //! covers lost messages and crashes. It covers duplications unless it uses the axiom that each copy
 //! of a message arrives once. It covers restarts only if the program declares them. The axioms
-//! about fair runs allow no faults, whereas [`commutativity`] and [`quiescence`] say which faults they
-//! cover. `drift` and `timely` only remove runs, and are not used. Only the transition system of [`induction`]
-//! uses `fifo` and `--faulty`, and only [`commutativity`] uses `causal`.
+//! about fair runs allow no faults, whereas [`commutativity`] and [`quiescence`] say which faults
+//! they cover. `drift` and `timely` only remove runs, and are not used. Only the transition system
+//! of [`induction`] uses `fifo` and `--faulty`, and only [`commutativity`] uses `causal`.
 //!
 //! # Example
 //!

@@ -85,7 +85,8 @@ fn supports(feature: Feature) -> bool {
 
 impl Prover<'_> {
     /// Tries to prove `finally`, `finally never` or [`ProofClaim::SameAtRest`] with this much work.
-    /// That does not count against the general limit, so a further goal takes nothing from the others.
+    /// That does not count against the general limit, so a further goal takes nothing from the
+    /// others.
     pub fn prove_by_quiescence(&mut self, claim: usize, work: u64) {
         if work <= self.entries[claim].quiescence_work {
             return;
@@ -224,7 +225,8 @@ impl Quiescence<'_, '_, '_> {
         None
     }
 
-    /// Lets the following obligations spend a fraction of the work on guesses, if these are allowed.
+    /// Lets the following obligations spend a fraction of the work on guesses, if these are
+    /// allowed.
     fn allow_guesses(&mut self, divisor: u64) {
         let limits = self.induction.prover.limits;
         self.induction.work_for_guesses =

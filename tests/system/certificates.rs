@@ -119,6 +119,35 @@ fn answers_and_certificates_are_the_same_each_time() {
     assert!(all.iter().all(|one| *one == all[0]) && all[0].1.contains("(check-sat)"));
 }
 
+const OUTBOX: &str = "services/server-stamps-writes-outbox.ded";
+
+#[test]
+fn saved_lemmas_repeat_a_proof_without_guesses() {
+    let scratch = directory();
+    let lemmas = scratch.path().join("lemmas.ded").display().to_string();
+    let verdict = |options: String| {
+        answer(&format!("{OUTBOX} {options}"), &scratch.path().join("proof.smt2")).0["verdict"]
+            .take()
+    };
+    assert_eq!(verdict("--no-guess".to_string()), "inconclusive");
+    assert_eq!(verdict(format!("--save-lemmas {lemmas}")), "holds");
+    assert_eq!(verdict(format!("{lemmas} --no-guess")), "holds");
+}
+
+#[test]
+fn a_proof_by_quiescence_needs_its_measures() {
+    let arguments = format!("{OUTBOX} services/lemmas/outbox.ded");
+    let certificate = certificate(&arguments);
+    assert_eq!(recheck(&arguments, &certificate)["verdict"], "accepted");
+
+    let (before, rest) = certificate.split_once("\"measures\":[").expect("measures");
+    let (_, after) = rest.split_once(']').expect("a list");
+    for measures in ["", "100000"] {
+        let forged = format!("{before}\"measures\":[{measures}]{after}");
+        assert_eq!(recheck(&arguments, &forged)["verdict"], "refused");
+    }
+}
+
 /// Returns a certificate without one of its claims.
 fn without_claim(certificate: &str, claim: usize) -> String {
     let parts =

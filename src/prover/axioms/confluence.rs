@@ -114,8 +114,9 @@ impl Prover<'_> {
         self.entries.iter().position(|entry| matches!(entry.claim, ProofClaim::SameAtRest(_)))
     }
 
-    /// Whether nodes may still send or compute after the last operation has arrived, as with gossip or a
-    /// buffer. Quiescence then gets a short turn first, because guessing for the wrong rule is slow.
+    /// Whether nodes may still send or compute after the last operation has arrived, as with gossip
+    /// or a buffer. Quiescence then gets a short turn first, because guessing for the wrong rule is
+    /// slow.
     fn works_in_background(&self) -> bool {
         let rules = &self.rules;
         let brief = brief_predicates(rules);

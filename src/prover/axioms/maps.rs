@@ -177,7 +177,8 @@ impl SymbolicRun<'_> {
         axioms
     }
 
-    /// The variables start with `prefix`, except that all formulas share those for the keys of maps.
+    /// The variables start with `prefix`, except that all formulas share those for the keys of
+    /// maps.
     fn leaf_formula(&self, leaf: &JoinLeaf, whole: &SmtTerm, prefix: &str) -> LeafFormula {
         let mut content = whole.clone();
         let mut literals = Vec::new();

@@ -133,7 +133,8 @@ impl Attempt<'_, '_, '_> {
         AfterUpdate { query, state }
     }
 
-    /// Returns the part of a state that is in the slice, with the initial facts of the private predicates.
+    /// Returns the part of a state that is in the slice, with the initial facts of the private
+    /// predicates.
     pub(super) fn slice_of(&self, state: &EncodedFacts) -> EncodedFacts {
         let mut slice = state.clone();
         slice.retain(|predicate, _| self.plan.slice.contains(predicate));

@@ -369,8 +369,8 @@ impl StepEncoding {
         self.has(flag.as_ref(), &[])
     }
 
-    /// Adds the same query about a second run of the same instance. Returns the number by which each
-    /// copy in that run exceeds its original.
+    /// Adds the same query about a second run of the same instance. Returns the number by which
+    /// each copy in that run exceeds its original.
     pub fn add_second_run(&mut self) -> usize {
         let first_copy = self.program.predicates.len();
         let offset = self.rules.predicates.len() - first_copy;

@@ -7,7 +7,7 @@ use super::system::Version;
 use super::{Induction, Obligation, ProofPart};
 use crate::counterexample::{self, CandidateCounterexample};
 use crate::instances::samples::SampleSet;
-use crate::smt::instantiation::PartialModel;
+use crate::smt::instantiation::{PartialModel, QueryResult};
 use crate::smt::terms::AxiomSource;
 use dedalus::program::cube::{Aspect, Cube};
 use std::collections::BTreeSet;
@@ -165,13 +165,20 @@ impl Induction<'_, '_> {
         let current = std::mem::replace(&mut self.outline.parts, failure.assumed.clone());
         let work_left = self.prover.limits.work.saturating_sub(self.prover.work_spent);
         self.prover.limits.work = self.prover.work_spent + 2 * MAX_WORK;
-        let smaller = self.minimal_counterexample(query);
+        let smaller = self.minimal_counterexample(query.clone()).or_else(|| {
+            if let QueryResult::Saturated(model) = self.solve(&query, MAX_WORK) {
+                Some(model)
+            } else {
+                None
+            }
+        });
         self.prover.limits.work = self.prover.work_spent + work_left;
         self.outline.parts = current;
         smaller
     }
 
-    /// Looks for a counterexample with as few values as possible, and then empties one table after the other.
+    /// Looks for a counterexample with as few values as possible, and then empties one table after
+    /// the other.
     fn minimal_counterexample(&mut self, mut query: Obligation) -> Option<PartialModel> {
         let mut sizes = [true, false].into_iter().flat_map(|has_digits| {
             (1..=FEW_VALUES).map(move |count| SmallValues { count, has_digits })

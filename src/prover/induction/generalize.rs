@@ -188,7 +188,7 @@ fn cost_of_atoms(rules: &ClausalProgram, atoms: &Cube) -> usize {
         if is_role(rules, predicate) && !has_role {
             has_role = true;
             cost += ROLE_COST;
-        } else if aspect == Aspect::Kept && !rules.has_state(rules.head_predicate(predicate)) {
+        } else if aspect == Aspect::Kept && !rules.is_stored(predicate) {
             cost += VIEW_COST;
         } else {
             cost += ATOM_COST;
@@ -390,8 +390,8 @@ impl<'g> Generalizer<'g> {
         (!self.is_special_case(&cube) && (self.is_wanted)(&cube, skeleton.state)).then_some(cube)
     }
 
-    /// Whether an atom has the same value twice, other than a node. That is nearly always a coincidence
-    /// of a small counterexample.
+    /// Whether an atom has the same value twice, other than a node. That is nearly always a
+    /// coincidence of a small counterexample.
     fn is_special_case(&self, cube: &Cube) -> bool {
         cube.present.iter().any(|(table, row)| {
             let values = row
@@ -412,7 +412,8 @@ impl<'g> Generalizer<'g> {
     }
 
     /// Two values of the bad state may be equal by coincidence. So this gives each occurrence of a
-    /// variable a new one, unless a sample then matches. A number may keep one half of the equation.
+    /// variable a new one, unless a sample then matches. A number may keep one half of the
+    /// equation.
     fn relaxed(&mut self, mut cube: Cube) -> Cube {
         for occurrence in (0..cube.bound_variables().count()).rev() {
             let bound = Vec::from_iter(cube.bound_variables());

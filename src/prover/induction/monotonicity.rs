@@ -80,8 +80,8 @@ impl Templates<'_> {
         columns
     }
 
-    /// Returns the cube that a node has a smaller value in `second` than in `first`, if some simulated
-    /// node has comparable values in both.
+    /// Returns the cube that a node has a smaller value in `second` than in `first`, if some
+    /// simulated node has comparable values in both.
     fn falls(&self, first: OrderedColumn, second: OrderedColumn) -> Option<Cube> {
         let mut both = cubes::any_fact(self.rules, first.table);
         let offset = self.rules.columns(first.table).len();

@@ -2,7 +2,8 @@
 //!
 //! The axioms about runs can follow a fact back to its causes, whereas an inductive invariant must
 //! spell out each link of that chain. So we follow the values of a fact back through the rules, to
-//! the nearest message or input. Basilisk calls these *provenance invariants* (Zhang et al., OSDI 2025).
+//! the nearest message or input. Basilisk calls these *provenance invariants* (Zhang et al., OSDI
+//! 2025).
 
 use super::cubes;
 use super::routine::{ClauseReader, Templates, with_test};
@@ -49,7 +50,8 @@ impl Templates<'_> {
         }
     }
 
-    /// Adds the inputs behind all facts of a table, as far as an assumption says something about them.
+    /// Adds the inputs behind all facts of a table, as far as an assumption says something about
+    /// them.
     fn add_given_sources(&mut self, table: RelationAspect) {
         let rules = self.rules;
         let assumed = BTreeSet::from_iter(predicates_in_assumptions(rules));
@@ -98,8 +100,8 @@ impl Templates<'_> {
         }
     }
 
-    /// Whether both a table and its source have values, other than nodes, that the other lacks. The solver
-    /// would invent these, and then look for their sources in turn.
+    /// Whether both a table and its source have values, other than nodes, that the other lacks. The
+    /// solver would invent these, and then look for their sources in turn.
     fn is_loose(&self, table: RelationAspect, (source, row): &CubeAtom) -> bool {
         let values = |(_, predicate): RelationAspect| {
             self.rules.predicates[predicate]
@@ -218,8 +220,8 @@ fn causes(rules: &ClausalProgram, (predicate, columns): &Flow) -> Vec<Flow> {
 }
 
 /// For `m(#P, X)@async :- put(X), peer(P)`, returns
-/// `ever put(#N, X), peer(#N, P), notin ever m(#P, X), notin flying m(#P, X)`. Returns `None` unless
-/// the clause leads from one of the `events` to another or to a `keep` relation, and is
+/// `ever put(#N, X), peer(#N, P), notin ever m(#P, X), notin flying m(#P, X)`. Returns `None`
+/// unless the clause leads from one of the `events` to another or to a `keep` relation, and is
 /// otherwise static.
 pub fn missing_effect(
     rules: &ClausalProgram,

@@ -134,8 +134,8 @@ impl Induction<'_, '_> {
             ((Aspect::Kept, predicate), Some(state)) => state.get(&predicate).copied(),
             _ => self.system.copy_of(table, version),
         };
-        // The name must not depend on the other cubes, since a certificate lists only those that the
-        // proof needs.
+        // The name must not depend on the other cubes, since a certificate lists only those that
+        // the proof needs.
         let name = format!("cube-{number}-{}-{}", version as u8, reordered.is_some());
         // Leaving out the tables that the query assumes to be empty spares the solver many cases.
         let copies = StateCopies::from_iter(
@@ -237,11 +237,7 @@ impl Induction<'_, '_> {
             Aspect::Plain => system.encoding.is_history(predicate),
             Aspect::Latest => is_wanted && system.shows_latest(predicate),
             Aspect::Kept if self.vocabulary == Vocabulary::History => {
-                is_wanted
-                    && system
-                        .encoding
-                        .program
-                        .has_state(system.encoding.program.head_predicate(predicate))
+                is_wanted && system.encoding.program.is_stored(predicate)
             }
             Aspect::Kept => is_wanted && system.guessable.contains(&predicate),
             Aspect::Ever if declaration.kind == PredicateKind::Input => is_wanted,
@@ -361,8 +357,8 @@ impl Induction<'_, '_> {
         constraints
     }
 
-    /// Returns the predicates of which a model must have all facts, because a counterexample shows them or
-    /// an assumption reads them.
+    /// Returns the predicates of which a model must have all facts, because a counterexample shows
+    /// them or an assumption reads them.
     fn exact_predicates(&self, encoding: &StepEncoding, obligation: &Obligation) -> Vec<usize> {
         // The original query may have read further predicates, through cubes that the certificate
         // leaves out.
@@ -381,8 +377,8 @@ impl Induction<'_, '_> {
     }
 }
 
-/// Leaves out that bodies imply their heads, except for the predicates in `needed`. If nothing reads a
-/// predicate negatively, then further facts of it cannot lead to a contradiction.
+/// Leaves out that bodies imply their heads, except for the predicates in `needed`. If nothing
+/// reads a predicate negatively, then further facts of it cannot lead to a contradiction.
 fn drop_unread_rules(axioms: &mut Vec<Axiom>, encoding: &StepEncoding, needed: &BTreeSet<usize>) {
     let names = BTreeSet::from_iter(
         needed.iter().map(|&predicate| encoding.rules.predicates[predicate].name.as_str()),

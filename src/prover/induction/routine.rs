@@ -38,8 +38,8 @@ impl Prover<'_> {
         self.routine.insert(templates.found.into()).clone()
     }
 
-    /// Returns invariants that relate a state to its past, and may read `events` with `ever`. A proof
-    /// with a prophecy also gets those about [monotonicity](super::monotonicity).
+    /// Returns invariants that relate a state to its past, and may read `events` with `ever`. A
+    /// proof with a prophecy also gets those about [monotonicity](super::monotonicity).
     pub fn history_invariants(
         &mut self,
         events: &BTreeSet<usize>,

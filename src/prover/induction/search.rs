@@ -121,8 +121,9 @@ impl Induction<'_, '_> {
         self.cube_of(part).is_some_and(|cube| !self.prover.stated_cubes().contains(cube))
     }
 
-    /// The solver uses whichever guesses come first, and each may need many more. So before we support a
-    /// guess, we try to repeat the proofs that use it without it. Returns whether that has worked.
+    /// The solver uses whichever guesses come first, and each may need many more. So before we
+    /// support a guess, we try to repeat the proofs that use it without it. Returns whether that
+    /// has worked.
     fn try_without(&mut self, part: ProofPart) -> bool {
         if self.work_for_guesses == 0 || !self.is_guess(part) {
             return false;
@@ -317,7 +318,8 @@ impl Induction<'_, '_> {
         let is_wanted = |cube: &Cube, state: &BadState<'_>| match state.reordered {
             None => self.is_new(cube, ProofPart::Reached),
             Some(state) => {
-                // A reordered state lacks all facts of other nodes, which a cube must not take for a flaw.
+                // A reordered state lacks all facts of other nodes, which a cube must not take for
+                // a flaw.
                 let is_at_actor =
                     cube.present.iter().any(|((aspect, _), _)| *aspect == Aspect::Kept);
                 is_at_actor && self.is_new(cube, ProofPart::Reordered) && self.is_local(cube, state)
@@ -476,7 +478,7 @@ impl Induction<'_, '_> {
         self.solve(&obligation, MAX_WORK / 6)
     }
 
-    fn solve(&mut self, obligation: &Obligation, max_work: u64) -> QueryResult {
+    pub(super) fn solve(&mut self, obligation: &Obligation, max_work: u64) -> QueryResult {
         let effort = QueryLimits { max_cost: None, work: self.prover.limits.query.min(max_work) };
         let work_before = self.prover.work_spent;
         let axioms = self.axioms(obligation);
@@ -501,8 +503,8 @@ impl Induction<'_, '_> {
     }
 }
 
-/// Returns the portfolio for a hard query. Its first entry does not look inside lattice values, which
-/// many proofs only merge.
+/// Returns the portfolio for a hard query. Its first entry does not look inside lattice values,
+/// which many proofs only merge.
 fn two_strategies(axioms: Vec<Axiom>) -> Vec<PortfolioEntry> {
     let mut opaque = axioms.clone();
     opaque.retain(|axiom| {

@@ -101,8 +101,8 @@ pub struct SymbolicSystem {
     pub step: EncodedStep,
     /// The next idle step of each node, before the step.
     pub idle: EncodedStep,
-    /// The tables that never lose a fact, in some later state of the run. It is empty unless a table
-    /// with [`Aspect::Sometime`] is wanted.
+    /// The tables that never lose a fact, in some later state of the run. It is empty unless a
+    /// table with [`Aspect::Sometime`] is wanted.
     pub later: StateCopies,
     /// The snapshot before the step: history, and the local predicates that observers or goals
     /// read.
@@ -181,15 +181,15 @@ impl SymbolicSystem {
     /// what `kept` means. A carried predicate needs that aspect for its stored facts, so it uses
     /// [`Aspect::Plain`].
     pub fn idle_table(&self, predicate: usize) -> RelationAspect {
-        if self.encoding.program.has_state(predicate) {
+        if self.encoding.program.is_stored(predicate) {
             (Aspect::Plain, predicate)
         } else {
             (Aspect::Kept, predicate)
         }
     }
 
-    /// Assumes that no node has or receives facts of some predicates, and that none is in flight. If
-    /// they are input events, these have all happened.
+    /// Assumes that no node has or receives facts of some predicates, and that none is in flight.
+    /// If they are input events, these have all happened.
     pub fn assume_ended(&self, encoding: &mut StepEncoding, ended: &BTreeSet<usize>) {
         let kept = self.state(Aspect::Kept, Version::Before);
         let flying = self.state(Aspect::Flying, Version::Before);
@@ -320,6 +320,12 @@ impl SymbolicSystem {
         let idle = self.encoding.step(&everywhere, &kept, &next_events[version], &self.local);
         for predicate in self.local.clone() {
             self.set_copy(self.idle_table(predicate), version, idle.facts.get(&predicate).copied());
+            let rules = &self.encoding.program;
+            let merges_stored_parts = rules.is_stored(predicate) && !rules.has_state(predicate);
+            if merges_stored_parts {
+                let merged = self.encoding.idle_step(&everywhere, &kept, &[predicate].into()).facts;
+                self.set_copy((Aspect::Kept, predicate), version, merged.get(&predicate).copied());
+            }
         }
         if matches!(version, Version::Before) {
             self.idle = idle;

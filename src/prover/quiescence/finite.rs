@@ -43,6 +43,15 @@ impl Quiescence<'_, '_, '_> {
         class != STAMP && involved.is_disjoint(&computed) && !nests_forever
     }
 
+    /// Whether rules may build tuples, sets or maps for a variable of a cube. A function may return
+    /// anything.
+    pub(super) fn may_be_compound(&self, cube: &Cube, variable: usize) -> bool {
+        let (class, _) = cubes::variable_columns(cube, self.rules).unwrap_or_default()[&variable];
+        self.rules.compounds.contains_key(&class)
+            || !self.rules.functions.is_empty()
+            || self.program.has_lattice_columns()
+    }
+
     /// Iterates over the clauses that can give a predicate new facts in late steps.
     fn live_clauses(&self, predicate: usize) -> impl Iterator<Item = &NormalClause> {
         let has_settled = self.late.settled.contains(&predicate);
@@ -51,7 +60,8 @@ impl Quiescence<'_, '_, '_> {
         })
     }
 
-    /// Returns the predicates that change, and from which values can flow into `roots` in late steps.
+    /// Returns the predicates that change, and from which values can flow into `roots` in late
+    /// steps.
     fn sources(&self, roots: impl IntoIterator<Item = usize>) -> BTreeSet<usize> {
         let mut worklist = Vec::from_iter(roots);
         let mut sources = BTreeSet::new();
@@ -71,8 +81,8 @@ impl Quiescence<'_, '_, '_> {
         sources
     }
 
-    /// Whether no rule that may count forever contributes to a predicate in late steps. The analysis
-    /// of counters does not read history rules.
+    /// Whether no rule that may count forever contributes to a predicate in late steps. The
+    /// analysis of counters does not read history rules.
     fn reads_no_counter(&self, predicate: usize) -> bool {
         let counters = &self.induction.prover.task.analysis.counters;
         let counts = |clause: &NormalClause| {
@@ -101,7 +111,10 @@ impl Quiescence<'_, '_, '_> {
             return Vec::from_iter(classes.last().copied());
         }
 
-        let binds_computed_value = |literal: &ClauseLiteral| matches!(literal, ClauseLiteral::Match { formula, .. } if computes(formula));
+        let binds_computed_value = |literal: &ClauseLiteral| match literal {
+            ClauseLiteral::Match { formula, .. } => computes(formula),
+            _ => false,
+        };
         let is_computed = |column: usize| {
             self.live_clauses(predicate).any(|clause| {
                 computes(&clause.head.arguments[column])

@@ -121,8 +121,8 @@ impl Quiescence<'_, '_, '_> {
         Some(())
     }
 
-    /// Returns the relations that have only the facts of `may` rules with a limit. Runs that confluence
-    /// compares have the same such facts, except for those that only a fault enables.
+    /// Returns the relations that have only the facts of `may` rules with a limit. Runs that
+    /// confluence compares have the same such facts.
     fn compared_inputs(&self) -> BTreeSet<usize> {
         let inputs = &self.program.environment.inputs;
         let offers = BTreeSet::from_iter(
@@ -140,13 +140,10 @@ impl Quiescence<'_, '_, '_> {
                     && clause.needs_any(&offers)
             })
         };
-        let has_faults = self.program.faults.allow_any();
-        plant_bug!(self.omitted, "fault-free inputs", has_faults = false);
+
         let relations = inputs.iter().map(|rule| rule.relation.index());
         relations
-            .filter(|input| {
-                !has_faults && self.rules.predicates[*input].kind == PredicateKind::Derived
-            })
+            .filter(|input| self.rules.predicates[*input].kind == PredicateKind::Derived)
             .filter(is_compared)
             .collect()
     }
@@ -183,8 +180,8 @@ impl Quiescence<'_, '_, '_> {
     }
 
     /// The solver cannot see that two sums, joins or recursions are equal. So this tries to prove
-    /// that the replicas agree on what such views are computed from, and then assumes that they agree
-    /// on the views. Returns the counterexample if that fails.
+    /// that the replicas agree on what such views are computed from, and then assumes that they
+    /// agree on the views. Returns the counterexample if that fails.
     fn assume_views_agree(
         &mut self,
         query: &mut Obligation,
@@ -268,8 +265,8 @@ impl Quiescence<'_, '_, '_> {
     /// Returns the facts of the idle steps. If a predicate has the members of a sum, each of its
     /// groups also gets the zeros that any node has in that group, which changes no sum.
     ///
-    /// Replicas often start their own entry at 0, and send it only once it changes. One may then have
-    /// {a: 0, b: 2} and the other just {b: 2}, which are equal only after padding.
+    /// Replicas often start their own entry at 0, and send it only once it changes. One may then
+    /// have {a: 0, b: 2} and the other just {b: 2}, which are equal only after padding.
     fn padded_with_zeros(&self, encoding: &mut StepEncoding, members: usize) -> EncodedFacts {
         let mut facts = self.system.idle.facts.clone();
         let sums_them = PredicateKind::Aggregate(AggregateKind::Sum, members);

@@ -1,4 +1,5 @@
-//! What is known about the *late* steps of a fair run, and how a [measure](super::measures) adds to it.
+//! What is known about the *late* steps of a fair run, and how a [measure](super::measures) adds to
+//! it.
 //!
 //! The premise of a measure is a query about one late step, which may assume all earlier results.
 //! Its consequence then holds on a shorter suffix of the run. There are finitely many measures, so
@@ -26,7 +27,8 @@ pub struct LateSteps {
     pub query: Obligation,
     /// What the measures so far rule out.
     pub excluded: Vec<Activity>,
-    /// The predicates that have no facts in late steps, in the idle steps from late states, or in flight.
+    /// The predicates that have no facts in late steps, in the idle steps from late states, or in
+    /// flight.
     pub ended: BTreeSet<usize>,
     /// The predicates of which nothing is sent or arrives, although nodes may still have facts.
     pub drained: BTreeSet<usize>,
@@ -96,7 +98,8 @@ impl Quiescence<'_, '_, '_> {
         if let Some(consequence) = activity.consequence() {
             let happens = self.encode(&mut query.encoding, &consequence);
             let is_large = self.exceeds_bound(&consequence)?;
-            let title = format!("{}, within fixed bounds", query.title);
+            let title =
+                format!("{}, and stops at a bound that the program has as a constant", query.title);
             obligations.push(
                 Obligation { title, ..query.clone() }.given(happens.clone()).given([is_large]),
             );
@@ -105,8 +108,8 @@ impl Quiescence<'_, '_, '_> {
         Some((obligations, query))
     }
 
-    /// Requires that an activity happens in no late step, and draws the consequences. After a failure,
-    /// nothing has changed.
+    /// Requires that an activity happens in no late step, and draws the consequences. After a
+    /// failure, nothing has changed.
     pub(super) fn exclude(&mut self, activity: &Activity) -> Option<()> {
         let (obligations, query) = self.obligations(activity)?;
         self.induction.require_all(obligations).then_some(())?;
@@ -120,9 +123,9 @@ impl Quiescence<'_, '_, '_> {
     }
 
     /// A set that only grows, or whose values only move one way, stops changing if the rows that
-    /// change have finitely many values. For the columns in which the rules do not show that, returns
-    /// the literal that one is further from 0 than the program's integers. Returns `None` if such a
-    /// column has no integers.
+    /// change have finitely many values. For the columns in which the rules do not show that,
+    /// returns the literal that one is further from 0 than the program's integers. Returns `None`
+    /// if such a column has no integers.
     fn exceeds_bound(&self, change: &Activity) -> Option<ClauseLiteral> {
         plant_bug!(self.omitted, "bounded", return Some(truth(false)));
         let (set, first_column) = match change {
@@ -145,15 +148,24 @@ impl Quiescence<'_, '_, '_> {
             if value.sort() != Sort::Int {
                 return None;
             }
-            cases.extend([
-                SmtTerm::integer(bound).less(value.clone()),
-                value.less(SmtTerm::integer(-bound)),
-            ]);
+            // A falling number needs no upper bound, whereas a tuple can fall forever above all
+            // numbers.
+            let falls = matches!(change, Activity::Loses(_)) && !set.is_descending;
+            let is_number = set
+                .rules
+                .iter()
+                .all(|rule| !self.may_be_compound(&rule.body, rule.columns[column]));
+            plant_bug!(self.omitted, "falling tuples", is_number = true);
+            if !(falls && is_number) {
+                cases.push(SmtTerm::integer(bound).less(value.clone()));
+            }
+            cases.push(value.less(SmtTerm::integer(-bound)));
         }
         Some(ClauseLiteral::Test(SmtTerm::any(cases)))
     }
 
-    /// Updates the predicates that have ended, drained or settled, as far as the form of the rules shows.
+    /// Updates the predicates that have ended, drained or settled, as far as the form of the rules
+    /// shows.
     pub(super) fn propagate(&mut self) {
         let mut ended = self.late.ended.clone();
         for activity in &self.late.excluded {
@@ -317,8 +329,8 @@ impl Quiescence<'_, '_, '_> {
         equal(value, &constant.expect("internal error: a filter without its symbol").term)
     }
 
-    /// Returns the body that a set has the row X in one version of the state, and no row that stands
-    /// for X in another.
+    /// Returns the body that a set has the row X in one version of the state, and no row that
+    /// stands for X in another.
     fn has_further_row(
         &self,
         encoding: &mut StepEncoding,
@@ -386,7 +398,8 @@ impl Quiescence<'_, '_, '_> {
     }
 }
 
-/// Returns the two bodies in which only one of two sets of facts has a row, unless they are the same copy.
+/// Returns the two bodies in which only one of two sets of facts has a row, unless they are the
+/// same copy.
 pub fn differences(
     encoding: &StepEncoding,
     left: &EncodedFacts,

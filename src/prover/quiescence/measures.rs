@@ -117,7 +117,8 @@ impl Quiescence<'_, '_, '_> {
         measures
     }
 
-    /// Returns each column of a predicate with each symbol that it may have, except for the location.
+    /// Returns each column of a predicate with each symbol that it may have, except for the
+    /// location.
     fn filters(&self, predicate: usize) -> Vec<(usize, Value)> {
         let mut filters = Vec::new();
         for (column, &class) in self.rules.predicates[predicate].classes.iter().enumerate().skip(1)

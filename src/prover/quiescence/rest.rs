@@ -68,8 +68,8 @@ impl Quiescence<'_, '_, '_> {
         query
     }
 
-    /// Assumes that a `keep` relation has what it derives from a message alone, if that was sent and is
-    /// no longer in flight. No lemma could say this of a lattice, whose parts have no name.
+    /// Assumes that a `keep` relation has what it derives from a message alone, if that was sent
+    /// and is no longer in flight. No lemma could say this of a lattice, whose parts have no name.
     fn assume_merged(&self, encoding: &mut StepEncoding) {
         let is_lossy = self.program.has(Feature::Omissions);
         plant_bug!(self.omitted, "reliable", is_lossy = false);
@@ -269,7 +269,8 @@ impl Quiescence<'_, '_, '_> {
         effects
     }
 
-    /// Returns a query about a late step that receives a fact of `trigger`, and a batch with that fact alone.
+    /// Returns a query about a late step that receives a fact of `trigger`, and a batch with that
+    /// fact alone.
     fn step_with(&self, trigger: Option<usize>) -> (Obligation, EncodedFacts) {
         let mut query = self.late.query.clone();
         let mut batch = EncodedFacts::new();

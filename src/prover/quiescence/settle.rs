@@ -1,7 +1,8 @@
 //! Searches for [measures](super::measures), until all stored predicates have settled.
 //!
 //! Most measures are false, so the solver gets only those that no simulated late step refutes.
-//! Soundness rests on [`Quiescence::exclude`] alone, which is all that checking a certificate calls.
+//! Soundness rests on [`Quiescence::exclude`] alone, which is all that checking a certificate
+//! calls.
 
 use super::Quiescence;
 use super::late::differences;
@@ -43,7 +44,7 @@ struct MeasureSearch {
 }
 
 impl Quiescence<'_, '_, '_> {
-    /// Requires that the state settles. Returns the reasons, as a parenthesis that may be empty.
+    /// Requires that the state settles. Returns the sets that show this, as a parenthesis, if any.
     pub(super) fn settle(&mut self) -> Option<String> {
         let measures = self.measures();
         self.propagate();
@@ -59,17 +60,10 @@ impl Quiescence<'_, '_, '_> {
 
         let has_settled = self.unsettled().is_empty();
         plant_bug!(self.omitted, "settles", has_settled = true);
-        let trends = chosen
-            .iter()
-            .map(|&index| &measures[index])
-            .filter(|measure| matches!(measure, Activity::Gains(_) | Activity::Loses(_)));
-        let reasons = trends
-            .unique_by(|measure| subject(measure))
-            .map(|measure| self.describe_absence(measure))
-            .join(", then ");
+        let reasons =
+            chosen.iter().filter_map(|&index| subject(&measures[index])).unique().join(", ");
         self.induction.outline.measures = Some(chosen);
-        has_settled
-            .then(|| if reasons.is_empty() { reasons } else { format!(" (in the end, {reasons})") })
+        has_settled.then(|| if reasons.is_empty() { reasons } else { format!(" (by {reasons})") })
     }
 
     fn search(&mut self, measures: Vec<Activity>) -> Vec<usize> {
@@ -90,7 +84,8 @@ impl Quiescence<'_, '_, '_> {
 
         self.induction.explains = false;
         loop {
-            // This round also runs once the state has settled, since it simplifies the state at rest.
+            // This round also runs once the state has settled, since it simplifies the state at
+            // rest.
             while self.try_round(&mut search, Round::Ending) {}
             let further = [Round::Coarse, Round::Fine, Round::Guessing, Round::Rest];
             if self.unsettled().is_empty()
@@ -164,7 +159,10 @@ impl Quiescence<'_, '_, '_> {
                 !self.late.may_arrive(traffic.predicate)
             }
             Activity::Gains(set) | Activity::Loses(set) => {
-                let is_constant = self.late.excluded.iter().any(|known| matches!(known, Activity::Gains(other) if std::rc::Rc::ptr_eq(set, other)));
+                let is_constant = self.late.excluded.iter().any(|known| match known {
+                    Activity::Gains(other) => std::rc::Rc::ptr_eq(set, other),
+                    _ => false,
+                });
                 is_constant || set.table.is_some_and(|table| self.late.settled.contains(&table))
             }
         }

@@ -55,7 +55,8 @@ pub fn leaves(
         };
         let sort = rules.class_sorts[&class].clone();
 
-        // An axiom is about a sort, so what holds for one class counts only if no other has that sort.
+        // An axiom is about a sort, so what holds for one class counts only if no other has that
+        // sort.
         let is_only_class = rules.class_sorts.values().filter(|&other| *other == sort).count() == 1;
         for (path, kind, content) in paths(rules, merge, class) {
             let may_be_bottom =

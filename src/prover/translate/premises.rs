@@ -251,8 +251,8 @@ impl Translator<'_> {
         }
     }
 
-    /// With roles, assumes that each node has one or is declared by name. Without roles, assumes that
-    /// the nodes exist at which rules run or to which they send.
+    /// With roles, assumes that each node has one or is declared by name. Without roles, assumes
+    /// that the nodes exist at which rules run or to which they send.
     fn assume_declared_network(&mut self, roles: &[(RelationId, BTreeSet<Value>)]) {
         if roles.is_empty() {
             let named = named_nodes(self.program);

@@ -155,8 +155,8 @@ impl Predicate {
         if let PredicateKind::Aggregate(_, members) = self.kind { Some(members) } else { None }
     }
 
-    /// Whether an [encoding of steps](crate::induction::encoding) has added it, which gives no classes
-    /// to its columns.
+    /// Whether an [encoding of steps](crate::induction::encoding) has added it, which gives no
+    /// classes to its columns.
     pub fn is_encoded(&self) -> bool {
         self.classes.len() < self.sorts.len()
     }
@@ -508,6 +508,12 @@ impl ClausalProgram {
         let stores_facts =
             |clause: &NormalClause| clause.kind == RuleKind::Inductive || clause.step == Some(1);
         self.predicates[predicate].is_kept || self.clauses_of(predicate).any(stores_facts)
+    }
+
+    /// Whether a predicate [has state](Self::has_state), or is a lattice relation whose parts do.
+    pub fn is_stored(&self, predicate: PredicateIndex) -> bool {
+        let parts = self.head_predicate(predicate);
+        self.has_state(if self.predicates[parts].is_part { parts } else { predicate })
     }
 
     /// Returns the class and the sort of each column of a predicate under an aspect, such as `kept`

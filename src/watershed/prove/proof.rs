@@ -140,13 +140,14 @@ impl<'a> ProveCase<'a> {
         })
     }
 
-    /// Returns the lemmas that the proofs have inferred, as a file to be read together with the program.
+    /// Returns the lemmas that the proofs have inferred, as a file to be read together with the
+    /// program.
     pub fn inferred_lemmas(&self) -> String {
         let inferred =
             self.proofs().flat_map(|(_, proof)| proof.lemmas.iter().chain(&proof.invariants));
         let declarations = inferred.unique().map(|lemma| format!("lemma {lemma};\n")).join("");
         format!(
-            "// Inferred by `watershed prove`. Each lemma is proved again before it is used.\n{declarations}"
+            "// Inferred by `watershed prove`. Each is proved again before its use.\n{declarations}"
         )
     }
 

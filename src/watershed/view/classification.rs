@@ -218,7 +218,11 @@ pub fn row(sources: &SourceMap, analysis: &Analysis) -> LabeledRow {
 /// Returns the input relations, each with the kind of its facts.
 pub fn inputs(program: &Program) -> String {
     let relations = program.relations.iter().filter(|relation| {
-        relation.is_edb() && !relation.builtin && relation.name != LOCATION_MARKER
+        let is_restart = program
+            .environment
+            .restarted
+            .is_some_and(|id| program.relation(id).name == relation.name);
+        relation.is_edb() && !relation.builtin && relation.name != LOCATION_MARKER && !is_restart
     });
     let named = relations.map(|relation| match relation.kind {
         RelationKind::Event => format!("{} (event)", relation.name),

@@ -130,8 +130,8 @@ const MUTANTS: &[(&str, &str)] = &[
     // Settling.
     (
         "no crashes",
-        "nodes a, b; finally never bad; keep got; up(#a); m(#b)@async :- up(); got()@next :- m();
-         needs(#b); bad() :- needs(), notin got(); // crashes",
+        "nodes a, b; finally never bad; keep got; must up(#a); m(#b)@async :- up();
+         got()@next :- m(); needs(#b); bad() :- needs(), notin got(); // crashes",
     ),
     (
         "inputs end",
@@ -150,20 +150,31 @@ const MUTANTS: &[(&str, &str)] = &[
     ),
     (
         "nesting",
-        "nodes a; finally never bad; keep n; n(#a, z)@1; n((X, X))@next :- n(X);
-         bad() :- n(X), notin n((X, X)); // infinite",
+        "nodes a; finally never bad; keep n; n(#a, z)@1; n((X, z))@next :- n(X);
+         bad() :- n(X), notin n((X, z)); // infinite",
     ),
-    ("undisturbed", "nodes a; finally never bad; TICKS seen()@next :- t(); bad() :- seen();"),
+    (
+        "undisturbed",
+        "nodes a; finally never bad; TICKS seen()@next :- t(); bad() :- up(), notin seen();",
+    ),
     (
         "known rules",
-        "nodes a; finally never bad; up(#a); lattice t(N: max); timer t; t(1)@async :- up();
-         seen()@next :- t(_); on() :- up(), notin seen(); bad() :- up(), notin on();",
+        "nodes a; finally never bad; TICKS lattice s(S: set); lattice n(N: max); s({1}) :- t();
+         morphism inner(S: set): max = size(S) / 4; morphism outer(S: set): max = inner(S);
+         n(outer(S)) :- s(S); seen()@next :- n(_); bad() :- seen(), notin n(_);",
+    ),
+    (
+        "falling tuples",
+        "nodes a; finally never bad; table n(-> x); n(#a, (0, 0))@1;
+         bad() :- n(T), T == (_, _), T > 0;
+         n((X, Y - 1))@next :- n(T), T == (X, Y), T > 0; // infinite",
     ),
     // At rest.
     ("steady", "nodes a; finally never bad; TICKS serial; bad() :- t();"),
     (
         "idle steps",
-        "BROKEN TICKS serial; ready()@next :- up(); delete broken()@next :- ready(), notin t();",
+        "BROKEN TICKS serial; ready()@next :- broken(_);
+         delete broken()@next :- ready(), notin t();",
     ),
     (
         "own sends",
@@ -205,12 +216,6 @@ const MUTANTS: &[(&str, &str)] = &[
         "RACE keep v, s; may 1 put(#a); put() :- p(), q(); v()@next :- put(); s()@next :- put();
          lemma never kept v(#N), notin ever put(#N); lemma never ever put(#N), notin kept v(#N);",
     ),
-    (
-        "fault-free inputs",
-        "nodes a; output v; durable v; keep v, woke; woke(#N)@next :- restarted(#N);
-         may 1 put() :- woke(); v()@next :- put(); lemma never kept v(#N), notin ever put(#N);
-         lemma never ever put(#N), notin kept v(#N); // restarts",
-    ),
     ("agree", "RACE keep v; m(#b)@async :- p(), q(); v()@next :- m();"),
     (
         "same copies",
@@ -230,7 +235,7 @@ fn is_needed(obligation: &'static str, text: &str) -> Result<(), String> {
         omissions: has("omissions"),
         duplications: has("duplications"),
         crashes: has("crashes"),
-        restarts: has("restarts"),
+
         ..FaultOptions::default()
     };
     let full = PARTS.iter().fold(text.to_string(), |text, (name, part)| text.replace(name, part));
@@ -238,10 +243,10 @@ fn is_needed(obligation: &'static str, text: &str) -> Result<(), String> {
     let property = (!sample.program.asks_for_confluence()).then_some(0);
     let is_proved = |without| {
         let limits = ProofLimits {
-            work: 200_000,
+            work: 600_000,
             query: 200_000,
             commuting: 1_500_000,
-            quiescence: 3_000_000,
+            quiescence: 1_500_000,
             simulates: false,
             skipped_obligation: without,
             ..ProofLimits::FIRST

@@ -1,5 +1,5 @@
-//! Random clients of a server: a table of requests, a way to retry them, a handler and a goal, often
-//! with a random mistake. Each rule is on a line of its own.
+//! Random clients of a server: a table of requests, a way to retry them, a handler and a goal,
+//! often with a random mistake. Each rule is on a line of its own.
 
 use super::proof_samples::Sample;
 use super::replicas::{mistaken, pick};

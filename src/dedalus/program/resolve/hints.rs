@@ -415,7 +415,15 @@ impl<'r> HintReader<'r> {
 
         let operand = match &expr.kind {
             ExprKind::Term(term @ TermKind::Constant(_)) => Some(self.term(term, expr.span)?),
-            ExprKind::Term(term) => self.number_of(term).map(Operand::Variable),
+            ExprKind::Term(term) => match self.number_of(term) {
+                Some(number) => Some(Operand::Variable(number)),
+                None => {
+                    return reject(
+                        expr.span,
+                        format!("`{term}` is unbound; bind it with a positive atom"),
+                    );
+                }
+            },
             ExprKind::Binary(operator, left, right) => {
                 arithmetic(*operator, self.value(cube, left)?, self.value(cube, right)?)
             }

@@ -1,8 +1,8 @@
 //! Matches *cubes*, which are conjunctions of literals like the body of a rule, against the facts
 //! of a simulated state or run, or of a model of the solver.
 //!
-//! A model has only integers, so simulated values are mapped to integers too. That mapping may
-//! confuse two values, which is harmless because matches only guide guesses and explanations.
+//! A model has only integers, so simulated values are mapped to integers too. Matches only guide
+//! guesses and explanations, so no proof depends on that mapping.
 
 use super::CubeComparison;
 use crate::smt::instantiation::PartialModel;
@@ -11,8 +11,12 @@ use crate::translate::rules::ClausalProgram;
 use dedalus::program::cube::{Aspect, Cube, Destructor, Operand, RelationAspect};
 use dedalus::program::{Comparator, Value};
 use dedalus::value::CompoundShape;
+use std::cmp::Ordering;
 use std::collections::BTreeMap;
 use std::collections::BTreeSet;
+
+const FIRST_SYMBOL: i64 = 1 << 60;
+const FIRST_COMPOUND: i64 = 1 << 61;
 
 /// A fact of a table.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -29,10 +33,14 @@ pub struct NumericRow {
 #[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct NumericFacts {
     pub rows: BTreeMap<RelationAspect, Vec<NumericRow>>,
-    /// The integers that stand for the constants of the program, if a solver has chosen them. A constant has one for each of its sorts.
+    /// The integers that stand for the constants of the program, if a solver has chosen them. A
+    /// constant has one for each of its sorts.
     pub constants: BTreeMap<Value, BTreeSet<i64>>,
     /// For each tuple, set and map, the rows of a destructor, which start with the whole value.
     pub parts: BTreeMap<(Destructor, i64), Vec<NumericRow>>,
+    /// The simulated values whose integers do not show their order: compound ones, and huge
+    /// integers.
+    pub originals: BTreeMap<i64, Value>,
 }
 
 impl NumericFacts {
@@ -81,8 +89,8 @@ impl NumericFacts {
         facts
     }
 
-    /// Gives each constant the same integer in all sorts, which matching needs. That is the least one,
-    /// because only the values of ordered sorts are small and must keep their order.
+    /// Gives each constant the same integer in all sorts, which matching needs. That is the least
+    /// one, because only the values of ordered sorts are small and must keep their order.
     pub fn with_merged_constants(mut self) -> NumericFacts {
         let rows = self.rows.values_mut().chain(self.parts.values_mut()).flatten();
         for value in rows.flat_map(|row| &mut row.values) {
@@ -95,12 +103,10 @@ impl NumericFacts {
     /// Returns the integer that stands for a simulated value. As in the language, symbols come
     /// after all integers of a reasonable size, and tuples and sets come last.
     pub fn encode(value: Value) -> i64 {
-        const FIRST_SYMBOL: i64 = 1 << 60;
-        const FIRST_COMPOUND: i64 = 1 << 61;
         match value {
             Value::Int(integer) => integer,
             Value::Symbol(_) => FIRST_SYMBOL + value.hash_word() as i64,
-            Value::Compound(_) => FIRST_COMPOUND + encode_compound(value),
+            Value::Compound(_) => FIRST_COMPOUND + (value.hash_word() >> 4) as i64,
         }
     }
 
@@ -141,8 +147,15 @@ impl NumericFacts {
 
     /// Notes how a simulated value can be taken apart, at any depth.
     pub fn add_value(&mut self, value: Value) {
-        let Some(compound) = value.compound() else { return };
         let whole = Self::encode(value);
+        // Values share their parts, so visiting each occurrence could take exponential time.
+        if whole < FIRST_SYMBOL
+            || value.symbol().is_some()
+            || self.originals.insert(whole, value).is_some()
+        {
+            return;
+        }
+        let Some(compound) = value.compound() else { return };
         let parts: Vec<i64> = compound.parts().iter().copied().map(Self::encode).collect();
         match compound.shape() {
             CompoundShape::Tuple => self.add_parts(Destructor::Fields, whole, &parts),
@@ -163,6 +176,21 @@ impl NumericFacts {
         }
     }
 
+    /// Whether some integer is so large that it could be taken for another kind of value.
+    pub fn has_huge_integer(&self) -> bool {
+        self.originals.values().any(|value| value.integer().is_some())
+    }
+
+    fn compare(&self, left: i64, right: i64) -> Ordering {
+        if left.min(right) >= FIRST_COMPOUND
+            && let (Some(left), Some(right)) =
+                (self.originals.get(&left), self.originals.get(&right))
+        {
+            return left.cmp(right);
+        }
+        left.cmp(&right)
+    }
+
     fn add_parts(&mut self, destructor: Destructor, whole: i64, parts: &[i64]) {
         let rows = self.parts.entry((destructor, whole)).or_default();
         if !rows.iter().any(|row| row.values[1..] == *parts) {
@@ -178,27 +206,6 @@ impl NumericFacts {
     pub fn satisfies(&self, cube: &Cube, binding: &mut [Option<i64>]) -> bool {
         Join { facts: self, binding, visits: 0 }.has_match(cube)
     }
-}
-
-/// Packs the first three fields of a value and its hash into 60 bits. Tuples such as timestamps
-/// thus keep their order, as long as these fields are small.
-fn encode_compound(value: Value) -> i64 {
-    const FIELDS: usize = 3;
-    const FIELD_BITS: u32 = 10;
-    const HASH_BITS: u32 = 30;
-
-    let fields = value.fields().unwrap_or_default();
-    let mut packed = 0;
-    for index in 0..FIELDS {
-        // Integers get the lower half of the 1024 digits, and symbols the upper half.
-        let digit = match fields.get(index) {
-            None => 0,
-            Some(&Value::Int(integer)) => 256 + integer.clamp(-255, 255),
-            Some(field) => 512 + field.hash_word() as i64 % 512,
-        };
-        packed = (packed << FIELD_BITS) + digit;
-    }
-    (packed << HASH_BITS) + (value.hash_word() >> (u64::BITS - HASH_BITS)) as i64
 }
 
 /// Finds matches of a cube.
@@ -354,10 +361,10 @@ impl Join<'_> {
         match comparator {
             Comparator::Eq => left == right,
             Comparator::Ne => left != right,
-            Comparator::Lt => left < right,
-            Comparator::Le => left <= right,
-            Comparator::Gt => left > right,
-            Comparator::Ge => left >= right,
+            Comparator::Lt => self.facts.compare(left, right).is_lt(),
+            Comparator::Le => self.facts.compare(left, right).is_le(),
+            Comparator::Gt => self.facts.compare(left, right).is_gt(),
+            Comparator::Ge => self.facts.compare(left, right).is_ge(),
         }
     }
 

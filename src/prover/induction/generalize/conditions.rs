@@ -171,7 +171,8 @@ impl<'b> Builder<'b> {
         };
 
         for (term, &class) in values {
-            let is_tuple = matches!(term.head(), TermHead::Function(function) if function.name.starts_with("tuple/"));
+            let TermHead::Function(function) = term.head() else { continue };
+            let is_tuple = function.name.starts_with("tuple/");
             if is_tuple
                 && class == self.columns[variable].0
                 && let Some(mut row) = term.parts().iter().map(constant).collect::<Option<Vec<_>>>()
@@ -228,8 +229,8 @@ impl<'b> Builder<'b> {
         }
     }
 
-    /// Adds `notin (flying m(…) at U, T < U)`. On an ordered channel, a stale message is harmless if its
-    /// repair is behind it.
+    /// Adds `notin (flying m(…) at U, T < U)`. On an ordered channel, a stale message is harmless
+    /// if its repair is behind it.
     fn deny_later(&mut self, atom: &Cube, cost: usize) {
         let (table, row) = &atom.present[0];
         let has_stamp = self.rules.columns(*table).last().is_some_and(|(class, _)| *class == STAMP);

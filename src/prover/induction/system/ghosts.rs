@@ -48,14 +48,17 @@ impl SymbolicSystem {
         let table = (Aspect::Ever, predicate);
         let row = self.encoding.row(predicate);
 
-        // For an event, `past` also says what must have caused it. For a message, it is about sending.
+        // For an event, `past` also says what must have caused it. For a message, it is about
+        // sending.
         let is_sent = self.encoding.program.predicates[predicate].arrival.is_some();
         let mut before = match self.past.get(&predicate) {
             Some(&past) if !is_sent => Some(past),
             _ => self.arbitrary_facts(predicate),
         };
-        if self.encoding.program.has_state(predicate) {
+        let mut carried = None;
+        if self.encoding.program.is_stored(predicate) {
             let kept = (Aspect::Kept, predicate);
+            carried = self.copy_of(kept, Version::After);
             let bodies =
                 [vec![self.encoding.has(before.as_ref(), &row)], vec![self.had(kept, &row)]];
             before = self.encoding.union(predicate, &row, bodies);
@@ -63,11 +66,13 @@ impl SymbolicSystem {
         }
         self.set_copy(table, Version::Before, before);
 
-        let at_actor = |facts: &EncodedFacts| {
-            vec![self.encoding.has(facts.get(&predicate), &row), equal(&row[0], &self.actor)]
-        };
-        let bodies =
-            [vec![self.had(table, &row)], at_actor(&self.step.facts), at_actor(&self.step.carried)];
+        let at_actor =
+            |copy: Option<&usize>| vec![self.encoding.has(copy, &row), equal(&row[0], &self.actor)];
+        let bodies = [
+            vec![self.had(table, &row)],
+            at_actor(self.step.facts.get(&predicate)),
+            at_actor(carried.as_ref()),
+        ];
         let after = self.encoding.union(predicate, &row, bodies);
         self.set_copy(table, Version::After, after);
     }

@@ -5,13 +5,13 @@
 use super::MAX_WORK;
 use super::recorder::Recorder;
 
-use crate::induction::cubes::{CubeMatcher, NumericFacts};
+use crate::induction::cubes::{self, CubeMatcher, NumericFacts};
 use crate::instances::generate::ORIGINAL_SEED;
 use crate::instances::random_steps::{STEPS_PER_NODE, Scheduler};
 use crate::instances::{GeneratedInstance, InstanceGenerator};
 use crate::translate::rules::ClausalProgram;
 use dedalus::program::Program;
-use dedalus::program::cube::Cube;
+use dedalus::program::cube::{Aspect, Cube, RelationAspect};
 use dedalus::schedule::ScheduledStep;
 use rand::SeedableRng as _;
 use rand::rngs::ChaCha8Rng;
@@ -196,6 +196,14 @@ pub fn find_violation(
     cube: &Cube,
     budget: &Budget,
 ) -> Option<SimulatedViolation> {
+    // A run records only the join of the lattice values that a step sends.
+    let reads_sent_parts = |(aspect, predicate): RelationAspect| {
+        matches!(aspect, Aspect::Flying | Aspect::Sent) && rules.predicates[predicate].is_part
+    };
+    if cubes::tables(cube).any(reads_sent_parts) {
+        return None;
+    }
+
     let mut generator = InstanceGenerator::with_rules(program, rules);
     let own_text = generator.instance(ORIGINAL_SEED).map(|own| generator.text(&own));
     let random = &mut ChaCha8Rng::seed_from_u64(SampleSet::Training as u64);
@@ -225,7 +233,7 @@ fn run_until_match(mut recorder: Recorder<'_>, cube: &Cube) -> Option<Vec<StepRe
     loop {
         let state = recorder.current_state();
         if matcher.matches(&state) {
-            return Some(records);
+            return (!state.has_huge_integer()).then_some(records);
         }
         if state.row_count() >= MAX_ROWS {
             return None;

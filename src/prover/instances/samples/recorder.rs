@@ -46,16 +46,18 @@ impl<'r> Recorder<'r> {
 
     fn start(simulation: Simulation<'r>, steps: Steps, rules: &'r ClausalProgram) -> Self {
         let program = simulation.program();
-        let has_state =
-            (0..rules.predicates.len()).map(|predicate| rules.has_state(predicate)).collect();
-        let encoder = Encoder { program, rules, has_state };
+        let is_stored =
+            (0..rules.predicates.len()).map(|predicate| rules.is_stored(predicate)).collect();
+        let encoder = Encoder { program, rules, is_stored };
         let mut past = NumericFacts::default();
         for node in program.node_ids() {
             past.add((Aspect::Plain, rules.node), vec![encoder.node(node)]);
         }
-        for given in program.facts.iter().filter(|given| given.when == When::Step(1)) {
-            if encoder.has_state[given.fact.relation] {
-                encoder.add(&mut past, Aspect::Ever, given.node, &given.fact);
+        for node in program.node_ids() {
+            for fact in initial_facts(program, node) {
+                if encoder.is_stored[fact.relation] {
+                    encoder.add(&mut past, Aspect::Ever, node, &fact);
+                }
             }
         }
         Recorder { simulation, steps, encoder, past, position: 0 }
@@ -69,8 +71,8 @@ impl<'r> Recorder<'r> {
         };
         self.position += 1;
 
-        let Encoder { program, rules, ref has_state } = self.encoder;
-        let stored = record.carried.iter().filter(|fact| has_state[fact.relation]);
+        let Encoder { program, rules, ref is_stored } = self.encoder;
+        let stored = record.carried.iter().filter(|fact| is_stored[fact.relation]);
         for fact in record.derived.iter().chain(stored) {
             if rules.predicates[fact.relation].relation.is_some() {
                 self.encoder.add(&mut self.past, Aspect::Ever, record.node, fact);
@@ -110,7 +112,8 @@ impl<'r> Recorder<'r> {
             let (predicate, rows) = self.encoder.parts(message.node, &message.fact);
             for mut values in rows {
                 values.extend(stamp);
-                // Unlike the other tables, this one is in the order of sending, and may have duplicates.
+                // Unlike the other tables, this one is in the order of sending, and may have
+                // duplicates.
                 let flying = self.past.rows.entry((Aspect::Flying, predicate)).or_default();
                 for _ in 0..record.copies(message) {
                     flying.push(NumericRow { values: values.clone(), first_step: 0, last_step: 0 });
@@ -144,13 +147,8 @@ impl<'r> Recorder<'r> {
         }
 
         if simulation.steps_taken(node) == 0 {
-            let initial = encoder
-                .program
-                .facts
-                .iter()
-                .filter(|given| given.node == node && given.when == When::Step(1));
-            for given in initial {
-                encoder.add_kept(state, node, &given.fact, Storage::Stored);
+            for fact in initial_facts(encoder.program, node) {
+                encoder.add_kept(state, node, &fact, Storage::Stored);
             }
         } else if simulation.boots(node)
             && let Some(restarted) = encoder.rules.restarted
@@ -173,8 +171,8 @@ enum Storage {
 struct Encoder<'r> {
     program: &'r Program,
     rules: &'r ClausalProgram,
-    /// [`ClausalProgram::has_state`], by predicate.
-    has_state: Vec<bool>,
+    /// [`ClausalProgram::is_stored`], by predicate.
+    is_stored: Vec<bool>,
 }
 
 impl Encoder<'_> {
@@ -191,7 +189,7 @@ impl Encoder<'_> {
 
     /// Adds a fact and its parts, as far as their predicates have this kind of storage.
     fn add_kept(&self, state: &mut NumericFacts, node: NodeId, fact: &Fact, storage: Storage) {
-        let fits = |predicate: usize| self.has_state[predicate] == (storage == Storage::Stored);
+        let fits = |predicate: usize| self.is_stored[predicate] == (storage == Storage::Stored);
         if fits(fact.relation.index()) {
             self.add(state, Aspect::Kept, node, fact);
         }
@@ -229,4 +227,11 @@ fn add_values(state: &mut NumericFacts, fact: &Fact) {
     for &value in &fact.values {
         state.add_value(value);
     }
+}
+
+/// Returns the `@1` facts of a node, with those of a lattice relation joined.
+fn initial_facts(program: &Program, node: NodeId) -> Vec<Fact> {
+    let initial =
+        program.facts.iter().filter(|given| given.node == node && given.when == When::Step(1));
+    program.join_cells(initial.map(|given| &given.fact)).into_iter().collect()
 }

@@ -129,7 +129,8 @@ impl CompiledAxiom {
     }
 }
 
-/// Returns the X of a conjunct `X == term`. A tuple pattern then need not be matched against all tuples.
+/// Returns the X of a conjunct `X == term`. A tuple pattern then need not be matched against all
+/// tuples.
 fn equated_variable<'p>(premise: &'p SmtTerm, term: &SmtTerm) -> Option<&'p SmtTerm> {
     match (premise.head(), premise.parts()) {
         (TermHead::Operator(SmtOperator::And), conjuncts) => {

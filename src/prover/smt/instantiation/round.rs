@@ -31,8 +31,8 @@ use std::rc::Rc;
 /// After selecting its first instance, a round still tries those that cost at most this much more.
 const COST_WINDOW: u32 = 2;
 
-/// A long chain of invariants would take hundreds of such rounds. So in a query about a few steps, round
-/// n goes on until it has selected n instances, up to this number.
+/// A long chain of invariants would take hundreds of such rounds. So in a query about a few steps,
+/// round n goes on until it has selected n instances, up to this number.
 const MIN_BATCH: usize = 32;
 
 /// The cost up to which the causes in a new instance are selected along with it.

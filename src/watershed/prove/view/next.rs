@@ -81,8 +81,9 @@ fn advice_on_story(story: &CandidateCounterexample) -> String {
         "change the rules so that both results agree, which the proof needs even if later \
          messages repair the difference"
     } else if story.remedy == Remedy::Rank {
-        "if such steps cannot go on forever, name a view that they shrink and that no other step grows, as in \
-         `rank owed(C) :- kept dirty(#C);`, or else rule out this state with `lemma never`"
+        "if such steps cannot go on forever, name a view that they shrink and that no other step \
+         grows, as in `rank owed(C) :- kept dirty(#C);`, or else \
+         rule out this state with `lemma never`"
     } else if let Some(lemma) = &story.suggested_lemma {
         &format!(
             "`lemma never {lemma};` would exclude this state, but it is only a guess from \

@@ -131,7 +131,8 @@ fn goal_rows(proof: &ProveCase<'_>) -> Vec<LabeledRow> {
     rows
 }
 
-/// Returns a row for each lemma that only proofs read. There can be dozens, so the proved ones share a row.
+/// Returns a row for each lemma that only proofs read. There can be dozens, so the proved ones
+/// share a row.
 fn hint_rows(proof: &ProveCase<'_>) -> Vec<LabeledRow> {
     let mut rows = Vec::new();
     for (span, finding) in proof.hints() {
