@@ -60,6 +60,25 @@ pub enum Remedy {
 }
 
 impl CandidateCounterexample {
+    /// Appends the counterexample to another proof of the same goal.
+    pub(crate) fn followed_by(mut self, other: Self) -> Self {
+        let text =
+            format!("Another proof could not show that {}", other.obligation.unwrap_or_default());
+        self.lines.push(CounterexampleLine { depth: 0, text });
+        self.lines.extend(
+            other
+                .lines
+                .into_iter()
+                .map(|line| CounterexampleLine { depth: line.depth + 1, ..line }),
+        );
+        // Updates that do not commute need not be a bug, since the other proof allows them.
+        CandidateCounterexample {
+            is_reached: None,
+            suggested_lemma: self.suggested_lemma.or(other.suggested_lemma),
+            ..self
+        }
+    }
+
     /// Names an obligation that has failed, without any facts.
     pub(crate) fn without_facts(obligation: &str) -> CandidateCounterexample {
         CandidateCounterexample {

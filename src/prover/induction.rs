@@ -40,11 +40,12 @@
 //! | [`cubes`] | builds, matches, translates and prints cubes |
 //! | [`queries`] | the obligations of a cube, and the axioms for an obligation |
 //! | [`lemmas`] | checks the lemmas that the user wrote |
-//! | [`routine`], [`provenance`], [`monotonicity`] | invariants from templates, such as types |
+//! | [`routine`], [`clocks`], [`provenance`], [`monotonicity`] | invariants from templates |
 //! | [`search`] | the loop that asks the solver, and adds and drops cubes |
 //! | [`generalize`] | turns a counterexample into a cube |
 //! | [`failure`] | chooses the counterexample that the user sees |
 
+mod clocks;
 pub(crate) mod cubes;
 pub(crate) mod encoding;
 mod failure;

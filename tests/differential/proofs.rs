@@ -260,11 +260,11 @@ fn no_search_refutes_what_is_proved() {
 /// Compares proofs with searches, and asserts that one program in `share` has a proof of this kind.
 ///
 /// With `WATERSHED_WITHOUT=swap` or the name of another obligation, this should fail.
-fn compare_family(sample: fn(u64) -> Sample, kind: &str, share: u64) {
+fn compare_family(sample: fn(u64) -> Sample, work: u64, kind: &str, share: u64) {
     let without = std::env::var("WATERSHED_WITHOUT").ok().map(|name| &*name.leak());
     let check = |seed| {
         let sample = sample(seed);
-        let work = if sample.guesses { 8_000_000 } else { 1_000_000 };
+        let work = if sample.guesses { 8 * work } else { work };
         compare(
             &sample,
             RUNS,
@@ -288,12 +288,12 @@ fn compare_family(sample: fn(u64) -> Sample, kind: &str, share: u64) {
 
 #[test]
 fn no_search_refutes_what_is_proved_of_replicas() {
-    compare_family(replicas::sample, "by a rule for fair runs", 8);
+    compare_family(replicas::sample, 1_000_000, "by a rule for fair runs", 8);
 }
 
 #[test]
 fn no_search_refutes_what_is_proved_of_services() {
-    compare_family(services::sample, "the state settles", 10);
+    compare_family(services::sample, 500_000, "the state settles", 10);
 }
 
 /// Asserts that runs and searches of a sample both show the mistake if `wrong` replaces `right` in

@@ -79,8 +79,7 @@ impl Prover<'_> {
             if self.limits.guesses && self.works_in_background() {
                 self.prove_by_quiescence(goal, self.limits.quiescence / 6);
             }
-            self.try_commuting(goal);
-            self.prove_by_quiescence(goal, self.limits.quiescence);
+            self.try_both_rules(goal);
 
             let effort = if self.is_convergence_of_mutable_state(goal) {
                 self.effort_divided_by(16)
@@ -112,6 +111,23 @@ impl Prover<'_> {
 
     fn same_at_rest_claim(&self) -> Option<ClaimIndex> {
         self.entries.iter().position(|entry| matches!(entry.claim, ProofClaim::SameAtRest(_)))
+    }
+
+    /// Tries commuting updates and then quiescence. Lemmas could complete either proof of an
+    /// operation-based type, so its counterexample explains both failures.
+    fn try_both_rules(&mut self, goal: ClaimIndex) {
+        let earlier = self.entries[goal].counterexample.take();
+        self.try_commuting(goal);
+        let of_commuting = self.entries[goal].counterexample.take();
+        self.prove_by_quiescence(goal, self.limits.quiescence);
+        let of_quiescence = self.entries[goal].counterexample.take();
+
+        let is_operation_based =
+            self.is_convergence_of_mutable_state(goal) && !self.works_in_background();
+        self.entries[goal].counterexample = match (of_commuting, of_quiescence) {
+            (Some(first), Some(second)) if is_operation_based => Some(first.followed_by(second)),
+            (first, second) => second.or(earlier).or(first),
+        };
     }
 
     /// Whether nodes may still send or compute after the last operation has arrived, as with gossip

@@ -10,6 +10,7 @@ use crate::translate::sorts::overloaded;
 use crate::translate::{arithmetic, precedes};
 use dedalus::program::Value;
 use dedalus::program::rule::BinaryOperator::{Divide, Multiply, Subtract};
+use itertools::Itertools as _;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The cost of the definition of `%`. Division slows the solver down, and is rarely needed.
@@ -51,7 +52,7 @@ impl SymbolicRun<'_> {
                 Some("entry") => axioms.extend(maps::entry_axioms(function)),
                 Some("tuple") => {
                     axioms.push(tuple_axiom(function));
-                    axioms.extend(tuples_are_not_bottom(function, &functions));
+                    axioms.extend(tuples_are_no_constants(function, &functions, &rules.constants));
                 }
                 Some("set") => axioms.extend(set_literal_axioms(function)),
                 _ => {}
@@ -190,17 +191,24 @@ fn tuple_axiom(constructor: &FunctionSymbol) -> Axiom {
     )
 }
 
-/// States that no tuple is `{}`, the least value of a lattice, if that is among the `functions`.
-fn tuples_are_not_bottom(
+/// States that no tuple is one of the program's symbols or `{}`, the least value of a lattice.
+fn tuples_are_no_constants(
     constructor: &FunctionSymbol,
     functions: &BTreeSet<FunctionSymbol>,
-) -> Option<Axiom> {
-    let bottom = functions.iter().find(|function| {
-        base_name(function) == Some("bottom") && function.result == constructor.result
-    })?;
+    constants: &[ClauseConstant],
+) -> Vec<Axiom> {
     let tuple = apply_to_variables(constructor, "x");
-    let differ = tuple.clone().equals(apply_to_variables(bottom, "y")).negated();
-    Some(unconditional(format!("tuples-are-not-bottom.{}", constructor.name), &[&tuple], differ))
+    let symbols = constants.iter().filter(|constant| constant.value.symbol().is_some());
+    let mut others = Vec::from_iter(symbols.map(|symbol| symbol.term.clone()).sorted().dedup());
+    let bottoms = functions.iter().filter(|function| base_name(function) == Some("bottom"));
+    others.extend(bottoms.map(|bottom| apply_to_variables(bottom, "y")));
+    others.retain(|other| other.sort() == constructor.result);
+
+    let axiom = |(index, other): (usize, SmtTerm)| {
+        let name = format!("tuples-are-no-constants!{index}.{}", constructor.name);
+        unconditional(name, &[&tuple], tuple.clone().equals(other).negated())
+    };
+    others.into_iter().enumerate().map(axiom).collect()
 }
 
 /// States that a set such as `{X, Y}` has the listed elements, and no others.

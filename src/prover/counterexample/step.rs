@@ -24,7 +24,7 @@ const STATE: usize = 1;
 const FACTS_PER_LINE: usize = 3;
 
 const NOTE_ON_COUNTS: &str =
-    "counts and sums may not match these facts, because the prover only compares them";
+    "sets, counts and sums may not match these facts, because the prover only compares them";
 
 struct Section {
     label: &'static str,

@@ -35,6 +35,14 @@ impl Prover<'_> {
         let states = self.sampled_states(SampleSet::Training);
         let mut templates = Templates::new(&self.rules, &states);
         templates.add_all();
+        let program = self.task.program;
+        if program
+            .properties
+            .iter()
+            .any(|property| program.convergence(property.relation).is_some())
+        {
+            templates.add_clock_bounds(&self.keyed_tables());
+        }
         self.routine.insert(templates.found.into()).clone()
     }
 
@@ -51,11 +59,14 @@ impl Prover<'_> {
         let inputs = program.may_rules().map(|rule| rule.relation.index()).collect();
         templates.add_provenance(events, &inputs);
         if has_prophecy {
-            let keyed = program.keys.iter().map(|key| key.relation.index());
-            let tables = Vec::from_iter(keyed.filter(|&table| self.rules.has_state(table)));
-            templates.add_monotonicity(&tables, events);
+            templates.add_monotonicity(&self.keyed_tables(), events);
         }
         templates.found
+    }
+
+    fn keyed_tables(&self) -> Vec<usize> {
+        let keyed = self.task.program.keys.iter().map(|key| key.relation.index());
+        keyed.filter(|&table| self.rules.has_state(table)).collect()
     }
 }
 

@@ -98,9 +98,14 @@ fn not_proved(proof: &ProveCase<'_>) -> String {
     } else {
         format!("found no proof of {}", conjoined(&open, MAX_GOALS))
     };
-    let tried_others =
-        proof.found.other_instances.small.is_some() || proof.found.other_instances.random_count > 0;
-    let searched = if tried_others { "this network or on small ones" } else { "this network" };
+    let others = &proof.found.other_instances;
+    let searched = if others.small.is_some() {
+        "this network or on small ones"
+    } else if others.random_count > 0 {
+        "this network or on some random ones"
+    } else {
+        "this network"
+    };
     format!("{no_proof}, and no counterexample on {searched}")
 }
 

@@ -131,7 +131,7 @@ const MUTANTS: &[(&str, &str)] = &[
     (
         "no crashes",
         "nodes a, b; finally never bad; keep got; must up(#a); m(#b)@async :- up();
-         got()@next :- m(); needs(#b); bad() :- needs(), notin got(); // crashes",
+         got()@next :- m(); needs(#b); bad() :- needs(#b), notin got(#b); // crashes",
     ),
     (
         "inputs end",
@@ -161,12 +161,13 @@ const MUTANTS: &[(&str, &str)] = &[
         "known rules",
         "nodes a; finally never bad; TICKS lattice s(S: set); lattice n(N: max); s({1}) :- t();
          morphism inner(S: set): max = size(S) / 4; morphism outer(S: set): max = inner(S);
-         n(outer(S)) :- s(S); seen()@next :- n(_); bad() :- seen(), notin n(_);",
+         n(outer(S)) :- s(S); seen()@next :- n(_); old()@next :- seen();
+         bad() :- seen(), notin old();",
     ),
     (
         "falling tuples",
         "nodes a; finally never bad; table n(-> x); n(#a, (0, 0))@1;
-         bad() :- n(T), T == (_, _), T > 0;
+         bad() :- n(T), T == (_X, _Y), T > 0;
          n((X, Y - 1))@next :- n(T), T == (X, Y), T > 0; // infinite",
     ),
     // At rest.
@@ -206,8 +207,8 @@ const MUTANTS: &[(&str, &str)] = &[
     // Prophecy.
     (
         "ordinary first",
-        "nodes a; never bad; keep x; may go(#a); x()@next :- go(); y() :- x(); s(#a)@1;
-         s()@next :- s(); bad() :- x(); lemma never s(#N), y(#N); lemma never kept x(#_);
+        "nodes a; never bad; keep x; may go(#a); x()@next :- go(); y() :- x(); bad() :- x();
+         lemma never go(#N), y(#N); lemma never kept x(#_);
          lemma never latest bad(#_);",
     ),
     // Confluence.
