@@ -231,7 +231,7 @@ pub(super) fn changed_property(
                 || is_weakened_by_permanence(program, property)
         }
         CoordinationPlan::Once(chosen) | CoordinationPlan::Order(chosen, ..) => {
-            let read = momentary_sources(program, vec![property.relation]);
+            let read = transient_sources(program, vec![property.relation], |_| true);
             property.kind.is_eventual()
                 && chosen.iter().any(|&channel| read.contains(&channels.channels[channel].relation))
         }
@@ -243,15 +243,19 @@ pub(super) fn changed_property(
     Some(PlanFailure::ChangesProperty(program.show_property(changed)))
 }
 
-/// Returns some relations and those from which they are deduced, up to the ones that are persisted.
-fn momentary_sources(program: &Program, mut worklist: Vec<RelationId>) -> BTreeSet<RelationId> {
+/// Returns some relations and those that they read through some of the rules, up to the ones that
+/// are persisted.
+fn transient_sources(
+    program: &Program,
+    mut worklist: Vec<RelationId>,
+    follows: fn(&Rule) -> bool,
+) -> BTreeSet<RelationId> {
     let is_persisted = analysis::persistence::guarded(program);
     let mut sources = BTreeSet::new();
     while let Some(relation) = worklist.pop() {
         if !is_persisted[relation] && sources.insert(relation) {
-            let deduces_it =
-                |rule: &&Rule| rule.kind == RuleKind::Deductive && rule.head.relation == relation;
-            worklist.extend(program.rules_and_observers().filter(deduces_it).flat_map(Rule::reads));
+            let derives_it = |rule: &&Rule| rule.head.relation == relation && follows(rule);
+            worklist.extend(program.rules_and_observers().filter(derives_it).flat_map(Rule::reads));
         }
     }
     sources
@@ -265,7 +269,8 @@ fn loses_event(program: &Program, rewritten: &Program, property: &Property) -> b
         .observers
         .iter()
         .filter(|rule| rule.kind == RuleKind::Deductive && is_needed[rule.head.relation]);
-    let seen = momentary_sources(program, observers.flat_map(|rule| rule.reads()).collect());
+    let read = observers.flat_map(|rule| rule.reads()).collect();
+    let seen = transient_sources(program, read, |rule| rule.kind == RuleKind::Deductive);
     seen.into_iter().filter(|&read| program.is_event(read)).any(|event| {
         let counterpart = rewritten.relation_named(&program.relation(event).name);
         counterpart.is_none_or(|id| !rewritten.is_event(id))

@@ -13,6 +13,7 @@ use super::seal::transient_inputs;
 use analysis::persistence;
 use dedalus::program::{Program, Property, PropertyKind, Rule, RuleKind};
 use itertools::Itertools as _;
+use std::collections::BTreeSet;
 
 /// The part of a program that seals must leave alone.
 #[derive(Debug)]
@@ -131,7 +132,8 @@ fn changes_by_permanence(program: &Program) -> Vec<Change> {
         for rule in program.rules_and_observers() {
             let head = rule.head.relation;
             let change = change_of_head(rule, &before);
-            let is_permanent_already = is_persisted[head] && only_copies_input(program, rule);
+            let is_permanent_already =
+                is_persisted[head] && only_copies_input(program, rule, &before);
             if change == Change::Any || !is_permanent_already {
                 changes[head] = changes[head].max(change);
             }
@@ -143,15 +145,29 @@ fn changes_by_permanence(program: &Program) -> Vec<Change> {
 }
 
 /// Whether a rule reads one event or message that no node deduces or merges, and otherwise static
-/// facts.
-fn only_copies_input(program: &Program, rule: &Rule) -> bool {
+/// facts. Each rule that sends this message must be unchanged or of the same kind, so that it sends
+/// nothing new.
+fn only_copies_input(program: &Program, rule: &Rule, changes: &[Change]) -> bool {
     let is_static = program.static_relations();
-    let Ok(input) = rule.reads().filter(|&read| !is_static[read]).exactly_one() else {
-        return false;
-    };
-    let mut writers = program.rules_and_observers().filter(|writer| writer.head.relation == input);
-    program.relation(input).lattice.is_none()
-        && writers.all(|writer| writer.kind == RuleKind::Async)
+    let mut worklist = vec![rule];
+    let mut visited = BTreeSet::new();
+    while let Some(rule) = worklist.pop() {
+        let Ok(input) = rule.reads().filter(|&read| !is_static[read]).exactly_one() else {
+            return false;
+        };
+        let writers =
+            || program.rules_and_observers().filter(|writer| writer.head.relation == input);
+        if program.relation(input).lattice.is_some()
+            || writers().any(|writer| writer.kind != RuleKind::Async)
+        {
+            return false;
+        }
+        if visited.insert(input) {
+            worklist
+                .extend(writers().filter(|writer| change_of_head(writer, changes) != Change::None));
+        }
+    }
+    true
 }
 
 fn change_of_head(rule: &Rule, changes: &[Change]) -> Change {
