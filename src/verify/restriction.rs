@@ -152,6 +152,10 @@ pub fn of_proof(
     let mut restrictions: BTreeSet<Restriction> =
         assumptions.into_iter().map(Restriction::Assumed).collect();
 
+    if program.asks_for_confluence() && program.compares_inputs() && program.faults.allow_any() {
+        restrictions.insert(Restriction::FaultFreeInputs);
+    }
+
     // These parts of the program stay the same in all instances.
     if let Some(valuation) = &program.premises.valuation
         && valuation.fixes_derived_facts

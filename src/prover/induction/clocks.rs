@@ -63,7 +63,10 @@ impl Templates<'_> {
             }
         }
 
-        for &(whole, class) in siblings.iter().filter(|_| context.patterns.len() < MAX_DEPTH) {
+        if context.patterns.len() == MAX_DEPTH {
+            return;
+        }
+        for &(whole, class) in siblings {
             let Some(inner) = rules.compounds.get(&class) else { continue };
             let (destructor, arity) = match inner.first_key_value() {
                 Some((&ValuePart::TupleField { arity, .. }, _)) => (Destructor::Fields, arity),

@@ -139,12 +139,14 @@ impl<'b> Skeleton<'b> {
 
     /// Returns the variable that stands for a value.
     fn variable(&mut self, class: ClassIndex, value: i64) -> Operand {
-        let known = self.values.iter().position(|&known| known == (class, value));
-        let known = known.filter(|_| class != STAMP || self.state.compares_stamps);
-        Operand::Variable(known.unwrap_or_else(|| {
-            self.values.push((class, value));
-            self.values.len() - 1
-        }))
+        let is_shared = class != STAMP || self.state.compares_stamps;
+        if is_shared
+            && let Some(known) = self.values.iter().position(|&known| known == (class, value))
+        {
+            return Operand::Variable(known);
+        }
+        self.values.push((class, value));
+        Operand::Variable(self.values.len() - 1)
     }
 
     /// Gives the fields of its tuples variables too.
@@ -424,9 +426,10 @@ impl<'g> Generalizer<'g> {
             let is_taken_apart =
                 cube.patterns.iter().any(|(_, row)| row[0] == Operand::Variable(old));
             let is_repeated = bound.iter().filter(|&&variable| variable == old).count() > 1;
-            let Some(columns) = cubes::variable_columns(&separated, self.rules)
-                .filter(|_| is_repeated && !is_taken_apart)
-            else {
+            if !is_repeated || is_taken_apart {
+                continue;
+            }
+            let Some(columns) = cubes::variable_columns(&separated, self.rules) else {
                 continue;
             };
 

@@ -203,7 +203,8 @@ fn causes(rules: &ClausalProgram, (predicate, columns): &Flow) -> Vec<Flow> {
                 .arguments
                 .iter()
                 .zip(columns)
-                .find_map(|(argument, &column)| column.filter(|_| argument == term))
+                .filter(|&(argument, _)| argument == term)
+                .find_map(|(_, &column)| column)
         };
         for atom in clause.body.iter().filter_map(ClauseLiteral::positive_atom) {
             let read = &rules.predicates[atom.predicate];

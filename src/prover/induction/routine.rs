@@ -181,7 +181,10 @@ impl<'t> Templates<'t> {
             );
         }
 
-        let Some(inner) = rules.compounds.get(&class).filter(|_| context.patterns.len() < 2) else {
+        if context.patterns.len() == 2 {
+            return;
+        }
+        let Some(inner) = rules.compounds.get(&class) else {
             return;
         };
         let (destructor, arity) = match inner.first_key_value() {

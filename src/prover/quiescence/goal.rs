@@ -226,7 +226,8 @@ impl Quiescence<'_, '_, '_> {
             let disagree = self.disagreement(&query.encoding, &self.system.idle.facts, view, role);
             query.encoding.forbid(AxiomSource::Goal, disagree);
         }
-        self.induction.counterexample.take().filter(|_| !self.follow_from(&views, &agreed))
+        let counterexample = self.induction.counterexample.take();
+        if self.follow_from(&views, &agreed) { None } else { counterexample }
     }
 
     /// Whether replicas that have the same facts of `agreed` also have the same facts of `views`.

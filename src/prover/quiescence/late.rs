@@ -366,7 +366,9 @@ impl Quiescence<'_, '_, '_> {
         set: &MeasuredSet,
         version: Version,
     ) -> PredicateCopy {
-        if let Some(table) = set.table.filter(|_| set.is_whole) {
+        if set.is_whole
+            && let Some(table) = set.table
+        {
             return self.system.copy_of((Aspect::Kept, table), version);
         }
         let mut clauses = Vec::new();

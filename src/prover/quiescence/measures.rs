@@ -181,11 +181,12 @@ impl Quiescence<'_, '_, '_> {
         let ordered = Vec::from_iter(all_columns.iter().copied().skip(1).filter(|&column| {
             sorts[column] == Sort::Int && (declared_key.is_none() || !key.contains(&column))
         }));
-        let singles = ordered.iter().map(|&column| vec![column]);
-        let pairs = ordered.iter().copied().permutations(2).filter(|_| declared_key.is_some());
-        for value in
-            singles.chain([ordered.clone()]).chain(pairs).filter(|value| !value.is_empty()).unique()
-        {
+        let mut values = Vec::from_iter(ordered.iter().map(|&column| vec![column]));
+        values.push(ordered.clone());
+        if declared_key.is_some() {
+            values.extend(ordered.into_iter().permutations(2));
+        }
+        for value in values.into_iter().filter(|value| !value.is_empty()).unique() {
             let key = Vec::from_iter(key.iter().copied().filter(|column| !value.contains(column)));
             let set = self.projection(predicate, &key, &value);
             sets.extend([set.clone(), MeasuredSet { is_descending: true, ..set }]);

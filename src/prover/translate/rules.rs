@@ -499,8 +499,10 @@ impl ClausalProgram {
 
     /// If a predicate has the parts of a lattice relation, returns that relation's predicate.
     pub fn merged_from(&self, parts: PredicateIndex) -> Option<PredicateIndex> {
-        let aggregate = self.predicates.iter().position(|merged| merged.members() == Some(parts));
-        aggregate.filter(|_| self.predicates[parts].is_part)
+        if !self.predicates[parts].is_part {
+            return None;
+        }
+        self.predicates.iter().position(|merged| merged.members() == Some(parts))
     }
 
     /// Whether a node may have facts of a predicate between two steps, or before its first one.
@@ -593,10 +595,10 @@ impl ClausalProgram {
     pub fn sole_trigger<'c>(&self, clause: &'c NormalClause) -> Option<&'c ClauseAtom> {
         let mut changing =
             clause.body.iter().filter(|literal| self.time_of(literal) != TimeDomain::Static);
-        changing
-            .next()?
-            .positive_atom()
-            .filter(|_| changing.next().is_none() && clause.step.is_none())
+        match (changing.next(), changing.next(), clause.step) {
+            (Some(only), None, None) => only.positive_atom(),
+            _ => None,
+        }
     }
 
     /// Adds a predicate. If its name is taken, a number is appended. Any part of the name that

@@ -188,8 +188,8 @@ fn failed_proofs<'a>(proof: &ProveCase<'a>) -> Vec<(String, &'a CandidateCounter
         })
     };
     let lemmas_first = proof.stories().sorted_by_key(|&(goal, _)| !is_lemma(goal));
-    for (goal, story) in lemmas_first.filter(|_| !has_faulty_lemma) {
-        stories.push((quoted_goal(proof.program, goal), story));
+    if !has_faulty_lemma {
+        stories.extend(lemmas_first.map(|(goal, story)| (quoted_goal(proof.program, goal), story)));
     }
     stories.truncate(MAX_STORIES);
     stories

@@ -356,6 +356,9 @@ impl Join<'_> {
 
     /// Whether a comparison is true, or has a variable that is still unbound.
     fn may_pass(&self, &(comparator, left, right): &CubeComparison) -> bool {
+        if self.computes_with_non_integer(left) || self.computes_with_non_integer(right) {
+            return false;
+        }
         let Some(left) = self.evaluate(left) else { return true };
         let Some(right) = self.evaluate(right) else { return true };
         match comparator {
@@ -365,6 +368,15 @@ impl Join<'_> {
             Comparator::Le => self.facts.compare(left, right).is_le(),
             Comparator::Gt => self.facts.compare(left, right).is_gt(),
             Comparator::Ge => self.facts.compare(left, right).is_ge(),
+        }
+    }
+
+    fn computes_with_non_integer(&self, operand: Operand) -> bool {
+        match operand {
+            Operand::Plus(variable, _) | Operand::Remainder(variable, _) => {
+                self.binding[variable] >= Some(FIRST_SYMBOL)
+            }
+            Operand::Variable(_) | Operand::Constant(_) => false,
         }
     }
 

@@ -234,9 +234,10 @@ impl<'b> Builder<'b> {
     fn deny_later(&mut self, atom: &Cube, cost: usize) {
         let (table, row) = &atom.present[0];
         let has_stamp = self.rules.columns(*table).last().is_some_and(|(class, _)| *class == STAMP);
-        let Some(&position) = row.last().filter(|_| has_stamp && self.rules.has_fifo()) else {
+        if !has_stamp || !self.rules.has_fifo() {
             return;
-        };
+        }
+        let position = row[row.len() - 1];
         for earlier in self.variables_of(STAMP) {
             let literal =
                 Cube { tests: vec![(Lt, Variable(earlier), position)], ..atom.clone() }.negated();
