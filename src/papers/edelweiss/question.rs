@@ -279,7 +279,8 @@ impl ReclaimedProgram {
             let names = UsedNames::of(&program, &trees);
             let compressed = print_items(ranges::compress(&relations, items, memory, &names));
             let (read, _) = read_like(&compressed, original, MessageFaults::NONE);
-            if read.program.is_some() {
+            // Nor may a lookup become the helper of a property, which would read all nodes.
+            if read.program.is_some_and(|(new, _)| new.observers.len() == program.observers.len()) {
                 self.text = compressed;
                 self.ranges.push(memory.clone());
             } else {

@@ -41,8 +41,26 @@ pub fn can_compress(relations: &RelationTable, name: &str) -> bool {
 
     relations.rules_besides_carrier(name).all(|(_, clause)| {
         let sends_it = clause.kind == RuleKind::Async && clause.head.relation == name;
-        let is_lookup = |atom| !clause.is_aggregated && binding_atoms(clause, atom).is_some();
+        let is_lookup = |atom| {
+            !clause.is_aggregated
+                && binding_atoms(clause, atom)
+                    .is_some_and(|bindings| asks_for_integer(relations, atom, &bindings))
+        };
         !sends_it && clause.atoms().filter(|atom| atom.relation == name).all(is_lookup)
+    })
+}
+
+/// Whether the identifier in a lookup is always an integer, so that it can be compared with a
+/// range.
+fn asks_for_integer(relations: &RelationTable, lookup: &TextAtom, bindings: &[TextAtom]) -> bool {
+    let identifier = lookup.columns.last();
+    if let Some(Column::Constant(text)) = identifier {
+        return text.parse::<i64>().is_ok();
+    }
+    bindings.iter().any(|atom| {
+        let mut columns =
+            atom.columns.iter().zip(&relations.relation(&atom.relation).holds_integers);
+        columns.any(|(column, &holds_integers)| holds_integers && Some(column) == identifier)
     })
 }
 

@@ -92,7 +92,11 @@ impl ReceiptFinder<'_> {
             clause.positive().flat_map(TextAtom::variables).cloned().collect();
         bound.extend(clause.location().iter().flat_map(Column::variables).cloned());
         let are_columns_bound = columns.iter().all(|column| column.is_bound(&bound));
-        if !are_columns_bound || !self.is_remembered(&message.relation) {
+        // The values that one step sends are joined, whereas acknowledged messages travel one by
+        // one.
+        let id = self.program.relation_named(&message.relation);
+        let merges = id.is_some_and(|id| self.program.relation(id).lattice.is_some());
+        if !are_columns_bound || merges || !self.is_remembered(&message.relation) {
             return Receipt::SentForever;
         }
 

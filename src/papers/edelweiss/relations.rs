@@ -153,7 +153,8 @@ impl RelationTable {
         };
         for (id, relation) in RelationId::enumerate(&program.relations) {
             // Assume integers until `add_fact` or `find_integers` finds another value.
-            let holds_integers = vec![relation.lattice.is_none(); relation.arity];
+            let holds_integers =
+                vec![relation.lattice.is_none() && !relation.builtin; relation.arity];
             let known = RelationInfo {
                 arity: relation.arity,
                 is_builtin: relation.builtin,
