@@ -31,7 +31,8 @@ fn recheck(arguments: &str, certificate: &str) -> Value {
         "json",
         "--recheck",
     ]);
-    command.arg(file(scratch.path(), "proof.smt2", certificate)).args(arguments.split(' '));
+    command.arg(file(scratch.path(), "proof.smt2", certificate));
+    command.args(arguments.split(' ').filter(|&argument| argument != "--no-guess"));
     let output = command.output().expect("a process");
     let answer: Value = serde_json::from_slice(&output.stdout).expect("JSON");
     assert_eq!(

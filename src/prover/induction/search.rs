@@ -512,7 +512,7 @@ fn two_strategies(axioms: Vec<Axiom>) -> Vec<PortfolioEntry> {
     });
     vec![
         PortfolioEntry::only(opaque),
-        PortfolioEntry { widens: true, ..PortfolioEntry::only(axioms) },
+        PortfolioEntry { is_breadth_first: true, ..PortfolioEntry::only(axioms) },
     ]
 }
 

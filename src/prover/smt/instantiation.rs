@@ -75,15 +75,15 @@ pub struct PortfolioEntry {
     pub axioms: Vec<Axiom>,
     /// Its share of the work, relative to the other entries.
     pub share: u64,
-    /// Whether each round tries more expensive instances than the one before. That keeps an endless
+    /// Whether each round tries all instances, whatever they cost. That keeps an endless
     /// supply of cheap ones from starving the others, but can swamp the solver.
-    pub widens: bool,
+    pub is_breadth_first: bool,
 }
 
 impl PortfolioEntry {
     /// Returns the entry for a portfolio that has no others.
     pub fn only(axioms: Vec<Axiom>) -> Self {
-        PortfolioEntry { axioms, share: 1, widens: false }
+        PortfolioEntry { axioms, share: 1, is_breadth_first: false }
     }
 }
 
@@ -108,11 +108,11 @@ pub fn refute(
     budget: &Budget,
 ) -> (QueryResult, u64) {
     let mut contenders = Vec::new();
-    for (rank, PortfolioEntry { axioms, share, widens }) in (0..).zip(portfolio) {
+    for (rank, PortfolioEntry { axioms, share, is_breadth_first }) in (0..).zip(portfolio) {
         contenders.push(Contender {
             axioms,
             share,
-            widens,
+            is_breadth_first,
             start_time: rank * HEAD_START,
             attempt: None,
         });
@@ -132,7 +132,7 @@ pub fn refute(
         let mut attempt = contender.attempt.unwrap_or_else(|| Attempt::new(&contender.axioms));
         let result = attempt.run_round(
             QueryLimits { work: limits.work - work, ..limits },
-            contender.widens,
+            contender.is_breadth_first,
             budget,
         );
         work += attempt.work() - work_before;
@@ -163,7 +163,7 @@ pub fn refute(
 struct Contender {
     axioms: Vec<Axiom>,
     share: u64,
-    widens: bool,
+    is_breadth_first: bool,
     start_time: u64,
     /// `None` until its first turn, because compiling the axioms takes work.
     attempt: Option<Attempt>,
@@ -220,7 +220,12 @@ impl Attempt {
     }
 
     /// Gives the solver the newly selected instances, and selects further ones from its model.
-    fn run_round(&mut self, limits: QueryLimits, widens: bool, budget: &Budget) -> RoundResult {
+    fn run_round(
+        &mut self,
+        limits: QueryLimits,
+        is_breadth_first: bool,
+        budget: &Budget,
+    ) -> RoundResult {
         let Attempt { table, solver, .. } = self;
         for &instance in &table.selected[self.asserted_count..] {
             solver.assert(&table.arena, table.instances[instance].formula);
@@ -236,7 +241,7 @@ impl Attempt {
 
         let cumulative_limits = QueryLimits { work: table.work + limits.work, ..limits };
         let mut round = InstantiationRound::new(table, solver, self.round_count, cumulative_limits);
-        round.run(&self.roots, widens);
+        round.run(&self.roots, is_breadth_first);
         if round.is_saturated() {
             RoundResult::Saturated(round.into_model())
         } else {

@@ -189,13 +189,17 @@ impl<'r> HintReader<'r> {
         atom: &'r Atom,
         stamp: &'r Stamp,
     ) -> Result<(), HintError> {
+        if atom.time.is_some() {
+            return reject(atom.span, "remove the `@`, because a lemma cannot name a step");
+        }
+
         let mut row = Vec::new();
         if let Some(location) = &atom.location {
             row.push(self.term(&location.kind, location.span)?);
         }
         for argument in &atom.arguments {
-            let (Argument::Expr(expr), None) = (argument, &atom.time) else {
-                return reject(atom.span, "use no aggregate and no `@`");
+            let Argument::Expr(expr) = argument else {
+                return reject(atom.span, "compute the aggregate in a rule");
             };
             row.push(self.pattern(cube, expr)?);
         }

@@ -178,9 +178,8 @@ impl<'r> InstantiationRound<'r> {
     }
 
     /// Tries the instances `roots` and all that they lead to, as far as the limits allow. For
-    /// `widens`, see [`super::PortfolioEntry`].
-    pub fn run(&mut self, roots: &[InstanceIndex], widens: bool) {
-        let window = if widens { (1 + self.number) * COST_WINDOW } else { COST_WINDOW };
+    /// `is_breadth_first`, see [`super::PortfolioEntry`].
+    pub fn run(&mut self, roots: &[InstanceIndex], is_breadth_first: bool) {
         let min_batch =
             if self.limits.wants_exact_model() { MIN_BATCH.min(self.number as usize) } else { 0 };
         let enough = self.table.selected.len() + min_batch;
@@ -193,7 +192,8 @@ impl<'r> InstantiationRound<'r> {
             && let Some(mut cheapest) = self.queue.first_entry()
         {
             self.cost = *cheapest.key();
-            let is_cut_off = self.first_cost.is_some_and(|first| self.cost > first + window)
+            let is_cut_off = !is_breadth_first
+                && self.first_cost.is_some_and(|first| self.cost > first + COST_WINDOW)
                 && self.table.selected.len() >= enough;
             if is_cut_off || self.limits.max_cost.is_some_and(|max_cost| self.cost > max_cost) {
                 break;
