@@ -111,7 +111,8 @@ fn variables(expr: &Expr) -> Vec<String> {
 pub struct TextAtom {
     /// The name of the relation.
     pub relation: String,
-    /// The location. `None` if it is not written. Then it is the location of the rule's body.
+    /// The location. `None` if it is `_` or not written. Then it is the location of the rule's
+    /// body.
     pub location: Option<Column>,
     /// The columns without the location.
     pub columns: Vec<Column>,
@@ -133,6 +134,7 @@ impl TextAtom {
             Spelling::FirstColumn if columns.is_empty() => None,
             Spelling::FirstColumn => Some(columns.remove(0)),
         };
+        let location = location.filter(|location| *location != Column::Any);
         TextAtom { relation: atom.name.text.clone(), location, columns, exact: atom.exact }
     }
 
@@ -379,16 +381,7 @@ impl TextClause {
 
     /// Returns the location of the body, or `None` if all atoms omit it or have `_` for it.
     pub fn named_location(&self) -> Option<Column> {
-        self.atom_locations().filter(|location| **location != Column::Any).last().cloned()
-    }
-
-    /// Like [`Self::named_location`], but falls back on `_` if an atom has that as its location.
-    pub fn location(&self) -> Option<Column> {
-        self.named_location().or_else(|| self.atom_locations().next().cloned())
-    }
-
-    fn atom_locations(&self) -> impl Iterator<Item = &Column> {
-        self.atoms().filter_map(|atom| atom.location.as_ref())
+        self.atoms().filter_map(|atom| atom.location.as_ref()).last().cloned()
     }
 
     /// Returns whether this is the rule `r(X̄)@next :- r(X̄)`, for all nodes.

@@ -18,10 +18,10 @@ use crate::uses::ReclaimMutation;
 use crate::write::LogRewriter;
 use analysis::Analysis;
 use dedalus::plant_bug;
-use dedalus::program::{Program, Promise, Property, RelationId, resolve};
+use dedalus::program::{Program, Promise, Property, RelationId, Spelling, resolve};
 use dedalus::source::SourceMap;
 use dedalus::syntax::ast::{Ast, Atom, Declaration, Item, ItemKind, Literal};
-use dedalus::syntax::expand::own_node;
+
 use dedalus::syntax::load::SourceInput;
 use dedalus::syntax::print::print;
 use itertools::Itertools;
@@ -29,7 +29,7 @@ use search::explore::SearchProgress;
 use semantics::budget::{Bound, Budget};
 use verify::answer::ReplayedViolation;
 use verify::plan::StopCondition;
-use verify::read::{Model, ReadResult, read_trees};
+use verify::read::{LOCATION_MARKER, Model, ReadResult, read_trees};
 use verify::scheduler::SUDDEN_LIMITS;
 use verify::ultimate_models::ExhaustiveOptions;
 use verify::{Basis, Problem, RuntimeFailure, decide};
@@ -192,19 +192,14 @@ pub fn write(
     trees: &[Ast],
     mutation: Option<ReclaimMutation>,
 ) -> ReclaimedProgram {
-    // The analysis must see the same rules as the rewrite, which has no `self`.
-    let mut trees = trees.to_vec();
-    for tree in &mut trees {
-        own_node::spell_out(&mut tree.items);
-    }
-    let trees = &trees[..];
-
-    let mut relations = RelationTable::read(program, trees);
+    // The analysis must see the very rules that are rewritten.
+    let merged = Ast { items: watershed::rewrite::merged_items(program, trees), ..Ast::default() };
+    let mut relations = RelationTable::read(program, std::slice::from_ref(&merged));
     plant_bug!(mutation, ReclaimMutation::IgnoreKeys, relations.identify_by_last_columns());
     let names = UsedNames::of(program, trees);
     let plan = select_logs(program, &relations, &names, mutation);
 
-    let mut items = watershed::rewrite::merged_items(program, trees);
+    let mut items = merged.items;
     let rules_before = count_rules(&items);
     if !plan.freed.is_empty() {
         items = LogRewriter::new(&relations, &plan, &names, mutation).rewrite(items);
@@ -213,7 +208,7 @@ pub fn write(
     }
 
     let mut written = ReclaimedProgram {
-        text: print_items(items),
+        text: print_items(program, items),
         rules_before,
         rules_after: rules_before,
         plan,
@@ -256,7 +251,8 @@ impl ReclaimedProgram {
                 self.plan.freed.insert(log.to_string(), Vec::new());
             }
             let items = watershed::rewrite::merged_items(&program, &trees);
-            self.text = print_items(versions.rewrite(items, &UsedNames::of(&program, &trees)));
+            self.text =
+                print_items(original, versions.rewrite(items, &UsedNames::of(&program, &trees)));
         }
     }
 
@@ -277,7 +273,8 @@ impl ReclaimedProgram {
 
             // The program may now have a cycle through negation. Then the memory stays as it is.
             let names = UsedNames::of(&program, &trees);
-            let compressed = print_items(ranges::compress(&relations, items, memory, &names));
+            let compressed =
+                print_items(original, ranges::compress(&relations, items, memory, &names));
             let (read, _) = read_like(&compressed, original, MessageFaults::NONE);
             // Nor may a lookup become the helper of a property, which would read all nodes.
             if read.program.is_some_and(|(new, _)| new.observers.len() == program.observers.len()) {
@@ -311,8 +308,17 @@ fn count_rules(items: &[Item]) -> usize {
     items.iter().filter(|item| matches!(item.kind, ItemKind::Rule(_))).count()
 }
 
-fn print_items(items: Vec<Item>) -> String {
-    watershed::rewrite::format_rewritten(print(&Ast { items, ..Ast::default() }))
+/// Prints a rewrite of `program`. Without any `#`, its first columns would be taken for locations.
+fn print_items(program: &Program, items: Vec<Item>) -> String {
+    let tree = Ast { items, ..Ast::default() };
+    let mut text = print(&tree);
+    if program.spelling == Spelling::Hash
+        && !tree.marks_locations()
+        && let Some(node) = program.node_ids().next()
+    {
+        text += &format!("\n{LOCATION_MARKER}(#{});\n", program.show_node(node));
+    }
+    watershed::rewrite::format_rewritten(text)
 }
 
 /// Reads a program text with the delivery guarantees of `program`, which the command line may have
@@ -353,16 +359,11 @@ impl<'p> Side<'p> {
             ItemKind::Declaration(Declaration::Lemma(body)) => {
                 !body.iter().flat_map(Literal::atoms).any(is_observer)
             }
-            ItemKind::Declaration(
-                Declaration::Key(_)
-                | Declaration::Seal(..)
-                | Declaration::Hint(_)
-                | Declaration::Rank(..),
-            ) => true,
+            ItemKind::Declaration(Declaration::Key(_) | Declaration::Seal(..)) => true,
             _ => false,
         };
         let items = items.into_iter().filter(|item| !is_claim(item)).collect();
-        Side { text: print_items(items), program, compared }
+        Side { text: print_items(program, items), program, compared }
     }
 
     fn read(&self, faults: MessageFaults) -> (Model, RelationTable) {

@@ -90,7 +90,7 @@ impl ReceiptFinder<'_> {
 
         let mut bound: BTreeSet<String> =
             clause.positive().flat_map(TextAtom::variables).cloned().collect();
-        bound.extend(clause.location().iter().flat_map(Column::variables).cloned());
+        bound.extend(clause.named_location().iter().flat_map(Column::variables).cloned());
         let are_columns_bound = columns.iter().all(|column| column.is_bound(&bound));
         // The values that one step sends are joined, whereas acknowledged messages travel one by
         // one.

@@ -102,7 +102,11 @@ impl DeclaredSeal {
     /// Returns whether the seal is about all nodes and all facts. Others are checked, but not used.
     fn is_general(&self) -> bool {
         let named = || self.sealed.columns.iter().filter(|column| **column != Column::Any);
-        let covers_all_nodes = self.sealed.matches_any_node() && self.condition.matches_any_node();
+        let atoms = [&self.sealed, &self.condition];
+        let is_value = |location: &Column| atoms.iter().any(|atom| atom.columns.contains(location));
+        let covers_all_nodes = atoms
+            .iter()
+            .all(|atom| atom.matches_any_node() && !atom.location.as_ref().is_some_and(is_value));
         covers_all_nodes
             && named().all(Column::is_variable)
             && named().map(Column::text).all_unique()
@@ -224,11 +228,17 @@ impl RelationTable {
         self.clauses().enumerate().filter(move |&(index, _)| carrier != Some(index))
     }
 
-    /// Returns whether a `seal` declaration mentions this relation, on either side.
+    /// Returns whether a `seal` declaration mentions this relation or a view of it, on either side.
     pub fn occurs_in_seal(&self, name: &str) -> bool {
-        self.seals
-            .iter()
-            .any(|seal| seal.sealed.relation == name || seal.condition.relation == name)
+        let mut worklist =
+            Vec::from_iter(self.seals.iter().flat_map(|seal| [&seal.sealed, &seal.condition]));
+        let mut reached = BTreeSet::new();
+        while let Some(TextAtom { relation, .. }) = worklist.pop() {
+            if reached.insert(relation.as_str()) && !self.relation(relation).is_memory {
+                worklist.extend(self.definitions(relation).flat_map(TextClause::atoms));
+            }
+        }
+        reached.contains(name)
     }
 
     /// Takes the last column of each relation as its key, whatever is declared. For tests.
@@ -479,8 +489,9 @@ fn read_by_premises(program: &Program) -> Vec<RelationId> {
     for (premise, _) in &program.premises.assumptions {
         match premise {
             Premise::Never(rule) => {
-                relations.extend(rule.positive.iter().map(|atom| atom.relation));
-                relations.extend(rule.negative.iter().map(|atom| atom.relation));
+                let is_read = program.cone_of_influence(rule.reads());
+                relations
+                    .extend(is_read.into_iter().positions(|is_read| is_read).map(RelationId::new));
             }
             Premise::Shared(id) | Premise::Once(id) | Premise::Ring(id) => relations.push(*id),
             Premise::Node(_) => {}

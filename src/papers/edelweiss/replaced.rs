@@ -98,12 +98,24 @@ impl<'a> VersionedLogs<'a> {
                     versions.layouts.insert(relation, layout);
                 }
                 versions.find_covers();
-                if !versions.freed_logs().is_empty() {
+                if !versions.freed_logs().is_empty() && versions.are_comparable(program) {
                     return Some(versions);
                 }
             }
         }
         None
+    }
+
+    /// Whether comparing two versions cannot fail, as it does for a symbol in a column of integers.
+    fn are_comparable(&self, program: &Program) -> bool {
+        let needs_integers = self.layouts.iter().any(|(name, layout)| {
+            program.relation_named(name).is_some_and(|id| program.integers[id][layout.version])
+        });
+        !needs_integers
+            || self
+                .layouts
+                .iter()
+                .all(|(name, layout)| self.relations.relation(name).holds_integers[layout.version])
     }
 
     /// Returns the logs that lose entries.

@@ -129,7 +129,7 @@ impl<'a> LogRewriter<'a> {
         }
 
         if self.refuses(&head) {
-            let seen = self.seen_atom(&rule.head).with_location(rule.location());
+            let seen = self.seen_atom(&rule.head).with_location(rule.named_location());
             rule.body.push(TextLiteral::Negative(seen));
             return RuleEdit::Replace(vec![NewRule::new(rule)]);
         }
@@ -145,9 +145,12 @@ impl<'a> LogRewriter<'a> {
         // log(X)@next :- log(X), notin done(X);
         if uses.len() == 1 && can_inline(first_use) {
             let renaming = first_use.entry.variables().zip(&carrier.head.columns).collect();
-            let location = carrier.location();
+            let location = carrier.named_location();
             for atom in first_use.negative() {
-                let atom = atom.renamed(&renaming).with_location(location.clone());
+                let mut atom = atom.renamed(&renaming);
+                if !self.relations.all.get(&atom.relation).is_some_and(|known| known.is_builtin) {
+                    atom.location.clone_from(&location);
+                }
                 carrier.body.push(TextLiteral::Negative(atom));
             }
             return vec![carrier];

@@ -4,8 +4,7 @@
 //! relation is complete before a rule negates or aggregates it.
 
 use crate::coordinate::rewrite::with_permanent_inputs;
-use dedalus::program::RuleKind;
-use dedalus::program::{DeliveryOrder, FaultLimits, LocatedFact, Program, Rule, resolve};
+use dedalus::program::{DeliveryOrder, FaultLimits, LocatedFact, Program, Rule, RuleKind, resolve};
 use dedalus::syntax::ast::Ast;
 use dedalus::syntax::load::SourceInput;
 use search::explore::SearchProgress;

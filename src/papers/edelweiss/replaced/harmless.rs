@@ -367,7 +367,7 @@ fn matches_every_fact(atom: &TextAtom) -> bool {
 fn runs_wherever(definition: &TextClause, rule: &TextClause) -> bool {
     let is_fixed = |atom: &TextAtom| matches!(atom.location, None | Some(Column::Constant(_)));
     let is_at_same_node =
-        definition.positive().all(is_fixed) && definition.location() == rule.location();
+        definition.positive().all(is_fixed) && definition.named_location() == rule.named_location();
     definition.positive().all(TextAtom::matches_any_node) || is_at_same_node
 }
 
