@@ -21,6 +21,7 @@ use dedalus::plant_bug;
 use dedalus::program::{Program, Promise, Property, RelationId, Spelling, resolve};
 use dedalus::source::SourceMap;
 use dedalus::syntax::ast::{Ast, Atom, Declaration, Item, ItemKind, Literal};
+use verify::problem::Goals;
 
 use dedalus::syntax::load::SourceInput;
 use dedalus::syntax::print::print;
@@ -37,6 +38,9 @@ use watershed::equiv::question::{
     self as equiv, DistinguishingRun, EquivRequirement, OutcomeComparison,
 };
 use watershed::rewrite::names::UsedNames;
+
+/// The limit for each search that compares the answers for a property.
+const PROPERTY_TRANSITIONS: usize = 50_000;
 
 /// How many message faults a run may have.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
@@ -540,8 +544,8 @@ fn reproduce_failure(
 /// Returns an error if a rule fails with a runtime error in some reachable step.
 ///
 /// # Panics
-/// Panics if the programs differ in their outputs. That is an internal error, and better than a
-/// program that loses data.
+/// Panics if the programs differ in their outputs or properties. That is an internal error, and
+/// better than a program that loses data.
 pub fn reclaim(
     program: &Program,
     analysis: &Analysis,
@@ -561,7 +565,44 @@ pub fn reclaim(
     if let Some(difference) = answer.difference() {
         panic!("internal error: the new program has another outcome: {:?}", difference.model);
     }
+    if answer.verdict() == ReclaimVerdict::Derived
+        && let Some(property) = changed_property(program, &answer.written, budget)
+    {
+        panic!("internal error: the new program has another answer for `{property}`");
+    }
     Ok(answer)
+}
+
+/// Returns a property for which short searches of the two programs disagree. The outcomes say
+/// nothing about one that reads only events.
+fn changed_property(
+    program: &Program,
+    written: &ReclaimedProgram,
+    budget: &Budget,
+) -> Option<String> {
+    let budget = Budget {
+        max_transitions: budget.max_transitions.min(PROPERTY_TRANSITIONS),
+        ..budget.clone()
+    };
+    let holds = |program: &Program, name: &str| {
+        let index = program
+            .properties
+            .iter()
+            .position(|property| program.show_property(property) == name)?;
+        let analysis = analysis::analyze(program);
+        let goals = Goals { outcome: false, properties: vec![index] };
+        let problem = verify::Problem { goals, ..verify::Problem::new(program, &analysis) };
+        let answer =
+            verify::decide(&problem, verify::Plan::CHECK.searches_only(), &budget, &mut |_| ())
+                .ok()?;
+        answer.goal_status(verify::Goal::Property(index)).holds()
+    };
+
+    let (rewritten, _) = written.reread(program);
+    let stated = program.properties.iter().filter(|property| property.promise.is_none());
+    stated.map(|property| program.show_property(property)).find(|name| {
+        holds(program, name).zip(holds(&rewritten, name)).is_some_and(|(old, new)| old != new)
+    })
 }
 
 /// Like [`reclaim`], but returns a wrong program instead of a panic. For tests.

@@ -73,7 +73,10 @@ fn binding_atoms(clause: &TextClause, lookup: &TextAtom) -> Option<Vec<TextAtom>
 
     let mut unbound: BTreeSet<&String> = lookup.variables().collect();
     let mut bindings = Vec::new();
-    for atom in clause.positive().filter(|atom| atom.relation != lookup.relation && !atom.exact) {
+    for atom in clause
+        .positive()
+        .filter(|atom| atom.relation != lookup.relation && !atom.exact && !atom.is_computed())
+    {
         let is_unbound =
             |column: &Column| matches!(column, Column::Variable(name) if unbound.contains(name));
         if !atom.columns.iter().any(is_unbound) {

@@ -230,15 +230,20 @@ impl RelationTable {
 
     /// Returns whether a `seal` declaration mentions this relation or a view of it, on either side.
     pub fn occurs_in_seal(&self, name: &str) -> bool {
-        let mut worklist =
-            Vec::from_iter(self.seals.iter().flat_map(|seal| [&seal.sealed, &seal.condition]));
+        let atoms = self.seals.iter().flat_map(|seal| [&seal.sealed, &seal.condition]);
+        self.with_sources(atoms.map(|atom| atom.relation.as_str()).collect()).contains(name)
+    }
+
+    /// Returns some relations and those from which they are computed, up to the memories.
+    pub fn with_sources<'a>(&'a self, mut worklist: Vec<&'a str>) -> BTreeSet<&'a str> {
         let mut reached = BTreeSet::new();
-        while let Some(TextAtom { relation, .. }) = worklist.pop() {
-            if reached.insert(relation.as_str()) && !self.relation(relation).is_memory {
-                worklist.extend(self.definitions(relation).flat_map(TextClause::atoms));
+        while let Some(name) = worklist.pop() {
+            if reached.insert(name) && !self.relation(name).is_memory {
+                let read = self.definitions(name).flat_map(TextClause::atoms);
+                worklist.extend(read.map(|atom| atom.relation.as_str()));
             }
         }
-        reached.contains(name)
+        reached
     }
 
     /// Takes the last column of each relation as its key, whatever is declared. For tests.

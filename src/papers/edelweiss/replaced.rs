@@ -106,8 +106,20 @@ impl<'a> VersionedLogs<'a> {
         None
     }
 
-    /// Whether comparing two versions cannot fail, as it does for a symbol in a column of integers.
+    /// Whether versions have the plain order. A comparison fails for a symbol in a column of
+    /// integers, and means something else for a value of a lattice.
     fn are_comparable(&self, program: &Program) -> bool {
+        let merges = |atom: &TextAtom| {
+            program
+                .relation_named(&atom.relation)
+                .is_some_and(|id| program.relation(id).lattice.is_some())
+        };
+        let mut readers =
+            self.rules().filter(|rule| rule.atoms().any(|atom| self.stamp(atom).is_some()));
+        if readers.any(|rule| rule.atoms().any(merges)) {
+            return false;
+        }
+
         let needs_integers = self.layouts.iter().any(|(name, layout)| {
             program.relation_named(name).is_some_and(|id| program.integers[id][layout.version])
         });

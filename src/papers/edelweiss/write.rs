@@ -92,7 +92,8 @@ impl<'a> LogRewriter<'a> {
     /// the program takes in, so it stays as a comment.
     fn is_outdated_seal(&self, declaration: &Declaration) -> bool {
         let Declaration::Seal(sealed, condition) = declaration else { return false };
-        [sealed, condition].iter().any(|atom| self.plan.freed.contains_key(&atom.name.text))
+        let read = self.relations.with_sources(vec![&sealed.name.text, &condition.name.text]);
+        read.into_iter().any(|name| self.plan.freed.contains_key(name))
     }
 
     fn refuses(&self, log: &str) -> bool {
