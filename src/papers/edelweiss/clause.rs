@@ -111,7 +111,7 @@ fn variables(expr: &Expr) -> Vec<String> {
 pub struct TextAtom {
     /// The name of the relation.
     pub relation: String,
-    /// The location. `None` if it is `_` or not written. Then it is the location of the rule's
+    /// The location. `None` if it is not written. Then it is the location of the rule's
     /// body.
     pub location: Option<Column>,
     /// The columns without the location.
@@ -134,7 +134,7 @@ impl TextAtom {
             Spelling::FirstColumn if columns.is_empty() => None,
             Spelling::FirstColumn => Some(columns.remove(0)),
         };
-        let location = location.filter(|location| *location != Column::Any);
+
         TextAtom { relation: atom.name.text.clone(), location, columns, exact: atom.exact }
     }
 
@@ -258,9 +258,15 @@ impl TextLiteral {
             variables: [variables(left), variables(right)].concat(),
             can_fail: true,
         };
+        // In a body, the location `_` is the same as none, whereas in a head it makes a broadcast.
+        let read = |atom| {
+            let mut atom = TextAtom::read(atom, spelling);
+            atom.location.take_if(|location| *location == Column::Any);
+            atom
+        };
         match &literal.kind {
-            LiteralKind::Positive(atom) => TextLiteral::Positive(TextAtom::read(atom, spelling)),
-            LiteralKind::Negative(atom) => TextLiteral::Negative(TextAtom::read(atom, spelling)),
+            LiteralKind::Positive(atom) => TextLiteral::Positive(read(atom)),
+            LiteralKind::Negative(atom) => TextLiteral::Negative(read(atom)),
             LiteralKind::Comparison(left, comparator, right) => {
                 let is_term = |expr: &Expr| matches!(expr.kind, ExprKind::Term(_));
                 let tests_equality = matches!(comparator, Comparator::Eq | Comparator::Ne);
