@@ -8,7 +8,7 @@
 
 pub mod names;
 
-use dedalus::program::{Delivery, Program, resolve};
+use dedalus::program::{Delivery, Program, Relation, resolve};
 use dedalus::source::{FileId, SourceMap, Span};
 use dedalus::syntax::ast::{
     Argument, Ast, Comment, Declaration, Expr, ExprKind, Item, ItemKind, Literal, Name, Rule,
@@ -274,12 +274,22 @@ pub fn locate_heads(program: &Program, items: &mut [Item]) {
         let Some(id) = program.relation_named(&rule.head.name.text) else { continue };
         let is_plain =
             rule.shorthand.is_none() && !matches!(rule.head.time, Some((Time::Async, _)));
-        let may_become_global =
-            !program.relation(id).observer && !is_persisted[id] && !program.helpers.contains(&id);
+        let may_become_global = !program.relation(id).observer && !is_persisted[id];
         if is_plain && may_become_global {
             locate_head(rule);
         }
     }
+}
+
+/// Returns a relation that describes one node in a program and the whole network in its rewrite, or
+/// the other way around. A property that reads it would mean something else.
+pub fn relocated_relation<'p>(program: &'p Program, rewritten: &Program) -> Option<&'p str> {
+    let has_moved = |relation: &&Relation| {
+        rewritten
+            .relation_named(&relation.name)
+            .is_some_and(|id| rewritten.relation(id).observer != relation.observer)
+    };
+    program.relations.iter().find(has_moved).map(|relation| relation.name.as_str())
 }
 
 /// Returns the names that a `nodes` or `output` declaration lists.

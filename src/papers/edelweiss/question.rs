@@ -18,7 +18,7 @@ use crate::uses::ReclaimMutation;
 use crate::write::LogRewriter;
 use analysis::Analysis;
 use dedalus::plant_bug;
-use dedalus::program::{Program, Promise, Property, RelationId, Spelling, resolve};
+use dedalus::program::{Program, Promise, Property, PropertyKind, RelationId, Spelling, resolve};
 use dedalus::source::SourceMap;
 use dedalus::syntax::ast::{Ast, Atom, Declaration, Item, ItemKind, Literal};
 use verify::problem::Goals;
@@ -584,11 +584,12 @@ fn changed_property(
         max_transitions: budget.max_transitions.min(PROPERTY_TRANSITIONS),
         ..budget.clone()
     };
-    let holds = |program: &Program, name: &str| {
-        let index = program
-            .properties
-            .iter()
-            .position(|property| program.show_property(property) == name)?;
+    let key_of = |program: &Program, property: &Property| {
+        (property.kind, program.relation(property.relation).name.clone())
+    };
+    let holds = |program: &Program, key: &(PropertyKind, String)| {
+        let index =
+            program.properties.iter().position(|property| key_of(program, property) == *key)?;
         let analysis = analysis::analyze(program);
         let goals = Goals { outcome: false, properties: vec![index] };
         let problem = verify::Problem { goals, ..verify::Problem::new(program, &analysis) };
@@ -599,10 +600,15 @@ fn changed_property(
     };
 
     let (rewritten, _) = written.reread(program);
-    let stated = program.properties.iter().filter(|property| property.promise.is_none());
-    stated.map(|property| program.show_property(property)).find(|name| {
-        holds(program, name).zip(holds(&rewritten, name)).is_some_and(|(old, new)| old != new)
-    })
+    if let Some(relation) = watershed::rewrite::relocated_relation(program, &rewritten) {
+        return Some(relation.to_string());
+    }
+    let mut stated = program.properties.iter().filter(|property| property.promise.is_none());
+    let changed = stated.find(|property| {
+        let key = key_of(program, property);
+        holds(program, &key).zip(holds(&rewritten, &key)).is_some_and(|(old, new)| old != new)
+    })?;
+    Some(program.show_property(changed))
 }
 
 /// Like [`reclaim`], but returns a wrong program instead of a panic. For tests.

@@ -225,6 +225,10 @@ pub(super) fn changed_property(
     text: &str,
 ) -> Option<PlanFailure> {
     let (rewritten, _) = read_like(text, program).program?;
+    if let Some(relation) = watershed::rewrite::relocated_relation(program, &rewritten) {
+        return Some(PlanFailure::ChangesProperty(relation.to_string()));
+    }
+
     let is_hidden = |property: &Property| match plan {
         CoordinationPlan::Seals(sealing) => {
             sealing.can_hide_violation(program, channels, property)
