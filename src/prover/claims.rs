@@ -425,6 +425,19 @@ impl<'p> Prover<'p> {
         self.work_spent >= self.limits.work || self.budget.check().is_err()
     }
 
+    /// Returns the work that the attempt may still do.
+    pub fn work_left(&self) -> u64 {
+        self.limits.work.saturating_sub(self.work_spent)
+    }
+
+    /// Lets an action use all work that is left, and then gives that work back. In this way, a
+    /// further goal or lemma takes none from the others.
+    pub fn without_charge(&mut self, action: impl FnOnce(&mut Self)) {
+        let work_left = self.work_left();
+        action(self);
+        self.limits.work = self.work_spent + work_left;
+    }
+
     /// Returns the most that one query about a goal may spend.
     pub fn full_effort(&self) -> QueryLimits {
         QueryLimits { work: self.limits.query, max_cost: Some(MAX_COST_FOR_GOAL) }
@@ -453,8 +466,7 @@ impl<'p> Prover<'p> {
 
     /// Tries to refute one entry of a portfolio. `effort` is cut down to the work that is left.
     pub fn refute(&mut self, portfolio: Vec<PortfolioEntry>, effort: QueryLimits) -> QueryResult {
-        let work_left = self.limits.work.saturating_sub(self.work_spent);
-        let effort = QueryLimits { work: effort.work.min(work_left), ..effort };
+        let effort = QueryLimits { work: effort.work.min(self.work_left()), ..effort };
         let (result, work) = refute(portfolio, effort, self.budget);
         self.queries += 1;
         self.work_spent += work;

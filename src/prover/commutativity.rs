@@ -137,6 +137,28 @@ impl Prover<'_> {
         self.entries[claim].should_try_commuting = is_retry_worthwhile;
         self.entries[claim].counterexample = best_counterexample;
     }
+
+    /// Like [`Self::prove_commuting`], but tries only the plan for [`growth`], briefly and without
+    /// guesses.
+    pub fn try_growth(&mut self, claim: usize) {
+        if self.is_proved(claim) {
+            return;
+        }
+        self.limits.work = self.work_spent + self.limits.commuting / 10;
+        let Some(mut induction) = self.start_induction(Some(claim)) else { return };
+        let plans = plans::for_claim(&induction, claim);
+        let Some(index) = plans.iter().position(|plan| plan.dissemination == Dissemination::Growth)
+        else {
+            return;
+        };
+
+        induction.explains = false;
+        induction.switch_to_plan(index);
+        if let Some(reason) = induction.follow_plan(claim) {
+            self.entries[claim].evidence = Some(induction.into_evidence(Vec::new()));
+            self.entries[claim].reason = Some(reason);
+        }
+    }
 }
 
 impl Induction<'_, '_> {

@@ -181,7 +181,7 @@ impl ProofLimits {
     /// The limits for a first attempt of `prove`.
     pub const FIRST: ProofLimits = ProofLimits {
         work: 5_000_000,
-        commuting: 5_000_000,
+        commuting: 10_000_000,
         quiescence: 10_000_000,
         is_last: false,
         query: 2_000_000,

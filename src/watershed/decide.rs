@@ -25,6 +25,9 @@ use verify::scheduler::decide_by_rules;
 use verify::valuations::ValuationsError;
 use verify::{Basis, Plan, Problem, ProblemAnswer, valuations};
 
+/// The limit of the search in `prove --no-guess`, which should answer within seconds.
+const TRANSITIONS_WITHOUT_GUESSES: usize = 1 << 17;
+
 /// The caller of a check, which watches it and may provide storage for its searches.
 pub trait Host: CaseWatcher {
     /// Decides a problem about a single instance, by default in the memory of this process.
@@ -224,7 +227,11 @@ impl Checker {
             Problem { bare: bare.as_ref(), ..self.proof_problem(&model.program, &model.analysis)? };
         let plan = if self.guesses { Plan::PROVE } else { Plan::PROVE_WRITTEN };
         let plan = plan.with_search_options(self.limits.search_options());
-        let result = prove(&problem, plan, budget, watch, on_interim)
+        let mut budget = budget.clone();
+        if !self.guesses {
+            budget.max_transitions = budget.max_transitions.min(TRANSITIONS_WITHOUT_GUESSES);
+        }
+        let result = prove(&problem, plan, &budget, watch, on_interim)
             .map_err(|failure| Error::with_failing_run(model, &failure))?;
         if let Some(broken_law) = model.program.broken_law() {
             return Err(Error::new(&model.sources, [broken_law]));

@@ -71,30 +71,19 @@ impl Prover<'_> {
     /// Tries to prove the goals about fair runs. Returns the result for confluence, if the task
     /// asks for it.
     pub fn prove_fair(&mut self, goals: &[ClaimIndex]) -> Option<Agreement> {
-        let axioms_apply = covers_fair_runs(self.task.program);
         for &goal in goals {
-            if !self.is_about_fair_runs(goal) {
-                continue;
-            }
-            if self.limits.guesses && self.works_in_background() {
-                self.prove_by_quiescence(goal, self.limits.quiescence / 6);
-            }
-            self.try_both_rules(goal);
-
-            let effort = if self.is_convergence_of_mutable_state(goal) {
-                self.effort_divided_by(16)
-            } else {
-                self.full_effort()
-            };
-            if axioms_apply && self.is_worth_trying(goal, effort) {
-                self.prove_together(&[goal], effort);
+            if self.is_about_fair_runs(goal) {
+                // Each goal gets the full limits.
+                let commuting = self.limits.commuting;
+                self.without_charge(|prover| prover.prove_liveness(goal));
+                self.limits.commuting = commuting;
             }
         }
         if !self.task.outcome {
             return None;
         }
 
-        let by_axioms = axioms_apply.then(|| self.prove_confluence());
+        let by_axioms = covers_fair_runs(self.task.program).then(|| self.prove_confluence());
         if let Some(Agreement::Proved(_)) = by_axioms {
             return by_axioms;
         }
@@ -107,6 +96,22 @@ impl Prover<'_> {
             return Some(Agreement::Proved(vec![claim]));
         }
         by_axioms.or(outputs.first().copied().map(Agreement::Open))
+    }
+
+    /// Tries each proof rule on a `finally` or `converge` goal.
+    fn prove_liveness(&mut self, goal: ClaimIndex) {
+        // Guessing for the wrong rule is slow, so these two rules get a short turn first.
+        if self.limits.guesses && self.works_in_background() {
+            self.without_charge(|prover| prover.try_growth(goal));
+            self.prove_by_quiescence(goal, self.limits.quiescence / 6);
+        }
+        self.try_both_rules(goal);
+
+        let divisor = if self.is_convergence_of_mutable_state(goal) { 16 } else { 1 };
+        let effort = self.effort_divided_by(divisor);
+        if covers_fair_runs(self.task.program) && self.is_worth_trying(goal, effort) {
+            self.prove_together(&[goal], effort);
+        }
     }
 
     fn same_at_rest_claim(&self) -> Option<ClaimIndex> {
@@ -131,8 +136,7 @@ impl Prover<'_> {
     }
 
     /// Whether nodes may still send or compute after the last operation has arrived, as with gossip
-    /// or a buffer. Quiescence then gets a short turn first, because guessing for the wrong rule is
-    /// slow.
+    /// or a buffer.
     fn works_in_background(&self) -> bool {
         let rules = &self.rules;
         let brief = brief_predicates(rules);

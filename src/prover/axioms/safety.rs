@@ -110,22 +110,26 @@ impl Prover<'_> {
     pub fn prove_safety(&mut self, goals: &[ClaimIndex]) {
         self.prove_hints();
 
+        // The task lacks the lemmas that an earlier attempt has proved, but its goals may need them.
+        let lemmas = (0..self.entries.len()).filter(|&claim| self.is_lemma(claim));
+        let wanted = Vec::from_iter(goals.iter().copied().chain(lemmas).unique());
+
         // Together with the keys of tables and the hints, many goals are inductive invariants as
         // they stand.
         let has_hints = !self.rules.hints.is_empty();
         let work_for_guesses = 0;
         let mut postponed = Vec::new();
-        for goal in goals.iter().copied().sorted_by_key(|&goal| self.priority(goal)) {
+        for goal in wanted.iter().copied().sorted_by_key(|&goal| self.priority(goal)) {
             let is_simple =
                 self.priority(goal) == Priority::Supporting || !self.depends_on_counting(goal);
             if is_simple || (has_hints && self.rules.lemmas.is_empty()) {
-                self.find_invariant(goal, work_for_guesses);
+                self.without_charge(|prover| prover.find_invariant(goal, work_for_guesses));
             } else if has_hints {
                 postponed.push(goal);
             }
         }
         if self.limits.guesses {
-            self.prove_lemmas_from_history(goals);
+            self.prove_lemmas_from_history(&wanted);
         }
 
         for claim in self.open_stated_claims() {
@@ -149,21 +153,19 @@ impl Prover<'_> {
         for &divisor in divisors {
             self.prove_stated(until, self.effort_divided_by(divisor));
             for goal in postponed.drain(..) {
-                self.find_invariant(goal, work_for_guesses);
+                self.without_charge(|prover| prover.find_invariant(goal, work_for_guesses));
             }
         }
     }
 
     /// Guesses invariants for the lemmas about runs that depend on state which is overwritten. The
-    /// axioms about runs are weak there. This work does not count against the limit.
+    /// axioms about runs are weak there.
     fn prove_lemmas_from_history(&mut self, goals: &[ClaimIndex]) {
-        let work_left = self.limits.work.saturating_sub(self.work_spent);
         for &lemma in goals {
             if self.is_lemma(lemma) && self.depends_on_mutable_state(lemma) {
-                self.find_invariant(lemma, work_left / 2);
+                self.without_charge(|prover| prover.find_invariant(lemma, prover.work_left() / 2));
             }
         }
-        self.limits.work = self.work_spent + work_left;
     }
 
     /// Tries the *stated* claims, which are those that were not guessed, one by one, and then the
@@ -249,7 +251,7 @@ impl Prover<'_> {
 
         if !depends_on_counting {
             for &goal in &open {
-                self.find_invariant(goal, self.limits.work / 3);
+                self.without_charge(|prover| prover.find_invariant(goal, prover.work_left() / 3));
             }
         }
 

@@ -6,12 +6,12 @@
 
 use super::cubes;
 use super::routine::{Templates, with_test};
-use crate::translate::rules::ArrivalKind;
+use crate::translate::rules::{ArrivalKind, ClausalProgram};
 use crate::translate::sorts::{ClassIndex, ValuePart};
-use dedalus::program::Comparator::{Le, Lt};
+use dedalus::program::Comparator::{Eq, Le, Lt};
 use dedalus::program::cube::Operand::Variable;
-use dedalus::program::cube::{Aspect, Cube, Destructor};
-use itertools::iproduct;
+use dedalus::program::cube::{Aspect, Cube, Destructor, RelationAspect};
+use itertools::{Itertools as _, iproduct};
 
 /// Values are taken apart to this depth, which reaches the dots in a set of rows.
 const MAX_DEPTH: usize = 3;
@@ -29,15 +29,51 @@ impl Templates<'_> {
         };
         let clocks = Vec::from_iter(tables.iter().copied().filter(is_clock));
 
-        for (predicate, declaration) in rules.predicates.iter().enumerate() {
+        for table in self.tables_and_messages() {
+            let classes = &rules.predicates[table.1].classes;
+            let payload = Vec::from_iter(classes.iter().copied().enumerate().skip(1));
+            self.bound_stamps(&cubes::any_fact(rules, table), &payload, &clocks);
+        }
+    }
+
+    /// Says that a stamp determines the rest of its row, in all tables and messages with the same
+    /// columns.
+    pub(super) fn add_unique_stamps(&mut self) {
+        let rules = self.rules;
+        let is_stamp = |class: &ClassIndex| {
+            let mut parts = rules.compounds.get(class).into_iter().flatten();
+            parts.any(|(part, &class)| {
+                matches!(part, ValuePart::TupleField { .. }) && class == rules.node_class
+            })
+        };
+
+        let tables = self.tables_and_messages();
+        for (&first, &second) in iproduct!(&tables, &tables) {
+            let classes = &rules.predicates[first.1].classes;
+            if first > second
+                || classes.len() <= 2
+                || *classes != rules.predicates[second.1].classes
+            {
+                continue;
+            }
+            let candidates = classes
+                .iter()
+                .positions(is_stamp)
+                .map(|stamp| reused_stamp(rules, [first, second], stamp));
+            self.add_first(candidates);
+        }
+    }
+
+    fn tables_and_messages(&self) -> Vec<RelationAspect> {
+        let mut tables = Vec::new();
+        for (predicate, declaration) in self.rules.predicates.iter().enumerate() {
             let is_message = declaration.arrival == Some(ArrivalKind::Message);
-            if declaration.is_located && (is_message || rules.has_state(predicate)) {
-                let aspect = if is_message { Aspect::Sent } else { Aspect::Kept };
-                let payload =
-                    Vec::from_iter(declaration.classes.iter().copied().enumerate().skip(1));
-                self.bound_stamps(&cubes::any_fact(rules, (aspect, predicate)), &payload, &clocks);
+            if declaration.is_located && (is_message || self.rules.has_state(predicate)) {
+                tables.push((if is_message { Aspect::Sent } else { Aspect::Kept }, predicate));
             }
         }
+        tables.retain(|&table| self.is_sampled(&cubes::any_fact(self.rules, table)));
+        tables
     }
 
     /// `siblings` are the variables of one row, tuple or entry of the `context`, with their
@@ -82,4 +118,23 @@ impl Templates<'_> {
             self.bound_stamps(&inside, &Vec::from_iter((fresh..).zip(classes)), clocks);
         }
     }
+}
+
+/// Returns the cube that two facts agree in the column `stamp`, but not in all other columns after
+/// the location.
+fn reused_stamp(
+    rules: &ClausalProgram,
+    [first, second]: [RelationAspect; 2],
+    stamp: usize,
+) -> Cube {
+    let offset = rules.columns(first).len();
+    let mut row = Vec::from_iter((offset..offset + rules.columns(second).len()).map(Variable));
+    row[stamp] = Variable(stamp);
+    let others = (1..rules.predicates[first.1].classes.len()).filter(|&column| column != stamp);
+    let tests = others.map(|column| (Eq, Variable(column), row[column])).collect();
+
+    let mut cube = cubes::any_fact(rules, first);
+    cube.present.push((second, row));
+    cube.unless.push(Cube { tests, ..Cube::default() });
+    cube
 }

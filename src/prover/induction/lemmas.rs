@@ -35,7 +35,7 @@ impl Prover<'_> {
             return;
         }
 
-        let work_left = self.limits.work.saturating_sub(self.work_spent);
+        let work_left = self.work_left();
         self.limits.work = self.work_spent + hints.len() as u64 * work_left.min(2 * MAX_WORK);
         if let Some(mut induction) = self.start_induction(None) {
             induction.explains = false;

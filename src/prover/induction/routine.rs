@@ -42,6 +42,7 @@ impl Prover<'_> {
             .any(|property| program.convergence(property.relation).is_some())
         {
             templates.add_clock_bounds(&self.keyed_tables());
+            templates.add_unique_stamps();
         }
         self.routine.insert(templates.found.into()).clone()
     }

@@ -20,7 +20,10 @@ use verify::{Goal, GoalStatus, Plan, Problem, ProblemAnswer, RuntimeFailure, Ver
 
 /// The maximum number of states that are explored for a counterexample, unless the caller sets a
 /// lower one.
-pub const MAX_STATES: usize = 200_000;
+const MAX_STATES: usize = 200_000;
+
+/// The same for transitions. A node that counts forever takes many of them between two states.
+const MAX_TRANSITIONS: usize = 1 << 20;
 
 /// The maximum number of transitions for each case of unknown inputs.
 const MAX_TRANSITIONS_PER_CASE: usize = 1 << 17;
@@ -85,7 +88,7 @@ pub fn prove(
     on_interim: &mut dyn FnMut(&ProveResult),
 ) -> Result<ProveResult, Box<RuntimeFailure>> {
     let pass_on = &mut |answer: &ProblemAnswer| report_interim(answer, on_interim);
-    let limited = Budget { max_states: budget.max_states.min(MAX_STATES), ..budget.clone() };
+    let limited = search_budget(budget);
     let context =
         SchedulerContext { on_interim: Some(pass_on), ..SchedulerContext::new(&limited, watch) };
     let (own, others) = decide_in(problem, plan, context)?;
@@ -105,6 +108,15 @@ pub fn prove(
     let refuted = Goals { outcome: fails(Goal::Outcome), properties: properties.collect() };
     result.cause = prover::explain(problem.proof_task(&refuted), budget);
     Ok(result)
+}
+
+/// Returns the budget for the searches beside a proof, which must end even without a timeout.
+pub(super) fn search_budget(budget: &Budget) -> Budget {
+    Budget {
+        max_states: budget.max_states.min(MAX_STATES),
+        max_transitions: budget.max_transitions.min(MAX_TRANSITIONS),
+        ..budget.clone()
+    }
 }
 
 /// Passes on an interim answer of the scheduler, as [`prove`] describes.

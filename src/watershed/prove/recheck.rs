@@ -7,7 +7,7 @@
 //! unchecked.
 
 use crate::prove::certificate::{RULE, WITHOUT_QUERY, rule_texts};
-use crate::prove::question::MAX_STATES;
+use crate::prove::question::search_budget;
 use crate::view::goal_name;
 use dedalus::source::SourceMap;
 use itertools::Itertools;
@@ -151,7 +151,7 @@ fn decide_again(
         Goal::Property(index) => Goals { outcome: false, properties: vec![index] },
     };
     let single_goal = Problem { goals, ..problem.clone() };
-    let budget = Budget { max_states: budget.max_states.min(MAX_STATES), ..budget.clone() };
+    let budget = search_budget(budget);
     let answer = decide(&single_goal, Plan::RECHECK, &budget, &mut |_| ())
         .map_err(|_| flaw("leads to a runtime error"))?;
 
