@@ -31,6 +31,7 @@ use crate::{CandidateCounterexample, ProofLimits, ProofTask};
 use dedalus::program::cube::Cube;
 use dedalus::program::cube::RelationAspect;
 use dedalus::program::{Feature, Promise, Property, PropertyKind};
+use itertools::Itertools as _;
 use semantics::budget::Budget;
 use std::collections::BTreeMap;
 use std::rc::Rc;
@@ -374,8 +375,12 @@ impl<'p> Prover<'p> {
         (0..self.entries.len()).filter(|&claim| self.is_proved(claim))
     }
 
+    /// Returns the predicates on which confluence compares runs. A race may decide a `choice`, but
+    /// a fault may not, so with faults these include the choices (semantics §5).
     pub fn output_predicates(&self) -> Vec<PredicateIndex> {
-        self.task.program.outputs.iter().copied().map(predicate_of).collect()
+        let program = self.task.program;
+        let choices = if program.faults.allow_any() { &program.choices[..] } else { &[] };
+        program.outputs.iter().chain(choices).copied().map(predicate_of).unique().collect()
     }
 
     pub fn is_proved(&self, claim: ClaimIndex) -> bool {

@@ -140,6 +140,8 @@ enum ProvedGoal<'c> {
     Property(ClaimIndex),
     /// Confluence, which follows from these claims.
     Confluence(&'c [ClaimIndex]),
+    /// A hint, which needs these claims.
+    Hint(&'c [ClaimIndex]),
 }
 
 /// Everything that a proof uses.
@@ -259,7 +261,7 @@ impl Prover<'_> {
     fn collect_support(&mut self, goal: ProvedGoal<'_>) -> Support {
         let mut worklist = match goal {
             ProvedGoal::Property(claim) => vec![claim],
-            ProvedGoal::Confluence(claims) => claims.to_vec(),
+            ProvedGoal::Confluence(claims) | ProvedGoal::Hint(claims) => claims.to_vec(),
         };
         let mut claims = BTreeSet::new();
         let mut sources = BTreeSet::new();
@@ -292,10 +294,26 @@ impl Prover<'_> {
         Support { claims, sources, cone: self.structure.cone(roots) }
     }
 
+    /// Returns the assumptions of a hint whose proof uses these claims, and axioms with these
+    /// sources.
+    pub(crate) fn assumptions_of_hint(
+        &mut self,
+        claims: &[ClaimIndex],
+        sources: BTreeSet<AxiomSource>,
+    ) -> BTreeSet<ProofAssumption> {
+        let goal = ProvedGoal::Hint(claims);
+        let mut support = self.collect_support(goal);
+        support.sources.extend(sources);
+        // The steps of the transition system can read any predicate.
+        support.cone.extend(0..self.rules.predicates.len());
+        self.used_assumptions(goal, &support)
+    }
+
     fn needs_fairness(&self, goal: ProvedGoal<'_>) -> bool {
         match goal {
             ProvedGoal::Property(claim) => self.is_about_fair_runs(claim),
             ProvedGoal::Confluence(_) => true,
+            ProvedGoal::Hint(_) => false,
         }
     }
 

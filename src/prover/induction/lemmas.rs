@@ -6,16 +6,18 @@
 use super::failure::Failure;
 use super::search::MAX_WORK;
 use super::{Induction, ProofPart};
+use crate::ProofAssumption;
 use crate::claims::Prover;
 use crate::counterexample::CandidateCounterexample;
 use crate::instances::samples::{SimulatedViolation, find_violation};
 use dedalus::program::cube::Cube;
+use std::collections::BTreeSet;
 
 /// What is known about a lemma that only proofs read.
 #[derive(Debug, Clone)]
 pub enum HintStatus {
-    /// It holds in all reachable states.
-    Proved,
+    /// It holds in all reachable states, under these assumptions.
+    Proved(BTreeSet<ProofAssumption>),
     /// A run violates it.
     False(Box<SimulatedViolation>),
     /// The first state or some step may violate it, even if all lemmas hold before that step.
@@ -61,9 +63,12 @@ impl Prover<'_> {
     fn judge_hint(&mut self, hint: usize) -> HintStatus {
         let cube = self.rules.hints[hint].clone();
         if !cube.is_about_states() {
-            let is_proved =
-                self.proved_claims().any(|claim| self.entries[claim].hint == Some(hint));
-            return if is_proved { HintStatus::Proved } else { HintStatus::Unknown };
+            let Some(claim) =
+                self.proved_claims().find(|&claim| self.entries[claim].hint == Some(hint))
+            else {
+                return HintStatus::Unknown;
+            };
+            return HintStatus::Proved(self.assumptions_of_hint(&[claim], BTreeSet::new()));
         }
 
         // The goals may have used up the limit, so each hint gets a new one.
@@ -74,12 +79,23 @@ impl Prover<'_> {
 }
 
 impl Induction<'_, '_> {
+    fn status_of_proved(&mut self, hint: ProofPart) -> HintStatus {
+        let parts = self.with_dependencies(vec![hint]);
+        let queries = parts.iter().flat_map(|part| &self.proofs[part].queries);
+        let sources = queries.flat_map(|(_, refutation)| refutation.sources()).collect();
+        let restated =
+            parts.iter().filter_map(|part| self.outline.restated.get(&part.cube_number()?));
+        HintStatus::Proved(
+            self.prover.assumptions_of_hint(&Vec::from_iter(restated.copied()), sources),
+        )
+    }
+
     fn judge(&mut self, hint: &Cube) -> HintStatus {
         let Some(part) = self.number_of(hint).map(ProofPart::Reached) else {
             return HintStatus::Unknown;
         };
         if self.first_unproved(part).is_none() {
-            return HintStatus::Proved;
+            return self.status_of_proved(part);
         }
 
         if self.is_sampled(hint)
@@ -99,7 +115,7 @@ impl Induction<'_, '_> {
         self.explains = false;
         if self.establish(part) {
             self.save_progress();
-            return HintStatus::Proved;
+            return self.status_of_proved(part);
         }
 
         self.add_routine_invariants();

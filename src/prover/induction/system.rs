@@ -215,7 +215,16 @@ impl SymbolicSystem {
     /// Whether a cube, which may come from a certificate, is well-formed and reads only tables of
     /// this system.
     pub fn can_express(&self, cube: &Cube) -> bool {
-        cubes::tables(cube).all(|table| self.tables.contains_key(&table))
+        // Without the rules of a relation, we do not know whether nodes store it, and so not what
+        // `kept` and `ever` mean for it.
+        let rules = &self.encoding.program;
+        let is_unclear = |(aspect, predicate): RelationAspect| {
+            matches!(aspect, Aspect::Kept | Aspect::Ever)
+                && [predicate, rules.head_predicate(predicate)]
+                    .iter()
+                    .any(|&read| rules.predicates[read].kind == PredicateKind::Arbitrary)
+        };
+        cubes::tables(cube).all(|table| self.tables.contains_key(&table) && !is_unclear(table))
             && cubes::CubeTerms::new(cube, &self.encoding.program, "G").is_some()
     }
 

@@ -7,7 +7,7 @@
 use super::Quiescence;
 use super::late::differences;
 use super::measures::{Activity, MeasuredSet};
-use crate::counterexample::Remedy;
+use crate::counterexample::{CandidateCounterexample, Remedy};
 use crate::induction::cubes::{CubeMatcher, NumericFacts};
 use crate::induction::system::Version;
 use crate::instances::samples::{SampledStep, sample_steps};
@@ -176,10 +176,21 @@ impl Quiescence<'_, '_, '_> {
         };
         let promising = indices.filter(|&index| self.is_promising(search, index, Round::Guessing));
         for index in Vec::from_iter(promising.sorted_by_key(|index| !is_useful(index))) {
-            if subject(&search.measures[index]).is_some()
-                && let Some((obligations, _)) = self.obligations(&search.measures[index])
-                && !self.induction.require_all(obligations)
-            {
+            let measure = &search.measures[index];
+            let (Activity::Gains(set) | Activity::Loses(set)) = measure else { continue };
+            let Some((obligations, _)) = self.obligations(measure) else { continue };
+            let Some(title) = obligations.first().map(|first| first.title.clone()) else {
+                continue;
+            };
+            if !self.induction.require_all(obligations) {
+                // There is none if the work has run out.
+                let counterexample = self
+                    .induction
+                    .counterexample
+                    .get_or_insert_with(|| CandidateCounterexample::without_facts(&title));
+                if set.table.is_some() {
+                    counterexample.remedy = Remedy::Rank;
+                }
                 return;
             }
         }

@@ -5,8 +5,9 @@
 use super::Translator;
 use super::rules::{AggregateKind, PredicateKind};
 use super::sorts::{ClassIndex, NODES, ValuePart};
-use dedalus::program::Comparator;
 use dedalus::program::cube::{Aspect, Cube, Destructor, NODE, Operand, RESTARTED, RankRule};
+use dedalus::program::{Comparator, RelationId};
+use itertools::Itertools as _;
 use std::collections::BTreeMap;
 
 impl Translator<'_> {
@@ -32,6 +33,32 @@ impl Translator<'_> {
             }
             self.rules.ranks.push(RankRule { body, ..rule.clone() });
         }
+    }
+
+    /// Whether some hint could tell the value that a rule sends from the parts of that value, so
+    /// that the translation must not send the parts in its place.
+    ///
+    /// It cannot if it ignores the value, or reads single members of a set. A maximum or minimum is
+    /// one of its parts, so a hint that forbids certain parts also forbids such a value.
+    pub(super) fn needs_whole_values(&self, message: RelationId) -> bool {
+        let merged = &self.rules.predicates[message.index()];
+        let is_extremum = match merged.kind {
+            PredicateKind::Aggregate(AggregateKind::Least | AggregateKind::Greatest, _) => true,
+            PredicateKind::Aggregate(AggregateKind::Join(_), _) => false,
+            _ => return false,
+        };
+
+        self.program.premises.hints.iter().any(|(hint, _)| {
+            let uses = hint.variables().into_iter().counts();
+            let is_ignored = |value| matches!(value, Operand::Variable(name) if uses[&name] == 1);
+            // The positive atoms of the outermost scope come first.
+            let harmless = if is_extremum { hint.present.len() } else { 0 };
+            hint.atoms().skip(harmless).any(|&((aspect, relation), ref row)| {
+                matches!(aspect, Aspect::Flying | Aspect::Sent)
+                    && relation == message.index()
+                    && !is_ignored(row[merged.classes.len() - 1])
+            })
+        })
     }
 
     /// Replaces the relations of a cube by predicates. `exported` are variables that must stay.

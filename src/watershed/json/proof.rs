@@ -48,6 +48,8 @@ pub struct ProofObject {
     pub invariants: Vec<InvariantObject>,
     /// The result for each lemma that only proofs read, in the order of the declarations.
     pub hints: Vec<HintObject>,
+    /// What the proved ones among them assume, in addition to `assumptions`.
+    pub hint_assumptions: Vec<String>,
     /// Whether all instances are confluent. `null` if this is open, or if the program does not ask.
     pub confluent: Option<bool>,
     /// Warnings.
@@ -174,6 +176,11 @@ impl ProofObject {
             contested,
             witness: witness(&case),
             invariants,
+            hint_assumptions: scope::sentences(
+                proof.program,
+                proof.sources,
+                &proof.further_assumptions_of_hints(),
+            ),
             hints: proof
                 .hints()
                 .map(|(span, status)| HintObject::new(proof.sources.file_and_line(span), status))
@@ -232,7 +239,7 @@ pub enum HintStatusName {
 impl HintObject {
     fn new(location: String, status: Option<&HintStatus>) -> Self {
         let (status, counterexample) = match status {
-            Some(HintStatus::Proved) => (HintStatusName::Proved, Vec::new()),
+            Some(HintStatus::Proved(_)) => (HintStatusName::Proved, Vec::new()),
             Some(HintStatus::False(_)) => (HintStatusName::False, Vec::new()),
             Some(HintStatus::NotInductive(story)) => {
                 (HintStatusName::NotInductive, story.indented_lines().collect())

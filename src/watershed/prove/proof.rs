@@ -13,8 +13,10 @@ use explorer::reduction::Reductions;
 use itertools::Itertools as _;
 use prover::{CandidateCounterexample, FaultCoverage, HintStatus, ProofStatus};
 use semantics::budget::{Bound, Budget};
+use std::collections::BTreeSet;
 use verify::family::{self, expect_program};
 use verify::knowledge::HoldsBy;
+use verify::restriction::{self, Restriction};
 use verify::statistics::SearchStatistics;
 use verify::{Basis, Goal, GoalStatus, Verdict};
 
@@ -138,6 +140,18 @@ impl<'a> ProveCase<'a> {
         hints.map(move |(index, (_, span))| {
             (*span, latest.and_then(|attempt| attempt.hints.get(index)))
         })
+    }
+
+    /// Returns what the proved [hints](Self::hints) assume, and the proved goals do not.
+    pub fn further_assumptions_of_hints(&self) -> BTreeSet<Restriction> {
+        let mut restrictions = BTreeSet::new();
+        for (_, status) in self.hints() {
+            if let Some(HintStatus::Proved(assumptions)) = status {
+                restrictions
+                    .extend(restriction::of_proof(self.program, assumptions.iter().cloned()));
+            }
+        }
+        &restrictions - &self.found.own_answer.restrictions
     }
 
     /// Returns the lemmas that the proofs have inferred, as a file to be read together with the

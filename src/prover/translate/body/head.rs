@@ -173,6 +173,11 @@ impl ClauseBuilder<'_, '_> {
         if self.viewpoint == Viewpoint::Observer || !value.is_variable() {
             return None;
         }
+        if self.rule.kind == RuleKind::Async
+            && self.translator.needs_whole_values(self.rule.head.relation)
+        {
+            return None;
+        }
         let index = self.literals.iter().position(|literal| {
             literal.positive_atom().is_some_and(|atom| atom.arguments.last() == Some(value))
         })?;

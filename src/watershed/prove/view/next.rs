@@ -6,7 +6,7 @@ use crate::view;
 use dedalus::aggregate::AggregateFunction;
 use dedalus::program::{HeadTerm, Property, PropertyKind, Rule};
 use dedalus::source::Span;
-use prover::{CandidateCounterexample, Remedy};
+use prover::{CandidateCounterexample, HintStatus, Remedy};
 use verify::{Goal, GoalStatus, Verdict};
 
 /// Returns the suggestions, as clauses without a full stop.
@@ -55,6 +55,16 @@ fn steps_toward_proof(proof: &ProveCase<'_>) -> Vec<String> {
         steps.push(format!(
             "the prover does no arithmetic on the `sum` at {}, so if the property depends on its \
              value, keep a running total instead",
+            proof.sources.file_and_line(span)
+        ));
+    }
+
+    if let Some((span, _)) =
+        proof.hints().find(|(_, status)| matches!(status, Some(HintStatus::Unknown)))
+    {
+        steps.push(format!(
+            "the solver could not decide the lemma at {}, so split it, or \
+            state what it follows from",
             proof.sources.file_and_line(span)
         ));
     }

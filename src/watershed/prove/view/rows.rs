@@ -137,7 +137,7 @@ fn hint_rows(proof: &ProveCase<'_>) -> Vec<LabeledRow> {
     let mut rows = Vec::new();
     for (span, finding) in proof.hints() {
         let status = match finding {
-            Some(HintStatus::Proved) => continue,
+            Some(HintStatus::Proved(_)) => continue,
             Some(HintStatus::False(_)) => ": false in a simulated run, and not used",
             Some(HintStatus::NotInductive(_)) => ": not inductive, and not used",
             Some(HintStatus::Conditional) => ": needs a lemma or a property that is not proved",
@@ -148,9 +148,16 @@ fn hint_rows(proof: &ProveCase<'_>) -> Vec<LabeledRow> {
 
     let count = proof.hints().count();
     if rows.len() < count {
-        let text =
-            format!("{} of {count} proved under the program's assumptions", count - rows.len());
-        rows.insert(0, LabeledRow::new("lemmas", text));
+        let proved = format!("{} of {count} proved", count - rows.len());
+        let further = proof.further_assumptions_of_hints();
+        let assumed = further.iter().map(|assumption| {
+            Text::from("also assuming: ").and(scope::with_place(
+                proof.program,
+                proof.sources,
+                assumption,
+            ))
+        });
+        rows.splice(..0, view::labeled("lemmas", [proved.into()].into_iter().chain(assumed)));
     }
     rows
 }
