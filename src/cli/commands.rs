@@ -14,6 +14,7 @@ mod completions;
 mod conform;
 mod coordinate;
 mod definition;
+pub(crate) mod drive;
 mod equiv;
 mod expand;
 mod explain;
@@ -106,6 +107,8 @@ pub enum Command {
     Reclaim(reclaim::ReclaimArguments),
     /// Check whether two programs have the same outcomes for the same inputs
     Equiv(equiv::EquivArguments),
+    /// Execute a counterexample, or random runs of the program, on real code
+    Drive(drive::DriveArguments),
     /// Validate a real system's log against the program
     Conform(conform::ConformArguments),
     /// Find where a graph of components needs coordination (Blazes)
@@ -160,6 +163,7 @@ impl Command {
             Command::Reclaim(arguments) => reclaim::run(arguments, session),
             Command::Faults(arguments) => faults::run(arguments, session),
             Command::Conform(arguments) => conform::run(arguments, session),
+            Command::Drive(arguments) => drive::run(arguments, session),
             Command::Flow(arguments) => flow::run(arguments, session),
             Command::Reproduce(arguments) => reproduce::run(arguments, session),
             Command::Test(arguments) => test::run(arguments, session),

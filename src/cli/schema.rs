@@ -4,6 +4,7 @@
 //! The fields that the interface defines are required. Other fields may be added or removed later,
 //! so readers should ignore unknown fields.
 
+use crate::commands::drive::protocol::{ReplyLine, Request};
 use blazes::coordinate::json::CoordinateObject;
 use blazes::flow::json::FlowObject;
 use conform::json::ConformObject;
@@ -12,6 +13,7 @@ use ldfi::json::FaultsObject;
 use reproduce::json::ReproduceObject;
 use schemars::generate::SchemaSettings;
 use schemars::{JsonSchema, Schema, SchemaGenerator};
+use watershed::drive::json::DriveObject;
 use watershed::json::{
     CheckObject, ClassificationObject, Envelope, EquivObject, ExplanationObject, ProofObject,
     RecheckObject, Refusal, ReplayObject, RunObject, TestObject, ToleranceObject,
@@ -53,6 +55,7 @@ pub fn schema() -> Schema {
         ("coordinate", output_of::<CoordinateObject>(&mut generator, &["coordinate"])),
         ("reclaim", output_of::<ReclaimObject>(&mut generator, &["reclaim"])),
         ("conform", output_of::<ConformObject>(&mut generator, &["conform"])),
+        ("drive", output_of::<DriveObject>(&mut generator, &["drive"])),
         ("equiv", output_of::<EquivObject>(&mut generator, &["equiv"])),
         ("reproduce", output_of::<ReproduceObject>(&mut generator, &["reproduce"])),
         ("test", output_of::<TestObject>(&mut generator, &["test"])),
@@ -67,6 +70,13 @@ pub fn schema() -> Schema {
         definitions.insert(name.to_string(), schema.to_value());
         alternatives.push(serde_json::json!({ "$ref": format!("#/$defs/{name}") }));
     }
+
+    // These describe the protocol of `drive`, and are no output of a command.
+    let mut inline = SchemaSettings::draft2020_12()
+        .with(|settings| settings.inline_subschemas = true)
+        .into_generator();
+    definitions.insert("adapter-request".to_string(), Request::json_schema(&mut inline).to_value());
+    definitions.insert("adapter-reply".to_string(), ReplyLine::json_schema(&mut inline).to_value());
     schemars::json_schema!({
         "$schema": "https://json-schema.org/draft/2020-12/schema",
         "title": "watershed",

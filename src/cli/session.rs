@@ -6,6 +6,7 @@ pub(crate) mod checkpoint;
 pub(crate) mod cluster;
 pub(crate) mod console;
 pub(crate) mod format;
+pub(crate) mod given_runs;
 pub(crate) mod limits;
 pub(crate) mod list;
 pub(crate) mod logging;
@@ -180,10 +181,15 @@ impl Session {
     /// Returns a function that shows the progress of a search on standard error. Dropping it
     /// removes the line from a terminal.
     pub fn progress(&self) -> Box<dyn FnMut(SearchProgress)> {
+        let mut line = self.progress_line();
+        Box::new(move |progress| line.update(progress))
+    }
+
+    /// Returns the line behind [`Self::progress`].
+    pub(crate) fn progress_line(&self) -> progress::ProgressLine {
         // Redrawing the line would garble the log, which is on standard error too.
         let is_visible = self.verbosity > Verbosity::Quiet && !logging::is_enabled();
-        let mut line = progress::ProgressLine::new(is_visible, self);
-        Box::new(move |progress| line.update(progress))
+        progress::ProgressLine::new(is_visible, self)
     }
 
     /// Makes the progress name these goals, instead of the command. If there are none, it keeps

@@ -80,9 +80,8 @@ pub struct Program {
     pub spelling: Spelling,
     /// All symbols of the program, in byte order.
     pub symbols: Symbols,
-    /// The names that `const` declares, sorted. They stand for other values, so a generated symbol
-    /// must avoid them.
-    pub constant_names: Vec<String>,
+    /// The value of each name that `const` declares. A generated symbol must avoid these names.
+    pub constants: BTreeMap<String, Constant>,
     /// The values from `--const`, such as `n=5`, in order of their names.
     pub given_constants: Vec<String>,
     /// All relations in order of first appearance, indexed by [`RelationId`].

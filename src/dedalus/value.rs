@@ -49,7 +49,7 @@ impl<'de> Deserialize<'de> for Value {
 
 /// The kind of a compound value, which determines the layout of its parts. The derived order is the
 /// order of the language.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum CompoundShape {
     /// `(a, b)`: two or more values.
     Tuple,
@@ -315,7 +315,7 @@ impl Value {
 
 /// A value that does not depend on the numbering of symbols, so that it can be compared across
 /// programs. The derived order is the order of the language.
-#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum Constant {
     /// A 64-bit integer.
     Int(i64),

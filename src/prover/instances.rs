@@ -231,10 +231,19 @@ impl InstanceGenerator {
 
     /// Returns an instance as `--instance` reads it, such as `nodes a, n1; put(#a, v1)@2;`.
     pub fn text(&self, instance: &GeneratedInstance) -> String {
-        let GeneratedInstance { inputs, program } = instance;
+        let program = &instance.program;
         let mut new_names = BTreeMap::new();
         new_names.extend(self.new_nodes.iter().zip(unused_names(program, 'n')));
         new_names.extend(self.new_values.iter().zip(unused_names(program, 'v')));
+        instance.text_with(&new_names)
+    }
+}
+
+impl GeneratedInstance {
+    /// Like [`InstanceGenerator::text`], with these names for some values. A trace of
+    /// [`Self::program`] renames none.
+    fn text_with(&self, new_names: &BTreeMap<&Value, String>) -> String {
+        let GeneratedInstance { inputs, program } = self;
         let show = |value: &Value| match new_names.get(value) {
             Some(name) => name.clone(),
             None => program.show_value(*value),
@@ -271,9 +280,9 @@ impl InstanceGenerator {
 
 /// For the letter `n`, iterates over those of `n1`, `n2`, … that a program does not use.
 fn unused_names(program: &Program, letter: char) -> impl Iterator<Item = String> {
-    (1..).map(move |number| format!("{letter}{number}")).filter(|name| {
-        program.symbols.get(name).is_none() && !program.constant_names.contains(name)
-    })
+    (1..)
+        .map(move |number| format!("{letter}{number}"))
+        .filter(|name| program.symbols.get(name).is_none() && !program.constants.contains_key(name))
 }
 
 /// Returns a table with `count` further symbols, and these symbols. Their names are sorted after

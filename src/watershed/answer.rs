@@ -3,6 +3,7 @@
 
 pub mod classification;
 pub mod comparison;
+pub mod driven;
 pub mod tolerance;
 
 use crate::check::{CheckCase, view};

@@ -89,6 +89,15 @@ keywords! {
         Inconclusive = "inconclusive",
     }
 
+    /// The verdict of `drive`.
+    DriveVerdict {
+        Agrees = "agrees",
+        Differs = "differs",
+        Violated = "violated",
+        Diffluent = "diffluent",
+        Inconclusive = "inconclusive",
+    }
+
     /// The verdict of `test`.
     TestVerdict { Met = "met", NotMet = "not-met" }
 

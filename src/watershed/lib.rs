@@ -48,6 +48,7 @@
 //   equiv      compares the outcomes of two programs
 //   tolerance  tests each goal with each kind of fault
 //   replay     runs one schedule with the reference evaluator
+//   drive      executes runs on real code
 //
 // Shared with the commands and the papers:
 //   series     the plans and counterexamples of questions that check many variants of a program
@@ -64,6 +65,7 @@ pub mod check;
 mod checker;
 #[doc(hidden)]
 pub mod decide;
+pub mod drive;
 #[doc(hidden)]
 pub mod equiv;
 #[doc(hidden)]

@@ -1,15 +1,18 @@
 //! Simulates one fair run of a program until it repeats itself.
 //!
-//! A [`Chooser`] selects the first steps, for example at random or from a schedule. Then
-//! [`round_robin`] finishes the run in *rounds*, in which each node in turn receives everything in
-//! flight to it.
+//! The first steps are [`random`], or come from a [`Chooser`]. Then [`round_robin`] finishes the
+//! run in *rounds*, in which each node in turn receives everything in flight to it. An
+//! [`EventLoop`] does the same for nodes that behave like real code.
 
+mod event_loop;
 mod random;
 mod round_robin;
 
+pub use event_loop::{EventLoop, SendOrder};
+
 use dedalus::program::{DeliveryOrder, Fact, Feature, NodeId, Program};
 use dedalus::schedule::{Delivered, Schedule, ScheduledStep};
-use random::RandomChooser;
+
 use semantics::budget::{Bound, Budget};
 use semantics::channels::MessageCopy;
 use semantics::eval::EvalError;
@@ -21,7 +24,7 @@ use semantics::simulate::{Simulation, Simulator, StepError, StepRecord};
 pub enum SchedulingPolicy {
     /// No such steps: the run consists of rounds from the start.
     Fifo,
-    /// Random steps of random nodes, determined by this seed.
+    /// Random steps, with the faults that the program allows, determined by this seed.
     Seeded(u64),
 }
 
@@ -45,6 +48,8 @@ pub enum SimulationEnd {
     Stopped(Bound),
     /// A rule failed with a runtime error in this step, which is not part of the run.
     RuntimeError(ScheduledStep, EvalError),
+    /// In an [`EventLoop`], this node keeps sending or changing although nothing arrives.
+    Restless(NodeId),
     /// The chooser ended the run, or the rounds found no fair loop.
     Left,
 }
@@ -150,7 +155,7 @@ pub fn run_with(
     let runner = Runner::new(simulator, program, budget);
     match policy {
         SchedulingPolicy::Fifo => runner.follow(&mut ScriptedChooser::default()),
-        SchedulingPolicy::Seeded(seed) => runner.follow(&mut RandomChooser::new(program, seed)),
+        SchedulingPolicy::Seeded(seed) => random::walk(runner, seed),
     }
 }
 
@@ -169,6 +174,9 @@ struct Runner<'p> {
     simulation: Simulation<'p>,
     budget: Budget,
     records: Vec<StepRecord>,
+    /// Whether each step is followed by idle steps, for as long as its node is busy.
+    runs_to_completion: bool,
+    send_order: SendOrder,
 }
 
 /// The reason why a step was not taken.
@@ -201,6 +209,8 @@ impl<'p> Runner<'p> {
             simulation,
             budget: budget.clone(),
             records: Vec::new(),
+            runs_to_completion: false,
+            send_order: SendOrder::new(),
         }
     }
 
@@ -246,6 +256,9 @@ impl<'p> Runner<'p> {
                 (from, program.connection(fact.relation))
             });
         }
+        for level in queue.chunk_by_mut(MessageCopy::is_level_with) {
+            level.sort_by_cached_key(|copy| self.send_order.get(&copy.delivery().fact));
+        }
         queue
     }
 
@@ -262,6 +275,14 @@ impl<'p> Runner<'p> {
     }
 
     fn take_step(&mut self, step: &ScheduledStep) -> Result<(), StepFailure> {
+        if self.runs_to_completion {
+            self.take_to_completion(step)
+        } else {
+            self.take_one_step(step)
+        }
+    }
+
+    fn take_one_step(&mut self, step: &ScheduledStep) -> Result<(), StepFailure> {
         if self.records.len() >= self.budget.max_transitions {
             return Err(StepFailure::End(SimulationEnd::Stopped(Bound::Transitions)));
         }
@@ -278,6 +299,18 @@ impl<'p> Runner<'p> {
             Err(StepFailure::Refused(_)) => Ok(false),
             Err(StepFailure::End(end)) => Err(end),
         }
+    }
+
+    /// Returns what an action would add to the run, and takes it back.
+    fn preview(
+        &mut self,
+        action: impl FnOnce(&mut Self) -> Result<(), StepFailure>,
+    ) -> Result<Vec<StepRecord>, StepFailure> {
+        let saved = self.simulation.save();
+        let length = self.records.len();
+        action(self)?;
+        self.simulation.rewind(saved);
+        Ok(self.records.split_off(length))
     }
 
     /// Returns the steps so far as a schedule, in which those from `loop_start` on repeat forever.

@@ -18,6 +18,7 @@ mod coordination;
 mod corpus;
 mod datalog_model;
 mod declarations;
+mod drive;
 mod evaluators;
 mod fault_injection;
 mod goal_search;

@@ -72,7 +72,7 @@ fn meaning(file: &Path, text: String) -> Option<String> {
     let assumed: Vec<String> = unknowns.assumptions.iter().map(ToString::to_string).collect();
     let mut text = format!("{program:?} {unknowns} {assumed:?}");
     for (start, end) in
-        [("Span {", '}'), ("variables: [", ']'), ("constant_names: [", ']'), (" constants: [", ']')]
+        [("Span {", '}'), ("variables: [", ']'), (" constants: {", '}'), (" constants: [", ']')]
     {
         let mut pieces = text.split(start);
         let first = pieces.next();

@@ -56,8 +56,9 @@ fn main() -> ExitCode {
         let needs_solver = !WITHOUT_SOLVER.iter().any(|folder| name.starts_with(folder));
         let can_run = cfg!(unix) && (cfg!(feature = "z3") || !needs_solver);
         let is_wanted = runs_slow_files || !SLOW.contains(&name.as_str());
-        let trial = Trial::test(name, move || check(&file));
-        trials.push(trial.with_ignored_flag(!can_run || !is_wanted));
+        if can_run {
+            trials.push(Trial::test(name, move || check(&file)).with_ignored_flag(!is_wanted));
+        }
     }
     libtest_mimic::run(&arguments, trials).exit_code()
 }

@@ -154,10 +154,19 @@ fn blocks_are_of_kinds_that_are_tested() {
             let page = chapter.display();
             match block.language() {
                 "console" | "dedalus" | "toml" => {}
-                "rust" => assert!(
-                    include_str!("../../src/watershed/tests/election.rs").contains(&block.text),
-                    "{page}: untested code"
-                ),
+                "python" => {
+                    assert!(block.file().is_some(), "{page}: a script that nothing can run")
+                }
+                "rust" => {
+                    let tests = [
+                        include_str!("../../src/watershed/tests/election.rs"),
+                        include_str!("../../examples/drive/yrs/drive.rs"),
+                    ];
+                    assert!(
+                        tests.iter().any(|test| test.contains(&block.text)),
+                        "{page}: untested code"
+                    );
+                }
                 // These blocks set up editors, which tests do not have.
                 "lisp" | "lua" | "sh" => {
                     assert!(

@@ -3,6 +3,7 @@
 //! These tests read JSON, send signals or compare several commands. A test that only needs to see
 //! what a command prints belongs in `tests/golden`.
 
+mod adapters;
 mod answers;
 mod asynchronous_faults;
 mod channels;

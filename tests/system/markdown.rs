@@ -27,6 +27,7 @@ impl Block {
             "dedalus" => ("// ", ".ded"),
             "yaml" => ("# ", ".yaml"),
             "toml" => ("# ", ".toml"),
+            "python" => ("# ", ".py"),
             _ => return None,
         };
         let name = self.text.lines().next()?.strip_prefix(mark)?;

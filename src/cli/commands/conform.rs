@@ -156,7 +156,7 @@ fn replay_arguments(
 
     // `--instance` cannot be combined with `--valuation`. Also, if the log has a symbol `n` and the
     // program a `const n`, the text after `--instance` would mean the constant.
-    let is_ambiguous = reading.symbols.iter().any(|symbol| program.constant_names.contains(symbol));
+    let is_ambiguous = reading.symbols.iter().any(|symbol| program.constants.contains_key(symbol));
     if reading.instance.is_some() && (reading.valuation.is_some() || is_ambiguous) {
         return None;
     }

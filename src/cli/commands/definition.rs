@@ -11,7 +11,10 @@ use std::ffi::OsString;
 const GROUPS: [(&str, &[&str]); 3] = [
     (
         "Verify and debug",
-        &["check", "prove", "test", "run", "replay", "serve", "conform", "explore", "equiv"],
+        &[
+            "check", "prove", "test", "run", "replay", "serve", "drive", "conform", "explore",
+            "equiv",
+        ],
     ),
     ("Edit and learn", &["fmt", "expand", "explain", "lsp", "help"]),
     ("From research papers", &["classify", "faults", "coordinate", "flow", "reclaim", "reproduce"]),

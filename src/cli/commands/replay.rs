@@ -8,14 +8,13 @@ use crate::commands::Exit;
 use crate::session::Session;
 use crate::session::answer::CommandAnswer;
 use crate::session::format::PageOptions;
+use crate::session::given_runs::{self, GivenRuns};
 use crate::session::limits::StepLimitOptions;
-use crate::session::options::{ProgramOptions, ReadingOptions, collect_errors};
-use dedalus::diagnostic::{Diagnostic, codes};
+use crate::session::options::{ProgramOptions, collect_errors};
+use dedalus::diagnostic::Diagnostic;
 use dedalus::program::{Program, Property, PropertyKind};
 use dedalus::schedule::Schedule;
 use dedalus::source::SourceMap;
-use dedalus::syntax::load::{SourceInput, read_text};
-use itertools::Itertools as _;
 use report::document::{Document, Headline, LabeledRow, Text};
 use report::formats::DrawableRuns;
 use report::style::Tone;
@@ -25,19 +24,14 @@ use semantics::divergence::check_faults;
 use semantics::replay::{ClaimError, LassoRun, check_claim};
 use serde::Serialize;
 use std::ffi::OsString;
-use std::path::Path;
 use verify::read::Model;
 use watershed::json::{DiagnosticObject, ReplayObject, ReplayedRun, Statistics, nodes, outputs};
 use watershed::keywords::ReplayVerdict;
-use watershed::replay::{
-    ReplayStop, ReplayedSchedule, read_schedule, replay_without_claim, stop_reason,
-};
+use watershed::replay::{ReplayStop, ReplayedSchedule, replay_without_claim, stop_reason};
 use watershed::view::advice;
 use watershed::view::runs::{RequestedRuns, document};
 use watershed::{Error, Run, view};
-use witness::file;
-use witness::file::restrictions::WitnessRestrictions;
-use witness::file::{ClaimedWitness, WitnessClaims, check_claimed_violation, read};
+use witness::file::{ClaimedWitness, WitnessClaims, check_claimed_violation};
 use witness::trace::{RecordedRun, TraceSubject};
 
 /// The maximum number of claims that the headline lists.
@@ -57,27 +51,21 @@ pub struct ReplayArguments {
     schedule: OsString,
 }
 
-/// The argument of `--schedule`.
-enum ReplayInput {
-    /// A witness file, which claims what each of its schedules shows.
-    Claims(WitnessClaims),
-    /// A bare schedule.
-    Schedule(Schedule),
-}
-
 /// Runs `watershed replay`.
 pub fn run(arguments: &ReplayArguments, session: &mut Session) -> Result<Exit, Error> {
     let names = arguments.program.names();
     let limits = collect_errors(|errors| arguments.limits.parse(errors))?;
     let budget = session.budget(&limits);
 
-    let mut model = session.load_instance(&program_options(arguments))?;
-    let input = read_input(arguments, &mut model.program, session)?;
+    let mut model = session
+        .load_instance(&given_runs::program_options(&arguments.program, &arguments.schedule))?;
+    let input =
+        given_runs::read(&arguments.program, &arguments.schedule, &mut model.program, session)?;
     let replayed = match input {
-        ReplayInput::Schedule(schedule) => {
+        GivenRuns::Schedule(schedule) => {
             replay_without_claim(&model.program, &schedule, &budget).map(|replayed| vec![replayed])
         }
-        ReplayInput::Claims(claims) => replay_claims(&model.program, &claims, &budget),
+        GivenRuns::Claims(claims) => replay_claims(&model.program, &claims, &budget),
     };
     let (runs, bound) = match replayed {
         Ok(runs) => (runs, None),
@@ -92,120 +80,6 @@ pub fn run(arguments: &ReplayArguments, session: &mut Session) -> Result<Exit, E
     Ok(session.print_answer(&ReplayAnswer { files: names, model, runs, bound }))
 }
 
-/// Returns the program with the instance, the values and the constants from the witness file,
-/// unless options give them.
-fn program_options(arguments: &ReplayArguments) -> ProgramOptions {
-    let mut program = arguments.program.clone();
-    let path = Path::new(&arguments.schedule);
-    if !path.is_file() {
-        return program;
-    }
-    // `read_input` reports a file that cannot be read.
-    let Ok((_, text)) = read_text(&SourceInput::Path(path.to_path_buf())) else { return program };
-    let saved = file::read_overrides(&text);
-
-    let reading = &mut program.reading;
-    if reading.instance.is_none() && reading.valuation.is_none() {
-        reading.instance = saved.instance;
-        reading.valuation = saved.valuation;
-    }
-    let overrides = &arguments.program.reading.constants;
-    for constant in saved.constants {
-        let is_overridden =
-            overrides.iter().any(|given| constant_name(given) == constant_name(&constant));
-        if !is_overridden {
-            reading.constants.push(constant);
-        }
-    }
-    program
-}
-
-/// Returns the name in `NAME=VALUE`.
-fn constant_name(assignment: &str) -> &str {
-    assignment.split('=').next().unwrap_or_default().trim()
-}
-
-/// Reads the argument of `--schedule`: a file if one with this name exists, or else a schedule. A
-/// witness file also sets the network and the faults of `program`.
-fn read_input(
-    arguments: &ReplayArguments,
-    program: &mut Program,
-    session: &mut Session,
-) -> Result<ReplayInput, Error> {
-    let argument = &arguments.schedule;
-    let name = argument.to_string_lossy();
-    let is_file = Path::new(argument).exists() || argument == "-";
-    if !is_file {
-        if name.ends_with(".json") {
-            let message = format!("there is no witness file `{name}`");
-            return Err(Diagnostic::new(codes::CANNOT_READ, message).into());
-        }
-        return read_schedule(program, "<schedule>", &name).map(ReplayInput::Schedule);
-    }
-
-    // A witness file has a JSON object. Any other file has a schedule as text.
-    let (_, text) = read_text(&SourceInput::from_argument(argument))?;
-    if !text.trim_start().starts_with('{') {
-        return read_schedule(program, &name, &text).map(ReplayInput::Schedule);
-    }
-    adopt_restrictions(
-        &WitnessRestrictions::read(&text),
-        &arguments.program.reading,
-        program,
-        session,
-    );
-    Ok(ReplayInput::Claims(read(program, &name, &text)?))
-}
-
-/// Gives `program` the restrictions and the limits on faults under which the runs of a witness file
-/// were found, except where `options` override them.
-fn adopt_restrictions(
-    restrictions: &WitnessRestrictions,
-    options: &ReadingOptions,
-    program: &mut Program,
-    session: &mut Session,
-) {
-    if options.delivery.is_none() && options.drift.is_none() {
-        if options.network.is_none() {
-            let warning = dropped_restrictions_warning(restrictions, program);
-            session.report_without_span(warning.as_slice());
-        }
-        restrictions.apply(program);
-    }
-    program.faults = restrictions.faults(program);
-
-    if let Some(order) = options.network.or_else(|| restrictions.order())
-        && order != program.order
-    {
-        program.replace_order(order);
-    }
-}
-
-/// Warns if the runs of a witness file were found without restrictions that the program declares.
-fn dropped_restrictions_warning(
-    restrictions: &WitnessRestrictions,
-    program: &Program,
-) -> Option<Diagnostic> {
-    let dropped = restrictions.ignored_declarations(program);
-    if dropped.is_empty() {
-        return None;
-    }
-
-    let names = dropped.iter().map(|name| format!("`{name}`")).join(" and ");
-    let options = dropped
-        .iter()
-        .map(|name| match *name {
-            "serial" => "`--delivery one`",
-            "drift" => "`--drift N`",
-            "fifo" => "`--network fifo`",
-            _ => "`--network causal`",
-        })
-        .join(" ");
-    let message = format!("this file has runs without {names}, which the program declares");
-    let help = format!("to see whether the program allows them, replay with {options}");
-    Some(Diagnostic::new(codes::OTHER_RESTRICTIONS, message).help(help))
-}
-
 /// Replays all schedules of a witness file and checks what the file claims about them.
 fn replay_claims(
     program: &Program,
@@ -218,6 +92,9 @@ fn replay_claims(
     }
     for (property, schedule) in &claims.violations {
         runs.push(replay_violation(program, property, schedule, budget)?);
+    }
+    if let Some((schedule, _)) = &claims.driven {
+        runs.push(replay_without_claim(program, schedule, budget)?);
     }
     Ok(runs)
 }

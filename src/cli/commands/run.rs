@@ -9,7 +9,8 @@ use crate::session::Session;
 use crate::session::answer::CommandAnswer;
 use crate::session::format::PageOptions;
 use crate::session::limits::RunLimitOptions;
-use crate::session::options::{ProgramOptions, parse_count};
+use crate::session::options::{FaultArguments, ProgramOptions, parse_count};
+use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::program::{Program, Property, PropertyKind};
 use dedalus::source::SourceMap;
 use explorer::eval::fast_simulator;
@@ -45,11 +46,13 @@ pub struct RunArguments {
     #[command(flatten)]
     program: ProgramOptions,
     #[command(flatten)]
+    faults: FaultArguments,
+    #[command(flatten)]
     page: PageOptions,
     #[command(flatten)]
     limits: RunLimitOptions,
-    /// Take `may` inputs and deliver messages at random, with this seed, and then in rounds as with
-    /// `--fifo`
+    /// Choose inputs, deliveries and faults at random, with this seed, and then go on in rounds as
+    /// with `--fifo`
     #[arg(
         long,
         help_heading = None,
@@ -102,13 +105,19 @@ pub fn run(arguments: &RunArguments, session: &mut Session) -> Result<Exit, Erro
     if is_stratified {
         stratified::reject_schedule_options(arguments, session.request.format, &mut errors);
     }
+    let options = arguments.faults.apply(&arguments.program)?;
+    if arguments.seed.is_none() && arguments.faults.are_given() {
+        errors.push(
+            Diagnostic::new(codes::USAGE, "only a random run has faults").help("add `--seed 1`"),
+        );
+    }
     Error::if_any(errors)?;
     let budget = session.budget(&limits);
     if is_stratified {
         return stratified::run(arguments, &budget, session);
     }
 
-    let model = session.load_instance(&arguments.program)?;
+    let model = session.load_instance(&options)?;
     let policy = seed.map_or(SchedulingPolicy::Fifo, |seed| SchedulingPolicy::Seeded(seed as u64));
     let simulator = fast_simulator();
     let run = simulate(&simulator, &model, policy, &budget)?;

@@ -135,6 +135,13 @@ pub struct FaultArguments {
 }
 
 impl FaultArguments {
+    /// Returns whether the command line has any of these options.
+    pub fn are_given(&self) -> bool {
+        [&self.omissions, &self.crashes, &self.restarts, &self.duplications, &self.faulty]
+            .into_iter()
+            .any(Option::is_some)
+    }
+
     /// Returns the program with these limits on faults.
     ///
     /// # Errors

@@ -17,7 +17,8 @@ pub const OUTPUTS: [&str; 5] =
     ["output_file", "witness", "certificate", "save_lemmas", "checkpoint"];
 
 /// The IDs of the arguments that name input files, for all commands.
-pub const INPUTS: [&str; 10] = [
+pub const INPUTS: [&str; 11] = [
+    "adapter",
     "files",
     "first",
     "second",

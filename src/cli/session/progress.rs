@@ -86,8 +86,35 @@ impl ProgressLine {
     pub fn update(&mut self, progress: SearchProgress) {
         LATEST_STATES.store(progress.states, Ordering::Relaxed);
         LATEST_TRANSITIONS.store(progress.transitions, Ordering::Relaxed);
-        let Some(text) = self.text_if_due(progress, self.bar.elapsed()) else { return };
+        if let Some(text) = self.text_if_due(progress, self.bar.elapsed()) {
+            self.show(text);
+        }
+    }
 
+    /// Like [`Self::update`], for a command that executes runs instead of searching.
+    pub fn update_runs(&mut self, runs: usize, steps: usize) {
+        let now = self.bar.elapsed();
+        if self.is_due(now) {
+            self.shown_at = now;
+            let [runs, steps] = [runs, steps].map(|count| HumanCount(count as u64));
+            self.show(format!(
+                "`{}`: {runs} runs, {steps} steps, {} s",
+                self.command,
+                now.as_secs()
+            ));
+        }
+    }
+
+    fn is_due(&self, now: Duration) -> bool {
+        let interval = if self.bar.is_hidden() {
+            self.shown_at.clamp(MIN_PRINT_INTERVAL, MAX_PRINT_INTERVAL)
+        } else {
+            REDRAW_INTERVAL
+        };
+        self.is_visible && now >= self.shown_at + interval
+    }
+
+    fn show(&self, text: String) {
         if self.bar.is_hidden() {
             console::write_stderr(&format!("watershed: working on {text}\n"));
         } else {
@@ -98,12 +125,7 @@ impl ProgressLine {
 
     /// Returns the text to show at the time `now`, unless the previous one is recent enough.
     fn text_if_due(&mut self, progress: SearchProgress, now: Duration) -> Option<String> {
-        let interval = if self.bar.is_hidden() {
-            self.shown_at.clamp(MIN_PRINT_INTERVAL, MAX_PRINT_INTERVAL)
-        } else {
-            REDRAW_INTERVAL
-        };
-        if !self.is_visible || now < self.shown_at + interval {
+        if !self.is_due(now) {
             return None;
         }
 

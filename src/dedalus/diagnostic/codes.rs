@@ -21,7 +21,7 @@
 //! | 16 | `pictures.rs` | pictures and traces of runs |
 //! | 17 | `lattices.rs` | lattices |
 //! | 18 | `shorthands.rs` | keys, seals, tables and other shorthands |
-//! | 19 | `logs.rs` | logs of real systems |
+//! | 19 | `logs.rs` | real systems: logs and adapters |
 //! | 20 | `serving.rs` | the web page of `serve` |
 //! | 21 | `environment.rs` | timers, inputs, history, observers and roles |
 //! | 22 | `premises.rs` | assumptions and lemmas |
@@ -161,6 +161,7 @@ const ESSENTIAL_WARNINGS: &[Code] = &[
     TUPLE_IN_MAP,
     VACUOUS_GOAL,
     EMPTY_LOG,
+    UNREPEATABLE,
     LOG_FIELD,
     SEES_ONE_NODE,
     QUOTED_INTEGER,

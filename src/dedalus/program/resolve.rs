@@ -315,7 +315,7 @@ fn build_program(
         files: sources.files().map(|(_, file)| file.name.clone()).collect(),
         spelling: drafts.spelling,
         symbols: constants.symbols.clone(),
-        constant_names: definitions.names().map(str::to_string).collect(),
+        constants: definitions.values(),
         given_constants: definitions.overrides,
         helpers: drafts.ids().filter(|&id| helpers.contains(drafts.entry(id).name)).collect(),
         helper_origins: helper_origins(trees, &drafts),

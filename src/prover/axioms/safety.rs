@@ -110,7 +110,8 @@ impl Prover<'_> {
     pub fn prove_safety(&mut self, goals: &[ClaimIndex]) {
         self.prove_hints();
 
-        // The task lacks the lemmas that an earlier attempt has proved, but its goals may need them.
+        // The task lacks the lemmas that an earlier attempt has proved, but its goals may need
+        // them.
         let lemmas = (0..self.entries.len()).filter(|&claim| self.is_lemma(claim));
         let wanted = Vec::from_iter(goals.iter().copied().chain(lemmas).unique());
 

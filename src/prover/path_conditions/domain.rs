@@ -65,7 +65,11 @@ impl Domain {
         let mut domain = Domain {
             is_integer: vec![false; names.len()],
             bug: None,
-            symbols: SymbolPlaces::new(&mentioned, names.len(), template.constant_names.clone()),
+            symbols: SymbolPlaces::new(
+                &mentioned,
+                names.len(),
+                template.constants.keys().cloned().collect(),
+            ),
             assumptions: unknowns.assumptions.clone(),
             names,
             stand_ins,

@@ -131,6 +131,22 @@ impl<'p> Naive<'p> {
         if facts > limit { Err(EvalError::TooManyFacts { limit }) } else { Ok(()) }
     }
 
+    /// Returns whether the body of a rule is true in a step of `node` that has these facts.
+    ///
+    /// # Errors
+    /// Fails only at a limit.
+    pub fn fires(
+        &mut self,
+        rule: &Rule,
+        node: NodeId,
+        facts: &impl SortedFacts,
+    ) -> Result<bool, EvalError> {
+        // The identifier only labels runtime errors, which count as not firing.
+        let bindings =
+            self.bindings(RuleId(0), rule, Some(node), facts, &mut RuntimeErrors::new())?;
+        Ok(!bindings.is_empty())
+    }
+
     /// Returns the program that is evaluated.
     pub fn program(&self) -> &'p Program {
         self.program
@@ -223,7 +239,7 @@ impl<'p> Naive<'p> {
         id: RuleId,
         rule: &Rule,
         node: Option<NodeId>,
-        facts: &BTreeSet<Fact>,
+        facts: &impl SortedFacts,
         errors: &mut RuntimeErrors,
     ) -> Result<Vec<Binding>, EvalError> {
         let mut start = vec![None; rule.variables.len()];

@@ -154,20 +154,31 @@ impl Simulation<'_> {
     }
 
     fn has_nothing_to_do(&mut self, node: NodeId) -> bool {
-        if !self.is_past_events(node) {
+        self.is_past_events(node)
+            && !self.is_busy(node)
+            && self.obligations(node).is_ok_and(|offers| offers.is_empty())
+    }
+
+    /// Returns whether the next step of a running node has an effect even if nothing arrives: it
+    /// has given facts, recovers from a restart, changes the state or the timers, sends, or fails.
+    pub fn is_busy(&mut self, node: NodeId) -> bool {
+        if self.has_crashed(node) {
             return false;
         }
-        let Ok((next, effects)) = self.idle_step(node) else { return false };
+        if self.boots(node) || !self.given_in_step(node, self.steps_taken(node) + 1).is_empty() {
+            return true;
+        }
+        let Ok((next, effects)) = self.idle_step(node) else { return true };
 
         let timers = self.timers(node);
         let restarts = false;
         let keeps_timers = effects.timers_after(self.program, &timers, restarts) == timers;
-        let has_obligation =
-            effects.offers.iter().any(|offer| self.program.is_obligation(offer.relation));
-        next == *self.carried(node)
-            && effects.messages.is_empty()
-            && keeps_timers
-            && !has_obligation
+        next != *self.carried(node) || !effects.messages.is_empty() || !keeps_timers
+    }
+
+    /// Returns the facts that the program gives to a node with `@step`.
+    pub fn given_in_step(&self, node: NodeId, step: u64) -> &[Fact] {
+        self.given[node].events.get(&step).map_or(&[], Vec::as_slice)
     }
 
     /// Returns the facts of the history relations.

@@ -65,7 +65,7 @@ pub fn universes(
     let inputs = input_relations(program, &sorts, bounds)?;
     let mut taken_names = required_nodes.clone();
     taken_names.extend(sorts.constants().map(Constant::to_string));
-    taken_names.extend(program.constant_names.iter().cloned());
+    taken_names.extend(program.constants.keys().cloned());
 
     let mut domains = BTreeMap::new();
     for &sort in inputs.iter().flat_map(|input| &input.columns) {

@@ -20,7 +20,7 @@ mod counter_limits;
 mod dead_rules;
 pub mod disabled;
 mod false_literals;
-mod rules;
+pub(crate) mod rules;
 
 pub use counter_limits::limit_in_run;
 

@@ -1,6 +1,7 @@
 //! What a witness file claims, and how `replay` checks it. Nothing in a file is trusted: each
 //! schedule is executed again by the reference evaluator.
 
+use super::DrivenSettings;
 use dedalus::program::{LocatedFact, Program, Property};
 use dedalus::schedule::Schedule;
 use semantics::budget::Budget;
@@ -16,6 +17,8 @@ pub struct WitnessClaims {
     /// The properties that are violated according to the file, and the `reachable` properties that
     /// hold, each with a schedule.
     pub violations: Vec<(Property, Schedule)>,
+    /// A run that `drive` has saved, of which the file only claims that it is possible.
+    pub driven: Option<(Schedule, DrivenSettings)>,
 }
 
 /// A fact that is claimed to become permanently true in some runs but not in others.

@@ -3,7 +3,7 @@
 //! First, serde reads the structure into the `Raw…` types, which mirror those in [`super`] but
 //! leave names and facts unparsed. Then [`Reader`] resolves them against the program.
 
-use super::{ClaimedWitness, WitnessClaims};
+use super::{ClaimedWitness, DrivenSettings, WitnessClaims};
 use dedalus::diagnostic::{Code, Diagnostic, SpanLabel, codes};
 use dedalus::program::{DeliveryOrder, LocatedFact, NodeId, Program, Property, PropertyKind};
 use dedalus::schedule::{Delivered, Schedule, ScheduledStep, parse};
@@ -26,6 +26,17 @@ struct RawFile<'a> {
     witness: Option<RawWitness<'a>>,
     #[serde(borrow, default)]
     invariants: Vec<RawInvariant<'a>>,
+    #[serde(borrow, default)]
+    driven: Option<RawDriven<'a>>,
+}
+
+#[derive(Deserialize)]
+struct RawDriven<'a> {
+    settings: DrivenSettings,
+    #[serde(borrow)]
+    stem: Vec<RawStep<'a>>,
+    #[serde(borrow, rename = "loop")]
+    cycle: Vec<RawStep<'a>>,
 }
 
 #[derive(Deserialize)]
@@ -154,18 +165,21 @@ impl<'a> Reader<'a> {
         let with_runs = raw.invariants.iter().filter(|invariant| invariant.has_run());
         let violations: Vec<_> =
             with_runs.filter_map(|invariant| self.violation(invariant)).collect();
+        let driven = raw.driven.map(|run| {
+            (Schedule { stem: self.steps(&run.stem), cycle: self.steps(&run.cycle) }, run.settings)
+        });
 
         let diagnostics = parse::merge_unknown_node_errors(self.diagnostics);
         if !diagnostics.is_empty() {
             return Err(diagnostics);
         }
-        if witness.is_none() && violations.is_empty() {
+        if witness.is_none() && violations.is_empty() && driven.is_none() {
             let message =
                 "the file has no witness and no violated invariant, so there is nothing to replay";
             let start = Span::new(self.file, 0, 0);
             return Err(vec![Diagnostic::at(codes::WITNESS_NO_JSON, start, message, "")]);
         }
-        Ok(WitnessClaims { witness, violations })
+        Ok(WitnessClaims { witness, violations, driven })
     }
 
     fn unknown_version(&self, schema: Raw<'a>) -> Diagnostic {

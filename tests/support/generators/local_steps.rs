@@ -106,7 +106,7 @@ pub fn program(choices: &mut Choices, fragment: Fragment) -> Program {
         delivery: Default::default(),
         durable: Default::default(),
         helpers: Vec::new(),
-        constant_names: Vec::new(),
+        constants: Default::default(),
         given_constants: Vec::new(),
         computed_facts: None,
         faults: Default::default(),

@@ -186,7 +186,8 @@ fn diagnosed(options: &[&str], program: &str) -> Vec<(String, String)> {
     found.iter().map(|d| (d["code"].as_str().expect("a code").to_string(), help(d))).collect()
 }
 
-const COUNTED: &str = "nodes c, s;\noutput total;\ngo(#c, s, 1)@1;\ngot(#S, X)@async :- go(#C, S, X);\n\
+const COUNTED: &str = "nodes c, s;\noutput total;\ngo(#c, s, 1)@1;\ngot(#S, X)@async :- \
+    go(#C, S, X);\n\
                        got(#S, X)@next :- got(#S, X);\ntotal(#S, count<X>) :- got(#S, X);\n";
 
 #[test]
@@ -314,7 +315,7 @@ fn the_help_lists_everyday_commands_first_and_omits_those_for_packagers() {
     let first_words = groups.filter_map(|line| line.strip_prefix("  ")?.split(' ').next());
     let listed: Vec<&str> = first_words.filter(|name| !name.is_empty()).collect();
     let everyday =
-        "check prove test run replay serve conform explore equiv fmt expand explain lsp help";
+        "check prove test run replay serve drive conform explore equiv fmt expand explain lsp help";
     assert_eq!(
         listed.join(" "),
         format!("{everyday} classify faults coordinate flow reclaim reproduce")

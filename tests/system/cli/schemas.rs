@@ -18,7 +18,7 @@ fn the_schema_of_the_repository_is_that_of_the_types() {
     assert_file(&kept, &text);
 }
 
-fn validator(name: &str) -> Validator {
+pub fn validator(name: &str) -> Validator {
     jsonschema::draft202012::new(&schema(name)).expect("a valid schema")
 }
 

@@ -1,4 +1,4 @@
-//! Codes `19xx`: logs of real systems.
+//! Codes `19xx`: the logs and adapters of real systems.
 //!
 //! The [parent module](super) explains how to add one.
 
@@ -43,4 +43,37 @@ codes! {
          log is in real-time order, that run did not happen, and the system has a bug.\n\n\
          wrong: watershed conform program.ded log.ndjson\n\
          right: watershed conform --ordered program.ded log.ndjson";
+
+    BROKEN_ADAPTER = "E1906", "an adapter that does not follow the protocol",
+        "`drive` writes one JSON object on a line, and waits for exactly one line in reply. \
+         An adapter must flush\n\
+         that line, and print its logs on standard error. \
+         A reply can only name the model's nodes and relations.\n\n\
+         wrong: {\"state\": {\"term\": 3}}\n\
+         right: {\"state\": {\"term\": [[3]]}}";
+
+    UNDRIVABLE = "E1907", "a run that real code cannot take",
+        "Real code handles one message, timer or input at a time, \
+         and finishes before it takes the next. So `drive`\n\
+         refuses a counterexample that needs a batch or an interrupted handler, \
+         a limit on `drift`, and a node that\n\
+         never stops sending or changing although nothing arrives.\n\n\
+         wrong: request(#server, X)@async :- pending(X);\n\
+         right: request(#server, X)@async :- pending(X), retry();";
+
+    NOTHING_COMPARED = "E1908", "a test of a real system that cannot fail",
+        "`drive` evaluates a property only if the adapter reports the relations that it reads. \
+         Without any such\n\
+         property, `--same` or `--same-at-end`, it would agree with any state. \
+         Report a relation even while it is empty.\n\n\
+         wrong: {\"state\": {}}\n\
+         right: {\"state\": {\"leader\": []}}";
+
+    UNREPEATABLE = "W1909", "an adapter that is not deterministic",
+        "The same requests have led to different replies, so a failure may not repeat, \
+         and cannot be shrunk. The usual\n\
+         causes are the wall clock, random identifiers, threads, the order of a hash table, \
+         and state that survives `reset`.\n\n\
+         wrong: replica_id = uuid.uuid4()\n\
+         right: replica_id = nodes.index(node)";
 }

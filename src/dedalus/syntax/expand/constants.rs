@@ -10,6 +10,7 @@ use crate::syntax::ast::{Ast, Declaration, ItemKind, Name, TermKind, Time, all_i
 use crate::syntax::parser;
 use crate::syntax::visit::change::{Part, parts};
 use crate::syntax::visit::read;
+use crate::value::Constant;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The constants and roles of a program: the names that stand for values or for sets of nodes.
@@ -67,6 +68,14 @@ impl ConstDefinitions {
     /// Returns the definitions of a program that has been desugared.
     pub fn of(trees: &[Ast]) -> Self {
         trees.first().map(|tree| tree.definitions.clone()).unwrap_or_default()
+    }
+
+    /// Returns the value of each declared name.
+    pub fn values(&self) -> BTreeMap<String, Constant> {
+        self.values
+            .iter()
+            .filter_map(|(name, value)| Some((name.clone(), value.constant()?.clone())))
+            .collect()
     }
 
     /// Iterates over the declared names.

@@ -4,6 +4,7 @@
 
 use super::MAX_WORK;
 use super::recorder::Recorder;
+use std::collections::BTreeMap;
 
 use crate::induction::cubes::{self, CubeMatcher, NumericFacts};
 use crate::instances::generate::ORIGINAL_SEED;
@@ -210,7 +211,8 @@ pub fn find_violation(
     let budget = Budget { max_facts: budget.max_facts.min(MAX_FACTS_PER_STEP), ..budget.clone() };
     let instances = (0..MAX_RUNS).filter_map(|seed| {
         let instance = instance_for_run(&mut generator, seed, random)?;
-        let text = Some(generator.text(&instance)).filter(|text| Some(text) != own_text.as_ref());
+        let text = Some(instance.text_with(&BTreeMap::new()))
+            .filter(|text| Some(text) != own_text.as_ref());
         Some((seed, instance.program, text))
     });
 

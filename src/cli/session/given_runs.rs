@@ -1,0 +1,132 @@
+//! Reads the argument of `--schedule`, for `replay` and `drive`.
+
+use super::Session;
+use super::options::{ProgramOptions, ReadingOptions};
+use dedalus::diagnostic::{Diagnostic, codes};
+use dedalus::program::Program;
+use dedalus::schedule::Schedule;
+use dedalus::syntax::load::{SourceInput, read_text};
+use itertools::Itertools as _;
+use std::ffi::OsString;
+use std::path::Path;
+use watershed::Error;
+use watershed::replay::read_schedule;
+use witness::file::restrictions::WitnessRestrictions;
+use witness::file::{self, WitnessClaims};
+
+/// The argument of `--schedule`.
+pub enum GivenRuns {
+    /// A witness file, which claims what each of its schedules shows.
+    Claims(Box<WitnessClaims>),
+    /// A bare schedule.
+    Schedule(Schedule),
+}
+
+/// Returns the program with the instance, the values and the constants from the witness file,
+/// unless options give them.
+pub fn program_options(options: &ProgramOptions, argument: &OsString) -> ProgramOptions {
+    let mut program = options.clone();
+    let path = Path::new(argument);
+    if !path.is_file() {
+        return program;
+    }
+    // `read` reports a file that cannot be read.
+    let Ok((_, text)) = read_text(&SourceInput::Path(path.to_path_buf())) else { return program };
+    let saved = file::read_overrides(&text);
+
+    let reading = &mut program.reading;
+    if reading.instance.is_none() && reading.valuation.is_none() {
+        reading.instance = saved.instance;
+        reading.valuation = saved.valuation;
+    }
+    let overrides = &options.reading.constants;
+    for constant in saved.constants {
+        let is_overridden =
+            overrides.iter().any(|given| constant_name(given) == constant_name(&constant));
+        if !is_overridden {
+            reading.constants.push(constant);
+        }
+    }
+    program
+}
+
+/// Returns the name in `NAME=VALUE`.
+fn constant_name(assignment: &str) -> &str {
+    assignment.split('=').next().unwrap_or_default().trim()
+}
+
+/// Reads the argument of `--schedule`: a file if one with this name exists, or else a schedule. A
+/// witness file also sets the network and the faults of `program`.
+pub fn read(
+    options: &ProgramOptions,
+    argument: &OsString,
+    program: &mut Program,
+    session: &mut Session,
+) -> Result<GivenRuns, Error> {
+    let name = argument.to_string_lossy();
+    let is_file = Path::new(argument).exists() || argument == "-";
+    if !is_file {
+        if name.ends_with(".json") {
+            let message = format!("there is no witness file `{name}`");
+            return Err(Diagnostic::new(codes::CANNOT_READ, message).into());
+        }
+        return read_schedule(program, "<schedule>", &name).map(GivenRuns::Schedule);
+    }
+
+    // A witness file has a JSON object. Any other file has a schedule as text.
+    let (_, text) = read_text(&SourceInput::from_argument(argument))?;
+    if !text.trim_start().starts_with('{') {
+        return read_schedule(program, &name, &text).map(GivenRuns::Schedule);
+    }
+    adopt_restrictions(&WitnessRestrictions::read(&text), &options.reading, program, session);
+    Ok(GivenRuns::Claims(Box::new(file::read(program, &name, &text)?)))
+}
+
+/// Gives `program` the restrictions and the limits on faults under which the runs of a witness file
+/// were found, except where `options` override them.
+fn adopt_restrictions(
+    restrictions: &WitnessRestrictions,
+    options: &ReadingOptions,
+    program: &mut Program,
+    session: &mut Session,
+) {
+    if options.delivery.is_none() && options.drift.is_none() {
+        if options.network.is_none() {
+            let warning = dropped_restrictions_warning(restrictions, program);
+            session.report_without_span(warning.as_slice());
+        }
+        restrictions.apply(program);
+    }
+    program.faults = restrictions.faults(program);
+
+    if let Some(order) = options.network.or_else(|| restrictions.order())
+        && order != program.order
+    {
+        program.replace_order(order);
+    }
+}
+
+/// Warns if the runs of a witness file were found without restrictions that the program declares.
+fn dropped_restrictions_warning(
+    restrictions: &WitnessRestrictions,
+    program: &Program,
+) -> Option<Diagnostic> {
+    let dropped = restrictions.ignored_declarations(program);
+    if dropped.is_empty() {
+        return None;
+    }
+
+    let names = dropped.iter().map(|name| format!("`{name}`")).join(" and ");
+    let options = dropped
+        .iter()
+        .map(|name| match *name {
+            "serial" => "`--delivery one`",
+            "drift" => "`--drift N`",
+            "fifo" => "`--network fifo`",
+            _ => "`--network causal`",
+        })
+        .join(" ");
+    let message = format!("this file has runs without {names}, which the program declares");
+    let help = format!("to see whether the program allows them, replay with {options}");
+    Some(Diagnostic::new(codes::OTHER_RESTRICTIONS, message).help(help))
+}

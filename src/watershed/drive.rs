@@ -1,0 +1,89 @@
+//! Executes runs of a model on real code, like `watershed drive`.
+//!
+//! Watershed owns the network and the timers. You implement an [`Adapter`], which passes each
+//! message, timer and input to your code, and reports what that sends and stores. Here, the model
+//! keeps the largest number, but the code keeps the latest:
+//!
+//! ```
+//! use std::collections::BTreeMap;
+//! use watershed::Checker;
+//! use watershed::drive::{Adapter, AdapterError, DriveVerdict, Event, Reply, Runs, Setup};
+//!
+//! #[derive(Default)]
+//! struct Registers(BTreeMap<String, i64>);
+//!
+//! impl Adapter for Registers {
+//!     type Body = i64;
+//!
+//!     fn reset(&mut self, setup: &Setup) -> Result<(), AdapterError> {
+//!         self.0 = setup.nodes.iter().map(|node| (node.clone(), 0)).collect();
+//!         Ok(())
+//!     }
+//!
+//!     fn step(&mut self, node: &str, event: Event<i64>) -> Result<Reply<i64>, AdapterError> {
+//!         let mut reply = Reply::default();
+//!         let value = match event {
+//!             Event::Input { fact } => {
+//!                 let value = fact[1].as_i64().ok_or("not a number")?;
+//!                 reply.send(if node == "a" { "b" } else { "a" }, value);
+//!                 value
+//!             }
+//!             Event::Deliver { body, .. } => body,
+//!             _ => self.0[node],
+//!         };
+//!         self.0.insert(node.to_string(), value);
+//!         reply.report("value", [[value]]);
+//!         Ok(reply)
+//!     }
+//! }
+//!
+//! let checker = Checker::from_text(
+//!     "nodes a, b; serial; converge value;
+//!      keep seen; seen(0)@1; number(1); number(2);
+//!      may 4 put(V) :- number(V);
+//!      seen(V) :- put(V);
+//!      seen(#P, V)@async :- put(V), node(P), P != self;
+//!      value(max<V>) :- seen(V);",
+//! );
+//! let answer = checker.drive(&mut Registers::default(), &Runs::random(50))?;
+//! assert_eq!(answer.verdict, DriveVerdict::Violated);
+//! println!("{answer}"); // two writes that cross
+//! # Ok::<(), watershed::Error>(())
+//! ```
+
+// For maintainers, from the adapter up:
+//   adapter    the trait and its requests and replies, which are also the JSON protocol
+//   values     converts facts to JSON and back
+//   script     a run of the model as *handlers*, each of which becomes a request
+//   wire       pairs real messages with the model's, and keeps them while they are in flight
+//   scope      which properties can be judged from what the adapter reports
+//   monitor    evaluates these on the real state
+//   execution  takes one script through the adapter
+//   playback   the model as an adapter, to see whether a counterexample can show at all
+//   sampling, witnesses, shrinking   the three sources of scripts
+//   question   the loop over the runs, and its result
+
+mod adapter;
+mod execution;
+mod failure;
+#[doc(hidden)]
+pub mod json;
+mod monitor;
+mod playback;
+#[doc(hidden)]
+pub mod question;
+mod sampling;
+mod scope;
+mod script;
+mod shrinking;
+mod values;
+#[doc(hidden)]
+pub mod view;
+mod wire;
+mod witnesses;
+
+pub use self::json::RealRunObject as RealRun;
+pub use crate::answer::driven::{DriveAnswer, Runs};
+pub use crate::keywords::DriveVerdict;
+pub use adapter::{Adapter, AdapterError, Event, Message, Reply, Setup};
+pub use serde_json::{Value, json};

@@ -1,0 +1,474 @@
+//! Takes a real system through one [`Script`], and compares what it does with the model.
+
+use super::adapter::{Adapter, AdapterError, Event, Message, Setup};
+use super::failure::{Abort, Failure, FailureKind, Interruption};
+use super::monitor::{Monitor, RealNode};
+use super::playback::Playback;
+use super::scope::Scope;
+use super::script::{Handler, Script, Scripter, Trigger};
+use super::values::{excerpt, fact_to_json, from_json, node_name, reportable_relation, to_json};
+use super::wire::Wire;
+use dedalus::program::{Fact, LocatedFact, NodeId, Program, Property, RelationId};
+use semantics::facts::SortedFacts as _;
+use serde_json::{Value as Json, json};
+use std::collections::{BTreeMap, BTreeSet};
+use std::hash::{DefaultHasher, Hash as _, Hasher as _};
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use witness::run::SendOrder;
+
+/// How often the loop of a run is repeated before the real system counts as stuck. It may need more
+/// retries or rounds of gossip than the model does.
+pub const MAX_ITERATIONS: usize = 20;
+
+/// For how many iterations in a row it must be right to count as settled.
+const SETTLED_ITERATIONS: usize = 5;
+
+/// What to look for in each run.
+#[derive(Debug, Clone, Default)]
+pub struct Checks {
+    pub properties: Vec<Property>,
+    /// Whether the user has named the properties, so that none may be skipped.
+    pub are_selected: bool,
+    /// The relations that must be as in the model after each handler.
+    pub same: Vec<RelationId>,
+    /// The relations that must be as in the model in the end.
+    pub same_at_end: Vec<RelationId>,
+    /// The relations of [`Execution::outcome`].
+    pub outputs: Vec<RelationId>,
+}
+
+impl Checks {
+    /// Returns the relations whose real facts are needed apart from the properties.
+    pub fn compared(&self) -> Vec<RelationId> {
+        [&self.same[..], &self.same_at_end, &self.outputs].concat()
+    }
+}
+
+/// The facts of one node, when a run has ended or failed.
+#[derive(Debug, Clone, Default)]
+pub struct NodeStates {
+    pub real: BTreeSet<Fact>,
+    pub model: BTreeSet<Fact>,
+}
+
+/// What a real system has done in one run.
+#[derive(Debug, Clone, Default)]
+pub struct Execution {
+    pub failure: Option<Failure>,
+    /// Why the run was cut short, if it contradicts the order in which the real system sends.
+    pub overtaking: Option<String>,
+    /// The number of handlers that were begun, counting each iteration of the loop.
+    pub handlers: usize,
+    /// The number of inputs, timers, messages and restarts among them.
+    pub steps: usize,
+    /// A hash of all reported states.
+    pub fingerprint: u64,
+    /// For each node that has replied, its state and the events of its latest handler.
+    pub states: BTreeMap<NodeId, NodeStates>,
+    /// The real facts of [`Checks::outputs`] that held throughout the last iteration of the loop.
+    pub outcome: BTreeSet<LocatedFact>,
+}
+
+impl Execution {
+    pub fn failure_kind(&self) -> Option<FailureKind> {
+        self.failure.as_ref().map(|failure| failure.kind)
+    }
+}
+
+/// A model with the real system that it drives.
+pub struct Driver<'d, A> {
+    pub scripter: Scripter<'d>,
+    pub adapter: &'d mut A,
+    pub checks: Checks,
+    pub scope: Scope,
+    /// The properties that the reports have turned out to misjudge.
+    misjudged: Vec<Property>,
+}
+
+impl<'d, A: Adapter> Driver<'d, A> {
+    pub fn new(scripter: Scripter<'d>, adapter: &'d mut A, checks: Checks) -> Self {
+        let scope = Scope::new(&scripter.model.program, &checks.properties, &[], BTreeSet::new());
+        Driver { scripter, adapter, checks, scope, misjudged: Vec::new() }
+    }
+
+    pub fn program(&self) -> &'d Program {
+        &self.scripter.model.program
+    }
+
+    /// Resets the real system with a seed, and takes it through a script.
+    ///
+    /// The model can pass through states within a handler that no reply shows. If a property
+    /// depends on them, even a perfect implementation may seem to violate it, and then we stop
+    /// evaluating it.
+    pub fn execute(&mut self, script: &Script, seed: u64) -> Result<Execution, Abort> {
+        let execution = self.observe(script, seed)?;
+        let Some(FailureKind::Violation(property)) = execution.failure_kind() else {
+            return Ok(execution);
+        };
+        let alone = Checks { properties: vec![property], ..Checks::default() };
+        let run = if property.kind.is_eventual() {
+            script
+        } else {
+            &self.scripter.prefix(script, execution.handlers)?
+        };
+        let is_false_alarm = self.play_back(run, alone)?.failure_kind() == execution.failure_kind()
+            && !run.violates(self.program(), &property, self.scripter.budget);
+        self.scripter.budget.check().map_err(Abort::Limit)?;
+        if !is_false_alarm {
+            return Ok(execution);
+        }
+
+        self.misjudged.push(property);
+        self.update_scope(self.scope.reported.clone());
+        self.execute(script, seed)
+    }
+
+    /// Returns what we would see of a system that behaves exactly like the model.
+    pub fn play_back(&self, script: &Script, checks: Checks) -> Result<Execution, Abort> {
+        let Scripter { model, budget, send_order, .. } = &self.scripter;
+        let mut playback = Playback::new(&model.program, script, &self.scope.reported, send_order);
+        Driver::new(Scripter::new(model, budget), &mut playback, checks).observe(script, 0)
+    }
+
+    fn update_scope(&mut self, reported: BTreeSet<RelationId>) {
+        let mut properties = self.checks.properties.clone();
+        properties.retain(|property| !self.misjudged.contains(property));
+        self.scope = Scope::new(self.program(), &properties, &self.checks.compared(), reported);
+        let reason = "it depends on a state within a handler, which no reply shows";
+        self.scope
+            .skipped
+            .extend(self.misjudged.iter().map(|&property| (property, reason.to_string())));
+    }
+
+    /// Like [`Self::execute`], but takes each violation at face value.
+    fn observe(&mut self, script: &Script, seed: u64) -> Result<Execution, Abort> {
+        let program = self.program();
+        let setup = Setup {
+            nodes: program.node_ids().map(|node| node_name(program, node)).collect(),
+            seed,
+            constants: program
+                .constants
+                .iter()
+                .map(|(name, value)| (name.clone(), to_json(value)))
+                .collect(),
+        };
+        self.scripter.budget.check().map_err(Abort::Limit)?;
+        without_panic(|| self.adapter.reset(&setup))?;
+
+        let is_known = |relation: &RelationId| self.scope.obstacle(program, *relation).is_none();
+        let mut run = RealRun {
+            program,
+            script,
+            adapter: &mut *self.adapter,
+            checks: &self.checks,
+            known: self.checks.compared().into_iter().filter(is_known).collect(),
+            reported: self.scope.reported.clone(),
+            send_order: &mut self.scripter.send_order,
+            wire: Wire::new(program),
+            monitor: Monitor::new(&self.scope, self.scripter.budget),
+            latest: BTreeMap::new(),
+            hasher: DefaultHasher::new(),
+            execution: Execution::default(),
+        };
+        match run.follow_script() {
+            Ok(()) => {}
+            Err(Interruption::Failed(failure)) => run.execution.failure = Some(failure),
+            Err(Interruption::Overtaking(reason)) => run.execution.overtaking = Some(reason),
+            Err(Interruption::Aborted(abort)) => return Err(abort),
+            Err(Interruption::NewRelation) => {
+                let reported = run.reported;
+                self.update_scope(reported);
+                return self.observe(script, seed);
+            }
+        }
+        Ok(run.into_execution())
+    }
+}
+
+fn without_panic<T>(call: impl FnOnce() -> Result<T, AdapterError>) -> Result<T, AdapterError> {
+    catch_unwind(AssertUnwindSafe(call)).unwrap_or_else(|panic| {
+        let formatted = panic.downcast_ref::<String>().map(String::as_str);
+        let message = formatted.or(panic.downcast_ref::<&str>().copied()).unwrap_or("no message");
+        Err(AdapterError::Failed(format!("panicked: {message}")))
+    })
+}
+
+/// A run in progress.
+struct RealRun<'r, A: Adapter> {
+    program: &'r Program,
+    script: &'r Script,
+    adapter: &'r mut A,
+    checks: &'r Checks,
+    /// The compared relations that follow from the reported ones.
+    known: BTreeSet<RelationId>,
+    reported: BTreeSet<RelationId>,
+    send_order: &'r mut SendOrder,
+    wire: Wire<'r, A::Body>,
+    monitor: Monitor<'r>,
+    /// The latest handler that each node has finished.
+    latest: BTreeMap<NodeId, &'r Handler>,
+    hasher: DefaultHasher,
+    execution: Execution,
+}
+
+/// The replies to all requests of one handler.
+struct Replies<Body> {
+    sent: Vec<Message<Body>>,
+    /// The state in the last reply, and the events in all. `None` before the first.
+    facts: Option<BTreeSet<Fact>>,
+}
+
+impl<'r, A: Adapter> RealRun<'r, A> {
+    fn follow_script(&mut self) -> Result<(), Interruption> {
+        for handler in &self.script.handlers {
+            self.handle(handler)?;
+        }
+
+        let cycle = &self.script.handlers[self.script.stem..];
+        let is_at_rest = cycle.iter().all(|handler| handler.triggers.is_empty());
+        if is_at_rest {
+            return self.iterate(cycle, true).map(drop);
+        }
+
+        let mut settled_iterations = 0;
+        for iteration in 1.. {
+            let is_overdue = iteration >= MAX_ITERATIONS;
+            settled_iterations =
+                if self.iterate(cycle, is_overdue)? { settled_iterations + 1 } else { 0 };
+            // Nothing tells us whether an outcome is final, so that gets all iterations.
+            if settled_iterations >= SETTLED_ITERATIONS
+                && (is_overdue || self.checks.outputs.is_empty())
+            {
+                break;
+            }
+        }
+        Ok(())
+    }
+
+    /// Takes the loop once, and returns whether the system was as it should be in the end all the
+    /// time. Once it is overdue, anything else is a failure.
+    fn iterate(&mut self, cycle: &'r [Handler], is_overdue: bool) -> Result<bool, Interruption> {
+        let mut has_settled = true;
+        let mut outcome = self.outputs();
+        for handler in cycle {
+            self.handle(handler)?;
+            outcome = &outcome & &self.outputs();
+            let result = self.monitor.check_liveness().and_then(|()| {
+                self.compare(handler, &self.checks.same_at_end, FailureKind::FinalState)
+            });
+            match result {
+                Err(Interruption::Failed(failure)) if failure.kind.is_eventual() && !is_overdue => {
+                    has_settled = false
+                }
+                result => result?,
+            }
+        }
+        self.execution.outcome = outcome;
+        Ok(has_settled)
+    }
+
+    fn outputs(&self) -> BTreeSet<LocatedFact> {
+        let mut facts = BTreeSet::new();
+        for (node, real) in NodeId::enumerate(&self.monitor.nodes) {
+            let state = real.iter().flat_map(|real| &real.state);
+            let outputs = state.filter(|fact| self.checks.outputs.contains(&fact.relation));
+            facts.extend(outputs.map(|fact| LocatedFact { node, fact: fact.clone() }));
+        }
+        facts
+    }
+
+    fn handle(&mut self, handler: &'r Handler) -> Result<(), Interruption> {
+        let node = handler.node;
+        self.execution.handlers += 1;
+        let mut replies = Replies { sent: Vec::new(), facts: None };
+        let mut given = Vec::new();
+        for trigger in &handler.triggers {
+            for event in self.events(node, trigger)? {
+                self.call(node, event, &mut replies)?;
+            }
+            match trigger {
+                Trigger::Start | Trigger::Restart => {
+                    self.monitor.boot(node, replies.facts.get_or_insert_default())?
+                }
+                Trigger::Offer(fact) | Trigger::Event(fact) | Trigger::Timer(fact) => {
+                    given.push(fact.clone())
+                }
+                Trigger::Message(_) => {}
+            }
+        }
+
+        self.monitor.crashed[node] =
+            self.script.steps_of(handler).iter().any(|step| step.crashes());
+        self.monitor.step(node, &given, replies.facts.as_ref())?;
+
+        self.latest.insert(node, handler);
+        self.monitor.check_invariants(node)?;
+        self.compare(handler, &self.checks.same, FailureKind::State)?;
+
+        let expected = self.script.messages_of(self.program, handler);
+        self.wire.send(node, replies.sent, &expected, self.send_order)
+    }
+
+    /// Returns the requests for a trigger. One message of the model can stand for several real
+    /// ones.
+    fn events(
+        &mut self,
+        node: NodeId,
+        trigger: &Trigger,
+    ) -> Result<Vec<Event<A::Body>>, Interruption> {
+        let program = self.program;
+        let events = match trigger {
+            Trigger::Start => return Ok(vec![Event::Start]),
+            Trigger::Restart => vec![Event::Restart],
+            Trigger::Offer(offer) => {
+                vec![Event::Input { fact: fact_to_json(program, &program.input_of(offer)) }]
+            }
+            Trigger::Event(fact) => vec![Event::Input { fact: fact_to_json(program, fact) }],
+            Trigger::Timer(fact) => vec![Event::Timer { fact: fact_to_json(program, fact) }],
+            Trigger::Message(delivered) => {
+                let envelope = self.wire.take(node, delivered)?;
+                let deliver =
+                    |body| Event::Deliver { from: node_name(program, envelope.from), body };
+                envelope.bodies.into_iter().map(deliver).collect()
+            }
+        };
+        self.execution.steps += 1;
+        Ok(events)
+    }
+
+    fn call(
+        &mut self,
+        node: NodeId,
+        event: Event<A::Body>,
+        replies: &mut Replies<A::Body>,
+    ) -> Result<(), Interruption> {
+        let name = node_name(self.program, node);
+        let request = describe(&event);
+        let reply =
+            without_panic(|| self.adapter.step(&name, event)).map_err(|error| match error {
+                AdapterError::Failed(reason) => FailureKind::Error
+                    .because(format!("the real {name} fails on {request}: {}", excerpt(&reason))),
+                AdapterError::Hung(reason) => FailureKind::Hang
+                    .because(format!("the real {name} hangs on {request}: {reason}")),
+                error => Abort::from(error).into(),
+            })?;
+        replies.sent.extend(reply.sent);
+
+        let facts = replies.facts.get_or_insert_default();
+        facts.retain(|fact| self.program.is_event(fact.relation));
+        let relation_count = self.reported.len();
+        for (relation, rows) in &reply.state {
+            let relation = reportable_relation(self.program, relation).map_err(|reason| {
+                Abort::broken_adapter(reason, "the keys of `state` must be relations of a node")
+            })?;
+            self.reported.insert(relation);
+            for row in rows {
+                facts.extend(read_row(self.program, &name, relation, row)?);
+            }
+        }
+        facts.hash(&mut self.hasher);
+        if self.reported.len() > relation_count { Err(Interruption::NewRelation) } else { Ok(()) }
+    }
+
+    /// Returns the real and the model's facts of some relations after a handler.
+    fn states(
+        &self,
+        handler: &Handler,
+        relations: impl IntoIterator<Item = RelationId>,
+    ) -> NodeStates {
+        let mut states = NodeStates::default();
+        let Some(RealNode { state, latest, .. }) = &self.monitor.nodes[handler.node] else {
+            return states;
+        };
+        for relation in relations {
+            let real = if self.program.is_event(relation) { latest } else { state };
+            states.real.extend(real.of_relation(relation).cloned());
+            states.model.extend(self.script.facts_after(self.program, handler, relation));
+        }
+        states
+    }
+
+    fn compare(
+        &self,
+        handler: &Handler,
+        relations: &[RelationId],
+        kind: fn(RelationId) -> FailureKind,
+    ) -> Result<(), Interruption> {
+        for &relation in relations.iter().filter(|relation| self.known.contains(relation)) {
+            let NodeStates { real, model } = self.states(handler, [relation]);
+            let Some(fact) = real.difference(&model).chain(model.difference(&real)).next() else {
+                continue;
+            };
+
+            let when = if kind(relation).is_eventual() { "in the end, " } else { "" };
+            let verb = if real.contains(fact) { "has" } else { "lacks" };
+            let fact = self.program.show_fact(handler.node, fact);
+            return Err(kind(relation)
+                .because(format!("{when}the real system {verb} {fact}, unlike the model")));
+        }
+        Ok(())
+    }
+
+    fn into_execution(self) -> Execution {
+        let relations = &self.reported | &self.known;
+        let states = self
+            .latest
+            .iter()
+            .map(|(&node, handler)| (node, self.states(handler, relations.iter().copied())));
+        Execution { states: states.collect(), fingerprint: self.hasher.finish(), ..self.execution }
+    }
+}
+
+fn describe<Body>(event: &Event<Body>) -> String {
+    match event {
+        Event::Start => "`start`".to_string(),
+        Event::Restart => "`restart`".to_string(),
+        Event::Input { fact } => format!("the input {}", json!(fact)),
+        Event::Timer { fact } => format!("the timer {}", json!(fact)),
+        Event::Deliver { from, .. } => format!("a message from {from}"),
+    }
+}
+
+/// Returns `None` for the least value of a lattice, which is no fact.
+fn read_row(
+    program: &Program,
+    node: &str,
+    relation: RelationId,
+    row: &Json,
+) -> Result<Option<Fact>, Interruption> {
+    let declaration = program.relation(relation);
+    let report =
+        || format!("reports the row {} of `{}`", excerpt(&row.to_string()), declaration.name);
+    let Some(columns) = row.as_array().filter(|columns| columns.len() == declaration.arity) else {
+        let message = format!(
+            "the adapter {}, which is not an array of length {}",
+            report(),
+            declaration.arity
+        );
+        return Err(
+            Abort::broken_adapter(message, "a row lists the columns, without the node").into()
+        );
+    };
+
+    let mut values = Vec::new();
+    for column in columns {
+        let Some(value) = from_json(column).and_then(|constant| program.symbols.value(&constant))
+        else {
+            let detail = format!(
+                "the real {node} {}, but {} is no value of the model",
+                report(),
+                excerpt(&column.to_string())
+            );
+            return Err(FailureKind::Value.because(detail));
+        };
+        values.push(value);
+    }
+
+    if let (Some(lattice), Some(last)) = (&declaration.lattice, values.last_mut()) {
+        let detail = || format!("the real {node} {}, which does not fit its lattice", report());
+        let normal = lattice.normalize(*last).map_err(|_| FailureKind::Value.because(detail()))?;
+        let Some(value) = normal else { return Ok(None) };
+        *last = value;
+    }
+    Ok(Some(Fact { relation, values: values.into() }))
+}

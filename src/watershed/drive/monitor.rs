@@ -1,0 +1,195 @@
+//! Evaluates the properties of a model on the state that a real system reports, with the reference
+//! evaluator.
+
+use super::failure::{Abort, FailureKind, Interruption};
+use super::scope::{Scope, Watched};
+use dedalus::program::{Fact, NodeId};
+use itertools::Itertools as _;
+use semantics::budget::Budget;
+use semantics::eval::naive::Naive;
+use semantics::eval::{EvalError, LocalStep as _};
+use semantics::facts::SortedFacts as _;
+use semantics::snapshot::{self, Snapshot, VisibleNodes};
+use std::collections::BTreeSet;
+
+/// What is known of a real node.
+#[derive(Debug, Clone, Default)]
+pub struct RealNode {
+    /// The facts in its latest reply, without events.
+    stored: BTreeSet<Fact>,
+    /// These facts with their views.
+    pub state: BTreeSet<Fact>,
+    /// The facts during its latest step.
+    pub latest: BTreeSet<Fact>,
+    /// The mixture of both that a snapshot shows.
+    shown: BTreeSet<Fact>,
+}
+
+pub struct Monitor<'s> {
+    scope: &'s Scope,
+    evaluator: Naive<'s>,
+    /// `None` for a node that has not started.
+    pub nodes: Vec<Option<RealNode>>,
+    pub crashed: Vec<bool>,
+    history: BTreeSet<Fact>,
+}
+
+impl<'s> Monitor<'s> {
+    pub fn new(scope: &'s Scope, budget: &Budget) -> Self {
+        let count = scope.views.nodes.len();
+        Monitor {
+            scope,
+            evaluator: Naive::within(&scope.views, budget.clone()),
+            nodes: vec![None; count],
+            crashed: vec![false; count],
+            history: BTreeSet::new(),
+        }
+    }
+
+    /// Notes that a node has started or recovered with these facts, whatever it had before.
+    pub fn boot(&mut self, node: NodeId, reported: &BTreeSet<Fact>) -> Result<(), Interruption> {
+        let stored = self.without_events(reported);
+        let state = self.with_views(node, &stored)?;
+        self.nodes[node] = Some(RealNode { stored, state, ..RealNode::default() });
+        Ok(())
+    }
+
+    /// Notes a step with these inputs and timers. `reported` is `None` if the real node has not
+    /// been called.
+    pub fn step(
+        &mut self,
+        node: NodeId,
+        triggers: &[Fact],
+        reported: Option<&BTreeSet<Fact>>,
+    ) -> Result<(), Interruption> {
+        let Scope { views, immediate, .. } = self.scope;
+        let before = self.nodes[node].take().unwrap_or_default();
+        let reported = reported.unwrap_or(&before.stored);
+
+        let is_immediate = |fact: &&Fact| immediate.contains(&fact.relation);
+        let unchanged = before.stored.iter().filter(|fact| !is_immediate(fact));
+        let given = triggers.iter().filter(|fact| !self.scope.reported.contains(&fact.relation));
+        let latest = self
+            .with_views(node, unchanged.chain(reported.iter().filter(is_immediate)).chain(given))?;
+        let stored = self.without_events(reported);
+        let state = self.with_views(node, &stored)?;
+
+        // The history also sees the idle step, which the model could take next.
+        self.record_history(node, &latest)?;
+        self.record_history(node, &state)?;
+
+        let mut shown = BTreeSet::new();
+        if self.scope.watched.iter().any(|watched| watched.reads_events) {
+            shown = snapshot::shown(
+                views,
+                &before.state.into(),
+                &latest.clone().into(),
+                &state.clone().into(),
+            );
+        }
+        self.nodes[node] = Some(RealNode { stored, state, latest, shown });
+        Ok(())
+    }
+
+    fn without_events(&self, facts: &BTreeSet<Fact>) -> BTreeSet<Fact> {
+        facts.iter().filter(|fact| !self.scope.views.is_event(fact.relation)).cloned().collect()
+    }
+
+    fn with_views<'f>(
+        &mut self,
+        node: NodeId,
+        facts: impl IntoIterator<Item = &'f Fact>,
+    ) -> Result<BTreeSet<Fact>, Interruption> {
+        let input = facts.into_iter().cloned().chain(self.scope.views.static_facts(node)).collect();
+        Ok(self.evaluator.step(node, &input)?.derived)
+    }
+
+    fn record_history(&mut self, node: NodeId, facts: &BTreeSet<Fact>) -> Result<(), Interruption> {
+        if self.scope.views.history_rules().next().is_some() {
+            let mut latest = vec![None; self.nodes.len()];
+            latest[node] = Some(facts);
+            let snapshot =
+                Snapshot { latest, crashed: self.crashed.clone(), history: &self.history };
+            self.history = snapshot.history_after(&mut self.evaluator, node)?;
+        }
+        Ok(())
+    }
+
+    /// Fails if the latest step, which `node` has taken, violates a `never` property.
+    pub fn check_invariants(&mut self, node: NodeId) -> Result<(), Interruption> {
+        let Scope { views, watched, .. } = self.scope;
+        self.check_snapshots(VisibleNodes::All)?;
+
+        let Some(real) = &self.nodes[node] else { return Ok(()) };
+        for &Watched { property, reads_events } in
+            watched.iter().filter(|watched| !views.is_global(&watched.property))
+        {
+            let during = if reads_events { &real.latest } else { &real.state };
+            let mut facts = during
+                .of_relation(property.relation)
+                .chain(real.state.of_relation(property.relation));
+            if let Some(fact) = facts.next() {
+                let fact = views.show_global_fact(&snapshot::located(views, node, fact));
+                return Err(FailureKind::Violation(property).because(format!("has {fact}")));
+            }
+        }
+        Ok(())
+    }
+
+    /// Fails if the current state contradicts a `finally` or `converge` property.
+    pub fn check_liveness(&mut self) -> Result<(), Interruption> {
+        self.check_snapshots(VisibleNodes::Running)
+    }
+
+    /// Checks the global properties that see these nodes, once all of them have started.
+    fn check_snapshots(&mut self, nodes: VisibleNodes) -> Result<(), Interruption> {
+        let Scope { views, watched, .. } = self.scope;
+        let is_due = |watched: &&Watched| {
+            views.is_global(&watched.property)
+                && VisibleNodes::for_property(watched.property.kind) == nodes
+        };
+
+        for (reads_events, group) in
+            &watched.iter().filter(is_due).chunk_by(|watched| watched.reads_events)
+        {
+            let latest = self
+                .nodes
+                .iter()
+                .map(|node| {
+                    node.as_ref().map(|real| if reads_events { &real.shown } else { &real.state })
+                })
+                .collect();
+            let snapshot =
+                Snapshot { latest, crashed: self.crashed.clone(), history: &self.history };
+            let Some(facts) = snapshot.facts(&mut self.evaluator, nodes)? else { continue };
+
+            let mut properties = group.map(|watched| watched.property);
+            let Some(property) =
+                properties.find(|property| snapshot::contradicts(&facts, property))
+            else {
+                continue;
+            };
+            let verb = if property.kind.is_eventual() { "ends with" } else { "has" };
+            let detail = match facts.of_relation(property.relation).next() {
+                Some(fact) => format!("{verb} {}", views.show_global_fact(fact)),
+                None => format!("{verb} no fact of `{}`", views.source_name(property.relation)),
+            };
+            return Err(FailureKind::Violation(property).because(detail));
+        }
+        Ok(())
+    }
+}
+
+impl From<EvalError> for Interruption {
+    fn from(error: EvalError) -> Self {
+        match (error.bound(), error) {
+            (None, EvalError::RuntimeError { error, .. }) => {
+                FailureKind::Value.because(format!("on the real state, a rule {error}"))
+            }
+            (bound, _) => {
+                Abort::Limit(bound.expect("internal error: neither a limit nor a runtime error"))
+                    .into()
+            }
+        }
+    }
+}

@@ -1,0 +1,228 @@
+//! Decides which properties can be evaluated on a real system.
+//!
+//! We know the relations that the adapter reports, the static facts, and the inputs and timers that
+//! we pass in ourselves. Views and history follow from these by the model's rules. Anything else
+//! that the model stores or receives is unknown, and we never fill it in from the model, because a
+//! verdict would then be about neither the model nor the code.
+
+use super::script::is_input;
+use dedalus::program::{Program, Property, PropertyKind, RelationId, Rule, RuleKind, When};
+use itertools::Itertools as _;
+use std::collections::BTreeSet;
+
+/// A property that can be evaluated.
+#[derive(Debug, Clone, Copy)]
+pub struct Watched {
+    pub property: Property,
+    /// Whether it reads events other than through history, so that the state does not decide it.
+    pub reads_events: bool,
+}
+
+/// What follows from the relations that an adapter reports.
+#[derive(Debug)]
+pub struct Scope {
+    pub reported: BTreeSet<RelationId>,
+    /// Those of them that a step sees as they are after it. It sees the others as they were before.
+    pub immediate: BTreeSet<RelationId>,
+    pub watched: Vec<Watched>,
+    /// The other properties, each with the reason.
+    pub skipped: Vec<(Property, String)>,
+    /// The model, with only those rules that lead from known relations to wanted ones.
+    pub views: Program,
+}
+
+impl Scope {
+    /// `compared` are further relations that should be derived if they can be.
+    pub fn new(
+        program: &Program,
+        properties: &[Property],
+        compared: &[RelationId],
+        reported: BTreeSet<RelationId>,
+    ) -> Scope {
+        let knowledge = Knowledge { program, reported: &reported };
+        let mut watched = Vec::new();
+        let mut skipped = Vec::new();
+        let mut wanted = Vec::from_iter(
+            compared.iter().copied().filter(|&relation| knowledge.obstacle(relation).is_none()),
+        );
+        for &property in properties {
+            if property.kind == PropertyKind::Reachable {
+                skipped.push((property, "no single run can violate it".to_string()));
+            } else if let Some(reason) = knowledge.obstacle(property.relation) {
+                skipped.push((property, reason));
+            } else {
+                let direct = cone(program, property.relation, |read| {
+                    reported.contains(&read) || program.is_history(read)
+                });
+                let reads_events = direct.iter().any(|&read| program.is_event(read));
+                watched.push(Watched { property, reads_events });
+                wanted.push(property.relation);
+            }
+        }
+
+        let needed = BTreeSet::from_iter(
+            wanted.into_iter().flat_map(|relation| knowledge.sources(relation)),
+        );
+        let is_derived = |rule: &Rule| {
+            needed.contains(&rule.head.relation) && !reported.contains(&rule.head.relation)
+        };
+        let mut views = program.clone();
+        views.rules.retain(|rule| is_derived(rule) && rule.kind == RuleKind::Deductive);
+        views.observers.retain(is_derived);
+        views.facts.retain(|given| {
+            needed.contains(&given.fact.relation) && !reported.contains(&given.fact.relation)
+        });
+
+        let immediate = reported
+            .iter()
+            .copied()
+            .filter(|&relation| moment(program, relation) == Some(Moment::After))
+            .collect();
+        Scope { reported, immediate, watched, skipped, views }
+    }
+
+    /// Returns why the real facts of a relation are unknown, or `None` if they are known.
+    pub fn obstacle(&self, program: &Program, relation: RelationId) -> Option<String> {
+        Knowledge { program, reported: &self.reported }.obstacle(relation)
+    }
+
+    /// Returns the reported relations from which a relation follows.
+    pub fn reported_sources(
+        &self,
+        program: &Program,
+        relation: RelationId,
+    ) -> BTreeSet<RelationId> {
+        &Knowledge { program, reported: &self.reported }.sources(relation) & &self.reported
+    }
+}
+
+struct Knowledge<'k> {
+    program: &'k Program,
+    reported: &'k BTreeSet<RelationId>,
+}
+
+impl Knowledge<'_> {
+    fn sources(&self, relation: RelationId) -> BTreeSet<RelationId> {
+        cone(self.program, relation, |read| self.reported.contains(&read) || self.is_missing(read))
+    }
+
+    /// Whether the model stores or receives a relation that the adapter does not report.
+    fn is_missing(&self, relation: RelationId) -> bool {
+        let program = self.program;
+        let is_internal = rules_of(program, relation).any(|rule| match rule.kind {
+            RuleKind::Deductive => false,
+            RuleKind::Inductive => true,
+            RuleKind::Async => program.is_message(relation),
+        });
+        let mut facts = program.facts.iter().filter(|given| given.fact.relation == relation);
+        let is_initial =
+            facts.any(|given| given.when == When::Step(1) && !is_input(program, &given.fact, 1));
+        // We cannot see what a node has between its restart and its recovery.
+        let is_restart = program.environment.restarted == Some(relation);
+        !self.reported.contains(&relation) && (is_internal || is_initial || is_restart)
+    }
+
+    fn obstacle(&self, relation: RelationId) -> Option<String> {
+        let program = self.program;
+        let names = |relations: &[RelationId]| {
+            relations.iter().map(|&id| format!("`{}`", program.source_name(id))).unique().join(", ")
+        };
+        let sources = self.sources(relation);
+        if sources.iter().any(|&read| self.is_missing(read)) {
+            return Some(format!(
+                "the adapter does not report {}",
+                names(&self.relations_to_report(relation))
+            ));
+        }
+        if sources.is_disjoint(self.reported) {
+            return Some("it reads nothing that the adapter reports".to_string());
+        }
+
+        let looks_into_steps =
+            sources.iter().any(|&read| program.is_event(read) || program.is_history(read));
+        let unclear = Vec::from_iter(
+            sources
+                .intersection(self.reported)
+                .copied()
+                .filter(|&read| moment(program, read).is_none()),
+        );
+        if looks_into_steps && !unclear.is_empty() {
+            return Some(format!(
+                "it reads {} in the middle of a step, which no reply shows",
+                names(&unclear)
+            ));
+        }
+        None
+    }
+
+    /// Returns the unknown relations of nodes that are closest to a relation.
+    fn relations_to_report(&self, goal: RelationId) -> Vec<RelationId> {
+        let program = self.program;
+        let is_property =
+            |relation| program.properties.iter().any(|property| property.relation == relation);
+        let is_reportable = |relation| {
+            let is_view = !program.relation(relation).observer
+                && !program.is_helper(relation)
+                && !is_property(relation);
+            is_view || self.is_missing(relation)
+        };
+        let is_unknown =
+            |relation| self.sources(relation).into_iter().any(|read| self.is_missing(read));
+        let nearest = cone(program, goal, is_reportable).into_iter();
+        nearest.filter(|&relation| is_reportable(relation) && is_unknown(relation)).collect()
+    }
+}
+
+fn rules_of(program: &Program, relation: RelationId) -> impl Iterator<Item = &Rule> {
+    program.rules.iter().filter(move |rule| rule.head.relation == relation)
+}
+
+/// Returns a relation and all that its deductive and history rules read, up to the leaves.
+fn cone(
+    program: &Program,
+    root: RelationId,
+    is_leaf: impl Fn(RelationId) -> bool,
+) -> BTreeSet<RelationId> {
+    let mut cone = BTreeSet::new();
+    let mut stack = vec![root];
+    while let Some(relation) = stack.pop() {
+        if cone.insert(relation) && !is_leaf(relation) {
+            let local = rules_of(program, relation).filter(|rule| rule.kind == RuleKind::Deductive);
+            let global = program.observers.iter().filter(|rule| rule.head.relation == relation);
+            stack.extend(local.chain(global).flat_map(Rule::reads));
+        }
+    }
+    cone
+}
+
+/// The report that has the facts of a relation during a step.
+#[derive(PartialEq, Eq)]
+enum Moment {
+    Before,
+    After,
+}
+
+/// Returns `None` if a step can change the relation both at once and with `@next`.
+fn moment(program: &Program, relation: RelationId) -> Option<Moment> {
+    if program.is_event(relation) {
+        return Some(Moment::After);
+    }
+    let sources = cone(program, relation, |_| false);
+    let rules = Vec::from_iter(sources.iter().flat_map(|&read| rules_of(program, read)));
+    let is_given_later = program.facts.iter().any(|given| {
+        matches!(given.when, When::Step(2..)) && sources.contains(&given.fact.relation)
+    });
+    let changes_at_once = is_given_later
+        || sources.iter().any(|&read| program.is_event(read))
+        || rules.iter().any(|rule| rule.kind == RuleKind::Async);
+    if !changes_at_once {
+        return Some(Moment::Before);
+    }
+
+    let is_kept = rules_of(program, relation).any(Rule::is_exact_persistence);
+    let changes_later = rules.iter().any(|rule| {
+        !rule.negative.is_empty()
+            || (rule.kind == RuleKind::Inductive && !rule.is_exact_persistence())
+    });
+    (is_kept && !changes_later).then_some(Moment::After)
+}

@@ -1,0 +1,378 @@
+//! Groups the steps of a run into handlers, which are what real code can be asked to do.
+//!
+//! The run must come from an [`EventLoop`], in which a node finishes its work before anything else
+//! happens.
+
+use super::failure::Abort;
+use crate::Error;
+use crate::replay::{ReplayStop, stop_reason};
+use dedalus::diagnostic::{Diagnostic, codes};
+use dedalus::program::{
+    Fact, Fault, LocatedFact, NodeId, Program, Property, RelationId, RelationKind, RuleKind,
+};
+use dedalus::schedule::{Delivered, Schedule, ScheduledStep};
+use explorer::eval::fast_simulator;
+use search::system::TransitionError;
+use semantics::budget::{Bound, Budget};
+use semantics::eval::EvalError;
+use semantics::eval::naive::Naive;
+use semantics::facts::{FactSet, SortedFacts as _};
+use semantics::replay::ImpossibleStep;
+use semantics::simulate::{Simulation, Simulator, StepRecord};
+use semantics::violation::violating_part;
+use std::ops::Range;
+use verify::RuntimeFailure;
+use verify::read::Model;
+use witness::run::{EventLoop, SendOrder, SimulatedRun, SimulationEnd};
+
+/// A random run that has no fair loop after this many steps for each node ends without one.
+const MAX_STEPS_PER_NODE: usize = 250;
+
+/// The reason for a request to the adapter.
+#[derive(Debug, Clone)]
+pub enum Trigger {
+    Start,
+    Restart,
+    /// The offer of a `may` or `must` rule.
+    Offer(Fact),
+    /// A fact such as `go()@1`.
+    Event(Fact),
+    Timer(Fact),
+    Message(Delivered),
+}
+
+/// Consecutive steps of one node, after which it has nothing left to do.
+#[derive(Debug, Clone)]
+pub struct Handler {
+    pub node: NodeId,
+    /// Indices into [`Script::records`].
+    pub steps: Range<usize>,
+    /// Usually one. There are none in an idle step, and several if events follow each other.
+    pub triggers: Vec<Trigger>,
+    /// The facts of the model's node afterward, before any restart.
+    pub state: FactSet,
+    /// If the model's node crashes halfway, what it would still have sent. The real one finishes
+    /// its handler, but these messages are lost.
+    unsent: Vec<LocatedFact>,
+}
+
+/// A run that real code can follow.
+#[derive(Debug, Clone)]
+pub struct Script {
+    pub records: Vec<StepRecord>,
+    pub handlers: Vec<Handler>,
+    /// The number of handlers before the fair loop, or of all if there is none.
+    pub stem: usize,
+}
+
+impl Script {
+    pub fn has_loop(&self) -> bool {
+        self.stem < self.handlers.len()
+    }
+
+    /// Returns the number of steps before the loop.
+    pub fn stem_steps(&self) -> usize {
+        self.handlers.get(self.stem).map_or(self.records.len(), |first| first.steps.start)
+    }
+
+    pub fn schedule(&self) -> Schedule {
+        let mut stem = Vec::from_iter(self.records.iter().map(StepRecord::scheduled));
+        let cycle = stem.split_off(self.stem_steps());
+        Schedule { stem, cycle }
+    }
+
+    /// Like [`Self::schedule`], with an idle step after each handler. A real node reports its new
+    /// state at once, whereas the model's local properties and history see it only in the next
+    /// step.
+    fn schedule_with_idle_steps(&self) -> Schedule {
+        let steps_of = |handler: &Handler| {
+            let mut steps =
+                Vec::from_iter(self.steps_of(handler).iter().map(StepRecord::scheduled));
+            let mut idle = ScheduledStep::new(handler.node, []);
+            for step in &mut steps {
+                idle.faults.extend(
+                    step.faults
+                        .extract_if(.., |fault| matches!(fault, Fault::Restart | Fault::Crash(_))),
+                );
+            }
+            steps.into_iter().chain([idle])
+        };
+        let (stem, cycle) = self.handlers.split_at(self.stem);
+        Schedule {
+            stem: stem.iter().flat_map(steps_of).collect(),
+            cycle: cycle.iter().flat_map(steps_of).collect(),
+        }
+    }
+
+    /// Returns whether the model violates a property in this run, according to the reference
+    /// evaluator.
+    pub fn violates(&self, program: &Program, property: &Property, budget: &Budget) -> bool {
+        let program = &without_timely(program);
+        let schedules = [self.schedule(), self.schedule_with_idle_steps()];
+        schedules.iter().any(|schedule| {
+            matches!(violating_part(program, schedule, property, budget), Ok(Some(_)))
+        })
+    }
+
+    pub fn steps_of(&self, handler: &Handler) -> &[StepRecord] {
+        &self.records[handler.steps.clone()]
+    }
+
+    /// Iterates over the messages and timers of a handler, each with its number of copies.
+    pub fn sent_by(&self, handler: &Handler) -> impl Iterator<Item = (&LocatedFact, u64)> {
+        self.steps_of(handler)
+            .iter()
+            .flat_map(|step| step.sent.iter().map(|message| (message, step.copies(message))))
+    }
+
+    /// Like [`Self::sent_by`], without the timers.
+    pub fn messages_of<'s>(
+        &'s self,
+        program: &Program,
+        handler: &'s Handler,
+    ) -> Vec<(&'s LocatedFact, u64)> {
+        let unsent = handler.unsent.iter().map(|message| (message, 0));
+        self.sent_by(handler)
+            .chain(unsent)
+            .filter(|(message, _)| !program.is_timer(message.fact.relation))
+            .collect()
+    }
+
+    /// Returns the model's facts of a relation after a handler, or for an event, during it.
+    pub fn facts_after(
+        &self,
+        program: &Program,
+        handler: &Handler,
+        relation: RelationId,
+    ) -> Vec<Fact> {
+        if program.is_event(relation) {
+            program.join_cells(
+                self.steps_of(handler).iter().flat_map(|step| step.derived.of_relation(relation)),
+            )
+        } else {
+            handler.state.of_relation(relation).cloned().collect()
+        }
+    }
+
+    /// Returns the number of inputs, timers, messages and restarts.
+    pub fn length(&self) -> usize {
+        let triggers = self.handlers.iter().flat_map(|handler| &handler.triggers);
+        triggers.filter(|trigger| !matches!(trigger, Trigger::Start)).count()
+    }
+
+    /// Iterates over the handlers, and repeats those of the loop forever.
+    pub fn unrolled(&self) -> impl Iterator<Item = &Handler> {
+        let (stem, cycle) = self.handlers.split_at(self.stem);
+        stem.iter().chain(cycle.iter().cycle())
+    }
+}
+
+/// Simulates the model. It remembers the results of steps until it is told to
+/// [forget](Self::forget) them.
+pub struct Scripter<'m> {
+    pub model: &'m Model,
+    pub budget: &'m Budget,
+    /// What the real system has shown of the order in which it sends.
+    pub send_order: SendOrder,
+    pub simulator: Simulator,
+}
+
+impl<'m> Scripter<'m> {
+    pub fn new(model: &'m Model, budget: &'m Budget) -> Self {
+        Scripter { model, budget, send_order: SendOrder::new(), simulator: fast_simulator() }
+    }
+
+    /// Frees the memory of earlier runs.
+    pub fn forget(&mut self) {
+        *self = Scripter::new(self.model, self.budget);
+    }
+
+    /// Starts a run that has room for `given_steps` steps, and for its own after them.
+    pub fn event_loop(&self, given_steps: usize) -> EventLoop<'m> {
+        let program = &self.model.program;
+        let max_transitions = given_steps.saturating_add(MAX_STEPS_PER_NODE * program.nodes.len());
+        let budget = Budget { max_transitions, ..self.budget.clone() };
+        EventLoop::new(&self.simulator, program, &self.send_order, &budget)
+    }
+
+    /// Fails if a run has ended with a mistake in the model, or at one of the user's limits.
+    pub fn check_end(&self, run: &SimulatedRun) -> Result<(), Abort> {
+        match &run.end {
+            SimulationEnd::Closed(_)
+            | SimulationEnd::Left
+            | SimulationEnd::Stopped(Bound::Transitions | Bound::Timely) => Ok(()),
+            SimulationEnd::Stopped(bound) => Err(Abort::Limit(*bound)),
+            SimulationEnd::Restless(node) => {
+                let error = restless_error(&self.model.program, *node, &run.records);
+                Err(Abort::Invalid(Error::new(&self.model.sources, [error])))
+            }
+            SimulationEnd::RuntimeError(step, error) => {
+                let mut schedule = run.schedule.clone();
+                schedule.stem.push(step.clone());
+                Err(self.failed_rule(error, schedule))
+            }
+        }
+    }
+
+    fn failed_rule(&self, error: &EvalError, schedule: Schedule) -> Abort {
+        let &EvalError::RuntimeError { rule, error } = error else {
+            unreachable!("internal error: a limit that is reported as the error of a rule")
+        };
+        let failure =
+            RuntimeFailure { error: TransitionError::RuntimeError { rule, error }, schedule };
+        Abort::Invalid(Error::with_failing_run(self.model, &failure))
+    }
+
+    /// Takes the step with this index in its schedule.
+    pub fn take(
+        &self,
+        simulation: &mut Simulation<'_>,
+        step: &ScheduledStep,
+        index: usize,
+    ) -> Result<StepRecord, Abort> {
+        let number = simulation.steps_taken(step.node) + 1;
+        simulation.deliver(step).map_err(|why| {
+            self.impossible(&ImpossibleStep { index, node: step.node, step: number, why })
+        })
+    }
+
+    /// Returns why a step of a given schedule cannot be taken.
+    pub fn impossible(&self, step: &ImpossibleStep) -> Abort {
+        match stop_reason(&self.model.program, step) {
+            ReplayStop::Bound(bound) => Abort::Limit(bound),
+            ReplayStop::Wrong(error) => Abort::Invalid(Error::new(&self.model.sources, [*error])),
+        }
+    }
+
+    /// Returns the script for a run of an [`EventLoop`].
+    pub fn script_of(&self, run: &SimulatedRun) -> Result<Script, Abort> {
+        self.check_end(run)?;
+        self.script(&run.schedule)
+    }
+
+    /// Returns the script for the schedule of such a run. If a limit has cut off its last handler,
+    /// that is left out.
+    pub fn script(&self, schedule: &Schedule) -> Result<Script, Abort> {
+        let mut simulation = self.simulator.start(&self.model.program, self.budget);
+        let mut script = Script { records: Vec::new(), handlers: Vec::new(), stem: 0 };
+        let mut triggers = Vec::new();
+        let mut first_step = 0;
+
+        for (index, step) in schedule.steps().enumerate() {
+            let node = step.node;
+            if simulation.is_recovering(node) {
+                triggers.push(Trigger::Restart);
+            }
+
+            // The real node finishes its handler before it restarts or crashes.
+            let ends_node =
+                step.faults.iter().any(|fault| matches!(fault, Fault::Restart | Fault::Crash(_)));
+            let mut rest = Vec::new();
+            let mut state = None;
+            if ends_node {
+                let saved = simulation.save();
+                self.take(&mut simulation, &step.clone().with_faults(Vec::new()), index)?;
+                while simulation.is_busy(node) {
+                    rest.push(self.take(&mut simulation, &ScheduledStep::new(node, []), index)?);
+                }
+                state = simulation.idle_facts(node).ok();
+                simulation.rewind(saved);
+            }
+
+            let record = self.take(&mut simulation, step, index)?;
+            triggers.extend(
+                [&record].into_iter().chain(&rest).flat_map(|step| triggers_of(&simulation, step)),
+            );
+            script.records.push(record);
+            if !ends_node && !simulation.is_busy(node) {
+                state = simulation.idle_facts(node).ok();
+            }
+
+            let Some(state) = state else { continue };
+            script.handlers.push(Handler {
+                node,
+                steps: first_step..index + 1,
+                triggers: std::mem::take(&mut triggers),
+                state,
+                unsent: rest.into_iter().flat_map(|step| step.sent).collect(),
+            });
+            first_step = index + 1;
+            script.stem += usize::from(index < schedule.stem.len());
+        }
+
+        self.budget.check().map_err(Abort::Limit)?;
+        script.records.truncate(first_step);
+        Ok(script)
+    }
+
+    /// Returns the first `count` handlers of a script, for which its loop may have to be repeated.
+    pub fn prefix(&self, script: &Script, count: usize) -> Result<Script, Abort> {
+        let steps = script.unrolled().take(count).flat_map(|handler| script.steps_of(handler));
+        let stem = steps.map(|step| step.scheduled().with_waiting_loops(Vec::new())).collect();
+        self.script(&Schedule { stem, cycle: Vec::new() })
+    }
+}
+
+/// Returns the program on which to replay a script. The run from which that was made has justified
+/// its timeouts, with waiting loops that may no longer fit.
+pub fn without_timely(program: &Program) -> Program {
+    let mut program = program.clone();
+    program.environment.timely = false;
+    program
+}
+
+/// Whether a fact with `@step` comes from outside, instead of being part of the initial state.
+pub fn is_input(program: &Program, fact: &Fact, step: u64) -> bool {
+    let is_offered = program.environment.inputs.iter().any(|rule| rule.relation == fact.relation);
+    step > 1 || is_offered || program.relation(fact.relation).kind == RelationKind::Event
+}
+
+fn triggers_of(simulation: &Simulation<'_>, record: &StepRecord) -> Vec<Trigger> {
+    let program = simulation.program();
+    let mut triggers = Vec::new();
+    if record.step == 1 {
+        triggers.push(Trigger::Start);
+    }
+    for fact in simulation.given_in_step(record.node, record.step) {
+        if is_input(program, fact, record.step) {
+            triggers.push(Trigger::Event(fact.clone()));
+        }
+    }
+
+    triggers.extend(record.input.clone().map(Trigger::Offer));
+    for delivered in &record.delivered {
+        let is_timer = program.is_timer(delivered.fact.relation);
+        triggers.push(if is_timer {
+            Trigger::Timer(delivered.fact.clone())
+        } else {
+            Trigger::Message(delivered.clone())
+        });
+    }
+    triggers
+}
+
+fn restless_error(program: &Program, node: NodeId, records: &[StepRecord]) -> Diagnostic {
+    let name = program.show_node(node);
+    let mut evaluator = Naive::within(program, Budget::default());
+    let mut sending = program
+        .rules
+        .iter()
+        .filter(|rule| rule.kind == RuleKind::Async && program.is_message(rule.head.relation));
+    let sending_rule = records.last().and_then(|step| {
+        sending.find(|rule| evaluator.fires(rule, node, &step.derived) == Ok(true))
+    });
+    let error = match sending_rule {
+        Some(rule) => {
+            let message = format!("{name} never stops sending, although nothing arrives");
+            Diagnostic::at(codes::UNDRIVABLE, rule.head.span, message, "sent in every step")
+        }
+        None => Diagnostic::new(
+            codes::UNDRIVABLE,
+            format!("{name} never stops changing, although nothing arrives"),
+        ),
+    };
+    error.help(
+        "real code acts on a message, a timer or an input, so give the rule a \
+        `timer`, or mark it `once`",
+    )
+}

@@ -1,0 +1,199 @@
+//! The real messages in flight.
+//!
+//! We never read a real message. It belongs to the model's message from the same handler to the
+//! same node, and shares its fate: it is lost, duplicated or delivered when that one is. Labels
+//! tell several such messages apart.
+
+use super::adapter::Message;
+use super::failure::{Abort, FailureKind, Interruption};
+use super::values::{excerpt, fact_to_json, is_label_of, node_name};
+use dedalus::program::{LocatedFact, NodeId, Program};
+use dedalus::schedule::Delivered;
+use itertools::Itertools as _;
+use serde_json::json;
+use witness::run::SendOrder;
+
+/// The real messages that belong to one copy of a message of the model.
+#[derive(Clone)]
+pub struct Envelope<Body> {
+    pub from: NodeId,
+    pub bodies: Vec<Body>,
+    message: LocatedFact,
+    is_duplicate: bool,
+}
+
+pub struct Wire<'p, Body> {
+    program: &'p Program,
+    /// In the order in which the real system has sent them.
+    in_flight: Vec<Envelope<Body>>,
+}
+
+impl<'p, Body: Clone> Wire<'p, Body> {
+    pub fn new(program: &'p Program) -> Self {
+        Wire { program, in_flight: Vec::new() }
+    }
+
+    /// Pairs what a real handler has sent with the model's messages, each of which comes with the
+    /// number of copies that the faults leave. Notes the real order in `send_order`.
+    pub fn send(
+        &mut self,
+        from: NodeId,
+        real: Vec<Message<Body>>,
+        expected: &[(&LocatedFact, u64)],
+        send_order: &mut SendOrder,
+    ) -> Result<(), Interruption> {
+        let mut bodies = vec![Vec::new(); expected.len()];
+        let mut order = Vec::new();
+        for message in real {
+            let partners = self.partners(from, &message, expected)?;
+            // Several steps of a handler can send the same fact.
+            let index = partners
+                .iter()
+                .copied()
+                .find(|&index| bodies[index].is_empty())
+                .unwrap_or(partners[0]);
+            let (paired, _) = expected[index];
+            let latest = order
+                .iter()
+                .rfind(|&&earlier: &&usize| self.shares_channel(expected[earlier].0, paired));
+            if bodies[index].is_empty() {
+                order.push(index);
+            } else if latest.is_some_and(|&latest| latest != index) {
+                let detail = format!(
+                    "the real {} sends {} again after another message, but the model sends it once",
+                    self.program.show_node(from),
+                    self.show(paired)
+                );
+                return Err(FailureKind::Messages.because(detail));
+            }
+            bodies[index].push(message.body);
+        }
+        if let Some(missing) = bodies.iter().position(Vec::is_empty) {
+            let (message, _) = expected[missing];
+            let [sender, addressee] = [from, message.node].map(|node| self.program.show_node(node));
+            let detail = format!(
+                "in the model, {sender} sends {} to {addressee}, but the real {sender} does not",
+                self.show(message)
+            );
+            return Err(FailureKind::Messages.because(detail));
+        }
+
+        let mut duplicates = Vec::new();
+        for (place, index) in order.into_iter().enumerate() {
+            let (message, copies) = expected[index];
+            if expected.iter().filter(|(other, _)| self.shares_channel(message, other)).count() > 1
+            {
+                send_order.insert(message.fact.clone(), place);
+            }
+            let envelope = Envelope {
+                from,
+                bodies: std::mem::take(&mut bodies[index]),
+                message: message.clone(),
+                is_duplicate: false,
+            };
+            if copies > 1 {
+                duplicates.push(Envelope { is_duplicate: true, ..envelope.clone() });
+            }
+            if copies > 0 {
+                self.in_flight.push(envelope);
+            }
+        }
+        self.in_flight.extend(duplicates);
+        Ok(())
+    }
+
+    /// Returns the indices of the expected messages that a real one can belong to. There is at
+    /// least one, and all have the same fact.
+    fn partners(
+        &self,
+        from: NodeId,
+        real: &Message<Body>,
+        expected: &[(&LocatedFact, u64)],
+    ) -> Result<Vec<usize>, Interruption> {
+        let program = self.program;
+        let Some(to) = program.node_ids().find(|&node| node_name(program, node) == real.to) else {
+            let message =
+                format!("the adapter sends to `{}`, which is not a node", excerpt(&real.to));
+            return Err(
+                Abort::broken_adapter(message, "use the names in the request `reset`").into()
+            );
+        };
+        let fits = |(message, _): &(&LocatedFact, u64)| {
+            message.node == to && is_label_of(program, &real.label, &message.fact)
+        };
+        let partners = Vec::from_iter(expected.iter().positions(fits));
+        if partners.iter().map(|&index| expected[index].0).all_equal_value().is_ok() {
+            return Ok(partners);
+        }
+
+        let [sender, addressee] = [from, to].map(|node| program.show_node(node));
+        let candidates = expected.iter().filter(|(message, _)| message.node == to);
+        let candidates = candidates.map(|(message, _)| self.show(message)).join(" and ");
+        let label = if real.label.is_empty() {
+            "a message".to_string()
+        } else {
+            excerpt(&json!(real.label).to_string())
+        };
+        if partners.is_empty() {
+            let candidates = if candidates.is_empty() { "nothing" } else { &candidates };
+            let detail = format!(
+                "the real {sender} sends {label} to {addressee}, where the model sends {candidates}"
+            );
+            return Err(FailureKind::Messages.because(detail));
+        }
+        let message = format!(
+            "{sender} sends {label} to {addressee}, which is ambiguous, because the model \
+             sends {candidates}"
+        );
+        let help =
+            "label each message with enough of its fact to tell them apart, in the field `as`";
+        Err(Abort::broken_adapter(message, help).into())
+    }
+
+    /// Removes the oldest envelope of a message that the model delivers.
+    pub fn take(
+        &mut self,
+        node: NodeId,
+        delivered: &Delivered,
+    ) -> Result<Envelope<Body>, Interruption> {
+        let is_wanted = |envelope: &Envelope<Body>| {
+            envelope.message.node == node
+                && envelope.message.fact == delivered.fact
+                && delivered.from.is_none_or(|from| from == envelope.from)
+        };
+        let index = self
+            .in_flight
+            .iter()
+            .position(is_wanted)
+            .expect("internal error: a message in flight has no partner");
+        let envelope = self.in_flight.remove(index);
+
+        // The model says where duplicates go, since no real code has sent them.
+        let is_ahead = |earlier: &&Envelope<Body>| {
+            !earlier.is_duplicate
+                && !envelope.is_duplicate
+                && earlier.from == envelope.from
+                && self.shares_channel(&earlier.message, &envelope.message)
+        };
+        match self.in_flight[..index].iter().find(is_ahead) {
+            None => Ok(envelope),
+            Some(earlier) => Err(Interruption::Overtaking(format!(
+                "{} arrives before {}, which the real {} sends first",
+                self.show(&envelope.message),
+                self.show(&earlier.message),
+                self.program.show_node(envelope.from)
+            ))),
+        }
+    }
+
+    /// Whether two messages of one sender travel on the same ordered channel.
+    fn shares_channel(&self, a: &LocatedFact, b: &LocatedFact) -> bool {
+        let [first, second] = [a, b].map(|message| self.program.connection(message.fact.relation));
+        a.node == b.node && first.is_some() && first == second
+    }
+
+    /// Writes a message as an adapter would label it.
+    fn show(&self, message: &LocatedFact) -> String {
+        json!(fact_to_json(self.program, &message.fact)).to_string()
+    }
+}
