@@ -14,17 +14,18 @@ TESTING = $(OPTIONS) --profile $(PROFILE) --config .cargo/tests.toml
 FUZZ = $(CARGO) run $(TESTING) --example fuzz --
 PEERS = benchmarks/peers/target/release
 
-.PHONY: help demo setup build install dist lint test quick golden browser book fuzz test-all bench
+.PHONY: help demo setup build install dist lint test quick golden browser book fuzz examples test-all bench
 
 help:
 	@echo "make demo      build watershed and run an example (about three minutes)"
 	@echo "make install   install the watershed command"
 	@echo "make quick     run the fast tests, for example after a change in the explorer (about 2 minutes)"
 	@echo "make test      run all tests with fixed seeds, and a sample of each slow campaign"
-	@echo "make golden    run all golden files, including the slow ones"
+	@echo "make golden    run the slow golden files, which make test leaves out"
 	@echo "make browser   test the web pages in a headless Chromium, which is installed if possible"
 	@echo "make book      render the book into target/book with mdBook, and check its links"
 	@echo "make fuzz      run each parser of user input on thousands of mutated inputs (2 minutes)"
+	@echo "make examples  install three published libraries, and drive them (needs Node.js)"
 	@echo "make test-all  run all tests with a new seed and $(RANDOM_PROGRAMS) random programs, and fuzz for a long time (hours)"
 	@echo "make lint      check the formatting and the lints"
 	@echo "make bench     compare watershed with other model checkers, and update benchmarks/README.md (40 minutes)"
@@ -78,7 +79,7 @@ quick:
 
 golden:
 	@.ci/setup
-	WATERSHED_FULL=1 $(CARGO) test $(TESTING) --workspace --test golden
+	$(CARGO) test $(TESTING) --workspace --test golden -- --ignored
 
 browser:
 	@.ci/setup --browser
@@ -94,6 +95,13 @@ fuzz:
 	$(FUZZ) classify --inputs 10000
 	$(FUZZ) check --inputs 3000
 	$(FUZZ) replay --inputs 5000
+
+examples:
+	@.ci/setup
+	$(CARGO) test $(TESTING) --workspace --test golden --no-run
+	for example in examples/drive/*/run; do \
+		PATH="$(CURDIR)/target/$(PROFILE:dev=debug):$$PATH" $$example || exit; \
+	done
 
 test-all: lint
 	@.ci/setup --answer-sets --browser --editors
