@@ -97,7 +97,8 @@ fn every_argument_that_names_a_file_is_an_input_or_an_output() {
         for argument in command.get_arguments() {
             let names = argument.get_value_names().unwrap_or_default();
             if names.iter().any(|name| {
-                ["FILE", "LOG", "OTHER", "FILE|STRING", "CERTIFICATE"].contains(&name.as_str())
+                ["FILE", "LOG", "ADAPTER", "OTHER", "FILE|STRING", "CERTIFICATE"]
+                    .contains(&name.as_str())
             }) {
                 let id = argument.get_id().as_str();
                 assert!(known.contains(&id), "{} {id}", command.get_name());
