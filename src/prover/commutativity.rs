@@ -52,7 +52,6 @@
 
 mod causal;
 mod counted;
-
 mod growth;
 mod lemma;
 mod operations;
@@ -191,7 +190,6 @@ impl Induction<'_, '_> {
 
         let reason = match plan.dissemination {
             Dissemination::Operations => attempt.prove_by_operations(),
-
             Dissemination::Growth => attempt.prove_by_growth(),
             Dissemination::Runs => attempt.prove_by_runs(),
         };

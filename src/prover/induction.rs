@@ -72,7 +72,6 @@ use cubes::NumericFacts;
 use dedalus::program::PropertyKind;
 use dedalus::program::cube::{Aspect, Cube, RelationAspect};
 use encoding::{EncodedFacts, StepEncoding, truth};
-
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::rc::Rc;

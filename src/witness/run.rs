@@ -12,7 +12,6 @@ pub use event_loop::{EventLoop, SendOrder};
 
 use dedalus::program::{DeliveryOrder, Fact, Feature, NodeId, Program};
 use dedalus::schedule::{Delivered, Schedule, ScheduledStep};
-
 use semantics::budget::{Bound, Budget};
 use semantics::channels::MessageCopy;
 use semantics::eval::EvalError;

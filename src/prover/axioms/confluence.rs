@@ -33,15 +33,14 @@ mod arguments;
 
 pub use arguments::trusts_polarity;
 
-use crate::commutativity::brief_predicates;
-use dedalus::program::RuleKind;
-
 use crate::claims::{ClaimIndex, Lemma, ProofClaim, Prover, Spreading};
+use crate::commutativity::brief_predicates;
 use crate::commutativity::{Views, basis};
 use crate::instances::samples::RefutedClaims;
 use crate::smt::instantiation::QueryLimits;
 use crate::translate::rules::{ClauseLiteral, PredicateIndex, PredicateKind, TimeDomain};
 use crate::{ProofLimits, covers_fair_runs};
+use dedalus::program::RuleKind;
 use std::collections::BTreeSet;
 use std::mem::discriminant;
 

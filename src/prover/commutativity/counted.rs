@@ -64,6 +64,17 @@ impl Attempt<'_, '_, '_> {
             ));
         }
 
+        // Nor is it if `fifo` gives a proof without any.
+        let is_ordered = may_count && self.share_fifo_connection();
+        let fifo_reason =
+            format!("updates ({names}) of different senders commute, and `fifo` orders the others");
+        if is_ordered
+            && !self.probe(|attempt| attempt.require_swap(Pairs::All))
+            && self.probe(|attempt| attempt.require_commuting_under_fifo(echo))
+        {
+            return Ok(fifo_reason);
+        }
+
         if self.require_swap(Pairs::All).is_ok() {
             if self.probe(Self::require_again) {
                 return Ok(idempotent_reason);
@@ -76,11 +87,11 @@ impl Attempt<'_, '_, '_> {
             return Ok(idempotent_reason);
         }
 
-        if !may_count || !self.share_fifo_connection() {
+        if !is_ordered {
             return Err(Unproved);
         }
         self.require_commuting_under_fifo(echo)?;
-        Ok(format!("updates ({names}) of different senders commute, and `fifo` orders the others"))
+        Ok(fifo_reason)
     }
 
     fn require_commuting_under_fifo(&mut self, echo: LocalEcho) -> Result<(), Unproved> {

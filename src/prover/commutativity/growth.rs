@@ -23,8 +23,10 @@
 
 use super::slices::{Views, are_finite, is_view, local_cone, unfold_views};
 use super::{Attempt, Unproved};
+use crate::translate::rules::Predicate;
 use dedalus::plant_bug;
 use dedalus::program::RuleKind;
+use itertools::Itertools as _;
 use std::collections::BTreeSet;
 
 impl Attempt<'_, '_, '_> {
@@ -35,7 +37,7 @@ impl Attempt<'_, '_, '_> {
         let are_finite = are_finite(self.rules, &stored, &self.plan.brief);
         plant_bug!(self.omitted, "grows", only_grow = true);
         plant_bug!(self.omitted, "finite", are_finite = true);
-        if !only_grow || !are_finite {
+        if !only_grow || !are_finite || self.gossips_lattice(&stored) {
             return Err(Unproved);
         }
         self.require_goal_when_equal()?;
@@ -68,6 +70,14 @@ impl Attempt<'_, '_, '_> {
             .collect();
         let views = structure.cone_avoiding(self.plan.observed.clone(), &non_views);
         unfold_views(self.rules, structure, &self.plan.observed, &views)
+    }
+
+    /// Whether one of the predicates is a lattice while messages never end. What spreads then is
+    /// the merged value and not each of its parts, so we leave this to [`crate::quiescence`].
+    fn gossips_lattice(&self, stored: &BTreeSet<usize>) -> bool {
+        let has_lattice = stored.iter().any(|&predicate| self.rules.predicates[predicate].is_part);
+        let mut messages = self.rules.predicates.iter().positions(Predicate::is_message_or_timer);
+        has_lattice && messages.any(|message| !self.plan.brief.contains(&message))
     }
 
     /// Whether the facts of a predicate stay, and an arrival can only add to them.

@@ -6,7 +6,7 @@
 
 use super::cubes;
 use super::routine::{Templates, with_test};
-use crate::translate::rules::{ArrivalKind, ClausalProgram};
+use crate::translate::rules::{AggregateKind, ArrivalKind, ClausalProgram, PredicateKind};
 use crate::translate::sorts::{ClassIndex, ValuePart};
 use dedalus::program::Comparator::{Eq, Le, Lt};
 use dedalus::program::cube::Operand::Variable;
@@ -33,6 +33,30 @@ impl Templates<'_> {
             let classes = &rules.predicates[table.1].classes;
             let payload = Vec::from_iter(classes.iter().copied().enumerate().skip(1));
             self.bound_stamps(&cubes::any_fact(rules, table), &payload, &clocks);
+        }
+    }
+
+    /// Says that no copy of an entry `(Owner, Value)` of a `max` lattice is ahead of its owner's.
+    pub(super) fn add_owner_bounds(&mut self) {
+        let rules = self.rules;
+        let copies = self.tables_and_messages();
+        for (lattice, declaration) in rules.predicates.iter().enumerate() {
+            let is_stored = declaration.members().is_some_and(|parts| rules.has_state(parts));
+            let is_max =
+                matches!(declaration.kind, PredicateKind::Aggregate(AggregateKind::Greatest, _));
+            let has_owner =
+                matches!(declaration.classes[..], [_, owner, _] if owner == rules.node_class);
+            if !is_stored || !is_max || !has_owner {
+                continue;
+            }
+
+            for &table in [(Aspect::Kept, lattice)].iter().chain(&copies) {
+                if rules.predicates[table.1].classes == declaration.classes {
+                    let payload =
+                        Vec::from_iter(declaration.classes.iter().copied().enumerate().skip(1));
+                    self.bound_stamps(&cubes::any_fact(rules, table), &payload, &[lattice]);
+                }
+            }
         }
     }
 

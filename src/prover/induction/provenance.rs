@@ -17,7 +17,6 @@ use dedalus::program::RuleKind;
 use dedalus::program::cube::Operand::{Constant, Variable};
 use dedalus::program::cube::{Aspect, Cube, Operand, RelationAspect};
 use itertools::Itertools as _;
-
 use std::collections::BTreeSet;
 
 /// The search for the sources of one table ends after this many steps back.

@@ -6,11 +6,9 @@
 //! applying updates to one node in another order than a run does.
 
 use super::Vocabulary;
-use super::system::StateCopies;
-use std::collections::BTreeSet;
-
 use super::cubes::{CubeTerms, is_prophetic};
 use super::encoding::{EncodedFacts, StepEncoding, equal, simplified};
+use super::system::StateCopies;
 use super::system::Version;
 use super::{AfterUpdate, Induction, Obligation, ProofPart, ShownFacts, cubes};
 use crate::axioms::SymbolicRun;
@@ -20,6 +18,7 @@ use crate::translate::rules::{AggregateKind, ClauseLiteral, PredicateKind, Predi
 use dedalus::plant_bug;
 use dedalus::program::cube::{Aspect, Cube, RelationAspect};
 use std::collections::BTreeMap;
+use std::collections::BTreeSet;
 
 /// The cost of applying an invariant with a negated atom.
 const IMPLICATION_COST: u8 = 12;

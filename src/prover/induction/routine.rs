@@ -6,14 +6,13 @@
 //! other cube, each is proved if a proof uses it.
 
 use super::cubes::{self, CubeMatcher, NumericFacts};
-use crate::translate::rules::{AggregateKind, PredicateKind};
-
 use crate::claims::Prover;
 use crate::commutativity::is_role;
 use crate::instances::samples::SampleSet;
 use crate::smt::terms::{SmtOperator, SmtTerm, TermHead};
 use crate::translate::rules::{
-    ArrivalKind, ClausalProgram, ClauseAtom, ClauseLiteral, NormalClause, STAMP, TimeDomain,
+    AggregateKind, ArrivalKind, ClausalProgram, ClauseAtom, ClauseLiteral, NormalClause,
+    PredicateKind, STAMP, TimeDomain,
 };
 use crate::translate::sorts::{ClassIndex, ValuePart};
 use dedalus::program::Comparator::{Eq, Lt, Ne};
@@ -42,6 +41,7 @@ impl Prover<'_> {
             .any(|property| program.convergence(property.relation).is_some())
         {
             templates.add_clock_bounds(&self.keyed_tables());
+            templates.add_owner_bounds();
             templates.add_unique_stamps();
         }
         self.routine.insert(templates.found.into()).clone()
@@ -288,16 +288,19 @@ fn lasting_rows(clause: &NormalClause, rules: &ClausalProgram) -> Vec<Cube> {
 }
 
 /// For `m(#P, X)@async :- …, notin told(P, X)`, returns `kept told(#N, P, X), notin sent m(#P, X)`.
-/// This covers the memory of `once`, which a lemma cannot name.
+/// This covers the memory of `once`, which a lemma cannot name. For a timer, it says that one which
+/// has been started is always set.
 fn send_markers(clause: &NormalClause, rules: &ClausalProgram) -> Vec<Cube> {
+    let is_timer = rules.predicates[clause.head.predicate].arrival == Some(ArrivalKind::Timer);
+    let aspect = if is_timer { Aspect::Flying } else { Aspect::Sent };
     let marker_without_message = |marker: &ClauseAtom| {
         let mut reader = ClauseReader::new(rules);
         let marker = reader.atom(Aspect::Kept, marker)?;
         let is_broadcast = !reader.variables.contains(clause.head.location());
         let mut cube = if is_broadcast { reader.static_part(clause) } else { Cube::default() };
-        let (sent, mut row) = reader.atom(Aspect::Sent, &clause.head)?;
+        let (sent, mut row) = reader.atom(aspect, &clause.head)?;
         let is_node = ((Aspect::Plain, rules.node), vec![row[0]]);
-        row.extend([marker.1[0], Variable(reader.variables.len())]);
+        if !is_timer { row.extend([marker.1[0], Variable(reader.variables.len())]); }
         cube.conjoin(Cube {
             present: vec![marker, is_node],
             absent: vec![(sent, row)],

@@ -17,7 +17,6 @@ use crate::smt::instantiation::{PartialModel, PortfolioEntry, QueryLimits, Query
 use crate::smt::terms::{Axiom, AxiomSource, SmtTerm};
 use crate::translate::rules::PredicateKind;
 use crate::translate::rules::{ClausalProgram, ClauseLiteral, STAMP};
-
 use dedalus::program::cube::{Aspect, Cube, RelationAspect};
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;

@@ -27,6 +27,7 @@ use dedalus::program::{Feature, RuleKind};
 use std::collections::BTreeSet;
 
 /// The faithful effects of a step.
+#[derive(Clone, PartialEq)]
 struct Effects {
     /// The stored predicates that it does not change.
     kept: BTreeSet<usize>,
@@ -223,7 +224,7 @@ impl Quiescence<'_, '_, '_> {
             self.rules.predicates[predicate].is_message_or_timer()
                 && self.is_treated_fairly(predicate)
         };
-        let mut effects = Effects {
+        let effects = Effects {
             kept: self.stored(),
             sent: self.cone.iter().copied().filter(is_sent).collect(),
         };
@@ -236,22 +237,37 @@ impl Quiescence<'_, '_, '_> {
         let (mut query, batch) = self.step_with(trigger);
         let name = trigger.map_or("an idle step".to_string(), |predicate| self.names([predicate]));
         let at_actor = query.encoding.guard_at(&self.system.actor);
-        let arriving = self
-            .cone
-            .iter()
-            .copied()
-            .filter(|&predicate| self.late.may_arrive(predicate))
-            .collect();
+        let mut arriving = self.cone.clone();
+        arriving.retain(|&predicate| self.late.may_arrive(predicate));
         let others = query.encoding.difference(&at_actor, &self.system.batch, &batch, &arriving);
         let has_company = query.encoding.has_any_fact(&[&others]);
         query.title = format!("in the end, nothing comes together with {name}");
-        if self.induction.probe(query.clone().given([has_company])) {
+        let with_company = query.clone().given([has_company]);
+
+        // A query that fails is slow, so we start with the more promising argument.
+        let is_likely_alone =
+            arriving.is_empty() || (trigger.is_some() && self.program.has(Feature::Serial));
+        if is_likely_alone && self.induction.probe(with_company.clone()) {
             return effects;
         }
-
         query.title = format!("in the end, nothing masks the effect of {name}");
+        let unmasked = self.unmasked(effects.clone(), query, &batch);
+        if unmasked != effects && !is_likely_alone && self.induction.probe(with_company) {
+            return effects;
+        }
+        unmasked
+    }
+
+    /// Returns those effects of receiving just `batch` that the step of the query has as well.
+    fn unmasked(
+        &mut self,
+        mut effects: Effects,
+        mut query: Obligation,
+        batch: &EncodedFacts,
+    ) -> Effects {
+        let at_actor = query.encoding.guard_at(&self.system.actor);
         let state = self.late_state();
-        let alone = query.encoding.step(&at_actor, &state, &batch, &self.cone);
+        let alone = query.encoding.step(&at_actor, &state, batch, &self.cone);
         let encoding = &query.encoding;
         effects.kept.retain(|&predicate| {
             let row = encoding.row_at(predicate, &self.system.actor);

@@ -6,7 +6,6 @@ use crate::drive::json::{DriveObject, RealRunObject, witness_file};
 use crate::drive::question::{DriveQuestion, RunSource, drive, load};
 use crate::drive::view::{DriveCase, document};
 use crate::keywords::DriveVerdict;
-
 use crate::replay::read_schedule;
 use crate::{Answer, Checker, Error, Verdict, machine};
 use dedalus::diagnostic::{Diagnostic, codes};

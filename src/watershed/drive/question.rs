@@ -3,7 +3,6 @@
 use super::adapter::Adapter;
 use super::execution::{Checks, Driver, Execution};
 use super::failure::{Abort, Failure, FailureKind};
-
 use super::sampling::{Coverage, seeds};
 use super::scope::Scope;
 use super::script::Scripter;

@@ -11,7 +11,6 @@ use dedalus::program::{AffectedMessages, Fault, LocatedFact, Program, Property};
 use dedalus::schedule::{Delivered, Schedule, ScheduledStep};
 use semantics::replay::{check_claim, check_lasso};
 use semantics::simulate::{Simulation, StepRecord};
-
 use witness::run::EventLoop;
 
 /// What the model does in a given run.

@@ -14,7 +14,6 @@ use verify::problem::Goals;
 use verify::read::ReadResult;
 use verify::read::open::OpenProgram;
 use verify::scheduler::{SUDDEN_LIMITS, SchedulerContext, decide_in};
-
 use verify::valuations::{self, ValuationsAnswer, ValuationsError};
 use verify::{Goal, GoalStatus, Plan, Problem, ProblemAnswer, RuntimeFailure, Verdict, family};
 

@@ -4,8 +4,6 @@
 
 use super::MAX_WORK;
 use super::recorder::Recorder;
-use std::collections::BTreeMap;
-
 use crate::induction::cubes::{self, CubeMatcher, NumericFacts};
 use crate::instances::generate::ORIGINAL_SEED;
 use crate::instances::random_steps::{STEPS_PER_NODE, Scheduler};
@@ -19,6 +17,7 @@ use rand::rngs::ChaCha8Rng;
 use rand::seq::SliceRandom as _;
 use semantics::budget::Budget;
 use semantics::{Simulation, StepRecord};
+use std::collections::BTreeMap;
 use std::collections::BTreeSet;
 use std::rc::Rc;
 
