@@ -12,7 +12,6 @@ use serde_json::{Value as Json, json};
 use std::collections::BTreeSet;
 use support::campaign::{Tally, each_seed};
 use support::generators::{mixed, services};
-
 use watershed::drive::{Adapter, AdapterError, DriveVerdict, Event, Message, Reply, Runs, Setup};
 use watershed::{Checker, Verdict};
 
@@ -147,7 +146,9 @@ impl Mirror {
             let is_idle = arriving.is_empty();
             let step = self.evaluate(node, std::mem::take(&mut arriving));
             let program = &self.program;
-            for sent in step.sent {
+            let mut sent = Vec::from_iter(step.sent);
+            sent.sort_by_key(|sent| program.send_key(&sent.fact));
+            for sent in sent {
                 if program.is_message(sent.fact.relation) {
                     reply.sent.push(Message {
                         to: program.show_node(sent.node),

@@ -101,7 +101,7 @@ fn the_interface_lists_each_gap_with_its_reason() {
 }
 
 /// Each construct, with rules that use it. `None` is for lattices, which all commands support.
-const USES: [(Option<Construct>, &str); 9] = [
+const USES: [(Option<Construct>, &str); 10] = [
     (
         Some(Construct::Word(EnvironmentKeyword::Timer)),
         "timer t; t(#a)@async :- go(_); got(9) :- t();",
@@ -120,6 +120,7 @@ const USES: [(Option<Construct>, &str); 9] = [
     ),
     (None, "lattice top(V: max); top(X) :- got(X);"),
     (Some(Construct::Serial), "serial;"),
+    (Some(Construct::Drift), "drift 2;"),
 ];
 
 #[test]
@@ -135,6 +136,7 @@ fn each_command_refuses_exactly_its_gaps() {
         ("conform P LOG", "", &[]),
         ("faults P", "", &[&unsupported::ROUNDS]),
         ("reclaim P", "", &[]),
+        ("drive P --same got -- sh ADAPTER", "", &[&unsupported::DRIVE]),
         ("equiv P -- P", "", &[]),
         ("flow GRAPH", "", &[&unsupported::FLOW]),
         ("run P --semantics stratified", "", &[&unsupported::STRATIFIED]),
@@ -144,6 +146,8 @@ fn each_command_refuses_exactly_its_gaps() {
     let written = |name, text: &str| file(directory.path(), name, text).display().to_string();
     let (log, graph) =
         (written("log", r#"{"node": "a"}"#), written("g.yaml", "program: p.ded\ncomponents: {}\n"));
+    let adapter =
+        written("adapter.sh", r#"while read line; do echo '{"state": {"got": []}}'; done"#);
     let mut wrong = Vec::new();
     for (number, (construct, rules)) in USES.into_iter().enumerate() {
         let available =
@@ -160,6 +164,7 @@ fn each_command_refuses_exactly_its_gaps() {
             let line = line
                 .replace("GRAPH", &graph)
                 .replace("LOG", &log)
+                .replace("ADAPTER", &adapter)
                 .replace(" P", &format!(" {program}"));
             let output = watershed(&Vec::from_iter(line.split(' ')));
             let mut lacks = gaps.iter().flat_map(|gap| gap.constructs);

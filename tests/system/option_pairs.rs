@@ -389,4 +389,5 @@ commands! {
     reclaim "reclaim --max-states=100" 8
     faults "faults --eot=4 --max-states=500" 8
     conform "conform" 8
+    drive "drive --runs=2 --same=got --witness=witness.json" 8
 }

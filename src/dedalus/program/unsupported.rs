@@ -16,6 +16,8 @@ pub enum Construct {
     Word(EnvironmentKeyword),
     /// `serial`, or `--delivery one`.
     Serial,
+    /// A limit on `drift`.
+    Drift,
 }
 
 impl Construct {
@@ -24,6 +26,7 @@ impl Construct {
         match self {
             Construct::Word(word) => format!("`{}`", word.name()),
             Construct::Serial => "`serial`".to_string(),
+            Construct::Drift => "`drift`".to_string(),
         }
     }
 
@@ -32,6 +35,7 @@ impl Construct {
         match self {
             Construct::Word(_) => codes::UNSUPPORTED_WORD,
             Construct::Serial => codes::FAULT_PARAMETERS,
+            Construct::Drift => codes::UNDRIVABLE,
         }
     }
 }
@@ -75,6 +79,9 @@ fn used_constructs(program: &Program) -> Vec<(Construct, Option<Span>)> {
     }
     if !program.delivery.serial.is_empty() {
         constructs.push((Construct::Serial, None));
+    }
+    if program.delivery.drift.is_some() {
+        constructs.push((Construct::Drift, None));
     }
     constructs
 }
@@ -125,5 +132,12 @@ pub const STRATIFIED: Unsupported = Unsupported {
     instead: "run the program without `--semantics`",
 };
 
+/// What `drive` rejects.
+pub const DRIVE: Unsupported = Unsupported {
+    subject: "`drive`",
+    constructs: &[(&[Construct::Drift], "real nodes take no idle steps that could be counted")],
+    instead: "compare the durations of timers, as in `timer lease < takeover`",
+};
+
 /// The lists of all commands and options that have one. The others support every construct.
-pub const ALL: &[&Unsupported] = &[&ROUNDS, &FLOW, &STRATIFIED];
+pub const ALL: &[&Unsupported] = &[&ROUNDS, &FLOW, &STRATIFIED, &DRIVE];

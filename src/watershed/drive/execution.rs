@@ -2,10 +2,10 @@
 
 use super::adapter::{Adapter, AdapterError, Event, Message, Setup};
 use super::failure::{Abort, Failure, FailureKind, Interruption};
-use super::monitor::{Monitor, RealNode};
+use super::monitor::Monitor;
 use super::playback::Playback;
 use super::scope::Scope;
-use super::script::{Handler, Script, Scripter, Trigger};
+use super::script::{Handler, Phase, Script, Scripter, Trigger, facts_after};
 use super::values::{excerpt, fact_to_json, from_json, node_name, reportable_relation, to_json};
 use super::wire::Wire;
 use dedalus::program::{Fact, LocatedFact, NodeId, Program, Property, RelationId};
@@ -57,6 +57,8 @@ pub struct Execution {
     pub failure: Option<Failure>,
     /// Why the run was cut short, if it contradicts the order in which the real system sends.
     pub overtaking: Option<String>,
+    /// The properties that were not evaluated, because reports misjudge them in this run.
+    pub excused: Vec<Property>,
     /// The number of handlers that were begun, counting each iteration of the loop.
     pub handlers: usize,
     /// The number of inputs, timers, messages and restarts among them.
@@ -81,14 +83,14 @@ pub struct Driver<'d, A> {
     pub adapter: &'d mut A,
     pub checks: Checks,
     pub scope: Scope,
-    /// The properties that the reports have turned out to misjudge.
-    misjudged: Vec<Property>,
+    /// Whether the adapter is a [`Playback`].
+    is_playback: bool,
 }
 
 impl<'d, A: Adapter> Driver<'d, A> {
     pub fn new(scripter: Scripter<'d>, adapter: &'d mut A, checks: Checks) -> Self {
         let scope = Scope::new(&scripter.model.program, &checks.properties, &[], BTreeSet::new());
-        Driver { scripter, adapter, checks, scope, misjudged: Vec::new() }
+        Driver { scripter, adapter, checks, scope, is_playback: false }
     }
 
     pub fn program(&self) -> &'d Program {
@@ -98,50 +100,53 @@ impl<'d, A: Adapter> Driver<'d, A> {
     /// Resets the real system with a seed, and takes it through a script.
     ///
     /// The model can pass through states within a handler that no reply shows. If a property
-    /// depends on them, even a perfect implementation may seem to violate it, and then we stop
-    /// evaluating it.
+    /// depends on them, even a perfect implementation may seem to violate it, and then we repeat
+    /// this run without it.
     pub fn execute(&mut self, script: &Script, seed: u64) -> Result<Execution, Abort> {
-        let execution = self.observe(script, seed)?;
-        let Some(FailureKind::Violation(property)) = execution.failure_kind() else {
-            return Ok(execution);
-        };
+        let mut excused = Vec::new();
+        loop {
+            let execution = self.observe(script, seed, &excused)?;
+            let Some(FailureKind::Violation(property)) = execution.failure_kind() else {
+                return Ok(execution);
+            };
+            let run = if property.kind.is_eventual() {
+                script
+            } else {
+                &self.scripter.prefix(script, execution.handlers)?
+            };
+            if !self.is_misjudged(property, run)? {
+                return Ok(execution);
+            }
+            excused.push(property);
+        }
+    }
+
+    /// Whether the model's own reports violate a property in a run, although the model does not.
+    fn is_misjudged(&self, property: Property, run: &Script) -> Result<bool, Abort> {
         let alone = Checks { properties: vec![property], ..Checks::default() };
-        let run = if property.kind.is_eventual() {
-            script
-        } else {
-            &self.scripter.prefix(script, execution.handlers)?
-        };
-        let is_false_alarm = self.play_back(run, alone)?.failure_kind() == execution.failure_kind()
+        let in_reports = self.play_back(run, alone)?.failure_kind();
+        let is_misjudged = in_reports == Some(FailureKind::Violation(property))
             && !run.violates(self.program(), &property, self.scripter.budget);
         self.scripter.budget.check().map_err(Abort::Limit)?;
-        if !is_false_alarm {
-            return Ok(execution);
-        }
-
-        self.misjudged.push(property);
-        self.update_scope(self.scope.reported.clone());
-        self.execute(script, seed)
+        Ok(is_misjudged)
     }
 
     /// Returns what we would see of a system that behaves exactly like the model.
     pub fn play_back(&self, script: &Script, checks: Checks) -> Result<Execution, Abort> {
-        let Scripter { model, budget, send_order, .. } = &self.scripter;
-        let mut playback = Playback::new(&model.program, script, &self.scope.reported, send_order);
-        Driver::new(Scripter::new(model, budget), &mut playback, checks).observe(script, 0)
+        let scripter = Scripter::new(self.scripter.model, self.scripter.budget);
+        let mut playback = Playback::new(&scripter, script, &self.scope.reported);
+        let mut driver =
+            Driver { is_playback: true, ..Driver::new(scripter, &mut playback, checks) };
+        driver.observe(script, 0, &[])
     }
 
-    fn update_scope(&mut self, reported: BTreeSet<RelationId>) {
-        let mut properties = self.checks.properties.clone();
-        properties.retain(|property| !self.misjudged.contains(property));
-        self.scope = Scope::new(self.program(), &properties, &self.checks.compared(), reported);
-        let reason = "it depends on a state within a handler, which no reply shows";
-        self.scope
-            .skipped
-            .extend(self.misjudged.iter().map(|&property| (property, reason.to_string())));
-    }
-
-    /// Like [`Self::execute`], but takes each violation at face value.
-    fn observe(&mut self, script: &Script, seed: u64) -> Result<Execution, Abort> {
+    /// Like [`Self::execute`], but takes each violation at face value, unless it is `excused`.
+    fn observe(
+        &mut self,
+        script: &Script,
+        seed: u64,
+        excused: &[Property],
+    ) -> Result<Execution, Abort> {
         let program = self.program();
         let setup = Setup {
             nodes: program.node_ids().map(|node| node_name(program, node)).collect(),
@@ -164,11 +169,11 @@ impl<'d, A: Adapter> Driver<'d, A> {
             known: self.checks.compared().into_iter().filter(is_known).collect(),
             reported: self.scope.reported.clone(),
             send_order: &mut self.scripter.send_order,
-            wire: Wire::new(program),
-            monitor: Monitor::new(&self.scope, self.scripter.budget),
+            wire: Wire::new(program, !self.is_playback),
+            monitor: Monitor::new(&self.scope, excused, self.scripter.budget),
             latest: BTreeMap::new(),
             hasher: DefaultHasher::new(),
-            execution: Execution::default(),
+            execution: Execution { excused: excused.to_vec(), ..Execution::default() },
         };
         match run.follow_script() {
             Ok(()) => {}
@@ -177,8 +182,9 @@ impl<'d, A: Adapter> Driver<'d, A> {
             Err(Interruption::Aborted(abort)) => return Err(abort),
             Err(Interruption::NewRelation) => {
                 let reported = run.reported;
-                self.update_scope(reported);
-                return self.observe(script, seed);
+                self.scope =
+                    Scope::new(program, &self.checks.properties, &self.checks.compared(), reported);
+                return self.observe(script, seed, excused);
             }
         }
         Ok(run.into_execution())
@@ -205,13 +211,19 @@ struct RealRun<'r, A: Adapter> {
     send_order: &'r mut SendOrder,
     wire: Wire<'r, A::Body>,
     monitor: Monitor<'r>,
-    /// The latest handler that each node has finished.
-    latest: BTreeMap<NodeId, &'r Handler>,
+    /// For each node, how far it has come in its latest handler.
+    latest: BTreeMap<NodeId, Progress<'r>>,
     hasher: DefaultHasher,
     execution: Execution,
 }
 
-/// The replies to all requests of one handler.
+/// The phases of a handler that a real node has finished, and its events in them.
+struct Progress<'r> {
+    phases: &'r [Phase],
+    events: Vec<Fact>,
+}
+
+/// The replies to all requests of one phase.
 struct Replies<Body> {
     sent: Vec<Message<Body>>,
     /// The state in the last reply, and the events in all. `None` before the first.
@@ -225,7 +237,7 @@ impl<'r, A: Adapter> RealRun<'r, A> {
         }
 
         let cycle = &self.script.handlers[self.script.stem..];
-        let is_at_rest = cycle.iter().all(|handler| handler.triggers.is_empty());
+        let is_at_rest = cycle.iter().all(Handler::is_idle);
         if is_at_rest {
             return self.iterate(cycle, true).map(drop);
         }
@@ -254,7 +266,7 @@ impl<'r, A: Adapter> RealRun<'r, A> {
             self.handle(handler)?;
             outcome = &outcome & &self.outputs();
             let result = self.monitor.check_liveness().and_then(|()| {
-                self.compare(handler, &self.checks.same_at_end, FailureKind::FinalState)
+                self.compare(handler.node, &self.checks.same_at_end, FailureKind::FinalState)
             });
             match result {
                 Err(Interruption::Failed(failure)) if failure.kind.is_eventual() && !is_overdue => {
@@ -280,9 +292,30 @@ impl<'r, A: Adapter> RealRun<'r, A> {
     fn handle(&mut self, handler: &'r Handler) -> Result<(), Interruption> {
         let node = handler.node;
         self.execution.handlers += 1;
+        let crashes = self.script.steps_of(handler).iter().any(|step| step.crashes());
+        let mut sent = Vec::new();
+        let mut events = Vec::new();
+        for (index, phase) in handler.phases.iter().enumerate() {
+            self.monitor.crashed[node] = crashes && index + 1 == handler.phases.len();
+            sent.extend(self.take_phase(node, phase)?);
+            events.extend(self.monitor.events(node).cloned());
+            let progress = Progress { phases: &handler.phases[..=index], events: events.clone() };
+            self.latest.insert(node, progress);
+            self.monitor.check_invariants(node)?;
+        }
+        self.compare(node, &self.checks.same, FailureKind::State)?;
+        self.wire.send(node, sent, &handler.messages, self.send_order)
+    }
+
+    /// Passes on the triggers of a phase, and returns what the real node sends.
+    fn take_phase(
+        &mut self,
+        node: NodeId,
+        phase: &Phase,
+    ) -> Result<Vec<Message<A::Body>>, Interruption> {
         let mut replies = Replies { sent: Vec::new(), facts: None };
         let mut given = Vec::new();
-        for trigger in &handler.triggers {
+        for trigger in &phase.triggers {
             for event in self.events(node, trigger)? {
                 self.call(node, event, &mut replies)?;
             }
@@ -297,16 +330,8 @@ impl<'r, A: Adapter> RealRun<'r, A> {
             }
         }
 
-        self.monitor.crashed[node] =
-            self.script.steps_of(handler).iter().any(|step| step.crashes());
         self.monitor.step(node, &given, replies.facts.as_ref())?;
-
-        self.latest.insert(node, handler);
-        self.monitor.check_invariants(node)?;
-        self.compare(handler, &self.checks.same, FailureKind::State)?;
-
-        let expected = self.script.messages_of(self.program, handler);
-        self.wire.send(node, replies.sent, &expected, self.send_order)
+        Ok(replies.sent)
     }
 
     /// Returns the requests for a trigger. One message of the model can stand for several real
@@ -370,39 +395,40 @@ impl<'r, A: Adapter> RealRun<'r, A> {
         if self.reported.len() > relation_count { Err(Interruption::NewRelation) } else { Ok(()) }
     }
 
-    /// Returns the real and the model's facts of some relations after a handler.
-    fn states(
-        &self,
-        handler: &Handler,
-        relations: impl IntoIterator<Item = RelationId>,
-    ) -> NodeStates {
+    /// Returns the real and the model's facts of some relations after a node's latest phase.
+    fn states(&self, node: NodeId, relations: impl IntoIterator<Item = RelationId>) -> NodeStates {
         let mut states = NodeStates::default();
-        let Some(RealNode { state, latest, .. }) = &self.monitor.nodes[handler.node] else {
+        let (Some(real), Some(progress)) = (&self.monitor.nodes[node], self.latest.get(&node))
+        else {
             return states;
         };
         for relation in relations {
-            let real = if self.program.is_event(relation) { latest } else { state };
-            states.real.extend(real.of_relation(relation).cloned());
-            states.model.extend(self.script.facts_after(self.program, handler, relation));
+            if self.program.is_event(relation) {
+                let events = progress.events.iter().filter(|fact| fact.relation == relation);
+                states.real.extend(self.program.join_cells(events));
+            } else {
+                states.real.extend(real.state.of_relation(relation).cloned());
+            }
+            states.model.extend(facts_after(self.program, progress.phases, relation));
         }
         states
     }
 
     fn compare(
         &self,
-        handler: &Handler,
+        node: NodeId,
         relations: &[RelationId],
         kind: fn(RelationId) -> FailureKind,
     ) -> Result<(), Interruption> {
         for &relation in relations.iter().filter(|relation| self.known.contains(relation)) {
-            let NodeStates { real, model } = self.states(handler, [relation]);
+            let NodeStates { real, model } = self.states(node, [relation]);
             let Some(fact) = real.difference(&model).chain(model.difference(&real)).next() else {
                 continue;
             };
 
             let when = if kind(relation).is_eventual() { "in the end, " } else { "" };
             let verb = if real.contains(fact) { "has" } else { "lacks" };
-            let fact = self.program.show_fact(handler.node, fact);
+            let fact = self.program.show_fact(node, fact);
             return Err(kind(relation)
                 .because(format!("{when}the real system {verb} {fact}, unlike the model")));
         }
@@ -411,10 +437,8 @@ impl<'r, A: Adapter> RealRun<'r, A> {
 
     fn into_execution(self) -> Execution {
         let relations = &self.reported | &self.known;
-        let states = self
-            .latest
-            .iter()
-            .map(|(&node, handler)| (node, self.states(handler, relations.iter().copied())));
+        let states =
+            self.latest.keys().map(|&node| (node, self.states(node, relations.iter().copied())));
         Execution { states: states.collect(), fingerprint: self.hasher.finish(), ..self.execution }
     }
 }

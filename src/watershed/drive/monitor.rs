@@ -3,7 +3,7 @@
 
 use super::failure::{Abort, FailureKind, Interruption};
 use super::scope::{Scope, Watched};
-use dedalus::program::{Fact, NodeId};
+use dedalus::program::{Fact, NodeId, Property};
 use itertools::Itertools as _;
 use semantics::budget::Budget;
 use semantics::eval::naive::Naive;
@@ -20,13 +20,14 @@ pub struct RealNode {
     /// These facts with their views.
     pub state: BTreeSet<Fact>,
     /// The facts during its latest step.
-    pub latest: BTreeSet<Fact>,
+    latest: BTreeSet<Fact>,
     /// The mixture of both that a snapshot shows.
     shown: BTreeSet<Fact>,
 }
 
 pub struct Monitor<'s> {
     scope: &'s Scope,
+    watched: Vec<Watched>,
     evaluator: Naive<'s>,
     /// `None` for a node that has not started.
     pub nodes: Vec<Option<RealNode>>,
@@ -35,10 +36,14 @@ pub struct Monitor<'s> {
 }
 
 impl<'s> Monitor<'s> {
-    pub fn new(scope: &'s Scope, budget: &Budget) -> Self {
+    /// It evaluates the properties of the scope, apart from the `excused` ones.
+    pub fn new(scope: &'s Scope, excused: &[Property], budget: &Budget) -> Self {
+        let mut watched = scope.watched.clone();
+        watched.retain(|watched| !excused.contains(&watched.property));
         let count = scope.views.nodes.len();
         Monitor {
             scope,
+            watched,
             evaluator: Naive::within(&scope.views, budget.clone()),
             nodes: vec![None; count],
             crashed: vec![false; count],
@@ -79,7 +84,7 @@ impl<'s> Monitor<'s> {
         self.record_history(node, &state)?;
 
         let mut shown = BTreeSet::new();
-        if self.scope.watched.iter().any(|watched| watched.reads_events) {
+        if self.watched.iter().any(|watched| watched.reads_events) {
             shown = snapshot::shown(
                 views,
                 &before.state.into(),
@@ -89,6 +94,12 @@ impl<'s> Monitor<'s> {
         }
         self.nodes[node] = Some(RealNode { stored, state, latest, shown });
         Ok(())
+    }
+
+    /// Iterates over the events in the latest step of a node.
+    pub fn events(&self, node: NodeId) -> impl Iterator<Item = &Fact> {
+        let facts = self.nodes[node].iter().flat_map(|real| &real.latest);
+        facts.filter(|fact| self.scope.views.is_event(fact.relation))
     }
 
     fn without_events(&self, facts: &BTreeSet<Fact>) -> BTreeSet<Fact> {
@@ -117,14 +128,14 @@ impl<'s> Monitor<'s> {
 
     /// Fails if the latest step, which `node` has taken, violates a `never` property.
     pub fn check_invariants(&mut self, node: NodeId) -> Result<(), Interruption> {
-        let Scope { views, watched, .. } = self.scope;
+        let views = &self.scope.views;
         self.check_snapshots(VisibleNodes::All)?;
 
         let Some(real) = &self.nodes[node] else { return Ok(()) };
-        for &Watched { property, reads_events } in
-            watched.iter().filter(|watched| !views.is_global(&watched.property))
+        for &Watched { property, is_exact_in_step, .. } in
+            self.watched.iter().filter(|watched| !views.is_global(&watched.property))
         {
-            let during = if reads_events { &real.latest } else { &real.state };
+            let during = if is_exact_in_step { &real.latest } else { &real.state };
             let mut facts = during
                 .of_relation(property.relation)
                 .chain(real.state.of_relation(property.relation));
@@ -143,14 +154,14 @@ impl<'s> Monitor<'s> {
 
     /// Checks the global properties that see these nodes, once all of them have started.
     fn check_snapshots(&mut self, nodes: VisibleNodes) -> Result<(), Interruption> {
-        let Scope { views, watched, .. } = self.scope;
+        let views = &self.scope.views;
         let is_due = |watched: &&Watched| {
             views.is_global(&watched.property)
                 && VisibleNodes::for_property(watched.property.kind) == nodes
         };
 
         for (reads_events, group) in
-            &watched.iter().filter(is_due).chunk_by(|watched| watched.reads_events)
+            &self.watched.iter().filter(is_due).chunk_by(|watched| watched.reads_events)
         {
             let latest = self
                 .nodes

@@ -1,11 +1,10 @@
 //! An adapter that replies with what the model does in one script.
 
 use super::adapter::{Adapter, AdapterError, Event, Message, Reply, Setup};
-use super::script::Script;
+use super::script::{Handler, Outgoing, Phase, Script, Scripter, Trigger, facts_after};
 use super::values::{fact_to_json, node_name};
 use dedalus::program::{Program, RelationId};
 use std::collections::BTreeSet;
-use witness::run::SendOrder;
 
 pub struct Playback {
     /// The replies before the loop, and those in it.
@@ -16,42 +15,60 @@ pub struct Playback {
 }
 
 impl Playback {
-    /// It reports these relations, and sends in this order.
-    pub fn new(
-        program: &Program,
-        script: &Script,
-        reported: &BTreeSet<RelationId>,
-        send_order: &SendOrder,
-    ) -> Self {
-        let mut playback = Playback { stem: Vec::new(), cycle: Vec::new(), position: 0 };
-        for (index, handler) in script.handlers.iter().enumerate() {
-            let mut reply = Reply::default();
-            for &relation in reported {
-                let facts = script.facts_after(program, handler, relation);
-                reply.report(
-                    &program.relation(relation).name,
-                    facts.iter().map(|fact| fact_to_json(program, fact).split_off(1)),
-                );
-            }
-            let mut messages = script.messages_of(program, handler);
-            messages.sort_by_key(|(message, _)| send_order.get(&message.fact));
-            for (message, _) in messages {
-                reply.sent.push(Message {
-                    to: node_name(program, message.node),
-                    body: (),
-                    label: fact_to_json(program, &message.fact),
-                });
-            }
-
-            let replies =
-                if index < script.stem { &mut playback.stem } else { &mut playback.cycle };
-            for _ in &handler.triggers {
-                replies.push(reply.clone());
-                reply.sent.clear();
-            }
+    /// It reports these relations.
+    pub fn new(scripter: &Scripter<'_>, script: &Script, reported: &BTreeSet<RelationId>) -> Self {
+        let (stem, cycle) = script.handlers.split_at(script.stem);
+        let replies_in = |handler| replies(scripter, handler, reported);
+        Playback {
+            stem: stem.iter().flat_map(replies_in).collect(),
+            cycle: cycle.iter().flat_map(replies_in).collect(),
+            position: 0,
         }
-        playback
     }
+}
+
+/// Returns one reply for each trigger of a handler.
+fn replies(
+    scripter: &Scripter<'_>,
+    handler: &Handler,
+    reported: &BTreeSet<RelationId>,
+) -> Vec<Reply<()>> {
+    let program = &scripter.model.program;
+    let mut replies = Vec::new();
+    for phase in &handler.phases {
+        for trigger in &phase.triggers {
+            let awaits_input = matches!(trigger, Trigger::Start) && phase.triggers.len() > 1;
+            let shown = if awaits_input {
+                &Phase { state: scripter.initial_state(handler.node), ..Phase::default() }
+            } else {
+                phase
+            };
+            replies.push(report(program, shown, reported));
+        }
+    }
+    if let Some(first) = replies.first_mut() {
+        first.sent = messages(program, handler);
+    }
+    replies
+}
+
+fn report(program: &Program, phase: &Phase, reported: &BTreeSet<RelationId>) -> Reply<()> {
+    let mut reply = Reply::default();
+    for &relation in reported {
+        let facts = facts_after(program, std::slice::from_ref(phase), relation);
+        let rows = facts.iter().map(|fact| fact_to_json(program, fact).split_off(1));
+        reply.report(&program.relation(relation).name, rows);
+    }
+    reply
+}
+
+fn messages(program: &Program, handler: &Handler) -> Vec<Message<()>> {
+    let labeled = |Outgoing { message, .. }: &Outgoing| Message {
+        to: node_name(program, message.node),
+        body: (),
+        label: fact_to_json(program, &message.fact),
+    };
+    handler.messages.iter().map(labeled).collect()
 }
 
 impl Adapter for Playback {

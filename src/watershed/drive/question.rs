@@ -14,7 +14,7 @@ use crate::keywords::DriveVerdict;
 use crate::load::LoadedProgram;
 use crate::{Checker, Error};
 use dedalus::diagnostic::{Diagnostic, codes};
-use dedalus::program::{LocatedFact, Program, Property, PropertyKind, RelationId};
+use dedalus::program::{LocatedFact, Program, Property, PropertyKind, RelationId, unsupported};
 use dedalus::schedule::Schedule;
 use dedalus::source::Span;
 use itertools::Itertools as _;
@@ -62,6 +62,8 @@ pub struct DriveCounts {
 #[derive(Debug, Default)]
 pub struct DriveFindings {
     pub counts: DriveCounts,
+    /// The properties that reports would misjudge in some runs, with the number of these.
+    pub excused: Vec<(Property, usize)>,
     /// The run that fails, the two with different outcomes, or else all given runs.
     pub runs: Vec<DrivenRun>,
     /// The settings that repeat these runs.
@@ -144,6 +146,9 @@ impl DriveResult {
     }
 }
 
+/// Why a property is excused in a run.
+pub(super) const MISJUDGED: &str = "it depends on a state within a handler, which no reply shows";
+
 const NONDETERMINISTIC: &str =
     "the adapter is not deterministic: the same run gave different replies";
 const HELP_FOR_DETERMINISM: &str = "fix its clock, derive random values from the `seed` in \
@@ -182,12 +187,8 @@ pub fn drive(
     watch: &mut dyn FnMut(DriveCounts),
 ) -> Result<DriveResult, Error> {
     let original = model.program.clone();
-    if original.delivery.drift.is_some() {
-        let error =
-            Diagnostic::new(codes::UNDRIVABLE, "`drive` does not support a limit on `drift`");
-        return Err(error
-            .help("real nodes take no idle steps to count, so use the durations of timers")
-            .into());
+    if let Some(error) = unsupported::DRIVE.refusal(&original) {
+        return Err(Error::new(&model.sources, [error]));
     }
     model.program.delivery.serial = vec![true; original.nodes.len()];
     let checks = checks(checker, &original, &question)?;
@@ -279,7 +280,12 @@ impl<A: Adapter> Test<'_, A> {
         watch: &mut dyn FnMut(DriveCounts),
     ) -> Result<(), Abort> {
         for seed in seeds(&mut self.driver.scripter, self.findings.settings.seed, count)? {
-            let run = self.take_random_run(seed)?;
+            let mut run = self.take_random_run(seed)?;
+            if self.findings.counts.runs == 0 && run.execution.failure.is_none() {
+                let first = run.execution.fingerprint;
+                run = self.driver.run_to_failure(run.script, seed)?;
+                self.findings.is_nondeterministic = run.execution.fingerprint != first;
+            }
             if self.must_start_over(&run) {
                 return self.take_random_runs(count, watch);
             }
@@ -290,12 +296,14 @@ impl<A: Adapter> Test<'_, A> {
                 self.findings.runs = vec![run];
                 return self.shrink_failure();
             }
-
-            if self.findings.counts.runs == 1 {
-                let again = self.driver.execute(&run.script, seed)?;
-                self.findings.is_nondeterministic = again.fingerprint != run.execution.fingerprint;
-            }
         }
+
+        if self.findings.counts.cut_runs == count && count > 0 {
+            let message = "each run was cut short, because the real system sends in another order";
+            let help = "declare the order within a step with `fifo … by`";
+            return Err(Diagnostic::new(codes::NOTHING_COMPARED, message).help(help).into());
+        }
+        self.skip_excused(count);
         self.require_comparison(&[])
     }
 
@@ -349,6 +357,7 @@ impl<A: Adapter> Test<'_, A> {
             return Err(error.help("remove `--property`").into());
         }
         let claimed = Vec::from_iter(claimed_violations(claims).map(|(property, _)| *property));
+        self.skip_excused(1);
         self.require_comparison(&claimed)?;
         let has_divergence = !self.driver.checks.outputs.is_empty();
         if let Some(witness) = &claims.witness
@@ -482,6 +491,7 @@ impl<A: Adapter> Test<'_, A> {
         if starts_over {
             self.findings.counts = DriveCounts::default();
             self.findings.runs.clear();
+            self.findings.excused.clear();
         }
         starts_over
     }
@@ -494,6 +504,20 @@ impl<A: Adapter> Test<'_, A> {
         counts.cut_runs += usize::from(is_cut);
         counts.fair_runs += usize::from(script.has_loop() && !is_cut);
         self.coverage.add(script, execution.handlers - usize::from(is_cut));
+
+        for property in &execution.excused {
+            match self.findings.excused.iter_mut().find(|(known, _)| known == property) {
+                Some((_, runs)) => *runs += 1,
+                None => self.findings.excused.push((*property, 1)),
+            }
+        }
+    }
+
+    /// Counts the properties that were excused in this many runs as not evaluated at all.
+    fn skip_excused(&mut self, min_runs: usize) {
+        for (property, _) in self.findings.excused.extract_if(.., |(_, runs)| *runs >= min_runs) {
+            self.driver.scope.skip(property, MISJUDGED);
+        }
     }
 
     /// Fails unless the runs could have shown something wrong with the real state. That must

@@ -16,6 +16,9 @@ pub struct Watched {
     pub property: Property,
     /// Whether it reads events other than through history, so that the state does not decide it.
     pub reads_events: bool,
+    /// Whether the reports tell its facts during a step, which matters for events and for the
+    /// initial state.
+    pub is_exact_in_step: bool,
 }
 
 /// What follows from the relations that an adapter reports.
@@ -55,7 +58,9 @@ impl Scope {
                     reported.contains(&read) || program.is_history(read)
                 });
                 let reads_events = direct.iter().any(|&read| program.is_event(read));
-                watched.push(Watched { property, reads_events });
+                let is_exact_in_step = reads_events
+                    || direct.intersection(&reported).all(|&read| moment(program, read).is_some());
+                watched.push(Watched { property, reads_events, is_exact_in_step });
                 wanted.push(property.relation);
             }
         }
@@ -79,6 +84,12 @@ impl Scope {
             .filter(|&relation| moment(program, relation) == Some(Moment::After))
             .collect();
         Scope { reported, immediate, watched, skipped, views }
+    }
+
+    /// Gives up on a property that was being evaluated.
+    pub fn skip(&mut self, property: Property, reason: &str) {
+        self.watched.retain(|watched| watched.property != property);
+        self.skipped.push((property, reason.to_string()));
     }
 
     /// Returns why the real facts of a relation are unknown, or `None` if they are known.
@@ -106,7 +117,8 @@ impl Knowledge<'_> {
         cone(self.program, relation, |read| self.reported.contains(&read) || self.is_missing(read))
     }
 
-    /// Whether the model stores or receives a relation that the adapter does not report.
+    /// Whether the adapter does not report a relation that the model stores or receives, or leaves
+    /// to the real system.
     fn is_missing(&self, relation: RelationId) -> bool {
         let program = self.program;
         let is_internal = rules_of(program, relation).any(|rule| match rule.kind {
@@ -115,11 +127,18 @@ impl Knowledge<'_> {
             RuleKind::Async => program.is_message(relation),
         });
         let mut facts = program.facts.iter().filter(|given| given.fact.relation == relation);
+        let declaration = program.relation(relation);
+        let is_undefined = facts.clone().next().is_none()
+            && rules_of(program, relation).next().is_none()
+            && !declaration.builtin
+            && !declaration.observer
+            && program.environment.crashed != Some(relation);
         let is_initial =
             facts.any(|given| given.when == When::Step(1) && !is_input(program, &given.fact, 1));
         // We cannot see what a node has between its restart and its recovery.
         let is_restart = program.environment.restarted == Some(relation);
-        !self.reported.contains(&relation) && (is_internal || is_initial || is_restart)
+        !self.reported.contains(&relation)
+            && (is_internal || is_undefined || is_initial || is_restart)
     }
 
     fn obstacle(&self, relation: RelationId) -> Option<String> {

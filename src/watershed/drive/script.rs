@@ -9,13 +9,14 @@ use crate::replay::{ReplayStop, stop_reason};
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::program::{
     Fact, Fault, LocatedFact, NodeId, Program, Property, RelationId, RelationKind, RuleKind,
+    SendKey, When,
 };
 use dedalus::schedule::{Delivered, Schedule, ScheduledStep};
 use explorer::eval::fast_simulator;
 use search::system::TransitionError;
 use semantics::budget::{Bound, Budget};
-use semantics::eval::EvalError;
 use semantics::eval::naive::Naive;
+use semantics::eval::{EvalError, LocalStep as _};
 use semantics::facts::{FactSet, SortedFacts as _};
 use semantics::replay::ImpossibleStep;
 use semantics::simulate::{Simulation, Simulator, StepRecord};
@@ -47,13 +48,61 @@ pub struct Handler {
     pub node: NodeId,
     /// Indices into [`Script::records`].
     pub steps: Range<usize>,
-    /// Usually one. There are none in an idle step, and several if events follow each other.
+    /// Usually one, but more if an event with `@step` comes before the node has finished.
+    pub phases: Vec<Phase>,
+    /// What it sends, without the timers.
+    pub messages: Vec<Outgoing>,
+}
+
+impl Handler {
+    pub fn triggers(&self) -> impl Iterator<Item = &Trigger> {
+        self.phases.iter().flat_map(|phase| &phase.triggers)
+    }
+
+    /// Returns whether the real node is not called at all.
+    pub fn is_idle(&self) -> bool {
+        self.triggers().next().is_none()
+    }
+}
+
+/// A step with triggers, and those after it that have none.
+#[derive(Debug, Clone, Default)]
+pub struct Phase {
+    /// All of these belong to one step of the model, so no property looks between them.
     pub triggers: Vec<Trigger>,
+    /// The facts of event relations in its steps.
+    pub events: Vec<Fact>,
     /// The facts of the model's node afterward, before any restart.
     pub state: FactSet,
-    /// If the model's node crashes halfway, what it would still have sent. The real one finishes
-    /// its handler, but these messages are lost.
-    unsent: Vec<LocatedFact>,
+}
+
+/// Returns the model's facts of a relation after some phases, or for an event, during them.
+pub fn facts_after(program: &Program, phases: &[Phase], relation: RelationId) -> Vec<Fact> {
+    if program.is_event(relation) {
+        let events = phases.iter().flat_map(|phase| &phase.events);
+        program.join_cells(events.filter(|fact| fact.relation == relation))
+    } else {
+        phases[phases.len() - 1].state.of_relation(relation).cloned().collect()
+    }
+}
+
+/// A message that the model sends in a handler.
+#[derive(Debug, Clone)]
+pub struct Outgoing {
+    pub message: LocatedFact,
+    /// How many copies the faults leave.
+    pub copies: u64,
+    /// The local step that sends it.
+    pub step: u64,
+}
+
+impl Outgoing {
+    /// Returns whether it comes first if both travel on one ordered channel. The order is open if
+    /// neither does.
+    pub fn is_before(&self, other: &Outgoing, program: &Program) -> bool {
+        let [key, other_key] = [self, other].map(|sent| program.send_key(&sent.message.fact));
+        self.step < other.step || (self.step == other.step && SendKey::is_before(key, other_key))
+    }
 }
 
 /// A run that real code can follow.
@@ -84,10 +133,17 @@ impl Script {
     /// Like [`Self::schedule`], with an idle step after each handler. A real node reports its new
     /// state at once, whereas the model's local properties and history see it only in the next
     /// step.
-    fn schedule_with_idle_steps(&self) -> Schedule {
+    fn schedule_with_idle_steps(&self, program: &Program) -> Schedule {
         let steps_of = |handler: &Handler| {
             let mut steps =
                 Vec::from_iter(self.steps_of(handler).iter().map(StepRecord::scheduled));
+            // A further step would move the remaining events ahead of what the node does next.
+            let mut later = self.records[handler.steps.end..].iter();
+            let next = later.find(|record| record.node == handler.node);
+            if next.is_some_and(|next| next.step <= program.last_event(handler.node)) {
+                return steps;
+            }
+
             let mut idle = ScheduledStep::new(handler.node, []);
             for step in &mut steps {
                 idle.faults.extend(
@@ -95,7 +151,8 @@ impl Script {
                         .extract_if(.., |fault| matches!(fault, Fault::Restart | Fault::Crash(_))),
                 );
             }
-            steps.into_iter().chain([idle])
+            steps.push(idle);
+            steps
         };
         let (stem, cycle) = self.handlers.split_at(self.stem);
         Schedule {
@@ -108,7 +165,7 @@ impl Script {
     /// evaluator.
     pub fn violates(&self, program: &Program, property: &Property, budget: &Budget) -> bool {
         let program = &without_timely(program);
-        let schedules = [self.schedule(), self.schedule_with_idle_steps()];
+        let schedules = [self.schedule(), self.schedule_with_idle_steps(program)];
         schedules.iter().any(|schedule| {
             matches!(violating_part(program, schedule, property, budget), Ok(Some(_)))
         })
@@ -125,38 +182,9 @@ impl Script {
             .flat_map(|step| step.sent.iter().map(|message| (message, step.copies(message))))
     }
 
-    /// Like [`Self::sent_by`], without the timers.
-    pub fn messages_of<'s>(
-        &'s self,
-        program: &Program,
-        handler: &'s Handler,
-    ) -> Vec<(&'s LocatedFact, u64)> {
-        let unsent = handler.unsent.iter().map(|message| (message, 0));
-        self.sent_by(handler)
-            .chain(unsent)
-            .filter(|(message, _)| !program.is_timer(message.fact.relation))
-            .collect()
-    }
-
-    /// Returns the model's facts of a relation after a handler, or for an event, during it.
-    pub fn facts_after(
-        &self,
-        program: &Program,
-        handler: &Handler,
-        relation: RelationId,
-    ) -> Vec<Fact> {
-        if program.is_event(relation) {
-            program.join_cells(
-                self.steps_of(handler).iter().flat_map(|step| step.derived.of_relation(relation)),
-            )
-        } else {
-            handler.state.of_relation(relation).cloned().collect()
-        }
-    }
-
     /// Returns the number of inputs, timers, messages and restarts.
     pub fn length(&self) -> usize {
-        let triggers = self.handlers.iter().flat_map(|handler| &handler.triggers);
+        let triggers = self.handlers.iter().flat_map(Handler::triggers);
         triggers.filter(|trigger| !matches!(trigger, Trigger::Start)).count()
     }
 
@@ -255,14 +283,12 @@ impl<'m> Scripter<'m> {
     pub fn script(&self, schedule: &Schedule) -> Result<Script, Abort> {
         let mut simulation = self.simulator.start(&self.model.program, self.budget);
         let mut script = Script { records: Vec::new(), handlers: Vec::new(), stem: 0 };
-        let mut triggers = Vec::new();
         let mut first_step = 0;
+        let mut recovers = false;
 
         for (index, step) in schedule.steps().enumerate() {
             let node = step.node;
-            if simulation.is_recovering(node) {
-                triggers.push(Trigger::Restart);
-            }
+            recovers |= simulation.is_recovering(node);
 
             // The real node finishes its handler before it restarts or crashes.
             let ends_node =
@@ -279,23 +305,21 @@ impl<'m> Scripter<'m> {
                 simulation.rewind(saved);
             }
 
-            let record = self.take(&mut simulation, step, index)?;
-            triggers.extend(
-                [&record].into_iter().chain(&rest).flat_map(|step| triggers_of(&simulation, step)),
-            );
-            script.records.push(record);
+            script.records.push(self.take(&mut simulation, step, index)?);
             if !ends_node && !simulation.is_busy(node) {
                 state = simulation.idle_facts(node).ok();
             }
 
             let Some(state) = state else { continue };
+            let taken = &script.records[first_step..];
+            let steps = taken.iter().chain(&rest);
             script.handlers.push(Handler {
                 node,
                 steps: first_step..index + 1,
-                triggers: std::mem::take(&mut triggers),
-                state,
-                unsent: rest.into_iter().flat_map(|step| step.sent).collect(),
+                phases: self.phases(&simulation, steps, recovers, state),
+                messages: outgoing(&self.model.program, taken, &rest),
             });
+            recovers = false;
             first_step = index + 1;
             script.stem += usize::from(index < schedule.stem.len());
         }
@@ -305,12 +329,75 @@ impl<'m> Scripter<'m> {
         Ok(script)
     }
 
+    /// Divides the steps of a handler that ends in this state.
+    fn phases<'r>(
+        &self,
+        simulation: &Simulation<'_>,
+        steps: impl Iterator<Item = &'r StepRecord>,
+        recovers: bool,
+        state: FactSet,
+    ) -> Vec<Phase> {
+        let program = simulation.program();
+        let mut phases = Vec::new();
+        let mut phase = Phase::default();
+        phase.triggers.extend(recovers.then_some(Trigger::Restart));
+        let mut previous: Option<&StepRecord> = None;
+        for step in steps {
+            let triggers = triggers_of(simulation, step);
+            if let Some(previous) = previous
+                && !triggers.is_empty()
+                && !phase.triggers.is_empty()
+            {
+                phase.state = self.with_views(step.node, &previous.carried);
+                phases.push(std::mem::take(&mut phase));
+            }
+            phase.triggers.extend(triggers);
+            phase.events.extend(
+                step.derived.iter().filter(|fact| program.is_event(fact.relation)).cloned(),
+            );
+            previous = Some(step);
+        }
+        phases.push(Phase { state, ..phase });
+        phases
+    }
+
+    /// Returns what a node has before the inputs of its first step.
+    pub fn initial_state(&self, node: NodeId) -> FactSet {
+        let program = &self.model.program;
+        let initial = program.facts.iter().filter(|given| {
+            given.node == node && given.when == When::Step(1) && !is_input(program, &given.fact, 1)
+        });
+        self.with_views(node, &initial.map(|given| given.fact.clone()).collect())
+    }
+
+    /// Adds the views to a stored state. The run does not take this step, so a rule may fail in
+    /// it, and then there are none.
+    fn with_views(&self, node: NodeId, stored: &FactSet) -> FactSet {
+        let program = &self.model.program;
+        let facts = stored.iter().cloned().chain(program.static_facts(node)).collect();
+        let step = Naive::within(program, self.budget.clone()).step(node, &facts);
+        step.map_or(facts, |step| step.derived).into()
+    }
+
     /// Returns the first `count` handlers of a script, for which its loop may have to be repeated.
     pub fn prefix(&self, script: &Script, count: usize) -> Result<Script, Abort> {
         let steps = script.unrolled().take(count).flat_map(|handler| script.steps_of(handler));
         let stem = steps.map(|step| step.scheduled().with_waiting_loops(Vec::new())).collect();
         self.script(&Schedule { stem, cycle: Vec::new() })
     }
+}
+
+/// Returns the messages of a handler. If the model's node crashes halfway, the real one still takes
+/// the `rest` of the steps, but their messages are lost.
+fn outgoing(program: &Program, taken: &[StepRecord], rest: &[StepRecord]) -> Vec<Outgoing> {
+    let mut messages = Vec::new();
+    for (index, record) in taken.iter().chain(rest).enumerate() {
+        for message in record.sent.iter().filter(|sent| !program.is_timer(sent.fact.relation)) {
+            let copies = if index < taken.len() { record.copies(message) } else { 0 };
+            messages.push(Outgoing { message: message.clone(), copies, step: record.step });
+        }
+    }
+    messages
 }
 
 /// Returns the program on which to replay a script. The run from which that was made has justified

@@ -58,13 +58,13 @@ fn actions(script: &Script) -> Vec<Action> {
         });
 
         // A recovery is part of the action with the restart.
-        if let Some(Trigger::Restart) = handler.triggers.first()
+        if let Some(Trigger::Restart) = handler.triggers().next()
             && let Some(restart) = actions.last_mut()
         {
             restart.step.faults.extend(step.faults);
         } else {
             id = index;
-            let is_start = matches!(handler.triggers.first(), Some(Trigger::Start));
+            let is_start = matches!(handler.triggers().next(), Some(Trigger::Start));
             actions.push(Action { id, step, origin, is_start });
         }
 

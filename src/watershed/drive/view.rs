@@ -2,7 +2,7 @@
 
 use super::execution::{MAX_ITERATIONS, NodeStates};
 use super::failure::FailureKind;
-use super::question::{DriveCounts, DriveResult, RunSource, claimed_violations};
+use super::question::{DriveCounts, DriveResult, MISJUDGED, RunSource, claimed_violations};
 use super::shrinking::DrivenRun;
 use crate::json::Statistics;
 use crate::keywords::DriveVerdict;
@@ -84,7 +84,7 @@ pub fn document<'a>(case: &DriveCase<'a>, statistics: &Statistics) -> Document<'
 pub fn headline(result: &DriveResult) -> Headline {
     let DriveResult { model, findings, .. } = result;
     let program = &model.program;
-    let runs = counted(findings.counts.runs as u64, "run");
+    let runs = counted((findings.counts.runs - findings.counts.cut_runs) as u64, "run");
     let (tone, meaning) = if let Some(property) = result.violated_property() {
         (Tone::Bad, format!("the real system violates `{}`", program.show_property(&property)))
     } else if let Some(failure) = result.failure() {
@@ -150,7 +150,7 @@ fn summary(result: &DriveResult) -> Vec<String> {
     }
 
     let script = &result.findings.runs[0].script;
-    if script.handlers[script.stem..].iter().any(|handler| !handler.triggers.is_empty()) {
+    if script.handlers[script.stem..].iter().any(|handler| !handler.is_idle()) {
         sentences.push(format!("The real system has repeated the loop {MAX_ITERATIONS} times."));
     }
     sentences
@@ -257,7 +257,7 @@ pub(super) fn checked(result: &DriveResult) -> Vec<String> {
 
 /// Returns the goals that were not evaluated, each with the reason.
 pub(super) fn skipped(result: &DriveResult) -> Vec<(String, String)> {
-    let DriveResult { model, scope, source, .. } = result;
+    let DriveResult { model, scope, source, findings, .. } = result;
     let program = &model.program;
     let mut goals = Vec::new();
     for (property, reason) in
@@ -271,6 +271,10 @@ pub(super) fn skipped(result: &DriveResult) -> Vec<(String, String)> {
             program.show_property(&watched.property),
             "no run has reached a loop".to_string(),
         ));
+    }
+    for (property, runs) in &findings.excused {
+        let reason = format!("in {runs} of {} runs, {MISJUDGED}", findings.counts.runs);
+        goals.push((program.show_property(property), reason));
     }
     if matches!(source, RunSource::Random(_)) && program.asks_for_confluence() {
         goals.push((

@@ -6,11 +6,13 @@
 
 use super::adapter::Message;
 use super::failure::{Abort, FailureKind, Interruption};
+use super::script::Outgoing;
 use super::values::{excerpt, fact_to_json, is_label_of, node_name};
 use dedalus::program::{LocatedFact, NodeId, Program};
 use dedalus::schedule::Delivered;
 use itertools::Itertools as _;
 use serde_json::json;
+use std::collections::BTreeSet;
 use witness::run::SendOrder;
 
 /// The real messages that belong to one copy of a message of the model.
@@ -24,81 +26,107 @@ pub struct Envelope<Body> {
 
 pub struct Wire<'p, Body> {
     program: &'p Program,
+    /// Whether messages must keep the order of `sent`, which means nothing in a playback.
+    checks_order: bool,
     /// In the order in which the real system has sent them.
     in_flight: Vec<Envelope<Body>>,
 }
 
 impl<'p, Body: Clone> Wire<'p, Body> {
-    pub fn new(program: &'p Program) -> Self {
-        Wire { program, in_flight: Vec::new() }
+    pub fn new(program: &'p Program, checks_order: bool) -> Self {
+        Wire { program, checks_order, in_flight: Vec::new() }
     }
 
-    /// Pairs what a real handler has sent with the model's messages, each of which comes with the
-    /// number of copies that the faults leave. Notes the real order in `send_order`.
+    /// Puts what a real handler has sent in flight, and notes its order in `send_order`.
     pub fn send(
         &mut self,
         from: NodeId,
         real: Vec<Message<Body>>,
-        expected: &[(&LocatedFact, u64)],
+        expected: &[Outgoing],
         send_order: &mut SendOrder,
     ) -> Result<(), Interruption> {
-        let mut bodies = vec![Vec::new(); expected.len()];
-        let mut order = Vec::new();
-        for message in real {
-            let partners = self.partners(from, &message, expected)?;
-            // Several steps of a handler can send the same fact.
-            let index = partners
-                .iter()
-                .copied()
-                .find(|&index| bodies[index].is_empty())
-                .unwrap_or(partners[0]);
-            let (paired, _) = expected[index];
-            let latest = order
-                .iter()
-                .rfind(|&&earlier: &&usize| self.shares_channel(expected[earlier].0, paired));
-            if bodies[index].is_empty() {
-                order.push(index);
-            } else if latest.is_some_and(|&latest| latest != index) {
-                let detail = format!(
-                    "the real {} sends {} again after another message, but the model sends it once",
-                    self.program.show_node(from),
-                    self.show(paired)
-                );
-                return Err(FailureKind::Messages.because(detail));
-            }
-            bodies[index].push(message.body);
-        }
-        if let Some(missing) = bodies.iter().position(Vec::is_empty) {
-            let (message, _) = expected[missing];
-            let [sender, addressee] = [from, message.node].map(|node| self.program.show_node(node));
-            let detail = format!(
-                "in the model, {sender} sends {} to {addressee}, but the real {sender} does not",
-                self.show(message)
-            );
-            return Err(FailureKind::Messages.because(detail));
-        }
+        let paired = self.pair(from, real, expected)?;
+        self.check_order(from, paired.iter().map(|&(index, _)| &expected[index]))?;
 
         let mut duplicates = Vec::new();
-        for (place, index) in order.into_iter().enumerate() {
-            let (message, copies) = expected[index];
-            if expected.iter().filter(|(other, _)| self.shares_channel(message, other)).count() > 1
-            {
+        for (place, (index, bodies)) in paired.into_iter().enumerate() {
+            let Outgoing { message, copies, .. } = &expected[index];
+            let on_channel =
+                expected.iter().filter(|other| self.shares_channel(message, &other.message));
+            if on_channel.count() > 1 {
                 send_order.insert(message.fact.clone(), place);
             }
-            let envelope = Envelope {
-                from,
-                bodies: std::mem::take(&mut bodies[index]),
-                message: message.clone(),
-                is_duplicate: false,
-            };
-            if copies > 1 {
+            let envelope = Envelope { from, bodies, message: message.clone(), is_duplicate: false };
+            if *copies > 1 {
                 duplicates.push(Envelope { is_duplicate: true, ..envelope.clone() });
             }
-            if copies > 0 {
+            if *copies > 0 {
                 self.in_flight.push(envelope);
             }
         }
         self.in_flight.extend(duplicates);
+        Ok(())
+    }
+
+    /// Returns the index of each expected message with its real bodies, in the real order.
+    fn pair(
+        &self,
+        from: NodeId,
+        real: Vec<Message<Body>>,
+        expected: &[Outgoing],
+    ) -> Result<Vec<(usize, Vec<Body>)>, Interruption> {
+        let sender = self.program.show_node(from);
+        let mut paired: Vec<(usize, Vec<Body>)> = Vec::new();
+        let mut unpaired = BTreeSet::from_iter(0..expected.len());
+        for real in real {
+            // Several steps of a handler can send the same fact.
+            let partners = self.partners(from, &real, expected)?;
+            if let Some(index) = partners.iter().find_map(|index| unpaired.take(index)) {
+                paired.push((index, vec![real.body]));
+                continue;
+            }
+
+            let message = &expected[partners[0]].message;
+            let latest = paired.iter_mut().rfind(|(index, _)| {
+                partners.contains(index) || self.shares_channel(&expected[*index].message, message)
+            });
+            let Some((_, bodies)) = latest.filter(|(index, _)| partners.contains(index)) else {
+                let message = self.show(message);
+                return Err(FailureKind::Messages.because(format!(
+                    "the real {sender} sends {message} again after another message, but the model \
+                     sends it once"
+                )));
+            };
+            bodies.push(real.body);
+        }
+
+        let Some(&missing) = unpaired.first() else { return Ok(paired) };
+        let message = &expected[missing].message;
+        let addressee = self.program.show_node(message.node);
+        Err(FailureKind::Messages.because(format!(
+            "in the model, {sender} sends {} to {addressee}, but the real {sender} does not",
+            self.show(message)
+        )))
+    }
+
+    /// Fails if the model prescribes another order for two messages on one channel.
+    fn check_order<'o>(
+        &self,
+        from: NodeId,
+        sent: impl Iterator<Item = &'o Outgoing> + Clone,
+    ) -> Result<(), Interruption> {
+        for (first, second) in sent.tuple_combinations() {
+            if self.shares_channel(&first.message, &second.message)
+                && second.is_before(first, self.program)
+            {
+                return Err(FailureKind::Messages.because(format!(
+                    "the real {} sends {} before {} on an ordered channel, unlike the model",
+                    self.program.show_node(from),
+                    self.show(&first.message),
+                    self.show(&second.message)
+                )));
+            }
+        }
         Ok(())
     }
 
@@ -108,7 +136,7 @@ impl<'p, Body: Clone> Wire<'p, Body> {
         &self,
         from: NodeId,
         real: &Message<Body>,
-        expected: &[(&LocatedFact, u64)],
+        expected: &[Outgoing],
     ) -> Result<Vec<usize>, Interruption> {
         let program = self.program;
         let Some(to) = program.node_ids().find(|&node| node_name(program, node) == real.to) else {
@@ -118,17 +146,17 @@ impl<'p, Body: Clone> Wire<'p, Body> {
                 Abort::broken_adapter(message, "use the names in the request `reset`").into()
             );
         };
-        let fits = |(message, _): &(&LocatedFact, u64)| {
+        let fits = |Outgoing { message, .. }: &Outgoing| {
             message.node == to && is_label_of(program, &real.label, &message.fact)
         };
         let partners = Vec::from_iter(expected.iter().positions(fits));
-        if partners.iter().map(|&index| expected[index].0).all_equal_value().is_ok() {
+        if partners.iter().map(|&index| &expected[index].message).all_equal_value().is_ok() {
             return Ok(partners);
         }
 
         let [sender, addressee] = [from, to].map(|node| program.show_node(node));
-        let candidates = expected.iter().filter(|(message, _)| message.node == to);
-        let candidates = candidates.map(|(message, _)| self.show(message)).join(" and ");
+        let candidates = expected.iter().filter(|sent| sent.message.node == to);
+        let candidates = candidates.map(|sent| self.show(&sent.message)).join(" and ");
         let label = if real.label.is_empty() {
             "a message".to_string()
         } else {
@@ -189,7 +217,7 @@ impl<'p, Body: Clone> Wire<'p, Body> {
     /// Whether two messages of one sender travel on the same ordered channel.
     fn shares_channel(&self, a: &LocatedFact, b: &LocatedFact) -> bool {
         let [first, second] = [a, b].map(|message| self.program.connection(message.fact.relation));
-        a.node == b.node && first.is_some() && first == second
+        self.checks_order && a.node == b.node && first.is_some() && first == second
     }
 
     /// Writes a message as an adapter would label it.

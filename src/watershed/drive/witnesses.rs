@@ -28,7 +28,14 @@ struct GivenStep {
     record: StepRecord,
     /// What the node would have sent anyway, because it had not finished its previous handler.
     leftovers: Vec<LocatedFact>,
-    is_interrupting: bool,
+    /// Whether it had not finished that handler.
+    was_busy: bool,
+}
+
+impl GivenStep {
+    fn is_interrupting(&self) -> bool {
+        self.was_busy && (self.record.input.is_some() || !self.record.delivered.is_empty())
+    }
 }
 
 impl Scripter<'_> {
@@ -74,19 +81,13 @@ impl Scripter<'_> {
         let mut steps = Vec::new();
         for (index, step) in schedule.steps().enumerate() {
             let node = step.node;
-
-            let is_interrupting =
-                simulation.is_busy(node) && (step.input.is_some() || !step.deliver.is_empty());
+            let was_busy = simulation.is_busy(node);
 
             let saved = simulation.save();
             let idle = simulation.deliver(&ScheduledStep::new(node, [])).unwrap_or_default();
             simulation.rewind(saved);
             let record = self.take(&mut simulation, step, index)?;
-            steps.push(GivenStep {
-                record,
-                leftovers: idle.sent.into_iter().collect(),
-                is_interrupting,
-            });
+            steps.push(GivenStep { record, leftovers: idle.sent.into_iter().collect(), was_busy });
         }
         Ok(steps)
     }
@@ -112,12 +113,13 @@ fn handlers(
     mut handlers: Vec<ScheduledStep>,
     steps: &[GivenStep],
 ) -> Vec<ScheduledStep> {
-    for GivenStep { record, leftovers, .. } in steps {
+    for GivenStep { record, leftovers, was_busy } in steps {
         let node = record.node;
         let idle = ScheduledStep::new(node, []);
         let mut previous = handlers.iter().rposition(|handler| handler.node == node);
         // Idle steps are implied, except for those that lead to an event.
-        let awaits_event = (2..=program.last_event(node)).contains(&record.step)
+        let awaits_event = !was_busy
+            && (2..=program.last_event(node)).contains(&record.step)
             && record.scheduled().with_faults(Vec::new()) == idle;
         if awaits_event {
             previous = Some(handlers.len());
@@ -198,7 +200,7 @@ fn refusal(program: &Program, steps: &[GivenStep]) -> Diagnostic {
     }
 
     let mut message = "this run needs something to happen in the middle of a handler".to_string();
-    if let Some(index) = steps.iter().rposition(|step| step.is_interrupting) {
+    if let Some(index) = steps.iter().rposition(GivenStep::is_interrupting) {
         message += &format!(": {} has not finished its earlier work", place(index));
     }
     let help = "if real code can pause there, give the rest of the work to a `must` rule or \

@@ -11,6 +11,11 @@ def flag(condition):
     return [[]] if condition else []
 
 
+def fact(label):
+    name, *numbers = label.split()
+    return [name, *map(int, numbers)]
+
+
 def history_within_handler(node, events):
     return {"phase": [[2 if "go" in events else 0]]}, []
 
@@ -49,6 +54,37 @@ def late_relation(node, events):
     return {name: rows for name, rows in state.items() if rows}, []
 
 
+def sorted_sends(node, events):
+    return {"bad": []}, [("b", "m 2"), ("b", "m 1")] if events[-1] == "go" else []
+
+
+def crash_within_handler(node, events):
+    got = "m" in events and events[1:5] != ["other", "other", "other", "m"]
+    state = {"ack": flag("go" in events), "got": flag(got), "bad": []}
+    return state, [("b", "m")] if events[-1] == "go" else []
+
+
+def table_without_rules(node, events):
+    return {"done": flag("go" in events)}, []
+
+
+def consecutive_events(node, events):
+    return {"open": flag("init" in events)}, []
+
+
+def bad_start(node, events):
+    return {"bad": flag(events == ["start"])}, []
+
+
+def done_from_start(node, events):
+    return {"done": [[]], "bad": []}, []
+
+
+def late_event(node, events):
+    is_early = "m" in events and "tick" not in events[: events.index("m")]
+    return {"bad": flag(is_early)}, [("b", "m")] if events[-1] == "go" else []
+
+
 for line in sys.stdin:
     request = json.loads(line)
     if request["do"] == "reset":
@@ -60,5 +96,5 @@ for line in sys.stdin:
     words = request.get("fact") or [request.get("body", request["do"])]
     events[node].append(" ".join(map(str, words)))
     state, sent = globals()[sys.argv[1]](node, events[node])
-    sent = [{"to": to, "body": label, "as": [label]} for to, label in sent]
+    sent = [{"to": to, "body": label, "as": fact(label)} for to, label in sent]
     print(json.dumps({"state": state, "sent": sent}), flush=True)

@@ -21,6 +21,9 @@ const SPECIFICATION: &str = "pre(X) :- first(X); post(X) :- got(X), got(1);";
 /// The log for `conform`.
 const LOG: &str = r#"{"node": "b", "received": "m(#b, 2)", "holds": ["got(2)"]}"#;
 
+/// The adapter for `drive`. It sends nothing, so that there is a failure to shrink and to save.
+const ADAPTER: &str = r#"while read line; do echo '{"state": {"got": []}}'; done"#;
+
 pub fn ingredients(case: &Case) -> impl Iterator<Item = &'static Ingredient> {
     case.iter().map(|&index| &INGREDIENTS[index])
 }
@@ -102,6 +105,7 @@ impl Command {
                 file(directory, "log.jsonl", LOG);
                 &["p.ded", "log.jsonl"]
             }
+            "drive" => &["p.ded", "--", "sh", "-c", ADAPTER],
             _ => &["p.ded"],
         };
         let mut execution = self.execute(directory, case, operands)?;
