@@ -132,13 +132,19 @@ fn can_fail(rule: &Rule) -> bool {
     in_condition || in_negation || in_head || in_address
 }
 
-/// Returns for each variable whether the rule uses it in arithmetic or sums it.
+/// Returns for each variable whether the rule uses it in arithmetic or sums it. In
+/// `at(M, K) + N`, that is only `N`.
 fn arithmetic_operands(rule: &Rule) -> Vec<bool> {
     let mut is_operand = vec![false; rule.variables.len()];
-    let operations =
-        rule.exprs().flat_map(Expr::subexpressions).filter(|expr| expr.is_arithmetic());
-    for variable in operations.flat_map(Expr::variables) {
-        is_operand[variable] = true;
+    let operands = rule.exprs().flat_map(Expr::subexpressions).flat_map(|expr| match expr {
+        Expr::Negate(operand) => vec![operand],
+        Expr::Binary(_, left, right) => vec![left, right],
+        Expr::Constant(_) | Expr::Variable(_) | Expr::Apply(..) => Vec::new(),
+    });
+    for operand in operands {
+        if let Expr::Variable(variable) = **operand {
+            is_operand[variable] = true;
+        }
     }
     for term in &rule.head.terms {
         if let HeadTerm::Aggregate(aggregate) = term
