@@ -150,6 +150,9 @@ pub fn untranslated(task: ProofTask<'_>) -> Vec<UntranslatedItem> {
         task.properties.iter().map(|&index| program.properties[index].relation).collect();
     if task.outcome {
         goals.extend(&program.outputs);
+        if program.faults.allow_any() {
+            goals.extend(&program.choices);
+        }
     }
     let mut roots: Vec<_> = goals.iter().copied().map(predicate_of).collect();
     for (lemma, body) in &rules.lemmas {

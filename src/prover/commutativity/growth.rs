@@ -23,7 +23,7 @@
 
 use super::slices::{Views, are_finite, is_view, local_cone, unfold_views};
 use super::{Attempt, Unproved};
-use crate::translate::rules::Predicate;
+use crate::translate::rules::{ArrivalKind, Predicate};
 use dedalus::plant_bug;
 use dedalus::program::RuleKind;
 use itertools::Itertools as _;
@@ -72,12 +72,13 @@ impl Attempt<'_, '_, '_> {
         unfold_views(self.rules, structure, &self.plan.observed, &views)
     }
 
-    /// Whether one of the predicates is a lattice while messages never end. What spreads then is
-    /// the merged value and not each of its parts, so we leave this to [`crate::quiescence`].
+    /// Whether one of the predicates is a lattice, and a timer fires forever. The axioms about runs
+    /// are slow to fail on such gossip, so we leave it to [`crate::quiescence`].
     fn gossips_lattice(&self, stored: &BTreeSet<usize>) -> bool {
         let has_lattice = stored.iter().any(|&predicate| self.rules.predicates[predicate].is_part);
-        let mut messages = self.rules.predicates.iter().positions(Predicate::is_message_or_timer);
-        has_lattice && messages.any(|message| !self.plan.brief.contains(&message))
+        let is_timer = |predicate: &Predicate| predicate.arrival == Some(ArrivalKind::Timer);
+        let mut timers = self.rules.predicates.iter().positions(is_timer);
+        has_lattice && timers.any(|timer| !self.plan.brief.contains(&timer))
     }
 
     /// Whether the facts of a predicate stay, and an arrival can only add to them.

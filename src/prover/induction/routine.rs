@@ -300,7 +300,9 @@ fn send_markers(clause: &NormalClause, rules: &ClausalProgram) -> Vec<Cube> {
         let mut cube = if is_broadcast { reader.static_part(clause) } else { Cube::default() };
         let (sent, mut row) = reader.atom(aspect, &clause.head)?;
         let is_node = ((Aspect::Plain, rules.node), vec![row[0]]);
-        if !is_timer { row.extend([marker.1[0], Variable(reader.variables.len())]); }
+        if !is_timer {
+            row.extend([marker.1[0], Variable(reader.variables.len())]);
+        }
         cube.conjoin(Cube {
             present: vec![marker, is_node],
             absent: vec![(sent, row)],

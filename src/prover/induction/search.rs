@@ -421,8 +421,9 @@ impl Induction<'_, '_> {
         }
 
         // The solver may be unfolding causes forever, so try a small model before it gets more
-        // work.
-        for count in [FEW_VALUES, FEW_VALUES - 1] {
+        // work. A state and two updates rarely fit into the smallest.
+        let fewest = if self.after_updates.is_empty() { FEW_VALUES - 1 } else { FEW_VALUES };
+        for count in (fewest..=FEW_VALUES).rev() {
             match self.solve_small(obligation.clone(), SmallValues { count, has_digits: false }) {
                 QueryResult::Saturated(model) => return QueryResult::Saturated(model),
                 QueryResult::Unsatisfiable(_) => break,
@@ -484,7 +485,9 @@ impl Induction<'_, '_> {
         let portfolio = if max_work < MAX_WORK {
             vec![PortfolioEntry::only(axioms)]
         } else {
-            two_strategies(axioms)
+            // Queries about updates are large, so that the second strategy rarely wins.
+            let first_share = if self.after_updates.is_empty() { 1 } else { 4 };
+            two_strategies(axioms, first_share)
         };
         let result = self.prover.refute(portfolio, effort);
         let answer = match result {
@@ -503,14 +506,14 @@ impl Induction<'_, '_> {
 }
 
 /// Returns the portfolio for a hard query. Its first entry does not look inside lattice values,
-/// which many proofs only merge.
-fn two_strategies(axioms: Vec<Axiom>) -> Vec<PortfolioEntry> {
+/// which many proofs only merge, and gets `first_share` times as much work as the second.
+fn two_strategies(axioms: Vec<Axiom>, first_share: u64) -> Vec<PortfolioEntry> {
     let mut opaque = axioms.clone();
     opaque.retain(|axiom| {
         !axiom.name.starts_with("joins-add") && !axiom.name.starts_with("joins-lose")
     });
     vec![
-        PortfolioEntry::only(opaque),
+        PortfolioEntry { share: first_share, ..PortfolioEntry::only(opaque) },
         PortfolioEntry { is_breadth_first: true, ..PortfolioEntry::only(axioms) },
     ]
 }
