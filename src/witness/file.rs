@@ -88,6 +88,8 @@ pub struct DrivenSettings {
     pub same: Vec<String>,
     /// The relations that must be as in the model in the end.
     pub same_at_end: Vec<String>,
+    /// The property that the real system has violated, such as `never lost`, if any.
+    pub property: Option<String>,
 }
 
 /// Two runs, and a fact that becomes permanently true in only one of them.

@@ -8,6 +8,7 @@ use super::scope::Scope;
 use super::script::{Handler, Phase, Script, Scripter, Trigger, facts_after};
 use super::values::{excerpt, fact_to_json, from_json, node_name, reportable_relation, to_json};
 use super::wire::Wire;
+use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::program::{Fact, LocatedFact, NodeId, Program, Property, RelationId};
 use semantics::facts::SortedFacts as _;
 use serde_json::{Value as Json, json};
@@ -22,6 +23,9 @@ pub const MAX_ITERATIONS: usize = 20;
 
 /// For how many iterations in a row it must be right to count as settled.
 const SETTLED_ITERATIONS: usize = 5;
+
+/// Why a property is excused in a run.
+pub const MISJUDGED: &str = "it depends on a state within a handler, which no reply shows";
 
 /// What to look for in each run.
 #[derive(Debug, Clone, Default)]
@@ -107,6 +111,7 @@ impl<'d, A: Adapter> Driver<'d, A> {
         loop {
             let execution = self.observe(script, seed, &excused)?;
             let Some(FailureKind::Violation(property)) = execution.failure_kind() else {
+                self.require_fair_comparison(script, &execution)?;
                 return Ok(execution);
             };
             let run = if property.kind.is_eventual() {
@@ -121,23 +126,55 @@ impl<'d, A: Adapter> Driver<'d, A> {
         }
     }
 
+    /// Fails if a difference comes from a view that we derive wrongly even from the model's own
+    /// reports.
+    fn require_fair_comparison(&self, script: &Script, real: &Execution) -> Result<(), Abort> {
+        let subject = match real.failure_kind() {
+            Some(FailureKind::State(view) | FailureKind::FinalState(view))
+                if !self.scope.reported.contains(&view) =>
+            {
+                format!("`{}`", self.program().source_name(view))
+            }
+            Some(FailureKind::Value) => "a view".to_string(),
+            _ => return Ok(()),
+        };
+        let own = self.play_back(script, self.checks.clone(), &real.excused)?;
+        if own.failure_kind() != real.failure_kind() || own.handlers != real.handlers {
+            return Ok(());
+        }
+        let message = format!("cannot derive {subject}, because {MISJUDGED}");
+        Err(Diagnostic::new(codes::NOTHING_COMPARED, message)
+            .help("let the adapter report it")
+            .into())
+    }
+
     /// Whether the model's own reports violate a property in a run, although the model does not.
     fn is_misjudged(&self, property: Property, run: &Script) -> Result<bool, Abort> {
-        let alone = Checks { properties: vec![property], ..Checks::default() };
-        let in_reports = self.play_back(run, alone)?.failure_kind();
-        let is_misjudged = in_reports == Some(FailureKind::Violation(property))
+        let is_misjudged = self.shows_in_reports(property, run)?
             && !run.violates(self.program(), &property, self.scripter.budget);
         self.scripter.budget.check().map_err(Abort::Limit)?;
         Ok(is_misjudged)
     }
 
+    /// Returns whether the model's own reports violate a property in a run.
+    pub fn shows_in_reports(&self, property: Property, run: &Script) -> Result<bool, Abort> {
+        let alone = Checks { properties: vec![property], ..Checks::default() };
+        Ok(self.play_back(run, alone, &[])?.failure_kind()
+            == Some(FailureKind::Violation(property)))
+    }
+
     /// Returns what we would see of a system that behaves exactly like the model.
-    pub fn play_back(&self, script: &Script, checks: Checks) -> Result<Execution, Abort> {
+    pub fn play_back(
+        &self,
+        script: &Script,
+        checks: Checks,
+        excused: &[Property],
+    ) -> Result<Execution, Abort> {
         let scripter = Scripter::new(self.scripter.model, self.scripter.budget);
         let mut playback = Playback::new(&scripter, script, &self.scope.reported);
         let mut driver =
             Driver { is_playback: true, ..Driver::new(scripter, &mut playback, checks) };
-        driver.observe(script, 0, &[])
+        driver.observe(script, 0, excused)
     }
 
     /// Like [`Self::execute`], but takes each violation at face value, unless it is `excused`.

@@ -151,7 +151,9 @@ pub fn witness_file(checker: &Checker, result: &DriveResult) -> Option<WitnessFi
     let mut stem =
         Vec::from_iter(run.script.records.iter().map(|step| StepObject::new(program, step)));
     let cycle = stem.split_off(run.script.stem_steps());
-    let driven = DrivenObject { settings: result.findings.settings.clone(), stem, cycle };
+    let mut settings = result.findings.settings.clone();
+    settings.property = result.violated_property().map(|property| program.show_property(&property));
+    let driven = DrivenObject { settings, stem, cycle };
     Some(WitnessFile {
         driven: Some(driven),
         instance: checker.instance.clone(),

@@ -29,6 +29,7 @@ pub struct Monitor<'s> {
     scope: &'s Scope,
     watched: Vec<Watched>,
     evaluator: Naive<'s>,
+    evaluator_in_step: Naive<'s>,
     /// `None` for a node that has not started.
     pub nodes: Vec<Option<RealNode>>,
     pub crashed: Vec<bool>,
@@ -45,6 +46,7 @@ impl<'s> Monitor<'s> {
             scope,
             watched,
             evaluator: Naive::within(&scope.views, budget.clone()),
+            evaluator_in_step: Naive::within(&scope.views_in_step, budget.clone()),
             nodes: vec![None; count],
             crashed: vec![false; count],
             history: BTreeSet::new(),
@@ -54,7 +56,7 @@ impl<'s> Monitor<'s> {
     /// Notes that a node has started or recovered with these facts, whatever it had before.
     pub fn boot(&mut self, node: NodeId, reported: &BTreeSet<Fact>) -> Result<(), Interruption> {
         let stored = self.without_events(reported);
-        let state = self.with_views(node, &stored)?;
+        let state = with_views(&mut self.evaluator, node, &stored)?;
         self.nodes[node] = Some(RealNode { stored, state, ..RealNode::default() });
         Ok(())
     }
@@ -74,10 +76,10 @@ impl<'s> Monitor<'s> {
         let is_immediate = |fact: &&Fact| immediate.contains(&fact.relation);
         let unchanged = before.stored.iter().filter(|fact| !is_immediate(fact));
         let given = triggers.iter().filter(|fact| !self.scope.reported.contains(&fact.relation));
-        let latest = self
-            .with_views(node, unchanged.chain(reported.iter().filter(is_immediate)).chain(given))?;
+        let during = unchanged.chain(reported.iter().filter(is_immediate)).chain(given);
+        let latest = with_views(&mut self.evaluator_in_step, node, during)?;
         let stored = self.without_events(reported);
-        let state = self.with_views(node, &stored)?;
+        let state = with_views(&mut self.evaluator, node, &stored)?;
 
         // The history also sees the idle step, which the model could take next.
         self.record_history(node, &latest)?;
@@ -104,15 +106,6 @@ impl<'s> Monitor<'s> {
 
     fn without_events(&self, facts: &BTreeSet<Fact>) -> BTreeSet<Fact> {
         facts.iter().filter(|fact| !self.scope.views.is_event(fact.relation)).cloned().collect()
-    }
-
-    fn with_views<'f>(
-        &mut self,
-        node: NodeId,
-        facts: impl IntoIterator<Item = &'f Fact>,
-    ) -> Result<BTreeSet<Fact>, Interruption> {
-        let input = facts.into_iter().cloned().chain(self.scope.views.static_facts(node)).collect();
-        Ok(self.evaluator.step(node, &input)?.derived)
     }
 
     fn record_history(&mut self, node: NodeId, facts: &BTreeSet<Fact>) -> Result<(), Interruption> {
@@ -189,6 +182,15 @@ impl<'s> Monitor<'s> {
         }
         Ok(())
     }
+}
+
+fn with_views<'f>(
+    evaluator: &mut Naive<'_>,
+    node: NodeId,
+    facts: impl IntoIterator<Item = &'f Fact>,
+) -> Result<BTreeSet<Fact>, EvalError> {
+    let input = facts.into_iter().cloned().chain(evaluator.program().static_facts(node)).collect();
+    Ok(evaluator.step(node, &input)?.derived)
 }
 
 impl From<EvalError> for Interruption {

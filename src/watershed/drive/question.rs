@@ -1,11 +1,11 @@
 //! Drives a real system through random or given runs, and decides the verdict.
 
 use super::adapter::Adapter;
-use super::execution::{Checks, Driver, Execution};
+use super::execution::{Checks, Driver, Execution, MISJUDGED};
 use super::failure::{Abort, Failure, FailureKind};
 use super::sampling::{Coverage, seeds};
 use super::scope::Scope;
-use super::script::Scripter;
+use super::script::{Script, Scripter};
 use super::shrinking::DrivenRun;
 pub use super::values::excerpt;
 use super::values::reportable_relation;
@@ -17,7 +17,6 @@ use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::program::{LocatedFact, Program, Property, PropertyKind, RelationId, unsupported};
 use dedalus::schedule::Schedule;
 use dedalus::source::Span;
-use itertools::Itertools as _;
 use semantics::budget::{Bound, Budget};
 use semantics::replay::{ClaimError, check_lasso};
 use semantics::violation::check_violation;
@@ -146,9 +145,6 @@ impl DriveResult {
     }
 }
 
-/// Why a property is excused in a run.
-pub(super) const MISJUDGED: &str = "it depends on a state within a handler, which no reply shows";
-
 const NONDETERMINISTIC: &str =
     "the adapter is not deterministic: the same run gave different replies";
 const HELP_FOR_DETERMINISM: &str = "fix its clock, derive random values from the `seed` in \
@@ -243,6 +239,19 @@ fn checks(checker: &Checker, program: &Program, question: &DriveQuestion) -> Res
         outputs: Vec::new(),
     };
 
+    if let Some(saved) = &question.settings.property
+        && !checks.are_selected
+    {
+        checks.properties.retain(|property| program.show_property(property) == *saved);
+        checks.are_selected = true;
+        if checks.properties.is_empty() {
+            let message =
+                format!("the witness is about `{}`, which the model lacks", excerpt(saved));
+            return Err(Diagnostic::new(codes::NOTHING_COMPARED, message)
+                .help("name another with `--property`")
+                .into());
+        }
+    }
     if let RunSource::Given(claims) = &question.source {
         // A witness asks about its own claim, which another violation on the way must not hide.
         let claimed = Vec::from_iter(claimed_violations(claims).map(|(property, _)| *property));
@@ -326,8 +335,9 @@ impl<A: Adapter> Test<'_, A> {
 
     fn take_given_runs(&mut self, original: &Program, claims: &WitnessClaims) -> Result<(), Abort> {
         let mut scripts = Vec::new();
-        for (schedule, claim) in self.verified_runs(original, claims)? {
-            scripts.push(self.driver.scripter.script_for_claim(original, schedule, &claim)?);
+        let given = self.verified_runs(original, claims)?;
+        for (schedule, claim) in &given {
+            scripts.push(self.driver.scripter.script_for_claim(original, schedule, claim)?);
         }
 
         for script in scripts {
@@ -365,24 +375,29 @@ impl<A: Adapter> Test<'_, A> {
         {
             self.compare_outcomes(&witness.fact)?;
         }
-        if self.findings.contested.is_none() && (has_divergence || !claimed.is_empty()) {
-            self.require_visible_failure()?;
+        if self.findings.contested.is_none() {
+            for (run, (_, claim)) in self.findings.runs.iter().zip(&given) {
+                self.require_visible(&run.script, claim)?;
+            }
         }
         Ok(())
     }
 
     /// Fails unless a system that behaved just like the model would have shown the counterexample.
     /// Otherwise it means nothing that the real one has not.
-    fn require_visible_failure(&self) -> Result<(), Abort> {
-        let mut outcomes = Vec::new();
-        for DrivenRun { script, .. } in &self.findings.runs {
-            let execution = self.driver.play_back(script, self.driver.checks.clone())?;
-            if let Some(FailureKind::Violation(_)) = execution.failure_kind() {
-                return Ok(());
+    fn require_visible(&self, script: &Script, claim: &Claim) -> Result<(), Abort> {
+        let is_visible = match claim {
+            // An example of `reachable` is searched as a violation, but is no failure.
+            Claim::Violates(property) if self.driver.checks.properties.contains(property) => {
+                self.driver.shows_in_reports(*property, script)?
             }
-            outcomes.push(execution.outcome);
-        }
-        if !outcomes.iter().take(2).all_equal() {
+            Claim::Outcome(fact, holds) => {
+                let checks = Checks { outputs: vec![fact.fact.relation], ..Checks::default() };
+                self.driver.play_back(script, checks, &[])?.outcome.contains(fact) == *holds
+            }
+            Claim::Violates(_) | Claim::Possible => true,
+        };
+        if is_visible {
             return Ok(());
         }
 

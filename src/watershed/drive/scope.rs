@@ -32,6 +32,8 @@ pub struct Scope {
     pub skipped: Vec<(Property, String)>,
     /// The model, with only those rules that lead from known relations to wanted ones.
     pub views: Program,
+    /// The same, without the rules that read a relation whose facts during a step are unknown.
+    pub views_in_step: Program,
 }
 
 impl Scope {
@@ -58,8 +60,7 @@ impl Scope {
                     reported.contains(&read) || program.is_history(read)
                 });
                 let reads_events = direct.iter().any(|&read| program.is_event(read));
-                let is_exact_in_step = reads_events
-                    || direct.intersection(&reported).all(|&read| moment(program, read).is_some());
+                let is_exact_in_step = knowledge.unclear_in_step(property.relation).is_empty();
                 watched.push(Watched { property, reads_events, is_exact_in_step });
                 wanted.push(property.relation);
             }
@@ -78,12 +79,15 @@ impl Scope {
             needed.contains(&given.fact.relation) && !reported.contains(&given.fact.relation)
         });
 
+        let mut views_in_step = views.clone();
+        views_in_step.rules.retain(|rule| knowledge.unclear_in_step(rule.head.relation).is_empty());
+
         let immediate = reported
             .iter()
             .copied()
             .filter(|&relation| moment(program, relation) == Some(Moment::After))
             .collect();
-        Scope { reported, immediate, watched, skipped, views }
+        Scope { reported, immediate, watched, skipped, views, views_in_step }
     }
 
     /// Gives up on a property that was being evaluated.
@@ -159,12 +163,7 @@ impl Knowledge<'_> {
 
         let looks_into_steps =
             sources.iter().any(|&read| program.is_event(read) || program.is_history(read));
-        let unclear = Vec::from_iter(
-            sources
-                .intersection(self.reported)
-                .copied()
-                .filter(|&read| moment(program, read).is_none()),
-        );
+        let unclear = self.unclear_in_step(relation);
         if looks_into_steps && !unclear.is_empty() {
             return Some(format!(
                 "it reads {} in the middle of a step, which no reply shows",
@@ -172,6 +171,12 @@ impl Knowledge<'_> {
             ));
         }
         None
+    }
+
+    /// Returns the reported sources of a relation whose facts during a step no reply shows.
+    fn unclear_in_step(&self, relation: RelationId) -> Vec<RelationId> {
+        let reported = &self.sources(relation) & self.reported;
+        reported.into_iter().filter(|&read| moment(self.program, read).is_none()).collect()
     }
 
     /// Returns the unknown relations of nodes that are closest to a relation.

@@ -293,31 +293,27 @@ impl<'m> Scripter<'m> {
             // The real node finishes its handler before it restarts or crashes.
             let ends_node =
                 step.faults.iter().any(|fault| matches!(fault, Fault::Restart | Fault::Crash(_)));
-            let mut rest = Vec::new();
-            let mut state = None;
-            if ends_node {
-                let saved = simulation.save();
-                self.take(&mut simulation, &step.clone().with_faults(Vec::new()), index)?;
-                while simulation.is_busy(node) {
-                    rest.push(self.take(&mut simulation, &ScheduledStep::new(node, []), index)?);
-                }
-                state = simulation.idle_facts(node).ok();
-                simulation.rewind(saved);
-            }
-
+            let faultless = if ends_node {
+                self.without_faults(&mut simulation, step, index)?
+            } else {
+                Vec::new()
+            };
             script.records.push(self.take(&mut simulation, step, index)?);
-            if !ends_node && !simulation.is_busy(node) {
-                state = simulation.idle_facts(node).ok();
-            }
+            let state = match faultless.last() {
+                Some(last) => Some(self.with_views(node, &last.carried)),
+                None if simulation.is_busy(node) => None,
+                None => simulation.idle_facts(node).ok(),
+            };
 
             let Some(state) = state else { continue };
+            let rest = faultless.get(1..).unwrap_or_default();
             let taken = &script.records[first_step..];
-            let steps = taken.iter().chain(&rest);
+            let steps = taken.iter().chain(rest);
             script.handlers.push(Handler {
                 node,
                 steps: first_step..index + 1,
                 phases: self.phases(&simulation, steps, recovers, state),
-                messages: outgoing(&self.model.program, taken, &rest),
+                messages: outgoing(&self.model.program, taken, rest),
             });
             recovers = false;
             first_step = index + 1;
@@ -327,6 +323,28 @@ impl<'m> Scripter<'m> {
         self.budget.check().map_err(Abort::Limit)?;
         script.records.truncate(first_step);
         Ok(script)
+    }
+
+    /// Returns what a step would do without its faults, followed by the rest of its phase. The
+    /// simulation stays where it is.
+    pub fn without_faults(
+        &self,
+        simulation: &mut Simulation<'_>,
+        step: &ScheduledStep,
+        index: usize,
+    ) -> Result<Vec<StepRecord>, Abort> {
+        let node = step.node;
+        let saved = simulation.save();
+        let mut records =
+            vec![self.take(simulation, &step.clone().with_faults(Vec::new()), index)?];
+        while simulation.is_busy(node)
+            && simulation.given_in_step(node, simulation.steps_taken(node) + 1).is_empty()
+            && records.len() < MAX_STEPS_PER_NODE
+        {
+            records.push(self.take(simulation, &ScheduledStep::new(node, []), index)?);
+        }
+        simulation.rewind(saved);
+        Ok(records)
     }
 
     /// Divides the steps of a handler that ends in this state.

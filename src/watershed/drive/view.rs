@@ -1,8 +1,8 @@
 //! The answer of `drive` for people: the model's trace, with the real state beside the model's.
 
-use super::execution::{MAX_ITERATIONS, NodeStates};
+use super::execution::{MAX_ITERATIONS, MISJUDGED, NodeStates};
 use super::failure::FailureKind;
-use super::question::{DriveCounts, DriveResult, MISJUDGED, RunSource, claimed_violations};
+use super::question::{DriveCounts, DriveResult, RunSource, claimed_violations};
 use super::shrinking::DrivenRun;
 use crate::json::Statistics;
 use crate::keywords::DriveVerdict;

@@ -49,8 +49,13 @@ impl<'p, Body: Clone> Wire<'p, Body> {
         self.check_order(from, paired.iter().map(|&(index, _)| &expected[index]))?;
 
         let mut duplicates = Vec::new();
+        let mut latest_step = None;
         for (place, (index, bodies)) in paired.into_iter().enumerate() {
-            let Outgoing { message, copies, .. } = &expected[index];
+            let Outgoing { message, copies, step } = &expected[index];
+            // Duplicates follow all messages of their step.
+            if latest_step.replace(step) != Some(step) {
+                self.in_flight.append(&mut duplicates);
+            }
             let on_channel =
                 expected.iter().filter(|other| self.shares_channel(message, &other.message));
             if on_channel.count() > 1 {

@@ -7,7 +7,7 @@
 use super::failure::Abort;
 use super::script::{Script, Scripter, without_timely};
 use dedalus::diagnostic::{Diagnostic, codes};
-use dedalus::program::{AffectedMessages, Fault, LocatedFact, Program, Property};
+use dedalus::program::{AffectedMessages, Fault, LocatedFact, Program, Property, When};
 use dedalus::schedule::{Delivered, Schedule, ScheduledStep};
 use semantics::replay::{check_claim, check_lasso};
 use semantics::simulate::{Simulation, StepRecord};
@@ -46,11 +46,18 @@ impl Scripter<'_> {
         schedule: &Schedule,
         claim: &Claim,
     ) -> Result<Script, Abort> {
+        if self.consists_of_handlers(schedule) {
+            let script = self.script(schedule)?;
+            if self.shows(&script, claim) {
+                return Ok(script);
+            }
+        }
+
         let steps = self.examine(original, schedule)?;
         let (stem, cycle) = steps.split_at(schedule.stem.len());
         let starts = Vec::from_iter(original.node_ids().map(|node| ScheduledStep::new(node, [])));
-        let stem = handlers(original, starts.clone(), stem);
-        let mut cycle = handlers(original, Vec::new(), cycle);
+        let stem = handlers(starts.clone(), stem);
+        let mut cycle = handlers(Vec::new(), cycle);
         if !schedule.cycle.is_empty() {
             let is_running =
                 |idle: &ScheduledStep| schedule.cycle.iter().any(|step| step.node == idle.node);
@@ -68,12 +75,41 @@ impl Scripter<'_> {
             self.check_end(&run)?;
             run.schedule.cycle = run.schedule.stem.split_off(loop_start);
             let script = self.script(&run.schedule)?;
-            if is_possible && self.shows(&script, claim) {
+            let is_same_run =
+                !matches!(claim, Claim::Possible) || keeps_events(original, &steps, &script);
+            if is_possible && is_same_run && self.shows(&script, claim) {
                 return Ok(script);
             }
         }
         self.budget.check().map_err(Abort::Limit)?;
         Err(refusal(original, &steps).into())
+    }
+
+    /// Whether real code can take a run as it is. This holds for those that `drive` has saved.
+    fn consists_of_handlers(&self, schedule: &Schedule) -> bool {
+        let program = &self.model.program;
+        let mut simulation = Simulation::memoizing(program, self.budget);
+        let mut unstarted = program.node_ids();
+        let mut busy = None;
+        for (index, step) in schedule.steps().enumerate() {
+            let is_idle = step.input.is_none() && step.deliver.is_empty();
+            let is_in_turn =
+                busy.or_else(|| unstarted.next()).is_none_or(|node| node == step.node && is_idle);
+            let crosses_into_loop = busy.is_some() && index == schedule.stem.len();
+            let restarts_halfway = step.faults.contains(&Fault::Restart)
+                && !self
+                    .without_faults(&mut simulation, step, index)
+                    .is_ok_and(|steps| steps.len() == 1);
+            if !is_in_turn
+                || crosses_into_loop
+                || restarts_halfway
+                || simulation.deliver(step).is_err()
+            {
+                return false;
+            }
+            busy = simulation.is_busy(step.node).then_some(step.node);
+        }
+        unstarted.next().is_none() && busy.is_none_or(|node| simulation.is_recovering(node))
     }
 
     fn examine(&self, original: &Program, schedule: &Schedule) -> Result<Vec<GivenStep>, Abort> {
@@ -108,25 +144,18 @@ impl Scripter<'_> {
 }
 
 /// Appends the first step of each handler in a part of a run, with the faults of that handler.
-fn handlers(
-    program: &Program,
-    mut handlers: Vec<ScheduledStep>,
-    steps: &[GivenStep],
-) -> Vec<ScheduledStep> {
+fn handlers(mut handlers: Vec<ScheduledStep>, steps: &[GivenStep]) -> Vec<ScheduledStep> {
     for GivenStep { record, leftovers, was_busy } in steps {
         let node = record.node;
         let idle = ScheduledStep::new(node, []);
-        let mut previous = handlers.iter().rposition(|handler| handler.node == node);
-        // Idle steps are implied, except for those that lead to an event.
-        let awaits_event = !was_busy
-            && (2..=program.last_event(node)).contains(&record.step)
-            && record.scheduled().with_faults(Vec::new()) == idle;
-        if awaits_event {
-            previous = Some(handlers.len());
+        let previous = handlers.iter().rposition(|handler| handler.node == node);
+        let count = handlers.len();
+
+        // An idle step of its own can record history, or lead to an event.
+        let is_idle = record.input.is_none() && record.delivered.is_empty();
+        if is_idle && !was_busy && record.step > 1 && !record.faults.contains(&Fault::Restart) {
             handlers.push(idle.clone());
         }
-
-        let count = handlers.len();
         for delivered in &record.delivered {
             let single = ScheduledStep::new(node, [Delivered { copies: 1, ..delivered.clone() }]);
             handlers.extend((0..delivered.copies).map(|_| single.clone()));
@@ -163,6 +192,28 @@ fn handlers(
         }
     }
     handlers
+}
+
+/// Whether the events with `@step` keep their places among what else happens to each node.
+fn keeps_events(program: &Program, given: &[GivenStep], script: &Script) -> bool {
+    // The step of an event, or `None` for an arrival, a restart or a crash.
+    let happenings = |record: &StepRecord| {
+        let has_event = program
+            .facts
+            .iter()
+            .any(|given| given.node == record.node && given.when == When::Step(record.step));
+        let copies =
+            record.delivered.iter().map(|delivered| delivered.copies as usize).sum::<usize>();
+        let ends_node = record.crashes() || record.faults.contains(&Fault::Restart);
+        let others = copies + usize::from(record.input.is_some()) + usize::from(ends_node);
+        has_event.then_some(Some(record.step)).into_iter().chain(std::iter::repeat_n(None, others))
+    };
+    program.node_ids().all(|node| {
+        let is_own = |record: &&StepRecord| record.node == node;
+        let before = given.iter().map(|step| &step.record).filter(is_own).flat_map(happenings);
+        let after = script.records.iter().filter(is_own).flat_map(happenings);
+        before.zip(after).all(|(before, after)| before == after)
+    })
 }
 
 /// Lets a fault name its messages, so that it finds them in whichever step sends them.

@@ -85,6 +85,31 @@ def late_event(node, events):
     return {"bad": flag(is_early)}, [("b", "m")] if events[-1] == "go" else []
 
 
+def idle_history(node, events):
+    return {"serving": flag("open" in events), "revoked": flag("revoke" in events)}, []
+
+
+def restart_before_event(node, events):
+    return {"bad": flag(events[1:3] == ["restart", "go"])}, []
+
+
+def crash_before_event(node, events):
+    return {"bad": flag("tick" in events)}, []
+
+
+def mixed_moments(node, events):
+    items = [[5]] if "put 5" in events else []
+    return {"item": items, "n": [[len(items)]]}, []
+
+
+def view_in_recovery(node, events):
+    return {"epoch": [[events.count("restart")]], "boot": flag(events[-1] == "restart")}, []
+
+
+def two_claims(node, events):
+    return {"phase": [[2 if "go" in events else 0]], "x": []}, []
+
+
 for line in sys.stdin:
     request = json.loads(line)
     if request["do"] == "reset":
