@@ -5,14 +5,12 @@
 
 use super::failure::Failure;
 use super::search::MAX_WORK;
-use super::{Induction, ProofPart, cubes};
+use super::{Induction, ProofPart};
 use crate::ProofAssumption;
 use crate::claims::Prover;
 use crate::counterexample::CandidateCounterexample;
 use crate::instances::samples::{SimulatedViolation, find_violation};
-use crate::translate::rules::ClausalProgram;
-use dedalus::program::Comparator;
-use dedalus::program::cube::{Cube, Operand, RelationAspect};
+use dedalus::program::cube::Cube;
 use std::collections::BTreeSet;
 
 /// What is known about a lemma that only proofs read.
@@ -75,43 +73,14 @@ impl Prover<'_> {
 
         // The goals may have used up the limit, so each hint gets a new one.
         self.limits.work = self.work_spent + 2 * MAX_WORK;
-        let (written, _) = &self.task.program.premises.hints[hint];
-        let conditions = Vec::from_iter(
-            self.rules
-                .read_as_whole(written)
-                .into_iter()
-                .map(|table| several_parts(&self.rules, table)),
-        );
         self.start_induction(None)
-            .map_or(HintStatus::Unknown, |mut induction| induction.judge(&cube, &conditions))
+            .map_or(HintStatus::Unknown, |mut induction| induction.judge(&cube))
     }
 }
 
-/// Returns the cube that a lattice message is merged from two different parts.
-///
-/// The transition system has the parts in flight, and a hint is proved and used as a statement about
-/// these. One that reads the whole value says the same only if this cube is unreachable.
-fn several_parts(rules: &ClausalProgram, (aspect, message): RelationAspect) -> Cube {
-    let parts = (aspect, rules.head_predicate(message));
-    let width = rules.columns(parts).len();
-    let value = rules.predicates[message].classes.len() - 1;
-    let others = Vec::from_iter((0..width).filter(|&column| column != value));
-    let differ = (Comparator::Ne, Operand::Variable(value), Operand::Variable(width + value));
-    cubes::pair(rules, parts, aspect, &others, vec![differ])
-}
-
 impl Induction<'_, '_> {
-    /// A proved hint holds as it is written if the cubes of its `conditions` are unreachable.
-    fn status_of_proved(&mut self, hint: ProofPart, conditions: &[Cube]) -> HintStatus {
-        let mut roots = vec![hint];
-        for condition in conditions {
-            match self.assume(condition.clone()).map(ProofPart::Reached) {
-                Some(part) if self.establish(part) => roots.push(part),
-                _ => return HintStatus::Unknown,
-            }
-        }
-
-        let parts = self.with_dependencies(roots);
+    fn status_of_proved(&mut self, hint: ProofPart) -> HintStatus {
+        let parts = self.with_dependencies(vec![hint]);
         let queries = parts.iter().flat_map(|part| &self.proofs[part].queries);
         let sources = queries.flat_map(|(_, refutation)| refutation.sources()).collect();
         let restated =
@@ -121,12 +90,12 @@ impl Induction<'_, '_> {
         )
     }
 
-    fn judge(&mut self, hint: &Cube, conditions: &[Cube]) -> HintStatus {
+    fn judge(&mut self, hint: &Cube) -> HintStatus {
         let Some(part) = self.number_of(hint).map(ProofPart::Reached) else {
             return HintStatus::Unknown;
         };
-        if self.first_unproved(part).is_none() && conditions.is_empty() {
-            return self.status_of_proved(part, conditions);
+        if self.first_unproved(part).is_none() {
+            return self.status_of_proved(part);
         }
 
         if self.is_sampled(hint)
@@ -146,7 +115,7 @@ impl Induction<'_, '_> {
         self.explains = false;
         if self.establish(part) {
             self.save_progress();
-            return self.status_of_proved(part, conditions);
+            return self.status_of_proved(part);
         }
 
         self.add_routine_invariants();

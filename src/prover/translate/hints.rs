@@ -3,46 +3,12 @@
 //! [classes](super::sorts) of the columns that they join or compare are unified.
 
 use super::Translator;
-use super::rules::{AggregateKind, ClausalProgram, PredicateKind};
+use super::rules::{AggregateKind, PredicateKind};
 use super::sorts::{ClassIndex, NODES, ValuePart};
-use dedalus::program::cube::{
-    Aspect, Cube, Destructor, NODE, Operand, RESTARTED, RankRule, RelationAspect,
-};
+use dedalus::program::cube::{Aspect, Cube, Destructor, NODE, Operand, RESTARTED, RankRule};
 use dedalus::program::{Comparator, RelationId};
 use itertools::Itertools as _;
 use std::collections::BTreeMap;
-
-impl ClausalProgram {
-    /// Returns the lattice messages for which a hint, as it is written, could tell a value from its
-    /// parts.
-    ///
-    /// It cannot if it ignores the value, or reads single members of a set. A maximum or minimum is
-    /// one of its parts, so a hint that forbids certain parts also forbids such a value.
-    pub fn read_as_whole(&self, hint: &Cube) -> Vec<RelationAspect> {
-        let uses = hint.variables().into_iter().counts();
-        let is_ignored = |value| matches!(value, Operand::Variable(name) if uses[&name] == 1);
-
-        let mut tables = Vec::new();
-        for (index, &((aspect, relation), ref row)) in hint.atoms().enumerate() {
-            if !matches!(aspect, Aspect::Flying | Aspect::Sent) {
-                continue;
-            }
-            let merged = &self.predicates[relation];
-            let can_tell = match merged.kind {
-                // The positive atoms of the outermost scope come first.
-                PredicateKind::Aggregate(AggregateKind::Least | AggregateKind::Greatest, _) => {
-                    index >= hint.present.len()
-                }
-                PredicateKind::Aggregate(AggregateKind::Join(_), _) => true,
-                _ => false,
-            };
-            if can_tell && !is_ignored(row[merged.classes.len() - 1]) {
-                tables.push((aspect, relation));
-            }
-        }
-        tables
-    }
-}
 
 impl Translator<'_> {
     pub fn add_hints(&mut self) {
@@ -71,10 +37,28 @@ impl Translator<'_> {
 
     /// Whether some hint could tell the value that a rule sends from the parts of that value, so
     /// that the translation must not send the parts in its place.
+    ///
+    /// It cannot if it ignores the value, or reads single members of a set. A maximum or minimum is
+    /// one of its parts, so a hint that forbids certain parts also forbids such a value.
     pub(super) fn needs_whole_values(&self, message: RelationId) -> bool {
-        let hints = self.program.premises.hints.iter();
-        let mut tables = hints.flat_map(|(hint, _)| self.rules.read_as_whole(hint));
-        tables.any(|(_, relation)| relation == message.index())
+        let merged = &self.rules.predicates[message.index()];
+        let is_extremum = match merged.kind {
+            PredicateKind::Aggregate(AggregateKind::Least | AggregateKind::Greatest, _) => true,
+            PredicateKind::Aggregate(AggregateKind::Join(_), _) => false,
+            _ => return false,
+        };
+
+        self.program.premises.hints.iter().any(|(hint, _)| {
+            let uses = hint.variables().into_iter().counts();
+            let is_ignored = |value| matches!(value, Operand::Variable(name) if uses[&name] == 1);
+            // The positive atoms of the outermost scope come first.
+            let harmless = if is_extremum { hint.present.len() } else { 0 };
+            hint.atoms().skip(harmless).any(|&((aspect, relation), ref row)| {
+                matches!(aspect, Aspect::Flying | Aspect::Sent)
+                    && relation == message.index()
+                    && !is_ignored(row[merged.classes.len() - 1])
+            })
+        })
     }
 
     /// Replaces the relations of a cube by predicates. `exported` are variables that must stay.

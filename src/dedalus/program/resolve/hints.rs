@@ -6,6 +6,7 @@
 //! prover reads.
 
 use crate::diagnostic::{Diagnostic, codes};
+use crate::lattice::Lattice;
 use crate::program::cube::{Aspect, Cube, Destructor, NODE, Operand, RESTARTED, RankRule};
 use crate::program::rule::BinaryOperator;
 use crate::program::{Comparator, Program, Promise, RelationId, RuleKind, Spelling, Value};
@@ -14,6 +15,7 @@ use crate::syntax::ast::{
     Argument, Ast, Atom, Declaration, Expr, ExprKind, Function, HintLiteral, ItemKind, Literal,
     LiteralKind, Name, Term, TermKind,
 };
+use std::collections::BTreeMap;
 
 /// Why a hint cannot be read.
 struct HintError {
@@ -130,11 +132,18 @@ struct HintReader<'r> {
     /// The variables by number. A variable that is local to a negation is replaced by `_`
     /// afterward, so that later literals cannot find it by name.
     variables: Vec<&'r TermKind>,
+    /// The types of the variables that have the value of a lattice.
+    lattices: BTreeMap<usize, &'r Lattice>,
 }
 
 impl<'r> HintReader<'r> {
     fn new(program: &'r Program) -> Self {
-        HintReader { program, is_about_states: true, variables: Vec::new() }
+        HintReader {
+            program,
+            is_about_states: true,
+            variables: Vec::new(),
+            lattices: BTreeMap::new(),
+        }
     }
 
     /// Reads the positive atoms, then the conditions, and then the negations, so that each finds
@@ -153,6 +162,7 @@ impl<'r> HintReader<'r> {
                 self.add_condition(&mut cube, literal)?;
             }
         }
+        self.infer_lattices(&cube);
         for literal in body {
             let bound_count = self.variables.len();
             if let Some(negated) = self.negated_part(literal)? {
@@ -216,6 +226,11 @@ impl<'r> HintReader<'r> {
         let relation = self.relation(atom)?;
         self.check_aspect(aspect, relation, atom.span)?;
         self.check_arity(atom, relation)?;
+        if let (Some(lattice), Some(&Operand::Variable(value))) =
+            (&self.program.relation(relation).lattice, row.last())
+        {
+            self.lattices.insert(value, lattice);
+        }
         if needs_hash(self.program, relation) && atom.location.is_none() {
             row.insert(0, self.fresh_variable());
         }
@@ -364,8 +379,40 @@ impl<'r> HintReader<'r> {
         }
 
         let test = (comparator, self.value(cube, left)?, self.value(cube, right)?);
+        self.infer_lattices(cube);
+        let is_ordering = !matches!(comparator, Comparator::Eq | Comparator::Ne);
+        let mut types = [test.1, test.2].into_iter().filter_map(|side| self.lattice_of(side));
+        if is_ordering && types.any(|lattice| !lattice.is_total()) {
+            let help = "this lattice is only partly ordered, so compare its members, entries or \
+                fields, or move the comparison into a rule";
+            return reject(left.span, help);
+        }
         cube.tests.push(test);
         Ok(())
+    }
+
+    fn lattice_of(&self, operand: Operand) -> Option<&'r Lattice> {
+        self.lattices.get(&operand.variable()?).copied()
+    }
+
+    /// Passes the types of maps and records on to the parts that a cube takes from them.
+    fn infer_lattices(&mut self, cube: &Cube) {
+        for (destructor, row) in &cube.patterns {
+            let types = match (destructor, self.lattice_of(row[0])) {
+                (Destructor::Entry, Some(Lattice::Map(values))) => vec![None, Some(&**values)],
+                (Destructor::Entry, Some(Lattice::Dom(pair))) => vec![None, Some(&pair.1)],
+                (Destructor::Fields, Some(Lattice::Record(fields))) => {
+                    fields.iter().map(Some).collect()
+                }
+                (Destructor::Fields, Some(Lattice::UserDefined(declared))) => {
+                    declared.definition.fields.iter().map(Option::as_ref).collect()
+                }
+                _ => continue,
+            };
+            for (part, lattice) in row[1..].iter().zip(types) {
+                self.lattices.extend(part.variable().zip(lattice));
+            }
+        }
     }
 
     /// Adds that the parts of `whole` match some patterns.

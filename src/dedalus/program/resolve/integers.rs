@@ -133,7 +133,7 @@ fn can_fail(rule: &Rule) -> bool {
 }
 
 /// Returns for each variable whether the rule uses it in arithmetic or sums it. In
-/// `at(M, K) + N`, that is only `N`.
+/// `size(S) + N`, that is only `N`.
 fn arithmetic_operands(rule: &Rule) -> Vec<bool> {
     let mut is_operand = vec![false; rule.variables.len()];
     let operands = rule.exprs().flat_map(Expr::subexpressions).flat_map(|expr| match expr {

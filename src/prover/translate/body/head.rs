@@ -133,14 +133,21 @@ impl ClauseBuilder<'_, '_> {
     fn split_into_elements(&mut self, mut row: Vec<SmtTerm>) -> Vec<Vec<SmtTerm>> {
         let set = row.pop().expect("internal error: a lattice relation without columns");
         let row_with = |element: &SmtTerm| row.iter().chain([element]).cloned().collect();
-        if let Some(elements) = arguments_of("set", &set) {
+        let elements = arguments_of("set", &set);
+        if let Some(elements @ [_, ..]) = elements {
             return elements.iter().map(row_with).collect();
         }
 
         let parts = self.translator.head_predicate(self.rule.head.relation);
         let element_class = self.translator.rules.predicates[parts].classes[row.len()];
         let element = self.fresh_variable("E", element_class);
-        self.literals.push(membership(element.clone(), set));
+        // Even `{}` gets a clause, because that tells whether nodes store the relation.
+        let never = ClauseLiteral::Test(SmtTerm::any([]));
+        self.literals.push(if elements.is_some() {
+            never
+        } else {
+            membership(element.clone(), set)
+        });
         vec![row_with(&element)]
     }
 
