@@ -4,7 +4,7 @@ use super::adapter::{Adapter, AdapterError, Event, Message, Setup};
 use super::failure::{Abort, Failure, FailureKind, Interruption};
 use super::monitor::Monitor;
 use super::playback::Playback;
-use super::scope::Scope;
+use super::scope::{Scope, is_view};
 use super::script::{Handler, Phase, Script, Scripter, Trigger, facts_after};
 use super::values::{excerpt, fact_to_json, from_json, node_name, reportable_relation, to_json};
 use super::wire::Wire;
@@ -135,7 +135,7 @@ impl<'d, A: Adapter> Driver<'d, A> {
             {
                 format!("`{}`", self.program().source_name(view))
             }
-            Some(FailureKind::Value) => "a view".to_string(),
+            Some(FailureKind::Value | FailureKind::FinalValue) => "a view".to_string(),
             _ => return Ok(()),
         };
         let own = self.play_back(script, self.checks.clone(), &real.excused)?;
@@ -318,7 +318,7 @@ impl<'r, A: Adapter> RealRun<'r, A> {
 
     fn outputs(&self) -> BTreeSet<LocatedFact> {
         let mut facts = BTreeSet::new();
-        for (node, real) in NodeId::enumerate(&self.monitor.nodes) {
+        for (node, real) in NodeId::enumerate(&self.monitor.system.nodes) {
             let state = real.iter().flat_map(|real| &real.state);
             let outputs = state.filter(|fact| self.checks.outputs.contains(&fact.relation));
             facts.extend(outputs.map(|fact| LocatedFact { node, fact: fact.clone() }));
@@ -333,7 +333,7 @@ impl<'r, A: Adapter> RealRun<'r, A> {
         let mut sent = Vec::new();
         let mut events = Vec::new();
         for (index, phase) in handler.phases.iter().enumerate() {
-            self.monitor.crashed[node] = crashes && index + 1 == handler.phases.len();
+            self.monitor.system.crashed[node] = crashes && index + 1 == handler.phases.len();
             sent.extend(self.take_phase(node, phase)?);
             events.extend(self.monitor.events(node).cloned());
             let progress = Progress { phases: &handler.phases[..=index], events: events.clone() };
@@ -406,6 +406,7 @@ impl<'r, A: Adapter> RealRun<'r, A> {
     ) -> Result<(), Interruption> {
         let name = node_name(self.program, node);
         let request = describe(&event);
+        let is_start = matches!(event, Event::Start);
         let reply =
             without_panic(|| self.adapter.step(&name, event)).map_err(|error| match error {
                 AdapterError::Failed(reason) => FailureKind::Error
@@ -423,7 +424,13 @@ impl<'r, A: Adapter> RealRun<'r, A> {
             let relation = reportable_relation(self.program, relation).map_err(|reason| {
                 Abort::broken_adapter(reason, "the keys of `state` must be relations of a node")
             })?;
-            self.reported.insert(relation);
+            let is_late = self.reported.insert(relation) && !is_start;
+            // In a run that never reports it, we would derive it instead.
+            if is_late && is_view(self.program, relation) {
+                let view = self.program.source_name(relation);
+                let message = format!("the adapter reports the view `{view}`, but not on `start`");
+                return Err(Abort::broken_adapter(message, "report `[]` while it is empty").into());
+            }
             for row in rows {
                 facts.extend(read_row(self.program, &name, relation, row)?);
             }
@@ -435,7 +442,8 @@ impl<'r, A: Adapter> RealRun<'r, A> {
     /// Returns the real and the model's facts of some relations after a node's latest phase.
     fn states(&self, node: NodeId, relations: impl IntoIterator<Item = RelationId>) -> NodeStates {
         let mut states = NodeStates::default();
-        let (Some(real), Some(progress)) = (&self.monitor.nodes[node], self.latest.get(&node))
+        let (Some(real), Some(progress)) =
+            (&self.monitor.system.nodes[node], self.latest.get(&node))
         else {
             return states;
         };

@@ -20,6 +20,8 @@ pub enum FailureKind {
     Messages,
     /// The real state has a value that makes no sense in the model.
     Value,
+    /// The same, for a rule that is evaluated only in the end.
+    FinalValue,
     /// The system has reported an error, or its process has ended.
     Error,
     /// The system has not replied.
@@ -31,7 +33,7 @@ impl FailureKind {
     pub fn is_eventual(self) -> bool {
         match self {
             FailureKind::Violation(property) => property.kind.is_eventual(),
-            kind => matches!(kind, FailureKind::FinalState(_)),
+            kind => matches!(kind, FailureKind::FinalState(_) | FailureKind::FinalValue),
         }
     }
 

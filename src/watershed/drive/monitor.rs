@@ -1,7 +1,7 @@
 //! Evaluates the properties of a model on the state that a real system reports, with the reference
 //! evaluator.
 
-use super::failure::{Abort, FailureKind, Interruption};
+use super::failure::{Abort, Failure, FailureKind, Interruption};
 use super::scope::{Scope, Watched};
 use dedalus::program::{Fact, NodeId, Property};
 use itertools::Itertools as _;
@@ -25,15 +25,23 @@ pub struct RealNode {
     shown: BTreeSet<Fact>,
 }
 
+/// What is known of all real nodes.
+#[derive(Debug, Clone)]
+pub struct RealSystem {
+    /// `None` for a node that has not started.
+    pub nodes: Vec<Option<RealNode>>,
+    pub crashed: Vec<bool>,
+    history: BTreeSet<Fact>,
+}
+
 pub struct Monitor<'s> {
     scope: &'s Scope,
     watched: Vec<Watched>,
     evaluator: Naive<'s>,
     evaluator_in_step: Naive<'s>,
-    /// `None` for a node that has not started.
-    pub nodes: Vec<Option<RealNode>>,
-    pub crashed: Vec<bool>,
-    history: BTreeSet<Fact>,
+    pub system: RealSystem,
+    /// The earlier states in which some node had not started, which global properties must still see.
+    postponed: Vec<RealSystem>,
 }
 
 impl<'s> Monitor<'s> {
@@ -47,9 +55,12 @@ impl<'s> Monitor<'s> {
             watched,
             evaluator: Naive::within(&scope.views, budget.clone()),
             evaluator_in_step: Naive::within(&scope.views_in_step, budget.clone()),
-            nodes: vec![None; count],
-            crashed: vec![false; count],
-            history: BTreeSet::new(),
+            system: RealSystem {
+                nodes: vec![None; count],
+                crashed: vec![false; count],
+                history: BTreeSet::new(),
+            },
+            postponed: Vec::new(),
         }
     }
 
@@ -57,7 +68,7 @@ impl<'s> Monitor<'s> {
     pub fn boot(&mut self, node: NodeId, reported: &BTreeSet<Fact>) -> Result<(), Interruption> {
         let stored = self.without_events(reported);
         let state = with_views(&mut self.evaluator, node, &stored)?;
-        self.nodes[node] = Some(RealNode { stored, state, ..RealNode::default() });
+        self.system.nodes[node] = Some(RealNode { stored, state, ..RealNode::default() });
         Ok(())
     }
 
@@ -70,7 +81,7 @@ impl<'s> Monitor<'s> {
         reported: Option<&BTreeSet<Fact>>,
     ) -> Result<(), Interruption> {
         let Scope { views, immediate, .. } = self.scope;
-        let before = self.nodes[node].take().unwrap_or_default();
+        let before = self.system.nodes[node].take().unwrap_or_default();
         let reported = reported.unwrap_or(&before.stored);
 
         let is_immediate = |fact: &&Fact| immediate.contains(&fact.relation);
@@ -94,13 +105,13 @@ impl<'s> Monitor<'s> {
                 &state.clone().into(),
             );
         }
-        self.nodes[node] = Some(RealNode { stored, state, latest, shown });
+        self.system.nodes[node] = Some(RealNode { stored, state, latest, shown });
         Ok(())
     }
 
     /// Iterates over the events in the latest step of a node.
     pub fn events(&self, node: NodeId) -> impl Iterator<Item = &Fact> {
-        let facts = self.nodes[node].iter().flat_map(|real| &real.latest);
+        let facts = self.system.nodes[node].iter().flat_map(|real| &real.latest);
         facts.filter(|fact| self.scope.views.is_event(fact.relation))
     }
 
@@ -110,11 +121,14 @@ impl<'s> Monitor<'s> {
 
     fn record_history(&mut self, node: NodeId, facts: &BTreeSet<Fact>) -> Result<(), Interruption> {
         if self.scope.views.history_rules().next().is_some() {
-            let mut latest = vec![None; self.nodes.len()];
+            let mut latest = vec![None; self.system.nodes.len()];
             latest[node] = Some(facts);
-            let snapshot =
-                Snapshot { latest, crashed: self.crashed.clone(), history: &self.history };
-            self.history = snapshot.history_after(&mut self.evaluator, node)?;
+            let snapshot = Snapshot {
+                latest,
+                crashed: self.system.crashed.clone(),
+                history: &self.system.history,
+            };
+            self.system.history = snapshot.history_after(&mut self.evaluator, node)?;
         }
         Ok(())
     }
@@ -122,9 +136,10 @@ impl<'s> Monitor<'s> {
     /// Fails if the latest step, which `node` has taken, violates a `never` property.
     pub fn check_invariants(&mut self, node: NodeId) -> Result<(), Interruption> {
         let views = &self.scope.views;
-        self.check_snapshots(VisibleNodes::All)?;
+        self.check_postponed(node)?;
+        self.check_snapshots(None, VisibleNodes::All)?;
 
-        let Some(real) = &self.nodes[node] else { return Ok(()) };
+        let Some(real) = &self.system.nodes[node] else { return Ok(()) };
         for &Watched { property, is_exact_in_step, .. } in
             self.watched.iter().filter(|watched| !views.is_global(&watched.property))
         {
@@ -142,11 +157,41 @@ impl<'s> Monitor<'s> {
 
     /// Fails if the current state contradicts a `finally` or `converge` property.
     pub fn check_liveness(&mut self) -> Result<(), Interruption> {
-        self.check_snapshots(VisibleNodes::Running)
+        let mut result = self.check_snapshots(None, VisibleNodes::Running);
+        if let Err(Interruption::Failed(Failure { kind: kind @ FailureKind::Value, .. })) =
+            &mut result
+        {
+            *kind = FailureKind::FinalValue;
+        }
+        result
     }
 
-    /// Checks the global properties that see these nodes, once all of them have started.
-    fn check_snapshots(&mut self, nodes: VisibleNodes) -> Result<(), Interruption> {
+    /// Completes the postponed states with the first step of a node, and checks them once all nodes
+    /// have started. Nothing has been delivered yet, so that step could as well have come first.
+    fn check_postponed(&mut self, node: NodeId) -> Result<(), Interruption> {
+        // The latest one would become the current state.
+        self.postponed.pop_if(|latest| latest.nodes[node].is_none());
+        for earlier in self.postponed.iter_mut().filter(|earlier| earlier.nodes[node].is_none()) {
+            earlier.nodes[node] = self.system.nodes[node].clone();
+        }
+
+        if self.system.nodes.iter().any(Option::is_none) {
+            self.postponed.push(self.system.clone());
+            return Ok(());
+        }
+        for earlier in std::mem::take(&mut self.postponed) {
+            self.check_snapshots(Some(&earlier), VisibleNodes::All)?;
+        }
+        Ok(())
+    }
+
+    /// Checks the global properties that see these nodes, in an earlier state or the current one.
+    fn check_snapshots(
+        &mut self,
+        earlier: Option<&RealSystem>,
+        nodes: VisibleNodes,
+    ) -> Result<(), Interruption> {
+        let system = earlier.unwrap_or(&self.system);
         let views = &self.scope.views;
         let is_due = |watched: &&Watched| {
             views.is_global(&watched.property)
@@ -156,7 +201,7 @@ impl<'s> Monitor<'s> {
         for (reads_events, group) in
             &self.watched.iter().filter(is_due).chunk_by(|watched| watched.reads_events)
         {
-            let latest = self
+            let latest = system
                 .nodes
                 .iter()
                 .map(|node| {
@@ -164,7 +209,7 @@ impl<'s> Monitor<'s> {
                 })
                 .collect();
             let snapshot =
-                Snapshot { latest, crashed: self.crashed.clone(), history: &self.history };
+                Snapshot { latest, crashed: system.crashed.clone(), history: &system.history };
             let Some(facts) = snapshot.facts(&mut self.evaluator, nodes)? else { continue };
 
             let mut properties = group.map(|watched| watched.property);

@@ -17,6 +17,7 @@ use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::program::{LocatedFact, Program, Property, PropertyKind, RelationId, unsupported};
 use dedalus::schedule::Schedule;
 use dedalus::source::Span;
+use itertools::Itertools as _;
 use semantics::budget::{Bound, Budget};
 use semantics::replay::{ClaimError, check_lasso};
 use semantics::violation::check_violation;
@@ -262,9 +263,18 @@ fn checks(checker: &Checker, program: &Program, question: &DriveQuestion) -> Res
             && checker.properties.is_empty()
         {
             checks.outputs = [&[witness.fact.fact.relation], &program.choices[..]].concat();
+            if !program.choices.is_empty()
+                && witness.schedules.iter().any(|(_, run)| has_faults(run))
+            {
+                checks.outputs.extend(&program.outputs);
+            }
         }
     }
     Ok(checks)
+}
+
+fn has_faults(run: &Schedule) -> bool {
+    run.steps().any(|step| !step.faults.is_empty())
 }
 
 /// Iterates over the counterexamples to properties, without the examples of `reachable`.
@@ -312,7 +322,7 @@ impl<A: Adapter> Test<'_, A> {
             let help = "declare the order within a step with `fifo … by`";
             return Err(Diagnostic::new(codes::NOTHING_COMPARED, message).help(help).into());
         }
-        self.skip_excused(count);
+        self.skip_excused(if self.driver.checks.are_selected { 1 } else { count });
         self.require_comparison(&[])
     }
 
@@ -479,13 +489,11 @@ impl<A: Adapter> Test<'_, A> {
         );
 
         // A race may decide a `choice`, and with it the outputs, but a fault may not.
-        let has_faults =
-            |run: &DrivenRun| run.script.records.iter().any(|step| !step.faults.is_empty());
         let choices = &self.driver.program().choices;
-        if has_faults(a) == has_faults(b)
-            && differences.iter().any(|fact| choices.contains(&fact.fact.relation))
-        {
-            return Ok(());
+        if differences.iter().any(|fact| choices.contains(&fact.fact.relation)) {
+            let faulty = [a, b].into_iter().filter(|run| has_faults(&run.script.schedule()));
+            let Ok(faulty) = faulty.exactly_one() else { return Ok(()) };
+            self.require_outcome_of_model(faulty)?;
         }
         let contested =
             differences.into_iter().filter(|fact| fact.fact.relation == in_model.fact.relation);
@@ -494,6 +502,19 @@ impl<A: Adapter> Test<'_, A> {
             self.findings.runs.truncate(2);
         }
         Ok(())
+    }
+
+    /// Fails unless a run with faults ends as in the model. Any other outcome might be one
+    /// that a race can produce without faults.
+    fn require_outcome_of_model(&self, run: &DrivenRun) -> Result<(), Abort> {
+        let checks = Checks { outputs: self.driver.checks.outputs.clone(), ..Checks::default() };
+        if self.driver.play_back(&run.script, checks, &[])?.outcome == run.execution.outcome {
+            return Ok(());
+        }
+        let message = "cannot tell whether the fault or a race has decided the real `choice`";
+        let help = "the run with faults ends unlike the model, so repair that too, and \
+            use `--same-at-end`";
+        Err(Diagnostic::new(codes::NOTHING_COMPARED, message).help(help).into())
     }
 
     /// If a run that passes has reported a new relation, forgets the earlier runs, which were

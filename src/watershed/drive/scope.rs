@@ -201,6 +201,11 @@ fn rules_of(program: &Program, relation: RelationId) -> impl Iterator<Item = &Ru
     program.rules.iter().filter(move |rule| rule.head.relation == relation)
 }
 
+/// Returns whether a relation has rules, and all of them are deductive.
+pub fn is_view(program: &Program, relation: RelationId) -> bool {
+    rules_of(program, relation).map(|rule| rule.kind).all_equal_value() == Ok(RuleKind::Deductive)
+}
+
 /// Returns a relation and all that its deductive and history rules read, up to the leaves.
 fn cone(
     program: &Program,

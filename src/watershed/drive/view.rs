@@ -3,6 +3,7 @@
 use super::execution::{MAX_ITERATIONS, MISJUDGED, NodeStates};
 use super::failure::FailureKind;
 use super::question::{DriveCounts, DriveResult, RunSource, claimed_violations};
+use super::script::{Handler, Trigger};
 use super::shrinking::DrivenRun;
 use crate::json::Statistics;
 use crate::keywords::DriveVerdict;
@@ -122,7 +123,7 @@ fn summary(result: &DriveResult) -> Vec<String> {
     let Some(failure) = result.failure() else { return Vec::new() };
     let mut sentences = Vec::new();
     match failure.kind {
-        FailureKind::Violation(_) => {
+        FailureKind::Violation(property) => {
             sentences.push(format!("The real system {}.", failure.detail));
             let comparison = if result.model_fails {
                 "The model violates it too, in this trace."
@@ -130,10 +131,15 @@ fn summary(result: &DriveResult) -> Vec<String> {
                 "The trace shows the model, which does not violate it in this run."
             };
             sentences.push(comparison.to_string());
+            if reads_earlier_state(result, property) {
+                sentences.push(
+                    "With an event, the property sees the state before that step.".to_string(),
+                );
+            }
         }
         FailureKind::FinalState(_) => sentences
             .push("The trace shows the model, which may be the one that is wrong.".to_string()),
-        FailureKind::Value => sentences.push(
+        FailureKind::Value | FailureKind::FinalValue => sentences.push(
             "Values are integers, symbols that occur in \
             the model, tuples of two or more values, sets and maps."
                 .to_string(),
@@ -150,10 +156,32 @@ fn summary(result: &DriveResult) -> Vec<String> {
     }
 
     let script = &result.findings.runs[0].script;
+    let inputs = |handler: &Handler| {
+        handler.triggers().filter(|trigger| !matches!(trigger, Trigger::Start)).count()
+    };
+    let is_mismatch = matches!(
+        failure.kind,
+        FailureKind::State(_) | FailureKind::FinalState(_) | FailureKind::Messages
+    );
+    if is_mismatch && script.handlers.iter().any(|handler| inputs(handler) > 1) {
+        sentences.push(
+            "An event with `@step` can overlap other work in the model, but not in real code. \
+            If that matters here, write it with `may`."
+                .to_string(),
+        );
+    }
     if script.handlers[script.stem..].iter().any(|handler| !handler.is_idle()) {
         sentences.push(format!("The real system has repeated the loop {MAX_ITERATIONS} times."));
     }
     sentences
+}
+
+/// Whether a property joins events with a reported relation that changes only after their step.
+fn reads_earlier_state(DriveResult { model, scope, .. }: &DriveResult, property: Property) -> bool {
+    let reads_events =
+        scope.watched.iter().any(|watched| watched.property == property && watched.reads_events);
+    reads_events
+        && !scope.reported_sources(&model.program, property.relation).is_subset(&scope.immediate)
 }
 
 /// Returns the model's traces of the runs that are shown.

@@ -110,6 +110,25 @@ def two_claims(node, events):
     return {"phase": [[2 if "go" in events else 0]], "x": []}, []
 
 
+def before_last_start(node, events):
+    return {"holds": flag(node == "b" or events[-1] == "grab")}, []
+
+
+def late_view(node, events):
+    state = {"x": [fact(event)[1:] for event in events[1:]]}
+    return state | ({"ok": [[]]} if "go 1" in events else {}), []
+
+
+def error_in_the_end(node, events):
+    return {"n": [[0 if "go" in events else 1]], "bad": []}, []
+
+
+def choice_with_fault(node, events):
+    seen = [fact(event)[1] for event in events if event.startswith("m")]
+    state = {"first": [seen[:1]] if seen else [], "n": [[len(set(seen))]] if node == "c" else []}
+    return state, [("c", events[-1].replace("go", "m"))] if "go" in events[-1] else []
+
+
 for line in sys.stdin:
     request = json.loads(line)
     if request["do"] == "reset":
