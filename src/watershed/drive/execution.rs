@@ -5,7 +5,7 @@ use super::failure::{Abort, Failure, FailureKind, Interruption};
 use super::monitor::Monitor;
 use super::playback::Playback;
 use super::scope::{Scope, is_view};
-use super::script::{Handler, Phase, Script, Scripter, Trigger, facts_after};
+use super::script::{Handler, Phase, Script, Scripter, Trigger, facts_after, without_timely};
 use super::values::{excerpt, fact_to_json, from_json, node_name, reportable_relation, to_json};
 use super::wire::Wire;
 use dedalus::diagnostic::{Diagnostic, codes};
@@ -71,7 +71,7 @@ pub struct Execution {
     pub fingerprint: u64,
     /// For each node that has replied, its state and the events of its latest handler.
     pub states: BTreeMap<NodeId, NodeStates>,
-    /// The real facts of [`Checks::outputs`] that held throughout the last iteration of the loop.
+    /// The real facts of [`Checks::outputs`] that held throughout the last iterations of the loop.
     pub outcome: BTreeSet<LocatedFact>,
 }
 
@@ -154,6 +154,26 @@ impl<'d, A: Adapter> Driver<'d, A> {
             && !run.violates(self.program(), &property, self.scripter.budget);
         self.scripter.budget.check().map_err(Abort::Limit)?;
         Ok(is_misjudged)
+    }
+
+    /// Returns the properties that the model violates in a run, although its own reports would not
+    /// show it. It means nothing if the real system passes those.
+    pub fn hidden_violations(&self, script: &Script) -> Result<Vec<Property>, Abort> {
+        let program = without_timely(self.program());
+        let mut simulation = self.scripter.simulator.start(&program, self.scripter.budget);
+        let mut hidden = Vec::new();
+        for property in self.scope.watched.iter().map(|watched| watched.property) {
+            let first = if property.kind.is_eventual() { script.stem } else { 0 };
+            let may_hide = !program.is_implicit_key(&property)
+                && script.handlers[first..].iter().any(|handler| !handler.is_idle());
+            if may_hide
+                && script.violates_in(&mut simulation, &property)
+                && !self.shows_in_reports(property, script)?
+            {
+                hidden.push(property);
+            }
+        }
+        Ok(hidden)
     }
 
     /// Returns whether the model's own reports violate a property in a run.
@@ -276,11 +296,15 @@ impl<'r, A: Adapter> RealRun<'r, A> {
         let cycle = &self.script.handlers[self.script.stem..];
         let is_at_rest = cycle.iter().all(Handler::is_idle);
         if is_at_rest {
+            self.execution.outcome = self.outputs();
             return self.iterate(cycle, true).map(drop);
         }
 
         let mut settled_iterations = 0;
         for iteration in 1.. {
+            if iteration == MAX_ITERATIONS - SETTLED_ITERATIONS + 1 {
+                self.execution.outcome = self.outputs();
+            }
             let is_overdue = iteration >= MAX_ITERATIONS;
             settled_iterations =
                 if self.iterate(cycle, is_overdue)? { settled_iterations + 1 } else { 0 };
@@ -298,10 +322,10 @@ impl<'r, A: Adapter> RealRun<'r, A> {
     /// time. Once it is overdue, anything else is a failure.
     fn iterate(&mut self, cycle: &'r [Handler], is_overdue: bool) -> Result<bool, Interruption> {
         let mut has_settled = true;
-        let mut outcome = self.outputs();
+
         for handler in cycle {
             self.handle(handler)?;
-            outcome = &outcome & &self.outputs();
+            self.execution.outcome = &self.execution.outcome & &self.outputs();
             let result = self.monitor.check_liveness().and_then(|()| {
                 self.compare(handler.node, &self.checks.same_at_end, FailureKind::FinalState)
             });
@@ -312,7 +336,7 @@ impl<'r, A: Adapter> RealRun<'r, A> {
                 result => result?,
             }
         }
-        self.execution.outcome = outcome;
+
         Ok(has_settled)
     }
 

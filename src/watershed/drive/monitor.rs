@@ -34,6 +34,24 @@ pub struct RealSystem {
     history: BTreeSet<Fact>,
 }
 
+impl RealSystem {
+    fn record_history(
+        &mut self,
+        evaluator: &mut Naive<'_>,
+        node: NodeId,
+        facts: &BTreeSet<Fact>,
+    ) -> Result<(), EvalError> {
+        if evaluator.program().history_rules().next().is_some() {
+            let mut latest = vec![None; self.nodes.len()];
+            latest[node] = Some(facts);
+            let snapshot =
+                Snapshot { latest, crashed: self.crashed.clone(), history: &self.history };
+            self.history = snapshot.history_after(evaluator, node)?;
+        }
+        Ok(())
+    }
+}
+
 pub struct Monitor<'s> {
     scope: &'s Scope,
     watched: Vec<Watched>,
@@ -93,8 +111,8 @@ impl<'s> Monitor<'s> {
         let state = with_views(&mut self.evaluator, node, &stored)?;
 
         // The history also sees the idle step, which the model could take next.
-        self.record_history(node, &latest)?;
-        self.record_history(node, &state)?;
+        self.system.record_history(&mut self.evaluator_in_step, node, &latest)?;
+        self.system.record_history(&mut self.evaluator, node, &state)?;
 
         let mut shown = BTreeSet::new();
         if self.watched.iter().any(|watched| watched.reads_events) {
@@ -119,20 +137,6 @@ impl<'s> Monitor<'s> {
         facts.iter().filter(|fact| !self.scope.views.is_event(fact.relation)).cloned().collect()
     }
 
-    fn record_history(&mut self, node: NodeId, facts: &BTreeSet<Fact>) -> Result<(), Interruption> {
-        if self.scope.views.history_rules().next().is_some() {
-            let mut latest = vec![None; self.system.nodes.len()];
-            latest[node] = Some(facts);
-            let snapshot = Snapshot {
-                latest,
-                crashed: self.system.crashed.clone(),
-                history: &self.system.history,
-            };
-            self.system.history = snapshot.history_after(&mut self.evaluator, node)?;
-        }
-        Ok(())
-    }
-
     /// Fails if the latest step, which `node` has taken, violates a `never` property.
     pub fn check_invariants(&mut self, node: NodeId) -> Result<(), Interruption> {
         let views = &self.scope.views;
@@ -140,10 +144,10 @@ impl<'s> Monitor<'s> {
         self.check_snapshots(None, VisibleNodes::All)?;
 
         let Some(real) = &self.system.nodes[node] else { return Ok(()) };
-        for &Watched { property, is_exact_in_step, .. } in
+        for &Watched { property, looks_into_steps, .. } in
             self.watched.iter().filter(|watched| !views.is_global(&watched.property))
         {
-            let during = if is_exact_in_step { &real.latest } else { &real.state };
+            let during = if looks_into_steps { &real.latest } else { &real.state };
             let mut facts = during
                 .of_relation(property.relation)
                 .chain(real.state.of_relation(property.relation));

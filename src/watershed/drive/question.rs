@@ -146,6 +146,8 @@ impl DriveResult {
     }
 }
 
+const HELP_FOR_EVIDENCE: &str =
+    "let the property read a relation that keeps the evidence, and report that";
 const NONDETERMINISTIC: &str =
     "the adapter is not deterministic: the same run gave different replies";
 const HELP_FOR_DETERMINISM: &str = "fix its clock, derive random values from the `seed` in \
@@ -240,6 +242,15 @@ fn checks(checker: &Checker, program: &Program, question: &DriveQuestion) -> Res
         outputs: Vec::new(),
     };
 
+    if let Some(&event) = checks.same_at_end.iter().find(|&&relation| program.is_event(relation)) {
+        let message = format!(
+            "`{}` is an event, so it does not last until the end",
+            program.source_name(event)
+        );
+        return Err(Diagnostic::new(codes::NOTHING_COMPARED, message)
+            .help("compare it with `--same`")
+            .into());
+    }
     if let Some(saved) = &question.settings.property
         && !checks.are_selected
     {
@@ -307,6 +318,10 @@ impl<A: Adapter> Test<'_, A> {
             }
             if self.must_start_over(&run) {
                 return self.take_random_runs(count, watch);
+            }
+            if run.execution.failure.is_none() {
+                let hidden = self.driver.hidden_violations(&run.script)?;
+                run.execution.excused.extend(hidden);
             }
             self.count(&run);
             watch(self.findings.counts);
@@ -413,8 +428,7 @@ impl<A: Adapter> Test<'_, A> {
 
         let message = "this counterexample does not show in the states between handlers, \
             which are all that an adapter reports";
-        let help = "let the property read a relation that keeps the evidence, and report that";
-        Err(Diagnostic::new(codes::UNDRIVABLE, message).help(help).into())
+        Err(Diagnostic::new(codes::UNDRIVABLE, message).help(HELP_FOR_EVIDENCE).into())
     }
 
     /// Replays a witness on the model, and returns its runs, first those about the outcome.
@@ -541,7 +555,11 @@ impl<A: Adapter> Test<'_, A> {
         counts.fair_runs += usize::from(script.has_loop() && !is_cut);
         self.coverage.add(script, execution.handlers - usize::from(is_cut));
 
-        for property in &execution.excused {
+        for property in execution
+            .excused
+            .iter()
+            .unique_by(|property| (property.relation, property.kind.is_eventual()))
+        {
             match self.findings.excused.iter_mut().find(|(known, _)| known == property) {
                 Some((_, runs)) => *runs += 1,
                 None => self.findings.excused.push((*property, 1)),
@@ -579,6 +597,8 @@ impl<A: Adapter> Test<'_, A> {
             .iter()
             .find(|(property, _)| checks.are_selected || required.contains(property))
         {
+            let (_, reason) = entry;
+            let help = if reason == MISJUDGED { HELP_FOR_EVIDENCE } else { help };
             return Err(nothing_compared(skipped(entry)).help(help).into());
         }
 

@@ -16,9 +16,8 @@ pub struct Watched {
     pub property: Property,
     /// Whether it reads events other than through history, so that the state does not decide it.
     pub reads_events: bool,
-    /// Whether the reports tell its facts during a step, which matters for events and for the
-    /// initial state.
-    pub is_exact_in_step: bool,
+    /// Whether it is also evaluated on the facts during a step.
+    pub looks_into_steps: bool,
 }
 
 /// What follows from the relations that an adapter reports.
@@ -32,7 +31,7 @@ pub struct Scope {
     pub skipped: Vec<(Property, String)>,
     /// The model, with only those rules that lead from known relations to wanted ones.
     pub views: Program,
-    /// The same, without the rules that read a relation whose facts during a step are unknown.
+    /// The same, with only the rules that are evaluated on the facts during a step.
     pub views_in_step: Program,
 }
 
@@ -56,12 +55,11 @@ impl Scope {
             } else if let Some(reason) = knowledge.obstacle(property.relation) {
                 skipped.push((property, reason));
             } else {
-                let direct = cone(program, property.relation, |read| {
-                    reported.contains(&read) || program.is_history(read)
+                watched.push(Watched {
+                    property,
+                    reads_events: knowledge.reads_events(property.relation),
+                    looks_into_steps: knowledge.looks_into_steps(&[property.relation]),
                 });
-                let reads_events = direct.iter().any(|&read| program.is_event(read));
-                let is_exact_in_step = knowledge.unclear_in_step(property.relation).is_empty();
-                watched.push(Watched { property, reads_events, is_exact_in_step });
                 wanted.push(property.relation);
             }
         }
@@ -81,6 +79,10 @@ impl Scope {
 
         let mut views_in_step = views.clone();
         views_in_step.rules.retain(|rule| knowledge.unclear_in_step(rule.head.relation).is_empty());
+        views_in_step.observers.retain(|rule| {
+            !program.is_history(rule.head.relation)
+                || knowledge.looks_into_steps(&Vec::from_iter(rule.reads()))
+        });
 
         let immediate = reported
             .iter()
@@ -152,25 +154,51 @@ impl Knowledge<'_> {
         };
         let sources = self.sources(relation);
         if sources.iter().any(|&read| self.is_missing(read)) {
-            return Some(format!(
-                "the adapter does not report {}",
-                names(&self.relations_to_report(relation))
-            ));
+            let (helpers, written): (Vec<_>, Vec<_>) = self
+                .relations_to_report(relation)
+                .into_iter()
+                .partition(|&read| program.is_helper(read));
+            return Some(if helpers.is_empty() {
+                format!("the adapter does not report {}", names(&written))
+            } else {
+                format!("it needs a hidden memory of {}, which no adapter has", names(&helpers))
+            });
         }
         if sources.is_disjoint(self.reported) {
             return Some("it reads nothing that the adapter reports".to_string());
         }
 
-        let looks_into_steps =
+        let needs_steps =
             sources.iter().any(|&read| program.is_event(read) || program.is_history(read));
         let unclear = self.unclear_in_step(relation);
-        if looks_into_steps && !unclear.is_empty() {
+        if needs_steps && !unclear.is_empty() {
             return Some(format!(
                 "it reads {} in the middle of a step, which no reply shows",
                 names(&unclear)
             ));
         }
         None
+    }
+
+    /// Like [`Self::sources`], without what a relation reads through history.
+    fn direct_sources(&self, relation: RelationId) -> BTreeSet<RelationId> {
+        cone(self.program, relation, |read| {
+            self.reported.contains(&read) || self.program.is_history(read)
+        })
+    }
+
+    fn reads_events(&self, relation: RelationId) -> bool {
+        self.direct_sources(relation).into_iter().any(|read| self.program.is_event(read))
+    }
+
+    /// Whether a reader of these relations should see the facts during a step. Those mix two
+    /// replies, and the real node may never have had that mixture. So it must need them for an event,
+    /// or else read only the earlier reply, which lets it see the initial state.
+    fn looks_into_steps(&self, reads: &[RelationId]) -> bool {
+        let sources = reads.iter().flat_map(|&read| self.direct_sources(read));
+        let mut reported = sources.filter(|source| self.reported.contains(source));
+        reads.iter().any(|&read| self.reads_events(read))
+            || reported.all(|source| moment(self.program, source) == Some(Moment::Before))
     }
 
     /// Returns the reported sources of a relation whose facts during a step no reply shows.

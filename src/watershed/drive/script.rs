@@ -20,7 +20,7 @@ use semantics::eval::{EvalError, LocalStep as _};
 use semantics::facts::{FactSet, SortedFacts as _};
 use semantics::replay::ImpossibleStep;
 use semantics::simulate::{Simulation, Simulator, StepRecord};
-use semantics::violation::violating_part;
+use semantics::violation::violating_part_in;
 use std::ops::Range;
 use verify::RuntimeFailure;
 use verify::read::Model;
@@ -164,10 +164,15 @@ impl Script {
     /// Returns whether the model violates a property in this run, according to the reference
     /// evaluator.
     pub fn violates(&self, program: &Program, property: &Property, budget: &Budget) -> bool {
-        let program = &without_timely(program);
-        let schedules = [self.schedule(), self.schedule_with_idle_steps(program)];
+        self.violates_in(&mut Simulation::new(&without_timely(program), budget), property)
+    }
+
+    /// The same in any simulation of a program [without `timely`](without_timely).
+    pub fn violates_in(&self, simulation: &mut Simulation<'_>, property: &Property) -> bool {
+        let schedules = [self.schedule(), self.schedule_with_idle_steps(simulation.program())];
         schedules.iter().any(|schedule| {
-            matches!(violating_part(program, schedule, property, budget), Ok(Some(_)))
+            simulation.reset();
+            matches!(violating_part_in(simulation, schedule, property), Ok(Some(_)))
         })
     }
 

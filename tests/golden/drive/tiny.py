@@ -129,6 +129,16 @@ def choice_with_fault(node, events):
     return state, [("c", events[-1].replace("go", "m"))] if "go" in events[-1] else []
 
 
+def atomic_store(node, events):
+    rows = [[1]] if "put 1" in events else []
+    return {"acked": rows, "stored": rows}, []
+
+
+def hidden_violation(node, events):
+    epoch = events.count("restart")
+    return {"epoch": [[epoch]], "retired": [[epoch - 1]] if events[-1] == "restart" else []}, []
+
+
 for line in sys.stdin:
     request = json.loads(line)
     if request["do"] == "reset":
