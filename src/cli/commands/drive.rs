@@ -10,7 +10,7 @@ use crate::commands::Exit;
 use crate::session::answer::CommandAnswer;
 use crate::session::console::Verbosity;
 use crate::session::format::PageOptions;
-use crate::session::given_runs::{self, GivenRuns};
+use crate::session::given_runs::{self, GivenRuns, GivenText};
 use crate::session::limits::StepLimitOptions;
 use crate::session::options::{
     FaultArguments, ProgramOptions, malformed, parse_count, parse_seconds,
@@ -108,14 +108,15 @@ pub fn run(arguments: &DriveArguments, session: &mut Session) -> Result<Exit, Er
     Error::if_any(errors)?;
 
     let budget = session.budget(&limits);
-    let options = match &arguments.schedule {
-        Some(argument) => given_runs::program_options(&arguments.program, argument),
+    let given = arguments.schedule.as_ref().map(GivenText::read).transpose()?;
+    let options = match &given {
+        Some(given) => given_runs::program_options(&arguments.program, given),
         None => arguments.faults.apply(&arguments.program)?,
     };
 
     let checker = Checker { properties: arguments.property.clone(), ..session.checker(&options) };
     let mut model = session.accept(load(&checker)?)?.into_runnable_model()?;
-    let mut question = question(arguments, count, &mut model.program, session)?;
+    let mut question = question(arguments, given.as_ref(), count, &mut model.program, session)?;
     question.settings.seed = seed.map_or(question.settings.seed, |seed| seed as u64);
 
     let shows_log = session.verbosity == Verbosity::Verbose;
@@ -182,14 +183,15 @@ fn usage_errors(arguments: &DriveArguments) -> Vec<Diagnostic> {
 /// A witness file of `drive` brings its own settings, to which the options add.
 fn question(
     arguments: &DriveArguments,
+    given: Option<&GivenText>,
     count: usize,
     program: &mut Program,
     session: &mut Session,
 ) -> Result<DriveQuestion, Error> {
     let mut settings = DrivenSettings::default();
-    let source = match &arguments.schedule {
+    let source = match given {
         None => RunSource::Random(count),
-        Some(argument) => match given_runs::read(&arguments.program, argument, program, session)? {
+        Some(given) => match given_runs::parse(&arguments.program, given, program, session)? {
             GivenRuns::Schedule(schedule) => schedule.into(),
             GivenRuns::Claims(claims) => {
                 if let Some((_, saved)) = &claims.driven {

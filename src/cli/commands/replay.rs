@@ -8,7 +8,7 @@ use crate::commands::Exit;
 use crate::session::Session;
 use crate::session::answer::CommandAnswer;
 use crate::session::format::PageOptions;
-use crate::session::given_runs::{self, GivenRuns};
+use crate::session::given_runs::{self, GivenRuns, GivenText};
 use crate::session::limits::StepLimitOptions;
 use crate::session::options::{ProgramOptions, collect_errors};
 use dedalus::diagnostic::Diagnostic;
@@ -57,10 +57,10 @@ pub fn run(arguments: &ReplayArguments, session: &mut Session) -> Result<Exit, E
     let limits = collect_errors(|errors| arguments.limits.parse(errors))?;
     let budget = session.budget(&limits);
 
-    let mut model = session
-        .load_instance(&given_runs::program_options(&arguments.program, &arguments.schedule))?;
-    let input =
-        given_runs::read(&arguments.program, &arguments.schedule, &mut model.program, session)?;
+    let given = GivenText::read(&arguments.schedule)?;
+    let mut model =
+        session.load_instance(&given_runs::program_options(&arguments.program, &given))?;
+    let input = given_runs::parse(&arguments.program, &given, &mut model.program, session)?;
     let replayed = match input {
         GivenRuns::Schedule(schedule) => {
             replay_without_claim(&model.program, &schedule, &budget).map(|replayed| vec![replayed])

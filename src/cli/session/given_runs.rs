@@ -14,7 +14,31 @@ use watershed::replay::read_schedule;
 use witness::file::restrictions::WitnessRestrictions;
 use witness::file::{self, WitnessClaims};
 
-/// The argument of `--schedule`.
+/// The text that the argument of `--schedule` stands for. It is read only once, because it may come
+/// from a pipe.
+pub struct GivenText {
+    name: String,
+    text: String,
+    is_witness: bool,
+}
+
+impl GivenText {
+    /// Reads a file if one with this name exists, or else takes the argument as a schedule.
+    pub fn read(argument: &OsString) -> Result<Self, Error> {
+        let name = argument.to_string_lossy().into_owned();
+        if Path::new(argument).exists() || argument == "-" {
+            let (_, text) = read_text(&SourceInput::from_argument(argument))?;
+            return Ok(GivenText { name, is_witness: text.trim_start().starts_with('{'), text });
+        }
+        if name.ends_with(".json") {
+            let message = format!("there is no witness file `{name}`");
+            return Err(Diagnostic::new(codes::CANNOT_READ, message).into());
+        }
+        Ok(GivenText { name: "<schedule>".to_string(), text: name, is_witness: false })
+    }
+}
+
+/// The runs in such a text.
 pub enum GivenRuns {
     /// A witness file, which claims what each of its schedules shows.
     Claims(Box<WitnessClaims>),
@@ -24,15 +48,12 @@ pub enum GivenRuns {
 
 /// Returns the program with the instance, the values and the constants from the witness file,
 /// unless options give them.
-pub fn program_options(options: &ProgramOptions, argument: &OsString) -> ProgramOptions {
+pub fn program_options(options: &ProgramOptions, given: &GivenText) -> ProgramOptions {
     let mut program = options.clone();
-    let path = Path::new(argument);
-    if !path.is_file() {
+    if !given.is_witness {
         return program;
     }
-    // `read` reports a file that cannot be read.
-    let Ok((_, text)) = read_text(&SourceInput::Path(path.to_path_buf())) else { return program };
-    let saved = file::read_overrides(&text);
+    let saved = file::read_overrides(&given.text);
 
     let reading = &mut program.reading;
     if reading.instance.is_none() && reading.valuation.is_none() {
@@ -55,31 +76,18 @@ fn constant_name(assignment: &str) -> &str {
     assignment.split('=').next().unwrap_or_default().trim()
 }
 
-/// Reads the argument of `--schedule`: a file if one with this name exists, or else a schedule. A
-/// witness file also sets the network and the faults of `program`.
-pub fn read(
+/// Parses the runs. A witness file also sets the network and the faults of `program`.
+pub fn parse(
     options: &ProgramOptions,
-    argument: &OsString,
+    GivenText { name, text, is_witness }: &GivenText,
     program: &mut Program,
     session: &mut Session,
 ) -> Result<GivenRuns, Error> {
-    let name = argument.to_string_lossy();
-    let is_file = Path::new(argument).exists() || argument == "-";
-    if !is_file {
-        if name.ends_with(".json") {
-            let message = format!("there is no witness file `{name}`");
-            return Err(Diagnostic::new(codes::CANNOT_READ, message).into());
-        }
-        return read_schedule(program, "<schedule>", &name).map(GivenRuns::Schedule);
+    if !is_witness {
+        return read_schedule(program, name, text).map(GivenRuns::Schedule);
     }
-
-    // A witness file has a JSON object. Any other file has a schedule as text.
-    let (_, text) = read_text(&SourceInput::from_argument(argument))?;
-    if !text.trim_start().starts_with('{') {
-        return read_schedule(program, &name, &text).map(GivenRuns::Schedule);
-    }
-    adopt_restrictions(&WitnessRestrictions::read(&text), &options.reading, program, session);
-    Ok(GivenRuns::Claims(Box::new(file::read(program, &name, &text)?)))
+    adopt_restrictions(&WitnessRestrictions::read(text), &options.reading, program, session);
+    Ok(GivenRuns::Claims(Box::new(file::read(program, name, text)?)))
 }
 
 /// Gives `program` the restrictions and the limits on faults under which the runs of a witness file

@@ -163,9 +163,11 @@ impl<'d, A: Adapter> Driver<'d, A> {
         let mut simulation = self.scripter.simulator.start(&program, self.scripter.budget);
         let mut hidden = Vec::new();
         for property in self.scope.watched.iter().map(|watched| watched.property) {
-            let first = if property.kind.is_eventual() { script.stem } else { 0 };
-            let may_hide = !program.is_implicit_key(&property)
-                && script.handlers[first..].iter().any(|handler| !handler.is_idle());
+            let sees_only_rest = property.kind.is_eventual()
+                && script.ends_at_rest()
+                && program.history_rules().next().is_none();
+            let may_hide = !sees_only_rest
+                && (self.checks.are_selected || !program.is_implicit_key(&property));
             if may_hide
                 && script.violates_in(&mut simulation, &property)
                 && !self.shows_in_reports(property, script)?
@@ -294,8 +296,7 @@ impl<'r, A: Adapter> RealRun<'r, A> {
         }
 
         let cycle = &self.script.handlers[self.script.stem..];
-        let is_at_rest = cycle.iter().all(Handler::is_idle);
-        if is_at_rest {
+        if self.script.ends_at_rest() {
             self.execution.outcome = self.outputs();
             return self.iterate(cycle, true).map(drop);
         }

@@ -17,7 +17,6 @@ use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::program::{LocatedFact, Program, Property, PropertyKind, RelationId, unsupported};
 use dedalus::schedule::Schedule;
 use dedalus::source::Span;
-use itertools::Itertools as _;
 use semantics::budget::{Bound, Budget};
 use semantics::replay::{ClaimError, check_lasso};
 use semantics::violation::check_violation;
@@ -319,10 +318,7 @@ impl<A: Adapter> Test<'_, A> {
             if self.must_start_over(&run) {
                 return self.take_random_runs(count, watch);
             }
-            if run.execution.failure.is_none() {
-                let hidden = self.driver.hidden_violations(&run.script)?;
-                run.execution.excused.extend(hidden);
-            }
+            self.excuse_hidden(&mut run)?;
             self.count(&run);
             watch(self.findings.counts);
             if run.execution.failure.is_some() {
@@ -365,10 +361,13 @@ impl<A: Adapter> Test<'_, A> {
             scripts.push(self.driver.scripter.script_for_claim(original, schedule, claim)?);
         }
 
-        for script in scripts {
-            let run = self.driver.run_to_failure(script, self.findings.settings.seed)?;
+        for (script, (_, claim)) in scripts.into_iter().zip(&given) {
+            let mut run = self.driver.run_to_failure(script, self.findings.settings.seed)?;
             if self.must_start_over(&run) {
                 return self.take_given_runs(original, claims);
+            }
+            if let Claim::Possible = claim {
+                self.excuse_hidden(&mut run)?;
             }
             self.count(&run);
             if let Some(reason) = &run.execution.overtaking {
@@ -498,20 +497,28 @@ impl<A: Adapter> Test<'_, A> {
         let steps = || a.script.records.iter().chain(&b.script.records);
         let is_running =
             |fact: &&LocatedFact| !steps().any(|step| step.node == fact.node && step.crashes());
-        let differences = Vec::from_iter(
-            a.execution.outcome.symmetric_difference(&b.execution.outcome).filter(is_running),
-        );
+        let differences = &a.execution.outcome ^ &b.execution.outcome;
+        let candidates = differences
+            .iter()
+            .filter(|fact| is_running(fact) && fact.fact.relation == in_model.fact.relation);
+        let contested = candidates.min_by_key(|fact| *fact != in_model);
 
-        // A race may decide a `choice`, and with it the outputs, but a fault may not.
+        // A race may decide a `choice`, and with it the outputs, but a fault may not. A crash can
+        // hide what was chosen.
         let choices = &self.driver.program().choices;
-        if differences.iter().any(|fact| choices.contains(&fact.fact.relation)) {
-            let faulty = [a, b].into_iter().filter(|run| has_faults(&run.script.schedule()));
-            let Ok(faulty) = faulty.exactly_one() else { return Ok(()) };
-            self.require_outcome_of_model(faulty)?;
+        let has_other_choice = differences.iter().any(|fact| choices.contains(&fact.fact.relation));
+        let may_hide_choice =
+            contested.is_some() && !choices.is_empty() && steps().any(|step| step.crashes());
+        let faulty =
+            Vec::from_iter([a, b].into_iter().filter(|run| has_faults(&run.script.schedule())));
+        if has_other_choice && faulty.is_empty() {
+            return Ok(());
         }
-        let contested =
-            differences.into_iter().filter(|fact| fact.fact.relation == in_model.fact.relation);
-        self.findings.contested = contested.min_by_key(|fact| *fact != in_model).cloned();
+        if has_other_choice || may_hide_choice {
+            faulty.into_iter().try_for_each(|run| self.require_outcome_of_model(run))?;
+        }
+
+        self.findings.contested = contested.cloned();
         if self.findings.contested.is_some() {
             self.findings.runs.truncate(2);
         }
@@ -546,6 +553,15 @@ impl<A: Adapter> Test<'_, A> {
         starts_over
     }
 
+    fn excuse_hidden(&self, DrivenRun { script, execution }: &mut DrivenRun) -> Result<(), Abort> {
+        if execution.failure.is_none() {
+            let mut hidden = self.driver.hidden_violations(script)?;
+            hidden.retain(|property| !execution.excused.contains(property));
+            execution.excused.extend(hidden);
+        }
+        Ok(())
+    }
+
     fn count(&mut self, DrivenRun { script, execution }: &DrivenRun) {
         let is_cut = execution.overtaking.is_some();
         let counts = &mut self.findings.counts;
@@ -555,11 +571,7 @@ impl<A: Adapter> Test<'_, A> {
         counts.fair_runs += usize::from(script.has_loop() && !is_cut);
         self.coverage.add(script, execution.handlers - usize::from(is_cut));
 
-        for property in execution
-            .excused
-            .iter()
-            .unique_by(|property| (property.relation, property.kind.is_eventual()))
-        {
+        for property in &execution.excused {
             match self.findings.excused.iter_mut().find(|(known, _)| known == property) {
                 Some((_, runs)) => *runs += 1,
                 None => self.findings.excused.push((*property, 1)),

@@ -58,11 +58,6 @@ impl Handler {
     pub fn triggers(&self) -> impl Iterator<Item = &Trigger> {
         self.phases.iter().flat_map(|phase| &phase.triggers)
     }
-
-    /// Returns whether the real node is not called at all.
-    pub fn is_idle(&self) -> bool {
-        self.triggers().next().is_none()
-    }
 }
 
 /// A step with triggers, and those after it that have none.
@@ -119,6 +114,11 @@ impl Script {
         self.stem < self.handlers.len()
     }
 
+    /// Returns whether the loop, if there is one, never calls a real node.
+    pub fn ends_at_rest(&self) -> bool {
+        self.handlers[self.stem..].iter().flat_map(Handler::triggers).next().is_none()
+    }
+
     /// Returns the number of steps before the loop.
     pub fn stem_steps(&self) -> usize {
         self.handlers.get(self.stem).map_or(self.records.len(), |first| first.steps.start)
@@ -137,10 +137,7 @@ impl Script {
         let steps_of = |handler: &Handler| {
             let mut steps =
                 Vec::from_iter(self.steps_of(handler).iter().map(StepRecord::scheduled));
-            // A further step would move the remaining events ahead of what the node does next.
-            let mut later = self.records[handler.steps.end..].iter();
-            let next = later.find(|record| record.node == handler.node);
-            if next.is_some_and(|next| next.step <= program.last_event(handler.node)) {
+            if self.would_move_event(program, handler) {
                 return steps;
             }
 
@@ -159,6 +156,13 @@ impl Script {
             stem: stem.iter().flat_map(steps_of).collect(),
             cycle: cycle.iter().flat_map(steps_of).collect(),
         }
+    }
+
+    /// Whether a further step after a handler would move an event ahead of what its node does next.
+    fn would_move_event(&self, program: &Program, handler: &Handler) -> bool {
+        let StepRecord { node, step, .. } = self.records[handler.steps.end - 1];
+        let goes_on = self.records[handler.steps.end..].iter().any(|later| later.node == node);
+        if goes_on { step < program.last_event(node) } else { has_event(program, node, step + 1) }
     }
 
     /// Returns whether the model violates a property in this run, according to the reference
@@ -435,6 +439,11 @@ pub fn without_timely(program: &Program) -> Program {
 pub fn is_input(program: &Program, fact: &Fact, step: u64) -> bool {
     let is_offered = program.environment.inputs.iter().any(|rule| rule.relation == fact.relation);
     step > 1 || is_offered || program.relation(fact.relation).kind == RelationKind::Event
+}
+
+/// Returns whether a node is given a fact in the step with this number.
+pub fn has_event(program: &Program, node: NodeId, step: u64) -> bool {
+    program.facts.iter().any(|given| given.node == node && given.when == When::Step(step))
 }
 
 fn triggers_of(simulation: &Simulation<'_>, record: &StepRecord) -> Vec<Trigger> {

@@ -170,7 +170,7 @@ fn summary(result: &DriveResult) -> Vec<String> {
                 .to_string(),
         );
     }
-    if script.handlers[script.stem..].iter().any(|handler| !handler.is_idle()) {
+    if !script.ends_at_rest() {
         sentences.push(format!("The real system has repeated the loop {MAX_ITERATIONS} times."));
     }
     sentences

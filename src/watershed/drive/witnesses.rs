@@ -5,9 +5,9 @@
 //! claims. If it does not, the witness needs something that an adapter cannot do.
 
 use super::failure::Abort;
-use super::script::{Script, Scripter, without_timely};
+use super::script::{Script, Scripter, has_event, without_timely};
 use dedalus::diagnostic::{Diagnostic, codes};
-use dedalus::program::{AffectedMessages, Fault, LocatedFact, Program, Property, When};
+use dedalus::program::{AffectedMessages, Fault, LocatedFact, Program, Property};
 use dedalus::schedule::{Delivered, Schedule, ScheduledStep};
 use semantics::replay::{check_claim, check_lasso};
 use semantics::simulate::{Simulation, StepRecord};
@@ -198,10 +198,7 @@ fn handlers(mut handlers: Vec<ScheduledStep>, steps: &[GivenStep]) -> Vec<Schedu
 fn keeps_events(program: &Program, given: &[GivenStep], script: &Script) -> bool {
     // The step of an event, or `None` for an arrival, a restart or a crash.
     let happenings = |record: &StepRecord| {
-        let has_event = program
-            .facts
-            .iter()
-            .any(|given| given.node == record.node && given.when == When::Step(record.step));
+        let has_event = has_event(program, record.node, record.step);
         let copies =
             record.delivered.iter().map(|delivered| delivered.copies as usize).sum::<usize>();
         let ends_node = record.crashes() || record.faults.contains(&Fault::Restart);

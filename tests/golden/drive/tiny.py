@@ -139,10 +139,28 @@ def hidden_violation(node, events):
     return {"epoch": [[epoch]], "retired": [[epoch - 1]] if events[-1] == "restart" else []}, []
 
 
+def choice_at_crash(node, events):
+    seen = [fact(event)[1] for event in events if event.startswith("m")]
+    out = [[2 if {"p", "q"} & set(events) else 1]] if node == "b" else []
+    state = {"first": [seen[:1]] if seen else [], "out": out}
+    if "go" in events[-1]:
+        return state, [("c", events[-1].replace("go", "m"))]
+    return state, [("b", "p"), ("b", "q")] if seen == [2] else []
+
+
+def hidden_history(node, events):
+    return history_within_handler(node, events)
+
+
+def piped_witness(node, events):
+    return {"bad": flag(constants["lim"] > 1 and "go" in events)}, []
+
+
 for line in sys.stdin:
     request = json.loads(line)
     if request["do"] == "reset":
         events = {node: [] for node in request["nodes"]}
+        constants = request["constants"]
         print("{}", flush=True)
         continue
 
