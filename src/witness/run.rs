@@ -8,7 +8,7 @@ mod event_loop;
 mod random;
 mod round_robin;
 
-pub use event_loop::{EventLoop, SendOrder};
+pub use event_loop::{EventLoop, MAX_STEPS_PER_HANDLER, SendOrder};
 
 use dedalus::program::{DeliveryOrder, Fact, Feature, NodeId, Program};
 use dedalus::schedule::{Delivered, Schedule, ScheduledStep};

@@ -105,10 +105,19 @@ impl<'s> Monitor<'s> {
         let is_immediate = |fact: &&Fact| immediate.contains(&fact.relation);
         let unchanged = before.stored.iter().filter(|fact| !is_immediate(fact));
         let given = triggers.iter().filter(|fact| !self.scope.reported.contains(&fact.relation));
-        let during = unchanged.chain(reported.iter().filter(is_immediate)).chain(given);
-        let latest = with_views(&mut self.evaluator_in_step, node, during)?;
+        let during =
+            BTreeSet::from_iter(unchanged.chain(reported.iter().filter(is_immediate)).cloned());
+        let mut latest = with_views(&mut self.evaluator_in_step, node, during.iter().chain(given))?;
         let stored = self.without_events(reported);
         let state = with_views(&mut self.evaluator, node, &stored)?;
+
+        // What follows from a mixture of two replies, but from neither alone, needs an event to count.
+        let mixture = self.without_events(&during);
+        if mixture != before.stored && mixture != stored {
+            let views = with_views(&mut self.evaluator_in_step, node, &mixture)?;
+            let is_real = |fact: &Fact| before.state.contains(fact) || state.contains(fact);
+            latest.retain(|fact| !views.contains(fact) || is_real(fact));
+        }
 
         // The history also sees the idle step, which the model could take next.
         self.system.record_history(&mut self.evaluator_in_step, node, &latest)?;

@@ -168,6 +168,10 @@ impl Knowledge<'_> {
             return Some("it reads nothing that the adapter reports".to_string());
         }
 
+        if let Some(&mixed) = sources.iter().find(|&&read| is_partly_event(program, read)) {
+            return Some(format!("{} has both events and lasting facts", names(&[mixed])));
+        }
+
         let needs_steps =
             sources.iter().any(|&read| program.is_event(read) || program.is_history(read));
         let unclear = self.unclear_in_step(relation);
@@ -227,6 +231,17 @@ impl Knowledge<'_> {
 
 fn rules_of(program: &Program, relation: RelationId) -> impl Iterator<Item = &Rule> {
     program.rules.iter().filter(move |rule| rule.head.relation == relation)
+}
+
+/// Whether facts of a relation arrive for one step only, while others are static or deduced.
+fn is_partly_event(program: &Program, relation: RelationId) -> bool {
+    let has_rule = |kind| rules_of(program, relation).any(|rule| rule.kind == kind);
+    let mut facts = program.facts.iter().filter(|given| given.fact.relation == relation);
+    let has_input = facts.any(
+        |given| matches!(given.when, When::Step(step) if is_input(program, &given.fact, step)),
+    );
+    let arrives = has_input || has_rule(RuleKind::Async);
+    arrives && !has_rule(RuleKind::Inductive) && !program.is_event(relation)
 }
 
 /// Returns whether a relation has rules, and all of them are deductive.

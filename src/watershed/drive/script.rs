@@ -16,7 +16,7 @@ use explorer::eval::fast_simulator;
 use search::system::TransitionError;
 use semantics::budget::{Bound, Budget};
 use semantics::eval::naive::Naive;
-use semantics::eval::{EvalError, LocalStep as _};
+use semantics::eval::{EvalError, LocalStep as _, StepResult};
 use semantics::facts::{FactSet, SortedFacts as _};
 use semantics::replay::ImpossibleStep;
 use semantics::simulate::{Simulation, Simulator, StepRecord};
@@ -24,7 +24,7 @@ use semantics::violation::violating_part_in;
 use std::ops::Range;
 use verify::RuntimeFailure;
 use verify::read::Model;
-use witness::run::{EventLoop, SendOrder, SimulatedRun, SimulationEnd};
+use witness::run::{EventLoop, MAX_STEPS_PER_HANDLER, SendOrder, SimulatedRun, SimulationEnd};
 
 /// A random run that has no fair loop after this many steps for each node ends without one.
 const MAX_STEPS_PER_NODE: usize = 250;
@@ -317,11 +317,11 @@ impl<'m> Scripter<'m> {
             let Some(state) = state else { continue };
             let rest = faultless.get(1..).unwrap_or_default();
             let taken = &script.records[first_step..];
-            let steps = taken.iter().chain(rest);
+
             script.handlers.push(Handler {
                 node,
                 steps: first_step..index + 1,
-                phases: self.phases(&simulation, steps, recovers, state),
+                phases: self.phases(&simulation, taken, rest, recovers, state),
                 messages: outgoing(&self.model.program, taken, rest),
             });
             recovers = false;
@@ -342,25 +342,35 @@ impl<'m> Scripter<'m> {
         step: &ScheduledStep,
         index: usize,
     ) -> Result<Vec<StepRecord>, Abort> {
-        let node = step.node;
         let saved = simulation.save();
-        let mut records =
-            vec![self.take(simulation, &step.clone().with_faults(Vec::new()), index)?];
-        while simulation.is_busy(node)
-            && simulation.given_in_step(node, simulation.steps_taken(node) + 1).is_empty()
-            && records.len() < MAX_STEPS_PER_NODE
-        {
-            records.push(self.take(simulation, &ScheduledStep::new(node, []), index)?);
-        }
+        let first = self.take(simulation, &step.clone().with_faults(Vec::new()), index)?;
         simulation.rewind(saved);
-        Ok(records)
+        let steps = std::iter::successors(Some(first), |previous| self.further_work(previous));
+        Ok(steps.take(MAX_STEPS_PER_HANDLER).collect())
     }
 
-    /// Divides the steps of a handler that ends in this state.
-    fn phases<'r>(
+    /// Returns the step that would follow if nothing came from outside, unless it has no effect.
+    fn further_work(&self, previous: &StepRecord) -> Option<StepRecord> {
+        let StepResult { derived, next, mut sent, .. } =
+            self.idle_step(previous.node, &previous.carried)?;
+        sent.retain(|message| self.model.program.is_message(message.fact.relation));
+        let step = StepRecord {
+            node: previous.node,
+            step: previous.step + 1,
+            derived: derived.into(),
+            carried: next.into(),
+            sent,
+            ..StepRecord::default()
+        };
+        (step.carried != previous.carried || !step.sent.is_empty()).then_some(step)
+    }
+
+    /// Divides the steps of a handler that ends in this state. For `rest`, see [`outgoing`].
+    fn phases(
         &self,
         simulation: &Simulation<'_>,
-        steps: impl Iterator<Item = &'r StepRecord>,
+        taken: &[StepRecord],
+        rest: &[StepRecord],
         recovers: bool,
         state: FactSet,
     ) -> Vec<Phase> {
@@ -369,7 +379,12 @@ impl<'m> Scripter<'m> {
         let mut phase = Phase::default();
         phase.triggers.extend(recovers.then_some(Trigger::Restart));
         let mut previous: Option<&StepRecord> = None;
-        for step in steps {
+        let events = |step: &StepRecord| {
+            Vec::from_iter(
+                step.derived.iter().filter(|fact| program.is_event(fact.relation)).cloned(),
+            )
+        };
+        for step in taken {
             let triggers = triggers_of(simulation, step);
             if let Some(previous) = previous
                 && !triggers.is_empty()
@@ -379,11 +394,10 @@ impl<'m> Scripter<'m> {
                 phases.push(std::mem::take(&mut phase));
             }
             phase.triggers.extend(triggers);
-            phase.events.extend(
-                step.derived.iter().filter(|fact| program.is_event(fact.relation)).cloned(),
-            );
+            phase.events.extend(events(step));
             previous = Some(step);
         }
+        phase.events.extend(rest.iter().flat_map(events));
         phases.push(Phase { state, ..phase });
         phases
     }
@@ -397,13 +411,15 @@ impl<'m> Scripter<'m> {
         self.with_views(node, &initial.map(|given| given.fact.clone()).collect())
     }
 
-    /// Adds the views to a stored state. The run does not take this step, so a rule may fail in
-    /// it, and then there are none.
     fn with_views(&self, node: NodeId, stored: &FactSet) -> FactSet {
+        self.idle_step(node, stored).map_or_else(|| stored.clone(), |step| step.derived.into())
+    }
+
+    /// Evaluates a step without events. The run does not take it, so a rule may fail in it.
+    fn idle_step(&self, node: NodeId, stored: &FactSet) -> Option<StepResult> {
         let program = &self.model.program;
         let facts = stored.iter().cloned().chain(program.static_facts(node)).collect();
-        let step = Naive::within(program, self.budget.clone()).step(node, &facts);
-        step.map_or(facts, |step| step.derived).into()
+        Naive::within(program, self.budget.clone()).step(node, &facts).ok()
     }
 
     /// Returns the first `count` handlers of a script, for which its loop may have to be repeated.

@@ -11,7 +11,7 @@ use dedalus::program::{AffectedMessages, Fault, LocatedFact, Program, Property};
 use dedalus::schedule::{Delivered, Schedule, ScheduledStep};
 use semantics::replay::{check_claim, check_lasso};
 use semantics::simulate::{Simulation, StepRecord};
-use witness::run::EventLoop;
+use witness::run::{EventLoop, MAX_STEPS_PER_HANDLER};
 
 /// What the model does in a given run.
 #[derive(Debug, Clone)]
@@ -46,8 +46,8 @@ impl Scripter<'_> {
         schedule: &Schedule,
         claim: &Claim,
     ) -> Result<Script, Abort> {
-        if self.consists_of_handlers(schedule) {
-            let script = self.script(schedule)?;
+        if let Some(schedule) = self.as_handlers(schedule) {
+            let script = self.script(&schedule)?;
             if self.shows(&script, claim) {
                 return Ok(script);
             }
@@ -85,8 +85,9 @@ impl Scripter<'_> {
         Err(refusal(original, &steps).into())
     }
 
-    /// Whether real code can take a run as it is. This holds for those that `drive` has saved.
-    fn consists_of_handlers(&self, schedule: &Schedule) -> bool {
+    /// Returns a run with its last handler completed, if real code can take it as it is. That holds
+    /// for those that `drive` has saved.
+    fn as_handlers(&self, schedule: &Schedule) -> Option<Schedule> {
         let program = &self.model.program;
         let mut simulation = Simulation::memoizing(program, self.budget);
         let mut unstarted = program.node_ids();
@@ -105,11 +106,26 @@ impl Scripter<'_> {
                 || restarts_halfway
                 || simulation.deliver(step).is_err()
             {
-                return false;
+                return None;
             }
             busy = simulation.is_busy(step.node).then_some(step.node);
         }
-        unstarted.next().is_none() && busy.is_none_or(|node| simulation.is_recovering(node))
+
+        let mut completed = schedule.clone();
+        if let Some(node) = busy
+            && schedule.cycle.is_empty()
+        {
+            let idle = ScheduledStep::new(node, []);
+            for _ in 0..MAX_STEPS_PER_HANDLER {
+                simulation.deliver(&idle).ok()?;
+                completed.stem.push(idle.clone());
+                if !simulation.is_busy(node) {
+                    busy = None;
+                    break;
+                }
+            }
+        }
+        (unstarted.next().is_none() && busy.is_none()).then_some(completed)
     }
 
     fn examine(&self, original: &Program, schedule: &Schedule) -> Result<Vec<GivenStep>, Abort> {

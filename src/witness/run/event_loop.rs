@@ -13,7 +13,7 @@ use semantics::simulate::{Simulation, Simulator, StepRecord};
 use std::collections::BTreeMap;
 
 /// A node that is still busy after this many steps is taken to be busy forever.
-const MAX_STEPS_PER_HANDLER: usize = 100;
+pub const MAX_STEPS_PER_HANDLER: usize = 100;
 
 /// For some messages, their place among those that one step sends on an ordered channel. The model
 /// leaves this open, but real code sends one after the other.

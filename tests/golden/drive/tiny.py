@@ -156,6 +156,23 @@ def piped_witness(node, events):
     return {"bad": flag(constants["lim"] > 1 and "go" in events)}, []
 
 
+def final_restart(node, events):
+    return {"bad": flag("restart" in events), "done": []}, []
+
+
+def atomic_index(node, events):
+    return {"item": flag("put" in events), "idx": flag("put" in events)}, []
+
+
+def partly_event(node, events):
+    return {"locked": flag(node == "b")}, []
+
+
+def crash_near_event(node, events):
+    state = {"got": flag("q" in events), "bad": []}
+    return state, [("b", "p"), ("b", "q")] if events[-1] == "go" else []
+
+
 for line in sys.stdin:
     request = json.loads(line)
     if request["do"] == "reset":
