@@ -43,7 +43,7 @@ const DEFAULT_STEP_TIMEOUT: Duration = Duration::from_secs(10);
 #[derive(Debug, clap::Args)]
 #[command(after_help = "The adapter hosts all nodes, and answers each line of JSON with one:\n  \
     → {\"do\": \"reset\", \"protocol\": 1, \"nodes\": [\"a\", \"b\"], \"seed\": 7, \
-    \"constants\": {}}\n  \
+    …}\n  \
     ← {}\n  \
     → {\"do\": \"input\", \"fact\": [\"put\", 5], \"node\": \"a\"}\n  \
     ← {\"sent\": [{\"to\": \"b\", \"body\": \"…\"}], \"state\": {\"value\": [[5]]}}\n\

@@ -5,11 +5,13 @@ use super::failure::{Abort, Failure, FailureKind, Interruption};
 use super::monitor::Monitor;
 use super::playback::Playback;
 use super::scope::{Scope, is_view};
-use super::script::{Handler, Phase, Script, Scripter, Trigger, facts_after, without_timely};
+use super::script::{
+    Handler, Phase, Script, Scripter, Trigger, facts_after, is_input, without_timely,
+};
 use super::values::{excerpt, fact_to_json, from_json, node_name, reportable_relation, to_json};
 use super::wire::Wire;
 use dedalus::diagnostic::{Diagnostic, codes};
-use dedalus::program::{Fact, LocatedFact, NodeId, Program, Property, RelationId};
+use dedalus::program::{Fact, LocatedFact, NodeId, Program, Property, RelationId, When};
 use semantics::facts::SortedFacts as _;
 use serde_json::{Value as Json, json};
 use std::collections::{BTreeMap, BTreeSet};
@@ -67,6 +69,8 @@ pub struct Execution {
     pub handlers: usize,
     /// The number of inputs, timers, messages and restarts among them.
     pub steps: usize,
+    /// The history that follows from the reports.
+    history: BTreeSet<Fact>,
     /// A hash of all reported states.
     pub fingerprint: u64,
     /// For each node that has replied, its state and the events of its latest handler.
@@ -87,6 +91,7 @@ pub struct Driver<'d, A> {
     pub adapter: &'d mut A,
     pub checks: Checks,
     pub scope: Scope,
+    setup: Setup,
     /// Whether the adapter is a [`Playback`].
     is_playback: bool,
 }
@@ -94,7 +99,8 @@ pub struct Driver<'d, A> {
 impl<'d, A: Adapter> Driver<'d, A> {
     pub fn new(scripter: Scripter<'d>, adapter: &'d mut A, checks: Checks) -> Self {
         let scope = Scope::new(&scripter.model.program, &checks.properties, &[], BTreeSet::new());
-        Driver { scripter, adapter, checks, scope, is_playback: false }
+        let setup = setup(&scripter.model.program);
+        Driver { scripter, adapter, checks, scope, setup, is_playback: false }
     }
 
     pub fn program(&self) -> &'d Program {
@@ -148,12 +154,23 @@ impl<'d, A: Adapter> Driver<'d, A> {
             .into())
     }
 
-    /// Whether the model's own reports violate a property in a run, although the model does not.
+    /// Whether the model's own reports violate a property in a run, although the model does not, or
+    /// perhaps for another reason.
     fn is_misjudged(&self, property: Property, run: &Script) -> Result<bool, Abort> {
         let is_misjudged = self.shows_in_reports(property, run)?
-            && !run.violates(self.program(), &property, self.scripter.budget);
+            && (!run.violates(self.program(), &property, self.scripter.budget)
+                || self.misses_history(property, run)?);
         self.scripter.budget.check().map_err(Abort::Limit)?;
         Ok(is_misjudged)
+    }
+
+    /// Whether the model's own reports lack a fact of the history that a property negates.
+    fn misses_history(&self, property: Property, run: &Script) -> Result<bool, Abort> {
+        let negated = self.scope.negated_sources(self.program(), property.relation);
+        let alone = Checks { properties: vec![property], ..Checks::default() };
+        let in_reports = self.play_back(run, alone, &[property])?.history;
+        let mut recorded = run.records.iter().flat_map(|step| &step.recorded);
+        Ok(recorded.any(|fact| negated.contains(&fact.relation) && !in_reports.contains(fact)))
     }
 
     /// Returns the properties that the model violates in a run, although its own reports would not
@@ -207,17 +224,9 @@ impl<'d, A: Adapter> Driver<'d, A> {
         excused: &[Property],
     ) -> Result<Execution, Abort> {
         let program = self.program();
-        let setup = Setup {
-            nodes: program.node_ids().map(|node| node_name(program, node)).collect(),
-            seed,
-            constants: program
-                .constants
-                .iter()
-                .map(|(name, value)| (name.clone(), to_json(value)))
-                .collect(),
-        };
+        self.setup.seed = seed;
         self.scripter.budget.check().map_err(Abort::Limit)?;
-        without_panic(|| self.adapter.reset(&setup))?;
+        without_panic(|| self.adapter.reset(&self.setup))?;
 
         let is_known = |relation: &RelationId| self.scope.obstacle(program, *relation).is_none();
         let mut run = RealRun {
@@ -248,6 +257,21 @@ impl<'d, A: Adapter> Driver<'d, A> {
         }
         Ok(run.into_execution())
     }
+}
+
+fn setup(program: &Program) -> Setup {
+    let nodes = Vec::from_iter(program.node_ids().map(|node| node_name(program, node)));
+    let mut facts = BTreeMap::from_iter(nodes.iter().map(|node| (node.clone(), Vec::new())));
+    for given in program.facts.iter().filter(|given| !program.is_helper(given.fact.relation)) {
+        if !matches!(given.when, When::Step(step) if is_input(program, &given.fact, step)) {
+            facts
+                .entry(node_name(program, given.node))
+                .or_default()
+                .push(fact_to_json(program, &given.fact));
+        }
+    }
+    let constants = program.constants.iter().map(|(name, value)| (name.clone(), to_json(value)));
+    Setup { nodes, seed: 0, constants: constants.collect(), facts }
 }
 
 fn without_panic<T>(call: impl FnOnce() -> Result<T, AdapterError>) -> Result<T, AdapterError> {
@@ -509,7 +533,12 @@ impl<'r, A: Adapter> RealRun<'r, A> {
         let relations = &self.reported | &self.known;
         let states =
             self.latest.keys().map(|&node| (node, self.states(node, relations.iter().copied())));
-        Execution { states: states.collect(), fingerprint: self.hasher.finish(), ..self.execution }
+        Execution {
+            states: states.collect(),
+            fingerprint: self.hasher.finish(),
+            history: self.monitor.system.history,
+            ..self.execution
+        }
     }
 }
 

@@ -31,7 +31,7 @@ pub struct RealSystem {
     /// `None` for a node that has not started.
     pub nodes: Vec<Option<RealNode>>,
     pub crashed: Vec<bool>,
-    history: BTreeSet<Fact>,
+    pub history: BTreeSet<Fact>,
 }
 
 impl RealSystem {
@@ -151,6 +151,7 @@ impl<'s> Monitor<'s> {
         let views = &self.scope.views;
         self.check_postponed(node)?;
         self.check_snapshots(None, VisibleNodes::All)?;
+        self.check_after_idle_steps(node)?;
 
         let Some(real) = &self.system.nodes[node] else { return Ok(()) };
         for &Watched { property, looks_into_steps, .. } in
@@ -179,6 +180,27 @@ impl<'s> Monitor<'s> {
         result
     }
 
+    /// An event lasts until the next step of its node. So we also check the snapshots after idle
+    /// steps of the other nodes, and then of the one that has just replied.
+    fn check_after_idle_steps(&mut self, latest: NodeId) -> Result<(), Interruption> {
+        if !self.watched.iter().any(|watched| watched.reads_events) {
+            return Ok(());
+        }
+        let mut system = self.system.clone();
+        let others = self.scope.views.node_ids().filter(|&node| node != latest).collect();
+        for idle in [others, vec![latest]] {
+            for node in idle {
+                if let Some(real) = &mut system.nodes[node]
+                    && !system.crashed[node]
+                {
+                    real.shown = real.state.clone();
+                }
+            }
+            self.check_snapshots(Some(&system), VisibleNodes::All)?;
+        }
+        Ok(())
+    }
+
     /// Completes the postponed states with the first step of a node, and checks them once all nodes
     /// have started. Nothing has been delivered yet, so that step could as well have come first.
     fn check_postponed(&mut self, node: NodeId) -> Result<(), Interruption> {
@@ -198,13 +220,13 @@ impl<'s> Monitor<'s> {
         Ok(())
     }
 
-    /// Checks the global properties that see these nodes, in an earlier state or the current one.
+    /// Checks the global properties that see these nodes, in some other state or the current one.
     fn check_snapshots(
         &mut self,
-        earlier: Option<&RealSystem>,
+        other: Option<&RealSystem>,
         nodes: VisibleNodes,
     ) -> Result<(), Interruption> {
-        let system = earlier.unwrap_or(&self.system);
+        let system = other.unwrap_or(&self.system);
         let views = &self.scope.views;
         let is_due = |watched: &&Watched| {
             views.is_global(&watched.property)

@@ -86,6 +86,8 @@ pub struct DriveResult {
     pub model: Model,
     /// Whether they were so from the start.
     pub was_serial: bool,
+    /// The instance and the values of unknown inputs, if an option or the witness gives them.
+    pub given_facts: Vec<String>,
     pub source: RunSource,
     pub scope: Scope,
     pub findings: DriveFindings,
@@ -206,6 +208,7 @@ pub fn drive(
     let Test { driver: Driver { scope, .. }, coverage, findings, .. } = test;
     let mut result = DriveResult {
         was_serial: original.node_ids().all(|node| original.is_serial(node)),
+        given_facts: checker.instance.iter().chain(&checker.valuation).cloned().collect(),
         source: question.source,
         scope,
         findings,

@@ -103,6 +103,17 @@ impl Scope {
         Knowledge { program, reported: &self.reported }.obstacle(relation)
     }
 
+    /// Returns the relations that a relation reads through a negation.
+    pub fn negated_sources(&self, program: &Program, relation: RelationId) -> BTreeSet<RelationId> {
+        let knowledge = Knowledge { program, reported: &self.reported };
+        let sources = knowledge.sources(relation);
+        let rules = self.views.rules.iter().chain(&self.views.observers);
+        let negated = rules
+            .filter(|rule| sources.contains(&rule.head.relation))
+            .flat_map(|rule| &rule.negative);
+        negated.flat_map(|atom| knowledge.sources(atom.relation)).collect()
+    }
+
     /// Returns the reported relations from which a relation follows.
     pub fn reported_sources(
         &self,

@@ -126,7 +126,7 @@ fn summary(result: &DriveResult) -> Vec<String> {
         FailureKind::Violation(property) => {
             sentences.push(format!("The real system {}.", failure.detail));
             let comparison = if result.model_fails {
-                "The model violates it too, in this trace."
+                "The model violates it too, and the explanations are about its trace."
             } else {
                 "The trace shows the model, which does not violate it in this run."
             };
@@ -330,6 +330,13 @@ fn rows(result: &DriveResult) -> Vec<LabeledRow> {
             .map(|bound| format!(", until {}", advice::meaning(bound)))
             .unwrap_or_default();
         rows.push(LabeledRow::new("shrunk", format!("from {length} to {steps}{limit}")));
+    }
+    for facts in result.given_facts.iter().filter(|facts| !facts.is_empty()) {
+        let text = format!(
+            "`{}`, which the adapter must take from `facts` in `reset`",
+            escape::line(facts)
+        );
+        rows.push(LabeledRow::new("assumes", text));
     }
     if !result.was_serial {
         rows.push(LabeledRow::new(

@@ -86,7 +86,15 @@ impl<'p, Body: Clone> Wire<'p, Body> {
         for real in real {
             // Several steps of a handler can send the same fact.
             let partners = self.partners(from, &real, expected)?;
-            if let Some(index) = partners.iter().find_map(|index| unpaired.take(index)) {
+            let is_due = |&index: &usize| {
+                index == partners[0]
+                    || !unpaired
+                        .iter()
+                        .any(|&other| self.must_precede(&expected[other], &expected[index]))
+            };
+            let next = partners.iter().copied().find(|index| unpaired.contains(index));
+            if let Some(index) = next.filter(is_due) {
+                unpaired.remove(&index);
                 paired.push((index, vec![real.body]));
                 continue;
             }
@@ -114,16 +122,26 @@ impl<'p, Body: Clone> Wire<'p, Body> {
         )))
     }
 
-    /// Fails if the model prescribes another order for two messages on one channel.
+    /// Whether the model sends one message of a handler before another, and the network keeps that
+    /// order. A causal one does so even for different addressees.
+    fn must_precede(&self, first: &Outgoing, second: &Outgoing) -> bool {
+        let are_causal =
+            [first, second].iter().all(|sent| self.program.is_causal(sent.message.fact.relation));
+        if self.shares_channel(&first.message, &second.message) {
+            first.is_before(second, self.program)
+        } else {
+            self.checks_order && are_causal && first.step < second.step
+        }
+    }
+
+    /// Fails if the model prescribes another order for two messages.
     fn check_order<'o>(
         &self,
         from: NodeId,
         sent: impl Iterator<Item = &'o Outgoing> + Clone,
     ) -> Result<(), Interruption> {
         for (first, second) in sent.tuple_combinations() {
-            if self.shares_channel(&first.message, &second.message)
-                && second.is_before(first, self.program)
-            {
+            if self.must_precede(second, first) {
                 return Err(FailureKind::Messages.because(format!(
                     "the real {} sends {} before {} on an ordered channel, unlike the model",
                     self.program.show_node(from),

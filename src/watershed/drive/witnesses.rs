@@ -75,8 +75,11 @@ impl Scripter<'_> {
             self.check_end(&run)?;
             run.schedule.cycle = run.schedule.stem.split_off(loop_start);
             let script = self.script(&run.schedule)?;
-            let is_same_run =
-                !matches!(claim, Claim::Possible) || keeps_events(original, &steps, &script);
+            let is_same_run = match claim {
+                Claim::Possible => keeps_events(original, &steps, &script),
+                Claim::Outcome(..) => self.keeps_choices(original, schedule, &script),
+                Claim::Violates(_) => true,
+            };
             if is_possible && is_same_run && self.shows(&script, claim) {
                 return Ok(script);
             }
@@ -142,6 +145,16 @@ impl Scripter<'_> {
             steps.push(GivenStep { record, leftovers: idle.sent.into_iter().collect(), was_busy });
         }
         Ok(steps)
+    }
+
+    /// With a `choice`, one fact does not make a divergence, so the whole outcome must stay.
+    fn keeps_choices(&self, original: &Program, given: &Schedule, script: &Script) -> bool {
+        let relations = [&original.outputs[..], &original.choices].concat();
+        let program = without_timely(original);
+        let outcome = |schedule: &Schedule| {
+            Some(check_lasso(&program, schedule, self.budget).ok()?.ultimate_of(&relations))
+        };
+        original.choices.is_empty() || outcome(given) == outcome(&script.schedule())
     }
 
     fn shows(&self, script: &Script, claim: &Claim) -> bool {

@@ -153,7 +153,7 @@ def hidden_history(node, events):
 
 
 def piped_witness(node, events):
-    return {"bad": flag(constants["lim"] > 1 and "go" in events)}, []
+    return {"bad": flag(setup["constants"]["lim"] > 1 and "go" in events)}, []
 
 
 def final_restart(node, events):
@@ -173,11 +173,33 @@ def crash_near_event(node, events):
     return state, [("b", "p"), ("b", "q")] if events[-1] == "go" else []
 
 
+def after_event(node, events):
+    return {"holds": [[1]] if node == "a" or events[-1] == "ask" else []}, []
+
+
+def two_reasons(node, events):
+    return {"pending": [], "done": flag("go" in events), "oops": []}, []
+
+
+def unknown_capacity(node, events):
+    capacity = dict(setup["facts"][node])["cap"]
+    return {"n": [[min(events.count("go"), capacity)]]}, []
+
+
+def causal_sends(node, events):
+    sent = {"go": [("c", "m"), ("b", "p")], "p": [("c", "k")]}
+    return {"bad": []}, sent.get(events[-1], [])
+
+
+def repeated_parts(node, events):
+    return {"bad": []}, [("b", label) for label in "mmkmm"] if events[-1] == "go" else []
+
+
 for line in sys.stdin:
     request = json.loads(line)
     if request["do"] == "reset":
         events = {node: [] for node in request["nodes"]}
-        constants = request["constants"]
+        setup = request
         print("{}", flush=True)
         continue
 
