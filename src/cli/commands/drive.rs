@@ -168,12 +168,7 @@ fn usage_errors(arguments: &DriveArguments) -> Vec<Diagnostic> {
             "remove the options about faults, or `--schedule`",
         );
     }
-    if arguments.schedule.is_none() && arguments.program.compare.is_some() {
-        refuse(
-            "`--compare` is about the two runs of a witness",
-            "to compare with the model, use `--same-at-end`",
-        );
-    }
+
     if arguments.program.reading.delivery.as_deref() == Some("any") {
         refuse("an adapter gets one message at a time", "remove `--delivery any`");
     }
@@ -201,6 +196,12 @@ fn question(
             }
         },
     };
+
+    let has_divergence = matches!(&source, RunSource::Given(claims) if claims.witness.is_some());
+    if arguments.program.compare.is_some() && !has_divergence {
+        let error = Diagnostic::new(codes::USAGE, "`--compare` is about the two runs of a witness");
+        return Err(error.help("to compare with the model, use `--same-at-end`").into());
+    }
 
     for (names, lists) in
         [(&mut settings.same, &arguments.same), (&mut settings.same_at_end, &arguments.same_at_end)]

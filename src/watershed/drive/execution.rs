@@ -383,14 +383,14 @@ impl<'r, A: Adapter> RealRun<'r, A> {
         let mut events = Vec::new();
         for (index, phase) in handler.phases.iter().enumerate() {
             self.monitor.system.crashed[node] = crashes && index + 1 == handler.phases.len();
-            sent.extend(self.take_phase(node, phase)?);
+            sent.push(self.take_phase(node, phase)?);
             events.extend(self.monitor.events(node).cloned());
             let progress = Progress { phases: &handler.phases[..=index], events: events.clone() };
             self.latest.insert(node, progress);
             self.monitor.check_invariants(node)?;
         }
         self.compare(node, &self.checks.same, FailureKind::State)?;
-        self.wire.send(node, sent, &handler.messages, self.send_order)
+        self.wire.send(handler, sent, self.send_order)
     }
 
     /// Passes on the triggers of a phase, and returns what the real node sends.

@@ -321,7 +321,7 @@ impl<A: Adapter> Test<'_, A> {
             if self.must_start_over(&run) {
                 return self.take_random_runs(count, watch);
             }
-            self.excuse_hidden(&mut run)?;
+            self.excuse_hidden(&mut run, &[])?;
             self.count(&run);
             watch(self.findings.counts);
             if run.execution.failure.is_some() {
@@ -364,14 +364,13 @@ impl<A: Adapter> Test<'_, A> {
             scripts.push(self.driver.scripter.script_for_claim(original, schedule, claim)?);
         }
 
-        for (script, (_, claim)) in scripts.into_iter().zip(&given) {
+        let claimed = Vec::from_iter(claimed_violations(claims).map(|(property, _)| *property));
+        for script in scripts {
             let mut run = self.driver.run_to_failure(script, self.findings.settings.seed)?;
             if self.must_start_over(&run) {
                 return self.take_given_runs(original, claims);
             }
-            if let Claim::Possible = claim {
-                self.excuse_hidden(&mut run)?;
-            }
+            self.excuse_hidden(&mut run, &claimed)?;
             self.count(&run);
             if let Some(reason) = &run.execution.overtaking {
                 let message = format!("this run is impossible on an ordered channel: {reason}");
@@ -393,7 +392,6 @@ impl<A: Adapter> Test<'_, A> {
             );
             return Err(error.help("remove `--property`").into());
         }
-        let claimed = Vec::from_iter(claimed_violations(claims).map(|(property, _)| *property));
         self.skip_excused(1);
         self.require_comparison(&claimed)?;
         let has_divergence = !self.driver.checks.outputs.is_empty();
@@ -556,10 +554,18 @@ impl<A: Adapter> Test<'_, A> {
         starts_over
     }
 
-    fn excuse_hidden(&self, DrivenRun { script, execution }: &mut DrivenRun) -> Result<(), Abort> {
+    /// Excuses the properties whose violation a run could not have shown. Those that are `claimed`
+    /// have runs of their own, for [`Self::require_visible`].
+    fn excuse_hidden(
+        &self,
+        DrivenRun { script, execution }: &mut DrivenRun,
+        claimed: &[Property],
+    ) -> Result<(), Abort> {
         if execution.failure.is_none() {
             let mut hidden = self.driver.hidden_violations(script)?;
-            hidden.retain(|property| !execution.excused.contains(property));
+            hidden.retain(|property| {
+                !execution.excused.contains(property) && !claimed.contains(property)
+            });
             execution.excused.extend(hidden);
         }
         Ok(())

@@ -65,6 +65,8 @@ impl Handler {
 pub struct Phase {
     /// All of these belong to one step of the model, so no property looks between them.
     pub triggers: Vec<Trigger>,
+    /// The local step with which the next phase begins, if there is one.
+    pub end: Option<u64>,
     /// The facts of event relations in its steps.
     pub events: Vec<Fact>,
     /// The facts of the model's node afterward, before any restart.
@@ -391,6 +393,7 @@ impl<'m> Scripter<'m> {
                 && !phase.triggers.is_empty()
             {
                 phase.state = self.with_views(step.node, &previous.carried);
+                phase.end = Some(step.step);
                 phases.push(std::mem::take(&mut phase));
             }
             phase.triggers.extend(triggers);

@@ -6,7 +6,7 @@
 
 use super::adapter::Message;
 use super::failure::{Abort, FailureKind, Interruption};
-use super::script::Outgoing;
+use super::script::{Handler, Outgoing};
 use super::values::{excerpt, fact_to_json, is_label_of, node_name};
 use dedalus::program::{LocatedFact, NodeId, Program};
 use dedalus::schedule::Delivered;
@@ -37,15 +37,19 @@ impl<'p, Body: Clone> Wire<'p, Body> {
         Wire { program, checks_order, in_flight: Vec::new() }
     }
 
-    /// Puts what a real handler has sent in flight, and notes its order in `send_order`.
+    /// Puts what a real node has sent in each phase in flight, and notes its order in `send_order`.
     pub fn send(
         &mut self,
-        from: NodeId,
-        real: Vec<Message<Body>>,
-        expected: &[Outgoing],
+        handler: &Handler,
+        real: Vec<Vec<Message<Body>>>,
         send_order: &mut SendOrder,
     ) -> Result<(), Interruption> {
-        let paired = self.pair(from, real, expected)?;
+        let from = handler.node;
+        let expected = &handler.messages;
+        // The model may finish the work of one phase during the next.
+        let paired = self
+            .pair_by_phase(handler, &real)
+            .or_else(|_| self.pair(from, &real.concat(), expected))?;
         self.check_order(from, paired.iter().map(|&(index, _)| &expected[index]))?;
 
         let mut duplicates = Vec::new();
@@ -73,11 +77,29 @@ impl<'p, Body: Clone> Wire<'p, Body> {
         Ok(())
     }
 
+    /// Like [`Self::pair`], but a message and its partner must belong to the same phase.
+    fn pair_by_phase(
+        &self,
+        handler: &Handler,
+        real: &[Vec<Message<Body>>],
+    ) -> Result<Vec<(usize, Vec<Body>)>, Interruption> {
+        let mut paired = Vec::new();
+        for (phase, real) in handler.phases.iter().zip(real) {
+            let first = paired.len();
+            let end = handler
+                .messages
+                .partition_point(|sent| phase.end.is_none_or(|end| sent.step < end));
+            let in_phase = self.pair(handler.node, real, &handler.messages[first..end])?;
+            paired.extend(in_phase.into_iter().map(|(index, bodies)| (first + index, bodies)));
+        }
+        Ok(paired)
+    }
+
     /// Returns the index of each expected message with its real bodies, in the real order.
     fn pair(
         &self,
         from: NodeId,
-        real: Vec<Message<Body>>,
+        real: &[Message<Body>],
         expected: &[Outgoing],
     ) -> Result<Vec<(usize, Vec<Body>)>, Interruption> {
         let sender = self.program.show_node(from);
@@ -85,7 +107,7 @@ impl<'p, Body: Clone> Wire<'p, Body> {
         let mut unpaired = BTreeSet::from_iter(0..expected.len());
         for real in real {
             // Several steps of a handler can send the same fact.
-            let partners = self.partners(from, &real, expected)?;
+            let partners = self.partners(from, real, expected)?;
             let is_due = |&index: &usize| {
                 index == partners[0]
                     || !unpaired
@@ -95,7 +117,7 @@ impl<'p, Body: Clone> Wire<'p, Body> {
             let next = partners.iter().copied().find(|index| unpaired.contains(index));
             if let Some(index) = next.filter(is_due) {
                 unpaired.remove(&index);
-                paired.push((index, vec![real.body]));
+                paired.push((index, vec![real.body.clone()]));
                 continue;
             }
 
@@ -110,7 +132,7 @@ impl<'p, Body: Clone> Wire<'p, Body> {
                      sends it once"
                 )));
             };
-            bodies.push(real.body);
+            bodies.push(real.body.clone());
         }
 
         let Some(&missing) = unpaired.first() else { return Ok(paired) };

@@ -97,9 +97,10 @@ impl Scripter<'_> {
         let mut busy = None;
         for (index, step) in schedule.steps().enumerate() {
             let is_idle = step.input.is_none() && step.deliver.is_empty();
-            let is_in_turn =
-                busy.or_else(|| unstarted.next()).is_none_or(|node| node == step.node && is_idle);
-            let crosses_into_loop = busy.is_some() && index == schedule.stem.len();
+            let due = busy.or_else(|| unstarted.next());
+            let is_in_turn = due.is_none_or(|node| node == step.node && is_idle);
+            // The loop must repeat neither a start nor half a handler.
+            let crosses_into_loop = due.is_some() && index == schedule.stem.len();
             let restarts_halfway = step.faults.contains(&Fault::Restart)
                 && !self
                     .without_faults(&mut simulation, step, index)

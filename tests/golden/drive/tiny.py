@@ -195,6 +195,20 @@ def repeated_parts(node, events):
     return {"bad": []}, [("b", label) for label in "mmkmm"] if events[-1] == "go" else []
 
 
+def start_in_loop(node, events):
+    assert events.count("start") == 1
+    return {"up": flag("m" in events)}, [("b", "m")] if events[-1] == "t" else []
+
+
+def parts_of_two_events(node, events):
+    state = {"n": [[events.count("m") // 2]]}
+    return state, [("b", "m"), ("b", "m")] if events[-1] == "go" else []
+
+
+def hidden_in_example(node, events):
+    return history_within_handler(node, events)
+
+
 for line in sys.stdin:
     request = json.loads(line)
     if request["do"] == "reset":
