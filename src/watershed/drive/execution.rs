@@ -159,18 +159,23 @@ impl<'d, A: Adapter> Driver<'d, A> {
     fn is_misjudged(&self, property: Property, run: &Script) -> Result<bool, Abort> {
         let is_misjudged = self.shows_in_reports(property, run)?
             && (!run.violates(self.program(), &property, self.scripter.budget)
-                || self.misses_history(property, run)?);
+                || (self.scope.reads_earlier_state(self.program(), property)
+                    && run.blurs_events(self.program(), property))
+                || self.distorts_history(property, run)?);
         self.scripter.budget.check().map_err(Abort::Limit)?;
         Ok(is_misjudged)
     }
 
-    /// Whether the model's own reports lack a fact of the history that a property negates.
-    fn misses_history(&self, property: Property, run: &Script) -> Result<bool, Abort> {
-        let negated = self.scope.negated_sources(self.program(), property.relation);
+    /// Whether the model's own reports give a property other history than the model does, in a way
+    /// that could violate it.
+    fn distorts_history(&self, property: Property, run: &Script) -> Result<bool, Abort> {
         let alone = Checks { properties: vec![property], ..Checks::default() };
         let in_reports = self.play_back(run, alone, &[property])?.history;
-        let mut recorded = run.records.iter().flat_map(|step| &step.recorded);
-        Ok(recorded.any(|fact| negated.contains(&fact.relation) && !in_reports.contains(fact)))
+        let in_model = run.history(self.program(), self.scripter.budget);
+        let negated = self.scope.nonmonotonic_sources(self.program(), property);
+        let lacks_fact =
+            in_model.difference(&in_reports).any(|fact| negated.contains(&fact.relation));
+        Ok(lacks_fact || !in_reports.is_subset(&in_model))
     }
 
     /// Returns the properties that the model violates in a run, although its own reports would not
@@ -382,6 +387,7 @@ impl<'r, A: Adapter> RealRun<'r, A> {
         let mut sent = Vec::new();
         let mut events = Vec::new();
         for (index, phase) in handler.phases.iter().enumerate() {
+            self.monitor.wake(node)?;
             self.monitor.system.crashed[node] = crashes && index + 1 == handler.phases.len();
             sent.push(self.take_phase(node, phase)?);
             events.extend(self.monitor.events(node).cloned());

@@ -35,6 +35,19 @@ pub struct RealSystem {
 }
 
 impl RealSystem {
+    /// The history sees the step itself, and the idle step that the model could take next.
+    fn add_step<'s>(
+        &mut self,
+        node: NodeId,
+        real: RealNode,
+        [in_step, at_rest]: [&mut Naive<'s>; 2],
+    ) -> Result<(), EvalError> {
+        self.record_history(in_step, node, &real.latest)?;
+        self.record_history(at_rest, node, &real.state)?;
+        self.nodes[node] = Some(real);
+        Ok(())
+    }
+
     fn record_history(
         &mut self,
         evaluator: &mut Naive<'_>,
@@ -82,6 +95,14 @@ impl<'s> Monitor<'s> {
         }
     }
 
+    /// Lets the state of a node meet the history of the others, as in an idle step before a request.
+    pub fn wake(&mut self, node: NodeId) -> Result<(), Interruption> {
+        if let Some(state) = self.system.nodes[node].as_ref().map(|real| real.state.clone()) {
+            self.system.record_history(&mut self.evaluator, node, &state)?;
+        }
+        Ok(())
+    }
+
     /// Notes that a node has started or recovered with these facts, whatever it had before.
     pub fn boot(&mut self, node: NodeId, reported: &BTreeSet<Fact>) -> Result<(), Interruption> {
         let stored = self.without_events(reported);
@@ -98,30 +119,14 @@ impl<'s> Monitor<'s> {
         triggers: &[Fact],
         reported: Option<&BTreeSet<Fact>>,
     ) -> Result<(), Interruption> {
-        let Scope { views, immediate, .. } = self.scope;
+        let views = &self.scope.views;
         let before = self.system.nodes[node].take().unwrap_or_default();
         let reported = reported.unwrap_or(&before.stored);
-
-        let is_immediate = |fact: &&Fact| immediate.contains(&fact.relation);
-        let unchanged = before.stored.iter().filter(|fact| !is_immediate(fact));
-        let given = triggers.iter().filter(|fact| !self.scope.reported.contains(&fact.relation));
-        let during =
-            BTreeSet::from_iter(unchanged.chain(reported.iter().filter(is_immediate)).cloned());
-        let mut latest = with_views(&mut self.evaluator_in_step, node, during.iter().chain(given))?;
         let stored = self.without_events(reported);
+        let given = triggers.iter().filter(|fact| !self.scope.reported.contains(&fact.relation));
+        let events = reported.difference(&stored).chain(given).cloned().collect();
+        let latest = self.during_step(node, &before.stored, &events, &stored)?;
         let state = with_views(&mut self.evaluator, node, &stored)?;
-
-        // What follows from a mixture of two replies, but from neither alone, needs an event to count.
-        let mixture = self.without_events(&during);
-        if mixture != before.stored && mixture != stored {
-            let views = with_views(&mut self.evaluator_in_step, node, &mixture)?;
-            let is_real = |fact: &Fact| before.state.contains(fact) || state.contains(fact);
-            latest.retain(|fact| !views.contains(fact) || is_real(fact));
-        }
-
-        // The history also sees the idle step, which the model could take next.
-        self.system.record_history(&mut self.evaluator_in_step, node, &latest)?;
-        self.system.record_history(&mut self.evaluator, node, &state)?;
 
         let mut shown = BTreeSet::new();
         if self.watched.iter().any(|watched| watched.reads_events) {
@@ -132,8 +137,34 @@ impl<'s> Monitor<'s> {
                 &state.clone().into(),
             );
         }
-        self.system.nodes[node] = Some(RealNode { stored, state, latest, shown });
-        Ok(())
+        let real = RealNode { stored, state, latest, shown };
+        Ok(self.system.add_step(node, real, [&mut self.evaluator_in_step, &mut self.evaluator])?)
+    }
+
+    /// Reconstructs the facts during a step from its events, and the stored facts around it.
+    fn during_step(
+        &mut self,
+        node: NodeId,
+        before: &BTreeSet<Fact>,
+        events: &BTreeSet<Fact>,
+        after: &BTreeSet<Fact>,
+    ) -> Result<BTreeSet<Fact>, EvalError> {
+        let is_immediate = |fact: &&Fact| self.scope.immediate.contains(&fact.relation);
+        let unchanged = before.iter().filter(|fact| !is_immediate(fact));
+        let mixture =
+            BTreeSet::from_iter(unchanged.chain(after.iter().filter(is_immediate)).cloned());
+        let evaluator = &mut self.evaluator_in_step;
+        let facts = with_views(evaluator, node, mixture.union(events))?;
+        if mixture == *before || mixture == *after {
+            return Ok(facts);
+        }
+
+        // The node may never have had this mixture, so we drop what follows from nothing else.
+        let mut artifacts = with_views(evaluator, node, &mixture)?;
+        for stored in [before, after] {
+            artifacts = &artifacts - &with_views(evaluator, node, stored.union(events))?;
+        }
+        Ok(&facts - &artifacts)
     }
 
     /// Iterates over the events in the latest step of a node.
@@ -207,7 +238,9 @@ impl<'s> Monitor<'s> {
         // The latest one would become the current state.
         self.postponed.pop_if(|latest| latest.nodes[node].is_none());
         for earlier in self.postponed.iter_mut().filter(|earlier| earlier.nodes[node].is_none()) {
-            earlier.nodes[node] = self.system.nodes[node].clone();
+            let real = self.system.nodes[node].clone().unwrap_or_default();
+            earlier.crashed[node] = self.system.crashed[node];
+            earlier.add_step(node, real, [&mut self.evaluator_in_step, &mut self.evaluator])?;
         }
 
         if self.system.nodes.iter().any(Option::is_none) {

@@ -103,15 +103,36 @@ impl Scope {
         Knowledge { program, reported: &self.reported }.obstacle(relation)
     }
 
-    /// Returns the relations that a relation reads through a negation.
-    pub fn negated_sources(&self, program: &Program, relation: RelationId) -> BTreeSet<RelationId> {
+    /// Returns the relations whose lack of a fact could violate a property.
+    pub fn nonmonotonic_sources(
+        &self,
+        program: &Program,
+        property: Property,
+    ) -> BTreeSet<RelationId> {
         let knowledge = Knowledge { program, reported: &self.reported };
-        let sources = knowledge.sources(relation);
+        let sources = knowledge.sources(property.relation);
+        if property.kind == PropertyKind::Finally {
+            return sources;
+        }
+
+        let mut reads = Vec::from_iter(
+            sources.iter().copied().filter(|&read| program.relation(read).lattice.is_some()),
+        );
         let rules = self.views.rules.iter().chain(&self.views.observers);
-        let negated = rules
-            .filter(|rule| sources.contains(&rule.head.relation))
-            .flat_map(|rule| &rule.negative);
-        negated.flat_map(|atom| knowledge.sources(atom.relation)).collect()
+        for rule in rules.filter(|rule| sources.contains(&rule.head.relation)) {
+            reads.extend(rule.negative.iter().map(|atom| atom.relation));
+            if rule.head.is_aggregated() {
+                reads.extend(rule.reads());
+            }
+        }
+        reads.into_iter().flat_map(|read| knowledge.sources(read)).collect()
+    }
+
+    /// Returns whether a property joins events with a reported relation that changes only after
+    /// their step.
+    pub fn reads_earlier_state(&self, program: &Program, property: Property) -> bool {
+        Knowledge { program, reported: &self.reported }.reads_events(property.relation)
+            && !self.reported_sources(program, property.relation).is_subset(&self.immediate)
     }
 
     /// Returns the reported relations from which a relation follows.

@@ -18,9 +18,10 @@ use semantics::budget::{Bound, Budget};
 use semantics::eval::naive::Naive;
 use semantics::eval::{EvalError, LocalStep as _, StepResult};
 use semantics::facts::{FactSet, SortedFacts as _};
-use semantics::replay::ImpossibleStep;
+use semantics::replay::{ImpossibleStep, replay};
 use semantics::simulate::{Simulation, Simulator, StepRecord};
 use semantics::violation::violating_part_in;
+use std::collections::BTreeSet;
 use std::ops::Range;
 use verify::RuntimeFailure;
 use verify::read::Model;
@@ -180,6 +181,30 @@ impl Script {
             simulation.reset();
             matches!(violating_part_in(simulation, schedule, property), Ok(Some(_)))
         })
+    }
+
+    /// Returns the history that the model records, if an idle step follows each handler.
+    pub fn history(&self, program: &Program, budget: &Budget) -> BTreeSet<Fact> {
+        let records = replay(program, &self.schedule_with_idle_steps(program), budget);
+        records.unwrap_or_default().into_iter().flat_map(|step| step.recorded).collect()
+    }
+
+    /// Returns whether a property is last judged on events that do not follow a reported state,
+    /// because they belong to a recovery or to a later step of their handler.
+    pub fn blurs_events(&self, program: &Program, property: Property) -> bool {
+        let is_blurred = |handler: &Handler| {
+            let has_event = |step: &&StepRecord| {
+                step.derived.iter().any(|fact| program.is_event(fact.relation))
+            };
+            let eventful = self.steps_of(handler).iter().filter(has_event).count();
+            eventful > handler.phases.len()
+                || matches!(handler.triggers().next(), Some(Trigger::Restart))
+        };
+        if property.kind.is_eventual() {
+            self.handlers[self.stem..].iter().any(is_blurred)
+        } else {
+            self.handlers.last().is_some_and(is_blurred)
+        }
     }
 
     pub fn steps_of(&self, handler: &Handler) -> &[StepRecord] {

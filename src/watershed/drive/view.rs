@@ -131,7 +131,7 @@ fn summary(result: &DriveResult) -> Vec<String> {
                 "The trace shows the model, which does not violate it in this run."
             };
             sentences.push(comparison.to_string());
-            if reads_earlier_state(result, property) {
+            if result.scope.reads_earlier_state(&result.model.program, property) {
                 sentences.push(
                     "With an event, the property sees the state before that step.".to_string(),
                 );
@@ -174,14 +174,6 @@ fn summary(result: &DriveResult) -> Vec<String> {
         sentences.push(format!("The real system has repeated the loop {MAX_ITERATIONS} times."));
     }
     sentences
-}
-
-/// Whether a property joins events with a reported relation that changes only after their step.
-fn reads_earlier_state(DriveResult { model, scope, .. }: &DriveResult, property: Property) -> bool {
-    let reads_events =
-        scope.watched.iter().any(|watched| watched.property == property && watched.reads_events);
-    reads_events
-        && !scope.reported_sources(&model.program, property.relation).is_subset(&scope.immediate)
 }
 
 /// Returns the model's traces of the runs that are shown.

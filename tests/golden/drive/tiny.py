@@ -209,6 +209,31 @@ def hidden_in_example(node, events):
     return history_within_handler(node, events)
 
 
+def history_before_step(node, events):
+    serving = flag("grant" in events and "done" not in events)
+    sent = {"go": [("a", "grant")], "release": [("b", "released")], "revoke": [("a", "done")]}
+    return {"serving": serving, "member": flag("grant" in events)}, sent.get(events[-1], [])
+
+
+def history_of_start(node, events):
+    return {"value": [fact(event)[1:] for event in events if "propose" in event][-1:]}, []
+
+
+def unrelated_bug(node, events):
+    epoch = events.count("restart")
+    retired = {"restart": [[epoch - 1]], "ask": [[epoch]]}
+    return {"epoch": [[epoch]], "retired": retired.get(events[-1], [])}, []
+
+
+def history_counted(node, events):
+    return {"phase": [[2 if "go" in events else 0]], "oops": []}, []
+
+
+def reply_beside_mixture(node, events):
+    state, _ = atomic_index(node, events)
+    return state | {"reply": [[99]] if events[-1] == "put" else []}, []
+
+
 for line in sys.stdin:
     request = json.loads(line)
     if request["do"] == "reset":
