@@ -60,6 +60,7 @@
 //   monitor    evaluates these on the real state
 //   execution  takes one script through the adapter
 //   playback   the model as an adapter, to see whether a counterexample can show at all
+//   judgment   whether the replies in a run are enough to judge a property
 //   sampling, witnesses, shrinking   the three sources of scripts
 //   question   the loop over the runs, and its result
 
@@ -68,6 +69,7 @@ mod execution;
 mod failure;
 #[doc(hidden)]
 pub mod json;
+mod judgment;
 mod monitor;
 mod playback;
 #[doc(hidden)]

@@ -169,6 +169,10 @@ fn usage_errors(arguments: &DriveArguments) -> Vec<Diagnostic> {
         );
     }
 
+    if arguments.same.iter().chain(&arguments.same_at_end).any(|text| list::items(text).is_empty())
+    {
+        refuse("a list of relations to compare is empty", "name some, as in `--same term,log`");
+    }
     if arguments.program.reading.delivery.as_deref() == Some("any") {
         refuse("an adapter gets one message at a time", "remove `--delivery any`");
     }

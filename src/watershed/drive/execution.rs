@@ -3,14 +3,10 @@
 use super::adapter::{Adapter, AdapterError, Event, Message, Setup};
 use super::failure::{Abort, Failure, FailureKind, Interruption};
 use super::monitor::Monitor;
-use super::playback::Playback;
 use super::scope::{Scope, is_view};
-use super::script::{
-    Handler, Phase, Script, Scripter, Trigger, facts_after, is_input, without_timely,
-};
+use super::script::{Handler, Phase, Script, Scripter, Trigger, facts_after, is_input};
 use super::values::{excerpt, fact_to_json, from_json, node_name, reportable_relation, to_json};
 use super::wire::Wire;
-use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::program::{Fact, LocatedFact, NodeId, Program, Property, RelationId, When};
 use semantics::facts::SortedFacts as _;
 use serde_json::{Value as Json, json};
@@ -25,9 +21,6 @@ pub const MAX_ITERATIONS: usize = 20;
 
 /// For how many iterations in a row it must be right to count as settled.
 const SETTLED_ITERATIONS: usize = 5;
-
-/// Why a property is excused in a run.
-pub const MISJUDGED: &str = "it depends on a state within a handler, which no reply shows";
 
 /// What to look for in each run.
 #[derive(Debug, Clone, Default)]
@@ -70,7 +63,9 @@ pub struct Execution {
     /// The number of inputs, timers, messages and restarts among them.
     pub steps: usize,
     /// The history that follows from the reports.
-    history: BTreeSet<Fact>,
+    pub history: BTreeSet<Fact>,
+    /// The events that were reported after an earlier request of their phase had changed the state.
+    pub late_events: BTreeSet<RelationId>,
     /// A hash of all reported states.
     pub fingerprint: u64,
     /// For each node that has replied, its state and the events of its latest handler.
@@ -92,8 +87,8 @@ pub struct Driver<'d, A> {
     pub checks: Checks,
     pub scope: Scope,
     setup: Setup,
-    /// Whether the adapter is a [`Playback`].
-    is_playback: bool,
+    /// Whether the adapter is a [playback](super::playback).
+    pub is_playback: bool,
 }
 
 impl<'d, A: Adapter> Driver<'d, A> {
@@ -107,122 +102,8 @@ impl<'d, A: Adapter> Driver<'d, A> {
         &self.scripter.model.program
     }
 
-    /// Resets the real system with a seed, and takes it through a script.
-    ///
-    /// The model can pass through states within a handler that no reply shows. If a property
-    /// depends on them, even a perfect implementation may seem to violate it, and then we repeat
-    /// this run without it.
-    pub fn execute(&mut self, script: &Script, seed: u64) -> Result<Execution, Abort> {
-        let mut excused = Vec::new();
-        loop {
-            let execution = self.observe(script, seed, &excused)?;
-            let Some(FailureKind::Violation(property)) = execution.failure_kind() else {
-                self.require_fair_comparison(script, &execution)?;
-                return Ok(execution);
-            };
-            let run = if property.kind.is_eventual() {
-                script
-            } else {
-                &self.scripter.prefix(script, execution.handlers)?
-            };
-            if !self.is_misjudged(property, run)? {
-                return Ok(execution);
-            }
-            excused.push(property);
-        }
-    }
-
-    /// Fails if a difference comes from a view that we derive wrongly even from the model's own
-    /// reports.
-    fn require_fair_comparison(&self, script: &Script, real: &Execution) -> Result<(), Abort> {
-        let subject = match real.failure_kind() {
-            Some(FailureKind::State(view) | FailureKind::FinalState(view))
-                if !self.scope.reported.contains(&view) =>
-            {
-                format!("`{}`", self.program().source_name(view))
-            }
-            Some(FailureKind::Value | FailureKind::FinalValue) => "a view".to_string(),
-            _ => return Ok(()),
-        };
-        let own = self.play_back(script, self.checks.clone(), &real.excused)?;
-        if own.failure_kind() != real.failure_kind() || own.handlers != real.handlers {
-            return Ok(());
-        }
-        let message = format!("cannot derive {subject}, because {MISJUDGED}");
-        Err(Diagnostic::new(codes::NOTHING_COMPARED, message)
-            .help("let the adapter report it")
-            .into())
-    }
-
-    /// Whether the model's own reports violate a property in a run, although the model does not, or
-    /// perhaps for another reason.
-    fn is_misjudged(&self, property: Property, run: &Script) -> Result<bool, Abort> {
-        let is_misjudged = self.shows_in_reports(property, run)?
-            && (!run.violates(self.program(), &property, self.scripter.budget)
-                || (self.scope.reads_earlier_state(self.program(), property)
-                    && run.blurs_events(self.program(), property))
-                || self.distorts_history(property, run)?);
-        self.scripter.budget.check().map_err(Abort::Limit)?;
-        Ok(is_misjudged)
-    }
-
-    /// Whether the model's own reports give a property other history than the model does, in a way
-    /// that could violate it.
-    fn distorts_history(&self, property: Property, run: &Script) -> Result<bool, Abort> {
-        let alone = Checks { properties: vec![property], ..Checks::default() };
-        let in_reports = self.play_back(run, alone, &[property])?.history;
-        let in_model = run.history(self.program(), self.scripter.budget);
-        let negated = self.scope.nonmonotonic_sources(self.program(), property);
-        let lacks_fact =
-            in_model.difference(&in_reports).any(|fact| negated.contains(&fact.relation));
-        Ok(lacks_fact || !in_reports.is_subset(&in_model))
-    }
-
-    /// Returns the properties that the model violates in a run, although its own reports would not
-    /// show it. It means nothing if the real system passes those.
-    pub fn hidden_violations(&self, script: &Script) -> Result<Vec<Property>, Abort> {
-        let program = without_timely(self.program());
-        let mut simulation = self.scripter.simulator.start(&program, self.scripter.budget);
-        let mut hidden = Vec::new();
-        for property in self.scope.watched.iter().map(|watched| watched.property) {
-            let sees_only_rest = property.kind.is_eventual()
-                && script.ends_at_rest()
-                && program.history_rules().next().is_none();
-            let may_hide = !sees_only_rest
-                && (self.checks.are_selected || !program.is_implicit_key(&property));
-            if may_hide
-                && script.violates_in(&mut simulation, &property)
-                && !self.shows_in_reports(property, script)?
-            {
-                hidden.push(property);
-            }
-        }
-        Ok(hidden)
-    }
-
-    /// Returns whether the model's own reports violate a property in a run.
-    pub fn shows_in_reports(&self, property: Property, run: &Script) -> Result<bool, Abort> {
-        let alone = Checks { properties: vec![property], ..Checks::default() };
-        Ok(self.play_back(run, alone, &[])?.failure_kind()
-            == Some(FailureKind::Violation(property)))
-    }
-
-    /// Returns what we would see of a system that behaves exactly like the model.
-    pub fn play_back(
-        &self,
-        script: &Script,
-        checks: Checks,
-        excused: &[Property],
-    ) -> Result<Execution, Abort> {
-        let scripter = Scripter::new(self.scripter.model, self.scripter.budget);
-        let mut playback = Playback::new(&scripter, script, &self.scope.reported);
-        let mut driver =
-            Driver { is_playback: true, ..Driver::new(scripter, &mut playback, checks) };
-        driver.observe(script, 0, excused)
-    }
-
     /// Like [`Self::execute`], but takes each violation at face value, unless it is `excused`.
-    fn observe(
+    pub fn observe(
         &mut self,
         script: &Script,
         seed: u64,
@@ -330,12 +211,14 @@ impl<'r, A: Adapter> RealRun<'r, A> {
             return self.iterate(cycle, true).map(drop);
         }
 
+        // The loop may deliver only one message of a backlog each time.
+        let deadline = MAX_ITERATIONS + self.wire.backlog();
         let mut settled_iterations = 0;
         for iteration in 1.. {
-            if iteration == MAX_ITERATIONS - SETTLED_ITERATIONS + 1 {
+            if iteration == deadline - SETTLED_ITERATIONS + 1 {
                 self.execution.outcome = self.outputs();
             }
-            let is_overdue = iteration >= MAX_ITERATIONS;
+            let is_overdue = iteration >= deadline;
             settled_iterations =
                 if self.iterate(cycle, is_overdue)? { settled_iterations + 1 } else { 0 };
             // Nothing tells us whether an outcome is final, so that gets all iterations.
@@ -472,6 +355,8 @@ impl<'r, A: Adapter> RealRun<'r, A> {
             })?;
         replies.sent.extend(reply.sent);
 
+        let has_changed =
+            replies.facts.as_ref().is_some_and(|facts| self.monitor.differs_from(node, facts));
         let facts = replies.facts.get_or_insert_default();
         facts.retain(|fact| self.program.is_event(fact.relation));
         let relation_count = self.reported.len();
@@ -485,6 +370,9 @@ impl<'r, A: Adapter> RealRun<'r, A> {
                 let view = self.program.source_name(relation);
                 let message = format!("the adapter reports the view `{view}`, but not on `start`");
                 return Err(Abort::broken_adapter(message, "report `[]` while it is empty").into());
+            }
+            if has_changed && !rows.is_empty() && self.program.is_event(relation) {
+                self.execution.late_events.insert(relation);
             }
             for row in rows {
                 facts.extend(read_row(self.program, &name, relation, row)?);

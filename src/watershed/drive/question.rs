@@ -1,8 +1,9 @@
 //! Drives a real system through random or given runs, and decides the verdict.
 
 use super::adapter::Adapter;
-use super::execution::{Checks, Driver, Execution, MISJUDGED};
+use super::execution::{Checks, Driver, Execution};
 use super::failure::{Abort, Failure, FailureKind};
+use super::judgment::MISJUDGED;
 use super::sampling::{Coverage, seeds};
 use super::scope::Scope;
 use super::script::{Script, Scripter};
@@ -562,10 +563,8 @@ impl<A: Adapter> Test<'_, A> {
         claimed: &[Property],
     ) -> Result<(), Abort> {
         if execution.failure.is_none() {
-            let mut hidden = self.driver.hidden_violations(script)?;
-            hidden.retain(|property| {
-                !execution.excused.contains(property) && !claimed.contains(property)
-            });
+            let mut hidden = self.driver.unjudged(script, execution, claimed)?;
+            hidden.retain(|property| !execution.excused.contains(property));
             execution.excused.extend(hidden);
         }
         Ok(())

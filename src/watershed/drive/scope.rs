@@ -135,13 +135,18 @@ impl Scope {
             && !self.reported_sources(program, property.relation).is_subset(&self.immediate)
     }
 
+    /// Returns a relation, and all that we read to derive it.
+    pub fn sources(&self, program: &Program, relation: RelationId) -> BTreeSet<RelationId> {
+        Knowledge { program, reported: &self.reported }.sources(relation)
+    }
+
     /// Returns the reported relations from which a relation follows.
     pub fn reported_sources(
         &self,
         program: &Program,
         relation: RelationId,
     ) -> BTreeSet<RelationId> {
-        &Knowledge { program, reported: &self.reported }.sources(relation) & &self.reported
+        &self.sources(program, relation) & &self.reported
     }
 }
 

@@ -207,6 +207,21 @@ impl Script {
         }
     }
 
+    /// Returns the relations, other than events, that have facts in the later steps of some handler,
+    /// but never after one.
+    pub fn transient(&self, program: &Program) -> BTreeSet<RelationId> {
+        let later_steps = self.handlers.iter().flat_map(|handler| &self.steps_of(handler)[1..]);
+        let mut relations = BTreeSet::from_iter(
+            later_steps.flat_map(|step| &step.derived).map(|fact| fact.relation),
+        );
+        relations.retain(|&relation| {
+            let mut phases = self.handlers.iter().flat_map(|handler| &handler.phases);
+            !program.is_event(relation)
+                && phases.all(|phase| phase.state.of_relation(relation).next().is_none())
+        });
+        relations
+    }
+
     pub fn steps_of(&self, handler: &Handler) -> &[StepRecord] {
         &self.records[handler.steps.clone()]
     }

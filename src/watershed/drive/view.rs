@@ -1,7 +1,8 @@
 //! The answer of `drive` for people: the model's trace, with the real state beside the model's.
 
-use super::execution::{MAX_ITERATIONS, MISJUDGED, NodeStates};
+use super::execution::{MAX_ITERATIONS, NodeStates};
 use super::failure::FailureKind;
+use super::judgment::MISJUDGED;
 use super::question::{DriveCounts, DriveResult, RunSource, claimed_violations};
 use super::script::{Handler, Trigger};
 use super::shrinking::DrivenRun;
@@ -171,7 +172,9 @@ fn summary(result: &DriveResult) -> Vec<String> {
         );
     }
     if !script.ends_at_rest() {
-        sentences.push(format!("The real system has repeated the loop {MAX_ITERATIONS} times."));
+        sentences.push(format!(
+            "The real system has repeated the loop at least {MAX_ITERATIONS} times."
+        ));
     }
     sentences
 }

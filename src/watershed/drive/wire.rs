@@ -37,6 +37,11 @@ impl<'p, Body: Clone> Wire<'p, Body> {
         Wire { program, checks_order, in_flight: Vec::new() }
     }
 
+    /// Returns how many of the model's messages are in flight.
+    pub fn backlog(&self) -> usize {
+        self.in_flight.len()
+    }
+
     /// Puts what a real node has sent in each phase in flight, and notes its order in `send_order`.
     pub fn send(
         &mut self,
