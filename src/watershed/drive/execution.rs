@@ -206,7 +206,8 @@ impl<'r, A: Adapter> RealRun<'r, A> {
         }
 
         let cycle = &self.script.handlers[self.script.stem..];
-        if self.script.ends_at_rest() {
+        // History can still grow in idle steps.
+        if self.script.ends_at_rest() && self.program.history_rules().next().is_none() {
             self.execution.outcome = self.outputs();
             return self.iterate(cycle, true).map(drop);
         }

@@ -8,6 +8,7 @@ use super::adapter::Adapter;
 use super::execution::{Checks, Driver, Execution};
 use super::failure::{Abort, FailureKind};
 use super::playback::Playback;
+use super::scope::is_view;
 use super::script::{Script, Scripter, without_timely};
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::program::Property;
@@ -32,9 +33,10 @@ impl<A: Adapter> Driver<'_, A> {
             } else {
                 &self.scripter.prefix(script, execution.handlers)?
             };
-            if !self.mistimes_events(property, script, &execution)
-                && !self.is_misjudged(property, run)?
-            {
+            let is_doubtful = self.mistimes_events(property, script, &execution)
+                || self.may_lack_history(property)
+                || self.is_misjudged(property, run)?;
+            if !is_doubtful {
                 return Ok(execution);
             }
             excused.push(property);
@@ -42,30 +44,34 @@ impl<A: Adapter> Driver<'_, A> {
     }
 
     /// Whether a property would see something that the real node has reported at the wrong moment:
-    /// an event with an outdated state, or in its history, a fact of one step as if it lasted.
+    /// an event with an outdated state, or a fact of one step as if it lasted.
     fn mistimes_events(&self, property: Property, script: &Script, real: &Execution) -> bool {
         let program = self.program();
         let reported = self.scope.reported_sources(program, property.relation);
         let is_outdated =
             !reported.is_disjoint(&real.late_events) && !reported.is_subset(&self.scope.immediate);
+        let transient = &reported & &script.transient(program);
         is_outdated
-            || (self.reads_history(property) && !reported.is_disjoint(&script.transient(program)))
+            || transient
+                .into_iter()
+                .any(|brief| is_view(program, brief) || self.scope.reads_history(program, property))
+    }
+
+    /// Whether a property could be violated just because its history has missed a state.
+    fn may_lack_history(&self, property: Property) -> bool {
+        let program = self.program();
+        let sources = self.scope.nonmonotonic_sources(program, property);
+        sources
+            .into_iter()
+            .any(|read| program.is_history(read) && self.scope.has_unseen_states(program, read))
     }
 
     /// Whether a property needs a view that is empty whenever a node replies.
     fn needs_transient_view(&self, property: Property, script: &Script) -> bool {
         let program = self.program();
         let views = &self.scope.sources(program, property.relation) - &self.scope.reported;
-        let sees_every_step = !property.kind.is_eventual() || self.reads_history(property);
-        sees_every_step && !views.is_disjoint(&script.transient(program))
-    }
-
-    fn reads_history(&self, property: Property) -> bool {
-        let program = self.program();
-        self.scope
-            .sources(program, property.relation)
-            .into_iter()
-            .any(|read| program.is_history(read))
+        self.scope.sees_every_step(program, property)
+            && !views.is_disjoint(&script.transient(program))
     }
 
     /// Returns the properties for which it means nothing that the real system has passed a run. For

@@ -128,6 +128,21 @@ impl Scope {
         reads.into_iter().flat_map(|read| knowledge.sources(read)).collect()
     }
 
+    pub fn reads_history(&self, program: &Program, property: Property) -> bool {
+        self.sources(program, property.relation).into_iter().any(|read| program.is_history(read))
+    }
+
+    /// Returns whether a property depends on more than the end of a run.
+    pub fn sees_every_step(&self, program: &Program, property: Property) -> bool {
+        !property.kind.is_eventual() || self.reads_history(program, property)
+    }
+
+    /// Returns whether a relation reads reported state that can come and go within a handler.
+    pub fn has_unseen_states(&self, program: &Program, relation: RelationId) -> bool {
+        let mut reported = self.reported_sources(program, relation).into_iter();
+        reported.any(|read| !program.is_event(read) && changes_within_handlers(program, read))
+    }
+
     /// Returns whether a property joins events with a reported relation that changes only after
     /// their step.
     pub fn reads_earlier_state(&self, program: &Program, property: Property) -> bool {
@@ -268,6 +283,25 @@ impl Knowledge<'_> {
 
 fn rules_of(program: &Program, relation: RelationId) -> impl Iterator<Item = &Rule> {
     program.rules.iter().filter(move |rule| rule.head.relation == relation)
+}
+
+/// Whether a relation depends on state that can change in a step without events.
+fn changes_within_handlers(program: &Program, relation: RelationId) -> bool {
+    let is_steady = |rule: &&Rule| {
+        let is_event = |relation| program.is_event(relation);
+        let needs_event = rule.positive.iter().any(|atom| is_event(atom.relation));
+        let only_persists = rule.repeated_atom().is_some()
+            && rule.positive.len() == 1
+            && rule.negative.iter().all(|atom| is_event(atom.relation));
+        needs_event || only_persists
+    };
+    cone(program, relation, |_| false).into_iter().any(|stored| {
+        let rules = Vec::from_iter(
+            rules_of(program, stored).filter(|rule| rule.kind == RuleKind::Inductive),
+        );
+        let vanishes = !rules.is_empty() && rules.iter().all(|rule| rule.repeated_atom().is_none());
+        vanishes || !rules.iter().all(is_steady)
+    })
 }
 
 /// Whether facts of a relation arrive for one step only, while others are static or deduced.

@@ -349,6 +349,7 @@ fn extent(result: &DriveResult) -> Vec<LabeledRow> {
     let mut checks = Vec::from_iter(checked(result).iter().map(|name| format!("`{name}`")));
     checks.push("who sends to whom".to_string());
     let mut rows = vec![LabeledRow::new("checked", conjoined(&checks, usize::MAX))];
+    rows.extend(blind_spot(result));
     let reasons = skipped(result)
         .into_iter()
         .map(|(goal, reason)| format!("`{goal}`, because {reason}").into());
@@ -393,6 +394,25 @@ fn extent(result: &DriveResult) -> Vec<LabeledRow> {
             .map(|list| LabeledRow::new("not fired", list)),
     );
     rows
+}
+
+/// Names the properties that a state within a handler could violate unnoticed.
+fn blind_spot(DriveResult { model, scope, .. }: &DriveResult) -> Option<LabeledRow> {
+    let program = &model.program;
+    let mut names = Vec::new();
+    for property in scope.watched.iter().map(|watched| watched.property) {
+        if scope.sees_every_step(program, property)
+            && scope.has_unseen_states(program, property.relation)
+            && !program.is_implicit_key(&property)
+        {
+            names.push(format!("`{}`", program.show_property(&property)));
+        }
+    }
+    let text = format!(
+        "the states within a handler, which could also violate {}",
+        conjoined(&names, MAX_LISTED)
+    );
+    (!names.is_empty()).then(|| LabeledRow::new("unseen", text))
 }
 
 /// Returns the command that takes the real system through a failing random run again.

@@ -248,6 +248,15 @@ def brief_view_reported(node, events):
     return state | {"commit": flag(events[-1] == "ack")}, sent
 
 
+def commits(node, events):
+    state = {"acked": flag("m 1" in events), "done": flag("m 1" in events)}
+    return state, [("b", "m 1")] if events[-1] == "go" else []
+
+
+def chain(node, events):
+    return {"done": flag("m 1" in events), "up": [[]]}, [("a", "m 1")] if events[-1] == "go" else []
+
+
 for line in sys.stdin:
     request = json.loads(line)
     if request["do"] == "reset":
