@@ -7,6 +7,7 @@ use super::scope::{Scope, is_view};
 use super::script::{Handler, Phase, Script, Scripter, Trigger, facts_after, is_input};
 use super::values::{excerpt, fact_to_json, from_json, node_name, reportable_relation, to_json};
 use super::wire::Wire;
+use dedalus::lattice::Lattice;
 use dedalus::program::{Fact, LocatedFact, NodeId, Program, Property, RelationId, When};
 use semantics::facts::SortedFacts as _;
 use serde_json::{Value as Json, json};
@@ -468,6 +469,11 @@ fn read_row(
         );
     };
 
+    if matches!(declaration.lattice, Some(Lattice::Bool(_)))
+        && columns.last() == Some(&json!(false))
+    {
+        return Ok(None);
+    }
     let mut values = Vec::new();
     for column in columns {
         let Some(value) = from_json(column).and_then(|constant| program.symbols.value(&constant))

@@ -73,6 +73,8 @@ pub struct Monitor<'s> {
     pub system: RealSystem,
     /// The earlier states in which some node had not started, which global properties must still see.
     postponed: Vec<RealSystem>,
+    /// The replies to `start`, until all of them have been checked together.
+    initial: Option<RealSystem>,
 }
 
 impl<'s> Monitor<'s> {
@@ -81,16 +83,18 @@ impl<'s> Monitor<'s> {
         let mut watched = scope.watched.clone();
         watched.retain(|watched| !excused.contains(&watched.property));
         let count = scope.views.nodes.len();
+        let system = RealSystem {
+            nodes: vec![None; count],
+            crashed: vec![false; count],
+            history: BTreeSet::new(),
+        };
         Monitor {
             scope,
             watched,
             evaluator: Naive::within(&scope.views, budget.clone()),
             evaluator_in_step: Naive::within(&scope.views_in_step, budget.clone()),
-            system: RealSystem {
-                nodes: vec![None; count],
-                crashed: vec![false; count],
-                history: BTreeSet::new(),
-            },
+            initial: Some(system.clone()),
+            system,
             postponed: Vec::new(),
         }
     }
@@ -108,6 +112,11 @@ impl<'s> Monitor<'s> {
         let stored = self.without_events(reported);
         let state = with_views(&mut self.evaluator, node, &stored)?;
         self.system.nodes[node] = Some(RealNode { stored, state, ..RealNode::default() });
+        if let Some(initial) = &mut self.initial
+            && initial.nodes[node].is_none()
+        {
+            initial.nodes[node] = self.system.nodes[node].clone();
+        }
         Ok(())
     }
 
@@ -187,6 +196,7 @@ impl<'s> Monitor<'s> {
     /// Fails if the latest step, which `node` has taken, violates a `never` property.
     pub fn check_invariants(&mut self, node: NodeId) -> Result<(), Interruption> {
         let views = &self.scope.views;
+        self.check_initial()?;
         self.check_postponed(node)?;
         self.check_snapshots(None, VisibleNodes::All)?;
         self.check_after_idle_steps(node)?;
@@ -215,6 +225,21 @@ impl<'s> Monitor<'s> {
         {
             *kind = FailureKind::FinalValue;
         }
+        result
+    }
+
+    /// Checks the state before all inputs, for the properties that see it in the model.
+    fn check_initial(&mut self) -> Result<(), Interruption> {
+        let is_complete = |initial: &mut RealSystem| initial.nodes.iter().all(Option::is_some);
+        let Some(initial) = self.initial.take_if(is_complete) else { return Ok(()) };
+        let all = self.watched.clone();
+        self.watched.retain(|watched| {
+            watched.looks_into_steps
+                && !watched.reads_events
+                && !self.scope.reads_history(&self.scope.views, watched.property)
+        });
+        let result = self.check_snapshots(Some(&initial), VisibleNodes::All);
+        self.watched = all;
         result
     }
 

@@ -70,6 +70,8 @@ pub struct DriveFindings {
     pub settings: DrivenSettings,
     /// A fact that the real system ends with in only one of two runs.
     pub contested: Option<LocatedFact>,
+    /// The relation on which the outcomes of two runs were compared.
+    pub output: Option<RelationId>,
     /// The length of the failing run before it was shrunk.
     pub original_length: Option<usize>,
     /// Whether the same requests have led to different replies.
@@ -148,6 +150,7 @@ impl DriveResult {
     }
 }
 
+const HELP_FOR_REPORTS: &str = "report relations under `state`, with `[]` for an empty one";
 const HELP_FOR_EVIDENCE: &str =
     "let the property read a relation that keeps the evidence, and report that";
 const NONDETERMINISTIC: &str =
@@ -400,6 +403,7 @@ impl<A: Adapter> Test<'_, A> {
             && has_divergence
         {
             self.compare_outcomes(&witness.fact)?;
+            self.findings.output = Some(witness.fact.fact.relation);
         }
         if self.findings.contested.is_none() {
             for (run, (_, claim)) in self.findings.runs.iter().zip(&given) {
@@ -600,7 +604,9 @@ impl<A: Adapter> Test<'_, A> {
         let Driver { checks, scope, .. } = &self.driver;
         let program = self.driver.program();
         let nothing_compared = |message: String| Diagnostic::new(codes::NOTHING_COMPARED, message);
-        let help = "report relations under `state`, with `[]` for an empty one";
+        let help = |reason: &str| {
+            if reason.contains("the adapter") { HELP_FOR_REPORTS } else { HELP_FOR_EVIDENCE }
+        };
         let skipped = |(property, reason): &(Property, String)| {
             format!("cannot evaluate `{}`, because {reason}", program.show_property(property))
         };
@@ -609,7 +615,7 @@ impl<A: Adapter> Test<'_, A> {
             if let Some(reason) = scope.obstacle(program, relation) {
                 let message =
                     format!("cannot compare `{}`, because {reason}", program.source_name(relation));
-                return Err(nothing_compared(message).help(help).into());
+                return Err(nothing_compared(message).help(help(&reason)).into());
             }
         }
         if let Some(entry) = scope
@@ -618,8 +624,7 @@ impl<A: Adapter> Test<'_, A> {
             .find(|(property, _)| checks.are_selected || required.contains(property))
         {
             let (_, reason) = entry;
-            let help = if reason == MISJUDGED { HELP_FOR_EVIDENCE } else { help };
-            return Err(nothing_compared(skipped(entry)).help(help).into());
+            return Err(nothing_compared(skipped(entry)).help(help(reason)).into());
         }
 
         let written = Vec::from_iter(scope.watched.iter().map(|watched| watched.property).filter(

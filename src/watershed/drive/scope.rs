@@ -100,6 +100,9 @@ impl Scope {
 
     /// Returns why the real facts of a relation are unknown, or `None` if they are known.
     pub fn obstacle(&self, program: &Program, relation: RelationId) -> Option<String> {
+        if follows_events(program, relation) {
+            return Some(mixed_reason(program, relation));
+        }
         Knowledge { program, reported: &self.reported }.obstacle(relation)
     }
 
@@ -220,8 +223,12 @@ impl Knowledge<'_> {
             return Some("it reads nothing that the adapter reports".to_string());
         }
 
-        if let Some(&mixed) = sources.iter().find(|&&read| is_partly_event(program, read)) {
-            return Some(format!("{} has both events and lasting facts", names(&[mixed])));
+        let is_mixed = |&&read: &&RelationId| {
+            is_partly_event(program, read)
+                || (self.reported.contains(&read) && follows_events(program, read))
+        };
+        if let Some(&mixed) = sources.iter().find(is_mixed) {
+            return Some(mixed_reason(program, mixed));
         }
 
         let needs_steps =
@@ -313,6 +320,28 @@ fn is_partly_event(program: &Program, relation: RelationId) -> bool {
     );
     let arrives = has_input || has_rule(RuleKind::Async);
     arrives && !has_rule(RuleKind::Inductive) && !program.is_event(relation)
+}
+
+/// Whether a relation that is no event gets facts from events, and does not store them.
+fn follows_events(program: &Program, relation: RelationId) -> bool {
+    let mut seen = BTreeSet::new();
+    let mut stack = vec![relation];
+    while let Some(read) = stack.pop() {
+        if program.is_event(read) || is_partly_event(program, read) {
+            return !program.is_event(relation);
+        }
+        let may_last = rules_of(program, read).any(|rule| rule.kind == RuleKind::Inductive);
+        if !may_last && seen.insert(read) {
+            stack.extend(
+                rules_of(program, read).flat_map(|rule| &rule.positive).map(|atom| atom.relation),
+            );
+        }
+    }
+    false
+}
+
+fn mixed_reason(program: &Program, relation: RelationId) -> String {
+    format!("`{}` is no event, but has facts that last for one step", program.source_name(relation))
 }
 
 /// Returns whether a relation has rules, and all of them are deductive.

@@ -268,6 +268,7 @@ pub(super) fn checked(result: &DriveResult) -> Vec<String> {
             .filter(|property| was_evaluated(result, property))
             .map(|property| program.show_property(property)),
     );
+    names.extend(findings.output.map(|output| format!("output {}", program.source_name(output))));
     for (option, relations) in
         [("--same", &findings.settings.same), ("--same-at-end", &findings.settings.same_at_end)]
     {
@@ -397,7 +398,7 @@ fn extent(result: &DriveResult) -> Vec<LabeledRow> {
 }
 
 /// Names the properties that a state within a handler could violate unnoticed.
-fn blind_spot(DriveResult { model, scope, .. }: &DriveResult) -> Option<LabeledRow> {
+fn blind_spot(DriveResult { model, scope, findings, .. }: &DriveResult) -> Option<LabeledRow> {
     let program = &model.program;
     let mut names = Vec::new();
     for property in scope.watched.iter().map(|watched| watched.property) {
@@ -408,6 +409,12 @@ fn blind_spot(DriveResult { model, scope, .. }: &DriveResult) -> Option<LabeledR
             names.push(format!("`{}`", program.show_property(&property)));
         }
     }
+    let is_unseen = |name: &&String| {
+        program.relation_named(name).is_some_and(|same| scope.has_unseen_states(program, same))
+    };
+    names.extend(
+        findings.settings.same.iter().filter(is_unseen).map(|name| format!("`--same {name}`")),
+    );
     let text = format!(
         "the states within a handler, which could also violate {}",
         conjoined(&names, MAX_LISTED)

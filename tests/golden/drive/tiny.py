@@ -257,6 +257,14 @@ def chain(node, events):
     return {"done": flag("m 1" in events), "up": [[]]}, [("a", "m 1")] if events[-1] == "go" else []
 
 
+def both_start_locked(node, events):
+    return {"holds": [[1]] if events == ["start"] else []}, []
+
+
+def never_replies(node, events):
+    return {"reply": []}, []
+
+
 for line in sys.stdin:
     request = json.loads(line)
     if request["do"] == "reset":
