@@ -583,7 +583,9 @@ impl<A: Adapter> Test<'_, A> {
         counts.fair_runs += usize::from(script.has_loop() && !is_cut);
         self.coverage.add(script, execution.handlers - usize::from(is_cut));
 
-        for property in &execution.excused {
+        let is_due =
+            |property: &&Property| !property.kind.is_eventual() || (script.has_loop() && !is_cut);
+        for property in execution.excused.iter().filter(is_due) {
             match self.findings.excused.iter_mut().find(|(known, _)| known == property) {
                 Some((_, runs)) => *runs += 1,
                 None => self.findings.excused.push((*property, 1)),
@@ -591,9 +593,14 @@ impl<A: Adapter> Test<'_, A> {
         }
     }
 
-    /// Counts the properties that were excused in this many runs as not evaluated at all.
+    /// Counts a property as not evaluated if it was excused in this many runs, or in all that could
+    /// have violated it.
     fn skip_excused(&mut self, min_runs: usize) {
-        for (property, _) in self.findings.excused.extract_if(.., |(_, runs)| *runs >= min_runs) {
+        let fair_runs = self.findings.counts.fair_runs;
+        let is_unjudged = |&mut (property, runs): &mut (Property, usize)| {
+            runs >= min_runs || (property.kind.is_eventual() && runs >= fair_runs)
+        };
+        for (property, _) in self.findings.excused.extract_if(.., is_unjudged) {
             self.driver.scope.skip(property, MISJUDGED);
         }
     }

@@ -58,7 +58,7 @@ impl Scope {
                 watched.push(Watched {
                     property,
                     reads_events: knowledge.reads_events(property.relation),
-                    looks_into_steps: knowledge.looks_into_steps(&[property.relation]),
+                    looks_into_steps: knowledge.looks_into_steps(property.relation),
                 });
                 wanted.push(property.relation);
             }
@@ -79,10 +79,7 @@ impl Scope {
 
         let mut views_in_step = views.clone();
         views_in_step.rules.retain(|rule| knowledge.unclear_in_step(rule.head.relation).is_empty());
-        views_in_step.observers.retain(|rule| {
-            !program.is_history(rule.head.relation)
-                || knowledge.looks_into_steps(&Vec::from_iter(rule.reads()))
-        });
+        views_in_step.observers.retain(|rule| !knowledge.records_late(rule));
 
         let immediate = reported
             .iter()
@@ -231,6 +228,20 @@ impl Knowledge<'_> {
             return Some(mixed_reason(program, mixed));
         }
 
+        let rules = Vec::from_iter(
+            program.history_rules().filter(|rule| sources.contains(&rule.head.relation)),
+        );
+        let negates_history = rules
+            .iter()
+            .flat_map(|rule| &rule.negative)
+            .flat_map(|atom| self.sources(atom.relation))
+            .any(|read| program.is_history(read));
+        if negates_history && rules.iter().any(|rule| self.records_late(rule)) {
+            return Some(
+                "the replies do not tell in which order its history is recorded".to_string(),
+            );
+        }
+
         let needs_steps =
             sources.iter().any(|&read| program.is_event(read) || program.is_history(read));
         let unclear = self.unclear_in_step(relation);
@@ -254,14 +265,25 @@ impl Knowledge<'_> {
         self.direct_sources(relation).into_iter().any(|read| self.program.is_event(read))
     }
 
-    /// Whether a reader of these relations should see the facts during a step. Those mix two
-    /// replies, and the real node may never have had that mixture. So it must need them for an event,
-    /// or else read only the earlier reply, which lets it see the initial state.
-    fn looks_into_steps(&self, reads: &[RelationId]) -> bool {
-        let sources = reads.iter().flat_map(|&read| self.direct_sources(read));
-        let mut reported = sources.filter(|source| self.reported.contains(source));
-        reads.iter().any(|&read| self.reads_events(read))
-            || reported.all(|source| moment(self.program, source) == Some(Moment::Before))
+    /// Whether a property should see the facts during a step. Those mix two replies, and the real
+    /// node may never have had that mixture. So it must need them for an event, or else read only
+    /// the earlier reply, which lets it see the initial state.
+    fn looks_into_steps(&self, property: RelationId) -> bool {
+        self.reads_events(property)
+            || self.moments(property).all(|moment| moment == Some(Moment::Before))
+    }
+
+    /// Whether a history rule would read such a mixture, so that it has to wait for the idle step.
+    fn records_late(&self, rule: &Rule) -> bool {
+        self.program.is_history(rule.head.relation)
+            && !rule.reads().any(|read| self.reads_events(read))
+            && !rule.reads().flat_map(|read| self.moments(read)).all_equal()
+    }
+
+    /// Iterates over the moments of the reported relations that a relation reads directly.
+    fn moments(&self, relation: RelationId) -> impl Iterator<Item = Option<Moment>> {
+        let reported = &self.direct_sources(relation) & self.reported;
+        reported.into_iter().map(|source| moment(self.program, source))
     }
 
     /// Returns the reported sources of a relation whose facts during a step no reply shows.

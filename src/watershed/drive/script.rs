@@ -378,7 +378,7 @@ impl<'m> Scripter<'m> {
 
     /// Returns what a step would do without its faults, followed by the rest of its phase. The
     /// simulation stays where it is.
-    pub fn without_faults(
+    fn without_faults(
         &self,
         simulation: &mut Simulation<'_>,
         step: &ScheduledStep,
@@ -497,7 +497,13 @@ pub fn without_timely(program: &Program) -> Program {
 /// Whether a fact with `@step` comes from outside, instead of being part of the initial state.
 pub fn is_input(program: &Program, fact: &Fact, step: u64) -> bool {
     let is_offered = program.environment.inputs.iter().any(|rule| rule.relation == fact.relation);
-    step > 1 || is_offered || program.relation(fact.relation).kind == RelationKind::Event
+    let is_stored = program
+        .rules
+        .iter()
+        .any(|rule| rule.kind == RuleKind::Inductive && rule.head.relation == fact.relation);
+    step > 1
+        || (is_offered && !is_stored)
+        || program.relation(fact.relation).kind == RelationKind::Event
 }
 
 /// Returns whether a node is given a fact in the step with this number.

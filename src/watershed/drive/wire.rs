@@ -127,6 +127,7 @@ impl<'p, Body: Clone> Wire<'p, Body> {
             }
 
             let message = &expected[partners[0]].message;
+            self.require_separated(&partners, expected)?;
             let latest = paired.iter_mut().rfind(|(index, _)| {
                 partners.contains(index) || self.shares_channel(&expected[*index].message, message)
             });
@@ -147,6 +148,23 @@ impl<'p, Body: Clone> Wire<'p, Body> {
             "in the model, {sender} sends {} to {addressee}, but the real {sender} does not",
             self.show(message)
         )))
+    }
+
+    /// Fails unless other messages tell where the parts of each of these equal messages end.
+    fn require_separated(&self, equal: &[usize], expected: &[Outgoing]) -> Result<(), Abort> {
+        for (first, second) in equal.iter().map(|&index| &expected[index]).tuple_windows() {
+            if !expected
+                .iter()
+                .any(|other| self.must_precede(first, other) && self.must_precede(other, second))
+            {
+                let message = format!(
+                    "cannot tell which real messages belong to which {}",
+                    self.show(&first.message)
+                );
+                return Err(Abort::broken_adapter(message, "send one for each of the model"));
+            }
+        }
+        Ok(())
     }
 
     /// Whether the model sends one message of a handler before another, and the network keeps that

@@ -101,10 +101,8 @@ impl Scripter<'_> {
             let is_in_turn = due.is_none_or(|node| node == step.node && is_idle);
             // The loop must repeat neither a start nor half a handler.
             let crosses_into_loop = due.is_some() && index == schedule.stem.len();
-            let restarts_halfway = step.faults.contains(&Fault::Restart)
-                && !self
-                    .without_faults(&mut simulation, step, index)
-                    .is_ok_and(|steps| steps.len() == 1);
+            let restarts_halfway =
+                step.faults.contains(&Fault::Restart) && leaves_work(&mut simulation, step);
             if !is_in_turn
                 || crosses_into_loop
                 || restarts_halfway
@@ -171,6 +169,15 @@ impl Scripter<'_> {
             }
         }
     }
+}
+
+/// Whether a node would still be busy after a step without its faults.
+fn leaves_work(simulation: &mut Simulation<'_>, step: &ScheduledStep) -> bool {
+    let saved = simulation.save();
+    let is_possible = simulation.deliver(&step.clone().with_faults(Vec::new())).is_ok();
+    let is_busy = is_possible && simulation.is_busy(step.node);
+    simulation.rewind(saved);
+    is_busy
 }
 
 /// Appends the first step of each handler in a part of a run, with the faults of that handler.

@@ -265,6 +265,26 @@ def never_replies(node, events):
     return {"reply": []}, []
 
 
+def one_moment(node, events):
+    return {"acked": flag("put" in events), "stored": flag(len(events) > 1)}, []
+
+
+def never_judged(node, events):
+    return {"done": []}, []
+
+
+def ambiguous_parts(node, events):
+    return {"torn": []}, [("b", "m")] * 4 if events[-1] == "go" else []
+
+
+def kept_input(node, events):
+    return {"put": [row for _, *row in setup["facts"][node]]}, []
+
+
+def restart_before_timer(node, events):
+    return {"owed": [[1]] if "go" in events and "t" not in events else []}, []
+
+
 for line in sys.stdin:
     request = json.loads(line)
     if request["do"] == "reset":
