@@ -56,6 +56,7 @@
 //   values     converts facts to JSON and back
 //   script     a run of the model as *handlers*, each of which becomes a request
 //   wire       pairs real messages with the model's, and keeps them while they are in flight
+//   timing     whether a step sees a relation as it is in the reply before or after it
 //   scope      which properties can be judged from what the adapter reports
 //   monitor    evaluates these on the real state
 //   execution  takes one script through the adapter
@@ -78,6 +79,7 @@ mod sampling;
 mod scope;
 mod script;
 mod shrinking;
+mod timing;
 mod values;
 #[doc(hidden)]
 pub mod view;

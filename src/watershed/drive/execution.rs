@@ -3,8 +3,9 @@
 use super::adapter::{Adapter, AdapterError, Event, Message, Setup};
 use super::failure::{Abort, Failure, FailureKind, Interruption};
 use super::monitor::Monitor;
-use super::scope::{Scope, is_view};
+use super::scope::Scope;
 use super::script::{Handler, Phase, Script, Scripter, Trigger, facts_after, is_input};
+use super::timing::is_view;
 use super::values::{excerpt, fact_to_json, from_json, node_name, reportable_relation, to_json};
 use super::wire::Wire;
 use dedalus::lattice::Lattice;
@@ -65,7 +66,8 @@ pub struct Execution {
     pub steps: usize,
     /// The history that follows from the reports.
     pub history: BTreeSet<Fact>,
-    /// The events that were reported after an earlier request of their phase had changed the state.
+    /// The events before which we do not know the state, because their node has just booted, or an
+    /// earlier request of their phase has changed it.
     pub late_events: BTreeSet<RelationId>,
     /// A hash of all reported states.
     pub fingerprint: u64,
@@ -347,6 +349,7 @@ impl<'r, A: Adapter> RealRun<'r, A> {
         let name = node_name(self.program, node);
         let request = describe(&event);
         let is_start = matches!(event, Event::Start);
+        let boots = is_start || matches!(event, Event::Restart);
         let reply =
             without_panic(|| self.adapter.step(&name, event)).map_err(|error| match error {
                 AdapterError::Failed(reason) => FailureKind::Error
@@ -357,8 +360,8 @@ impl<'r, A: Adapter> RealRun<'r, A> {
             })?;
         replies.sent.extend(reply.sent);
 
-        let has_changed =
-            replies.facts.as_ref().is_some_and(|facts| self.monitor.differs_from(node, facts));
+        let is_late_for_events = boots
+            || replies.facts.as_ref().is_some_and(|facts| self.monitor.differs_from(node, facts));
         let facts = replies.facts.get_or_insert_default();
         facts.retain(|fact| self.program.is_event(fact.relation));
         let relation_count = self.reported.len();
@@ -373,7 +376,7 @@ impl<'r, A: Adapter> RealRun<'r, A> {
                 let message = format!("the adapter reports the view `{view}`, but not on `start`");
                 return Err(Abort::broken_adapter(message, "report `[]` while it is empty").into());
             }
-            if has_changed && !rows.is_empty() && self.program.is_event(relation) {
+            if is_late_for_events && !rows.is_empty() && self.program.is_event(relation) {
                 self.execution.late_events.insert(relation);
             }
             for row in rows {

@@ -8,8 +8,8 @@ use super::adapter::Adapter;
 use super::execution::{Checks, Driver, Execution};
 use super::failure::{Abort, FailureKind};
 use super::playback::Playback;
-use super::scope::is_view;
 use super::script::{Script, Scripter, without_timely};
+use super::timing::is_view;
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::program::Property;
 

@@ -6,6 +6,10 @@
 //! verdict would then be about neither the model nor the code.
 
 use super::script::is_input;
+use super::timing::{
+    Moment, changes_within_handlers, cone, follows_events, is_partly_event, moment, needs_event,
+    rules_of,
+};
 use dedalus::program::{Program, Property, PropertyKind, RelationId, Rule, RuleKind, When};
 use itertools::Itertools as _;
 use std::collections::BTreeSet;
@@ -228,15 +232,7 @@ impl Knowledge<'_> {
             return Some(mixed_reason(program, mixed));
         }
 
-        let rules = Vec::from_iter(
-            program.history_rules().filter(|rule| sources.contains(&rule.head.relation)),
-        );
-        let negates_history = rules
-            .iter()
-            .flat_map(|rule| &rule.negative)
-            .flat_map(|atom| self.sources(atom.relation))
-            .any(|read| program.is_history(read));
-        if negates_history && rules.iter().any(|rule| self.records_late(rule)) {
+        if self.depends_on_order_of_history(relation) {
             return Some(
                 "the replies do not tell in which order its history is recorded".to_string(),
             );
@@ -252,6 +248,25 @@ impl Knowledge<'_> {
             ));
         }
         None
+    }
+
+    /// Whether it matters to a relation that we record some history earlier or later than the model.
+    fn depends_on_order_of_history(&self, relation: RelationId) -> bool {
+        let program = self.program;
+        let sources = self.sources(relation);
+        let rules = Vec::from_iter(
+            program.history_rules().filter(|rule| sources.contains(&rule.head.relation)),
+        );
+
+        // We record the state of a reply at once, while snapshots still show its events.
+        let is_early =
+            self.reads_events(relation) && rules.iter().any(|rule| !needs_event(program, rule));
+
+        let negated = rules.iter().flat_map(|rule| &rule.negative);
+        let negates_history = negated
+            .flat_map(|atom| self.sources(atom.relation))
+            .any(|read| program.is_history(read));
+        is_early || (negates_history && rules.iter().any(|rule| self.records_late(rule)))
     }
 
     /// Like [`Self::sources`], without what a relation reads through history.
@@ -310,113 +325,6 @@ impl Knowledge<'_> {
     }
 }
 
-fn rules_of(program: &Program, relation: RelationId) -> impl Iterator<Item = &Rule> {
-    program.rules.iter().filter(move |rule| rule.head.relation == relation)
-}
-
-/// Whether a relation depends on state that can change in a step without events.
-fn changes_within_handlers(program: &Program, relation: RelationId) -> bool {
-    let is_steady = |rule: &&Rule| {
-        let is_event = |relation| program.is_event(relation);
-        let needs_event = rule.positive.iter().any(|atom| is_event(atom.relation));
-        let only_persists = rule.repeated_atom().is_some()
-            && rule.positive.len() == 1
-            && rule.negative.iter().all(|atom| is_event(atom.relation));
-        needs_event || only_persists
-    };
-    cone(program, relation, |_| false).into_iter().any(|stored| {
-        let rules = Vec::from_iter(
-            rules_of(program, stored).filter(|rule| rule.kind == RuleKind::Inductive),
-        );
-        let vanishes = !rules.is_empty() && rules.iter().all(|rule| rule.repeated_atom().is_none());
-        vanishes || !rules.iter().all(is_steady)
-    })
-}
-
-/// Whether facts of a relation arrive for one step only, while others are static or deduced.
-fn is_partly_event(program: &Program, relation: RelationId) -> bool {
-    let has_rule = |kind| rules_of(program, relation).any(|rule| rule.kind == kind);
-    let mut facts = program.facts.iter().filter(|given| given.fact.relation == relation);
-    let has_input = facts.any(
-        |given| matches!(given.when, When::Step(step) if is_input(program, &given.fact, step)),
-    );
-    let arrives = has_input || has_rule(RuleKind::Async);
-    arrives && !has_rule(RuleKind::Inductive) && !program.is_event(relation)
-}
-
-/// Whether a relation that is no event gets facts from events, and does not store them.
-fn follows_events(program: &Program, relation: RelationId) -> bool {
-    let mut seen = BTreeSet::new();
-    let mut stack = vec![relation];
-    while let Some(read) = stack.pop() {
-        if program.is_event(read) || is_partly_event(program, read) {
-            return !program.is_event(relation);
-        }
-        let may_last = rules_of(program, read).any(|rule| rule.kind == RuleKind::Inductive);
-        if !may_last && seen.insert(read) {
-            stack.extend(
-                rules_of(program, read).flat_map(|rule| &rule.positive).map(|atom| atom.relation),
-            );
-        }
-    }
-    false
-}
-
 fn mixed_reason(program: &Program, relation: RelationId) -> String {
     format!("`{}` is no event, but has facts that last for one step", program.source_name(relation))
-}
-
-/// Returns whether a relation has rules, and all of them are deductive.
-pub fn is_view(program: &Program, relation: RelationId) -> bool {
-    rules_of(program, relation).map(|rule| rule.kind).all_equal_value() == Ok(RuleKind::Deductive)
-}
-
-/// Returns a relation and all that its deductive and history rules read, up to the leaves.
-fn cone(
-    program: &Program,
-    root: RelationId,
-    is_leaf: impl Fn(RelationId) -> bool,
-) -> BTreeSet<RelationId> {
-    let mut cone = BTreeSet::new();
-    let mut stack = vec![root];
-    while let Some(relation) = stack.pop() {
-        if cone.insert(relation) && !is_leaf(relation) {
-            let local = rules_of(program, relation).filter(|rule| rule.kind == RuleKind::Deductive);
-            let global = program.observers.iter().filter(|rule| rule.head.relation == relation);
-            stack.extend(local.chain(global).flat_map(Rule::reads));
-        }
-    }
-    cone
-}
-
-/// The report that has the facts of a relation during a step.
-#[derive(PartialEq, Eq)]
-enum Moment {
-    Before,
-    After,
-}
-
-/// Returns `None` if a step can change the relation both at once and with `@next`.
-fn moment(program: &Program, relation: RelationId) -> Option<Moment> {
-    if program.is_event(relation) {
-        return Some(Moment::After);
-    }
-    let sources = cone(program, relation, |_| false);
-    let rules = Vec::from_iter(sources.iter().flat_map(|&read| rules_of(program, read)));
-    let is_given_later = program.facts.iter().any(|given| {
-        matches!(given.when, When::Step(2..)) && sources.contains(&given.fact.relation)
-    });
-    let changes_at_once = is_given_later
-        || sources.iter().any(|&read| program.is_event(read))
-        || rules.iter().any(|rule| rule.kind == RuleKind::Async);
-    if !changes_at_once {
-        return Some(Moment::Before);
-    }
-
-    let is_kept = rules_of(program, relation).any(Rule::is_exact_persistence);
-    let changes_later = rules.iter().any(|rule| {
-        !rule.negative.is_empty()
-            || (rule.kind == RuleKind::Inductive && !rule.is_exact_persistence())
-    });
-    (is_kept && !changes_later).then_some(Moment::After)
 }

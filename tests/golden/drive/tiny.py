@@ -285,6 +285,16 @@ def restart_before_timer(node, events):
     return {"owed": [[1]] if "go" in events and "t" not in events else []}, []
 
 
+def event_with_history(node, events):
+    current = [[events.count("req")]]
+    return {"cur": current, "issued": current if events[-1] == "req" else []}, []
+
+
+def gap_in_recovery(node, events):
+    epoch = [[2 * events.count("restart")]]
+    return {"epoch": epoch, "lead": epoch if events[-1] == "restart" else []}, []
+
+
 for line in sys.stdin:
     request = json.loads(line)
     if request["do"] == "reset":
