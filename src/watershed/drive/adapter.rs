@@ -51,8 +51,8 @@ pub struct Setup {
     pub seed: u64,
     /// The value of each `const` of the model.
     pub constants: BTreeMap<String, Value>,
-    /// The static and initial facts of each node, such as `["capacity", 3]`. A witness can give them
-    /// other values than the model's file.
+    /// The static and initial facts of each node, such as `["capacity", 3]`. A witness can give
+    /// them other values than the model's file.
     pub facts: BTreeMap<String, Vec<Vec<Value>>>,
 }
 

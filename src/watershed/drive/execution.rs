@@ -69,6 +69,8 @@ pub struct Execution {
     /// The events before which we do not know the state, because their node has just booted, or an
     /// earlier request of their phase has changed it.
     pub late_events: BTreeSet<RelationId>,
+    /// See [`Monitor::artifacts`].
+    pub artifacts: BTreeSet<RelationId>,
     /// A hash of all reported states.
     pub fingerprint: u64,
     /// For each node that has replied, its state and the events of its latest handler.
@@ -436,6 +438,7 @@ impl<'r, A: Adapter> RealRun<'r, A> {
             states: states.collect(),
             fingerprint: self.hasher.finish(),
             history: self.monitor.system.history,
+            artifacts: self.monitor.artifacts,
             ..self.execution
         }
     }

@@ -34,6 +34,7 @@ impl<A: Adapter> Driver<'_, A> {
                 &self.scripter.prefix(script, execution.handlers)?
             };
             let is_doubtful = self.mistimes_events(property, script, &execution)
+                || self.reads_artifact(property, &execution)
                 || self.may_lack_history(property)
                 || self.is_misjudged(property, run)?;
             if !is_doubtful {
@@ -55,6 +56,14 @@ impl<A: Adapter> Driver<'_, A> {
             || transient
                 .into_iter()
                 .any(|brief| is_view(program, brief) || self.scope.reads_history(program, property))
+    }
+
+    /// Whether a property has seen, along with an event, a view that the real node may never have
+    /// had.
+    fn reads_artifact(&self, property: Property, real: &Execution) -> bool {
+        let program = self.program();
+        let sources = self.scope.sources(program, property.relation);
+        sources.iter().any(|&read| program.is_event(read)) && !sources.is_disjoint(&real.artifacts)
     }
 
     /// Whether a property could be violated just because its history has missed a state.

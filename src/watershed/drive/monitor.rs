@@ -3,7 +3,7 @@
 
 use super::failure::{Abort, Failure, FailureKind, Interruption};
 use super::scope::{Scope, Watched};
-use dedalus::program::{Fact, NodeId, Property};
+use dedalus::program::{Fact, NodeId, Property, RelationId};
 use itertools::Itertools as _;
 use semantics::budget::Budget;
 use semantics::eval::naive::Naive;
@@ -71,10 +71,14 @@ pub struct Monitor<'s> {
     evaluator: Naive<'s>,
     evaluator_in_step: Naive<'s>,
     pub system: RealSystem,
-    /// The earlier states in which some node had not started, which global properties must still see.
+    /// The earlier states in which some node had not started, which global properties must still
+    /// see.
     postponed: Vec<RealSystem>,
     /// The replies to `start`, until all of them have been checked together.
     initial: Option<RealSystem>,
+    /// The views that were, in some step, neither as in the reply before it nor as in the one
+    /// after.
+    pub artifacts: BTreeSet<RelationId>,
 }
 
 impl<'s> Monitor<'s> {
@@ -96,10 +100,12 @@ impl<'s> Monitor<'s> {
             initial: Some(system.clone()),
             system,
             postponed: Vec::new(),
+            artifacts: BTreeSet::new(),
         }
     }
 
-    /// Lets the state of a node meet the history of the others, as in an idle step before a request.
+    /// Lets the state of a node meet the history of the others, as in an idle step before a
+    /// request.
     pub fn wake(&mut self, node: NodeId) -> Result<(), Interruption> {
         if let Some(state) = self.system.nodes[node].as_ref().map(|real| real.state.clone()) {
             self.system.record_history(&mut self.evaluator, node, &state)?;
@@ -163,17 +169,14 @@ impl<'s> Monitor<'s> {
         let mixture =
             BTreeSet::from_iter(unchanged.chain(after.iter().filter(is_immediate)).cloned());
         let evaluator = &mut self.evaluator_in_step;
-        let facts = with_views(evaluator, node, mixture.union(events))?;
-        if mixture == *before || mixture == *after {
-            return Ok(facts);
+        if mixture != *before && mixture != *after {
+            let views = with_views(evaluator, node, &mixture)?;
+            let unlike_before = &views ^ &with_views(evaluator, node, before)?;
+            let unlike_after = &views ^ &with_views(evaluator, node, after)?;
+            self.artifacts
+                .extend(unlike_before.intersection(&unlike_after).map(|fact| fact.relation));
         }
-
-        // The node may never have had this mixture, so we drop what follows from nothing else.
-        let mut artifacts = with_views(evaluator, node, &mixture)?;
-        for stored in [before, after] {
-            artifacts = &artifacts - &with_views(evaluator, node, stored.union(events))?;
-        }
-        Ok(&facts - &artifacts)
+        with_views(evaluator, node, mixture.union(events))
     }
 
     /// Returns whether a reply has another state than the one that was last noted.

@@ -250,7 +250,8 @@ impl Knowledge<'_> {
         None
     }
 
-    /// Whether it matters to a relation that we record some history earlier or later than the model.
+    /// Whether it matters to a relation that we record some history earlier or later than the
+    /// model.
     fn depends_on_order_of_history(&self, relation: RelationId) -> bool {
         let program = self.program;
         let sources = self.sources(relation);

@@ -207,8 +207,8 @@ impl Script {
         }
     }
 
-    /// Returns the relations, other than events, that have facts in the later steps of some handler,
-    /// but never after one.
+    /// Returns the relations, other than events, that have facts in the later steps of some
+    /// handler, but never after one.
     pub fn transient(&self, program: &Program) -> BTreeSet<RelationId> {
         let later_steps = self.handlers.iter().flat_map(|handler| &self.steps_of(handler)[1..]);
         let mut relations = BTreeSet::from_iter(

@@ -1,4 +1,5 @@
-//! Tells from the rules of a model when a relation has its facts, relative to the replies of a node.
+//! Tells from the rules of a model when a relation has its facts, relative to the replies of a
+//! node.
 
 use super::script::is_input;
 use dedalus::program::{Program, RelationId, Rule, RuleKind, When};
@@ -33,7 +34,8 @@ pub fn changes_within_handlers(program: &Program, relation: RelationId) -> bool 
     })
 }
 
-/// Returns whether facts of a relation arrive for one step only, while others are static or deduced.
+/// Returns whether facts of a relation arrive for one step only, while others are static or
+/// deduced.
 pub fn is_partly_event(program: &Program, relation: RelationId) -> bool {
     let has_rule = |kind| rules_of(program, relation).any(|rule| rule.kind == kind);
     let mut facts = program.facts.iter().filter(|given| given.fact.relation == relation);

@@ -1,6 +1,6 @@
 """The adapters of the small programs in this folder. The argument names one of the functions.
 
-Each gets the node and all its events so far, and returns its state and its (addressee, label) pairs.
+Each gets the node and its events so far, and returns its state and its (addressee, label) pairs.
 """
 
 import json
