@@ -245,8 +245,7 @@ impl Quiescence<'_, '_, '_> {
         let with_company = query.clone().given([has_company]);
 
         // A query that fails is slow, so we start with the more promising argument.
-        let is_likely_alone =
-            arriving.is_empty() || (trigger.is_some() && self.program.has(Feature::Serial));
+        let is_likely_alone = arriving.is_empty() || self.program.has(Feature::Serial);
         if is_likely_alone && self.induction.probe(with_company.clone()) {
             return effects;
         }
