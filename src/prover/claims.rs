@@ -247,6 +247,8 @@ pub struct Prover<'p> {
     pub task: ProofTask<'p>,
     pub theory: &'p Theory,
     pub limits: ProofLimits,
+    /// Whether lemmas about runs have been guessed, so that no work needs to be saved for them.
+    pub has_guessed: bool,
     pub budget: &'p Budget,
     pub rules: ClausalProgram,
     pub structure: PredicateStructure,
@@ -301,6 +303,7 @@ impl<'p> Prover<'p> {
             entries: Vec::new(),
             progress: BTreeMap::new(),
             routine: None,
+            has_guessed: false,
             sampling_work: limits.work.max(limits.commuting).max(limits.quiescence) / 8,
             training_states: None,
             held_out_states: None,

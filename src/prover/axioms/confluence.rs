@@ -233,7 +233,7 @@ impl Prover<'_> {
             Pass::Quick => {
                 QueryLimits { max_cost: Some(MAX_QUICK_COST), ..self.effort_divided_by(8) }
             }
-            Pass::Thorough if saves_work => self.effort_divided_by(4),
+            Pass::Thorough if saves_work && !self.has_guessed => self.effort_divided_by(4),
             Pass::Thorough => self.full_effort(),
         }
     }

@@ -257,6 +257,7 @@ impl Prover<'_> {
         }
 
         let guesses = self.add_guesses(&cone, &samples);
+        self.has_guessed = true;
         for &goal in &open {
             self.add_strengthened(goal, Strengthening::Loose);
         }
