@@ -64,7 +64,7 @@ impl Attempt<'_, '_, '_> {
             ));
         }
 
-        // Nor is it if `fifo` gives a proof without any.
+        // Guessing is slow, so first see whether `fifo` gives a proof without it.
         let is_ordered = may_count && self.share_fifo_connection();
         let fifo_reason =
             format!("updates ({names}) of different senders commute, and `fifo` orders the others");

@@ -421,7 +421,7 @@ impl Induction<'_, '_> {
         }
 
         // The solver may be unfolding causes forever, so try a small model before it gets more
-        // work. A state and two updates rarely fit into the smallest.
+        // work. Queries about updates are expensive, so they get only one such try.
         let fewest = if self.after_updates.is_empty() { FEW_VALUES - 1 } else { FEW_VALUES };
         for count in (fewest..=FEW_VALUES).rev() {
             match self.solve_small(obligation.clone(), SmallValues { count, has_digits: false }) {
@@ -485,7 +485,7 @@ impl Induction<'_, '_> {
         let portfolio = if max_work < MAX_WORK {
             vec![PortfolioEntry::only(axioms)]
         } else {
-            // Queries about updates are large, so that the second strategy rarely wins.
+            // Queries about updates are large, so the breadth-first strategy gets less work.
             let first_share = if self.after_updates.is_empty() { 1 } else { 4 };
             two_strategies(axioms, first_share)
         };
