@@ -71,7 +71,9 @@ mod failure;
 #[doc(hidden)]
 pub mod json;
 mod judgment;
+mod knowledge;
 mod monitor;
+mod overlap;
 mod playback;
 #[doc(hidden)]
 pub mod question;

@@ -3,6 +3,7 @@
 //! This is the only place that starts an adapter, and it takes the command from nowhere but its own
 //! arguments.
 
+mod pipes;
 mod process;
 pub mod protocol;
 

@@ -123,6 +123,8 @@ pub struct DriveAnswer {
     pub witness: Option<String>,
     /// The goals that could not be evaluated, each with the reason.
     pub skipped: BTreeMap<String, String>,
+    /// The goals that a state within a handler could violate, although no reply shows it.
+    pub unseen: Vec<String>,
     /// The rules that have fired in no run, as `file:line`.
     pub uncovered: Vec<String>,
     /// All warnings that the program does not suppress.
@@ -168,7 +170,7 @@ impl Checker {
             DriveCase { files: &[], shell_words: &[], adapter: "", witness: None, result: &result };
         let statistics = machine::statistics(&SearchStatistics::default(), start, unknown_peak);
         let text = render_without_commands(document(&case, &statistics));
-        let DriveObject { verdict, shown, skipped, uncovered, .. } =
+        let DriveObject { verdict, shown, skipped, unseen, uncovered, .. } =
             DriveObject::new(&case, Vec::new(), statistics);
         Ok(DriveAnswer {
             verdict,
@@ -176,6 +178,7 @@ impl Checker {
             runs: shown,
             witness: witness_file(self, &result).map(|file| file.to_json()),
             skipped,
+            unseen,
             uncovered,
             warnings: render_warnings(&result.model.sources, &warnings),
             text,

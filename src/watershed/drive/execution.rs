@@ -2,6 +2,7 @@
 
 use super::adapter::{Adapter, AdapterError, Event, Message, Setup};
 use super::failure::{Abort, Failure, FailureKind, Interruption};
+use super::knowledge::Reports;
 use super::monitor::Monitor;
 use super::scope::Scope;
 use super::script::{Handler, Phase, Script, Scripter, Trigger, facts_after, is_input};
@@ -58,19 +59,14 @@ pub struct Execution {
     pub failure: Option<Failure>,
     /// Why the run was cut short, if it contradicts the order in which the real system sends.
     pub overtaking: Option<String>,
-    /// The properties that were not evaluated, because reports misjudge them in this run.
+    /// The properties that this run [cannot judge](super::judgment).
     pub excused: Vec<Property>,
+
     /// The number of handlers that were begun, counting each iteration of the loop.
     pub handlers: usize,
     /// The number of inputs, timers, messages and restarts among them.
     pub steps: usize,
-    /// The history that follows from the reports.
-    pub history: BTreeSet<Fact>,
-    /// The events before which we do not know the state, because their node has just booted, or an
-    /// earlier request of their phase has changed it.
-    pub late_events: BTreeSet<RelationId>,
-    /// See [`Monitor::artifacts`].
-    pub artifacts: BTreeSet<RelationId>,
+
     /// A hash of all reported states.
     pub fingerprint: u64,
     /// For each node that has replied, its state and the events of its latest handler.
@@ -97,14 +93,24 @@ pub struct Driver<'d, A> {
 }
 
 impl<'d, A: Adapter> Driver<'d, A> {
-    pub fn new(scripter: Scripter<'d>, adapter: &'d mut A, checks: Checks) -> Self {
-        let scope = Scope::new(&scripter.model.program, &checks.properties, &[], BTreeSet::new());
+    pub fn new(
+        scripter: Scripter<'d>,
+        adapter: &'d mut A,
+        checks: Checks,
+        reports: Reports,
+    ) -> Self {
+        let scope = Scope::new(&scripter.model.program, &checks, reports);
         let setup = setup(&scripter.model.program);
         Driver { scripter, adapter, checks, scope, setup, is_playback: false }
     }
 
     pub fn program(&self) -> &'d Program {
         &self.scripter.model.program
+    }
+
+    /// Judges all further runs by what follows from these reports.
+    pub fn assume(&mut self, reports: Reports) {
+        self.scope = Scope::new(self.program(), &self.checks, reports);
     }
 
     /// Like [`Self::execute`], but takes each violation at face value, unless it is `excused`.
@@ -119,14 +125,13 @@ impl<'d, A: Adapter> Driver<'d, A> {
         self.scripter.budget.check().map_err(Abort::Limit)?;
         without_panic(|| self.adapter.reset(&self.setup))?;
 
-        let is_known = |relation: &RelationId| self.scope.obstacle(program, *relation).is_none();
         let mut run = RealRun {
             program,
             script,
             adapter: &mut *self.adapter,
             checks: &self.checks,
-            known: self.checks.compared().into_iter().filter(is_known).collect(),
-            reported: self.scope.reported.clone(),
+            scope: &self.scope,
+            reports: self.scope.reports.clone(),
             send_order: &mut self.scripter.send_order,
             wire: Wire::new(program, !self.is_playback),
             monitor: Monitor::new(&self.scope, excused, self.scripter.budget),
@@ -139,10 +144,9 @@ impl<'d, A: Adapter> Driver<'d, A> {
             Err(Interruption::Failed(failure)) => run.execution.failure = Some(failure),
             Err(Interruption::Overtaking(reason)) => run.execution.overtaking = Some(reason),
             Err(Interruption::Aborted(abort)) => return Err(abort),
-            Err(Interruption::NewRelation) => {
-                let reported = run.reported;
-                self.scope =
-                    Scope::new(program, &self.checks.properties, &self.checks.compared(), reported);
+            Err(Interruption::NewReports) => {
+                let reports = run.reports;
+                self.assume(reports);
                 return self.observe(script, seed, excused);
             }
         }
@@ -179,9 +183,9 @@ struct RealRun<'r, A: Adapter> {
     script: &'r Script,
     adapter: &'r mut A,
     checks: &'r Checks,
-    /// The compared relations that follow from the reported ones.
-    known: BTreeSet<RelationId>,
-    reported: BTreeSet<RelationId>,
+    scope: &'r Scope,
+    /// Those of the scope, with what the latest reply adds.
+    reports: Reports,
     send_order: &'r mut SendOrder,
     wire: Wire<'r, A::Body>,
     monitor: Monitor<'r>,
@@ -366,12 +370,12 @@ impl<'r, A: Adapter> RealRun<'r, A> {
             || replies.facts.as_ref().is_some_and(|facts| self.monitor.differs_from(node, facts));
         let facts = replies.facts.get_or_insert_default();
         facts.retain(|fact| self.program.is_event(fact.relation));
-        let relation_count = self.reported.len();
+
         for (relation, rows) in &reply.state {
             let relation = reportable_relation(self.program, relation).map_err(|reason| {
                 Abort::broken_adapter(reason, "the keys of `state` must be relations of a node")
             })?;
-            let is_late = self.reported.insert(relation) && !is_start;
+            let is_late = self.reports.relations.insert(relation) && !is_start;
             // In a run that never reports it, we would derive it instead.
             if is_late && is_view(self.program, relation) {
                 let view = self.program.source_name(relation);
@@ -379,14 +383,14 @@ impl<'r, A: Adapter> RealRun<'r, A> {
                 return Err(Abort::broken_adapter(message, "report `[]` while it is empty").into());
             }
             if is_late_for_events && !rows.is_empty() && self.program.is_event(relation) {
-                self.execution.late_events.insert(relation);
+                self.reports.late_events.insert(relation);
             }
             for row in rows {
                 facts.extend(read_row(self.program, &name, relation, row)?);
             }
         }
         facts.hash(&mut self.hasher);
-        if self.reported.len() > relation_count { Err(Interruption::NewRelation) } else { Ok(()) }
+        if self.reports == self.scope.reports { Ok(()) } else { Err(Interruption::NewReports) }
     }
 
     /// Returns the real and the model's facts of some relations after a node's latest phase.
@@ -415,7 +419,9 @@ impl<'r, A: Adapter> RealRun<'r, A> {
         relations: &[RelationId],
         kind: fn(RelationId) -> FailureKind,
     ) -> Result<(), Interruption> {
-        for &relation in relations.iter().filter(|relation| self.known.contains(relation)) {
+        for &relation in
+            relations.iter().filter(|relation| self.scope.comparable.contains(relation))
+        {
             let NodeStates { real, model } = self.states(node, [relation]);
             let Some(fact) = real.difference(&model).chain(model.difference(&real)).next() else {
                 continue;
@@ -431,16 +437,10 @@ impl<'r, A: Adapter> RealRun<'r, A> {
     }
 
     fn into_execution(self) -> Execution {
-        let relations = &self.reported | &self.known;
+        let relations = &self.reports.relations | &self.scope.comparable;
         let states =
             self.latest.keys().map(|&node| (node, self.states(node, relations.iter().copied())));
-        Execution {
-            states: states.collect(),
-            fingerprint: self.hasher.finish(),
-            history: self.monitor.system.history,
-            artifacts: self.monitor.artifacts,
-            ..self.execution
-        }
+        Execution { states: states.collect(), fingerprint: self.hasher.finish(), ..self.execution }
     }
 }
 

@@ -56,8 +56,8 @@ pub enum Interruption {
     /// The run would deliver a message before one that the real system has sent earlier on the
     /// same ordered channel. This says which.
     Overtaking(String),
-    /// The adapter has reported a further relation, so the run must start over.
-    NewRelation,
+    /// A reply changes what can be evaluated, so the run must start over.
+    NewReports,
     Aborted(Abort),
 }
 

@@ -2,7 +2,7 @@
 
 use super::question::{DriveResult, RunSource};
 use super::shrinking::DrivenRun;
-use super::view::{DriveCase, checked, headline, skipped};
+use super::view::{DriveCase, checked, headline, skipped, unseen};
 use crate::Checker;
 use crate::json::{DiagnosticObject, Statistics, nodes};
 use crate::keywords::DriveVerdict;
@@ -36,6 +36,8 @@ pub struct DriveObject {
     pub model_violates: bool,
     /// Whether the model lacks `serial`, and was driven with `--delivery one`.
     pub assumes_serial: bool,
+    /// The facts that an option or the witness gives, and that the adapter must take from `reset`.
+    pub assumes_facts: Vec<String>,
     /// The number of runs, without repetitions and shrinking.
     pub runs: usize,
     /// The number of inputs, timers, messages and restarts in them.
@@ -44,6 +46,8 @@ pub struct DriveObject {
     pub fair_runs: usize,
     /// The properties and comparisons that were evaluated.
     pub checked: Vec<String>,
+    /// Those of them that a state within a handler could violate, although no reply shows it.
+    pub unseen: Vec<String>,
     /// The other goals, each with the reason.
     pub skipped: BTreeMap<String, String>,
     /// The number of rules that nodes evaluate.
@@ -120,10 +124,12 @@ impl DriveObject {
             property: result.violated_property().map(|property| program.show_property(&property)),
             model_violates: result.model_fails,
             assumes_serial: !result.was_serial,
+            assumes_facts: result.given_facts.clone(),
             runs: findings.counts.runs,
             steps: findings.counts.steps,
             fair_runs: findings.counts.fair_runs,
             checked: checked(result),
+            unseen: unseen(result),
             skipped: skipped(result).into_iter().collect(),
             rules: result.rule_count,
             uncovered: result

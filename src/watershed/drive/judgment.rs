@@ -1,25 +1,24 @@
-//! Decides whether the replies in a run are enough to judge a property.
+//! Checks a verdict against the one that we would give to the model itself.
 //!
 //! A property speaks of the model's steps, but we see a real node only between its handlers. So we
-//! also [play back](super::playback) what the model itself would report. Wherever these reports
-//! give a wrong idea of the model, the property is *excused* for that run, and the answer says so.
+//! also [play back](super::playback) what the model would reply. If these replies give a wrong idea
+//! of the model in some run, the property is *excused* for that run, and the answer says so.
 
 use super::adapter::Adapter;
 use super::execution::{Checks, Driver, Execution};
 use super::failure::{Abort, FailureKind};
+use super::knowledge::Obstacle;
 use super::playback::Playback;
 use super::script::{Script, Scripter, without_timely};
 use super::timing::is_view;
 use dedalus::diagnostic::{Diagnostic, codes};
-use dedalus::program::Property;
-
-/// Why a property is excused in a run.
-pub const MISJUDGED: &str = "it depends on a state within a handler, which no reply shows";
+use dedalus::program::{Property, RelationId};
+use std::collections::BTreeSet;
 
 impl<A: Adapter> Driver<'_, A> {
     /// Resets the real system with a seed, and takes it through a script.
     ///
-    /// If a property turns out to be misjudged, the run is repeated without it.
+    /// If a violated property has to be excused, the run is repeated without it.
     pub fn execute(&mut self, script: &Script, seed: u64) -> Result<Execution, Abort> {
         let mut excused = Vec::new();
         loop {
@@ -33,162 +32,93 @@ impl<A: Adapter> Driver<'_, A> {
             } else {
                 &self.scripter.prefix(script, execution.handlers)?
             };
-            let is_doubtful = self.mistimes_events(property, script, &execution)
-                || self.reads_artifact(property, &execution)
-                || self.may_lack_history(property)
-                || self.is_misjudged(property, run)?;
-            if !is_doubtful {
+            // An adapter may report a transient relation as if it were an event.
+            let mut transient = self.transient_sources(property, script);
+            transient.retain(|relation| self.scope.reports.relations.contains(relation));
+            if transient.is_empty() && !self.would_blame_model(property, run)? {
                 return Ok(execution);
             }
             excused.push(property);
         }
     }
 
-    /// Whether a property would see something that the real node has reported at the wrong moment:
-    /// an event with an outdated state, or a fact of one step as if it lasted.
-    fn mistimes_events(&self, property: Property, script: &Script, real: &Execution) -> bool {
+    /// Returns the views and the sources of history that a property reads, although this run has
+    /// them only within handlers.
+    fn transient_sources(&self, property: Property, run: &Script) -> BTreeSet<RelationId> {
         let program = self.program();
-        let reported = self.scope.reported_sources(program, property.relation);
-        let is_outdated =
-            !reported.is_disjoint(&real.late_events) && !reported.is_subset(&self.scope.immediate);
-        let transient = &reported & &script.transient(program);
-        is_outdated
-            || transient
-                .into_iter()
-                .any(|brief| is_view(program, brief) || self.scope.reads_history(program, property))
-    }
-
-    /// Whether a property has seen, along with an event, a view that the real node may never have
-    /// had.
-    fn reads_artifact(&self, property: Property, real: &Execution) -> bool {
-        let program = self.program();
-        let sources = self.scope.sources(program, property.relation);
-        sources.iter().any(|&read| program.is_event(read)) && !sources.is_disjoint(&real.artifacts)
-    }
-
-    /// Whether a property could be violated just because its history has missed a state.
-    fn may_lack_history(&self, property: Property) -> bool {
-        let program = self.program();
-        let sources = self.scope.nonmonotonic_sources(program, property);
+        let knowledge = self.scope.knowledge(program);
+        let reads_history = knowledge.reads_history(property.relation);
+        let mut sources = &knowledge.sources(property.relation) & &run.transient(program);
+        sources.retain(|&read| reads_history || is_view(program, read));
         sources
-            .into_iter()
-            .any(|read| program.is_history(read) && self.scope.has_unseen_states(program, read))
     }
 
-    /// Whether a property needs a view that is empty whenever a node replies.
-    fn needs_transient_view(&self, property: Property, script: &Script) -> bool {
-        let program = self.program();
-        let views = &self.scope.sources(program, property.relation) - &self.scope.reported;
-        self.scope.sees_every_step(program, property)
-            && !views.is_disjoint(&script.transient(program))
-    }
-
-    /// Returns the properties for which it means nothing that the real system has passed a run. For
-    /// those that are `claimed`, the caller checks that their violation would be visible.
-    pub fn unjudged(
-        &self,
-        script: &Script,
-        real: &Execution,
-        claimed: &[Property],
-    ) -> Result<Vec<Property>, Abort> {
-        let hidden = self.hidden_violations(script)?;
-        let mut properties =
-            Vec::from_iter(self.scope.watched.iter().map(|watched| watched.property));
-        properties.retain(|&property| {
-            let is_hidden =
-                hidden.contains(&property) || self.needs_transient_view(property, script);
-            (is_hidden && !claimed.contains(&property))
-                || self.mistimes_events(property, script, real)
-        });
-        Ok(properties)
+    /// Whether the model's own replies violate a property in a run, although the model does not.
+    fn would_blame_model(&self, property: Property, run: &Script) -> Result<bool, Abort> {
+        let is_blamed = self.shows_in_replies(property, run)?
+            && !run.violates(self.program(), &property, self.scripter.budget);
+        self.scripter.budget.check().map_err(Abort::Limit)?;
+        Ok(is_blamed)
     }
 
     /// Fails if a difference comes from a view that we derive wrongly even from the model's own
-    /// reports.
+    /// replies.
     fn require_fair_comparison(&self, script: &Script, real: &Execution) -> Result<(), Abort> {
         let subject = match real.failure_kind() {
             Some(FailureKind::State(view) | FailureKind::FinalState(view))
-                if !self.scope.reported.contains(&view) =>
+                if !self.scope.reports.relations.contains(&view) =>
             {
                 format!("`{}`", self.program().source_name(view))
             }
             Some(FailureKind::Value | FailureKind::FinalValue) => "a view".to_string(),
             _ => return Ok(()),
         };
-        let own = self.play_back(script, self.checks.clone(), &real.excused)?;
+        let mut checks = self.checks.clone();
+        checks.properties.retain(|property| !real.excused.contains(property));
+        let own = self.play_back(script, checks)?;
         if own.failure_kind() != real.failure_kind() || own.handlers != real.handlers {
             return Ok(());
         }
-        let message = format!("cannot derive {subject}, because {MISJUDGED}");
+        let message = format!("cannot derive {subject}, because {}", Obstacle::StateInHandler);
         Err(Diagnostic::new(codes::NOTHING_COMPARED, message)
             .help("let the adapter report it")
             .into())
     }
 
-    /// Whether the model's own reports violate a property in a run, although the model does not, or
-    /// perhaps for another reason.
-    fn is_misjudged(&self, property: Property, run: &Script) -> Result<bool, Abort> {
-        let is_misjudged = self.shows_in_reports(property, run)?
-            && (!run.violates(self.program(), &property, self.scripter.budget)
-                || (self.scope.reads_earlier_state(self.program(), property)
-                    && run.blurs_events(self.program(), property))
-                || self.distorts_history(property, run)?);
-        self.scripter.budget.check().map_err(Abort::Limit)?;
-        Ok(is_misjudged)
-    }
-
-    /// Whether the model's own reports give a property other history than the model does, in a way
-    /// that could violate it.
-    fn distorts_history(&self, property: Property, run: &Script) -> Result<bool, Abort> {
-        let alone = Checks { properties: vec![property], ..Checks::default() };
-        let in_reports = self.play_back(run, alone, &[property])?.history;
-        let in_model = run.history(self.program(), self.scripter.budget);
-        let negated = self.scope.nonmonotonic_sources(self.program(), property);
-        let lacks_fact =
-            in_model.difference(&in_reports).any(|fact| negated.contains(&fact.relation));
-        Ok(lacks_fact || !in_reports.is_subset(&in_model))
-    }
-
-    /// Returns the properties that the model violates in a run, although its own reports would not
-    /// show it.
-    fn hidden_violations(&self, script: &Script) -> Result<Vec<Property>, Abort> {
-        let program = without_timely(self.program());
-        let mut simulation = self.scripter.simulator.start(&program, self.scripter.budget);
-        let mut hidden = Vec::new();
-        for property in self.scope.watched.iter().map(|watched| watched.property) {
-            let sees_only_rest = property.kind.is_eventual()
-                && script.ends_at_rest()
-                && program.history_rules().next().is_none();
-            let may_hide = !sees_only_rest
-                && (self.checks.are_selected || !program.is_implicit_key(&property));
-            if may_hide
-                && script.violates_in(&mut simulation, &property)
-                && !self.shows_in_reports(property, script)?
-            {
-                hidden.push(property);
-            }
+    /// Returns whether it means nothing that the real system has passed a run. That is so if the
+    /// property needs a transient relation, or if the model's own replies would hide its violation.
+    pub fn hides_violation(&self, property: Property, run: &Script) -> Result<bool, Abort> {
+        let program = self.program();
+        let sees_only_rest = property.kind.is_eventual()
+            && run.ends_at_rest()
+            && program.history_rules().next().is_none();
+        if sees_only_rest || (program.is_implicit_key(&property) && !self.checks.are_selected) {
+            return Ok(false);
         }
-        Ok(hidden)
+
+        let sees_every_step = self.scope.knowledge(program).sees_every_step(property);
+        if sees_every_step && !self.transient_sources(property, run).is_empty() {
+            return Ok(true);
+        }
+
+        let program = without_timely(program);
+        let mut simulation = self.scripter.simulator.start(&program, self.scripter.budget);
+        Ok(run.violates_in(&mut simulation, &property) && !self.shows_in_replies(property, run)?)
     }
 
-    /// Returns whether the model's own reports violate a property in a run.
-    pub fn shows_in_reports(&self, property: Property, run: &Script) -> Result<bool, Abort> {
+    /// Returns whether the model's own replies violate a property in a run.
+    pub fn shows_in_replies(&self, property: Property, run: &Script) -> Result<bool, Abort> {
         let alone = Checks { properties: vec![property], ..Checks::default() };
-        Ok(self.play_back(run, alone, &[])?.failure_kind()
-            == Some(FailureKind::Violation(property)))
+        Ok(self.play_back(run, alone)?.failure_kind() == Some(FailureKind::Violation(property)))
     }
 
     /// Returns what we would see of a system that behaves exactly like the model.
-    pub fn play_back(
-        &self,
-        script: &Script,
-        checks: Checks,
-        excused: &[Property],
-    ) -> Result<Execution, Abort> {
+    pub fn play_back(&self, script: &Script, checks: Checks) -> Result<Execution, Abort> {
+        let reports = &self.scope.reports;
         let scripter = Scripter::new(self.scripter.model, self.scripter.budget);
-        let mut playback = Playback::new(&scripter, script, &self.scope.reported);
-        let mut driver = Driver::new(scripter, &mut playback, checks);
+        let mut playback = Playback::new(&scripter, script, &reports.relations);
+        let mut driver = Driver::new(scripter, &mut playback, checks, reports.clone());
         driver.is_playback = true;
-        driver.observe(script, 0, excused)
+        driver.observe(script, 0, &[])
     }
 }

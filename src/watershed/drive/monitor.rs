@@ -3,7 +3,7 @@
 
 use super::failure::{Abort, Failure, FailureKind, Interruption};
 use super::scope::{Scope, Watched};
-use dedalus::program::{Fact, NodeId, Property, RelationId};
+use dedalus::program::{Fact, NodeId, Property};
 use itertools::Itertools as _;
 use semantics::budget::Budget;
 use semantics::eval::naive::Naive;
@@ -76,9 +76,6 @@ pub struct Monitor<'s> {
     postponed: Vec<RealSystem>,
     /// The replies to `start`, until all of them have been checked together.
     initial: Option<RealSystem>,
-    /// The views that were, in some step, neither as in the reply before it nor as in the one
-    /// after.
-    pub artifacts: BTreeSet<RelationId>,
 }
 
 impl<'s> Monitor<'s> {
@@ -100,7 +97,6 @@ impl<'s> Monitor<'s> {
             initial: Some(system.clone()),
             system,
             postponed: Vec::new(),
-            artifacts: BTreeSet::new(),
         }
     }
 
@@ -138,45 +134,26 @@ impl<'s> Monitor<'s> {
         let before = self.system.nodes[node].take().unwrap_or_default();
         let reported = reported.unwrap_or(&before.stored);
         let stored = self.without_events(reported);
-        let given = triggers.iter().filter(|fact| !self.scope.reported.contains(&fact.relation));
-        let events = reported.difference(&stored).chain(given).cloned().collect();
-        let latest = self.during_step(node, &before.stored, &events, &stored)?;
+        let given =
+            triggers.iter().filter(|fact| !self.scope.reports.relations.contains(&fact.relation));
+        let events = reported.difference(&stored).chain(given);
+
+        // No rule that is evaluated on these facts reads both replies.
+        let is_immediate = |fact: &&Fact| self.scope.immediate.contains(&fact.relation);
+        let earlier = before.stored.iter().filter(|fact| !is_immediate(fact));
+        let during = earlier.chain(stored.iter().filter(is_immediate)).chain(events);
+        let latest = with_views(&mut self.evaluator_in_step, node, during)?;
         let state = with_views(&mut self.evaluator, node, &stored)?;
 
         let mut shown = BTreeSet::new();
         if self.watched.iter().any(|watched| watched.reads_events) {
-            shown = snapshot::shown(
-                views,
-                &before.state.into(),
-                &latest.clone().into(),
-                &state.clone().into(),
-            );
+            let is_eventful = |fact: &&Fact| self.scope.eventful.contains(&fact.relation);
+            let [before, during] = [&before.state, &latest]
+                .map(|facts| facts.iter().filter(is_eventful).cloned().collect());
+            shown = snapshot::shown(views, &before, &during, &state.clone().into());
         }
         let real = RealNode { stored, state, latest, shown };
         Ok(self.system.add_step(node, real, [&mut self.evaluator_in_step, &mut self.evaluator])?)
-    }
-
-    /// Reconstructs the facts during a step from its events, and the stored facts around it.
-    fn during_step(
-        &mut self,
-        node: NodeId,
-        before: &BTreeSet<Fact>,
-        events: &BTreeSet<Fact>,
-        after: &BTreeSet<Fact>,
-    ) -> Result<BTreeSet<Fact>, EvalError> {
-        let is_immediate = |fact: &&Fact| self.scope.immediate.contains(&fact.relation);
-        let unchanged = before.iter().filter(|fact| !is_immediate(fact));
-        let mixture =
-            BTreeSet::from_iter(unchanged.chain(after.iter().filter(is_immediate)).cloned());
-        let evaluator = &mut self.evaluator_in_step;
-        if mixture != *before && mixture != *after {
-            let views = with_views(evaluator, node, &mixture)?;
-            let unlike_before = &views ^ &with_views(evaluator, node, before)?;
-            let unlike_after = &views ^ &with_views(evaluator, node, after)?;
-            self.artifacts
-                .extend(unlike_before.intersection(&unlike_after).map(|fact| fact.relation));
-        }
-        with_views(evaluator, node, mixture.union(events))
     }
 
     /// Returns whether a reply has another state than the one that was last noted.
@@ -198,21 +175,29 @@ impl<'s> Monitor<'s> {
 
     /// Fails if the latest step, which `node` has taken, violates a `never` property.
     pub fn check_invariants(&mut self, node: NodeId) -> Result<(), Interruption> {
-        let views = &self.scope.views;
         self.check_initial()?;
         self.check_postponed(node)?;
-        self.check_snapshots(None, VisibleNodes::All)?;
+        self.check_snapshots(None, is_invariant)?;
         self.check_after_idle_steps(node)?;
+        self.check_node(&self.system, node, is_invariant)
+    }
 
-        let Some(real) = &self.system.nodes[node] else { return Ok(()) };
-        for &Watched { property, looks_into_steps, .. } in
-            self.watched.iter().filter(|watched| !views.is_global(&watched.property))
-        {
-            let during = if looks_into_steps { &real.latest } else { &real.state };
-            let mut facts = during
-                .of_relation(property.relation)
-                .chain(real.state.of_relation(property.relation));
-            if let Some(fact) = facts.next() {
+    /// Checks those of some properties that are about a single node.
+    fn check_node(
+        &self,
+        system: &RealSystem,
+        node: NodeId,
+        is_due: fn(&Watched) -> bool,
+    ) -> Result<(), Interruption> {
+        let views = &self.scope.views;
+        let Some(real) = &system.nodes[node] else { return Ok(()) };
+        for watched @ &Watched { property, reads_events, .. } in &self.watched {
+            let during = real.latest.of_relation(property.relation).filter(|_| reads_events);
+            let mut facts = during.chain(real.state.of_relation(property.relation));
+            if is_due(watched)
+                && !views.is_global(&property)
+                && let Some(fact) = facts.next()
+            {
                 let fact = views.show_global_fact(&snapshot::located(views, node, fact));
                 return Err(FailureKind::Violation(property).because(format!("has {fact}")));
             }
@@ -222,7 +207,7 @@ impl<'s> Monitor<'s> {
 
     /// Fails if the current state contradicts a `finally` or `converge` property.
     pub fn check_liveness(&mut self) -> Result<(), Interruption> {
-        let mut result = self.check_snapshots(None, VisibleNodes::Running);
+        let mut result = self.check_snapshots(None, |watched| !is_invariant(watched));
         if let Err(Interruption::Failed(Failure { kind: kind @ FailureKind::Value, .. })) =
             &mut result
         {
@@ -235,15 +220,11 @@ impl<'s> Monitor<'s> {
     fn check_initial(&mut self) -> Result<(), Interruption> {
         let is_complete = |initial: &mut RealSystem| initial.nodes.iter().all(Option::is_some);
         let Some(initial) = self.initial.take_if(is_complete) else { return Ok(()) };
-        let all = self.watched.clone();
-        self.watched.retain(|watched| {
-            watched.looks_into_steps
-                && !watched.reads_events
-                && !self.scope.reads_history(&self.scope.views, watched.property)
-        });
-        let result = self.check_snapshots(Some(&initial), VisibleNodes::All);
-        self.watched = all;
-        result
+        let is_due = |watched: &Watched| is_invariant(watched) && watched.sees_start;
+        for node in self.scope.views.node_ids() {
+            self.check_node(&initial, node, is_due)?;
+        }
+        self.check_snapshots(Some(&initial), is_due)
     }
 
     /// An event lasts until the next step of its node. So we also check the snapshots after idle
@@ -262,7 +243,7 @@ impl<'s> Monitor<'s> {
                     real.shown = real.state.clone();
                 }
             }
-            self.check_snapshots(Some(&system), VisibleNodes::All)?;
+            self.check_snapshots(Some(&system), is_invariant)?;
         }
         Ok(())
     }
@@ -283,27 +264,28 @@ impl<'s> Monitor<'s> {
             return Ok(());
         }
         for earlier in std::mem::take(&mut self.postponed) {
-            self.check_snapshots(Some(&earlier), VisibleNodes::All)?;
+            self.check_snapshots(Some(&earlier), is_invariant)?;
         }
         Ok(())
     }
 
-    /// Checks the global properties that see these nodes, in some other state or the current one.
+    /// Checks those of some properties that are global, in another state or the current one.
     fn check_snapshots(
         &mut self,
         other: Option<&RealSystem>,
-        nodes: VisibleNodes,
+        is_due: fn(&Watched) -> bool,
     ) -> Result<(), Interruption> {
         let system = other.unwrap_or(&self.system);
         let views = &self.scope.views;
-        let is_due = |watched: &&Watched| {
-            views.is_global(&watched.property)
-                && VisibleNodes::for_property(watched.property.kind) == nodes
+        let due = self
+            .watched
+            .iter()
+            .filter(|watched| is_due(watched) && views.is_global(&watched.property));
+        let kind_of_snapshot = |watched: &&Watched| {
+            (watched.reads_events, VisibleNodes::for_property(watched.property.kind))
         };
 
-        for (reads_events, group) in
-            &self.watched.iter().filter(is_due).chunk_by(|watched| watched.reads_events)
-        {
+        for ((reads_events, nodes), group) in &due.chunk_by(kind_of_snapshot) {
             let latest = system
                 .nodes
                 .iter()
@@ -330,6 +312,10 @@ impl<'s> Monitor<'s> {
         }
         Ok(())
     }
+}
+
+fn is_invariant(watched: &Watched) -> bool {
+    !watched.property.kind.is_eventual()
 }
 
 fn with_views<'f>(

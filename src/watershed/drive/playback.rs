@@ -36,14 +36,16 @@ fn replies(
     let program = &scripter.model.program;
     let mut replies = Vec::new();
     for phase in &handler.phases {
+        let mut rest = phase.clone();
         for trigger in &phase.triggers {
-            let awaits_input = matches!(trigger, Trigger::Start) && phase.triggers.len() > 1;
-            let shown = if awaits_input {
-                &Phase { state: scripter.initial_state(handler.node), ..Phase::default() }
+            if matches!(trigger, Trigger::Start) && phase.triggers.len() > 1 {
+                let start =
+                    Phase { state: scripter.state_after_start(handler.node), ..Phase::default() };
+                replies.push(report(program, &start, reported));
             } else {
-                phase
-            };
-            replies.push(report(program, shown, reported));
+                replies.push(report(program, &rest, reported));
+                rest.events.clear();
+            }
         }
     }
     if let Some(first) = replies.first_mut() {

@@ -3,7 +3,7 @@
 use super::adapter::Adapter;
 use super::execution::{Checks, Driver, Execution};
 use super::failure::{Abort, Failure, FailureKind};
-use super::judgment::MISJUDGED;
+use super::knowledge::{Obstacle, Reports};
 use super::sampling::{Coverage, seeds};
 use super::scope::Scope;
 use super::script::{Script, Scripter};
@@ -62,8 +62,9 @@ pub struct DriveCounts {
 #[derive(Debug, Default)]
 pub struct DriveFindings {
     pub counts: DriveCounts,
-    /// The properties that reports would misjudge in some runs, with the number of these.
+    /// The properties that were excused in some runs, with the number of these.
     pub excused: Vec<(Property, usize)>,
+
     /// The run that fails, the two with different outcomes, or else all given runs.
     pub runs: Vec<DrivenRun>,
     /// The settings that repeat these runs.
@@ -150,9 +151,6 @@ impl DriveResult {
     }
 }
 
-const HELP_FOR_REPORTS: &str = "report relations under `state`, with `[]` for an empty one";
-const HELP_FOR_EVIDENCE: &str =
-    "let the property read a relation that keeps the evidence, and report that";
 const NONDETERMINISTIC: &str =
     "the adapter is not deterministic: the same run gave different replies";
 const HELP_FOR_DETERMINISM: &str = "fix its clock, derive random values from the `seed` in \
@@ -198,9 +196,10 @@ pub fn drive(
     let checks = checks(checker, &original, &question)?;
 
     let mut test = Test {
-        driver: Driver::new(Scripter::new(&model, budget), adapter, checks),
+        driver: Driver::new(Scripter::new(&model, budget), adapter, checks, Reports::default()),
         coverage: Coverage::new(&model.program, budget),
         reported_count: 0,
+
         findings: DriveFindings { settings: question.settings, ..DriveFindings::default() },
     };
     let ending = match &question.source {
@@ -212,7 +211,13 @@ pub fn drive(
     let Test { driver: Driver { scope, .. }, coverage, findings, .. } = test;
     let mut result = DriveResult {
         was_serial: original.node_ids().all(|node| original.is_serial(node)),
-        given_facts: checker.instance.iter().chain(&checker.valuation).cloned().collect(),
+        given_facts: checker
+            .instance
+            .iter()
+            .chain(&checker.valuation)
+            .filter(|facts| !facts.is_empty())
+            .cloned()
+            .collect(),
         source: question.source,
         scope,
         findings,
@@ -306,6 +311,7 @@ struct Test<'t, A> {
     coverage: Coverage<'t>,
     /// The number of reported relations after the previous run.
     reported_count: usize,
+
     findings: DriveFindings,
 }
 
@@ -419,11 +425,11 @@ impl<A: Adapter> Test<'_, A> {
         let is_visible = match claim {
             // An example of `reachable` is searched as a violation, but is no failure.
             Claim::Violates(property) if self.driver.checks.properties.contains(property) => {
-                self.driver.shows_in_reports(*property, script)?
+                self.driver.shows_in_replies(*property, script)?
             }
             Claim::Outcome(fact, holds) => {
                 let checks = Checks { outputs: vec![fact.fact.relation], ..Checks::default() };
-                self.driver.play_back(script, checks, &[])?.outcome.contains(fact) == *holds
+                self.driver.play_back(script, checks)?.outcome.contains(fact) == *holds
             }
             Claim::Violates(_) | Claim::Possible => true,
         };
@@ -433,7 +439,9 @@ impl<A: Adapter> Test<'_, A> {
 
         let message = "this counterexample does not show in the states between handlers, \
             which are all that an adapter reports";
-        Err(Diagnostic::new(codes::UNDRIVABLE, message).help(HELP_FOR_EVIDENCE).into())
+        Err(Diagnostic::new(codes::UNDRIVABLE, message)
+            .help(Obstacle::StateInHandler.help())
+            .into())
     }
 
     /// Replays a witness on the model, and returns its runs, first those about the outcome.
@@ -535,7 +543,7 @@ impl<A: Adapter> Test<'_, A> {
     /// that a race can produce without faults.
     fn require_outcome_of_model(&self, run: &DrivenRun) -> Result<(), Abort> {
         let checks = Checks { outputs: self.driver.checks.outputs.clone(), ..Checks::default() };
-        if self.driver.play_back(&run.script, checks, &[])?.outcome == run.execution.outcome {
+        if self.driver.play_back(&run.script, checks)?.outcome == run.execution.outcome {
             return Ok(());
         }
         let message = "cannot tell whether the fault or a race has decided the real `choice`";
@@ -547,7 +555,7 @@ impl<A: Adapter> Test<'_, A> {
     /// If a run that passes has reported a new relation, forgets the earlier runs, which were
     /// judged without it.
     fn must_start_over(&mut self, run: &DrivenRun) -> bool {
-        let reported = self.driver.scope.reported.len();
+        let reported = self.driver.scope.reports.relations.len();
         let has_grown = std::mem::replace(&mut self.reported_count, reported) < reported;
         let starts_over =
             has_grown && self.findings.counts.runs > 0 && run.execution.failure.is_none();
@@ -561,15 +569,15 @@ impl<A: Adapter> Test<'_, A> {
 
     /// Excuses the properties whose violation a run could not have shown. Those that are `claimed`
     /// have runs of their own, for [`Self::require_visible`].
-    fn excuse_hidden(
-        &self,
-        DrivenRun { script, execution }: &mut DrivenRun,
-        claimed: &[Property],
-    ) -> Result<(), Abort> {
-        if execution.failure.is_none() {
-            let mut hidden = self.driver.unjudged(script, execution, claimed)?;
-            hidden.retain(|property| !execution.excused.contains(property));
-            execution.excused.extend(hidden);
+    fn excuse_hidden(&self, run: &mut DrivenRun, claimed: &[Property]) -> Result<(), Abort> {
+        for property in self.driver.scope.properties() {
+            if run.execution.failure.is_none()
+                && !claimed.contains(&property)
+                && !run.execution.excused.contains(&property)
+                && self.driver.hides_violation(property, &run.script)?
+            {
+                run.execution.excused.push(property);
+            }
         }
         Ok(())
     }
@@ -601,7 +609,7 @@ impl<A: Adapter> Test<'_, A> {
             runs >= min_runs || (property.kind.is_eventual() && runs >= fair_runs)
         };
         for (property, _) in self.findings.excused.extract_if(.., is_unjudged) {
-            self.driver.scope.skip(property, MISJUDGED);
+            self.driver.scope.skip(property, Obstacle::StateInHandler);
         }
     }
 
@@ -611,18 +619,16 @@ impl<A: Adapter> Test<'_, A> {
         let Driver { checks, scope, .. } = &self.driver;
         let program = self.driver.program();
         let nothing_compared = |message: String| Diagnostic::new(codes::NOTHING_COMPARED, message);
-        let help = |reason: &str| {
-            if reason.contains("the adapter") { HELP_FOR_REPORTS } else { HELP_FOR_EVIDENCE }
-        };
-        let skipped = |(property, reason): &(Property, String)| {
+
+        let skipped = |(property, reason): &(Property, Obstacle)| {
             format!("cannot evaluate `{}`, because {reason}", program.show_property(property))
         };
 
         for relation in checks.compared() {
-            if let Some(reason) = scope.obstacle(program, relation) {
+            if let Err(reason) = scope.knowledge(program).can_compare(relation) {
                 let message =
                     format!("cannot compare `{}`, because {reason}", program.source_name(relation));
-                return Err(nothing_compared(message).help(help(&reason)).into());
+                return Err(nothing_compared(message).help(reason.help()).into());
             }
         }
         if let Some(entry) = scope
@@ -631,16 +637,12 @@ impl<A: Adapter> Test<'_, A> {
             .find(|(property, _)| checks.are_selected || required.contains(property))
         {
             let (_, reason) = entry;
-            return Err(nothing_compared(skipped(entry)).help(help(reason)).into());
+            return Err(nothing_compared(skipped(entry)).help(reason.help()).into());
         }
 
-        let written = Vec::from_iter(scope.watched.iter().map(|watched| watched.property).filter(
-            |property| {
-                checks.are_selected
-                    || required.contains(property)
-                    || !program.is_implicit_key(property)
-            },
-        ));
+        let written = Vec::from_iter(scope.properties().filter(|property| {
+            checks.are_selected || required.contains(property) || !program.is_implicit_key(property)
+        }));
         if written.is_empty() && checks.compared().is_empty() {
             let mut error =
                 nothing_compared("there is nothing to check in the real state".to_string());

@@ -18,10 +18,11 @@ use semantics::budget::{Bound, Budget};
 use semantics::eval::naive::Naive;
 use semantics::eval::{EvalError, LocalStep as _, StepResult};
 use semantics::facts::{FactSet, SortedFacts as _};
-use semantics::replay::{ImpossibleStep, replay};
+use semantics::replay::ImpossibleStep;
 use semantics::simulate::{Simulation, Simulator, StepRecord};
 use semantics::violation::violating_part_in;
 use std::collections::BTreeSet;
+
 use std::ops::Range;
 use verify::RuntimeFailure;
 use verify::read::Model;
@@ -95,12 +96,24 @@ pub struct Outgoing {
 }
 
 impl Outgoing {
-    /// Returns whether it comes first if both travel on one ordered channel. The order is open if
-    /// neither does.
-    pub fn is_before(&self, other: &Outgoing, program: &Program) -> bool {
-        let [key, other_key] = [self, other].map(|sent| program.send_key(&sent.message.fact));
-        self.step < other.step || (self.step == other.step && SendKey::is_before(key, other_key))
+    /// Returns whether the model sends it before another message of its handler, and the network
+    /// keeps that order. A causal one does so even for different addressees.
+    pub fn must_precede(&self, other: &Outgoing, program: &Program) -> bool {
+        let facts = [&self.message.fact, &other.message.fact];
+        if share_channel(program, &self.message, &other.message) {
+            let [key, other_key] = facts.map(|fact| program.send_key(fact));
+            self.step < other.step
+                || (self.step == other.step && SendKey::is_before(key, other_key))
+        } else {
+            self.step < other.step && facts.iter().all(|fact| program.is_causal(fact.relation))
+        }
     }
+}
+
+/// Returns whether two messages of one sender travel on the same ordered channel.
+pub fn share_channel(program: &Program, a: &LocatedFact, b: &LocatedFact) -> bool {
+    let [first, second] = [a, b].map(|message| program.connection(message.fact.relation));
+    a.node == b.node && first.is_some() && first == second
 }
 
 /// A run that real code can follow.
@@ -181,30 +194,6 @@ impl Script {
             simulation.reset();
             matches!(violating_part_in(simulation, schedule, property), Ok(Some(_)))
         })
-    }
-
-    /// Returns the history that the model records, if an idle step follows each handler.
-    pub fn history(&self, program: &Program, budget: &Budget) -> BTreeSet<Fact> {
-        let records = replay(program, &self.schedule_with_idle_steps(program), budget);
-        records.unwrap_or_default().into_iter().flat_map(|step| step.recorded).collect()
-    }
-
-    /// Returns whether a property is last judged on events that do not follow a reported state,
-    /// because they belong to a recovery or to a later step of their handler.
-    pub fn blurs_events(&self, program: &Program, property: Property) -> bool {
-        let is_blurred = |handler: &Handler| {
-            let has_event = |step: &&StepRecord| {
-                step.derived.iter().any(|fact| program.is_event(fact.relation))
-            };
-            let eventful = self.steps_of(handler).iter().filter(has_event).count();
-            eventful > handler.phases.len()
-                || matches!(handler.triggers().next(), Some(Trigger::Restart))
-        };
-        if property.kind.is_eventual() {
-            self.handlers[self.stem..].iter().any(is_blurred)
-        } else {
-            self.handlers.last().is_some_and(is_blurred)
-        }
     }
 
     /// Returns the relations, other than events, that have facts in the later steps of some
@@ -340,6 +329,7 @@ impl<'m> Scripter<'m> {
         for (index, step) in schedule.steps().enumerate() {
             let node = step.node;
             recovers |= simulation.is_recovering(node);
+            let stored = stored_before(&simulation, node);
 
             // The real node finishes its handler before it restarts or crashes.
             let ends_node =
@@ -349,9 +339,13 @@ impl<'m> Scripter<'m> {
             } else {
                 Vec::new()
             };
-            script.records.push(self.take(&mut simulation, step, index)?);
+            let record = self.take(&mut simulation, step, index)?;
+            if has_event(&self.model.program, node, record.step) {
+                self.require_separable(&record, stored, &triggers_of(&simulation, &record))?;
+            }
+            script.records.push(record);
             let state = match faultless.last() {
-                Some(last) => Some(self.with_views(node, &last.carried)),
+                Some(last) => Some(self.state_at_rest(last)),
                 None if simulation.is_busy(node) => None,
                 None => simulation.idle_facts(node).ok(),
             };
@@ -387,24 +381,37 @@ impl<'m> Scripter<'m> {
         let saved = simulation.save();
         let first = self.take(simulation, &step.clone().with_faults(Vec::new()), index)?;
         simulation.rewind(saved);
-        let steps = std::iter::successors(Some(first), |previous| self.further_work(previous));
-        Ok(steps.take(MAX_STEPS_PER_HANDLER).collect())
+        let rest = self.further_work(&first);
+        Ok([vec![first], rest].concat())
     }
 
-    /// Returns the step that would follow if nothing came from outside, unless it has no effect.
-    fn further_work(&self, previous: &StepRecord) -> Option<StepRecord> {
+    /// Returns the steps that would follow if nothing came from outside, while they have an effect.
+    pub fn further_work(&self, first: &StepRecord) -> Vec<StepRecord> {
+        let next = |previous: &StepRecord| {
+            let step = self.step_after(previous, &[])?;
+            (step.carried != previous.carried || !step.sent.is_empty()).then_some(step)
+        };
+        std::iter::successors(next(first), next).take(MAX_STEPS_PER_HANDLER).collect()
+    }
+
+    /// Evaluates a step with these events, without its timers. The run does not take it, so a rule
+    /// may fail in it.
+    pub fn step_after(&self, previous: &StepRecord, events: &[Fact]) -> Option<StepRecord> {
+        let program = &self.model.program;
+        let node = previous.node;
+        let facts =
+            previous.carried.iter().chain(events).cloned().chain(program.static_facts(node));
         let StepResult { derived, next, mut sent, .. } =
-            self.idle_step(previous.node, &previous.carried)?;
-        sent.retain(|message| self.model.program.is_message(message.fact.relation));
-        let step = StepRecord {
-            node: previous.node,
+            Naive::within(program, self.budget.clone()).step(node, &facts.collect()).ok()?;
+        sent.retain(|message| program.is_message(message.fact.relation));
+        Some(StepRecord {
+            node,
             step: previous.step + 1,
             derived: derived.into(),
             carried: next.into(),
             sent,
             ..StepRecord::default()
-        };
-        (step.carried != previous.carried || !step.sent.is_empty()).then_some(step)
+        })
     }
 
     /// Divides the steps of a handler that ends in this state. For `rest`, see [`outgoing`].
@@ -432,7 +439,7 @@ impl<'m> Scripter<'m> {
                 && !triggers.is_empty()
                 && !phase.triggers.is_empty()
             {
-                phase.state = self.with_views(step.node, &previous.carried);
+                phase.state = self.state_at_rest(previous);
                 phase.end = Some(step.step);
                 phases.push(std::mem::take(&mut phase));
             }
@@ -445,24 +452,17 @@ impl<'m> Scripter<'m> {
         phases
     }
 
-    /// Returns what a node has before the inputs of its first step.
-    pub fn initial_state(&self, node: NodeId) -> FactSet {
-        let program = &self.model.program;
-        let initial = program.facts.iter().filter(|given| {
-            given.node == node && given.when == When::Step(1) && !is_input(program, &given.fact, 1)
-        });
-        self.with_views(node, &initial.map(|given| given.fact.clone()).collect())
+    /// Returns what a node has before the inputs of its first step, when it has nothing left to do.
+    pub fn state_after_start(&self, node: NodeId) -> FactSet {
+        let carried = initial_facts(&self.model.program, node);
+        self.state_at_rest(&StepRecord { node, carried, ..StepRecord::default() })
     }
 
-    fn with_views(&self, node: NodeId, stored: &FactSet) -> FactSet {
-        self.idle_step(node, stored).map_or_else(|| stored.clone(), |step| step.derived.into())
-    }
-
-    /// Evaluates a step without events. The run does not take it, so a rule may fail in it.
-    fn idle_step(&self, node: NodeId, stored: &FactSet) -> Option<StepResult> {
-        let program = &self.model.program;
-        let facts = stored.iter().cloned().chain(program.static_facts(node)).collect();
-        Naive::within(program, self.budget.clone()).step(node, &facts).ok()
+    /// Returns the facts of a node, with their views, once it has finished the work of a step.
+    fn state_at_rest(&self, step: &StepRecord) -> FactSet {
+        let rest = self.further_work(step);
+        let last = rest.last().unwrap_or(step);
+        self.step_after(last, &[]).map_or_else(|| last.carried.clone(), |idle| idle.derived)
     }
 
     /// Returns the first `count` handlers of a script, for which its loop may have to be repeated.
@@ -473,9 +473,29 @@ impl<'m> Scripter<'m> {
     }
 }
 
+/// Returns what the next step of a node begins with, apart from static facts and its inputs.
+fn stored_before(simulation: &Simulation<'_>, node: NodeId) -> FactSet {
+    let program = simulation.program();
+    let carried = simulation.carried(node);
+    if simulation.steps_taken(node) == 0 {
+        initial_facts(program, node)
+    } else if simulation.is_recovering(node) {
+        carried.iter().cloned().chain(program.boot_facts(node)).collect()
+    } else {
+        carried.clone()
+    }
+}
+
+fn initial_facts(program: &Program, node: NodeId) -> FactSet {
+    let initial = program.facts.iter().filter(|given| {
+        given.node == node && given.when == When::Step(1) && !is_input(program, &given.fact, 1)
+    });
+    initial.map(|given| given.fact.clone()).collect()
+}
+
 /// Returns the messages of a handler. If the model's node crashes halfway, the real one still takes
 /// the `rest` of the steps, but their messages are lost.
-fn outgoing(program: &Program, taken: &[StepRecord], rest: &[StepRecord]) -> Vec<Outgoing> {
+pub fn outgoing(program: &Program, taken: &[StepRecord], rest: &[StepRecord]) -> Vec<Outgoing> {
     let mut messages = Vec::new();
     for (index, record) in taken.iter().chain(rest).enumerate() {
         for message in record.sent.iter().filter(|sent| !program.is_timer(sent.fact.relation)) {

@@ -214,7 +214,15 @@ impl<A: Adapter> Driver<'_, A> {
                     continue;
                 }
 
-                let candidate = self.run_to_failure(script, seed)?;
+                // What only this run reports must not change how the others are judged.
+                let reports = self.scope.reports.clone();
+                let candidate = self.run_to_failure(script, seed);
+                if self.scope.reports != reports {
+                    self.assume(reports);
+                    continue;
+                }
+
+                let candidate = candidate?;
                 match candidate.execution.failure_kind() {
                     found if found == kind => {
                         *best = candidate;

@@ -6,6 +6,9 @@ use dedalus::program::{Program, RelationId, Rule, RuleKind, When};
 use itertools::Itertools as _;
 use std::collections::BTreeSet;
 
+/// We follow this many views to see that a relation is kept, as in `leader()@next :- leads()`.
+const MAX_VIEWS_IN_COPY: usize = 2;
+
 /// Returns whether a rule cannot fire in an idle step.
 pub fn needs_event(program: &Program, rule: &Rule) -> bool {
     rule.positive.iter().any(|atom| program.is_event(atom.relation))
@@ -15,23 +18,57 @@ pub fn rules_of(program: &Program, relation: RelationId) -> impl Iterator<Item =
     program.rules.iter().filter(move |rule| rule.head.relation == relation)
 }
 
-/// Returns whether a relation depends on state that can change in a step without events.
-pub fn changes_within_handlers(program: &Program, relation: RelationId) -> bool {
-    let is_steady = |rule: &&Rule| {
-        let is_event = |relation| program.is_event(relation);
-
-        let only_persists = rule.repeated_atom().is_some()
-            && rule.positive.len() == 1
-            && rule.negative.iter().all(|atom| is_event(atom.relation));
-        needs_event(program, rule) || only_persists
-    };
-    cone(program, relation, |_| false).into_iter().any(|stored| {
-        let rules = Vec::from_iter(
-            rules_of(program, stored).filter(|rule| rule.kind == RuleKind::Inductive),
-        );
-        let vanishes = !rules.is_empty() && rules.iter().all(|rule| rule.repeated_atom().is_none());
-        vanishes || !rules.iter().all(is_steady)
+/// Returns whether the model changes a relation only in the first step of a handler, and not in a
+/// recovery. Each of its values is then the one before or after some request.
+pub fn is_steady(program: &Program, relation: RelationId) -> bool {
+    cone(program, relation, |_| false).into_iter().all(|read| {
+        let rules =
+            Vec::from_iter(rules_of(program, read).filter(|rule| rule.kind == RuleKind::Inductive));
+        if rules.is_empty() {
+            let is_given_once = program
+                .facts
+                .iter()
+                .any(|given| given.fact.relation == read && given.when != When::Always);
+            return program.is_event(read) || !is_given_once;
+        }
+        only_copy_when_idle(program, &rules, read, MAX_VIEWS_IN_COPY)
+            && !rules.iter().flat_map(|rule| rule.reads()).any(|read| sees_restart(program, read))
     })
+}
+
+fn sees_restart(program: &Program, relation: RelationId) -> bool {
+    let is_read = |restarted| cone(program, relation, |_| false).contains(&restarted);
+    program.environment.restarted.is_some_and(is_read)
+}
+
+/// Whether in an idle step, some rules derive exactly the facts of `original`, by way of at most
+/// `depth` views.
+fn only_copy_when_idle(
+    program: &Program,
+    rules: &[&Rule],
+    original: RelationId,
+    depth: usize,
+) -> bool {
+    let is_copy = |rule: &&Rule| match copied_when_idle(program, rule) {
+        Some(read) if read == original => true,
+        Some(view) if depth > 0 && is_view(program, view) => {
+            let rules = Vec::from_iter(rules_of(program, view));
+            program.facts.iter().all(|given| given.fact.relation != view)
+                && only_copy_when_idle(program, &rules, original, depth - 1)
+        }
+        _ => false,
+    };
+    let mut idle_rules = rules.iter().filter(|rule| !needs_event(program, rule)).peekable();
+    idle_rules.peek().is_some() && idle_rules.all(is_copy)
+}
+
+/// Returns `q` for a rule like `p(X) :- q(X), notin event(X)`.
+fn copied_when_idle(program: &Program, rule: &Rule) -> Option<RelationId> {
+    let read = rule.positive.first()?.relation;
+    let mut persistence = Rule { kind: RuleKind::Inductive, ..rule.clone() };
+    persistence.head.relation = read;
+    persistence.negative.retain(|atom| !program.is_event(atom.relation));
+    persistence.is_exact_persistence().then_some(read)
 }
 
 /// Returns whether facts of a relation arrive for one step only, while others are static or
@@ -88,17 +125,14 @@ pub fn cone(
 }
 
 /// The report that has the facts of a relation during a step.
-#[derive(PartialEq, Eq)]
+#[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Moment {
     Before,
     After,
 }
 
-/// Returns `None` if a step can change the relation both at once and with `@next`.
+/// Returns `None` if a step can change some state both at once and with `@next`.
 pub fn moment(program: &Program, relation: RelationId) -> Option<Moment> {
-    if program.is_event(relation) {
-        return Some(Moment::After);
-    }
     let sources = cone(program, relation, |_| false);
     let rules = Vec::from_iter(sources.iter().flat_map(|&read| rules_of(program, read)));
     let is_given_later = program.facts.iter().any(|given| {
@@ -114,6 +148,7 @@ pub fn moment(program: &Program, relation: RelationId) -> Option<Moment> {
     let is_kept = rules_of(program, relation).any(Rule::is_exact_persistence);
     let changes_later = rules.iter().any(|rule| {
         !rule.negative.is_empty()
+            || rule.head.is_aggregated()
             || (rule.kind == RuleKind::Inductive && !rule.is_exact_persistence())
     });
     (is_kept && !changes_later).then_some(Moment::After)

@@ -2,9 +2,10 @@
 
 use super::execution::{MAX_ITERATIONS, NodeStates};
 use super::failure::FailureKind;
-use super::judgment::MISJUDGED;
+use super::knowledge::Obstacle;
+
 use super::question::{DriveCounts, DriveResult, RunSource, claimed_violations};
-use super::script::{Handler, Trigger};
+
 use super::shrinking::DrivenRun;
 use crate::json::Statistics;
 use crate::keywords::DriveVerdict;
@@ -108,7 +109,8 @@ pub fn headline(result: &DriveResult) -> Headline {
                     .to_string()
             }
             _ => match skipped(result).len() {
-                0 => format!("the real system passed {runs}"),
+                0 if unseen(result).is_empty() => format!("the real system passed {runs}"),
+                0 => format!("the real system passed {runs}, as far as its replies show"),
                 count => format!(
                     "the real system passed {runs}, with {} skipped",
                     counted(count as u64, "goal")
@@ -132,7 +134,8 @@ fn summary(result: &DriveResult) -> Vec<String> {
                 "The trace shows the model, which does not violate it in this run."
             };
             sentences.push(comparison.to_string());
-            if result.scope.reads_earlier_state(&result.model.program, property) {
+            if result.scope.knowledge(&result.model.program).reads_earlier_state(property.relation)
+            {
                 sentences.push(
                     "With an event, the property sees the state before that step.".to_string(),
                 );
@@ -156,22 +159,7 @@ fn summary(result: &DriveResult) -> Vec<String> {
             .push("This happens at the end of the trace, which shows the model.".to_string()),
     }
 
-    let script = &result.findings.runs[0].script;
-    let inputs = |handler: &Handler| {
-        handler.triggers().filter(|trigger| !matches!(trigger, Trigger::Start)).count()
-    };
-    let is_mismatch = matches!(
-        failure.kind,
-        FailureKind::State(_) | FailureKind::FinalState(_) | FailureKind::Messages
-    );
-    if is_mismatch && script.handlers.iter().any(|handler| inputs(handler) > 1) {
-        sentences.push(
-            "An event with `@step` can overlap other work in the model, but not in real code. \
-            If that matters here, write it with `may`."
-                .to_string(),
-        );
-    }
-    if !script.ends_at_rest() {
+    if !result.findings.runs[0].script.ends_at_rest() {
         sentences.push(format!(
             "The real system has repeated the loop at least {MAX_ITERATIONS} times."
         ));
@@ -198,13 +186,13 @@ fn shown_relations(result: &DriveResult) -> BTreeSet<RelationId> {
     let DriveResult { model, scope, findings, .. } = result;
     match (result.failure().map(|failure| failure.kind), &findings.contested) {
         (Some(FailureKind::Violation(property)), _) => {
-            scope.reported_sources(&model.program, property.relation)
+            &scope.knowledge(&model.program).sources(property.relation) & &scope.reports.relations
         }
         (Some(FailureKind::State(relation) | FailureKind::FinalState(relation)), _) => {
             [relation].into()
         }
         (_, Some(contested)) => [contested.fact.relation].into(),
-        _ => scope.reported.clone(),
+        _ => scope.reports.relations.clone(),
     }
 }
 
@@ -287,7 +275,7 @@ pub(super) fn skipped(result: &DriveResult) -> Vec<(String, String)> {
     for (property, reason) in
         scope.skipped.iter().filter(|(property, _)| !program.is_implicit_key(property))
     {
-        goals.push((program.show_property(property), reason.clone()));
+        goals.push((program.show_property(property), reason.to_string()));
     }
     for watched in scope.watched.iter().filter(|watched| !was_evaluated(result, &watched.property))
     {
@@ -296,8 +284,10 @@ pub(super) fn skipped(result: &DriveResult) -> Vec<(String, String)> {
             "no run has reached a loop".to_string(),
         ));
     }
+
     for (property, runs) in &findings.excused {
-        let reason = format!("in {runs} of {} runs, {MISJUDGED}", findings.counts.runs);
+        let reason =
+            format!("in {runs} of {} runs, {}", findings.counts.runs, Obstacle::StateInHandler);
         goals.push((program.show_property(property), reason));
     }
     if matches!(source, RunSource::Random(_)) && program.asks_for_confluence() {
@@ -327,7 +317,7 @@ fn rows(result: &DriveResult) -> Vec<LabeledRow> {
             .unwrap_or_default();
         rows.push(LabeledRow::new("shrunk", format!("from {length} to {steps}{limit}")));
     }
-    for facts in result.given_facts.iter().filter(|facts| !facts.is_empty()) {
+    for facts in &result.given_facts {
         let text = format!(
             "`{}`, which the adapter must take from `facts` in `reset`",
             escape::line(facts)
@@ -397,24 +387,29 @@ fn extent(result: &DriveResult) -> Vec<LabeledRow> {
     rows
 }
 
-/// Names the properties that a state within a handler could violate unnoticed.
-fn blind_spot(DriveResult { model, scope, findings, .. }: &DriveResult) -> Option<LabeledRow> {
+/// Names the properties and comparisons that a state within a handler could violate unnoticed.
+pub(super) fn unseen(DriveResult { model, scope, findings, .. }: &DriveResult) -> Vec<String> {
     let program = &model.program;
+    let knowledge = scope.knowledge(program);
     let mut names = Vec::new();
-    for property in scope.watched.iter().map(|watched| watched.property) {
-        if scope.sees_every_step(program, property)
-            && scope.has_unseen_states(program, property.relation)
+    for property in scope.properties() {
+        if knowledge.sees_every_step(property)
+            && knowledge.has_unseen_states(property.relation)
             && !program.is_implicit_key(&property)
         {
-            names.push(format!("`{}`", program.show_property(&property)));
+            names.push(program.show_property(&property));
         }
     }
-    let is_unseen = |name: &&String| {
-        program.relation_named(name).is_some_and(|same| scope.has_unseen_states(program, same))
-    };
-    names.extend(
-        findings.settings.same.iter().filter(is_unseen).map(|name| format!("`--same {name}`")),
-    );
+    for name in &findings.settings.same {
+        if program.relation_named(name).is_some_and(|same| knowledge.has_unseen_states(same)) {
+            names.push(format!("--same {name}"));
+        }
+    }
+    names
+}
+
+fn blind_spot(result: &DriveResult) -> Option<LabeledRow> {
+    let names = Vec::from_iter(unseen(result).iter().map(|name| format!("`{name}`")));
     let text = format!(
         "the states within a handler, which could also violate {}",
         conjoined(&names, MAX_LISTED)

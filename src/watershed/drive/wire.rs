@@ -6,7 +6,7 @@
 
 use super::adapter::Message;
 use super::failure::{Abort, FailureKind, Interruption};
-use super::script::{Handler, Outgoing};
+use super::script::{Handler, Outgoing, share_channel};
 use super::values::{excerpt, fact_to_json, is_label_of, node_name};
 use dedalus::program::{LocatedFact, NodeId, Program};
 use dedalus::schedule::Delivered;
@@ -167,16 +167,8 @@ impl<'p, Body: Clone> Wire<'p, Body> {
         Ok(())
     }
 
-    /// Whether the model sends one message of a handler before another, and the network keeps that
-    /// order. A causal one does so even for different addressees.
     fn must_precede(&self, first: &Outgoing, second: &Outgoing) -> bool {
-        let are_causal =
-            [first, second].iter().all(|sent| self.program.is_causal(sent.message.fact.relation));
-        if self.shares_channel(&first.message, &second.message) {
-            first.is_before(second, self.program)
-        } else {
-            self.checks_order && are_causal && first.step < second.step
-        }
+        self.checks_order && first.must_precede(second, self.program)
     }
 
     /// Fails if the model prescribes another order for two messages.
@@ -282,10 +274,8 @@ impl<'p, Body: Clone> Wire<'p, Body> {
         }
     }
 
-    /// Whether two messages of one sender travel on the same ordered channel.
     fn shares_channel(&self, a: &LocatedFact, b: &LocatedFact) -> bool {
-        let [first, second] = [a, b].map(|message| self.program.connection(message.fact.relation));
-        self.checks_order && a.node == b.node && first.is_some() && first == second
+        self.checks_order && share_channel(self.program, a, b)
     }
 
     /// Writes a message as an adapter would label it.

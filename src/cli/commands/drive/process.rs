@@ -1,27 +1,25 @@
 //! A child process that answers lines, and that is not trusted to read, to reply, to stop writing,
 //! or to end.
 //!
-//! Threads do all that can block. The process and its own children share a process group with a
+//! The process and its own children share a process group with a
 //! *guard*: a shell that waits for the end of a pipe from us, and then kills the group. The pipe
 //! closes however we end, even by SIGKILL, so there is no path on which we have to remember it.
 
+use super::pipes::{MAX_LINE, Pipes};
 use semantics::budget::Budget;
 use std::collections::VecDeque;
 use std::ffi::OsString;
 use std::io::{self, BufRead, BufReader, Read, Write};
-use std::process::{Child, ChildStdin, ChildStdout, Command, ExitStatus, Stdio};
-use std::sync::mpsc::{self, Receiver, RecvTimeoutError, Sender};
+use std::process::{Child, Command, ExitStatus, Stdio};
+use std::sync::mpsc::{self, Receiver};
 use std::thread;
 use std::time::{Duration, Instant};
 use watershed::drive::AdapterError;
 use watershed::drive::question::excerpt;
 
-/// The maximum length of a reply, in bytes.
-const MAX_LINE: usize = 16 << 20;
-
 /// How much of standard error is kept: this many lines, of at most this many bytes.
 const LOG_LINES: usize = 12;
-const LOG_LINE_LENGTH: usize = 4096;
+const LOG_LINE_LENGTH: u64 = 4096;
 
 /// How long a process may take to clean up after its input has ended.
 const GRACE_PERIOD: Duration = Duration::from_millis(250);
@@ -31,11 +29,8 @@ const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 pub struct AdapterProcess {
     child: Child,
-    guard: Option<Child>,
-    /// `None` once the input is closed.
-    requests: Option<Sender<String>>,
-    /// One line for each request, and one more after the last. It is empty if the output has ended.
-    replies: Receiver<Vec<u8>>,
+    guard: Child,
+    pipes: Pipes,
     /// Gets the last lines of standard error when that ends.
     log: Receiver<Vec<String>>,
 }
@@ -57,50 +52,44 @@ impl AdapterProcess {
         command.stderr(if shows_log { Stdio::inherit() } else { Stdio::piped() });
         let guard = start_guard(&mut command)?;
         let mut child = command.spawn()?;
-        if let Some(mut pipe) = guard.as_ref().and_then(|guard| guard.stdin.as_ref()) {
+        if let Some(mut pipe) = guard.stdin.as_ref() {
             writeln!(pipe, "{}", child.id())?;
         }
 
-        let (requests, pending) = mpsc::channel();
-        let (answered, replies) = mpsc::channel();
         let (input, output) = child.stdin.take().zip(child.stdout.take()).expect("both are piped");
-        thread::Builder::new().spawn(move || relay(pending, input, output, &answered))?;
+        let pipes = Pipes::new(input, output)?;
 
         let (ended, log) = mpsc::channel();
         if let Some(errors) = child.stderr.take() {
             thread::Builder::new().spawn(move || ended.send(last_lines(errors)))?;
         }
-        Ok(AdapterProcess { child, guard, requests: Some(requests), replies, log })
+        Ok(AdapterProcess { child, guard, pipes, log })
     }
 
     /// Writes a line, and returns the one that the process answers.
     pub fn exchange(
         &mut self,
-        request: String,
+        request: &str,
         timeout: Duration,
         budget: &Budget,
     ) -> Result<Vec<u8>, AdapterError> {
-        if let Some(requests) = &self.requests {
-            let _ = requests.send(request + "\n");
-        }
+        self.pipes.send(request);
         let start = Instant::now();
         let mut has_ended = false;
         loop {
             budget.check().map_err(AdapterError::Stopped)?;
-            match self.replies.recv_timeout(POLL_INTERVAL) {
-                Ok(line) if line.len() >= MAX_LINE => {
+            match self.pipes.next_line(POLL_INTERVAL) {
+                Some(line) if line.len() >= MAX_LINE => {
                     self.kill();
                     return Err(AdapterError::Invalid(format!(
                         "the adapter wrote a line of more than {} MiB",
                         MAX_LINE >> 20
                     )));
                 }
-                Ok(line) if line.ends_with(b"\n") => return Ok(line),
+                Some(line) if line.ends_with(b"\n") => return Ok(line),
                 // A child of the process can keep the pipe open after its end.
-                Err(RecvTimeoutError::Timeout) if !has_ended => {
-                    has_ended = matches!(self.child.try_wait(), Ok(Some(_)))
-                }
-                Ok(_) | Err(_) => {
+                None if !has_ended => has_ended = matches!(self.child.try_wait(), Ok(Some(_))),
+                _ => {
                     return Err(AdapterError::Failed(match self.wait_briefly() {
                         Some(status) => format!("the process has ended ({status})"),
                         None => "the process has closed its standard output".to_string(),
@@ -130,10 +119,10 @@ impl AdapterProcess {
     /// Closes the input, and ends the process. Returns a line that it has written without a
     /// request.
     pub fn close(&mut self) -> Option<String> {
-        self.requests = None;
+        self.pipes.close_input();
         self.wait_briefly();
         self.kill();
-        let line = self.replies.recv_timeout(GRACE_PERIOD).ok()?;
+        let line = self.pipes.next_line(GRACE_PERIOD)?;
         (!line.is_empty()).then(|| String::from_utf8_lossy(&line).trim_end().to_string())
     }
 
@@ -146,9 +135,7 @@ impl AdapterProcess {
         let _ = self.child.kill();
         let _ = self.child.wait();
         // Waiting for the guard closes its pipe first.
-        if let Some(guard) = &mut self.guard {
-            let _ = guard.wait();
-        }
+        let _ = self.guard.wait();
     }
 }
 
@@ -160,7 +147,7 @@ impl Drop for AdapterProcess {
 
 /// Starts a guard, and lets a command join its process group.
 #[cfg(unix)]
-fn start_guard(command: &mut Command) -> io::Result<Option<Child>> {
+fn start_guard(command: &mut Command) -> io::Result<Child> {
     use std::os::unix::process::CommandExt as _;
 
     // It is told the adapter's ID, because wrappers such as `timeout` found a group of their own.
@@ -175,44 +162,21 @@ fn start_guard(command: &mut Command) -> io::Result<Option<Child>> {
         .process_group(0)
         .spawn()?;
     command.process_group(guard.id().cast_signed());
-    Ok(Some(guard))
+    Ok(guard)
 }
 
-/// Without process groups, only the adapter itself is killed.
+/// Without process groups, we could not promise to leave no process behind.
 #[cfg(not(unix))]
-fn start_guard(_: &mut Command) -> io::Result<Option<Child>> {
-    Ok(None)
-}
-
-/// Writes each request and reads a line for it. A process that writes more just fills its pipe.
-fn relay(
-    requests: Receiver<String>,
-    mut input: ChildStdin,
-    output: ChildStdout,
-    replies: &Sender<Vec<u8>>,
-) {
-    let mut output = BufReader::new(output);
-    for request in requests {
-        // If the process has ended, the read says so.
-        let _ = input.write_all(request.as_bytes());
-        let _ = replies.send(read_line(&mut output, MAX_LINE));
-    }
-    drop(input);
-    let _ = replies.send(read_line(&mut output, LOG_LINE_LENGTH));
-}
-
-/// Returns up to `max_length` bytes of a line with its newline, or none at the end of the stream.
-fn read_line(stream: &mut impl BufRead, max_length: usize) -> Vec<u8> {
-    let mut line = Vec::new();
-    let _ = stream.take(max_length as u64).read_until(b'\n', &mut line);
-    line
+fn start_guard(_: &mut Command) -> io::Result<Child> {
+    Err(io::ErrorKind::Unsupported.into())
 }
 
 fn last_lines(stream: impl Read) -> Vec<String> {
     let mut stream = BufReader::new(stream);
     let mut lines = VecDeque::new();
     loop {
-        let line = read_line(&mut stream, LOG_LINE_LENGTH);
+        let mut line = Vec::new();
+        let _ = stream.by_ref().take(LOG_LINE_LENGTH).read_until(b'\n', &mut line);
         if line.is_empty() {
             return lines
                 .iter()

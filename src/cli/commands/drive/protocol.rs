@@ -103,7 +103,7 @@ impl<'a> ProcessAdapter<'a> {
         };
         self.is_spoiled = true;
         let request = serde_json::to_string(request).expect("a request is always JSON");
-        let reply = parse(&process.exchange(request, timeout, self.budget)?)?;
+        let reply = parse(&process.exchange(&request, timeout, self.budget)?)?;
         self.is_spoiled = false;
         Ok(reply)
     }

@@ -1,0 +1,104 @@
+//! The standard input and output of a child process, on which no call blocks for long.
+//!
+//! A thread could do the blocking instead, but waking it for each line takes longer than a step of
+//! the model.
+
+use std::collections::VecDeque;
+use std::io::{self, BufRead as _, BufReader, ErrorKind, Read as _, Write as _};
+use std::process::{ChildStdin, ChildStdout};
+use std::time::Duration;
+
+/// The maximum length of a line that is read, in bytes.
+pub const MAX_LINE: usize = 16 << 20;
+
+pub struct Pipes {
+    /// `None` once it is closed.
+    input: Option<ChildStdin>,
+    unwritten: VecDeque<u8>,
+    output: BufReader<ChildStdout>,
+    /// The part of the next line that has been read.
+    line: Vec<u8>,
+}
+
+impl Pipes {
+    /// # Errors
+    /// Fails on other systems than Unix.
+    pub fn new(input: ChildStdin, output: ChildStdout) -> io::Result<Self> {
+        set_nonblocking(&input, &output)?;
+        Ok(Pipes {
+            input: Some(input),
+            unwritten: VecDeque::new(),
+            output: BufReader::new(output),
+            line: Vec::new(),
+        })
+    }
+
+    /// Queues a line, which [`Self::next_line`] writes before it reads.
+    pub fn send(&mut self, line: &str) {
+        self.unwritten.clear();
+        self.unwritten.extend(line.as_bytes());
+        self.unwritten.push_back(b'\n');
+    }
+
+    pub fn close_input(&mut self) {
+        self.input = None;
+    }
+
+    /// Waits for at most `timeout`, and returns the next line if that is complete. It lacks its
+    /// newline if it has [`MAX_LINE`] bytes, or if the output has ended.
+    pub fn next_line(&mut self, timeout: Duration) -> Option<Vec<u8>> {
+        while let Some(input) = &mut self.input
+            && !self.unwritten.is_empty()
+        {
+            match input.write(self.unwritten.make_contiguous()) {
+                Ok(length) => drop(self.unwritten.drain(..length)),
+                Err(error) if error.kind() == ErrorKind::WouldBlock => {
+                    wait(Readiness::Writable(input), timeout);
+                    return None;
+                }
+                // If the process has ended, the read says so.
+                Err(_) => self.unwritten.clear(),
+            }
+        }
+
+        if self.output.buffer().is_empty() {
+            wait(Readiness::Readable(self.output.get_ref()), timeout);
+        }
+        let room = MAX_LINE - self.line.len();
+        match self.output.by_ref().take(room as u64).read_until(b'\n', &mut self.line) {
+            Err(error) if error.kind() == ErrorKind::WouldBlock => None,
+            _ => Some(std::mem::take(&mut self.line)),
+        }
+    }
+}
+
+enum Readiness<'p> {
+    Writable(&'p ChildStdin),
+    Readable(&'p ChildStdout),
+}
+
+/// A signal can end the wait early.
+#[cfg(unix)]
+fn wait(readiness: Readiness<'_>, timeout: Duration) {
+    use rustix::event::{PollFd, PollFlags, poll};
+
+    let pipe = match readiness {
+        Readiness::Writable(input) => PollFd::new(input, PollFlags::OUT),
+        Readiness::Readable(output) => PollFd::new(output, PollFlags::IN),
+    };
+    let _ = poll(&mut [pipe], Some(&timeout.try_into().unwrap_or_default()));
+}
+
+#[cfg(unix)]
+fn set_nonblocking(input: &ChildStdin, output: &ChildStdout) -> io::Result<()> {
+    rustix::io::ioctl_fionbio(input, true)?;
+    Ok(rustix::io::ioctl_fionbio(output, true)?)
+}
+
+#[cfg(not(unix))]
+fn wait(_: Readiness<'_>, _: Duration) {}
+
+#[cfg(not(unix))]
+fn set_nonblocking(_: &ChildStdin, _: &ChildStdout) -> io::Result<()> {
+    Err(ErrorKind::Unsupported.into())
+}
