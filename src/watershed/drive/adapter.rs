@@ -33,6 +33,11 @@ pub trait Adapter {
         event: Event<Self::Body>,
     ) -> Result<Reply<Self::Body>, AdapterError>;
 
+    /// Describes a message that has no partner in the model, for the answer.
+    fn show_body(_body: &Self::Body) -> Option<String> {
+        None
+    }
+
     /// Ends the process behind the adapter, so that `reset` starts a new one, and returns the last
     /// lines of its log.
     #[doc(hidden)]

@@ -11,6 +11,7 @@ use super::values::{excerpt, fact_to_json, from_json, node_name, reportable_rela
 use super::wire::Wire;
 use dedalus::lattice::Lattice;
 use dedalus::program::{Fact, LocatedFact, NodeId, Program, Property, RelationId, When};
+use itertools::Itertools as _;
 use semantics::facts::SortedFacts as _;
 use serde_json::{Value as Json, json};
 use std::collections::{BTreeMap, BTreeSet};
@@ -133,7 +134,7 @@ impl<'d, A: Adapter> Driver<'d, A> {
             scope: &self.scope,
             reports: self.scope.reports.clone(),
             send_order: &mut self.scripter.send_order,
-            wire: Wire::new(program, !self.is_playback),
+            wire: Wire::new(program, !self.is_playback, A::show_body),
             monitor: Monitor::new(&self.scope, excused, self.scripter.budget),
             latest: BTreeMap::new(),
             hasher: DefaultHasher::new(),
@@ -276,6 +277,12 @@ impl<'r, A: Adapter> RealRun<'r, A> {
     fn handle(&mut self, handler: &'r Handler) -> Result<(), Interruption> {
         let node = handler.node;
         self.execution.handlers += 1;
+        for (&other, progress) in &self.latest {
+            if progress.phases.last().is_some_and(|phase| phase.ends_idle) {
+                self.monitor.end_events(other);
+            }
+        }
+
         let crashes = self.script.steps_of(handler).iter().any(|step| step.crashes());
         let mut sent = Vec::new();
         let mut events = Vec::new();
@@ -385,9 +392,12 @@ impl<'r, A: Adapter> RealRun<'r, A> {
             if is_late_for_events && !rows.is_empty() && self.program.is_event(relation) {
                 self.reports.late_events.insert(relation);
             }
-            for row in rows {
-                facts.extend(read_row(self.program, &name, relation, row)?);
+            let rows = rows.iter().map(|row| read_row(self.program, &name, relation, row));
+            let reported: BTreeSet<Fact> = rows.flatten_ok().try_collect()?;
+            if !facts.is_disjoint(&reported) {
+                self.reports.repeated_events.insert(relation);
             }
+            facts.extend(reported);
         }
         facts.hash(&mut self.hasher);
         if self.reports == self.scope.reports { Ok(()) } else { Err(Interruption::NewReports) }

@@ -33,6 +33,8 @@ pub struct Reports {
     /// The events that were reported without the state before them, because their node has just
     /// booted, or an earlier request of their step has changed it.
     pub late_events: BTreeSet<RelationId>,
+    /// The events of which several replies in one step had the same fact.
+    pub repeated_events: BTreeSet<RelationId>,
 }
 
 /// Why a property or a relation cannot be evaluated. Each string names some relations.
@@ -52,6 +54,8 @@ pub enum Obstacle {
     StateInStep(String),
     #[error("no reply shows the state just before {0}")]
     LateEvent(String),
+    #[error("{0} happens twice in one step, which history cannot count")]
+    RepeatedEvent(String),
     #[error("it needs all of the history {0}, which can grow within a handler")]
     IncompleteHistory(String),
     #[error("the replies do not tell in which order its history is recorded")]
@@ -147,7 +151,11 @@ impl<'k> Knowledge<'k> {
             }
 
             if rule.reads().any(|read| self.reads_events(read)) {
-                self.can_read_in_step(&self.body_sources(rule))?;
+                let sources = self.body_sources(rule);
+                self.can_read_in_step(&sources)?;
+                if let Some(&event) = sources.intersection(&self.reports.repeated_events).next() {
+                    return Err(Obstacle::RepeatedEvent(self.names([event])));
+                }
             }
             if must_be_complete.contains(&history) && !self.records_everything(rule) {
                 return Err(Obstacle::IncompleteHistory(self.names([history])));

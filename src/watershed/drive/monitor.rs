@@ -74,8 +74,8 @@ pub struct Monitor<'s> {
     /// The earlier states in which some node had not started, which global properties must still
     /// see.
     postponed: Vec<RealSystem>,
-    /// The replies to `start`, until all of them have been checked together.
-    initial: Option<RealSystem>,
+    /// The same states and the first one, but completed with the replies to `start`.
+    initial: Vec<RealSystem>,
 }
 
 impl<'s> Monitor<'s> {
@@ -94,7 +94,7 @@ impl<'s> Monitor<'s> {
             watched,
             evaluator: Naive::within(&scope.views, budget.clone()),
             evaluator_in_step: Naive::within(&scope.views_in_step, budget.clone()),
-            initial: Some(system.clone()),
+            initial: vec![system.clone()],
             system,
             postponed: Vec::new(),
         }
@@ -114,9 +114,7 @@ impl<'s> Monitor<'s> {
         let stored = self.without_events(reported);
         let state = with_views(&mut self.evaluator, node, &stored)?;
         self.system.nodes[node] = Some(RealNode { stored, state, ..RealNode::default() });
-        if let Some(initial) = &mut self.initial
-            && initial.nodes[node].is_none()
-        {
+        for initial in self.initial.iter_mut().filter(|initial| initial.nodes[node].is_none()) {
             initial.nodes[node] = self.system.nodes[node].clone();
         }
         Ok(())
@@ -154,6 +152,13 @@ impl<'s> Monitor<'s> {
         }
         let real = RealNode { stored, state, latest, shown };
         Ok(self.system.add_step(node, real, [&mut self.evaluator_in_step, &mut self.evaluator])?)
+    }
+
+    /// Notes that a node has taken an idle step, so that snapshots no longer show its events.
+    pub fn end_events(&mut self, node: NodeId) {
+        if let Some(real) = &mut self.system.nodes[node] {
+            real.shown = real.state.clone();
+        }
     }
 
     /// Returns whether a reply has another state than the one that was last noted.
@@ -216,15 +221,22 @@ impl<'s> Monitor<'s> {
         result
     }
 
-    /// Checks the state before all inputs, for the properties that see it in the model.
+    /// Checks the states in which some nodes have not had the inputs of their first step, for the
+    /// properties that see those in the model.
     fn check_initial(&mut self) -> Result<(), Interruption> {
-        let is_complete = |initial: &mut RealSystem| initial.nodes.iter().all(Option::is_some);
-        let Some(initial) = self.initial.take_if(is_complete) else { return Ok(()) };
-        let is_due = |watched: &Watched| is_invariant(watched) && watched.sees_start;
-        for node in self.scope.views.node_ids() {
-            self.check_node(&initial, node, is_due)?;
+        if self.system.nodes.iter().any(Option::is_none) {
+            self.initial.push(self.system.clone());
+            return Ok(());
         }
-        self.check_snapshots(Some(&initial), is_due)
+
+        let is_due = |watched: &Watched| is_invariant(watched) && watched.sees_start;
+        for initial in std::mem::take(&mut self.initial) {
+            for node in self.scope.views.node_ids() {
+                self.check_node(&initial, node, is_due)?;
+            }
+            self.check_snapshots(Some(&initial), is_due)?;
+        }
+        Ok(())
     }
 
     /// An event lasts until the next step of its node. So we also check the snapshots after idle

@@ -285,18 +285,9 @@ fn checks(checker: &Checker, program: &Program, question: &DriveQuestion) -> Res
             && checker.properties.is_empty()
         {
             checks.outputs = [&[witness.fact.fact.relation], &program.choices[..]].concat();
-            if !program.choices.is_empty()
-                && witness.schedules.iter().any(|(_, run)| has_faults(run))
-            {
-                checks.outputs.extend(&program.outputs);
-            }
         }
     }
     Ok(checks)
-}
-
-fn has_faults(run: &Schedule) -> bool {
-    run.steps().any(|step| !step.faults.is_empty())
 }
 
 /// Iterates over the counterexamples to properties, without the examples of `reachable`.
@@ -523,13 +514,14 @@ impl<A: Adapter> Test<'_, A> {
         let has_other_choice = differences.iter().any(|fact| choices.contains(&fact.fact.relation));
         let may_hide_choice =
             contested.is_some() && !choices.is_empty() && steps().any(|step| step.crashes());
-        let faulty =
-            Vec::from_iter([a, b].into_iter().filter(|run| has_faults(&run.script.schedule())));
-        if has_other_choice && faulty.is_empty() {
+        if has_other_choice && steps().all(|step| step.faults.is_empty()) {
             return Ok(());
         }
         if has_other_choice || may_hide_choice {
-            faulty.into_iter().try_for_each(|run| self.require_outcome_of_model(run))?;
+            let message = "cannot tell whether the fault or a race has decided the real `choice`";
+            let help =
+                "state what the fault must not change with `finally`, and drive its counterexample";
+            return Err(Diagnostic::new(codes::NOTHING_COMPARED, message).help(help).into());
         }
 
         self.findings.contested = contested.cloned();
@@ -537,19 +529,6 @@ impl<A: Adapter> Test<'_, A> {
             self.findings.runs.truncate(2);
         }
         Ok(())
-    }
-
-    /// Fails unless a run with faults ends as in the model. Any other outcome might be one
-    /// that a race can produce without faults.
-    fn require_outcome_of_model(&self, run: &DrivenRun) -> Result<(), Abort> {
-        let checks = Checks { outputs: self.driver.checks.outputs.clone(), ..Checks::default() };
-        if self.driver.play_back(&run.script, checks)?.outcome == run.execution.outcome {
-            return Ok(());
-        }
-        let message = "cannot tell whether the fault or a race has decided the real `choice`";
-        let help = "the run with faults ends unlike the model, so repair that too, and \
-            use `--same-at-end`";
-        Err(Diagnostic::new(codes::NOTHING_COMPARED, message).help(help).into())
     }
 
     /// If a run that passes has reported a new relation, forgets the earlier runs, which were

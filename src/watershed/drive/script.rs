@@ -71,6 +71,8 @@ pub struct Phase {
     pub end: Option<u64>,
     /// The facts of event relations in its steps.
     pub events: Vec<Fact>,
+    /// Whether it has an idle step, after which snapshots no longer show these.
+    pub ends_idle: bool,
     /// The facts of the model's node afterward, before any restart.
     pub state: FactSet,
 }
@@ -153,7 +155,13 @@ impl Script {
         let steps_of = |handler: &Handler| {
             let mut steps =
                 Vec::from_iter(self.steps_of(handler).iter().map(StepRecord::scheduled));
-            if self.would_move_event(program, handler) {
+            let last = &self.records[handler.steps.end - 1];
+            let crash_loses_message = last.crashes()
+                && last
+                    .sent
+                    .iter()
+                    .any(|sent| program.is_message(sent.fact.relation) && last.copies(sent) == 0);
+            if crash_loses_message || self.would_move_event(program, handler) {
                 return steps;
             }
 
@@ -443,6 +451,7 @@ impl<'m> Scripter<'m> {
                 phase.end = Some(step.step);
                 phases.push(std::mem::take(&mut phase));
             }
+            phase.ends_idle = triggers.is_empty() && previous.is_some();
             phase.triggers.extend(triggers);
             phase.events.extend(events(step));
             previous = Some(step);

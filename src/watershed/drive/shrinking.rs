@@ -39,12 +39,13 @@ struct Action {
     is_start: bool,
 }
 
-/// Returns the actions of a script.
-fn actions(script: &Script) -> Vec<Action> {
+/// Returns the actions in the first `chosen` steps of a script.
+fn actions(script: &Script, chosen: usize) -> Vec<Action> {
     let mut in_flight: BTreeMap<LocatedFact, VecDeque<Origin>> = BTreeMap::new();
     let mut actions: Vec<Action> = Vec::new();
     let mut id = 0;
-    for (index, handler) in script.handlers.iter().enumerate() {
+    let handlers = script.handlers.iter().take_while(|handler| handler.steps.end <= chosen);
+    for (index, handler) in handlers.enumerate() {
         let node = handler.node;
         let steps = script.steps_of(handler);
         let mut step = steps[0].scheduled().with_waiting_loops(Vec::new());
@@ -173,8 +174,9 @@ fn simpler_steps(action: &Action) -> [Action; 3] {
     ]
 }
 
-/// What shrinking minimizes.
-fn size(script: &Script) -> (usize, usize) {
+/// What shrinking minimizes. It is also progress to leave one of the first `chosen` steps to the
+/// rounds that finish the run.
+fn size(script: &Script, chosen: usize) -> (usize, usize, usize) {
     let weight = |fault: &Fault| match fault {
         Fault::Omission(_, AffectedMessages::Only(_))
         | Fault::Duplication(_, AffectedMessages::Only(_))
@@ -182,7 +184,7 @@ fn size(script: &Script) -> (usize, usize) {
         _ => 1,
     };
     let faults = script.records.iter().flat_map(|step| &step.faults);
-    (faults.map(weight).sum(), script.length())
+    (faults.map(weight).sum(), script.length(), chosen)
 }
 
 impl<A: Adapter> Driver<'_, A> {
@@ -200,17 +202,26 @@ impl<A: Adapter> Driver<'_, A> {
     pub fn shrink(&mut self, best: &mut DrivenRun, seed: u64) -> Result<(), Abort> {
         let kind = best.execution.failure_kind();
         let mut tried = BTreeSet::new();
+        let mut best_chosen = best.script.stem_steps();
         'improved: loop {
-            for actions in simplifications(&actions(&best.script)) {
+            for actions in simplifications(&actions(&best.script, best_chosen)) {
                 let mut event_loop = self.scripter.event_loop(best.script.records.len());
                 perform(&mut event_loop, &actions);
+                let chosen = event_loop.step_count();
                 let run = if kind.is_some_and(FailureKind::is_eventual) {
                     event_loop.finish()
                 } else {
                     event_loop.leave()
                 };
                 let script = self.scripter.script_of(&run)?;
-                if size(&script) >= size(&best.script) || !tried.insert(run.schedule) {
+                if size(&script, chosen) >= size(&best.script, best_chosen) {
+                    continue;
+                }
+                if run.schedule == best.script.schedule() {
+                    best_chosen = chosen;
+                    continue 'improved;
+                }
+                if !tried.insert(run.schedule) {
                     continue;
                 }
 
@@ -225,6 +236,9 @@ impl<A: Adapter> Driver<'_, A> {
                 let candidate = candidate?;
                 match candidate.execution.failure_kind() {
                     found if found == kind => {
+                        let is_shorter = candidate.script.length() < best.script.length();
+                        best_chosen =
+                            if is_shorter { candidate.script.stem_steps() } else { chosen };
                         *best = candidate;
                         continue 'improved;
                     }

@@ -366,7 +366,11 @@ fn extent(result: &DriveResult) -> Vec<LabeledRow> {
     }
     let faults = &model.program.faults;
     let text = if faults.allow_any() {
-        format!("at most {} in a run", view::fault_limits(faults))
+        let place = faults.nodes.as_ref().map(|nodes| {
+            let names = nodes.iter().map(|&node| model.program.show_node(node)).join(", ");
+            format!(", only at {names} and in the messages from there")
+        });
+        format!("at most {} in a run{}", view::fault_limits(faults), place.unwrap_or_default())
     } else {
         "none".to_string()
     };

@@ -28,13 +28,18 @@ pub struct Wire<'p, Body> {
     program: &'p Program,
     /// Whether messages must keep the order of `sent`, which means nothing in a playback.
     checks_order: bool,
+    show_body: fn(&Body) -> Option<String>,
     /// In the order in which the real system has sent them.
     in_flight: Vec<Envelope<Body>>,
 }
 
 impl<'p, Body: Clone> Wire<'p, Body> {
-    pub fn new(program: &'p Program, checks_order: bool) -> Self {
-        Wire { program, checks_order, in_flight: Vec::new() }
+    pub fn new(
+        program: &'p Program,
+        checks_order: bool,
+        show_body: fn(&Body) -> Option<String>,
+    ) -> Self {
+        Wire { program, checks_order, show_body, in_flight: Vec::new() }
     }
 
     /// Returns how many of the model's messages are in flight.
@@ -218,7 +223,8 @@ impl<'p, Body: Clone> Wire<'p, Body> {
         let candidates = expected.iter().filter(|sent| sent.message.node == to);
         let candidates = candidates.map(|sent| self.show(&sent.message)).join(" and ");
         let label = if real.label.is_empty() {
-            "a message".to_string()
+            let body = (self.show_body)(&real.body);
+            body.map_or("a message".to_string(), |body| format!("the message {}", excerpt(&body)))
         } else {
             excerpt(&json!(real.label).to_string())
         };

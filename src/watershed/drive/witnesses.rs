@@ -280,7 +280,8 @@ fn refusal(program: &Program, steps: &[GivenStep]) -> Diagnostic {
         let message =
             format!("this run needs a batch: {} receives several messages at once", place(index));
         return Diagnostic::new(codes::UNDRIVABLE, message).help(
-            "an adapter gets one message at a time, so declare `serial;` and run `check` again",
+            "an adapter gets one message at a time, so declare `serial;` and run `check` again, \
+            or select another claim with `--property`",
         );
     }
 

@@ -295,6 +295,27 @@ def gap_in_recovery(node, events):
     return {"epoch": epoch, "lead": epoch if events[-1] == "restart" else []}, []
 
 
+def event_ends(node, events):
+    uses = events[-1] == "go"
+    state = {"use": [[1]] if uses else [], "owns": [[1]] if "give" in events else []}
+    return state, [("b", "give")] if uses else []
+
+
+def takes_lock(node, events):
+    holds = "want" in events if node == "a" else "release" not in events
+    return {"lock": [[1]] if holds else []}, [("a", "grant")] if events[-1] == "release" else []
+
+
+def applies_twice(node, events):
+    state = {"applied": [[1]] if events[-1] == "m 1" else []}
+    return state, [("b", "m 1")] * 2 if events[-1] == "go" else []
+
+
+def logs(node, events):
+    state = {"log": [[index] for index in (1, 2) if f"m {index}" in events]}
+    return state, [("b", "m 1"), ("b", "m 2")] if events[-1] == "go" else []
+
+
 for line in sys.stdin:
     request = json.loads(line)
     if request["do"] == "reset":

@@ -33,9 +33,8 @@ impl Pipes {
         })
     }
 
-    /// Queues a line, which [`Self::next_line`] writes before it reads.
+    /// Queues a line, which [`Self::next_line`] writes while it reads.
     pub fn send(&mut self, line: &str) {
-        self.unwritten.clear();
         self.unwritten.extend(line.as_bytes());
         self.unwritten.push_back(b'\n');
     }
@@ -45,48 +44,47 @@ impl Pipes {
     }
 
     /// Waits for at most `timeout`, and returns the next line if that is complete. It lacks its
-    /// newline if it has [`MAX_LINE`] bytes, or if the output has ended.
+    /// newline if it is longer than [`MAX_LINE`], or if the output has ended.
     pub fn next_line(&mut self, timeout: Duration) -> Option<Vec<u8>> {
-        while let Some(input) = &mut self.input
-            && !self.unwritten.is_empty()
-        {
-            match input.write(self.unwritten.make_contiguous()) {
-                Ok(length) => drop(self.unwritten.drain(..length)),
-                Err(error) if error.kind() == ErrorKind::WouldBlock => {
-                    wait(Readiness::Writable(input), timeout);
-                    return None;
-                }
-                // If the process has ended, the read says so.
-                Err(_) => self.unwritten.clear(),
-            }
+        self.write_some();
+        if self.output.buffer().is_empty() {
+            let input = self.input.as_ref().filter(|_| !self.unwritten.is_empty());
+            wait(input, self.output.get_ref(), timeout);
         }
 
-        if self.output.buffer().is_empty() {
-            wait(Readiness::Readable(self.output.get_ref()), timeout);
-        }
         let room = MAX_LINE - self.line.len();
         match self.output.by_ref().take(room as u64).read_until(b'\n', &mut self.line) {
             Err(error) if error.kind() == ErrorKind::WouldBlock => None,
             _ => Some(std::mem::take(&mut self.line)),
         }
     }
+
+    /// Returns whether more than a newline is still waiting for room in the pipe.
+    pub fn has_backlog(&self) -> bool {
+        self.unwritten.len() > 1
+    }
+
+    fn write_some(&mut self) {
+        let Some(input) = self.input.as_mut().filter(|_| !self.unwritten.is_empty()) else {
+            return;
+        };
+        match input.write(self.unwritten.as_slices().0) {
+            Ok(length) => drop(self.unwritten.drain(..length)),
+            Err(error) if error.kind() == ErrorKind::WouldBlock => {}
+            // If the process has ended, the read says so.
+            Err(_) => self.unwritten.clear(),
+        }
+    }
 }
 
-enum Readiness<'p> {
-    Writable(&'p ChildStdin),
-    Readable(&'p ChildStdout),
-}
-
-/// A signal can end the wait early.
+/// Waits until either pipe is ready, or a signal comes.
 #[cfg(unix)]
-fn wait(readiness: Readiness<'_>, timeout: Duration) {
+fn wait(input: Option<&ChildStdin>, output: &ChildStdout, timeout: Duration) {
     use rustix::event::{PollFd, PollFlags, poll};
 
-    let pipe = match readiness {
-        Readiness::Writable(input) => PollFd::new(input, PollFlags::OUT),
-        Readiness::Readable(output) => PollFd::new(output, PollFlags::IN),
-    };
-    let _ = poll(&mut [pipe], Some(&timeout.try_into().unwrap_or_default()));
+    let mut pipes = vec![PollFd::new(output, PollFlags::IN)];
+    pipes.extend(input.map(|input| PollFd::new(input, PollFlags::OUT)));
+    let _ = poll(&mut pipes, Some(&timeout.try_into().unwrap_or_default()));
 }
 
 #[cfg(unix)]
@@ -96,7 +94,7 @@ fn set_nonblocking(input: &ChildStdin, output: &ChildStdout) -> io::Result<()> {
 }
 
 #[cfg(not(unix))]
-fn wait(_: Readiness<'_>, _: Duration) {}
+fn wait(_: Option<&ChildStdin>, _: &ChildStdout, _: Duration) {}
 
 #[cfg(not(unix))]
 fn set_nonblocking(_: &ChildStdin, _: &ChildStdout) -> io::Result<()> {

@@ -6,6 +6,8 @@
 //! closes however we end, even by SIGKILL, so there is no path on which we have to remember it.
 
 use super::pipes::{MAX_LINE, Pipes};
+#[cfg(unix)]
+use rustix::process::{Pid, Signal, kill_process_group};
 use semantics::budget::Budget;
 use std::collections::VecDeque;
 use std::ffi::OsString;
@@ -29,7 +31,8 @@ const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 pub struct AdapterProcess {
     child: Child,
-    guard: Child,
+    /// `None` once the processes have been killed.
+    guard: Option<Child>,
     pipes: Pipes,
     /// Gets the last lines of standard error when that ends.
     log: Receiver<Vec<String>>,
@@ -63,7 +66,7 @@ impl AdapterProcess {
         if let Some(errors) = child.stderr.take() {
             thread::Builder::new().spawn(move || ended.send(last_lines(errors)))?;
         }
-        Ok(AdapterProcess { child, guard, pipes, log })
+        Ok(AdapterProcess { child, guard: Some(guard), pipes, log })
     }
 
     /// Writes a line, and returns the one that the process answers.
@@ -73,12 +76,20 @@ impl AdapterProcess {
         timeout: Duration,
         budget: &Budget,
     ) -> Result<Vec<u8>, AdapterError> {
+        if self.pipes.has_backlog() {
+            return Err(AdapterError::Invalid(
+                "the adapter replies without reading its requests".to_string(),
+            ));
+        }
         self.pipes.send(request);
-        let start = Instant::now();
+
+        let mut waited = Duration::ZERO;
         let mut has_ended = false;
         loop {
+            let start = Instant::now();
             budget.check().map_err(AdapterError::Stopped)?;
             match self.pipes.next_line(POLL_INTERVAL) {
+                Some(line) if line.ends_with(b"\n") => return Ok(line),
                 Some(line) if line.len() >= MAX_LINE => {
                     self.kill();
                     return Err(AdapterError::Invalid(format!(
@@ -86,7 +97,6 @@ impl AdapterProcess {
                         MAX_LINE >> 20
                     )));
                 }
-                Some(line) if line.ends_with(b"\n") => return Ok(line),
                 // A child of the process can keep the pipe open after its end.
                 None if !has_ended => has_ended = matches!(self.child.try_wait(), Ok(Some(_))),
                 _ => {
@@ -96,7 +106,10 @@ impl AdapterProcess {
                     }));
                 }
             }
-            if start.elapsed() > timeout {
+
+            // If it took much longer, we were suspended, which is not the fault of the adapter.
+            waited += start.elapsed().min(2 * POLL_INTERVAL);
+            if waited > timeout {
                 return Err(AdapterError::Hung(format!(
                     "no reply within {} s (`--step-timeout`)",
                     timeout.as_secs_f64()
@@ -132,10 +145,14 @@ impl AdapterProcess {
     }
 
     fn kill(&mut self) {
-        let _ = self.child.kill();
-        let _ = self.child.wait();
-        // Waiting for the guard closes its pipe first.
-        let _ = self.guard.wait();
+        // The adapter may have stopped the guard, so we do not leave this to it.
+        let Some(mut guard) = self.guard.take() else { return };
+        for process in [&mut self.child, &mut guard] {
+            #[cfg(unix)]
+            let _ = kill_process_group(Pid::from_child(process), Signal::KILL);
+            let _ = process.kill();
+            let _ = process.wait();
+        }
     }
 }
 
@@ -151,7 +168,8 @@ fn start_guard(command: &mut Command) -> io::Result<Child> {
     use std::os::unix::process::CommandExt as _;
 
     // It is told the adapter's ID, because wrappers such as `timeout` found a group of their own.
-    const GUARD: &str = "trap '' HUP INT TERM TSTP TTIN TTOU; read adapter; read end; \
+    const GUARD: &str = "trap '' HUP INT TERM TSTP TTIN TTOU QUIT ABRT ALRM USR1 USR2; \
+        read adapter; read end; \
         [ -z \"$adapter\" ] || kill -s KILL -- -$adapter; kill -s KILL 0";
 
     let guard = Command::new("/bin/sh")
@@ -187,5 +205,28 @@ fn last_lines(stream: impl Read) -> Vec<String> {
             lines.pop_front();
         }
         lines.push_back(line);
+    }
+}
+
+#[cfg(all(test, unix))]
+mod tests {
+    use super::*;
+
+    fn exchange(script: &str, request: &str, timeout: Duration) -> Result<Vec<u8>, AdapterError> {
+        let words = ["sh", "-c", script].map(OsString::from);
+        AdapterProcess::start(&words, false)?.exchange(request, timeout, &Budget::default())
+    }
+
+    #[test]
+    fn a_process_can_reply_while_it_reads_a_long_request() {
+        let request = "x".repeat(1 << 20);
+        let reply = exchange("cat", &request, Duration::from_secs(60)).unwrap();
+        assert_eq!(reply.len(), request.len() + 1);
+    }
+
+    #[test]
+    fn a_process_that_stops_its_guard_is_still_killed() {
+        let reply = exchange("kill -s STOP 0", "", Duration::from_millis(200));
+        assert!(matches!(reply, Err(AdapterError::Hung(_))));
     }
 }

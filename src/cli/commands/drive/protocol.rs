@@ -153,6 +153,10 @@ impl Adapter for ProcessAdapter<'_> {
         Ok(())
     }
 
+    fn show_body(body: &Body) -> Option<String> {
+        Some(body.to_string())
+    }
+
     fn step(&mut self, node: &str, event: Event<Body>) -> Result<Reply<Body>, AdapterError> {
         let ReplyLine { sent, state, .. } = self.ask(&Request::Step { event, node })?;
         let Some(state) = state else {
