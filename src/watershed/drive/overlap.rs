@@ -5,7 +5,7 @@
 //! same, and compare the effects.
 
 use super::failure::Abort;
-use super::script::{Outgoing, Scripter, Trigger, outgoing};
+use super::script::{Outgoing, Scripter, Trigger, outgoing, timers_after};
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::program::{Fact, Program};
 use itertools::Itertools as _;
@@ -13,21 +13,16 @@ use semantics::facts::FactSet;
 use semantics::simulate::StepRecord;
 
 impl Scripter<'_> {
-    /// Fails unless a step, which begins with the `stored` facts, has the same effects if its node
+    /// Fails unless the step that follows `before` has the same effects if its node
     /// first finishes its work, and then handles each trigger by itself.
-    pub fn require_separable(
-        &self,
-        &StepRecord { node, step, .. }: &StepRecord,
-        stored: FactSet,
-        triggers: &[Trigger],
-    ) -> Result<(), Abort> {
+    pub fn require_separable(&self, before: StepRecord, triggers: &[Trigger]) -> Result<(), Abort> {
         let program = &self.model.program;
         let inputs = Vec::from_iter(triggers.iter().filter_map(arriving_fact).cloned());
         if inputs.is_empty() {
             return Ok(());
         }
 
-        let before = StepRecord { node, carried: stored, ..StepRecord::default() };
+        let (node, step) = (before.node, before.step + 1);
         let unfinished = self.further_work(&before);
         let together = self.after_handlers(vec![before.clone()], [&inputs[..]]);
         let apart = self.after_handlers([vec![before], unfinished].concat(), inputs.chunks(1));
@@ -80,7 +75,9 @@ fn have_same_effects(program: &Program, together: &[StepRecord], apart: &[StepRe
         let facts = steps.iter().flat_map(|step| &step.derived);
         FactSet::from_iter(program.join_cells(facts.filter(is_written_event)))
     };
-    let state = |steps: &[StepRecord]| steps.last().map(|step| step.carried.clone());
+    let state = |steps: &[StepRecord]| {
+        steps.last().map(|step| (step.carried.clone(), timers_after(program, step)))
+    };
     events(together) == events(apart)
         && state(together) == state(apart)
         && send_alike(program, together, apart)

@@ -337,7 +337,13 @@ impl<'m> Scripter<'m> {
         for (index, step) in schedule.steps().enumerate() {
             let node = step.node;
             recovers |= simulation.is_recovering(node);
-            let stored = stored_before(&simulation, node);
+            let before = StepRecord {
+                node,
+                step: simulation.steps_taken(node),
+                carried: stored_before(&simulation, node),
+                waiting: simulation.timers(node),
+                ..StepRecord::default()
+            };
 
             // The real node finishes its handler before it restarts or crashes.
             let ends_node =
@@ -349,7 +355,7 @@ impl<'m> Scripter<'m> {
             };
             let record = self.take(&mut simulation, step, index)?;
             if has_event(&self.model.program, node, record.step) {
-                self.require_separable(&record, stored, &triggers_of(&simulation, &record))?;
+                self.require_separable(before, &triggers_of(&simulation, &record))?;
             }
             script.records.push(record);
             let state = match faultless.last() {
@@ -397,12 +403,15 @@ impl<'m> Scripter<'m> {
     pub fn further_work(&self, first: &StepRecord) -> Vec<StepRecord> {
         let next = |previous: &StepRecord| {
             let step = self.step_after(previous, &[])?;
-            (step.carried != previous.carried || !step.sent.is_empty()).then_some(step)
+            let is_idle = step.carried == previous.carried
+                && step.sent.is_empty()
+                && step.cancelled.is_disjoint(&step.waiting);
+            (!is_idle).then_some(step)
         };
         std::iter::successors(next(first), next).take(MAX_STEPS_PER_HANDLER).collect()
     }
 
-    /// Evaluates a step with these events, without its timers. The run does not take it, so a rule
+    /// Evaluates a step with these events. The run does not take it, so a rule
     /// may fail in it.
     pub fn step_after(&self, previous: &StepRecord, events: &[Fact]) -> Option<StepRecord> {
         let program = &self.model.program;
@@ -411,13 +420,27 @@ impl<'m> Scripter<'m> {
             previous.carried.iter().chain(events).cloned().chain(program.static_facts(node));
         let StepResult { derived, next, mut sent, .. } =
             Naive::within(program, self.budget.clone()).step(node, &facts.collect()).ok()?;
-        sent.retain(|message| program.is_message(message.fact.relation));
+
+        let mut waiting = timers_after(program, previous);
+        waiting.retain(|timer| !events.contains(timer));
+        let effects = Vec::from_iter(sent.iter().map(|sent| &sent.fact));
+        let is_cancelled = |timer: &&Fact| effects.iter().any(|fact| program.cancels(fact, timer));
+        let cancelled = BTreeSet::from_iter(
+            waiting.iter().chain(effects.iter().copied()).filter(is_cancelled).cloned(),
+        );
+        sent.retain(|LocatedFact { fact, .. }| {
+            let is_new = !waiting.contains(fact) && !cancelled.contains(fact);
+            program.is_message(fact.relation) || (program.is_timer(fact.relation) && is_new)
+        });
+
         Some(StepRecord {
             node,
             step: previous.step + 1,
             derived: derived.into(),
             carried: next.into(),
             sent,
+            cancelled,
+            waiting,
             ..StepRecord::default()
         })
     }
@@ -495,6 +518,13 @@ fn stored_before(simulation: &Simulation<'_>, node: NodeId) -> FactSet {
     }
 }
 
+/// Returns the timers that are set after a step.
+pub fn timers_after(program: &Program, step: &StepRecord) -> BTreeSet<Fact> {
+    let set =
+        step.sent.iter().map(|sent| &sent.fact).filter(|fact| program.is_timer(fact.relation));
+    step.waiting.difference(&step.cancelled).chain(set).cloned().collect()
+}
+
 fn initial_facts(program: &Program, node: NodeId) -> FactSet {
     let initial = program.facts.iter().filter(|given| {
         given.node == node && given.when == When::Step(1) && !is_input(program, &given.fact, 1)
@@ -531,7 +561,7 @@ pub fn is_input(program: &Program, fact: &Fact, step: u64) -> bool {
         .iter()
         .any(|rule| rule.kind == RuleKind::Inductive && rule.head.relation == fact.relation);
     step > 1
-        || (is_offered && !is_stored)
+        || (is_offered && !is_stored && !program.reinitializes_on_restart(fact.relation))
         || program.relation(fact.relation).kind == RelationKind::Event
 }
 

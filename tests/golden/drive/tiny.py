@@ -316,6 +316,10 @@ def logs(node, events):
     return state, [("b", "m 1"), ("b", "m 2")] if events[-1] == "go" else []
 
 
+def boots(node, events):
+    return {"up": flag(["go"] in setup["facts"][node])}, []
+
+
 for line in sys.stdin:
     request = json.loads(line)
     if request["do"] == "reset":
