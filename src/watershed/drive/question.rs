@@ -77,6 +77,8 @@ pub struct DriveFindings {
     pub original_length: Option<usize>,
     /// Whether the same requests have led to different replies.
     pub is_nondeterministic: bool,
+    /// Whether some handler has gone on with idle steps after its events.
+    pub has_long_handler: bool,
     /// The end of the adapter's log in the failing run.
     pub log: Vec<String>,
     /// The limit that has ended the work early.
@@ -297,6 +299,12 @@ pub(super) fn claimed_violations(
     claims.violations.iter().filter(|(property, _)| property.kind != PropertyKind::Reachable)
 }
 
+fn invisible_counterexample() -> Abort {
+    let message = "this counterexample does not show in the states between handlers, \
+        which are all that an adapter reports";
+    Diagnostic::new(codes::UNDRIVABLE, message).help(Obstacle::StateInHandler.help()).into()
+}
+
 struct Test<'t, A> {
     driver: Driver<'t, A>,
     coverage: Coverage<'t>,
@@ -424,15 +432,7 @@ impl<A: Adapter> Test<'_, A> {
             }
             Claim::Violates(_) | Claim::Possible => true,
         };
-        if is_visible {
-            return Ok(());
-        }
-
-        let message = "this counterexample does not show in the states between handlers, \
-            which are all that an adapter reports";
-        Err(Diagnostic::new(codes::UNDRIVABLE, message)
-            .help(Obstacle::StateInHandler.help())
-            .into())
+        if is_visible { Ok(()) } else { Err(invisible_counterexample()) }
     }
 
     /// Replays a witness on the model, and returns its runs, first those about the outcome.
@@ -515,7 +515,7 @@ impl<A: Adapter> Test<'_, A> {
         let may_hide_choice =
             contested.is_some() && !choices.is_empty() && steps().any(|step| step.crashes());
         if has_other_choice && steps().all(|step| step.faults.is_empty()) {
-            return Ok(());
+            return self.require_same_choice_in_model([&a.script, &b.script]);
         }
         if has_other_choice || may_hide_choice {
             let message = "cannot tell whether the fault or a race has decided the real `choice`";
@@ -529,6 +529,14 @@ impl<A: Adapter> Test<'_, A> {
             self.findings.runs.truncate(2);
         }
         Ok(())
+    }
+
+    /// Fails if even the model's own replies seem to choose differently in the two runs of a witness,
+    /// because a `choice` keeps changing within handlers.
+    fn require_same_choice_in_model(&self, scripts: [&Script; 2]) -> Result<(), Abort> {
+        let checks = Checks { outputs: self.driver.program().choices.clone(), ..Checks::default() };
+        let [a, b] = scripts.map(|script| self.driver.play_back(script, checks.clone()));
+        if a?.outcome == b?.outcome { Ok(()) } else { Err(invisible_counterexample()) }
     }
 
     /// If a run that passes has reported a new relation, forgets the earlier runs, which were
@@ -569,6 +577,8 @@ impl<A: Adapter> Test<'_, A> {
         counts.cut_runs += usize::from(is_cut);
         counts.fair_runs += usize::from(script.has_loop() && !is_cut);
         self.coverage.add(script, execution.handlers - usize::from(is_cut));
+        let mut phases = script.handlers.iter().flat_map(|handler| &handler.phases);
+        self.findings.has_long_handler |= phases.any(|phase| phase.ends_idle);
 
         let is_due =
             |property: &&Property| !property.kind.is_eventual() || (script.has_loop() && !is_cut);

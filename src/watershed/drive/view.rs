@@ -397,8 +397,12 @@ pub(super) fn unseen(DriveResult { model, scope, findings, .. }: &DriveResult) -
     let knowledge = scope.knowledge(program);
     let mut names = Vec::new();
     for property in scope.properties() {
+        // In the model, other nodes can take steps before such a handler ends its events.
+        let may_miss_events = findings.has_long_handler
+            && program.is_global(&property)
+            && knowledge.reads_events(property.relation);
         if knowledge.sees_every_step(property)
-            && knowledge.has_unseen_states(property.relation)
+            && (may_miss_events || knowledge.has_unseen_states(property.relation))
             && !program.is_implicit_key(&property)
         {
             names.push(program.show_property(&property));

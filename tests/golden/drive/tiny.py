@@ -320,6 +320,11 @@ def boots(node, events):
     return {"up": flag(["go"] in setup["facts"][node])}, []
 
 
+def first_timer(node, events):
+    first = next((event for event in events if event in ("x", "y")), None)
+    return {"won": flag(first == "x")}, []
+
+
 for line in sys.stdin:
     request = json.loads(line)
     if request["do"] == "reset":
