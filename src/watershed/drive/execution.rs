@@ -11,7 +11,7 @@ use super::values::{excerpt, fact_to_json, from_json, node_name, reportable_rela
 use super::wire::Wire;
 use dedalus::lattice::Lattice;
 use dedalus::program::{Fact, LocatedFact, NodeId, Program, Property, RelationId, When};
-use itertools::Itertools as _;
+
 use semantics::facts::SortedFacts as _;
 use serde_json::{Value as Json, json};
 use std::collections::{BTreeMap, BTreeSet};
@@ -140,7 +140,16 @@ impl<'d, A: Adapter> Driver<'d, A> {
             hasher: DefaultHasher::new(),
             execution: Execution { excused: excused.to_vec(), ..Execution::default() },
         };
-        match run.follow_script() {
+        let mut ending = run.follow_script();
+        if let Err(Interruption::Failed(failure)) = &ending
+            && matches!(failure.kind, FailureKind::Violation(_) | FailureKind::State(_))
+            && !self.is_playback
+            && let Err(news @ Interruption::NewReports) = run.start_other_nodes()
+        {
+            ending = Err(news);
+        }
+
+        match ending {
             Ok(()) => {}
             Err(Interruption::Failed(failure)) => run.execution.failure = Some(failure),
             Err(Interruption::Overtaking(reason)) => run.execution.overtaking = Some(reason),
@@ -204,12 +213,30 @@ struct Progress<'r> {
 
 /// The replies to all requests of one phase.
 struct Replies<Body> {
+    /// Their number, without the one to `start`.
+    count: usize,
     sent: Vec<Message<Body>>,
     /// The state in the last reply, and the events in all. `None` before the first.
     facts: Option<BTreeSet<Fact>>,
 }
 
+impl<Body> Replies<Body> {
+    fn new() -> Self {
+        Replies { count: 0, sent: Vec::new(), facts: None }
+    }
+}
+
 impl<'r, A: Adapter> RealRun<'r, A> {
+    /// Confirms a failure. A node that has not started yet may report a view that we have derived.
+    fn start_other_nodes(&mut self) -> Result<(), Interruption> {
+        for node in self.program.node_ids() {
+            if self.monitor.system.nodes[node].is_none() {
+                self.call(node, Event::Start, &mut Replies::new())?;
+            }
+        }
+        Ok(())
+    }
+
     fn follow_script(&mut self) -> Result<(), Interruption> {
         for handler in &self.script.handlers {
             self.handle(handler)?;
@@ -305,7 +332,7 @@ impl<'r, A: Adapter> RealRun<'r, A> {
         node: NodeId,
         phase: &Phase,
     ) -> Result<Vec<Message<A::Body>>, Interruption> {
-        let mut replies = Replies { sent: Vec::new(), facts: None };
+        let mut replies = Replies::new();
         let mut given = Vec::new();
         for trigger in &phase.triggers {
             for event in self.events(node, trigger)? {
@@ -322,6 +349,14 @@ impl<'r, A: Adapter> RealRun<'r, A> {
             }
         }
 
+        if replies.count > 1 {
+            let relations =
+                given.iter().chain(replies.facts.iter().flatten()).map(|fact| fact.relation);
+            self.reports
+                .batched_events
+                .extend(relations.filter(|&relation| self.program.is_event(relation)));
+            self.require_same_reports()?;
+        }
         self.monitor.step(node, &given, replies.facts.as_ref())?;
         Ok(replies.sent)
     }
@@ -373,8 +408,7 @@ impl<'r, A: Adapter> RealRun<'r, A> {
             })?;
         replies.sent.extend(reply.sent);
 
-        let is_late_for_events = boots
-            || replies.facts.as_ref().is_some_and(|facts| self.monitor.differs_from(node, facts));
+        replies.count += usize::from(!is_start);
         let facts = replies.facts.get_or_insert_default();
         facts.retain(|fact| self.program.is_event(fact.relation));
 
@@ -389,17 +423,18 @@ impl<'r, A: Adapter> RealRun<'r, A> {
                 let message = format!("the adapter reports the view `{view}`, but not on `start`");
                 return Err(Abort::broken_adapter(message, "report `[]` while it is empty").into());
             }
-            if is_late_for_events && !rows.is_empty() && self.program.is_event(relation) {
-                self.reports.late_events.insert(relation);
+            if boots && !rows.is_empty() && self.program.is_event(relation) {
+                self.reports.boot_events.insert(relation);
             }
-            let rows = rows.iter().map(|row| read_row(self.program, &name, relation, row));
-            let reported: BTreeSet<Fact> = rows.flatten_ok().try_collect()?;
-            if !facts.is_disjoint(&reported) {
-                self.reports.repeated_events.insert(relation);
+            for row in rows {
+                facts.extend(read_row(self.program, &name, relation, row)?);
             }
-            facts.extend(reported);
         }
         facts.hash(&mut self.hasher);
+        self.require_same_reports()
+    }
+
+    fn require_same_reports(&self) -> Result<(), Interruption> {
         if self.reports == self.scope.reports { Ok(()) } else { Err(Interruption::NewReports) }
     }
 

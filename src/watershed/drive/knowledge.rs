@@ -13,7 +13,7 @@
 //! - **Events** are joined with the state *during* their step, which no reply has. But a relation
 //!   that only `@next` changes is then as in the previous reply, and one that only grows at once is
 //!   as in the next. All state that is joined with events must have the same such [`Moment`], so
-//!   that it is a state which the node has reported.
+//!   that it is a state which the node has reported. The step must also be a single request.
 //! - **History** is *complete* if its rules need an event, or read only [steady](is_steady) state
 //!   of one moment. Any other history gets only the facts of the replies, and so a property must
 //!   not be violated by a lack of them.
@@ -30,11 +30,10 @@ use std::collections::BTreeSet;
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Reports {
     pub relations: BTreeSet<RelationId>,
-    /// The events that were reported without the state before them, because their node has just
-    /// booted, or an earlier request of their step has changed it.
-    pub late_events: BTreeSet<RelationId>,
-    /// The events of which several replies in one step had the same fact.
-    pub repeated_events: BTreeSet<RelationId>,
+    /// The events in a reply to `start` or `restart`, before which we do not know the state.
+    pub boot_events: BTreeSet<RelationId>,
+    /// The events of steps that took several requests, apart from `start`.
+    pub batched_events: BTreeSet<RelationId>,
 }
 
 /// Why a property or a relation cannot be evaluated. Each string names some relations.
@@ -53,9 +52,9 @@ pub enum Obstacle {
     #[error("it reads {0} in the middle of a step, which no reply shows")]
     StateInStep(String),
     #[error("no reply shows the state just before {0}")]
-    LateEvent(String),
-    #[error("{0} happens twice in one step, which history cannot count")]
-    RepeatedEvent(String),
+    BootEvent(String),
+    #[error("{0} happens in a step that takes several requests")]
+    BatchedEvent(String),
     #[error("it needs all of the history {0}, which can grow within a handler")]
     IncompleteHistory(String),
     #[error("the replies do not tell in which order its history is recorded")]
@@ -70,6 +69,9 @@ impl Obstacle {
             Obstacle::Reachability => "drive its example, which `check --witness` saves",
             Obstacle::Unreported(_) | Obstacle::NothingReported => {
                 "report relations under `state`, with `[]` for an empty one"
+            }
+            Obstacle::BatchedEvent(_) => {
+                "write inputs with `may`, and send one real message for each of the model"
             }
             _ => "read a relation that keeps the evidence instead, and report that",
         }
@@ -118,6 +120,11 @@ impl<'k> Knowledge<'k> {
             return Err(Obstacle::NothingReported);
         }
 
+        let batched = &sources & &self.reports.batched_events;
+        if !batched.is_empty() && !self.is_reported(relation) {
+            return Err(Obstacle::BatchedEvent(self.names(batched)));
+        }
+
         let is_mixed = |&read: &RelationId| {
             is_partly_event(program, read)
                 || (self.is_reported(read) && follows_events(program, read))
@@ -131,11 +138,11 @@ impl<'k> Knowledge<'k> {
     /// Fails unless one reply has the state that these relations have during a step.
     fn can_read_in_step(self, relations: &BTreeSet<RelationId>) -> Result<(), Obstacle> {
         let state = self.state_among(relations);
-        let late_events = relations & &self.reports.late_events;
+        let boot_events = relations & &self.reports.boot_events;
         match state.iter().map(|&read| moment(self.program, read)).dedup().at_most_one() {
             Ok(Some(None)) | Err(_) => Err(Obstacle::StateInStep(self.names(state.clone()))),
-            Ok(Some(Some(Moment::Before))) if !late_events.is_empty() => {
-                Err(Obstacle::LateEvent(self.names(late_events)))
+            Ok(Some(_)) if !boot_events.is_empty() => {
+                Err(Obstacle::BootEvent(self.names(boot_events)))
             }
             Ok(_) => Ok(()),
         }
@@ -151,11 +158,7 @@ impl<'k> Knowledge<'k> {
             }
 
             if rule.reads().any(|read| self.reads_events(read)) {
-                let sources = self.body_sources(rule);
-                self.can_read_in_step(&sources)?;
-                if let Some(&event) = sources.intersection(&self.reports.repeated_events).next() {
-                    return Err(Obstacle::RepeatedEvent(self.names([event])));
-                }
+                self.can_read_in_step(&self.body_sources(rule))?;
             }
             if must_be_complete.contains(&history) && !self.records_everything(rule) {
                 return Err(Obstacle::IncompleteHistory(self.names([history])));

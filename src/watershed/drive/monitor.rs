@@ -161,13 +161,6 @@ impl<'s> Monitor<'s> {
         }
     }
 
-    /// Returns whether a reply has another state than the one that was last noted.
-    pub fn differs_from(&self, node: NodeId, reported: &BTreeSet<Fact>) -> bool {
-        self.system.nodes[node]
-            .as_ref()
-            .is_some_and(|real| real.stored != self.without_events(reported))
-    }
-
     /// Iterates over the events in the latest step of a node.
     pub fn events(&self, node: NodeId) -> impl Iterator<Item = &Fact> {
         let facts = self.system.nodes[node].iter().flat_map(|real| &real.latest);

@@ -83,7 +83,7 @@ fn have_same_effects(program: &Program, together: &[StepRecord], apart: &[StepRe
         && send_alike(program, together, apart)
 }
 
-/// Whether both send the same messages, and no two on an ordered channel have changed places.
+/// Whether both send the same messages, and `apart` keeps each order that `together` prescribes.
 fn send_alike(program: &Program, together: &[StepRecord], apart: &[StepRecord]) -> bool {
     let [together, apart] = [together, apart].map(|steps| {
         let mut messages = outgoing(program, steps, &[]);
@@ -91,10 +91,11 @@ fn send_alike(program: &Program, together: &[StepRecord], apart: &[StepRecord]) 
         messages
     });
     let is_same = |(a, b): (&Outgoing, &Outgoing)| a.message == b.message;
-    let are_swapped = |(i, j): (usize, usize)| {
-        together[i].must_precede(&together[j], program) && apart[j].step < apart[i].step
+    let loses_order = |(i, j): (usize, usize)| {
+        together[i].must_precede(&together[j], program)
+            && !apart[i].must_precede(&apart[j], program)
     };
     together.len() == apart.len()
         && together.iter().zip(&apart).all(is_same)
-        && !(0..together.len()).cartesian_product(0..apart.len()).any(are_swapped)
+        && !(0..together.len()).cartesian_product(0..apart.len()).any(loses_order)
 }

@@ -325,6 +325,14 @@ def first_timer(node, events):
     return {"won": flag(first == "x")}, []
 
 
+def opens(node, events):
+    return {"opened": flag("open" in events)}, []
+
+
+def last_reports_view(node, events):
+    return {"x": [[1]]} if node == "a" else {"v": []}, []
+
+
 for line in sys.stdin:
     request = json.loads(line)
     if request["do"] == "reset":
