@@ -277,7 +277,7 @@ impl<'r, A: Adapter> RealRun<'r, A> {
         for handler in cycle {
             self.handle(handler)?;
             self.execution.outcome = &self.execution.outcome & &self.outputs();
-            let result = self.monitor.check_liveness().and_then(|()| {
+            let result = self.monitor.check_liveness(handler.node).and_then(|()| {
                 self.compare(handler.node, &self.checks.same_at_end, FailureKind::FinalState)
             });
             match result {

@@ -175,8 +175,7 @@ impl<'s> Monitor<'s> {
     pub fn check_invariants(&mut self, node: NodeId) -> Result<(), Interruption> {
         self.check_initial()?;
         self.check_postponed(node)?;
-        self.check_snapshots(None, is_invariant)?;
-        self.check_after_idle_steps(node)?;
+        self.check_current(node, is_invariant)?;
         self.check_node(&self.system, node, is_invariant)
     }
 
@@ -203,9 +202,9 @@ impl<'s> Monitor<'s> {
         Ok(())
     }
 
-    /// Fails if the current state contradicts a `finally` or `converge` property.
-    pub fn check_liveness(&mut self) -> Result<(), Interruption> {
-        let mut result = self.check_snapshots(None, |watched| !is_invariant(watched));
+    /// Fails if the latest step, which `node` has taken, contradicts `finally` or `converge`.
+    pub fn check_liveness(&mut self, node: NodeId) -> Result<(), Interruption> {
+        let mut result = self.check_current(node, |watched| !is_invariant(watched));
         if let Err(Interruption::Failed(Failure { kind: kind @ FailureKind::Value, .. })) =
             &mut result
         {
@@ -232,9 +231,14 @@ impl<'s> Monitor<'s> {
         Ok(())
     }
 
-    /// An event lasts until the next step of its node. So we also check the snapshots after idle
-    /// steps of the other nodes, and then of the one that has just replied.
-    fn check_after_idle_steps(&mut self, latest: NodeId) -> Result<(), Interruption> {
+    /// Checks the current snapshot. An event lasts until the next step of its node, so we also check
+    /// those after idle steps of the other nodes, and then of the one that has just replied.
+    fn check_current(
+        &mut self,
+        latest: NodeId,
+        is_due: fn(&Watched) -> bool,
+    ) -> Result<(), Interruption> {
+        self.check_snapshots(None, is_due)?;
         if !self.watched.iter().any(|watched| watched.reads_events) {
             return Ok(());
         }
@@ -248,7 +252,7 @@ impl<'s> Monitor<'s> {
                     real.shown = real.state.clone();
                 }
             }
-            self.check_snapshots(Some(&system), is_invariant)?;
+            self.check_snapshots(Some(&system), is_due)?;
         }
         Ok(())
     }
@@ -256,8 +260,6 @@ impl<'s> Monitor<'s> {
     /// Completes the postponed states with the first step of a node, and checks them once all nodes
     /// have started. Nothing has been delivered yet, so that step could as well have come first.
     fn check_postponed(&mut self, node: NodeId) -> Result<(), Interruption> {
-        // The latest one would become the current state.
-        self.postponed.pop_if(|latest| latest.nodes[node].is_none());
         for earlier in self.postponed.iter_mut().filter(|earlier| earlier.nodes[node].is_none()) {
             let real = self.system.nodes[node].clone().unwrap_or_default();
             earlier.crashed[node] = self.system.crashed[node];

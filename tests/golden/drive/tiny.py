@@ -333,6 +333,10 @@ def last_reports_view(node, events):
     return {"x": [[1]]} if node == "a" else {"v": []}, []
 
 
+def never_done(node, events):
+    return {"done": []}, []
+
+
 for line in sys.stdin:
     request = json.loads(line)
     if request["do"] == "reset":
