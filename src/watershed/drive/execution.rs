@@ -11,7 +11,6 @@ use super::values::{excerpt, fact_to_json, from_json, node_name, reportable_rela
 use super::wire::Wire;
 use dedalus::lattice::Lattice;
 use dedalus::program::{Fact, LocatedFact, NodeId, Program, Property, RelationId, When};
-
 use semantics::facts::SortedFacts as _;
 use serde_json::{Value as Json, json};
 use std::collections::{BTreeMap, BTreeSet};
@@ -62,12 +61,10 @@ pub struct Execution {
     pub overtaking: Option<String>,
     /// The properties that this run [cannot judge](super::judgment).
     pub excused: Vec<Property>,
-
     /// The number of handlers that were begun, counting each iteration of the loop.
     pub handlers: usize,
     /// The number of inputs, timers, messages and restarts among them.
     pub steps: usize,
-
     /// A hash of all reported states.
     pub fingerprint: u64,
     /// For each node that has replied, its state and the events of its latest handler.

@@ -231,8 +231,8 @@ impl<'s> Monitor<'s> {
         Ok(())
     }
 
-    /// Checks the current snapshot. An event lasts until the next step of its node, so we also check
-    /// those after idle steps of the other nodes, and then of the one that has just replied.
+    /// Checks the current snapshot. An event lasts until the next step of its node, so we also
+    /// check those after idle steps of the other nodes, and then of the one that has just replied.
     fn check_current(
         &mut self,
         latest: NodeId,

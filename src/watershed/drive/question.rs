@@ -64,7 +64,6 @@ pub struct DriveFindings {
     pub counts: DriveCounts,
     /// The properties that were excused in some runs, with the number of these.
     pub excused: Vec<(Property, usize)>,
-
     /// The run that fails, the two with different outcomes, or else all given runs.
     pub runs: Vec<DrivenRun>,
     /// The settings that repeat these runs.
@@ -531,8 +530,8 @@ impl<A: Adapter> Test<'_, A> {
         Ok(())
     }
 
-    /// Fails if even the model's own replies seem to choose differently in the two runs of a witness,
-    /// because a `choice` keeps changing within handlers.
+    /// Fails if even the model's own replies seem to choose differently in the two runs of a
+    /// witness, because a `choice` keeps changing within handlers.
     fn require_same_choice_in_model(&self, scripts: [&Script; 2]) -> Result<(), Abort> {
         let checks = Checks { outputs: self.driver.program().choices.clone(), ..Checks::default() };
         let [a, b] = scripts.map(|script| self.driver.play_back(script, checks.clone()));

@@ -22,7 +22,6 @@ use semantics::replay::ImpossibleStep;
 use semantics::simulate::{Simulation, Simulator, StepRecord};
 use semantics::violation::violating_part_in;
 use std::collections::BTreeSet;
-
 use std::ops::Range;
 use verify::RuntimeFailure;
 use verify::read::Model;

@@ -3,9 +3,7 @@
 use super::execution::{MAX_ITERATIONS, NodeStates};
 use super::failure::FailureKind;
 use super::knowledge::Obstacle;
-
 use super::question::{DriveCounts, DriveResult, RunSource, claimed_violations};
-
 use super::shrinking::DrivenRun;
 use crate::json::Statistics;
 use crate::keywords::DriveVerdict;

@@ -1,9 +1,9 @@
 //! A child process that answers lines, and that is not trusted to read, to reply, to stop writing,
 //! or to end.
 //!
-//! The process and its own children share a process group with a
-//! *guard*: a shell that waits for the end of a pipe from us, and then kills the group. The pipe
-//! closes however we end, even by SIGKILL, so there is no path on which we have to remember it.
+//! The process and its own children share a process group with a *guard*: a shell that waits for
+//! the end of a pipe from us, and then kills the group. The pipe closes however we end, even by
+//! SIGKILL, so there is no path on which we have to remember it.
 
 use super::pipes::{MAX_LINE, Pipes};
 #[cfg(unix)]

@@ -242,12 +242,17 @@ impl Parser<'_> {
     fn table(&mut self) -> Parsed<Declaration> {
         const HELP: &str = "name the columns; those before `->` identify a row: \
             `table account(owner -> balance);`";
+        const HELP_FOR_FLAG: &str =
+            "a flag needs no table, only a rule such as `busy()@next :- busy(), notin done();`";
         let name = self.name("the name of a relation", HELP)?;
         self.expect(TokenKind::LeftParen, "`(`", HELP)?;
 
         // The lexer reads `->` as two tokens.
-        let keys =
-            if self.kind() == TokenKind::Minus { Vec::new() } else { self.column_names(HELP)? };
+        let keys = match self.kind() {
+            TokenKind::Minus => Vec::new(),
+            TokenKind::RightParen => self.column_names(HELP_FOR_FLAG)?,
+            _ => self.column_names(HELP)?,
+        };
         let mut columns = Vec::new();
         if self.accept(TokenKind::Minus) {
             self.expect(TokenKind::Greater, "`->`", HELP)?;
