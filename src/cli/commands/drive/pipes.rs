@@ -80,11 +80,21 @@ impl Pipes {
 /// Waits until either pipe is ready, or a signal comes.
 #[cfg(unix)]
 fn wait(input: Option<&ChildStdin>, output: &ChildStdout, timeout: Duration) {
-    use rustix::event::{PollFd, PollFlags, poll};
+    use rustix::event::{PollFd, PollFlags, Timespec, poll};
+
+    // Most replies come sooner than a sleeping core would wake up, so we stay awake this long.
+    const BUSY_WAIT: Duration = Duration::from_micros(200);
 
     let mut pipes = vec![PollFd::new(output, PollFlags::IN)];
     pipes.extend(input.map(|input| PollFd::new(input, PollFlags::OUT)));
-    let _ = poll(&mut pipes, Some(&timeout.try_into().unwrap_or_default()));
+    let start = std::time::Instant::now();
+    while poll(&mut pipes, Some(&Timespec::default())) == Ok(0) {
+        if start.elapsed() > BUSY_WAIT {
+            let _ = poll(&mut pipes, Some(&timeout.try_into().unwrap_or_default()));
+            return;
+        }
+        std::thread::yield_now();
+    }
 }
 
 #[cfg(unix)]
