@@ -220,7 +220,7 @@ mod tests {
     #[test]
     fn a_process_can_reply_while_it_reads_a_long_request() {
         let request = "x".repeat(1 << 20);
-        let reply = exchange("cat", &request, Duration::from_secs(60)).unwrap();
+        let reply = exchange("cat", &request, Duration::from_secs(60)).expect("a reply");
         assert_eq!(reply.len(), request.len() + 1);
     }
 
