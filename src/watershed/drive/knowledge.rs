@@ -66,7 +66,7 @@ pub enum Obstacle {
 impl Obstacle {
     pub fn help(&self) -> &'static str {
         match self {
-            Obstacle::Reachability => "drive its example, which `check --witness` saves",
+            Obstacle::Reachability => "select a `never`, `finally` or `converge` property instead",
             Obstacle::Unreported(_) | Obstacle::NothingReported => {
                 "report relations under `state`, with `[]` for an empty one"
             }
@@ -120,6 +120,7 @@ impl<'k> Knowledge<'k> {
             return Err(Obstacle::NothingReported);
         }
 
+        // Which events a step has had is still known, but not what came before or after each.
         let batched = &sources & &self.reports.batched_events;
         if !batched.is_empty() && !self.is_reported(relation) {
             return Err(Obstacle::BatchedEvent(self.names(batched)));
@@ -139,13 +140,14 @@ impl<'k> Knowledge<'k> {
     fn can_read_in_step(self, relations: &BTreeSet<RelationId>) -> Result<(), Obstacle> {
         let state = self.state_among(relations);
         let boot_events = relations & &self.reports.boot_events;
-        match state.iter().map(|&read| moment(self.program, read)).dedup().at_most_one() {
-            Ok(Some(None)) | Err(_) => Err(Obstacle::StateInStep(self.names(state.clone()))),
-            Ok(Some(_)) if !boot_events.is_empty() => {
-                Err(Obstacle::BootEvent(self.names(boot_events)))
-            }
-            Ok(_) => Ok(()),
+        let moments = Vec::from_iter(state.iter().map(|&read| moment(self.program, read)));
+        if moments.contains(&None) || !moments.iter().all_equal() {
+            return Err(Obstacle::StateInStep(self.names(state)));
         }
+        if !state.is_empty() && !boot_events.is_empty() {
+            return Err(Obstacle::BootEvent(self.names(boot_events)));
+        }
+        Ok(())
     }
 
     fn can_record_history(self, property: Property) -> Result<(), Obstacle> {

@@ -189,12 +189,16 @@ impl<'s> Monitor<'s> {
         let views = &self.scope.views;
         let Some(real) = &system.nodes[node] else { return Ok(()) };
         for watched @ &Watched { property, reads_events, .. } in &self.watched {
-            let during = real.latest.of_relation(property.relation).filter(|_| reads_events);
-            let mut facts = during.chain(real.state.of_relation(property.relation));
-            if is_due(watched)
-                && !views.is_global(&property)
-                && let Some(fact) = facts.next()
-            {
+            if !is_due(watched) || views.is_global(&property) {
+                continue;
+            }
+
+            let mut facts = Vec::new();
+            if reads_events {
+                facts.extend(real.latest.of_relation(property.relation));
+            }
+            facts.extend(real.state.of_relation(property.relation));
+            if let Some(fact) = facts.first() {
                 let fact = views.show_global_fact(&snapshot::located(views, node, fact));
                 return Err(FailureKind::Violation(property).because(format!("has {fact}")));
             }

@@ -200,7 +200,6 @@ pub fn drive(
         driver: Driver::new(Scripter::new(&model, budget), adapter, checks, Reports::default()),
         coverage: Coverage::new(&model.program, budget),
         reported_count: 0,
-
         findings: DriveFindings { settings: question.settings, ..DriveFindings::default() },
     };
     let ending = match &question.source {
@@ -309,7 +308,6 @@ struct Test<'t, A> {
     coverage: Coverage<'t>,
     /// The number of reported relations after the previous run.
     reported_count: usize,
-
     findings: DriveFindings,
 }
 

@@ -410,8 +410,7 @@ impl<'m> Scripter<'m> {
         std::iter::successors(next(first), next).take(MAX_STEPS_PER_HANDLER).collect()
     }
 
-    /// Evaluates a step with these events. The run does not take it, so a rule
-    /// may fail in it.
+    /// Evaluates a step with these events. The run does not take it, so a rule may fail in it.
     pub fn step_after(&self, previous: &StepRecord, events: &[Fact]) -> Option<StepRecord> {
         let program = &self.model.program;
         let node = previous.node;

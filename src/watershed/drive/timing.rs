@@ -65,6 +65,8 @@ fn only_copy_when_idle(
 /// Returns `q` for a rule like `p(X) :- q(X), notin event(X)`.
 fn copied_when_idle(program: &Program, rule: &Rule) -> Option<RelationId> {
     let read = rule.positive.first()?.relation;
+
+    // With `q` as its head and without the negated events, it would be the rule that keeps `q`.
     let mut persistence = Rule { kind: RuleKind::Inductive, ..rule.clone() };
     persistence.head.relation = read;
     persistence.negative.retain(|atom| !program.is_event(atom.relation));

@@ -379,7 +379,9 @@ fn extent(result: &DriveResult) -> Vec<LabeledRow> {
         rule_count - uncovered.len(),
         counted(*rule_count as u64, "rule")
     );
-    rows.extend((*rule_count > 0).then(|| LabeledRow::new("coverage", covered)));
+    if *rule_count > 0 {
+        rows.push(LabeledRow::new("coverage", covered));
+    }
     let places = uncovered.iter().map(|&rule| Text::place(&model.sources, rule)).dedup();
     rows.extend(
         places

@@ -234,10 +234,6 @@ def reply_beside_mixture(node, events):
     return state | {"reply": [[99]] if events[-1] == "put" else []}, []
 
 
-def two_requests(node, events):
-    return {"opened": flag("open" in events), "served": flag(events[-1] == "request")}, []
-
-
 def brief_view(node, events):
     state = {"acked": flag("ack" in events), "done": flag("ack" in events)}
     return state, {"go": [("b", "req")], "req": [("a", "ack")]}.get(events[-1], [])

@@ -48,7 +48,7 @@ impl Pipes {
     pub fn next_line(&mut self, timeout: Duration) -> Option<Vec<u8>> {
         self.write_some();
         if self.output.buffer().is_empty() {
-            let input = self.input.as_ref().filter(|_| !self.unwritten.is_empty());
+            let input = if self.unwritten.is_empty() { None } else { self.input.as_ref() };
             wait(input, self.output.get_ref(), timeout);
         }
 
@@ -65,10 +65,13 @@ impl Pipes {
     }
 
     fn write_some(&mut self) {
-        let Some(input) = self.input.as_mut().filter(|_| !self.unwritten.is_empty()) else {
+        let Some(input) = &mut self.input else { return };
+        if self.unwritten.is_empty() {
             return;
-        };
-        match input.write(self.unwritten.as_slices().0) {
+        }
+
+        let (front, _) = self.unwritten.as_slices();
+        match input.write(front) {
             Ok(length) => drop(self.unwritten.drain(..length)),
             Err(error) if error.kind() == ErrorKind::WouldBlock => {}
             // If the process has ended, the read says so.
