@@ -6,7 +6,7 @@ cd "$(dirname "$0")/.."
 binary=${WATERSHED:-${CARGO_TARGET_DIR:-target}/demo/watershed}
 directory=$(mktemp -d)
 trap 'rm -rf "$directory"' EXIT
-program=benchmarks/store.ded
+program=examples/intro.ded
 
 plain() { printf '\n%s\n' "$*"; }
 if [ -t 1 ]; then

@@ -34,5 +34,5 @@ jobs:
       - name: Test the Action
         uses: ./tools/action
         with:
-          paths: benchmarks/programs/papers
+          paths: tests/corpus/papers
           upload: false

@@ -1,6 +1,6 @@
 //! Generators of larger instances of the corpus's protocols, and of programs with many rules.
 //!
-//! Each is written in the style of `benchmarks/programs`; the smallest sizes are the corpus's own
+//! Each is written in the style of `tests/corpus`; the smallest sizes are the corpus's own
 //! instances up to the names of nodes. `cargo run --release --example generate -- --help` lists
 //! them.
 #![allow(missing_docs, reason = "the comment of each family explains its options")]

@@ -46,7 +46,7 @@ fn link_z3() {
 /// Generates `artifacts.rs`, a slice with the path and contents of each file that `reproduce`
 /// needs.
 fn embed_artifacts() -> std::io::Result<()> {
-    let mut pending = vec![PathBuf::from("paper-artifacts"), PathBuf::from("benchmarks/programs")];
+    let mut pending = vec![PathBuf::from("paper-artifacts"), PathBuf::from("tests/corpus")];
     for directory in &pending {
         println!("cargo::rerun-if-changed={}", directory.display());
     }

@@ -78,7 +78,7 @@ fn compare(
 
 /// Returns the files of the corpus.
 fn corpus() -> Vec<PathBuf> {
-    let corpus = root().join("benchmarks/programs");
+    let corpus = root().join("tests/corpus");
     let mut files = Vec::new();
     for family in std::fs::read_dir(corpus)
         .expect("the corpus")

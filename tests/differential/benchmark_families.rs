@@ -66,7 +66,7 @@ fn small_instances_are_those_of_the_corpus() {
         (Family::Cart { additions: 2, latched: true }, "cart/disorderly.ded"),
         (Family::TokenRing { nodes: 3 }, "election/token-ring.ded"),
     ];
-    let corpus = root().join("benchmarks/programs");
+    let corpus = root().join("tests/corpus");
     for (family, file) in cases {
         let text = std::fs::read_to_string(corpus.join(file)).expect("the corpus has this file");
         assert_eq!(unreduced(&family.program()), unreduced(&text), "{family:?} and {file}");

@@ -93,7 +93,7 @@ fn program(path: &Path) -> Option<Program> {
 /// Returns the programs of the corpus that have only messages.
 fn corpus() -> Vec<(String, Program)> {
     let mut files = Vec::new();
-    collect_programs(Path::new("benchmarks/programs"), &mut files).expect("the corpus can be read");
+    collect_programs(Path::new("tests/corpus"), &mut files).expect("the corpus can be read");
     files.sort();
     let read = files.into_iter().filter_map(|path| {
         let name = path.display().to_string();
@@ -153,10 +153,10 @@ fn logs_of_random_runs_are_accepted_without_half_of_their_lines() {
     seeds::share("altered logs that are refused", refused, logs).at_least(1, seeds::size(15, 10));
 }
 
-/// Runs the store of `benchmarks/conform`, and returns its log.
+/// Runs the store of `examples/conform`, and returns its log.
 fn store(arguments: &[&str]) -> String {
     let output =
-        Command::new("python3").arg("benchmarks/conform/store.py").args(arguments).output();
+        Command::new("python3").arg("examples/conform/store.py").args(arguments).output();
     let output = output.expect("python3 runs");
     assert!(output.status.success(), "{output:?}");
     String::from_utf8(output.stdout).expect("UTF-8")
@@ -168,7 +168,7 @@ fn check(log: &str, options: &[&str]) -> Output {
     std::fs::write(&file, log).expect("a file");
     let file = file.to_str().expect("UTF-8");
     watershed(
-        &[&["conform", "benchmarks/conform/store.ded", file, "--format", "json"], options].concat(),
+        &[&["conform", "examples/conform/store.ded", file, "--format", "json"], options].concat(),
     )
 }
 

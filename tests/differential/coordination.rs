@@ -31,7 +31,7 @@ struct Subject {
 }
 
 fn corpus() -> PathBuf {
-    root().join("benchmarks/programs")
+    root().join("tests/corpus")
 }
 
 fn load(name: &str) -> Option<Subject> {

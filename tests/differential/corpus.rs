@@ -47,7 +47,7 @@ const SLOW: &[&str] = &[
 
 #[test]
 fn every_program_is_answered_as_it_expects() {
-    let root = root().join("benchmarks/programs");
+    let root = root().join("tests/corpus");
     let mut files = Vec::new();
     collect_programs(&root, &mut files).expect("the corpus can be read");
     for name in SLOW {

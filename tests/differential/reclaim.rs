@@ -1,4 +1,4 @@
-//! Frees storage in the programs of `benchmarks/programs/reclamation`. Their `// reclaim:` lines
+//! Frees storage in the programs of `tests/corpus/reclamation`. Their `// reclaim:` lines
 //! say which logs lose entries, and why other relations keep their facts:
 //! `derived; frees log; keeps member: join`.
 //!
@@ -18,7 +18,7 @@ use support::load::Source;
 use watershed::equiv::question::OutcomeComparison;
 
 // After the rewrite, `kvs.ded` has 185,212 states. That is too many for a test.
-const FOLDER: &str = "benchmarks/programs/reclamation";
+const FOLDER: &str = "tests/corpus/reclamation";
 
 const MAX_STATES: usize = 10_000;
 

@@ -129,7 +129,7 @@ fn with_lattices() -> String {
 }
 
 fn corpus() -> PathBuf {
-    root().join("benchmarks/programs")
+    root().join("tests/corpus")
 }
 
 fn load(file: &str) -> (Program, Analysis) {

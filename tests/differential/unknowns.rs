@@ -23,7 +23,7 @@ fn open_text(text: &str) -> OpenProgram {
 }
 
 fn open_file(name: &str) -> OpenProgram {
-    let path = root().join("benchmarks/programs/unknown").join(name);
+    let path = root().join("tests/corpus/unknown").join(name);
     open_text(&std::fs::read_to_string(path).expect("a program of the corpus"))
 }
 

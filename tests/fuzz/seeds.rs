@@ -23,7 +23,7 @@ pub fn stored(directory: &Path) -> Vec<Vec<u8>> {
 /// Returns inputs for a target that are made from the programs of the benchmarks.
 pub fn fresh(target: Target) -> Vec<Vec<u8>> {
     let mut programs = Vec::new();
-    let mut pending = vec![home().join("../../benchmarks/programs")];
+    let mut pending = vec![home().join("../../tests/corpus")];
     while let Some(directory) = pending.pop() {
         for path in files(&directory) {
             if path.is_dir() {

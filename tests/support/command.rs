@@ -124,7 +124,7 @@ pub fn signal_after(child: &Child, signal: &str, work: Duration) {
 
 /// Returns the path of a program of the corpus.
 pub fn corpus(name: &str) -> String {
-    format!("benchmarks/programs/{name}")
+    format!("tests/corpus/{name}")
 }
 
 /// Writes a file into a directory of a test, and returns its path.

@@ -29,9 +29,9 @@ pub fn files_below(folder: &Path, extension: &str) -> Vec<PathBuf> {
     files
 }
 
-/// Returns all programs of the corpus in `benchmarks/programs`, sorted.
+/// Returns all programs of the corpus in `tests/corpus`, sorted.
 pub fn corpus_files() -> Vec<PathBuf> {
-    let files = files_below(&root().join("benchmarks/programs"), "ded");
+    let files = files_below(&root().join("tests/corpus"), "ded");
     assert!(files.len() >= 40, "the corpus has only {} programs", files.len());
     files
 }

@@ -69,14 +69,14 @@ fn pages_in_a_browser() {
     let witness = directory.join("witness.json");
     let witness = witness.to_str().expect("a path in UTF-8");
 
-    let marriage = "benchmarks/programs/papers/marriage.ded";
+    let marriage = "tests/corpus/papers/marriage.ded";
     page(&directory, "marriage.html", &["check", marriage, "--witness", witness], 1);
     let scripted = "tests/system/browser/scripted.ded";
     page(&directory, "scripted.html", &["check", scripted], 1);
     page(&directory, "scripted-run.html", &["run", scripted], 0);
     page(&directory, "scripted-coordinate.html", &["coordinate", scripted], 0);
     page(&directory, "table.html", &["faults", "tests/golden/tools/register.ded"], 1);
-    let kafka = "benchmarks/programs/faults/kafka.ded";
+    let kafka = "tests/corpus/faults/kafka.ded";
     page(
         &directory,
         "faults.html",
@@ -113,11 +113,11 @@ fn pages_in_a_browser() {
         page(
             &directory,
             "violated.html",
-            &["check", "benchmarks/programs/paxos/mutant-no-promise-check.ded"],
+            &["check", "tests/corpus/paxos/mutant-no-promise-check.ded"],
             1,
         );
-        let takeover = "benchmarks/programs/paxos/takeover.ded";
-        page(&directory, "explored.html", &["explore", "benchmarks/programs/kvs/diverging.ded"], 1);
+        let takeover = "tests/corpus/paxos/takeover.ded";
+        page(&directory, "explored.html", &["explore", "tests/corpus/kvs/diverging.ded"], 1);
         page(
             &directory,
             "bound.html",
@@ -144,7 +144,7 @@ fn serve_in_a_browser() {
     let Some(python) = driver() else { return };
     let temporary = tempfile::tempdir().expect("a directory for screenshots");
     let example = Served::new(&["--timeout=100"]);
-    let marriage = Served::new(&["--timeout=100", "benchmarks/programs/papers/marriage.ded"]);
+    let marriage = Served::new(&["--timeout=100", "tests/corpus/papers/marriage.ded"]);
     let mut script = Command::new(python);
     script
         .arg("-B")

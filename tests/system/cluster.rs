@@ -20,7 +20,7 @@ use tempfile::NamedTempFile;
 /// Returns the files of the corpus.
 fn corpus() -> Vec<PathBuf> {
     let mut files = Vec::new();
-    collect_programs(&root().join("benchmarks/programs"), &mut files).expect("a readable corpus");
+    collect_programs(&root().join("tests/corpus"), &mut files).expect("a readable corpus");
     // A program with unknown inputs has many cases, which `independent_work` tests.
     files.retain(|file| !file.components().any(|part| part.as_os_str() == "unknown"));
     assert!(files.len() >= 40, "the corpus has {} programs", files.len());

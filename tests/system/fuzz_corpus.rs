@@ -37,7 +37,7 @@ fn campaign(target: Target, name: &str, mutants: u64, max_states: usize) -> Trai
     let mut directories = vec![root.join("tests/fuzz/corpus").join(name)];
     if target != Target::Replay {
         directories.extend(
-            ["papers", "counting"].map(|family| root.join("benchmarks/programs").join(family)),
+            ["papers", "counting"].map(|family| root.join("tests/corpus").join(family)),
         );
     }
     for path in

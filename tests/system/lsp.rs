@@ -513,7 +513,7 @@ fn wrong_messages_do_not_end_the_session() {
 /// Returns all programs of the corpus.
 fn programs() -> Vec<PathBuf> {
     let mut files: Vec<PathBuf> = Vec::new();
-    let mut directories = vec![root().join("benchmarks/programs")];
+    let mut directories = vec![root().join("tests/corpus")];
     while let Some(directory) = directories.pop() {
         for entry in fs::read_dir(directory).expect("a directory") {
             let path = entry.expect("an entry").path();

@@ -552,7 +552,7 @@ fn traces_say_nothing_that_is_false_of_the_run() {
 
 #[test]
 fn programs_with_named_messages_can_be_rewritten() {
-    let log = std::fs::read_to_string("benchmarks/programs/reclamation/broadcast.ded")
+    let log = std::fs::read_to_string("tests/corpus/reclamation/broadcast.ded")
         .expect("a program");
     let race =
         "nodes a, b; output o; go(#a)@1; msg(#b, 1, x)@async :- go(#a); n(#b)@async :- go(#a);
@@ -591,7 +591,7 @@ fn reasons_reach_the_guard_of_an_input() {
 
 #[test]
 fn reasons_quote_a_broadcast_that_skips_a_peer_and_a_rule_that_drops_a_message() {
-    let store = std::fs::read_to_string("benchmarks/store.ded").expect("a program");
+    let store = std::fs::read_to_string("examples/intro.ded").expect("a program");
     let answer = with_input(&["check", "-"], &store.replace("R != N", "R > N")).stdout;
     assert!(
         has_phrase(&answer, "replica2 sends no update(*to replica1") && answer.contains("R > N;"),

@@ -22,7 +22,7 @@ MACOS = platform.system() == "Darwin"
 # The library in .ci/z3.txt needs macOS 13.3, and pip compares only major versions.
 MACOS_TAG = "macosx_14_0"
 # No theorem applies to this program, so its proof needs Z3.
-NEEDS_Z3 = ROOT / "benchmarks/programs/papers/overwrite-stamped.ded"
+NEEDS_Z3 = ROOT / "tests/corpus/papers/overwrite-stamped.ded"
 
 
 def run(*command):

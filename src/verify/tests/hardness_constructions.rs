@@ -22,7 +22,7 @@ fn answer(text: &str, budget: &Budget) -> ProblemAnswer {
 
 /// Returns the text of a program of the corpus from `start` on.
 fn rules(file: &str, start: &str) -> String {
-    let path = root().join("benchmarks/programs/papers").join(file);
+    let path = root().join("tests/corpus/papers").join(file);
     let text = std::fs::read_to_string(path).expect("a program of the corpus");
     text[text.find(start).expect("the rules")..].to_string()
 }

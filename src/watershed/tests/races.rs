@@ -23,7 +23,7 @@ fn race(source: Source) -> Option<String> {
 }
 
 fn race_in_corpus(name: &str) -> Option<String> {
-    race(Source::file(root().join(format!("benchmarks/programs/{name}.ded"))))
+    race(Source::file(root().join(format!("tests/corpus/{name}.ded"))))
 }
 
 #[test]

@@ -157,7 +157,7 @@ fn random_programs_have_the_same_findings_in_all_searches() {
 #[test]
 fn the_corpus_has_the_same_findings_in_all_searches() {
     let (mut files, mut tally) = (Vec::new(), Tally::default());
-    collect_programs(&root().join("benchmarks/programs"), &mut files).expect("a readable corpus");
+    collect_programs(&root().join("tests/corpus"), &mut files).expect("a readable corpus");
     for (file, seed) in seeds::sample(files.iter().zip(seeds::first()..), 7) {
         let Some((program, _)) = Source::file(file).read().program else {
             continue;

@@ -165,7 +165,7 @@ def a_link_opens_on_another_server(browser):
 
 
 def violations_load_with_their_inputs(browser):
-    page = Explorer(browser, link((ROOT / "benchmarks/programs/paxos/mutant-no-promise-check.ded").read_text()))
+    page = Explorer(browser, link((ROOT / "tests/corpus/paxos/mutant-no-promise-check.ded").read_text()))
     page.click("Load the run that violates")
     page.shows(".property.bad", "is violated: disagree(")
     assert page.page.eval_on_selector("#text", "text => text.scrollHeight === text.clientHeight"), "lines wrap differently"

@@ -146,7 +146,7 @@ fn text_starts_with_the_verdict_and_ends_with_figures() {
     let text = watershed(&["check", &corpus(MARRIAGE)]).stdout;
     assert!(text.starts_with("diffluent: "), "{text}");
     assert!(
-        text.contains("watershed replay benchmarks/programs/papers/marriage.ded --schedule 'n1"),
+        text.contains("watershed replay tests/corpus/papers/marriage.ded --schedule 'n1"),
         "{text}"
     );
     assert!(
@@ -224,7 +224,7 @@ fn sarif_points_at_the_point_of_order_and_at_the_never() {
     let result = &run["results"].as_array().expect("results").last().expect("the verdict").clone();
     assert_eq!(result["ruleId"], "diffluent");
     let place = &result["locations"][0]["physicalLocation"];
-    assert_eq!(place["artifactLocation"]["uri"], "benchmarks/programs/papers/marriage.ded");
+    assert_eq!(place["artifactLocation"]["uri"], "tests/corpus/papers/marriage.ded");
     let line = place["region"]["startLine"].as_u64().expect("a line") as usize;
     let text = std::fs::read_to_string(corpus(MARRIAGE)).expect("the program");
     assert!(text.lines().nth(line - 1).is_some_and(|line| line.contains("notin i_do")));

@@ -116,8 +116,8 @@ impl Seen {
 #[test]
 fn what_the_corpus_prints_validates() {
     let mut files = Vec::new();
-    collect_programs(Path::new("benchmarks/programs"), &mut files).expect("the corpus can be read");
-    let flows = std::fs::read_dir("benchmarks/programs/flow").expect("component graphs");
+    collect_programs(Path::new("tests/corpus"), &mut files).expect("the corpus can be read");
+    let flows = std::fs::read_dir("tests/corpus/flow").expect("component graphs");
     files.extend(flows.map(|entry| entry.expect("an entry").path()));
     files.retain(|file| file.extension().is_some_and(|end| end == "ded" || end == "yaml"));
     files.sort();

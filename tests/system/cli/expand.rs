@@ -47,7 +47,7 @@ fn each_shorthand_stands_for_rules() {
 fn plain_programs_have_the_same_answers() {
     let mut programs = Vec::new();
     for family in ["services", "questions"] {
-        let files = std::fs::read_dir(Path::new("benchmarks/programs").join(family))
+        let files = std::fs::read_dir(Path::new("tests/corpus").join(family))
             .expect("a family of programs");
         for path in files.map(|entry| entry.expect("a readable directory").path()) {
             let text = std::fs::read_to_string(&path).expect("a program");

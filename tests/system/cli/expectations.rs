@@ -10,7 +10,7 @@ const SAMPLE: [&str; 5] = ["channels", "counting", "papers", "reclamation", "unk
 #[test]
 #[cfg_attr(not(feature = "z3"), ignore = "some answers need the solver")]
 fn every_program_of_the_corpus_meets_its_expectations() {
-    let folders = seeds::size(SAMPLE.map(corpus).to_vec(), vec!["benchmarks/programs".to_string()]);
+    let folders = seeds::size(SAMPLE.map(corpus).to_vec(), vec!["tests/corpus".to_string()]);
     let mut arguments = vec!["test", "--format", "json"];
     arguments.extend(folders.iter().map(String::as_str));
     let output = watershed(&arguments);

@@ -12,7 +12,7 @@ const OTHER_VALUES: [&str; 2] = ["value-that-comes-and-goes.ded", "whole-set-see
 #[test]
 fn encodings_have_the_same_outcomes() {
     let mut compared = 0;
-    for entry in fs::read_dir("benchmarks/programs/lattices/encoded").expect("a folder") {
+    for entry in fs::read_dir("tests/corpus/lattices/encoded").expect("a folder") {
         let name = entry.expect("a file").file_name().into_string().expect("UTF-8");
         let [merging, plain] =
             ["", "encoded/"].map(|folder| corpus(&format!("lattices/{folder}{name}")));

@@ -76,7 +76,7 @@ fn reading_ends_with_an_answer_in_each_format() {
         ["check", "classify", "run", "prove", "coordinate", "faults", "equiv", "flow", "replay"];
     let objects = commands.map(|command| {
         let more: &[&str] = match command {
-            "equiv" => &["--", "benchmarks/programs/papers/marriage.ded"],
+            "equiv" => &["--", "tests/corpus/papers/marriage.ded"],
             "replay" => &["--schedule", "a"],
             _ => &[],
         };
@@ -181,7 +181,7 @@ fn memory_is_limited_while_a_file_is_read() {
 fn binary_data_is_no_schedule() {
     let output = watershed(&[
         "replay",
-        "benchmarks/programs/papers/marriage.ded",
+        "tests/corpus/papers/marriage.ded",
         "--schedule",
         "/dev/zero",
     ]);

@@ -66,7 +66,7 @@ fn cases() {
 
     for command in ["check", "explore"] {
         let command =
-            format!("{command} benchmarks/programs/unknown/withdrawals.ded --format json");
+            format!("{command} tests/corpus/unknown/withdrawals.ded --format json");
         assert_eq!(common_answer(&command)["verdict"], "diffluent");
     }
 }

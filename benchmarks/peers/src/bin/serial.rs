@@ -24,11 +24,11 @@ const OTHERS: [&str; 5] = [
 
 /// Returns the answer of a command about a program of the corpus, with or without `serial;`.
 fn answer(command: &str, name: &str, is_serial: bool) -> Result<Value> {
-    let text = std::fs::read_to_string(format!("{ROOT}/benchmarks/programs/{name}.ded"))?
+    let text = std::fs::read_to_string(format!("{ROOT}/tests/corpus/{name}.ded"))?
         .replace("\nserial;", "\n");
     let folder = name.split_once('/').map_or("", |(folder, _)| folder);
     // The copy lies beside the program, which may include other files.
-    let copy = tempfile::NamedTempFile::new_in(format!("{ROOT}/benchmarks/programs/{folder}"))?;
+    let copy = tempfile::NamedTempFile::new_in(format!("{ROOT}/tests/corpus/{folder}"))?;
     std::fs::write(copy.path(), text + if is_serial { "\nserial;\n" } else { "" })?;
     let mut watershed = Command::new(format!("{ROOT}/target/release/watershed"));
     let output = watershed

@@ -53,7 +53,7 @@ fn the_oracles_of_the_paper() {
         ("ads-window-sealed", "response", "Async"),
         ("ads-campaign-window-sealed", "response", "Diverge"),
     ] {
-        let path = format!("{}/benchmarks/programs/flow/{file}.yaml", root().display());
+        let path = format!("{}/tests/corpus/flow/{file}.yaml", root().display());
         let text = std::fs::read_to_string(path).expect("the oracle's file");
         let graph = graph_of(&text);
         let answer = analyze(&graph);

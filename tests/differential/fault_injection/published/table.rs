@@ -109,7 +109,7 @@ pub fn enumerated() -> Vec<(&'static Row, Vec<CrashMode>)> {
 
 /// Resolves a program of the corpus for synchronous rounds.
 pub fn checked(program: &str) -> Program {
-    let file = root().join(format!("benchmarks/programs/faults/{program}.ded"));
+    let file = root().join(format!("tests/corpus/faults/{program}.ded"));
     Source::file(file).synchronous().program()
 }
 

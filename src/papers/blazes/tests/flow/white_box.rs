@@ -20,7 +20,7 @@ fn read(input: &SourceInput) -> LoadedFlow {
 }
 
 fn corpus(file: &str) -> PathBuf {
-    root().join("benchmarks/programs/flow").join(file)
+    root().join("tests/corpus/flow").join(file)
 }
 
 /// The result of reading a description with a program. Keeps the folder of both files.
