@@ -52,7 +52,7 @@ Converges == <>[](\A n, o \in Node : counter[n] = counter[o])
 Renamings == Permutations(Node)"""
     configuration = f"SPECIFICATION Bounded CONSTANT Node = {{n1, n2, n3}} {theirs}"
     model = Model(EXAMPLES / "FiniteMonotonic/CRDT", configuration, definitions)
-    return Row("G-counter", question, "TLC's gossip is atomic", f"protocols/counter.ded --property {ours}", model)
+    return Row("G-counter", question, "TLC's gossip is atomic", f"search/counter.ded --property {ours}", model)
 
 
 def or_set():
@@ -64,7 +64,7 @@ def or_set():
 
 def transfers():
     model = Model(TWINS / "Transfers", "INIT Init NEXT Next INVARIANT Outcome CONSTANTS Shards = 5 Payments = 2")
-    arguments = "protocols/transfers.ded --const shards=5"
+    arguments = "search/transfers.ded --const shards=5"
     return Row("Bank transfers†", "confluence", "TLC is told the outcome", arguments, model)
 
 
@@ -72,7 +72,7 @@ def allocator():
     configuration = """SPECIFICATION Specification INVARIANT ResourceMutex PROPERTY ClientsWillObtain
         CONSTANTS Clients = {c1, c2, c3} Resources = {r1, r2}"""
     model = Model(EXAMPLES / "allocator/AllocatorImplementation", configuration)
-    return Row("Resource allocator", "mutual exclusion, no starvation", "", "protocols/allocator-3.ded", model)
+    return Row("Resource allocator", "mutual exclusion, no starvation", "", "search/allocator-3.ded", model)
 
 
 def termination():
@@ -82,7 +82,7 @@ Work(n) == (counter[n] < 1 /\ SendMsg(n)) \/ RecvMsg(n) \/ Deactivate(n)
 Bounded == OneStart /\ [][System \/ \E n \in Node : Work(n)]_vars /\ WF_vars(System)"""
     configuration = "SPECIFICATION Bounded CONSTANT N = 3 INVARIANT TerminationDetection PROPERTY Liveness"
     model = Model(EXAMPLES / "ewd998/EWD998", configuration, definitions)
-    return Row("EWD998", "termination is detected, never early", "", "protocols/termination-liveness.ded", model)
+    return Row("EWD998", "termination is detected, never early", "", "search/termination-liveness.ded", model)
 
 
 def paxos():
@@ -95,7 +95,7 @@ Agreement == Cardinality(V!chosen) <= 1"""
         CONSTANTS Acceptor = {a1, a2, a3} Value = {v1, v2} None = None Quorum <- Majorities
         Ballot <- Ballots Ballot <- [Voting]Ballots"""
     model = Model(EXAMPLES / "PaxosHowToWinATuringAward/Paxos", configuration, definitions)
-    return Row("Paxos, 3 ballots", "agreement", "", "protocols/paxos.ded --const ballots=3", model)
+    return Row("Paxos, 3 ballots", "agreement", "", "search/paxos.ded --const ballots=3", model)
 
 
 def multi_paxos():
@@ -109,7 +109,7 @@ Unordered == <<msgs, node, pending, Range(observed), pc>>"""
         CONSTANTS Replicas = {s1, s2, s3} MaxBallot = 2 Writes = {w1, w2} Reads = {}"""
     model = Model(EXAMPLES / "MultiPaxos-SMR/MultiPaxos_MC", configuration, definitions)
     difference = "TLC checks what is chosen, Watershed what is learned"
-    return Row("Multi-Paxos, 2 slots", "agreement", difference, "protocols/multi-paxos.ded", model)
+    return Row("Multi-Paxos, 2 slots", "agreement", difference, "search/multi-paxos.ded", model)
 
 
 def raft():
@@ -120,7 +120,7 @@ def raft():
         CONSTANTS Server = {{s1, s2, s3}} Value = {{v1}} MaxElections = 1 MaxRestarts = 1
         {" ".join(f"{name} = {name}" for name in symbols)}"""
     model = Model(Path("raft-tlaplus/specifications/standard-raft/Raft"), configuration)
-    arguments = "protocols/raft.ded --const elections=1 --restarts 1 --faulty s1,s2,s3"
+    arguments = "search/raft.ded --const elections=1 --restarts 1 --faulty s1,s2,s3"
     return Row("Raft, 1 election, 1 restart", "log safety", "TLC takes finer steps", arguments, model)
 
 

@@ -155,8 +155,7 @@ fn logs_of_random_runs_are_accepted_without_half_of_their_lines() {
 
 /// Runs the store of `examples/conform`, and returns its log.
 fn store(arguments: &[&str]) -> String {
-    let output =
-        Command::new("python3").arg("examples/conform/store.py").args(arguments).output();
+    let output = Command::new("python3").arg("examples/conform/store.py").args(arguments).output();
     let output = output.expect("python3 runs");
     assert!(output.status.success(), "{output:?}");
     String::from_utf8(output.stdout).expect("UTF-8")

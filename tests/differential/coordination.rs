@@ -1,6 +1,6 @@
 //! Coordinates the programs of the corpus. Each program in DedalusS gets the published rewrite
-//! P(S), and each program that is not confluent gets the cheapest plan. docs/coordination-table.md
-//! lists all plans with their costs.
+//! P(S), and each program that is not confluent gets the cheapest plan.
+//! `tests/corpus/coordination-table.md` lists all plans with their costs.
 //!
 //! `WATERSHED_BLESS=1 cargo test --test differential coordination::` writes this table.
 
@@ -273,7 +273,7 @@ fn the_corpus_is_coordinated() {
     }
     assert!(wrong.is_empty(), "{wrong:#?}");
     println!("{found} programs; P(S) not decided: {open:?}");
-    let path = root().join("docs/coordination-table.md");
+    let path = root().join("tests/corpus/coordination-table.md");
     let kept = std::fs::read_to_string(&path).unwrap_or_default();
     let is_left_out = |line: &str| {
         left_out.iter().any(|subject| line.starts_with(&format!("| {} |", subject.name)))

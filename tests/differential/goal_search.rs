@@ -81,8 +81,7 @@ fn random_runs_find_what_is_too_deep_for_the_search() {
 #[test]
 fn the_corpus_agrees_with_check_and_with_random_runs() {
     let (mut possible, mut impossible, mut later) = (0, 0, 0);
-    let folder =
-        |name| std::fs::read_dir(format!("tests/corpus/{name}")).expect("a directory");
+    let folder = |name| std::fs::read_dir(format!("tests/corpus/{name}")).expect("a directory");
     for entry in ["papers", "channels", "commit", "questions"].into_iter().flat_map(folder) {
         let path = entry.expect("an entry").path();
         let Some((program, _)) = Source::file(path.clone()).read().program else {

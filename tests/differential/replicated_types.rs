@@ -2,7 +2,7 @@
 //! counterexample that replays. If it is proved, no random instance may be diffluent.
 //!
 //! `WATERSHED_BLESS=1 cargo test --test differential replicated_types::` writes the table in
-//! `docs/replicated-types.md`.
+//! `tests/corpus/replicated-types.md`.
 
 #[cfg(feature = "z3")]
 use analysis::Class;
@@ -105,7 +105,7 @@ fn answer_for(file: &str) -> &'static str {
 fn with_lattices() -> String {
     let mut page = String::from(
         "\n## With columns that merge\n\n\
-         A [lattice](lattices.md) often makes a type shorter, because its join replaces the rules that merge values.\n\
+         A [lattice](../../docs/lattices.md) often makes a type shorter, because its join replaces the rules that merge values.\n\
          The line counts below include only rules and the declarations `lattice` and `keep`.\n\n\
          | type | plain | lines | answer | with a lattice | lines | answer |\n|---|---|---:|---|---|---:|---|\n",
     );
@@ -191,7 +191,7 @@ fn the_table_says_what_prove_finds() {
     }
     page.push_str(&with_lattices());
     assert!(beyond >= 10, "{beyond} are proved outside Dedalus+");
-    let kept = root().join("docs/replicated-types.md");
+    let kept = root().join("tests/corpus/replicated-types.md");
     support::golden::assert_file(&kept, &page);
 }
 

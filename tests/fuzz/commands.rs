@@ -44,7 +44,7 @@ struct Used {
     memory: u64,
 }
 
-/// Runs all commands on `inputs` programs: first those of the benchmarks, then mutants. Returns
+/// Runs all commands on `inputs` programs: first those of the test corpus, then mutants. Returns
 /// whether no command failed. Writes programs for which a command failed to `crashes`.
 pub fn run(inputs: u64, seed: u64, crashes: &Path) -> bool {
     let example = std::env::current_exe().expect("this program has a path");

@@ -1,5 +1,5 @@
 //! Reads the inputs that mutants are based on: the stored corpus, and the programs of the
-//! benchmarks.
+//! test corpus.
 
 use crate::home;
 use analysis::analyze;
@@ -20,10 +20,10 @@ pub fn stored(directory: &Path) -> Vec<Vec<u8>> {
         .collect()
 }
 
-/// Returns inputs for a target that are made from the programs of the benchmarks.
+/// Returns inputs for a target that are made from the programs of the test corpus.
 pub fn fresh(target: Target) -> Vec<Vec<u8>> {
     let mut programs = Vec::new();
-    let mut pending = vec![home().join("../../tests/corpus")];
+    let mut pending = vec![home().join("../corpus")];
     while let Some(directory) = pending.pop() {
         for path in files(&directory) {
             if path.is_dir() {
@@ -33,7 +33,7 @@ pub fn fresh(target: Target) -> Vec<Vec<u8>> {
             }
         }
     }
-    assert!(!programs.is_empty(), "the programs of the benchmarks are missing");
+    assert!(!programs.is_empty(), "the programs of the test corpus are missing");
     match target {
         Target::Classify | Target::Check => programs.into_iter().map(String::into_bytes).collect(),
         Target::Replay => programs.iter().flat_map(|program| with_witness(program)).collect(),

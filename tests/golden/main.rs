@@ -7,7 +7,7 @@
 //! ```
 //!
 //! A line that starts with `$ ` is a shell command, and any text before the first one is a comment.
-//! The commands run in a copy of their folder, which also has a link to `benchmarks`. To add a
+//! The commands run in a copy of their folder, with links to the project's programs. To add a
 //! test, write the program and the commands, update the file, and read what has been written.
 #![allow(clippy::disallowed_methods)]
 
@@ -15,7 +15,7 @@ use libtest_mimic::{Arguments, Failed, Trial};
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
-use support::command::{directory, shell};
+use support::command::{directory_with_programs, shell};
 use support::golden::compare;
 use support::repository::{files_below, root};
 use support::seeds::is_full;
@@ -68,10 +68,9 @@ fn home() -> PathBuf {
 }
 
 fn check(file: &Path) -> Result<(), Failed> {
-    let copy = directory();
+    let copy = directory_with_programs();
     let folder = file.parent().expect("a folder");
-    let setup =
-        format!("cp -R '{}/.' . && ln -s '{}/benchmarks' .", folder.display(), root().display());
+    let setup = format!("cp -R '{}/.' .", folder.display());
     assert_eq!(shell(&setup, 0, copy.path()), (String::new(), 0));
 
     let written = fs::read_to_string(file)?;

@@ -1,6 +1,6 @@
 //! Runs the binary, and provides files for it.
 
-use crate::repository::root;
+use crate::repository::{PROGRAM_FOLDERS, root};
 use serde_json::Value;
 use std::env;
 use std::io::Write as _;
@@ -137,6 +137,21 @@ pub fn file(directory: &Path, name: &str, text: &str) -> PathBuf {
 /// Creates a directory that is deleted when the value is dropped.
 pub fn directory() -> tempfile::TempDir {
     tempfile::tempdir().expect("a temporary directory")
+}
+
+/// Creates a temporary directory with links to the repository's folders of programs, so that a
+/// command can name them as it would in a checkout.
+pub fn directory_with_programs() -> tempfile::TempDir {
+    #[cfg(unix)]
+    use std::os::unix::fs::symlink;
+    #[cfg(windows)]
+    use std::os::windows::fs::symlink_dir as symlink;
+
+    let directory = directory();
+    for folder in PROGRAM_FOLDERS {
+        symlink(root().join(folder), directory.path().join(folder)).expect("a link");
+    }
+    directory
 }
 
 /// Returns the strings of a JSON array.

@@ -3,6 +3,9 @@
 
 use std::path::{Path, PathBuf};
 
+/// The top-level folders with programs that documents and golden files may use.
+pub const PROGRAM_FOLDERS: [&str; 4] = ["benchmarks", "examples", "paper-artifacts", "tests"];
+
 /// Returns the root of the repository.
 pub fn root() -> &'static Path {
     let support = Path::new(env!("CARGO_MANIFEST_DIR"));

@@ -84,12 +84,7 @@ fn pages_in_a_browser() {
         1,
     );
     if is_full() {
-        page(
-            &directory,
-            "raft.html",
-            &["check", "benchmarks/protocols/raft-mutant-any-log.ded"],
-            1,
-        );
+        page(&directory, "raft.html", &["check", "benchmarks/search/raft-mutant-any-log.ded"], 1);
         page(&directory, "convergence.html", &["check", "tests/golden/bugs/04-two-deletes.ded"], 1);
         page(
             &directory,
@@ -97,15 +92,10 @@ fn pages_in_a_browser() {
             &["check", "tests/golden/bugs/09-stale-informer.ded"],
             1,
         );
-        let limbo = "benchmarks/protocols/snapshot-limbo.ded";
+        let limbo = "benchmarks/search/snapshot-limbo.ded";
         page(&directory, "restart.html", &["check", limbo, "--restarts", "1", "--faulty", "f2"], 1);
         if cfg!(feature = "z3") {
-            page(
-                &directory,
-                "proof.html",
-                &["prove", "benchmarks/proofs/replicas/register.ded"],
-                0,
-            );
+            page(&directory, "proof.html", &["prove", "tests/proofs/replicas/register.ded"], 0);
         }
         page(&directory, "replayed.html", &["replay", marriage, "--schedule", witness], 0);
         page(&directory, "coordinate.html", &["coordinate", marriage], 0);

@@ -1,5 +1,5 @@
-//! Runs the rows of `benchmarks/proofs/README.md`, and checks each certificate with `--recheck`,
-//! which must also refuse forged ones.
+//! Runs the rows of `tests/proofs/README.md` and `benchmarks/proofs/README.md`, and checks each
+//! certificate with `--recheck`, which must also refuse forged ones.
 #![cfg(feature = "z3")]
 
 use rayon::prelude::*;
@@ -73,22 +73,41 @@ fn answer(arguments: &str, certificate: &Path) -> (Value, String) {
     (answer, std::fs::read_to_string(certificate).expect("a certificate"))
 }
 
-#[test]
-fn each_protocol_gets_its_answer_and_only_a_proof_has_a_valid_certificate() {
-    let page = std::fs::read_to_string(folder().join("README.md")).expect("a page");
+/// A row of a table of proofs.
+struct Row {
+    /// The arguments of `prove`, with paths that start at `tests/proofs`.
+    arguments: String,
+    is_proved: bool,
+    seconds: Option<f64>,
+}
+
+/// Returns the rows of the README in `home`, which is relative to `tests/proofs`.
+fn rows_in(home: &str) -> Vec<Row> {
+    let page = std::fs::read_to_string(folder().join(home).join("README.md")).expect("a page");
+    let locate = |word: &str| {
+        if word.ends_with(".ded") { format!("{home}/{word}") } else { word.to_string() }
+    };
     let row = |line: &str| match line.split('|').map(str::trim).collect::<Vec<_>>()[..] {
         ["", arguments, verdict @ ("proved" | "refuted"), ..] if arguments.starts_with('`') => {
-            let seconds = line.split('|').nth(4).and_then(|cell| cell.trim().parse::<f64>().ok());
-            Some((arguments.replace('`', ""), verdict == "proved", seconds))
+            let words: Vec<_> = arguments.trim_matches('`').split(' ').map(locate).collect();
+            let seconds = line.split('|').nth(4).and_then(|cell| cell.trim().parse().ok());
+            Some(Row { arguments: words.join(" "), is_proved: verdict == "proved", seconds })
         }
         _ => None,
     };
-    let (mut rows, untimed): (Vec<_>, Vec<_>) =
-        page.lines().filter_map(row).partition(|row| row.2.is_some());
-    rows.retain(|row| seeds::is_full() || row.2 <= Some(MAX_SECONDS));
+    let rows: Vec<Row> = page.lines().filter_map(row).collect();
+    assert!(rows.len() > 30, "{home}/README.md has only {} rows", rows.len());
+    rows
+}
+
+#[test]
+fn each_protocol_gets_its_answer_and_only_a_proof_has_a_valid_certificate() {
+    let all = [".", "../../benchmarks/proofs"].into_iter().flat_map(rows_in);
+    let (mut rows, untimed): (Vec<_>, Vec<_>) = all.partition(|row| row.seconds.is_some());
+    rows.retain(|row| seeds::is_full() || row.seconds <= Some(MAX_SECONDS));
     rows.extend(seeds::sample(untimed, 5));
     assert!(rows.len() > seeds::size(15, 30));
-    rows.par_iter().for_each(|(arguments, is_proved, _)| {
+    rows.par_iter().for_each(|Row { arguments, is_proved, .. }| {
         let folder = directory();
         let file = folder.path().join("proof.smt2");
         let (answer, certificate) = answer(arguments, &file);

@@ -134,7 +134,7 @@ fn two_processes_answer_as_one_about_random_programs() {
 
 #[test]
 fn two_processes_search_for_never_as_one() {
-    let folder = root().join("benchmarks/protocols");
+    let folder = root().join("benchmarks/search");
     let cases = [
         ("multi-paxos.ded", "10000"),
         ("heartbeat.ded", "10000"),

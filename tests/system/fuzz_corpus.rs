@@ -36,9 +36,8 @@ fn campaign(target: Target, name: &str, mutants: u64, max_states: usize) -> Trai
     let mut seeds: Vec<Vec<u8>> = Vec::new();
     let mut directories = vec![root.join("tests/fuzz/corpus").join(name)];
     if target != Target::Replay {
-        directories.extend(
-            ["papers", "counting"].map(|family| root.join("tests/corpus").join(family)),
-        );
+        directories
+            .extend(["papers", "counting"].map(|family| root.join("tests/corpus").join(family)));
     }
     for path in
         directories.iter().flat_map(|directory| files(directory)).filter(|path| path.is_file())

@@ -2,16 +2,15 @@
 //! below it.
 //!
 //! With `WATERSHED_BLESS=1`, the output is written into the README instead (docs/readme.sh). The
-//! commands run one after the other in an empty directory that contains only the project's
-//! `benchmarks`.
+//! commands run one after the other in a directory that contains only the project's programs.
 
 #![cfg(unix)]
 
 use crate::markdown;
 use std::fs;
-use support::command::shell;
+use support::command::{directory_with_programs, shell};
 use support::golden::{compare, timeless};
-use support::repository::root;
+use support::repository::{PROGRAM_FOLDERS, root};
 
 #[test]
 #[cfg_attr(not(feature = "z3"), ignore = "some of its answers need the solver")]
@@ -19,9 +18,7 @@ fn readme_shows_what_its_commands_print() {
     let root = root();
     let page = root.join("README.md");
     let written = fs::read_to_string(&page).expect("README.md");
-    let directory = tempfile::tempdir().expect("a directory for the commands");
-    std::os::unix::fs::symlink(root.join("benchmarks"), directory.path().join("benchmarks"))
-        .expect("a link");
+    let directory = directory_with_programs();
 
     let (printed, commands) = markdown::run_all(&written, directory.path());
     assert!(commands >= 5, "README shows {commands} commands");
@@ -32,7 +29,9 @@ fn readme_shows_what_its_commands_print() {
 fn programs_of_the_readme_have_no_warnings() {
     let root = root();
     let page = fs::read_to_string(root.join("README.md")).expect("README.md");
-    let is_program = |word: &&str| word.starts_with("benchmarks/") && word.ends_with(".ded");
+    let is_program = |word: &&str| {
+        PROGRAM_FOLDERS.iter().any(|folder| word.starts_with(folder)) && word.ends_with(".ded")
+    };
     let programs: Vec<&str> = page.split([' ', '\n', '(', ')', '`']).filter(is_program).collect();
     assert!(!programs.is_empty());
     for program in programs {

@@ -357,7 +357,7 @@ fn the_modules_of_verify_form_no_cycle() {
 /// Returns the pages of the repository. `tests/system/book.rs` checks the book.
 fn pages() -> Vec<String> {
     let mut pages = files(&["paper-artifacts", "theories", "tests"], "md");
-    for folder in ["", "docs", "benchmarks"] {
+    for folder in ["", "docs", "benchmarks", "benchmarks/proofs", "benchmarks/search"] {
         let directory = fs::read_dir(root().join(folder)).expect("a readable directory");
         let names = directory.map(|entry| {
             entry.expect("a readable entry").file_name().into_string().expect("UTF-8")
@@ -372,8 +372,16 @@ fn pages() -> Vec<String> {
 
 #[test]
 fn pages_name_existing_files() {
-    let tops =
-        ["src/", "tests/", "docs/", "benchmarks/", "paper-artifacts/", "theories/", "tools/"];
+    let tops = [
+        "src/",
+        "tests/",
+        "docs/",
+        "benchmarks/",
+        "examples/",
+        "paper-artifacts/",
+        "theories/",
+        "tools/",
+    ];
     let mut findings = Vec::new();
     for page in pages() {
         let text = fs::read_to_string(root().join(&page)).expect("a readable page");

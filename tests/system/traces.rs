@@ -59,36 +59,40 @@ const TARGETS: [(&str, usize, &[&str]); 25] = [
         45,
         &["line 37: read_index(", "not durable: known"],
     ),
-    ("protocols/raft-mutant-any-log.ded", 45, &["sends answer(*2, yes)", "line 52: grants(C)"]),
-    ("protocols/incarnation.ded", 50, &["line 18 needs S != dead", "line 18: news("]),
     (
-        "protocols/lease-transfer.ded --restarts 1 --faulty n1",
+        "benchmarks/search/raft-mutant-any-log.ded",
+        45,
+        &["sends answer(*2, yes)", "line 52: grants(C)"],
+    ),
+    ("benchmarks/search/incarnation.ded", 50, &["line 18 needs S != dead", "line 18: news("]),
+    (
+        "benchmarks/search/lease-transfer.ded --restarts 1 --faulty n1",
         45,
         &["line 28: serves(", "not durable: transferring"],
     ),
-    ("protocols/producer.ded --omissions 1", 45, &["line 22: append("]),
+    ("benchmarks/search/producer.ded --omissions 1", 45, &["line 22: append("]),
     (
-        "protocols/sync-dropped.ded --omissions 1",
+        "benchmarks/search/sync-dropped.ded --omissions 1",
         45,
         &["line 27: outgoing(", "sends sync(*and it is lost"],
     ),
     (
-        "protocols/raft-mutant-vote-in-memory.ded --restarts 1 --faulty s1,s2,s3",
+        "benchmarks/search/raft-mutant-vote-in-memory.ded --restarts 1 --faulty s1,s2,s3",
         45,
         &["not durable: voted"],
     ),
-    ("protocols/read-index.ded", 45, &["sends result(r2*line 36"]),
+    ("benchmarks/search/read-index.ded", 45, &["sends result(r2*line 36"]),
     // The reasons should also cite the vote for ballot 1 after the one for ballot 2, which is only
     // among the steps.
-    ("protocols/paxos-mutant-vote-without-promise.ded", 45, &["line 41: votes("]),
+    ("benchmarks/search/paxos-mutant-vote-without-promise.ded", 45, &["line 41: votes("]),
     // They quote the faulty reply, but cite the one of a node that has no open write.
-    ("protocols/hint-resurrects.ded", 50, &["line 33: flush_ok("]),
+    ("benchmarks/search/hint-resurrects.ded", 50, &["line 33: flush_ok("]),
     (
-        "protocols/snapshot-limbo.ded --restarts 1 --faulty f2",
+        "benchmarks/search/snapshot-limbo.ded --restarts 1 --faulty f2",
         45,
         &["l derives no lagging(f2, 1) on heartbeat_reply(f2"],
     ),
-    ("programs/papers/overwrite.ded", 25, &["drops value("]),
+    ("tests/corpus/papers/overwrite.ded", 25, &["drops value("]),
 ];
 
 /// Returns an answer up to the rows with its details.
@@ -157,12 +161,9 @@ fn check_form(answer: &str, program: &str) {
 #[test]
 fn real_bugs_are_named_within_six_reasons() {
     TARGETS.par_iter().for_each(|&(arguments, max_lines, phrases)| {
-        let folder = if arguments.starts_with(char::is_numeric) {
-            "tests/golden/bugs"
-        } else {
-            "benchmarks"
-        };
-        let command = format!("check {folder}/{arguments}");
+        let folder =
+            if arguments.starts_with(char::is_numeric) { "tests/golden/bugs/" } else { "" };
+        let command = format!("check {folder}{arguments}");
         let arguments: Vec<&str> = command.split(' ').collect();
         let answer = watershed(&arguments).stdout;
         check_form(&answer, &std::fs::read_to_string(arguments[1]).expect("a program"));
@@ -552,8 +553,7 @@ fn traces_say_nothing_that_is_false_of_the_run() {
 
 #[test]
 fn programs_with_named_messages_can_be_rewritten() {
-    let log = std::fs::read_to_string("tests/corpus/reclamation/broadcast.ded")
-        .expect("a program");
+    let log = std::fs::read_to_string("tests/corpus/reclamation/broadcast.ded").expect("a program");
     let race =
         "nodes a, b; output o; go(#a)@1; msg(#b, 1, x)@async :- go(#a); n(#b)@async :- go(#a);
         got(X) :- msg(X, _); o() :- n(), notin got(1); keep got, o;";
@@ -576,8 +576,7 @@ fn a_replayed_witness_explains_the_property_that_it_claims() {
 
 #[test]
 fn reasons_reach_the_guard_of_an_input() {
-    let lock =
-        std::fs::read_to_string("benchmarks/proofs/invariants/rw-lock.ded").expect("a program");
+    let lock = std::fs::read_to_string("tests/proofs/invariants/rw-lock.ded").expect("a program");
     let answer = with_input(
         &["check", "-"],
         &lock.replace("notin holder(_, _);", "notin holder(_, write);"),

@@ -1,5 +1,5 @@
 ---- MODULE Transfers ----
-\* Our twin of ../../protocols/transfers.ded. Each shard pays 1, 2, ... to the next one, which confirms them.
+\* Our twin of ../../search/transfers.ded. Each shard pays 1, 2, ... to the next one, which confirms them.
 EXTENDS Integers
 CONSTANTS Shards, Payments
 VARIABLES paid, balance, confirmed, settled, network

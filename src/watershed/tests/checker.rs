@@ -89,9 +89,7 @@ fn a_proof_covers_all_instances() {
 #[test]
 fn each_limit_is_enforced() {
     let checker = || {
-        Checker::from_files([root().join("benchmarks/protocols/raft.ded")])
-            .theorems(false)
-            .threads(1)
+        Checker::from_files([root().join("benchmarks/search/raft.ded")]).theorems(false).threads(1)
     };
     for (limited, bound) in [
         (checker().max_states(5), Bound::States),

@@ -1,4 +1,4 @@
-//! Runs the rows of `benchmarks/protocols/README.md`: each must get its answer within its number of
+//! Runs the rows of `benchmarks/search/README.md`: each must get its answer within its number of
 //! states, and without a warning. The sample leaves out the large rows.
 
 use dedalus::program::Program;
@@ -17,7 +17,7 @@ use support::repository::root;
 use support::seeds;
 
 fn folder() -> PathBuf {
-    root().join("benchmarks/protocols")
+    root().join("benchmarks/search")
 }
 
 fn answer(arguments: &str) -> Value {

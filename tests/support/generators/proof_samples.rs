@@ -1,4 +1,4 @@
-//! Random programs from four generators, and protocols of `benchmarks/proofs` with random changes.
+//! Random programs from four generators, and protocols of `tests/proofs` with random changes.
 
 use super::general::{self, Fragment};
 use crate::load::Source;
@@ -63,7 +63,7 @@ impl Sample {
 }
 
 pub fn folder() -> PathBuf {
-    root().join("benchmarks/proofs")
+    root().join("tests/proofs")
 }
 
 /// Returns a protocol without a literal or a line, or with another comparison.

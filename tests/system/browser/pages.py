@@ -113,7 +113,7 @@ def bad_layouts_are_noticed(browser):
 def header_has_the_command(browser):
     page = Page(browser, "restart.html")
     command = page.page.inner_text("header .asked")
-    assert command == "watershed check benchmarks/protocols/snapshot-limbo.ded --restarts 1 --faulty f2", command
+    assert command == "watershed check benchmarks/search/snapshot-limbo.ded --restarts 1 --faulty f2", command
     assert any("RESTARTS" in fault for fault in page.texts(".trace .fault"))
     page.settled()
 

@@ -15,7 +15,7 @@ use wait4::Wait4 as _;
 
 /// A correct program whose proof takes seconds.
 #[cfg(feature = "z3")]
-const HARD_TO_PROVE: &str = include_str!("../../../benchmarks/proofs/map-reduce.ded");
+const HARD_TO_PROVE: &str = include_str!("../../proofs/map-reduce.ded");
 
 fn many_facts(count: usize) -> String {
     let facts: String = (0..count).map(|value| format!("r(#a, {value});\n")).collect();
@@ -179,12 +179,8 @@ fn memory_is_limited_while_a_file_is_read() {
 #[cfg(unix)]
 #[test]
 fn binary_data_is_no_schedule() {
-    let output = watershed(&[
-        "replay",
-        "tests/corpus/papers/marriage.ded",
-        "--schedule",
-        "/dev/zero",
-    ]);
+    let output =
+        watershed(&["replay", "tests/corpus/papers/marriage.ded", "--schedule", "/dev/zero"]);
     assert_eq!(output.code, Some(2), "{output:#?}");
     assert!(output.stderr.contains("zero byte"), "{output:#?}");
 }

@@ -3,8 +3,8 @@
 use super::{answer, refused, together, watershed};
 use serde_json::Value;
 
-const COUNTERS: &str = "check benchmarks/parallel/counters.ded --no-theorems --format json";
-const CASES: &str = "benchmarks/parallel/cases.ded";
+const COUNTERS: &str = "check benchmarks/search/parallel/counters.ded --no-theorems --format json";
+const CASES: &str = "benchmarks/search/parallel/cases.ded";
 
 fn words(command: &str) -> Vec<&str> {
     command.split_whitespace().collect()
@@ -65,8 +65,7 @@ fn cases() {
     assert_is_shared(&command, "Case");
 
     for command in ["check", "explore"] {
-        let command =
-            format!("{command} tests/corpus/unknown/withdrawals.ded --format json");
+        let command = format!("{command} tests/corpus/unknown/withdrawals.ded --format json");
         assert_eq!(common_answer(&command)["verdict"], "diffluent");
     }
 }

@@ -8,8 +8,16 @@ use std::path::Path;
 
 /// The folders of the repository. If text in code style starts with one of them, it must name an
 /// existing file.
-const FOLDERS: [&str; 7] =
-    ["benchmarks/", "docs/", "paper-artifacts/", "src/", "tests/", "theories/", "tools/"];
+const FOLDERS: [&str; 8] = [
+    "benchmarks/",
+    "docs/",
+    "examples/",
+    "paper-artifacts/",
+    "src/",
+    "tests/",
+    "theories/",
+    "tools/",
+];
 
 /// Returns an error message for each wrong link and file name of a page.
 pub fn mistakes(page: &Path, root: &Path) -> Vec<String> {

@@ -299,7 +299,7 @@ fn protocols_have_the_expected_classes() {
         ("multi-paxos", ""),
         ("termination", ""),
     ] {
-        let path = format!("{}/../../benchmarks/protocols/{name}.ded", env!("CARGO_MANIFEST_DIR"));
+        let path = format!("{}/../../benchmarks/search/{name}.ded", env!("CARGO_MANIFEST_DIR"));
         let file = dedalus::files::File::open(path.as_ref()).expect("a protocol");
         let program = parse(&std::io::read_to_string(file).expect("text"));
         assert_eq!(format_classes(&program, None), expected, "{name}");

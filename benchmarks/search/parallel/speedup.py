@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Measures how much faster two threads and two processes do independent work than one thread.
 
-Usage: benchmarks/parallel/speedup.py target/release/watershed [WORKLOAD...]
+Usage: benchmarks/search/parallel/speedup.py target/release/watershed [WORKLOAD...]
 
 This needs two idle cores and the ports 2101 and 2102. It fails if two settings disagree.
 """
