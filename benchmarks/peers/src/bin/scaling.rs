@@ -48,7 +48,7 @@ struct Run {
     answer: Value,
 }
 
-const PROTOCOLS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../protocols");
+const PROTOCOLS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../search");
 
 /// The name of each search, and its arguments.
 const PROGRAMS: [(&str, &str); 2] = [
