@@ -127,6 +127,13 @@ pub enum Block<'a> {
     Tree(ExplanationGraph),
     /// A table: its header and its rows, each with its tone.
     Table(Vec<String>, Vec<(Tone, Vec<String>)>),
+    /// A chart, which a terminal does not show.
+    Chart {
+        /// An `svg` element. A page includes it verbatim, so its text must be escaped already.
+        svg: String,
+        /// What the chart shows.
+        caption: Text,
+    },
     /// The text of a program, with the positions of its points of order: the negations and
     /// aggregates whose results may depend on the order of deliveries. A terminal does not show it.
     Program(&'a SourceMap, Vec<Span>),

@@ -9,7 +9,6 @@
 //! | [`rounds`], [`picture`] | runs in synchronous rounds |
 //! | [`itf`] | either kind of run, for the trace viewers of TLA+ and Quint |
 //! | [`reasons`] | the provenance of a fact, as a tree |
-//! | [`svg::bars`] | bar charts |
 //!
 //! [`formats`] lists the formats for runs that the command line offers. Text from the user's
 //! program is escaped on output, so callers pass it unchanged.

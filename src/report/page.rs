@@ -189,6 +189,9 @@ impl Writer {
             Block::Rounds(program, runs) => self.rounds(program, runs),
             Block::Tree(reasons) => explanation(reasons),
             Block::Table(header, rows) => table(header, rows),
+            Block::Chart { svg, caption } => html! {
+                figure .chart { (PreEscaped(svg)) figcaption .note { (text(caption)) } }
+            },
             Block::Program(sources, points_of_order) => listing::program(sources, points_of_order),
             Block::Marked(text, marked_lines) => listing::rewritten_program(text, marked_lines),
         }
@@ -239,11 +242,20 @@ fn table(header: &[String], rows: &[(Tone, Vec<String>)]) -> Markup {
         div .grid tabindex="0" {
             table {
                 tr { @for cell in header { th scope="col" { (escape::lines(cell)) } } }
-                @for (_, cells) in rows {
-                    tr { @for cell in cells { td { (escape::lines(cell)) } } }
+                @for (tone, cells) in rows {
+                    tr class=[row_class(*tone)] { @for cell in cells { td { (prose(cell)) } } }
                 }
             }
         }
+    }
+}
+
+fn row_class(tone: Tone) -> Option<&'static str> {
+    match tone {
+        Tone::Bad => Some("bad"),
+        Tone::Open => Some("open"),
+        Tone::Faint => Some("note"),
+        _ => None,
     }
 }
 

@@ -135,7 +135,7 @@ impl Writer {
             }
             Block::Tree(reasons) => self.write_tree(reasons),
             Block::Table(header, rows) => self.write_table(header, rows),
-            Block::Program(..) | Block::Marked(..) => {}
+            Block::Chart { .. } | Block::Program(..) | Block::Marked(..) => {}
         }
     }
 

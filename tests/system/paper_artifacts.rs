@@ -128,6 +128,19 @@ fn every_published_result_has_a_place_and_counts_once() {
 }
 
 #[test]
+fn the_points_of_a_published_curve_count_once() {
+    for artifact in artifacts() {
+        for chart in &artifact.charts {
+            let plotted: BTreeSet<&str> = chart.row_names().collect();
+            let published = artifact.rows.iter().filter(|row| row.is_published());
+            let points = published.filter(|row| plotted.contains(row.name.as_str()));
+            let results: BTreeSet<&str> = points.map(ArtifactRow::result_name).collect();
+            assert!(results.len() <= 1, "{}: {results:?}", chart.title);
+        }
+    }
+}
+
+#[test]
 fn the_citation_names_this_version() {
     assert!(include_str!("../../docs/CITATION.cff").contains(concat!(
         "\nversion: ",

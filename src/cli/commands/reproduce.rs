@@ -59,9 +59,12 @@ pub struct ReproduceArguments {
     /// Number of rows to run at the same time [default: 2]
     #[arg(long, value_name = "N")]
     threads: Option<String>,
-    /// Output format
-    #[arg(long, default_value = "text", value_parser = Format::parser([]))]
+    /// Output format; `html` plots the published curves beside ours
+    #[arg(long, default_value = "text", value_parser = Format::parser([Format::Html]))]
     format: Format,
+    /// Write the answer to this file, such as `page.html`
+    #[arg(short, long, value_name = "FILE", conflicts_with = "list")]
+    output_file: Option<PathBuf>,
 }
 
 /// The directory of the artifacts in the source code.
@@ -78,6 +81,10 @@ pub fn run(arguments: &ReproduceArguments, session: &mut Session) -> Result<Exit
     let mut errors = Vec::new();
     let timeout = options::parse_seconds("--timeout", &arguments.timeout, &mut errors);
     let threads = options::parse_count("--threads", &arguments.threads, &mut errors);
+    if arguments.list && arguments.format == Format::Html {
+        let error = Diagnostic::new(codes::USAGE, "`--list` has no web page");
+        errors.push(error.help("remove `--list` or `--format html`"));
+    }
     Error::if_any(errors)?;
 
     let needs_real_directory = arguments.artifacts.is_some() || arguments.write;
@@ -122,6 +129,10 @@ fn reproduce_all(
     has_generated_files: bool,
     session: &mut Session,
 ) -> Exit {
+    let format = session.request.format;
+    let is_verbose = session.verbosity == Verbosity::Verbose;
+    let is_streamed = format == Format::Text && arguments.output_file.is_none();
+
     let mut results = Vec::new();
     let mut is_interrupted = false;
     for artifact in artifacts {
@@ -135,8 +146,8 @@ fn reproduce_all(
             continue;
         }
 
-        if arguments.format == Format::Text && session.verbosity > Verbosity::Quiet {
-            let part = view::artifact(&reproduced, session.verbosity == Verbosity::Verbose);
+        if is_streamed && session.verbosity > Verbosity::Quiet {
+            let part = view::artifact(&reproduced, is_verbose);
             let shows_verbose_parts = false;
             let text = terminal::parts(&[part], session.style(), shows_verbose_parts);
             let is_printed = session.print(&text, Exit::Yes) == Exit::Yes;
@@ -160,7 +171,7 @@ fn reproduce_all(
     } else {
         exit_code(&results, &session.diagnostics())
     };
-    session.print_answer(&ReproduceAnswer { results, exit })
+    session.print_answer(&ReproduceAnswer { results, exit, format, is_streamed, is_verbose })
 }
 
 fn exit_code(results: &[ArtifactResults], diagnostics: &[DiagnosticObject]) -> Exit {
@@ -173,7 +184,7 @@ fn exit_code(results: &[ArtifactResults], diagnostics: &[DiagnosticObject]) -> E
         // This comes first, because a row that disagrees may be why a chart cannot be drawn.
         ArtifactVerdict::Disagree => Exit::No,
         _ if is_reported(codes::NO_PICTURE) => Exit::Invalid,
-        ArtifactVerdict::Agree => Exit::Yes,
+        ArtifactVerdict::Agree | ArtifactVerdict::Mixed => Exit::Yes,
         ArtifactVerdict::NotYet => Exit::Inconclusive,
     }
 }
@@ -181,6 +192,10 @@ fn exit_code(results: &[ArtifactResults], diagnostics: &[DiagnosticObject]) -> E
 struct ReproduceAnswer {
     results: Vec<ArtifactResults>,
     exit: Exit,
+    format: Format,
+    /// Whether the table of each artifact has been printed already.
+    is_streamed: bool,
+    is_verbose: bool,
 }
 
 impl CommandAnswer for ReproduceAnswer {
@@ -189,7 +204,16 @@ impl CommandAnswer for ReproduceAnswer {
     }
 
     fn document(&self, _: &Statistics) -> Document<'_> {
-        view::summary(&self.results, self.exit == Exit::Interrupted)
+        let is_interrupted = self.exit == Exit::Interrupted;
+        if self.format == Format::Html {
+            return view::page(&self.results, is_interrupted, self.is_verbose);
+        }
+        let mut document = view::summary(&self.results, is_interrupted);
+        if !self.is_streamed {
+            let table = |reproduced| view::artifact(reproduced, self.is_verbose);
+            document.parts.extend(self.results.iter().map(table));
+        }
+        document
     }
 
     fn object(&self, diagnostics: Vec<DiagnosticObject>, statistics: Statistics) -> impl Serialize {
@@ -306,8 +330,8 @@ fn print_list(artifacts: &[Artifact], format: Format, session: &mut Session) -> 
 
     let width = artifacts.iter().map(|artifact| artifact.name.len()).max().unwrap_or(0);
     let line = |artifact: &Artifact| {
-        let published = artifact.rows.iter().filter(|row| row.is_published()).count();
-        let own = artifact.rows.len() - published;
+        let published = artifact.count_published();
+        let own = artifact.rows.iter().filter(|row| !row.is_published()).count();
         format!(
             "{:<width$}  {published:>3} published  {own:>3} own  {}\n",
             artifact.name, artifact.paper

@@ -6,6 +6,7 @@ mod load;
 pub use load::read_artifact;
 
 use dedalus::files;
+use itertools::Itertools;
 use serde::Deserialize;
 use std::path::{Path, PathBuf};
 
@@ -31,8 +32,16 @@ pub struct Artifact {
     pub rows: Vec<ArtifactRow>,
     /// The pictures that commands create.
     pub figures: Vec<Figure>,
-    /// The bar charts that are created from rows.
+    /// The charts that are created from rows.
     pub charts: Vec<Chart>,
+}
+
+impl Artifact {
+    /// Returns the number of published results, including those that are not comparable.
+    pub fn count_published(&self) -> usize {
+        let published = self.rows.iter().filter(|row| row.is_published());
+        published.map(ArtifactRow::result_name).unique().count()
+    }
 }
 
 /// Where we read the results of a paper, whose text was not always available.
@@ -54,6 +63,8 @@ pub enum SourceMaterial {
 pub struct ArtifactRow {
     /// The name, which is unique in the file.
     pub name: String,
+    /// The figure, theorem or example that this row checks together with others.
+    pub part_of: Option<String>,
     /// The document or repository in which the published result was read. Empty for our own
     /// expectations.
     pub source: String,
@@ -79,6 +90,11 @@ pub struct ArtifactRow {
 }
 
 impl ArtifactRow {
+    /// Returns the name of the result that the row checks. Rows that share it count once.
+    pub fn result_name(&self) -> &str {
+        self.part_of.as_ref().unwrap_or(&self.name)
+    }
+
     /// Returns whether the row is about a published result, and not about an expectation of our
     /// own.
     pub fn is_published(&self) -> bool {
@@ -133,30 +149,50 @@ pub struct Figure {
     pub command: Vec<String>,
 }
 
-/// A bar chart of rows whose values are numbers.
+/// A line chart with the published curves in one panel, and ours in another.
 #[derive(Debug, Clone, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Chart {
-    /// The file to write, relative to the folder.
-    pub file: String,
+    /// The file to write, relative to the folder. A timed chart has none, because it varies.
+    pub file: Option<String>,
+    /// Whether to plot the running times of the rows in seconds, instead of their values.
+    #[serde(default)]
+    pub timed: bool,
     /// The title of the chart.
     pub title: String,
-    /// The unit of the values.
-    pub unit: String,
-    /// The names of the groups of bars.
-    pub groups: Vec<String>,
-    /// The series, each with one bar in each group.
+    /// Where the data comes from, and how far the panels can be compared.
+    #[serde(default)]
+    pub caption: String,
+    /// The label of the horizontal axis.
+    pub x: String,
+    /// The label of the vertical axis.
+    pub y: String,
+    /// The label of the published vertical axis, if it measures something else than ours. The
+    /// panels then have separate scales.
+    pub published_y: Option<String>,
+    /// The curves.
     pub series: Vec<Series>,
 }
 
-/// The bars with the same color.
+impl Chart {
+    /// Returns the names of the rows that the chart plots.
+    pub fn row_names(&self) -> impl Iterator<Item = &str> {
+        self.series.iter().flat_map(|series| &series.rows).map(|(_, name)| name.as_str())
+    }
+}
+
+/// A curve, which has the same color in both panels.
 #[derive(Debug, Clone, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Series {
     /// The name in the legend.
     pub name: String,
-    /// The names of the rows, one for each group.
-    pub rows: Vec<String>,
+    /// The authors' points, as (x, y).
+    #[serde(default)]
+    pub published: Vec<(f64, f64)>,
+    /// Our points, each as x and the name of the row that computes y.
+    #[serde(default)]
+    pub rows: Vec<(f64, String)>,
 }
 
 /// Returns the names of the artifacts in a directory, sorted. Artifacts are folders with the file

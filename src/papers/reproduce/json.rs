@@ -12,8 +12,8 @@ use watershed::json::{DiagnosticObject, Statistics};
 #[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct ReproduceObject {
     /// `inconclusive` if the command was interrupted. Otherwise `disagree` if a row disagrees,
-    /// `not-yet` if a row has no answer yet, and `agree` if every row has the expected answer.
-    /// `null` with `--list`, which runs nothing.
+    /// `not-yet` if a row has no answer yet, `mixed` if there are errata or known differences, and
+    /// else `agree`. `null` with `--list`, which runs nothing.
     pub verdict: Option<ReproduceVerdict>,
     /// The version of Watershed that computed the results.
     pub version: String,
@@ -48,6 +48,8 @@ pub struct ArtifactObject {
 pub struct RowObject {
     /// The name of the row.
     pub name: String,
+    /// The name of the result that the row checks. Rows of an artifact that share it count once.
+    pub result: String,
     /// The document or repository in which the published result was read. Empty for our own
     /// expectations.
     pub source: String,
@@ -147,6 +149,7 @@ impl RowObject {
         };
         RowObject {
             name: row.name.clone(),
+            result: row.result_name().to_string(),
             source: row.source.clone(),
             place: row.place.clone(),
             claim: row.claim.clone(),

@@ -4,18 +4,20 @@ use crate::artifact::{ArtifactRow, ExpectedResult};
 use crate::rows::ProcessOutcome;
 use itertools::Itertools;
 use serde_json::Value;
+use std::time::Duration;
 
-/// How the computed value of a row compares with the published one.
+/// How the computed value of a row compares with the published one. A result with several rows
+/// has the greatest of their statuses.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum ClaimStatus {
+    /// The published value is about something else. The command computed the expected value.
+    Beside,
     /// The value is the published one.
     Agree,
     /// The published value is wrong. The command computed the correct value, with a witness.
     Erratum,
     /// The value differs from the published one, in the way that the row expects and explains.
     Differs,
-    /// The published value is about something else. The command computed the expected value.
-    Beside,
     /// The paper has no value. The command computed the expected value.
     Own,
     /// This tool cannot answer the question yet.
@@ -25,12 +27,11 @@ pub enum ClaimStatus {
 }
 
 impl ClaimStatus {
-    /// The statuses of published results, in the order in which they are counted.
-    pub const PUBLISHED: [ClaimStatus; 6] = [
+    /// The statuses of the results that count toward the total.
+    pub const COMPARABLE: [ClaimStatus; 5] = [
         ClaimStatus::Agree,
         ClaimStatus::Erratum,
         ClaimStatus::Differs,
-        ClaimStatus::Beside,
         ClaimStatus::NotYet,
         ClaimStatus::Disagree,
     ];
@@ -58,11 +59,13 @@ pub struct RowResult {
     pub here: Option<String>,
     /// The reason why the row disagrees, or what is missing. Otherwise empty.
     pub reason: String,
+    /// The wall time that the command reported, if it gave the expected answer.
+    pub time: Option<Duration>,
 }
 
 impl RowResult {
     fn disagree(here: Option<String>, reason: impl Into<String>) -> RowResult {
-        RowResult { status: ClaimStatus::Disagree, here, reason: reason.into() }
+        RowResult { status: ClaimStatus::Disagree, here, reason: reason.into(), time: None }
     }
 }
 
@@ -75,7 +78,12 @@ pub fn judge(row: &ArtifactRow, outcome: Option<&ProcessOutcome>) -> RowResult {
         ExpectedResult::NotComparable { here } => (here, ClaimStatus::Beside),
         ExpectedResult::Own { here } => (here, ClaimStatus::Own),
         ExpectedResult::NotYet { reason } => {
-            return RowResult { status: ClaimStatus::NotYet, here: None, reason: reason.clone() };
+            return RowResult {
+                status: ClaimStatus::NotYet,
+                here: None,
+                reason: reason.clone(),
+                time: None,
+            };
         }
     };
 
@@ -108,7 +116,11 @@ pub fn judge(row: &ArtifactRow, outcome: Option<&ProcessOutcome>) -> RowResult {
             "an erratum needs a witness, and the command printed none",
         );
     }
-    RowResult { status, here, reason: String::new() }
+    RowResult { status, here, reason: String::new(), time: wall_time(&answer.object) }
+}
+
+fn wall_time(object: &Value) -> Option<Duration> {
+    Duration::try_from_secs_f64(object["statistics"]["wall_seconds"].as_f64()?).ok()
 }
 
 struct JsonAnswer {
@@ -159,12 +171,15 @@ fn select(value: &Value, pointer: &str) -> Option<Value> {
 }
 
 /// Returns a value as text. Strings have no quotes, and lists of plain values are separated by
-/// commas. Everything else is JSON.
+/// commas. In a list of lists, such as ultimate models, each is in braces. Everything else is JSON.
 fn show_value(value: &Value) -> String {
     match value {
         Value::String(text) => text.clone(),
         Value::Array(items) if items.iter().all(|item| !item.is_array() && !item.is_object()) => {
             items.iter().map(show_value).join(", ")
+        }
+        Value::Array(items) if items.iter().all(Value::is_array) => {
+            items.iter().map(|item| format!("{{{}}}", show_value(item))).join(", ")
         }
         other => other.to_string(),
     }
@@ -206,6 +221,7 @@ mod tests {
     fn row(expectation: ExpectedResult) -> ArtifactRow {
         ArtifactRow {
             name: "a row".to_string(),
+            part_of: None,
             source: String::new(),
             place: String::new(),
             claim: String::new(),

@@ -5,6 +5,7 @@ watershed::keywords! {
     /// The verdict of `reproduce`.
     ReproduceVerdict {
         Agree = "agree",
+        Mixed = "mixed",
         Disagree = "disagree",
         NotYet = "not-yet",
         Inconclusive = "inconclusive",
@@ -28,4 +29,4 @@ watershed::keywords! {
     }
 }
 
-watershed::convert!(crate::ArtifactVerdict => ReproduceVerdict { Agree, Disagree, NotYet });
+watershed::convert!(crate::ArtifactVerdict => ReproduceVerdict { Agree, Mixed, Disagree, NotYet });

@@ -11,15 +11,19 @@
 //! | [`artifact`] | Reads and validates the description of an artifact. |
 //! | [`rows`] | Runs each command in a process of its own. |
 //! | [`judge`](mod@judge) | Compares the output of a command with what its row expects. |
+//! | [`tally`] | Groups rows into published results, and counts these. |
+//! | [`chart`] | Plots published curves beside ours. |
 //! | [`reproduced`] | Collects the results, and generates `results.md` and the charts. |
 //! | [`view`], [`json`], [`keywords`] | The answer as a document and as JSON. |
 
 mod artifact;
+mod chart;
 pub mod json;
 mod judge;
 pub mod keywords;
 pub mod reproduced;
 mod rows;
+mod tally;
 pub mod view;
 
 pub use artifact::{
@@ -35,8 +39,10 @@ pub const VERSION: &str = env!("CARGO_PKG_VERSION");
 /// The verdict on several rows, ordered from best to worst.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum ArtifactVerdict {
-    /// Each row has the expected answer.
+    /// Each comparable row has the published answer.
     Agree,
+    /// Each row has the expected answer, but some of these are errata or known differences.
+    Mixed,
     /// Some row has no answer yet.
     NotYet,
     /// Some row disagrees.
@@ -44,17 +50,20 @@ pub enum ArtifactVerdict {
 }
 
 impl ArtifactVerdict {
-    /// Returns the worst verdict among rows with these statuses, or `NotYet` if there are none.
+    /// Returns the worst verdict among rows with these statuses, or `NotYet` if none of them
+    /// is comparable.
     pub fn from_statuses(statuses: impl IntoIterator<Item = ClaimStatus>) -> ArtifactVerdict {
-        let verdicts = statuses.into_iter().map(|status| match status {
-            ClaimStatus::Disagree => ArtifactVerdict::Disagree,
-            ClaimStatus::NotYet => ArtifactVerdict::NotYet,
-            _ => ArtifactVerdict::Agree,
+        let verdicts = statuses.into_iter().filter_map(|status| match status {
+            ClaimStatus::Agree | ClaimStatus::Own => Some(ArtifactVerdict::Agree),
+            ClaimStatus::Erratum | ClaimStatus::Differs => Some(ArtifactVerdict::Mixed),
+            ClaimStatus::NotYet => Some(ArtifactVerdict::NotYet),
+            ClaimStatus::Disagree => Some(ArtifactVerdict::Disagree),
+            ClaimStatus::Beside => None,
         });
         verdicts.max().unwrap_or(ArtifactVerdict::NotYet)
     }
 
-    /// Returns `agree`, `not-yet` or `disagree`.
+    /// Returns `agree`, `mixed`, `not-yet` or `disagree`.
     pub fn name(self) -> &'static str {
         crate::keywords::ReproduceVerdict::from(self).name()
     }

@@ -70,17 +70,62 @@ fn a_row_that_disagrees_is_a_no_even_beside_one_that_is_missing() {
     }
 }
 
-/// No kind of row can hide a difference, either from the table or from the total.
+/// A difference changes the verdict, whereas what is not comparable stays out of the total.
 #[test]
 fn a_difference_is_listed_and_counted() {
-    for (kind, status) in [("differs", "differs"), ("beside", "not comparable")] {
+    for (kind, total) in [
+        ("differs", "\nmixed: 1 of 2 published results agree (differs: 1)"),
+        ("beside", "\nagree: 1 of 1 published results agree; 1 more not comparable"),
+    ] {
         let all = artifact(&format!(
             "{AGREE}[[row]]\nname = \"outlier\"\nkind = \"{kind}\"\npublished = \"diffluent\"\nhere = \"confluent\"\n\
              note = \"why\"\ncommand = [\"check\", \"confluent.ded\"]\n"
         ));
         let output = reproduce(all.path(), &[]);
-        let total = format!("1 of 2 published results agree ({status}: 1)");
-        assert!(output.stdout.contains(&total) && output.stdout.contains("outlier"), "{output:?}");
+        assert_eq!(output.code, Some(0), "{output:?}");
+        assert!(output.stdout.contains(total) && output.stdout.contains("outlier"), "{output:?}");
+    }
+}
+
+#[test]
+fn a_figure_counts_once_with_its_worst_status() {
+    let point = |name: &str| AGREE.replace("join", name) + "part_of = 'curve'\n";
+    let wrong = point("b").replace("diffluent.ded", "confluent.ded");
+    let beside = point("b") + "kind = 'beside'\nhere = 'diffluent'\n";
+    for (second, headline) in [
+        (point("b"), "agree: 1 of 1 published results agree\n"),
+        (beside, "agree: 1 of 1 published results agree\n"),
+        (wrong, "disagree: 0 of 1 published results agree (disagree: 1)\n"),
+    ] {
+        let all = artifact(&[point("a"), second, point("c")].concat());
+        assert_eq!(reproduce(all.path(), &["-q"]).stdout, headline);
+    }
+}
+
+/// A chart with two published points and one of ours.
+const CURVE: &str = "
+    [[row]]
+    name = 'point'
+    published = 'p(#n, 1)'
+    command = ['explore', 'confluent.ded', '--compare', 'p']
+    value = '/certain'
+
+    [[chart]]
+    file = 'curve.svg'
+    title = '<script>'
+    x = '<script>'
+    y = 'facts'
+    series = [{ name = '<script>', published = [[1, 1], [2, 5]], rows = [[1, 'point']] }]
+";
+
+#[test]
+fn the_page_plots_published_curves_beside_ours() {
+    let timed = CURVE.replace("file = 'curve.svg'", "timed = true\npublished_y = 'minutes'");
+    for (description, has_own_scale) in [(CURVE, false), (&timed, true)] {
+        let page = reproduce(artifact(description).path(), &["--format", "html"]).stdout;
+        assert!(page.starts_with("<!DOCTYPE") && !page.contains("<script"), "{page}");
+        assert_eq!(page.matches("<circle").count(), 3, "{page}");
+        assert_eq!(page.contains("different measure and scale"), has_own_scale, "{page}");
     }
 }
 
@@ -132,7 +177,7 @@ fn errata_need_their_witness() {
     let with = reproduce(erratum("diffluent", "confluent", "diffluent").path(), &["-q"]);
     assert_eq!(
         (with.code, with.stdout.as_str()),
-        (Some(0), "agree: 0 of 1 published results agree (erratum: 1)\n"),
+        (Some(0), "mixed: 0 of 1 published results agree (erratum: 1)\n"),
         "{with:?}"
     );
     let without = reproduce(erratum("confluent", "diffluent", "confluent").path(), &[]);
@@ -161,14 +206,14 @@ fn a_program_that_is_not_there_and_a_row_that_takes_too_long_disagree() {
 fn what_is_written_is_what_is_compared() {
     let chart = "[[row]]\nname = \"states\"\nkind = \"own\"\nhere = \"1\"\nvalue = \"/statistics/states\"\n\
                  command = [\"explore\", \"confluent.ded\"]\n\
-                 [[chart]]\nfile = \"figures/bars.svg\"\ntitle = \"States\"\nunit = \"states\"\ngroups = [\"one\"]\n\
-                 series = [{ name = \"explored\", rows = [\"states\"] }]\n";
+                 [[chart]]\nfile = \"figures/bars.svg\"\ntitle = \"States\"\nx = \"size\"\ny = \"states\"\n\
+                 series = [{ name = \"explored\", rows = [[1, \"states\"]] }]\n";
     let all = artifact(&format!("{AGREE}{chart}"));
     let output = reproduce(all.path(), &["small", "--own", "--write"]);
     assert_eq!((output.code, output.stderr.as_str()), (Some(0), ""), "{output:?}");
     let results = std::fs::read_to_string(all.path().join("small/results.md")).expect("results.md");
     assert!(
-        results.contains("| join | A paper |  |  | diffluent | diffluent | agree |"),
+        results.contains("| join |  | A paper |  |  | diffluent | diffluent | agree |"),
         "{results}"
     );
     assert!(
@@ -340,9 +385,12 @@ fn malformed_descriptions_are_refused_with_their_place() {
         ),
         (
             "[[row]]\nname = \"a\"\nkind = \"not-yet\"\nreason = \"r\"\n[[chart]]\nfile = \"a.svg\"\ntitle = \"t\"\n\
-             unit = \"u\"\ngroups = [\"g\"]\nseries = [{ name = \"s\", rows = [\"a\"] }]\n",
+             x = \"x\"\ny = \"y\"\nseries = [{ name = \"s\", rows = [[1, \"a\"]] }]\n",
             "found `a`, which is not yet",
         ),
+        (&CURVE.replace("[2, 5]", "[2, nan]"), "expected a coordinate"),
+        (&CURVE.replace("file = 'curve.svg'", ""), "expected either `file` or `timed = true`"),
+        (&format!("{AGREE}part_of = ' '"), "expected a text as `part_of`"),
         ("[[row\n", "E1501"),
     ] {
         let all = artifact(rows);
@@ -391,8 +439,8 @@ fn names_are_looked_up() {
 #[test]
 fn a_figure_that_cannot_be_drawn_or_differs_is_told() {
     let chart = "[[row]]\nname = \"states\"\nkind = \"own\"\nhere = \"HERE\"\ncommand = [\"check\", \"confluent.ded\"]\n\
-                 [[chart]]\nfile = \"bars.svg\"\ntitle = \"t\"\nunit = \"u\"\ngroups = [\"g\"]\n\
-                 series = [{ name = \"s\", rows = [\"states\"] }]\n";
+                 [[chart]]\nfile = \"bars.svg\"\ntitle = \"t\"\nx = \"x\"\ny = \"y\"\n\
+                 series = [{ name = \"s\", rows = [[1, \"states\"]] }]\n";
     for (here, code) in [("confluent", 2), ("diffluent", 1)] {
         let output = reproduce(artifact(&chart.replace("HERE", here)).path(), &["--own"]);
         assert_eq!(

@@ -20,8 +20,12 @@ codes! {
          = true if their own program shows the fault.\n\
          The command of a row prints a JSON object and writes no file. \
          A `[[figure]]` has file, title and command.\n\
-         A `[[chart]]` has file, title, unit, groups and series = [{ name, \
-         rows }]. `authors.toml` has rows for the\n\
+         Rows with the same `part_of`, such as the points of a figure, count as one result.\n\
+         A `[[chart]]` has title, x, y and series = [{ name, \
+         published = [[x, y]], rows = [[x, row]] }], and\n\
+         optionally caption and published_y. It has either a file, \
+         or timed = true to plot the running times\n\
+         of its rows, which only the web page shows. `authors.toml` has rows for the\n\
          authors' own programs, and says where these are: programs = { repository, folder }.\n\n\
          wrong: name = \"marriage\"   kind = \"erratum\"   \
          published = \"confluent\"   command = [\"check\", \"m.ded\"]\n\

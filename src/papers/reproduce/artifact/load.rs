@@ -6,6 +6,7 @@
 use super::{
     Artifact, ArtifactRow, Chart, ExpectedResult, Figure, SourceMaterial, artifact_file_name,
 };
+use crate::chart::{MAX_COORDINATE, is_coordinate};
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::source::{FileId, SourceMap, Span};
 use dedalus::syntax::load::{SourceInput, read_text};
@@ -51,6 +52,7 @@ struct Programs {
 #[serde(deny_unknown_fields)]
 struct WrittenRow {
     name: Spanned<String>,
+    part_of: Option<String>,
     #[serde(default)]
     kind: WrittenKind,
     source: Option<String>,
@@ -138,8 +140,9 @@ pub fn read_artifact(
         validator.check_command(&figure.get_ref().command, &figure.span());
     }
     for chart in &written.chart {
-        validator.check_picture_file(&chart.get_ref().file, &chart.span());
-        validator.check_chart(chart.get_ref(), &chart.span(), &rows);
+        validator.check_chart_file(chart.get_ref(), &chart.span());
+        validator.check_chart_points(chart.get_ref(), &chart.span());
+        validator.check_chart_rows(chart.get_ref(), &chart.span(), &rows);
     }
     if !validator.errors.is_empty() {
         return Err(validator.errors);
@@ -260,6 +263,9 @@ impl Validator<'_> {
         if row.kind == Differs {
             check("note", !row.note.is_empty(), Presence::Required);
         }
+        if row.kind == Own {
+            check("part_of", row.part_of.is_some(), Presence::Forbidden);
+        }
         check("reason", row.reason.is_some(), required_only_in(&[NotYet]));
         if row.kind == NotYet {
             check("command", !row.command.is_empty(), Presence::Forbidden);
@@ -277,6 +283,7 @@ impl Validator<'_> {
         let span = &row.name.span();
         for (key, text) in [
             ("name", Some(name)),
+            ("part_of", row.part_of.as_ref()),
             ("erratum", row.erratum.as_ref()),
             ("reason", row.reason.as_ref()),
         ] {
@@ -339,31 +346,40 @@ impl Validator<'_> {
         }
     }
 
-    fn check_chart(&mut self, chart: &Chart, span: &Range<usize>, rows: &[ArtifactRow]) {
-        if chart.groups.is_empty() || chart.series.is_empty() {
-            self.report(span, "expected `groups` and `series` of a chart, found an empty list");
+    fn check_chart_file(&mut self, chart: &Chart, span: &Range<usize>) {
+        if chart.timed == chart.file.is_some() {
+            self.report(span, "expected either `file` or `timed = true` in a chart");
         }
+        if let Some(file) = &chart.file {
+            self.check_picture_file(file, span);
+        }
+    }
 
+    fn check_chart_points(&mut self, chart: &Chart, span: &Range<usize>) {
         for series in &chart.series {
-            if series.rows.len() != chart.groups.len() {
-                let message = format!(
-                    "expected one row for each group in `{}`, found {} rows for {} groups",
-                    series.name,
-                    series.rows.len(),
-                    chart.groups.len()
-                );
+            let published = series.published.iter().flat_map(|&(x, y)| [x, y]);
+            let mut numbers = published.chain(series.rows.iter().map(|&(x, _)| x));
+            if let Some(number) = numbers.find(|&number| !is_coordinate(number)) {
+                let message =
+                    format!("expected a coordinate from 0 to {MAX_COORDINATE:e}, found {number}");
                 self.report(span, message);
             }
-            for name in &series.rows {
-                let message = match rows.iter().find(|row| row.name == *name) {
-                    None => format!("expected the name of a row, found `{name}`"),
-                    Some(ArtifactRow { expectation: ExpectedResult::NotYet { .. }, .. }) => {
-                        format!("expected a row with a value, found `{name}`, which is not yet")
-                    }
-                    Some(_) => continue,
-                };
-                self.report(span, message);
-            }
+        }
+    }
+
+    fn check_chart_rows(&mut self, chart: &Chart, span: &Range<usize>, rows: &[ArtifactRow]) {
+        if chart.row_names().next().is_none() {
+            self.report(span, "expected a series with `rows` in a chart, found none");
+        }
+        for name in chart.row_names() {
+            let message = match rows.iter().find(|row| row.name == name) {
+                None => format!("expected the name of a row, found `{name}`"),
+                Some(ArtifactRow { expectation: ExpectedResult::NotYet { .. }, .. }) => {
+                    format!("expected a row with a value, found `{name}`, which is not yet")
+                }
+                Some(_) => continue,
+            };
+            self.report(span, message);
         }
     }
 }
@@ -392,6 +408,7 @@ impl WrittenRow {
 
         ArtifactRow {
             name: self.name.into_inner(),
+            part_of: self.part_of,
             source,
             place: self.place,
             claim: self.claim,
