@@ -6,6 +6,7 @@
 
 pub mod codes;
 pub mod render;
+pub mod typos;
 
 use crate::source::Span;
 pub use codes::Code;

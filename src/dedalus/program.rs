@@ -84,6 +84,8 @@ pub struct Program {
     pub constants: BTreeMap<String, Constant>,
     /// The values from `--const`, such as `n=5`, in order of their names.
     pub given_constants: Vec<String>,
+    /// The conditions, such as `bug == no_fencing`, with which a `const` turns a rule off.
+    pub switched_off: BTreeSet<Span>,
     /// All relations in order of first appearance, indexed by [`RelationId`].
     pub relations: Vec<Relation>,
     /// The operational rules in source order, indexed by [`RuleId`]. A persistence rule is missing

@@ -20,8 +20,8 @@
 //! of a then fails its replay, and the cap doubles.
 
 use crate::offers::{StepOffer, offers, step_receiving};
+use dedalus::diagnostic::typos::nearest;
 use dedalus::diagnostic::{Diagnostic, codes};
-use dedalus::program::resolve::nearest;
 use dedalus::program::{Fact, NodeId, Program, RelationId, Spelling};
 use dedalus::schedule::ScheduledStep;
 use dedalus::schedule::parse::parse_global_fact;

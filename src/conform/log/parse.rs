@@ -1,7 +1,7 @@
 //! Parses the JSON of one line of a log, and keeps the span of each string for later diagnostics.
 
+use dedalus::diagnostic::typos::nearest;
 use dedalus::diagnostic::{Diagnostic, codes};
-use dedalus::program::resolve::nearest;
 use dedalus::source::Span;
 use itertools::Itertools;
 use semantics::log::LoggedFault;

@@ -59,7 +59,7 @@ mod unlocated;
 mod user_types;
 
 pub use placement::possible_locations;
-pub use suggest::nearest;
+
 pub use unlocated::ambiguous_locations;
 
 use super::{DeliveryOrder, Environment, Premises, Program, Relation, RelationId, Rule};
@@ -317,6 +317,7 @@ fn build_program(
         symbols: constants.symbols.clone(),
         constants: definitions.values(),
         given_constants: definitions.overrides,
+        switched_off: definitions.switched_off,
         helpers: drafts.ids().filter(|&id| helpers.contains(drafts.entry(id).name)).collect(),
         helper_origins: helper_origins(trees, &drafts),
         computed_facts: facts::first_computed(trees, &drafts, &relations),

@@ -400,3 +400,14 @@ pub enum Condition {
         span: Span,
     },
 }
+
+impl Condition {
+    /// Returns the position of the literal or the expression that the condition comes from.
+    pub fn span(&self) -> Span {
+        match *self {
+            Condition::Compare { span, .. }
+            | Condition::Bind { span, .. }
+            | Condition::Member { span, .. } => span,
+        }
+    }
+}

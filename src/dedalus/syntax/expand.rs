@@ -18,6 +18,7 @@ pub mod own_node;
 pub(crate) mod premises;
 pub mod promises;
 mod roles;
+mod switches;
 mod table;
 
 use super::ast::{

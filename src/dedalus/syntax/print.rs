@@ -75,9 +75,7 @@ impl Printer {
             ItemKind::Include(file) => {
                 let _ = write!(self.text, "include {};", in_quotes(&file.value));
             }
-            ItemKind::Declaration(declaration) => {
-                let _ = write!(self.text, "{declaration};");
-            }
+            ItemKind::Declaration(declaration) => self.write_declaration(declaration),
             ItemKind::Fact(fact) => {
                 let prefix = if fact.maybe { "maybe " } else { "" };
                 let _ = write!(self.text, "{prefix}{};", fact.atom);
@@ -85,6 +83,22 @@ impl Printer {
             ItemKind::Rule(rule) => self.write_rule(rule),
         }
         self.write_comments(&item.trailing, "", Spacing::SameLine);
+    }
+
+    /// Writes a declaration. A wide lemma gets one literal per line, like a rule.
+    fn write_declaration(&mut self, declaration: &Declaration) {
+        let line = format!("{declaration};");
+        let is_wide = line.chars().count() > WIDTH;
+        match declaration {
+            Declaration::Lemma(body) if is_wide => self.write_wide_lemma(body),
+            Declaration::Hint(body) if is_wide => self.write_wide_lemma(body),
+            _ => self.text.push_str(&line),
+        }
+    }
+
+    fn write_wide_lemma(&mut self, body: &[impl Display]) {
+        let lines = body.iter().map(|literal| format!("\n{INDENT}{literal}"));
+        let _ = write!(self.text, "lemma never{};", lines.format(","));
     }
 
     fn write_rule(&mut self, rule: &Rule) {

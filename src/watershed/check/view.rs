@@ -258,12 +258,11 @@ fn goal_rows(case: &CheckCase<'_>) -> Vec<LabeledRow> {
         let status = describe_status(case, Goal::Property(index));
         rows.push(view::property(program, property, &status));
     }
-    for (_, span) in &program.premises.hints {
-        let place = Text::place(case.sources, *span);
-        rows.push(LabeledRow::new(
-            "lemma",
-            place.and(": not checked, because only `prove` reads it"),
-        ));
+    let unchecked = program.premises.hints.len();
+    if unchecked > 0 {
+        let text =
+            format!("{unchecked} not checked, because only `prove` reads lemmas about states");
+        rows.push(LabeledRow::new("lemmas", text));
     }
     if program.asks_for_confluence() && !program.properties.is_empty() {
         rows.push(LabeledRow::new("outcome", describe_status(case, Goal::Outcome)));

@@ -3,7 +3,7 @@
 //! Integers are numbers, symbols are strings, and tuples are arrays. A set is `{"set": [1, 2]}`,
 //! and a map is `{"map": [["a", 1]]}`.
 
-use dedalus::program::resolve::nearest;
+use dedalus::diagnostic::typos::nearest;
 use dedalus::program::{Constant, Fact, NodeId, Program, RelationId};
 use dedalus::value::CompoundShape;
 use itertools::Itertools as _;

@@ -88,9 +88,8 @@ fn a_proof_covers_all_instances() {
 
 #[test]
 fn each_limit_is_enforced() {
-    let checker = || {
-        Checker::from_files([root().join("benchmarks/search/raft.ded")]).theorems(false).threads(1)
-    };
+    let checker =
+        || Checker::from_files([root().join("examples/raft.ded")]).theorems(false).threads(1);
     for (limited, bound) in [
         (checker().max_states(5), Bound::States),
         (checker().max_transitions(5), Bound::Transitions),

@@ -165,6 +165,8 @@ impl<'b> CheckedProgram<'b> {
             Expectation::Diffluent(facts) => self.check_diffluent(facts),
             Expectation::Violated(names) => self.check_violated(names),
             Expectation::Holds(names) => self.check_holds(names),
+            Expectation::Proved => self.check_proof("proved"),
+            Expectation::Refuted => self.check_proof("refuted"),
             Expectation::Inconclusive(bound) => self.check_inconclusive(bound.as_deref()),
             Expectation::Error(codes) => self.check_error(codes),
             Expectation::States(count) => {
@@ -249,6 +251,26 @@ impl<'b> CheckedProgram<'b> {
             return Err(format!("expected {name} to hold, but {reason}"));
         }
         Ok(())
+    }
+
+    fn check_proof(&self, expected: &str) -> Result<(), String> {
+        let actual = match self.prove() {
+            Ok(Verdict::Confluent | Verdict::Holds) => "proved",
+            Ok(Verdict::Diffluent | Verdict::Violated) => "refuted",
+            Ok(Verdict::Inconclusive) => "not proved",
+            Err(_) => "an error, which `watershed prove` shows",
+        };
+        if actual == expected {
+            return Ok(());
+        }
+        Err(format!("expected {expected}, found {actual}"))
+    }
+
+    fn prove(&self) -> Result<Verdict, Error> {
+        let mut checker = self.checker.clone().theorems(true);
+        let subject = checker.load_for_proof(self.budget)?;
+        let found = checker.find_proof(&subject, self.budget, &mut |_| (), &mut |_| ())?;
+        Ok(found.answer().verdict)
     }
 
     fn check_inconclusive(&self, bound: Option<&str>) -> Result<(), String> {

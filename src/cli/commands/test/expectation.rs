@@ -3,7 +3,8 @@
 //! A line that starts with `// expect: …` expects one of `class C`, `confluent`,
 //! `diffluent FACT, …`, `holds`, `holds PROPERTY, …`, `violated PROPERTY, …`, `inconclusive`,
 //! `inconclusive bound:B`, `error`, `error CODE, …`, `states N` and `transitions N`. The listed
-//! facts, properties and codes must be among those that are found.
+//! facts, properties and codes must be among those that are found. `proved` and `refuted` are about
+//! `prove` instead of `check`.
 //!
 //! - `// expect[--restarts 1]: …` is about the program with these options. `[fifo]` is short for
 //!   `[--network fifo]`.
@@ -37,6 +38,10 @@ pub enum Expectation {
     Holds(Vec<String>),
     /// These properties are violated.
     Violated(Vec<String>),
+    /// `prove` establishes all goals.
+    Proved,
+    /// `prove` finds a counterexample.
+    Refuted,
     /// The answer is inconclusive, because of this limit if it is given.
     Inconclusive(Option<String>),
     /// The program is invalid. These codes are among its errors.
@@ -280,6 +285,8 @@ fn parse_answer(words: &str) -> Option<Expectation> {
         "diffluent" => Some(Expectation::Diffluent(items(rest))),
         "holds" => Some(Expectation::Holds(items(rest))),
         "violated" => Some(Expectation::Violated(items(rest))),
+        "proved" if rest.is_empty() => Some(Expectation::Proved),
+        "refuted" if rest.is_empty() => Some(Expectation::Refuted),
         "inconclusive" if rest.is_empty() => Some(Expectation::Inconclusive(None)),
         "inconclusive" => rest
             .strip_prefix("bound:")

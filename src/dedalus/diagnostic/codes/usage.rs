@@ -64,9 +64,10 @@ codes! {
          `diffluent FACT, …`, `holds`, `holds PROPERTY, …`, \
          `violated PROPERTY, …`, `inconclusive`,\n\
          `inconclusive bound:B`, `error`, `error CODE, …`, `states N`, `transitions N`.\n\
+         `proved` and `refuted` are about `prove` instead of `check`.\n\
          `// expect[--restarts 1 --faulty a]: …` is about the \
          program with these options of `check`: those for\n\
-         faults, `--network`, `--delivery` and `--drift`. \
+         faults, `--const`, `--network`, `--delivery` and `--drift`. \
          `// expect[fifo]: …` is short for `--network fifo`.\n\
          `// expect[faults EOT/EFF/CRASHES]: …` is about faults. \
          It accepts `certified`, `vacuous`,\n\

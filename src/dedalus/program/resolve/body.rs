@@ -11,7 +11,7 @@ use super::location::BodyLocation;
 use super::observers::RuleRole;
 use super::occurrences::{Occurrences, visit_variables};
 use super::safety::{ConditionOrder, PendingCondition};
-use super::suggest::nearest;
+use crate::diagnostic::typos::nearest;
 use crate::diagnostic::{Diagnostic, codes};
 use crate::function::Function;
 use crate::program::{

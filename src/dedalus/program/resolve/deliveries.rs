@@ -6,7 +6,8 @@ use super::declarations::find_relation;
 use super::drafts::Drafts;
 use super::network::parse_node_name;
 use super::suggest::Suggestions;
-use super::{FaultOptions, ResolveOptions, nearest};
+use super::{FaultOptions, ResolveOptions};
+use crate::diagnostic::typos::nearest;
 use crate::diagnostic::{Diagnostic, codes};
 use crate::program::{
     Constant, Delivery, DeliveryOrder, FaultLimits, NodeId, Program, RelationId, SortedSends, Value,

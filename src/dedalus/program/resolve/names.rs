@@ -1,7 +1,7 @@
 //! Looks up lattice types and functions by name (lattices §1 and §2).
 
-use super::suggest::nearest;
 use crate::aggregate::AggregateFunction;
+use crate::diagnostic::typos::nearest;
 use crate::diagnostic::{Diagnostic, codes};
 use crate::function::Function;
 use crate::lattice::Lattice;

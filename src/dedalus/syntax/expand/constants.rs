@@ -3,6 +3,7 @@
 //! If several files declare a name, the one with the greatest [`ConstPrecedence`] wins, and
 //! `--const` overrides them all. A value can be the name of another constant.
 
+use super::switches::{Switch, ineffective_override};
 use super::{ConstPrecedence, DeclaredRole, own_node};
 use crate::diagnostic::{Diagnostic, codes};
 use crate::source::{SourceMap, Span};
@@ -22,6 +23,8 @@ pub struct ConstDefinitions {
     pub overrides: Vec<String>,
     /// The names that rules or assumptions use, with their values, such as `quorum = 2`.
     pub used: Vec<String>,
+    /// The conditions, such as `bug == no_fencing`, with which a constant turns a rule off.
+    pub switched_off: BTreeSet<Span>,
     /// The roles, in order of declaration.
     pub roles: Vec<DeclaredRole>,
 }
@@ -38,8 +41,10 @@ impl ConstDefinitions {
         let mut bindings = winning_bindings(trees, precedences, diagnostics);
         let declared: Vec<&str> = bindings.keys().copied().collect();
         let overrides = parse_overrides(overrides, &declared, diagnostics);
+        let mut replaced = Vec::new();
         for (&name, binding) in &mut bindings {
             if let Some(value) = overrides.get(name) {
+                replaced.push((name, binding.value));
                 binding.value = value;
             }
         }
@@ -57,7 +62,15 @@ impl ConstDefinitions {
             }
         }
 
+        let mut switches = Switch::all_in(trees, &values);
+        for (name, declared) in replaced {
+            let declared = follow_aliases(declared, &bindings).unwrap_or(declared);
+            diagnostics.extend(ineffective_override(trees, &switches, name, declared));
+        }
+        switches.retain(Switch::is_off_on_purpose);
+
         ConstDefinitions {
+            switched_off: switches.iter().map(|switch| switch.span).collect(),
             used: used_constants(trees, &values),
             values,
             overrides: overrides.iter().map(|(name, value)| format!("{name}={value}")).collect(),

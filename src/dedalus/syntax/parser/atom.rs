@@ -64,11 +64,13 @@ impl Parser<'_> {
                 self.push_argument(&mut arguments, &mut named)?;
             }
         }
-        self.expect(
-            TokenKind::RightParen,
-            "`,` or `)`",
-            "arguments are separated by `,` and closed by `)`",
-        )?;
+        let help = if self.kind() == TokenKind::LeftParen {
+            "atoms do not nest, and no function has this name; write a tuple as `(a, X)`, \
+             and a union as `A | B`"
+        } else {
+            "arguments are separated by `,` and closed by `)`"
+        };
+        self.expect(TokenKind::RightParen, "`,` or `)`", help)?;
         arguments.shrink_to_fit();
 
         let time = if self.kind() == TokenKind::At { Some(self.time()?) } else { None };

@@ -160,9 +160,7 @@ fn hypotheses<'p>(program: &Program, rule: &'p Rule) -> Vec<Hypothesis<'p>> {
 /// Returns the literal that a condition comes from. For an expression in an atom, as in
 /// `round(N + 1)`, that is the atom.
 fn literal_span(rule: &Rule, condition: &Condition) -> Span {
-    let (Condition::Compare { span, .. }
-    | Condition::Bind { span, .. }
-    | Condition::Member { span, .. }) = condition;
+    let span = condition.span();
     let mut atoms = rule.positive.iter().map(|atom| atom.span);
-    atoms.find(|atom| (atom.start..atom.end).contains(&span.start)).unwrap_or(*span)
+    atoms.find(|atom| (atom.start..atom.end).contains(&span.start)).unwrap_or(span)
 }

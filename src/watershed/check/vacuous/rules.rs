@@ -9,7 +9,8 @@ use dedalus::syntax::ready_made::is_ready_made;
 use std::collections::{BTreeSet, VecDeque};
 
 /// Returns the written rules that nodes evaluate and that are meant to fire. That excludes the
-/// rules of ready-made properties, and rules that derive or need a forbidden relation.
+/// rules of ready-made properties, rules that derive or need a forbidden relation, and rules that a
+/// `const` has switched off.
 pub fn protocol_rules(program: &Program) -> Vec<&Rule> {
     rules_not_forbidden_by(program, &program.properties)
 }
@@ -20,10 +21,13 @@ pub fn rules_not_forbidden_by<'p>(
     properties: impl IntoIterator<Item = &'p Property>,
 ) -> Vec<&'p Rule> {
     let forbidden = forbidden_relations(program, properties);
+    let switched_off = switched_off_relations(program);
     let meant_to_fire = program.visible_rules().filter(|rule| {
         is_in_user_file(program, rule)
             && !forbidden.contains(&rule.head.relation)
             && !needs_any(program, rule, &forbidden)
+            && !is_switched_off(program, rule)
+            && !needs_any(program, rule, &switched_off)
     });
     written_rules(program, meant_to_fire)
 }
@@ -114,6 +118,43 @@ fn is_in_user_file(program: &Program, rule: &Rule) -> bool {
 
 fn needs_any(program: &Program, rule: &Rule, relations: &BTreeSet<RelationId>) -> bool {
     rule.positive.iter().any(|atom| relations.contains(&program.original(atom.relation)))
+}
+
+fn is_switched_off(program: &Program, rule: &Rule) -> bool {
+    rule.conditions.iter().any(|condition| program.switched_off.contains(&condition.span()))
+}
+
+/// Returns the relations that stay empty because a `const` has switched off their rules, or those
+/// of relations that they need.
+fn switched_off_relations(program: &Program) -> BTreeSet<RelationId> {
+    if program.switched_off.is_empty() {
+        return BTreeSet::new();
+    }
+    let rules: Vec<&Rule> = program.rules_and_observers().collect();
+    let mut enabled = rules.clone();
+    enabled.retain(|rule| !is_switched_off(program, rule));
+    &empty_relations(program, &enabled) - &empty_relations(program, &rules)
+}
+
+/// Returns the derived relations to which no chain of these rules leads from an input or a fact.
+fn empty_relations(program: &Program, rules: &[&Rule]) -> BTreeSet<RelationId> {
+    let mut empty: BTreeSet<RelationId> =
+        program.rules_and_observers().map(|rule| rule.head.relation).collect();
+    for given in &program.facts {
+        empty.remove(&given.fact.relation);
+    }
+
+    loop {
+        let before = empty.len();
+        for rule in rules {
+            if !needs_any(program, rule, &empty) {
+                empty.remove(&rule.head.relation);
+            }
+        }
+        if empty.len() == before {
+            return empty;
+        }
+    }
 }
 
 fn forbidden_relations<'p>(

@@ -23,9 +23,7 @@ pub(crate) enum Literal {
 impl Literal {
     /// Wraps one of the conditions of a rule.
     pub(super) fn test(rule: &Rule, condition: &Condition) -> Literal {
-        let (Condition::Compare { span, .. }
-        | Condition::Bind { span, .. }
-        | Condition::Member { span, .. }) = *condition;
+        let span = condition.span();
         // An expression inside an atom, as in `p(X + 1)`, has become a condition of its own. The
         // user knows it as part of the atom.
         let mut atom_spans = rule.positive.iter().map(|atom| atom.span);

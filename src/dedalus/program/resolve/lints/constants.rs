@@ -1,7 +1,8 @@
 //! Warns about constants that match nothing: misspelled symbols, and integers in quotes.
 
+use crate::diagnostic::typos::nearest;
 use crate::diagnostic::{Diagnostic, codes};
-use crate::program::resolve::{all_rules, nearest};
+use crate::program::resolve::all_rules;
 use crate::program::{
     Condition, Expr, HeadTerm, NegatedTerm, Program, Rule, SymbolId, Term, Value,
 };

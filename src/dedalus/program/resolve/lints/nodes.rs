@@ -1,10 +1,10 @@
 //! Warns about names of nodes that are misspelled, missing from the network, or not meant as nodes.
 
+use crate::diagnostic::typos::nearest;
 use crate::diagnostic::{Diagnostic, codes};
 use crate::program::resolve::addresses::OutsideAddress;
 use crate::program::resolve::constants::Constants;
 use crate::program::resolve::drafts::{Drafts, LocationTerm};
-use crate::program::resolve::nearest;
 use crate::program::resolve::rules::RulesByRole;
 use crate::program::{RelationId, Spelling, Symbols, Term, Value};
 use crate::syntax::unknowns::is_stand_in;

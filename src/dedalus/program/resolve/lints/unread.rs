@@ -2,10 +2,10 @@
 //! or a forgotten `never`. Their rules fire as usual, so no search notices that they have no
 //! effect.
 
+use crate::diagnostic::typos::is_one_typo_apart;
 use crate::diagnostic::{Diagnostic, codes};
 use crate::program::resolve::ResolveOptions;
 use crate::program::resolve::all_rules;
-use crate::program::resolve::suggest::is_one_typo_apart;
 use crate::program::{Program, Relation, RelationId, Rule, RuleKind, Spelling};
 use crate::syntax::ready_made::is_ready_made;
 use itertools::Itertools;

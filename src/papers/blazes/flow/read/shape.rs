@@ -3,9 +3,9 @@
 
 use crate::flow::graph::ColumnSet;
 use crate::flow::yaml::{YamlNode, YamlValue, clipped};
+use dedalus::diagnostic::typos::nearest;
 use dedalus::diagnostic::{Code, Diagnostic, any_error, codes};
 use dedalus::escape::is_hidden;
-use dedalus::program::resolve::nearest;
 use dedalus::source::Span;
 use itertools::Itertools;
 use std::collections::BTreeMap;

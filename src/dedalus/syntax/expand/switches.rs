@@ -1,0 +1,105 @@
+//! Finds the *switches* of a program: conditions such as `bug == no_fencing`, with which a `const`
+//! turns a rule on or off.
+//!
+//! A switch is an ordinary comparison, so this module changes no meaning. It only tells a rule that
+//! is off on purpose from one that a typo has disabled, in the program or in `--const`.
+
+use crate::diagnostic::typos::nearest;
+use crate::diagnostic::{Diagnostic, codes};
+use crate::source::Span;
+use crate::syntax::ast::{
+    Ast, Comparator, ExprKind, ItemKind, Literal, LiteralKind, TermKind, all_items,
+};
+use crate::syntax::visit::read;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// A literal of a rule that compares a `const` with a symbol or an integer, by `==` or `!=`.
+pub struct Switch<'a> {
+    /// The name of the `const`.
+    name: &'a str,
+    /// The value that the `const` has.
+    value: &'a TermKind,
+    comparator: Comparator,
+    /// What the `const` is compared with.
+    operand: &'a TermKind,
+    /// The position of the literal.
+    pub span: Span,
+}
+
+impl<'a> Switch<'a> {
+    /// Returns the switches of trees in which the constants have not been replaced yet.
+    pub fn all_in(trees: &'a [Ast], values: &'a BTreeMap<String, TermKind>) -> Vec<Self> {
+        let mut switches = Vec::new();
+        for item in all_items(trees) {
+            if let ItemKind::Rule(rule) = &item.kind {
+                switches.extend(rule.body.iter().filter_map(|literal| Self::read(literal, values)));
+            }
+        }
+        switches
+    }
+
+    fn read(literal: &'a Literal, values: &'a BTreeMap<String, TermKind>) -> Option<Self> {
+        let LiteralKind::Comparison(left, comparator @ (Comparator::Eq | Comparator::Ne), right) =
+            &literal.kind
+        else {
+            return None;
+        };
+        let (ExprKind::Term(left), ExprKind::Term(right)) = (&left.kind, &right.kind) else {
+            return None;
+        };
+
+        let definition = |term: &TermKind| values.get_key_value(term.symbol()?);
+        let ((name, value), operand) = match (definition(left), definition(right)) {
+            (Some(definition), None) if right.constant().is_some() => (definition, right),
+            (None, Some(definition)) if left.constant().is_some() => (definition, left),
+            _ => return None,
+        };
+        Some(Switch { name, value, comparator: *comparator, operand, span: literal.span })
+    }
+
+    /// Returns whether the switch is false, and not just because two symbols differ by a typo.
+    pub fn is_off_on_purpose(&self) -> bool {
+        if self.comparator == Comparator::Ne {
+            return self.value == self.operand;
+        }
+        let similar =
+            self.value.symbol().and_then(|value| nearest(value, self.operand.symbol().into_iter()));
+        self.value != self.operand && similar.is_none()
+    }
+}
+
+/// Warns if `--const` has replaced the `declared` value of `name` without any effect, because the
+/// program uses that name only in switches, and none of them tells the two values apart.
+pub fn ineffective_override(
+    trees: &[Ast],
+    switches: &[Switch<'_>],
+    name: &str,
+    declared: &TermKind,
+) -> Option<Diagnostic> {
+    let switches: Vec<_> = switches.iter().filter(|switch| switch.name == name).collect();
+    let value = switches.first()?.value;
+    let flips = |switch: &&Switch<'_>| switch.operand == value || switch.operand == declared;
+    // An integer may be a size or a step too, which `count_uses` does not see.
+    let has_other_uses = value.symbol().is_none() || count_uses(trees, name) > switches.len();
+    if value == declared || has_other_uses || switches.iter().any(flips) {
+        return None;
+    }
+
+    let operands: BTreeSet<String> =
+        switches.iter().map(|switch| format!("`{}`", switch.operand)).collect();
+    let operands = Vec::from_iter(operands).join(", ");
+    let message = format!("`--const {name}={value}` switches no rule on or off");
+    let help = format!("check the spelling: the program compares `{name}` only with {operands}");
+    Some(Diagnostic::new(codes::INEFFECTIVE_CONSTANT, message).help(help))
+}
+
+/// Counts the terms that are the symbol `name`.
+fn count_uses(trees: &[Ast], name: &str) -> usize {
+    let mut uses = 0;
+    read::parts(all_items(trees), |part| {
+        if matches!(part, read::Part::Term(term, _) if term.symbol() == Some(name)) {
+            uses += 1;
+        }
+    });
+    uses
+}
