@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# The README's store, from its bug to a proof of the fix. `make demo` builds the binary first.
+# The README's store, from its bug to a proof of the fix, and a program whose outcome depends on timing.
+# `make demo` builds the binary first.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
@@ -15,7 +16,7 @@ else
   say() { plain "$@"; }
 fi
 
-# Runs watershed as a newcomer would type it; $1 is the exit code that the answer has.
+# Runs watershed as a newcomer would type it, and shows the answer up to the end of its trace. $1 is its exit code.
 answers() {
   local expected=$1 code=0
   shift
@@ -24,7 +25,7 @@ answers() {
     case $word in *[\ \;\#\{]*) words+=("'$word'") ;; *) words+=("$word") ;; esac
   done
   say "\$ watershed ${words[*]}"
-  "$binary" "$@" || code=$?
+  "$binary" "$@" | sed '/^Final state/,$d' || code=$?
   echo "(exit code $code)"
   if [ "$code" != "$expected" ]; then
     echo "demo: exit code $code where $expected was expected" >&2
@@ -48,7 +49,14 @@ if [ -s .z3/options ]; then
   plain "A proof for any number of replicas needs Z3, which this build lacks. 'make setup' says why."
 else
   plain "That search covered two replicas and two writes, whereas a proof covers any number of them:"
-  answers 0 prove "$directory/fixed.ded"
+  answers 0 prove "$directory/fixed.ded" --quiet
 fi
 
-plain "Next: 'make install', and the tutorial in docs/tutorial.md."
+ceremony=paper-artifacts/confluence-2012/programs/marriage.ded
+plain "Can timing change the outcome? In the marriage ceremony of Marczak et al., the classifier cannot rule that out:"
+answers 0 classify "$ceremony"
+
+plain "And indeed, two runs end differently, because a vow that is late looks like one that is missing:"
+answers 1 check "$ceremony"
+
+plain "Next: 'make install', the tutorial in docs/tutorial.md, and the models in examples/."

@@ -120,7 +120,7 @@ def raft():
         CONSTANTS Server = {{s1, s2, s3}} Value = {{v1}} MaxElections = 1 MaxRestarts = 1
         {" ".join(f"{name} = {name}" for name in symbols)}"""
     model = Model(Path("raft-tlaplus/specifications/standard-raft/Raft"), configuration)
-    arguments = "search/raft.ded --const elections=1 --restarts 1 --faulty s1,s2,s3"
+    arguments = "../examples/raft.ded --const elections=1 --restarts 1"
     return Row("Raft, 1 election, 1 restart", "log safety", "TLC takes finer steps", arguments, model)
 
 

@@ -119,8 +119,8 @@ fn by_enumeration(open: &OpenProgram) -> (BTreeSet<Verdict>, usize) {
 
 #[test]
 fn cases_say_what_the_order_types_of_three_writers_say() {
-    // The rules compare the stamps, which have 13 weak orders or 6 strict ones. The three values and
-    // the initial one share a column, so only the 15 ways in which they can be equal matter.
+    // The rules compare the stamps, which have 13 weak orders or 6 strict ones. The three values
+    // and the initial one share a column, so only the 15 ways in which they can be equal matter.
     for (file, verdicts, cases) in [
         ("writers.ded", &[Verdict::Confluent, Verdict::Diffluent][..], 13 * 15),
         ("writers-unique.ded", &[Verdict::Confluent], 6 * 15),

@@ -17,7 +17,7 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 use support::command::{directory_with_programs, shell};
-use support::golden::compare;
+use support::golden::{assert_file, compare};
 use support::repository::root;
 use support::seeds::is_full;
 
@@ -30,7 +30,7 @@ const DEFINITIONS: [&str; 5] =
     ["interface.md", "semantics.md", "lattices.md", "flow.md", "machines.md"];
 
 /// The pages beside the book, which are about the project.
-const OTHER_PAGES: [&str; 4] = ["SUMMARY.md", "CHANGELOG.md", "CONTRIBUTING.md", "claims.md"];
+const OTHER_PAGES: [&str; 2] = ["SUMMARY.md", "CONTRIBUTING.md"];
 
 fn source() -> PathBuf {
     root().join("docs")
@@ -62,12 +62,24 @@ fn blocks(page: &Path) -> Vec<Block> {
         .collect()
 }
 
+/// Checks that the diagrams of a chapter are those that its commands have drawn in `directory`.
+fn compare_diagrams(chapter: &str, directory: &Path) {
+    for link in chapter.lines().flat_map(links::targets) {
+        if let Some(name) = link.strip_prefix("diagrams/") {
+            let drawn = fs::read_to_string(directory.join(name)).expect("a command draws it");
+            assert_file(&source().join("diagrams").join(name), &drawn);
+        }
+    }
+}
+
 #[test]
 #[cfg_attr(not(feature = "z3"), ignore = "some of its answers need the solver")]
 fn chapters_show_what_their_commands_print() {
     let run = |chapter: PathBuf| {
         let written = fs::read_to_string(&chapter).expect("a chapter");
-        let (printed, commands) = markdown::run_all(&written, directory_with_programs().path());
+        let directory = directory_with_programs();
+        let (printed, commands) = markdown::run_all(&written, directory.path());
+        compare_diagrams(&written, directory.path());
         (chapter, written, printed, commands)
     };
     let mut chosen = chapters_with_examples();
@@ -98,7 +110,8 @@ fn programs_are_what_the_book_says_of_them() {
     for chapter in chapters_with_examples() {
         let directory = directory_with_programs();
         for (number, block) in blocks(&chapter).into_iter().enumerate() {
-            if block.language() != "dedalus" {
+            // The examples that the gallery includes have a test of their own.
+            if block.language() != "dedalus" || block.text.starts_with("{{#include") {
                 continue;
             }
             let name = block.file().map_or_else(|| format!("listing-{number}.ded"), str::to_string);

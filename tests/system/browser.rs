@@ -84,7 +84,7 @@ fn pages_in_a_browser() {
         1,
     );
     if is_full() {
-        page(&directory, "raft.html", &["check", "benchmarks/search/raft-mutant-any-log.ded"], 1);
+        page(&directory, "raft.html", &["check", "examples/raft.ded", "--const", "bug=any_log"], 1);
         page(&directory, "convergence.html", &["check", "tests/golden/bugs/04-two-deletes.ded"], 1);
         page(
             &directory,

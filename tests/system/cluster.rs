@@ -138,12 +138,12 @@ fn two_processes_search_for_never_as_one() {
     let cases = [
         ("multi-paxos.ded", "10000"),
         ("heartbeat.ded", "10000"),
-        ("raft.ded", "700"),
+        ("../../examples/raft.ded", "700"),
         ("lease.ded", "10000"),
     ];
     // One search of the sample ends, and one reaches its limit.
     for &(name, states) in
-        seeds::size(&[("lease.ded", "10000"), ("raft.ded", "100")][..], &cases[..])
+        seeds::size(&[("lease.ded", "10000"), ("../../examples/raft.ded", "100")][..], &cases[..])
     {
         let file = folder.join(name);
         compare(

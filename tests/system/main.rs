@@ -12,6 +12,7 @@ mod browser;
 mod certificates;
 mod cli;
 mod cluster;
+mod examples;
 mod feature_tables;
 mod fuzz_corpus;
 mod library;

@@ -60,7 +60,7 @@ const TARGETS: [(&str, usize, &[&str]); 25] = [
         &["line 37: read_index(", "not durable: known"],
     ),
     (
-        "benchmarks/search/raft-mutant-any-log.ded",
+        "tests/system/traces/raft-mutant-any-log.ded",
         45,
         &["sends answer(*2, yes)", "line 52: grants(C)"],
     ),
@@ -77,7 +77,7 @@ const TARGETS: [(&str, usize, &[&str]); 25] = [
         &["line 27: outgoing(", "sends sync(*and it is lost"],
     ),
     (
-        "benchmarks/search/raft-mutant-vote-in-memory.ded --restarts 1 --faulty s1,s2,s3",
+        "tests/system/traces/raft-mutant-vote-in-memory.ded --restarts 1 --faulty s1,s2,s3",
         45,
         &["not durable: voted"],
     ),

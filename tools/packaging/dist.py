@@ -21,13 +21,13 @@ ROOT = Path(__file__).resolve().parents[2]
 MACOS = platform.system() == "Darwin"
 # The library in .ci/z3.txt needs macOS 13.3, and pip compares only major versions.
 MACOS_TAG = "macosx_14_0"
-# No theorem applies to this program, so its proof needs Z3.
-NEEDS_Z3 = ROOT / "tests/corpus/papers/overwrite-stamped.ded"
+# The README's repair of its first example, whose proof needs Z3.
+REPAIR = ("_), T > U", "W), (T, V) > (U, W)")
 
 
-def run(*command):
+def run(*command, cwd=ROOT, env=None):
     """Returns the output of a command. Exits if the command fails."""
-    result = subprocess.run(command, cwd=ROOT, stdout=subprocess.PIPE, encoding="utf-8")
+    result = subprocess.run(command, cwd=cwd, env=env, stdout=subprocess.PIPE, encoding="utf-8")
     if result.returncode != 0:
         sys.exit(f"{result.stdout}error: `{' '.join(map(str, command))}` failed with exit code {result.returncode}")
     return result.stdout
@@ -66,6 +66,7 @@ def write_tree(tree, binary, packages):
         "bin": [binary],
         "lib/watershed": [z3 / "libz3.dylib" if MACOS else (z3 / "libz3.so").resolve()],
         "share/doc/watershed": [ROOT / name for name in documents],
+        "share/watershed/examples": sorted(file for file in (ROOT / "examples").iterdir() if file.is_file()),
     }
     for folder, files in contents.items():
         (tree / folder).mkdir(parents=True)
@@ -112,14 +113,16 @@ def write_wheel(tree, package, scratch, output):
 
 
 def test_packages(archive, wheel, scratch):
-    """Installs each package, and proves a program with the installed command."""
+    """Installs each package, and proves the README's example with only the installed files."""
     unpacked, environment = scratch / "unpacked", scratch / "environment"
     unpacked.mkdir()
     run("tar", "-xzf", archive, "--strip-components=1", "-C", unpacked)
     run(sys.executable, "-m", "venv", environment)
     run(environment / "bin/pip", "install", "--no-index", wheel)
     for prefix in [unpacked, environment]:
-        run(prefix / "bin/watershed", "prove", NEEDS_Z3)
+        store = (prefix / "share/watershed/examples/intro.ded").read_text("utf-8")
+        (scratch / "fixed.ded").write_text(store.replace(*REPAIR), "utf-8")
+        run(prefix / "bin/watershed", "prove", "fixed.ded", cwd=scratch, env={})
 
 
 def main(binary):

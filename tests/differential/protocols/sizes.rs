@@ -73,7 +73,7 @@ fn each_protocol_gets_its_answer_within_its_states() {
 
 #[test]
 fn threads_do_not_change_the_search_on_tables() {
-    for name in ["raft.ded", "termination.ded", "dynamo.ded --no-theorems"] {
+    for name in ["../../examples/raft.ded", "termination.ded", "dynamo.ded --no-theorems"] {
         assert_eq!(check(&format!("{name} --threads 3")), check(&format!("{name} --threads 1")));
     }
 }
@@ -116,7 +116,7 @@ fn a_search_stays_within_a_small_memory_limit() {
 
 #[test]
 fn a_resumed_search_on_tables_ends_like_an_unbroken_one() {
-    for name in ["raft.ded", "multi-paxos.ded"] {
+    for name in ["../../examples/raft.ded", "multi-paxos.ded"] {
         let read = Source::file(folder().join(name)).read();
         let program = Program { outputs: Vec::new(), ..read.program.expect("a program").0 };
         let directory = tempfile::tempdir().expect("a directory");

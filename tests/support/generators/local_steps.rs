@@ -108,6 +108,7 @@ pub fn program(choices: &mut Choices, fragment: Fragment) -> Program {
         helpers: Vec::new(),
         constants: Default::default(),
         given_constants: Vec::new(),
+        switched_off: Default::default(),
         computed_facts: None,
         faults: Default::default(),
         facts: Vec::new(),

@@ -177,6 +177,6 @@ fn a_printed_invariant_can_be_pasted_and_a_false_lemma_is_not_used() {
         "{second}"
     );
     assert_eq!(second.matches("false in a simulated run").count(), 1, "{second}");
-    assert!(with_input(&["check", "-"], &pasted).stdout.contains("only `prove` reads it"));
+    assert!(with_input(&["check", "-"], &pasted).stdout.contains("only `prove` reads"));
     assert_eq!(with_input(&["prove", "-", "--network", "any"], &pasted).code, Some(1));
 }

@@ -52,7 +52,7 @@ const PROTOCOLS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../search");
 
 /// The name of each search, and its arguments.
 const PROGRAMS: [(&str, &str); 2] = [
-    ("Raft, 3 elections", "raft.ded --const elections=3"),
+    ("Raft, 3 elections", "../../examples/raft.ded --const elections=3"),
     ("Dynamo, 2 faults", "dynamo.ded --omissions 1 --duplications 1"),
 ];
 

@@ -3,8 +3,9 @@
 //!
 //! The comparison is in `paper-artifacts/lineage-2015/table.md`, and `WATERSHED_BLESS=1` updates
 //! it. To print it with the times on your machine, run
-//! `WATERSHED_FULL=1 cargo test --test differential fault_injection::published::table -- --nocapture`.
-//! Without that variable, the test leaves out the slowest row and the column of random runs.
+//! `WATERSHED_FULL=1 cargo test --test differential fault_injection::published::table --
+//! --nocapture`. Without that variable, the test leaves out the slowest row and the column of
+//! random runs.
 //!
 //! The programs are written from the descriptions in the paper. So only verdicts can be compared,
 //! not runs and sizes.
