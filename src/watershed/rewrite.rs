@@ -7,6 +7,9 @@
 //! The text is parsed and checked again like any other program.
 
 pub mod names;
+mod roles;
+
+pub use roles::restore_roles;
 
 use dedalus::program::{Delivery, Program, Relation, resolve};
 use dedalus::source::{FileId, SourceMap, Span};

@@ -7,7 +7,9 @@ use super::switches::{Switch, ineffective_override};
 use super::{ConstPrecedence, DeclaredRole, own_node};
 use crate::diagnostic::{Diagnostic, codes};
 use crate::source::{SourceMap, Span};
-use crate::syntax::ast::{Ast, Declaration, ItemKind, Name, TermKind, Time, all_items};
+use crate::syntax::ast::{
+    Ast, Declaration, ItemKind, Name, NetworkMember, TermKind, Time, all_items,
+};
 use crate::syntax::parser;
 use crate::syntax::visit::change::{Part, parts};
 use crate::syntax::visit::read;
@@ -27,6 +29,8 @@ pub struct ConstDefinitions {
     pub switched_off: BTreeSet<Span>,
     /// The roles, in order of declaration.
     pub roles: Vec<DeclaredRole>,
+    /// For the name of a role, the constant that gives its size, if that is used only for sizes.
+    pub size_constants: BTreeMap<String, String>,
 }
 
 impl ConstDefinitions {
@@ -75,6 +79,7 @@ impl ConstDefinitions {
             values,
             overrides: overrides.iter().map(|(name, value)| format!("{name}={value}")).collect(),
             roles: Vec::new(),
+            size_constants: size_constants(trees),
         }
     }
 
@@ -212,6 +217,41 @@ fn used_constants(trees: &[Ast], values: &BTreeMap<String, TermKind>) -> Vec<Str
     used.into_iter().collect()
 }
 
+/// Returns [`ConstDefinitions::size_constants`].
+fn size_constants(trees: &[Ast]) -> BTreeMap<String, String> {
+    let mut sizes = BTreeMap::new();
+    let mut used = BTreeSet::new();
+    for item in all_items(trees) {
+        match &item.kind {
+            ItemKind::Declaration(Declaration::Roles(members)) => {
+                for member in members {
+                    match member {
+                        NetworkMember::Node(node) => used.extend(node.kind.symbol()),
+                        NetworkMember::Role(role, size) => {
+                            let constant = size.kind.symbol().map(str::to_string);
+                            sizes.extend(constant.map(|name| (role.text.clone(), name)));
+                        }
+                    }
+                }
+            }
+            ItemKind::Declaration(Declaration::Const(pairs)) => {
+                for (name, value) in pairs {
+                    if let Some(alias) = value.kind.symbol() {
+                        used.extend([name.text.as_str(), alias]);
+                    }
+                }
+            }
+            _ => read::parts([item], |part| match part {
+                read::Part::Term(term, _) => used.extend(term.symbol()),
+                read::Part::Time(Time::Named(name)) => used.extend([name.as_str()]),
+                _ => {}
+            }),
+        }
+    }
+    sizes.retain(|_, constant| !used.contains(constant.as_str()));
+    sizes
+}
+
 /// Parses the arguments of `--const`. Each must give a value to one of the `declared` names.
 fn parse_overrides(
     texts: &[&str],
@@ -270,7 +310,7 @@ fn malformed_override(text: &str) -> Diagnostic {
 fn undeclared_override(name: &str, declared: &[&str]) -> Diagnostic {
     let message = format!("`--const` names `{name}`, but the program declares no such constant");
     let help = if declared.is_empty() {
-        format!("declare it in the program: `const {name} = 1;`")
+        format!("declare it and use it, as in `const {name} = 2; nodes replica[{name}];`")
     } else {
         format!("the program has these constants: {}", declared.join(", "))
     };

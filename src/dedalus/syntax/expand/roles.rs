@@ -23,6 +23,8 @@ pub struct DeclaredRole {
     pub name: Name,
     /// The names of its nodes.
     pub nodes: Vec<String>,
+    /// Whether a `serial` declaration names the role.
+    pub is_serial: bool,
 }
 
 /// Desugars the roles of a program, and returns them. Constants must have been replaced by their
@@ -40,7 +42,7 @@ pub(super) fn expand(
             ItemKind::Declaration(Declaration::Roles(members)) => {
                 for member in members {
                     if let NetworkMember::Role(name, size) = member {
-                        roles.push(new_role(name, size, &roles, diagnostics));
+                        roles.push(new_role(trees, name, size, &roles, diagnostics));
                     }
                     network.extend(nodes_of(member, &roles));
                 }
@@ -71,6 +73,7 @@ pub(super) fn expand(
 /// Creates the role `name[size]`. If the size is invalid, it is reported and the role gets one
 /// node.
 fn new_role(
+    trees: &[Ast],
     name: &Name,
     size: &Term,
     earlier: &[DeclaredRole],
@@ -85,7 +88,11 @@ fn new_role(
         }
     };
     let nodes = (1..=size).map(|number| format!("{name}{number}")).collect();
-    DeclaredRole { name: name.clone(), nodes }
+    let is_serial = all_items(trees).any(|item| {
+        let ItemKind::Declaration(Declaration::Serial(terms)) = &item.kind else { return false };
+        terms.iter().any(|term| term.kind.symbol() == Some(&name.text))
+    });
+    DeclaredRole { name: name.clone(), nodes, is_serial }
 }
 
 fn checked_size(size: &Term, max_size: usize) -> Result<usize, Box<Diagnostic>> {
@@ -110,7 +117,7 @@ fn name_clash(
     network: &[Term],
     definitions: &ConstDefinitions,
 ) -> Option<Diagnostic> {
-    let DeclaredRole { name, nodes } = &roles[index];
+    let DeclaredRole { name, nodes, .. } = &roles[index];
     let times_declared =
         |name: &str| network.iter().filter(|node| node.kind.symbol() == Some(name)).count();
     let constants: BTreeSet<&str> = definitions.names().collect();
