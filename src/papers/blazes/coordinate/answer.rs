@@ -1,5 +1,6 @@
 //! Describes the search for a rewrite in words, for all output formats.
 
+use crate::coordinate::rewrite::seal::{resends, transient_inputs};
 use crate::coordinate::rewrite::{
     ChannelGraph, CoordinationPlan, QueueSite, QueuedCopies, SealMethod, Sealing,
 };
@@ -91,6 +92,15 @@ impl<'a> CoordinateCase<'a> {
             None => KnownModels::new(self.program, &self.answered.before.known),
         };
         known.contains(model)
+    }
+
+    /// Returns the name of a checked plan, and how much it needs on disk.
+    pub fn title(&self, checked: &Coordinated) -> String {
+        let name = plan_name(self.program, &self.answered.channels, &checked.plan);
+        match checked.trial.durable.len() {
+            0 => name,
+            count => format!("{name}, with {}", counted(count as u64, "durable relation")),
+        }
     }
 
     /// Returns the changes that a plan makes, rule by rule.
@@ -201,7 +211,8 @@ fn sealing_name(program: &Program, channels: &ChannelGraph, sealing: &Sealing) -
         count => format!(" ({count} for a single sender)"),
     };
     let next = if sealing.keeps_next { ", `@next` rules stay unchanged" } else { "" };
-    format!("seal{seals}: {rules} {wait}{by_sender}{next}")
+    let resent = if resends(program) && !sealed.is_empty() { ", messages are resent" } else { "" };
+    format!("seal{seals}: {rules} {wait}{by_sender}{next}{resent}")
 }
 
 /// Lists the relations that the chosen channels send, sorted by name.
@@ -275,8 +286,12 @@ pub fn aim_note(case: &CoordinateCase<'_>) -> Option<&'static str> {
     case.chosen()?.trial.model.as_ref()?;
     match case.meets_aim() {
         Some(true) => None,
+        Some(false) if transient_inputs(case.program).is_empty() => {
+            Some("this is the stratified model, which the program without the plan never ends with")
+        }
         Some(false) => Some(
-            "the program without the plan never has this outcome: the plan makes events permanent",
+            "the program without the plan never has this outcome: the plan makes events and \
+             messages permanent",
         ),
         None => Some("it is unknown whether the program without the plan can have this outcome"),
     }

@@ -289,7 +289,7 @@ fn plan_object(case: &CoordinateCase<'_>, coordinated: &Coordinated) -> PlanObje
         what: change.description,
     });
     PlanObject {
-        name: plan_name(case.program, &case.answered.channels, &coordinated.plan),
+        name: case.title(coordinated),
         measures: measures.collect(),
         price: price_object(case, coordinated.price),
         rules_added: trial.rules_added,

@@ -9,7 +9,7 @@ use super::declarations::GuaranteePrices;
 use crate::coordinate::rewrite::{
     ChannelGraph, CoordinationPlan, QueueSite, RuleChannel, SealMethod, Sealing,
 };
-use dedalus::program::{LocatedFact, NodeId, Program, RelationId};
+use dedalus::program::{FaultLimits, LocatedFact, NodeId, Program, RelationId};
 use semantics::StepRecord;
 use semantics::budget::Budget;
 use serde::Deserialize;
@@ -173,6 +173,8 @@ pub fn silenced(
     budget: &Budget,
 ) -> Vec<RelationId> {
     const RANDOM_RUNS: u64 = 32;
+    // If a random run could lose a message, any message would seem to depend on a race.
+    let before = &Program { faults: FaultLimits::default(), ..before.clone() };
     let messages = BTreeSet::from_iter(channels.channels.iter().map(|channel| channel.relation));
     let names = BTreeSet::from_iter(messages.iter().map(|&id| before.relation(id).name.as_str()));
     let facts_in_run = |program: &Program, policy| {

@@ -65,6 +65,8 @@ pub struct Coordination {
     pub declarations: Option<DeclarationAnswer>,
     /// The search for a rewrite, if there was one.
     rewrites: Option<Arc<Rewrites>>,
+    /// Why no rewrite can be tried, if that is so.
+    pub(super) rewrite_obstacle: Option<&'static str>,
     /// The limit because of which some plans are not decided.
     pub bound: Option<Bound>,
     /// The program with the plan as a single text, if the verdict is `found` or `unneeded`.
@@ -204,12 +206,14 @@ pub fn coordinate_loaded(
     }
 
     let kinds = kinds_to_try(&subject, options.only, budget)?;
+    let rewrite_obstacle = rewrite_obstacle(&subject);
     let model = Arc::new(subject.into_runnable_model()?);
     let mut answer = Coordination {
         model,
         options,
         declarations: None,
         rewrites: None,
+        rewrite_obstacle,
         bound: None,
         text: None,
     };
@@ -243,14 +247,24 @@ fn normalize_aims(aims: &mut [String], model: &Model) -> Result<Vec<String>, Err
     Ok(relations.into_iter().unique().collect())
 }
 
+/// Names the inputs that are not fixed, as a rewrite needs them to be.
+fn rewrite_obstacle(subject: &LoadedProgram) -> Option<&'static str> {
+    let has_offers = !subject.model.program.environment.inputs.is_empty();
+    match (has_offers, subject.open.is_some()) {
+        (true, true) => Some("`may`, `must` and unknown inputs"),
+        (true, false) => Some("`may` and `must`"),
+        (false, true) => Some("unknown inputs"),
+        (false, false) => None,
+    }
+}
+
 /// Returns the kinds of plan in the order in which to try them.
 fn kinds_to_try(
     subject: &LoadedProgram,
     only: Option<PlanKind>,
     budget: &Budget,
 ) -> Result<Vec<PlanKind>, Error> {
-    let has_fixed_inputs =
-        subject.open.is_none() && subject.model.program.environment.inputs.is_empty();
+    let has_fixed_inputs = rewrite_obstacle(subject).is_none();
     match (only, has_fixed_inputs) {
         (None | Some(PlanKind::Declarations), false) => Ok(vec![PlanKind::Declarations]),
         (Some(_), false) => {

@@ -35,7 +35,7 @@ use dedalus::syntax::print::print;
 use editor::RuleEditor;
 use std::collections::BTreeSet;
 use watershed::rewrite::names::UsedNames;
-use watershed::rewrite::{drop_stale_sorting, format_rewritten, merged_items};
+use watershed::rewrite::{drop_stale_sorting, format_rewritten, merged_items, restore_roles};
 use writer::{CoordinationWriter, column_variables};
 
 /// A rewritten program.
@@ -78,7 +78,8 @@ pub fn rewrite(
     drop_stale_sorting(&mut tree.items);
     let generated = writer.finish(&tree);
     let text = format!("{}{}", print(&tree), generated.text);
-    Rewritten { text: format_rewritten(text), rules_added: generated.rule_count }
+    let text = restore_roles(format_rewritten(text), trees);
+    Rewritten { text, rules_added: generated.rule_count }
 }
 
 /// Returns the text of the program with permanent events and messages. Facts lose their `@k`, and

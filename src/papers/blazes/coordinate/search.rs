@@ -118,6 +118,8 @@ pub struct CoordinateAnswer {
     pub original_models: Option<(Vec<PrintedModel>, bool)>,
     /// The intended outcome. `None` if no plan was tried.
     pub aim: Option<Aim>,
+    /// The stratified model, if the program needs no plan but is known never to end with it.
+    pub missed_model: Option<PrintedModel>,
     /// All plans that were checked, in this order. This includes the plan that works.
     pub attempts: Vec<PlanAttempt>,
     /// The result of the search for a plan.
@@ -153,7 +155,9 @@ pub fn find_rewrite(
     let baseline = check_without_plan(program, analysis, budget, options, watch)?;
     let certain = print_model(program, baseline.before.known.certain.iter().flatten());
     if baseline.before.verdict.is_positive() && has_all(&certain, wanted) {
-        return Ok(baseline);
+        let missed_model =
+            missed_model(program, analysis, trees, &baseline.before, budget, options);
+        return Ok(CoordinateAnswer { missed_model, ..baseline });
     }
 
     let mut search = PlanSearch {
@@ -179,6 +183,29 @@ pub fn find_rewrite(
     Ok(CoordinateAnswer { attempts, original_models, aim: Some(aim), outcome, ..baseline })
 }
 
+/// Returns the stratified model of a program in DedalusS, if a short search shows that it is no
+/// outcome. That happens if a negation is read too early in every run.
+fn missed_model(
+    program: &Program,
+    analysis: &Analysis,
+    trees: &[Ast],
+    before: &ProblemAnswer,
+    budget: &Budget,
+    options: ExhaustiveOptions,
+) -> Option<PrintedModel> {
+    const MAX_TRANSITIONS: usize = 1 << 15;
+    if analysis.classification.class != analysis::Class::DedalusS || !program.asks_for_confluence()
+    {
+        return None;
+    }
+
+    let max_transitions = budget.max_transitions.min(MAX_TRANSITIONS);
+    let budget = Budget { max_transitions, ..budget.with_half_the_time() };
+    let model = stratified(program, trees, &budget)?;
+    let outcomes = ultimate_models(program, before, &budget, options, &mut |_| ());
+    if outcomes.may_contain(&model) { None } else { Some(model) }
+}
+
 /// Checks the program without a plan. The `outcome` of the answer is always `Unneeded`, even if the
 /// check fails, and [`find_rewrite`] replaces it after searching for a plan.
 ///
@@ -201,6 +228,7 @@ pub fn check_without_plan(
         measured,
         original_models: None,
         aim: None,
+        missed_model: None,
         attempts: Vec::new(),
         outcome: PlanResult::Unneeded,
     })

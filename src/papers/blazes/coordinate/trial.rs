@@ -81,7 +81,9 @@ pub struct PlanCheck {
     pub model: Option<PrintedModel>,
     /// The cost of one run.
     pub measured: Option<MeasuredRun>,
-    /// The message relations that the original program sends and this one does not.
+    /// The relations that the plan adds and declares `durable`.
+    pub durable: Vec<String>,
+    /// The relations of which the original program sends a message that this one does not.
     pub silenced: Vec<RelationId>,
     /// Why the plan was rejected. `None` if it works.
     pub failure: Option<PlanFailure>,
@@ -144,6 +146,7 @@ pub fn check_plan(
         search: SearchStatistics::default(),
         model: None,
         measured: None,
+        durable: Vec::new(),
         silenced: Vec::new(),
         failure: None,
     };
@@ -156,6 +159,7 @@ pub fn check_plan(
         return trial;
     };
     trial.class = Some(analysis.classification.class);
+    trial.durable = added_durable_relations(subject.program, &program);
     if let Some(event) = event_after_restart(subject.program, &program)
         && program.faults.restarts > 0
     {
@@ -199,6 +203,14 @@ pub fn check_plan(
         trial.silenced = silenced(subject.program, subject.channels, &program, budget);
     }
     trial
+}
+
+fn added_durable_relations(program: &Program, rewritten: &Program) -> Vec<String> {
+    RelationId::enumerate(&rewritten.relations)
+        .filter(|&(id, _)| rewritten.is_durable(id) && !rewritten.is_helper(id))
+        .map(|(_, relation)| relation.name.clone())
+        .filter(|name| program.relation_named(name).is_none())
+        .collect()
 }
 
 /// Returns the name of an event that a node of the rewritten program has again after a restart,

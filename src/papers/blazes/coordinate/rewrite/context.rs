@@ -166,16 +166,17 @@ impl<'p> RewriteContext<'p> {
         writer.rule(&format!("{to}(#L, N{xs}) :- exact {value}(#L, N{xs})"));
     }
 
-    /// Writes the rules that send each message of a channel once, with its sender, and derive the
+    /// Writes the rules that send each message of a channel with its sender, and derive the
     /// original fact from it.
     pub(super) fn write_messages(&self, channel: usize, writer: &mut CoordinationWriter<'_>) {
         let [to, sent, msg] = self.names(channel, ["to", "sent", "msg"]);
         let original = &self.relation(channel).name;
         let xs = self.columns(channel);
 
-        writer.rule(&format!("{msg}(#N, L{xs})@async :- {to}(#L, N{xs}), notin {sent}(#L, N{xs})"));
-        writer.rule(&format!("{sent}(#L, N{xs})@next :- {to}(#L, N{xs})"));
-        writer.persist(&sent, &format!(", N{xs}"));
+        let due = format!("{to}(#L, N{xs})");
+        let rule = format!("{msg}(#N, L{xs})@async :- {due}");
+        writer.send(&rule, &format!("{sent}(#L, N{xs})"), &due);
+        writer.persist_sent(&sent, &format!(", N{xs}"));
         writer.persist(&msg, &format!(", L{xs}"));
         writer.rule(&format!("{original}(#N{xs}) :- {msg}(#N, _{xs})"));
     }
@@ -191,9 +192,9 @@ impl<'p> RewriteContext<'p> {
             self.names(channel, ["to", "msg", "ack", "acked", "waiting"]);
         let xs = self.columns(channel);
 
-        writer
-            .rule(&format!("{ack}(#L, N{xs})@async :- {msg}(#N, L{xs}), notin {acked}(#N, L{xs})"));
-        writer.rule(&format!("{acked}(#N, L{xs})@next :- {msg}(#N, L{xs})"));
+        let arrived = format!("{msg}(#N, L{xs})");
+        let rule = format!("{ack}(#L, N{xs})@async :- {arrived}");
+        writer.send(&rule, &format!("{acked}(#N, L{xs})"), &arrived);
         writer.persist(&ack, &format!(", N{xs}"));
         writer.rule(&format!("{waiting}(#L) :- {to}(#L, N{xs}), notin {ack}(#L, N{xs})"));
     }

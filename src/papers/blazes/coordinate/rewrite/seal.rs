@@ -9,8 +9,8 @@
 //!
 //! If a rule of the plan negates or aggregates `p`, the atom `p_done()` is added to its body. This
 //! atom holds at a node when the channels (async rules) that flow into `p` there are complete, and
-//! the events of the node are over. The messages of these channels are sent only once, and name
-//! their sender. There are three ways to find out that a channel is complete:
+//! the events of the node are over. The messages of these channels name their sender.
+//! There are three ways to find out that a channel is complete:
 //!
 //! - *Acknowledgements*, the published way. Addressees acknowledge each message. A sender tells all
 //!   nodes when the relations that the async rule reads are complete at the sender, and no
@@ -43,7 +43,8 @@
 //! **Differences from the paper.** Inductive rules are read as deductive, and each message counts
 //! once. A relation is sealed by the channels that flow into it at a node, so relations on the way
 //! need no seals. Messages carry their sender. A vote compares the numbers of received messages,
-//! not rounds without news.
+//! not rounds without news. The paper resends everything forever, which we do only if messages can
+//! be lost ([`resends`]). Copies change nothing, because addressees persist all that they get.
 
 use crate::coordinate::rewrite::channels::{Awaits, ChannelGraph, given_as_events};
 use crate::coordinate::rewrite::context::RewriteContext;
@@ -60,6 +61,12 @@ use dedalus::syntax::ast::{self, Declaration, Item, ItemKind, TermKind};
 use itertools::Itertools;
 use std::collections::{BTreeMap, BTreeSet};
 
+/// Returns whether seals send their messages in every step instead of once, so as to survive loss.
+/// A restart loses none of them, because they are durable, and resending cannot undo a crash.
+pub fn resends(program: &Program) -> bool {
+    program.faults.omissions > 0
+}
+
 /// Adds guards to the rules among `items` that wait, and writes the rules that seal their channels.
 pub(super) fn add_seals(
     context: &RewriteContext<'_>,
@@ -75,8 +82,8 @@ pub(super) fn add_seals(
         transient_inputs(program).into_iter().map(|id| program.relation(id)).collect_vec();
 
     // If events become permanent, their messages would be sent forever. So the channels without a
-    // seal send each message only once.
-    if !transient.is_empty() {
+    // seal send each message only once, unless a fault can make their addressee miss or forget it.
+    if !transient.is_empty() && !resends(program) && program.faults.restarts == 0 {
         let unsealed =
             (0..channels.channels.len()).filter(|channel| !sealed.contains(channel)).collect();
         order::redirect_to_outboxes(context, editor, &unsealed, items);
@@ -154,7 +161,7 @@ impl Guards {
 }
 
 /// Returns the relations of events and messages that do not have their exact persistence rule.
-pub(super) fn transient_inputs(program: &Program) -> Vec<RelationId> {
+pub(crate) fn transient_inputs(program: &Program) -> Vec<RelationId> {
     let is_persisted = persistence::guarded(program);
     let mut is_input = given_as_events(program);
     for rule in program.rules.iter().filter(|rule| rule.kind == RuleKind::Async) {
@@ -230,7 +237,7 @@ fn write_seals(
 /// Makes sure that messages stay in the outbox, so that later steps can count and acknowledge them.
 ///
 /// If inductive rules keep `@next`, a message may be derived in one step only. The same is true of
-/// a lattice value, which the next value replaces.
+/// a lattice value, which the next value replaces, and of a `once` rule, which would not resend.
 fn write_outbox(
     context: &RewriteContext<'_>,
     plan: &Sealing,
@@ -238,7 +245,7 @@ fn write_outbox(
     writer: &mut CoordinationWriter<'_>,
 ) {
     context.write_lattice_outbox(channel, writer);
-    if plan.keeps_next || context.is_lattice(channel) {
+    if plan.keeps_next || context.is_lattice(channel) || resends(context.program) {
         let xs = context.columns(channel);
         writer.persist(&context.name(channel, "to"), &format!(", N{xs}"));
     }
@@ -251,9 +258,10 @@ fn seal_by_acknowledgements(
     writer: &mut CoordinationWriter<'_>,
 ) {
     let name = &context.relation(channel).name;
+    let frequency = writer.frequency();
     writer.comment(&format!(
-        "Each message of `{name}` is sent once, with its sender, and acknowledged. A sender tells \
-         all nodes when it has sent all its messages and all are acknowledged."
+        "Each message of `{name}` is sent {frequency}, with its sender, and acknowledged. A sender \
+         tells all nodes when it has sent all its messages and all are acknowledged."
     ));
     write_outbox(context, plan, channel, writer);
     context.write_messages(channel, writer);
@@ -262,11 +270,10 @@ fn seal_by_acknowledgements(
     let [all, told, waiting] = context.names(channel, ["all", "told", "waiting"]);
     let everyone = writer.everyone();
     let awaited = context.awaited_atoms(&context.channels.channels[channel].awaits, "L");
-    writer.rule(&format!(
-        "{all}(#N, L)@async :- {everyone}(#L, N){awaited}, notin {waiting}(#L), notin {told}(#L)"
-    ));
-    writer.rule(&format!("{told}(#L)@next :- {everyone}(#L, _){awaited}, notin {waiting}(#L)"));
-    writer.persist(&told, "");
+    let finished = format!("{awaited}, notin {waiting}(#L)");
+    let rule = format!("{all}(#N, L)@async :- {everyone}(#L, N){finished}");
+    writer.send(&rule, &format!("{told}(#L)"), &format!("{everyone}(#L, _){finished}"));
+    writer.persist_sent(&told, "");
     writer.persist(&all, ", X");
     context.write_completion(channel, &all, "N", writer);
 }
@@ -279,10 +286,11 @@ fn seal_by_counts(
     writer: &mut CoordinationWriter<'_>,
 ) {
     let name = &context.relation(channel).name;
+    let frequency = writer.frequency();
     writer.comment(&format!(
-        "Each message of `{name}` is sent once, with its sender. A sender also tells each node \
-         how many messages it has for this node. A node that has received this number has all \
-         messages of the sender."
+        "Each message of `{name}` is sent {frequency}, with its sender. A sender also tells each \
+         node how many messages it has for this node. A node that has received this number has \
+         all messages of the sender."
     ));
     write_outbox(context, plan, channel, writer);
     context.write_messages(channel, writer);
@@ -300,10 +308,9 @@ fn seal_by_counts(
     // It announces the counts once they are final.
     let [total, told] = context.names(channel, ["total", "told"]);
     let awaited = context.awaited_atoms(&context.channels.channels[channel].awaits, "L");
-    writer
-        .rule(&format!("{total}(#N, L, C)@async :- {count}(#L, N, C){awaited}, notin {told}(#L)"));
-    writer.rule(&format!("{told}(#L)@next :- {count}(#L, _, _){awaited}"));
-    writer.persist(&told, "");
+    let rule = format!("{total}(#N, L, C)@async :- {count}(#L, N, C){awaited}");
+    writer.send(&rule, &format!("{told}(#L)"), &format!("{count}(#L, _, _){awaited}"));
+    writer.persist_sent(&told, "");
     writer.persist(&total, ", X, C");
 
     // An addressee compares them with what it has.

@@ -35,6 +35,7 @@
 
 use crate::coordinate::rewrite::channels::ChannelGroup;
 use crate::coordinate::rewrite::context::RewriteContext;
+use crate::coordinate::rewrite::seal::resends;
 use crate::coordinate::rewrite::writer::{CoordinationWriter, NodeOrder};
 use itertools::Itertools;
 
@@ -46,9 +47,10 @@ pub(super) fn write_vote(
 ) {
     let quoted_name = |&channel: &usize| format!("`{}`", context.relation(channel).name);
     let names = group.channels.iter().map(quoted_name).join(", ");
+    let frequency = writer.frequency();
     writer.comment(&format!(
-        "Messages of {names} can lead to more messages of the same kind. Each is sent once, with \
-         its sender, and acknowledged."
+        "Messages of {names} can lead to more messages of the same kind. Each is sent \
+         {frequency}, with its sender, and acknowledged."
     ));
     for &channel in &group.channels {
         context.write_messages(channel, writer);
@@ -114,25 +116,14 @@ fn write_rounds(context: &RewriteContext<'_>, channel: usize, writer: &mut Coord
 
     // The leader asks the first question.
     let [ask, begun] = context.names(channel, ["ask", "begun"]);
-    writer.rule(&format!(
-        "{ask}(#N, -1)@async :- {first}(#F, F), {everyone}(#F, N), notin {begun}(#F)"
-    ));
-    writer.rule(&format!("{begun}(#F)@next :- {first}(#F, _)"));
+    let rule = format!("{ask}(#N, -1)@async :- {first}(#F, F), {everyone}(#F, N)");
+    writer.send(&rule, &format!("{begun}(#F)"), &format!("{first}(#F, _)"));
     writer.persist(&ask, ", T");
 
-    // An idle node answers each question once.
-    let [idle, received, answer, answered] =
-        context.names(channel, ["idle", "received", "answer", "answered"]);
-    writer.rule(&format!(
-        "{answer}(#F, T, N, K)@async :- \
-         {ask}(#N, T), {idle}(#N), {received}(#N, K), {first}(#N, F), notin {answered}(#N, T)"
-    ));
-    writer.rule(&format!("{answered}(#N, T)@next :- {ask}(#N, T), {idle}(#N)"));
-    writer.persist(&answered, ", T");
-    writer.persist(&answer, ", T, X, K");
+    write_answers(context, channel, writer);
 
     // The leader adds up the answers in the order of the nodes.
-    let tally = context.name(channel, "tally");
+    let [answer, tally] = context.names(channel, ["answer", "tally"]);
     writer.rule(&format!("{tally}(#F, T, X, K) :- {first}(#F, X), {answer}(#F, T, X, K)"));
     writer.rule(&format!(
         "{tally}(#F, T, Y, S + K) :- \
@@ -142,16 +133,41 @@ fn write_rounds(context: &RewriteContext<'_>, channel: usize, writer: &mut Coord
     // A new sum is the number of the next question.
     let asked = context.name(channel, "asked");
     let new_sum = format!("{tally}(#F, T, X, S), {last}(#F, X), S != T");
-    writer
-        .rule(&format!("{ask}(#N, S)@async :- {new_sum}, {everyone}(#F, N), notin {asked}(#F, S)"));
-    writer.rule(&format!("{asked}(#F, S)@next :- {new_sum}"));
-    writer.persist(&asked, ", S");
+    let rule = format!("{ask}(#N, S)@async :- {new_sum}, {everyone}(#F, N)");
+    writer.send(&rule, &format!("{asked}(#F, S)"), &new_sum);
+    writer.persist_sent(&asked, ", S");
 
     // A repeated sum ends the vote.
     let [over, ended] = context.names(channel, ["over", "ended"]);
     let same_sum = format!("{tally}(#F, T, X, T), {last}(#F, X)");
-    writer.rule(&format!("{over}(#N)@async :- {same_sum}, {everyone}(#F, N), notin {ended}(#F)"));
-    writer.rule(&format!("{ended}(#F)@next :- {same_sum}"));
-    writer.persist(&ended, "");
+    let rule = format!("{over}(#N)@async :- {same_sum}, {everyone}(#F, N)");
+    writer.send(&rule, &format!("{ended}(#F)"), &same_sum);
+    writer.persist_sent(&ended, "");
     writer.persist(&over, "");
+}
+
+/// Writes the rules by which an idle node gives one answer to each question.
+fn write_answers(
+    context: &RewriteContext<'_>,
+    channel: usize,
+    writer: &mut CoordinationWriter<'_>,
+) {
+    let NodeOrder { first, .. } = writer.node_order();
+    let [ask, idle, received, answer, answered] =
+        context.names(channel, ["ask", "idle", "received", "answer", "answered"]);
+    let message = format!("{answer}(#F, T, N, K)@async");
+    let ready = format!("{ask}(#N, T), {idle}(#N), {received}(#N, K)");
+
+    if resends(context.program) {
+        // All copies must agree, although the node may receive more messages between them.
+        let reply = context.name(channel, "reply");
+        writer.rule(&format!("{reply}(#N, T, K) :- {ready}, notin {answered}(#N, T)"));
+        writer.persist(&reply, ", T, K");
+        writer.rule(&format!("{message} :- {reply}(#N, T, K), {first}(#N, F)"));
+    } else {
+        writer.rule(&format!("{message} :- {ready}, {first}(#N, F), notin {answered}(#N, T)"));
+    }
+    writer.rule(&format!("{answered}(#N, T)@next :- {ask}(#N, T), {idle}(#N)"));
+    writer.persist(&answered, ", T");
+    writer.persist(&answer, ", T, X, K");
 }

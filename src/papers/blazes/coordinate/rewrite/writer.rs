@@ -10,6 +10,7 @@
 //! `UsedNames::fresh` only avoids the names of the user's program, and reserves nothing. So every
 //! call with the same argument names the same generated relation.
 
+use super::seal::resends;
 use dedalus::program::{NodeId, Program, Spelling};
 use dedalus::source::{FileId, Span};
 use dedalus::syntax::ast::{Ast, Declaration, Item, ItemKind};
@@ -95,6 +96,29 @@ impl<'p> CoordinationWriter<'p> {
         };
         let _ = writeln!(self.text, "{spelled};");
         self.rule_count += 1;
+    }
+
+    /// Writes an async rule of a seal, which fires in every step if the seal [resends]. Otherwise
+    /// the atom `sent` stops it, which holds in the step after `condition`.
+    pub fn send(&mut self, rule: &str, sent: &str, condition: &str) {
+        if resends(self.program) {
+            self.rule(rule);
+        } else {
+            self.rule(&format!("{rule}, notin {sent}"));
+            self.rule(&format!("{sent}@next :- {condition}"));
+        }
+    }
+
+    /// Persists the relation that stops a rule of [`Self::send`], if there is one.
+    pub fn persist_sent(&mut self, relation: &str, columns: &str) {
+        if !resends(self.program) {
+            self.persist(relation, columns);
+        }
+    }
+
+    /// Says how often [`Self::send`] sends, for comments.
+    pub fn frequency(&self) -> &'static str {
+        if resends(self.program) { "in every step" } else { "once" }
     }
 
     /// Writes a declaration.

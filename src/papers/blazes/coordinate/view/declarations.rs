@@ -102,7 +102,11 @@ fn rows(answer: &Coordination, searched: &DeclarationAnswer) -> Vec<LabeledRow> 
                 rows.push(LabeledRow::new("price", price));
             }
             let nodes = counted(answer.model.program.nodes.len() as u64, "node");
-            let scope = format!("this network of {nodes}; a larger one may need more");
+            let scope = if answer.model.program.faults.allow_any() {
+                format!("{nodes} and the faults below; more nodes or more faults may need more")
+            } else {
+                format!("this network of {nodes}; a larger one may need more")
+            };
             rows.push(LabeledRow::new("holds for", scope));
             if let Some(certain) = searched.certain.as_ref().filter(|facts| !facts.is_empty()) {
                 rows.push(LabeledRow::new("certain", Text::facts(certain.clone())));
@@ -120,6 +124,10 @@ fn rows(answer: &Coordination, searched: &DeclarationAnswer) -> Vec<LabeledRow> 
             let text = "`serial` for whole roles, `fifo` without `by`, `causal`, `durable`, \
                         `timely` and orders of timers";
             rows.push(LabeledRow::new("tried", text));
+            if let Some(inputs) = answer.rewrite_obstacle {
+                let text = format!("not tried, because they need fixed facts instead of {inputs}");
+                rows.push(LabeledRow::new("rewrites", text));
+            }
         }
     }
 

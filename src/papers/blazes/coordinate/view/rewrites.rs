@@ -18,8 +18,7 @@ use watershed::view::{advice, runs};
 fn headline(case: &CoordinateCase<'_>) -> Headline {
     let verdict = case.verdict();
     if let Some(chosen) = case.chosen() {
-        let name = plan_name(case.program, &case.answered.channels, &chosen.plan);
-        return Headline::new(verdict, Tone::Good, name);
+        return Headline::new(verdict, Tone::Good, case.title(chosen));
     }
     if verdict == CoordinateVerdict::Unneeded {
         let meaning = format!("all goals hold without a plan ({})", case.answered.before.basis);
@@ -63,6 +62,14 @@ fn rows(case: &CoordinateCase<'_>) -> Vec<LabeledRow> {
     if let Some(aim) = &answered.aim {
         rows.push(LabeledRow::new("aim", describe_aim(aim)));
     }
+    if let Some(model) = &answered.missed_model {
+        let note = format!(
+            "no run without faults ends with the stratified model, which has {}; `--full` tries \
+             the rewrite P(S) to get that outcome",
+            describe_model(model)
+        );
+        rows.push(LabeledRow::new("note", note));
+    }
 
     if let Some(chosen) = case.chosen() {
         rows.extend(check_rows(case, chosen));
@@ -85,6 +92,8 @@ fn check_rows(case: &CoordinateCase<'_>, chosen: &Coordinated) -> Vec<LabeledRow
     let after = format!("{}; a run takes {}", describe_check(trial), describe_run(trial.measured));
     let scope = if case.robustness.is_proved {
         "any number of nodes and any input (proved)"
+    } else if program.faults.allow_any() {
+        "this network, these facts and the faults below; more faults may need more"
     } else {
         "this network and these facts"
     };
@@ -121,10 +130,8 @@ fn effect_rows(case: &CoordinateCase<'_>, chosen: &Coordinated) -> Vec<LabeledRo
     }
     for &relation in &trial.silenced {
         let name = &case.program.relation(relation).name;
-        let note = format!(
-            "no message of `{name}` is sent any more: the plan decides what is absent before the \
-             first step"
-        );
+        let note =
+            format!("in a simulated run, the plan suppresses at least one message of `{name}`");
         rows.push(LabeledRow::new("note", note));
     }
     rows
@@ -135,7 +142,11 @@ fn plan_part<'a>(case: &CoordinateCase<'_>, chosen: &Coordinated) -> DocumentPar
         let span = case.program.rules[change.rule].span;
         Text::place(case.sources, span).and(format!(": {}", change.description))
     };
-    let changes = case.changes(&chosen.plan).into_iter().map(describe).collect();
+    let mut changes = case.changes(&chosen.plan).into_iter().map(describe).collect_vec();
+    if !chosen.trial.durable.is_empty() {
+        let names = chosen.trial.durable.iter().sorted().join(", ");
+        changes.push(format!("the new state must survive restarts: `durable {names};`").into());
+    }
     DocumentPart::new("plan", vec![Block::List(changes)]).heading("Plan")
 }
 
