@@ -84,6 +84,7 @@
 pub(crate) mod clause;
 mod items;
 pub mod json;
+mod keys;
 pub mod keywords;
 pub mod question;
 mod ranges;

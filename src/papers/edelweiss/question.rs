@@ -8,6 +8,7 @@
 //! or property reads. Its facts are *entries*, which are *spent* once no rule can derive anything
 //! new from them.
 
+use crate::keys::{HelpfulKey, helpful_keys};
 use crate::keywords::ReclaimVerdict;
 use crate::ranges;
 use crate::relations::RelationTable;
@@ -28,6 +29,7 @@ use dedalus::syntax::print::print;
 use itertools::Itertools;
 use search::explore::SearchProgress;
 use semantics::budget::{Bound, Budget};
+use std::collections::BTreeMap;
 use verify::answer::ReplayedViolation;
 use verify::plan::StopCondition;
 use verify::read::{LOCATION_MARKER, Model, ReadResult, read_trees};
@@ -88,6 +90,8 @@ pub struct ReclaimedProgram {
     pub rules_after: usize,
     /// Which logs lose entries, and which relations keep their facts.
     pub plan: ReclaimPlan,
+    /// For a log that keeps its facts, a key that would change that.
+    pub(crate) helpful_keys: BTreeMap<String, HelpfulKey>,
     /// The memories that are stored as ranges.
     pub ranges: Vec<String>,
     /// The rules and relations of the program before.
@@ -215,6 +219,7 @@ pub fn write(
         text: print_items(program, items),
         rules_before,
         rules_after: rules_before,
+        helpful_keys: helpful_keys(program, &relations, &names, &plan),
         plan,
         ranges: Vec::new(),
         grows: growing_logs(&relations),
@@ -227,6 +232,7 @@ pub fn write(
     if !written.plan.freed.is_empty() {
         written.compress_ranges(program);
     }
+    written.text = watershed::rewrite::restore_roles(written.text, trees);
     written
 }
 

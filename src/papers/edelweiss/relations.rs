@@ -256,6 +256,22 @@ impl RelationTable {
         }
     }
 
+    /// Returns a copy in which one column is a key of the relation `name`.
+    pub(crate) fn with_key(&self, name: &str, column: usize) -> Self {
+        let mut table = self.clone();
+        table.edit(name, |relation| relation.keys.push(BTreeSet::from([column])));
+        table
+    }
+
+    /// Returns the position of the rule that carries the facts of a relation to the next step.
+    pub(crate) fn storing_rule(&self, name: &str) -> Option<Span> {
+        let stores = |clause: &TextClause| {
+            clause.kind == RuleKind::Inductive && clause.head.relation == name
+        };
+        let index = self.relation(name).carrier.or_else(|| self.clauses().position(stores))?;
+        Some(self.rules[index].span)
+    }
+
     fn edit(&mut self, name: &str, change: impl FnOnce(&mut RelationInfo)) {
         if let Some(relation) = self.all.get_mut(name) {
             change(relation);

@@ -88,7 +88,7 @@ pub fn select_logs(
         candidates: BTreeSet::new(),
         kept: BTreeMap::new(),
     };
-    selection.find_candidates();
+    selection.find_candidates(program);
 
     let freed = loop {
         match selection.uses_of_candidates() {
@@ -129,12 +129,15 @@ struct Selection<'a> {
 }
 
 impl Selection<'_> {
-    fn find_candidates(&mut self) {
+    fn find_candidates(&mut self, program: &Program) {
         for (name, relation) in &self.relations.all {
             let can_have_facts = relation.may_have_events
                 || relation.has_static_facts
                 || self.filling_rules(name).next().is_some();
-            if relation.carrier.is_none() || !can_have_facts {
+            // If rules change single columns of a table, helpers carry its rows on.
+            let is_table = program.relation_named(name).is_some_and(|id| program.is_table(id));
+            let is_carried = relation.carrier.is_some() || is_table;
+            if !is_carried || !can_have_facts {
                 continue;
             }
 

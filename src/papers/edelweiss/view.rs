@@ -1,14 +1,14 @@
 //! The answer of `reclaim`: a document, and the new program with the document as comments above it.
 
 use crate::clause::{TextAtom, TextClause};
+use crate::keys::HelpfulKey;
 use crate::keywords::{KeptReason, ReclaimVerdict};
 use crate::question::{OutputCheck, ReclaimAnswer, ReclaimChecks};
-use crate::relations::RelationTable;
 use crate::storage::StorageUse;
 use crate::uses::RetentionReason;
 use analysis::Dependencies;
 use analysis::idempotence::can_be_kept;
-use dedalus::program::{Program, RelationId, RuleKind};
+use dedalus::program::{Program, RelationId, RuleKind, Spelling};
 use dedalus::source::{SourceMap, Span};
 use itertools::Itertools;
 use report::document::{Block, Document, DocumentPart, Headline, LabeledRow, PartVisibility};
@@ -67,9 +67,11 @@ impl ReclaimCase<'_> {
         let can_be_kept = can_be_kept(self.program, &Dependencies::of(self.program));
         let mut kept = Vec::new();
         for (relation, &reason) in &written.plan.kept {
-            let Some(carrier) = written.relations.relation(relation).carrier else { continue };
-            let span = written.relations.rules[carrier].span;
+            let Some(span) = written.relations.storing_rule(relation) else { continue };
             let Explanation { why, help } = explain(self, &can_be_kept, relation, reason);
+            let key = written.helpful_keys.get(relation).map(|key| suggest_key(self, key));
+            let help =
+                key.into_iter().chain(help).reduce(|key, other| format!("{key}, or {other}"));
             kept.push(KeptRelation { relation, reason, span, why, help });
         }
         kept.sort_by_key(|relation| (relation.span.file, relation.span.start));
@@ -164,7 +166,9 @@ fn explain(
         RetentionReason::Seal => Explanation::new("a seal reads it, and must stay true"),
         RetentionReason::Aggregated => Explanation::new("a rule aggregates over it")
             .help("store the result of the aggregate instead"),
-        RetentionReason::Negated => explain_negation(relations, name),
+        RetentionReason::Negated => {
+            Explanation::new("a rule negates it, and a matching fact may still arrive")
+        }
         RetentionReason::Channel => {
             let senders = readers.filter(|clause| clause.kind == RuleKind::Async);
             let messages = senders.filter_map(|clause| id(&clause.head)).collect();
@@ -182,12 +186,7 @@ fn explain(
             explain_join(program, &varying.filter_map(id).collect_vec())
         }
         RetentionReason::Returns => {
-            let explanation =
-                Explanation::new("its facts can recur, and tombstones would take as much space");
-            if relations.relation(name).arity < 2 {
-                return explanation;
-            }
-            explanation.help(format!("declare a `key` for `{name}`"))
+            Explanation::new("its facts can recur, and tombstones would take as much space")
         }
     }
 }
@@ -197,20 +196,18 @@ fn list_relations(program: &Program, relations: &[RelationId]) -> String {
     listed(&names.unique().collect_vec(), 4)
 }
 
-fn explain_negation(relations: &RelationTable, name: &str) -> Explanation {
-    let explanation = Explanation::new("a rule negates it, and a matching fact may still arrive");
-    let hides_a_memory = relations
-        .clauses()
-        .filter(|clause| clause.negative().any(|atom| atom.relation == name))
-        .flat_map(TextClause::positive)
-        .any(|atom| relations.relation(&atom.relation).is_memory);
-    if !hides_a_memory {
-        return explanation;
+fn suggest_key(case: &ReclaimCase<'_>, HelpfulKey { relation, columns }: &HelpfulKey) -> String {
+    if columns.len() == case.answer.written.relations.relation(relation).arity {
+        return format!("declare a `key` for `{relation}` if fewer columns identify its facts");
     }
-    explanation.help(
-        "declare a `key` for the stored relation of that rule, and name its columns in the \
-         negated atom",
-    )
+
+    let first = match case.program.spelling {
+        Spelling::Hash => 1,
+        Spelling::FirstColumn => 2,
+    };
+    let numbers = columns.iter().map(|column| column + first).join(" and ");
+    let noun = if columns.len() == 1 { "column" } else { "columns" };
+    format!("declare a `key` for `{relation}` if its facts are identified by {noun} {numbers}")
 }
 
 /// `partners` are the joined relations that are not constant.
@@ -230,7 +227,7 @@ fn explain_join(program: &Program, partners: &[RelationId]) -> Explanation {
     if partners.iter().any(is_volatile) {
         return explanation;
     }
-    explanation.help(format!("declare a `key` or a `seal` for {names}"))
+    explanation.help(format!("declare a `seal` for {names}"))
 }
 
 /// Returns the first line of the answer.
