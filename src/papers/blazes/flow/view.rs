@@ -91,8 +91,10 @@ fn streams_part<'a>(graph: &FlowGraph, labelling: &Labelling) -> DocumentPart<'a
     let header = ["stream", "label", ""].map(str::to_string).to_vec();
     let mut rows = Vec::new();
     for (stream, label) in graph.streams.iter().zip(&labelling.labels) {
-        let role = if stream.external {
+        let role = if stream.external && stream.from.is_empty() {
             "from outside"
+        } else if stream.external {
+            "source"
         } else if stream.is_sink() {
             "sink"
         } else {
