@@ -40,7 +40,7 @@ use watershed::{Checker, Error, ToleranceVerdict};
         A program with the relations `pre` and `post` runs in Molly's synchronous rounds instead. \
         Each fact of `pre` in the last round needs the same fact in `post`:\n  \
         watershed faults --eot 6 --eff 4 --crashes 1 molly.ded\n  \
-        watershed faults --sweep molly.ded"
+        watershed faults --sweep --crashes 1 molly.ded"
 )]
 #[command(mut_arg("omissions", |option| describe(option, "omissions [default: 1]")))]
 #[command(mut_arg("crashes", |option| describe(option, "crashes [default: 1; 0 in rounds]")))]

@@ -176,6 +176,7 @@ pub fn document<'a>(case: &FaultsCase<'a>) -> Document<'a> {
     parts.push(view::rows("answer", summary_rows(case)));
     parts.extend(case.sweep.map(sweep_table));
     parts.extend(explanation(case));
+    parts.extend(next_step(case));
     parts.push(
         DocumentPart::new("program", vec![Block::Program(case.sources, Vec::new())])
             .with_visibility(PartVisibility::OnPage),
@@ -193,6 +194,16 @@ pub fn document<'a>(case: &FaultsCase<'a>) -> Document<'a> {
         statistics,
         ..Document::default()
     }
+}
+
+/// Points out crashes after a sweep without them, which looks more exhaustive than it is.
+fn next_step<'a>(case: &FaultsCase<'_>) -> Option<DocumentPart<'a>> {
+    let is_certified = case.answer.verdict == LdfiVerdict::Certified;
+    if case.sweep.is_none() || !is_certified || case.question.specification.crashes > 0 {
+        return None;
+    }
+    let step = "no node crashed in this sweep, so try it with `--crashes 1`";
+    Some(view::next(Vec::new(), &[step.to_string()]))
 }
 
 fn counterexample_list<'a>(program: &Program, answer: &FaultsAnswer) -> DocumentPart<'a> {

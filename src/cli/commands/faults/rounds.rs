@@ -56,9 +56,9 @@ pub struct RoundOptions {
     /// Condition under which a run is a counterexample [default: invariant]
     #[arg(long, value_enum)]
     verdict: Option<VerdictOption>,
-    /// Increase the rounds, losses and crashes until there is a counterexample: EOT from 1, for
-    /// each EOT the EFF from 0 to EOT - 1, for each EFF the crashes from 0. `--eot`, `--eff` and
-    /// `--crashes` set the largest numbers
+    /// Increase the rounds and losses until there is a counterexample: EOT from 1 to `--eot`, and
+    /// for each EOT the EFF from 0 to EOT - 1 or `--eff`. No node crashes unless you add
+    /// `--crashes N`, which tries 0 to N crashes for each EFF
     #[arg(long)]
     sweep: bool,
     /// Find all minimal counterexamples
