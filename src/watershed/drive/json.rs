@@ -2,7 +2,7 @@
 
 use super::question::{DriveResult, RunSource};
 use super::shrinking::DrivenRun;
-use super::view::{DriveCase, checked, headline, skipped, unseen};
+use super::view::{DriveCase, checked, derived, headline, skipped, unseen};
 use crate::Checker;
 use crate::json::{DiagnosticObject, Statistics, nodes};
 use crate::keywords::DriveVerdict;
@@ -50,6 +50,8 @@ pub struct DriveObject {
     pub unseen: Vec<String>,
     /// The other goals, each with the reason.
     pub skipped: BTreeMap<String, String>,
+    /// The views that the adapter does not report, and that the model's rules have computed.
+    pub derived: Vec<String>,
     /// The number of rules that nodes evaluate.
     pub rules: usize,
     /// Those that have fired in no run, as `file:line`.
@@ -130,6 +132,7 @@ impl DriveObject {
             fair_runs: findings.counts.fair_runs,
             checked: checked(result),
             unseen: unseen(result),
+            derived: derived(result),
             skipped: skipped(result).into_iter().collect(),
             rules: result.rule_count,
             uncovered: result

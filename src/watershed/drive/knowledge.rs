@@ -3,7 +3,9 @@
 //! We know the relations that the adapter reports, the static facts, and the inputs and timers that
 //! we pass in ourselves. Views and history follow from these by the model's rules. Anything else
 //! that the model stores or receives is unknown, and we never fill it in from the model, because a
-//! verdict would then be about neither the model nor the code.
+//! verdict would then be about neither the model nor the code. The same goes for a
+//! [decision](is_decision), such as `accepts(Job) :- finish(Job, Token), lease(Job, Token)`: its
+//! rule is the very logic that we test, so only the adapter can say what the code has decided.
 //!
 //! We read a real handler as one step, followed by an idle step that changes nothing. A violation
 //! in that run must be one that the real system has had, which takes a condition for two of the
@@ -20,7 +22,8 @@
 
 use super::script::is_input;
 use super::timing::{
-    Moment, cone, follows_events, is_partly_event, is_steady, moment, needs_event, rules_of,
+    Moment, cone, follows_events, is_decision, is_partly_event, is_steady, is_view, moment,
+    needs_event, rules_of,
 };
 use dedalus::program::{Program, Property, PropertyKind, RelationId, Rule, RuleKind, When};
 use itertools::Itertools as _;
@@ -236,6 +239,21 @@ impl<'k> Knowledge<'k> {
         self.sources(relation).into_iter().any(|read| self.program.is_history(read))
     }
 
+    /// Returns the views of nodes that we compute from the replies, on the way to a relation.
+    pub fn derived_views(self, relation: RelationId) -> BTreeSet<RelationId> {
+        let program = self.program;
+        let mut views = &self.sources(relation) - &self.reports.relations;
+        views.retain(|&view| {
+            is_view(program, view)
+                && !program.is_helper(view)
+                && !program.is_hidden(view)
+                && view != program.original(relation)
+                && !self.sources(view).is_disjoint(&self.reports.relations)
+        });
+        views.retain(|&view| program.environment.inputs.iter().all(|input| input.relation != view));
+        views
+    }
+
     /// Returns a relation, and all that we read to derive it.
     pub fn sources(self, relation: RelationId) -> BTreeSet<RelationId> {
         cone(self.program, relation, |read| self.is_reported(read) || self.is_missing(read))
@@ -294,8 +312,8 @@ impl<'k> Knowledge<'k> {
         self.reports.relations.contains(&relation)
     }
 
-    /// Whether the adapter does not report a relation that the model stores or receives, or leaves
-    /// to the real system.
+    /// Whether the adapter does not report a relation that the model stores, receives or decides,
+    /// or leaves to the real system.
     fn is_missing(self, relation: RelationId) -> bool {
         let program = self.program;
         let is_internal = rules_of(program, relation).any(|rule| match rule.kind {
@@ -314,7 +332,12 @@ impl<'k> Knowledge<'k> {
             facts.any(|given| given.when == When::Step(1) && !is_input(program, &given.fact, 1));
         // We cannot see what a node has between its restart and its recovery.
         let is_restart = program.environment.restarted == Some(relation);
-        !self.is_reported(relation) && (is_internal || is_undefined || is_initial || is_restart)
+        !self.is_reported(relation)
+            && (is_internal
+                || is_undefined
+                || is_initial
+                || is_restart
+                || is_decision(program, relation))
     }
 
     /// Returns the unknown relations of nodes that are closest to a relation.

@@ -108,6 +108,25 @@ pub fn is_view(program: &Program, relation: RelationId) -> bool {
     rules_of(program, relation).map(|rule| rule.kind).all_equal_value() == Ok(RuleKind::Deductive)
 }
 
+/// Returns whether a relation is a *decision* of a handler: a view that reacts to an event, and on
+/// which something depends that the node stores, sends or outputs, or that history records. Any
+/// other such view only serves a property, and so is part of the specification.
+pub fn is_decision(program: &Program, relation: RelationId) -> bool {
+    let is_passed_in = program.environment.inputs.iter().any(|input| input.relation == relation);
+    let reacts = program.is_event(relation) || follows_events(program, relation);
+    if is_passed_in || program.is_helper(relation) || !is_view(program, relation) || !reacts {
+        return false;
+    }
+
+    let effects = program.visible_rules().filter(|rule| rule.kind != RuleKind::Deductive);
+    let mut causes =
+        BTreeSet::from_iter(effects.chain(program.history_rules()).flat_map(Rule::reads));
+    if program.outputs_declared {
+        causes.extend(&program.outputs);
+    }
+    causes.into_iter().any(|cause| cone(program, cause, |_| false).contains(&relation))
+}
+
 /// Returns a relation and all that its deductive and history rules read, up to the leaves.
 pub fn cone(
     program: &Program,

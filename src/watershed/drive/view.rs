@@ -305,6 +305,7 @@ fn rows(result: &DriveResult) -> Vec<LabeledRow> {
     {
         rows.extend(extent(result));
     }
+    rows.extend(derived_row(result));
     if let Some(length) = findings.original_length
         && (length != findings.runs[0].script.length() || findings.bound.is_some())
     {
@@ -414,6 +415,25 @@ pub(super) fn unseen(DriveResult { model, scope, findings, .. }: &DriveResult) -
         }
     }
     names
+}
+
+/// Returns the views for which the model's rules have stood in for the real system.
+pub(super) fn derived(DriveResult { model, scope, .. }: &DriveResult) -> Vec<String> {
+    let knowledge = scope.knowledge(&model.program);
+    let views = scope.properties().flat_map(|property| knowledge.derived_views(property.relation));
+    views.unique().map(|view| model.program.relation(view).name.clone()).collect()
+}
+
+fn derived_row(result: &DriveResult) -> Option<LabeledRow> {
+    let names = Vec::from_iter(derived(result).iter().map(|name| format!("`{name}`")));
+    if names.is_empty() {
+        return None;
+    }
+    let text = format!(
+        "{} by the model's rules; report what your code computes itself",
+        conjoined(&names, MAX_LISTED)
+    );
+    Some(LabeledRow::new("derived", text))
 }
 
 fn blind_spot(result: &DriveResult) -> Option<LabeledRow> {

@@ -229,7 +229,11 @@ impl<'p, Body: Clone> Wire<'p, Body> {
             excerpt(&json!(real.label).to_string())
         };
         if partners.is_empty() {
-            let candidates = if candidates.is_empty() { "nothing" } else { &candidates };
+            let candidates = if candidates.is_empty() {
+                "nothing".to_string()
+            } else {
+                format!("only {candidates}")
+            };
             let detail = format!(
                 "the real {sender} sends {label} to {addressee}, where the model sends {candidates}"
             );
