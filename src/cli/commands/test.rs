@@ -29,7 +29,8 @@ use watershed::Error;
 #[command(after_help = "Examples:\n  \
     watershed test programs/\n  \
     watershed test one.ded other.ded\n\n\
-    A program states its expected answer in a comment, such as `// expect: confluent`")]
+    A program states its expected answer in a comment, such as `// expect: confluent`.\n\
+    All expectations of a program share its `--timeout`")]
 pub struct TestArguments {
     /// Files with one program each, and directories that are searched for `*.ded` files
     #[arg(required = true, value_name = "FILE")]

@@ -165,10 +165,14 @@ impl Comparison<'_> {
     fn describe_state(&self) -> Text {
         let mut stored = self.attempt.carried.clone();
         stored.retain(|fact| !self.program.helpers.contains(&fact.relation));
-        Text::from(format!("{} has stored ", self.node))
-            .and(self.summarize(&stored))
-            .and("; in flight to it: ")
-            .and(self.summarize(&self.attempt.in_flight))
+        let has_started =
+            self.attempt.before.schedule.stem.iter().any(|step| step.node == self.logged.node);
+        let state = if has_started {
+            Text::from(format!("{} has stored ", self.node)).and(self.summarize(&stored))
+        } else {
+            Text::from(format!("{} is in its initial state", self.node))
+        };
+        state.and("; in flight to it: ").and(self.summarize(&self.attempt.in_flight))
     }
 
     /// Lists the facts that are related to the logged step, and counts the others.

@@ -55,7 +55,7 @@ impl Attempt<'_, '_, '_> {
     /// Requires that a run has finitely many different updates.
     pub(super) fn require_finite(&mut self) -> Result<(), Unproved> {
         let title = "a run has finitely many different updates, \
-                     which needs a limit on each `may` rule that counts";
+                     which this argument knows only if limited `may` rules drive all counters";
         let holds = are_finite(self.rules, &self.plan.updates, &self.plan.brief);
         self.require_true("finite", title, holds)
     }

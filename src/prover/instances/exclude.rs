@@ -6,7 +6,7 @@ use super::{GeneratedInstance, InstanceGenerator};
 use crate::axioms::guess::two_atom_cubes;
 use crate::induction::cubes::{self, CubeMatcher, NumericFacts};
 use dedalus::program::cube::{Aspect, Cube};
-use dedalus::program::{Program, RelationId, RelationKind};
+use dedalus::program::{Program, RelationId, RelationKind, Spelling};
 use itertools::Itertools as _;
 use semantics::assumptions::{why_not_once, why_not_shared};
 
@@ -28,8 +28,32 @@ impl InstanceGenerator {
         {
             return Some(format!("assume shared {relation};"));
         }
-        let cube = self.separating_cube(unwanted)?;
+        let Some(cube) = self.separating_cube(unwanted) else { return self.positivity(unwanted) };
         Some(format!("assume never {};", cubes::show(&cube, &self.program, &self.rules)))
+    }
+
+    /// Returns the assumption that a column is positive, if it is in the program's own instance but
+    /// not in `unwanted`.
+    fn positivity(&self, unwanted: &Program) -> Option<String> {
+        for input in &self.relations {
+            let relation = self.program.relation(input.id);
+            for column in 0..relation.arity {
+                let own = least_integer(&self.program, input.id, column);
+                let other = least_integer(unwanted, input.id, column);
+                if matches!((own, other), (Some(1..), Some(..=0))) {
+                    let mut terms = vec!["_"; relation.arity];
+                    terms[column] = "X";
+                    let location =
+                        if self.program.spelling == Spelling::FirstColumn { "_" } else { "#_" };
+                    return Some(format!(
+                        "assume never {}({location}, {}), X < 1;",
+                        relation.name,
+                        terms.join(", ")
+                    ));
+                }
+            }
+        }
+        None
     }
 
     /// Returns the name of an input relation that has a violation in `unwanted`, whereas the
@@ -79,6 +103,12 @@ impl InstanceGenerator {
         }
         facts
     }
+}
+
+/// Returns the least integer that the given facts of a relation have in a column.
+fn least_integer(program: &Program, relation: RelationId, column: usize) -> Option<i64> {
+    let facts = program.facts.iter().filter(|given| given.fact.relation == relation);
+    facts.filter_map(|given| given.fact.values[column].integer()).min()
 }
 
 /// What an assumption with two atoms says, the most natural kind first.

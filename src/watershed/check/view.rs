@@ -394,6 +394,10 @@ fn basis(case: &CheckCase<'_>) -> String {
             format!("{basis}: a replayed run proves each property{each}")
         }
         Basis::Explored => format!("explored: exhaustive search, for {}", explored_inputs(case)),
+        Basis::Runs if answer.witness.is_none() && answer.violations.is_empty() => {
+            "runs: a search has covered all runs for the violated property, but not for the others"
+                .to_string()
+        }
         Basis::Runs => {
             let evidence = if answer.witness.is_none() {
                 "a replayed run proves the verdict"

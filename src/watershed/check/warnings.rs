@@ -176,6 +176,12 @@ fn transient_output_warning(program: &Program, output: RelationId) -> Diagnostic
 }
 
 fn persistence_help(program: &Program, output: RelationId) -> String {
+    let mut rules = program.rules.iter().filter(|rule| rule.head.relation == output);
+    if program.is_table(output) || rules.any(|rule| rule.is_exact_persistence()) {
+        let name = &program.relation(output).name;
+        return format!("if you expect facts of `{name}`, check that its rules can fire");
+    }
+
     let keep = persistence_rule(program, output);
     format!(
         "to keep an outcome, write a rule such as `{keep};`, and check that the rules before \

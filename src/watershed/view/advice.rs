@@ -106,7 +106,10 @@ fn fewer_variants(program: &Program, profile: &StateProfile) -> Option<String> {
         && combinations >= most_local_states
     {
         let name = program.source_name(message);
-        return Some(format!("keep fewer `{name}` messages in flight at the same time"));
+        return Some(format!(
+            "keep fewer `{name}` messages in flight at the same time, for example by awaiting a \
+             reply before the next request"
+        ));
     }
     let &(relation, _) = profile.relations.first()?;
     Some(format!("allow fewer values in `{}`", program.source_name(relation)))

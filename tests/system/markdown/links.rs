@@ -75,15 +75,9 @@ pub fn targets(line: &str) -> Vec<&str> {
         .collect()
 }
 
-/// Returns the link names of all headings of a page, including those of a page that it includes.
+/// Returns the link names of all headings of a page.
 fn anchors(page: &Path) -> Vec<String> {
-    let mut text = fs::read_to_string(page).expect("a page");
-    let included = text
-        .lines()
-        .find_map(|line| line.strip_prefix("{{#include ")?.strip_suffix("}}").map(str::to_string));
-    if let Some(included) = included {
-        text = fs::read_to_string(page.with_file_name(included)).expect("an included page");
-    }
+    let text = fs::read_to_string(page).expect("a page");
     let (mut anchors, mut met) = (Vec::new(), HashMap::new());
     for line in prose(&text) {
         let Some(heading) = line

@@ -226,9 +226,9 @@ codes! {
          apply, and `converge` among it compares nothing. \
          List them in the instance: `nodes a, b; replica(a); replica(b);`.";
 
-    INEFFECTIVE_CONSTANT = "W2143", "a `--const` that switches nothing",
+    UNKNOWN_SWITCH_VALUE = "W2143", "a `--const` that no rule tests for",
         "A condition such as `bug == no_fencing` lets a constant switch a rule on or off. \
          If `--const` gives it a\n\
          symbol that no such condition mentions, you get the answer \
-         for the unchanged program, so check the spelling.";
+         for a variant that you may not mean, so check the spelling.";
 }

@@ -610,7 +610,8 @@ fn no_location_column(name: &ast::Name) -> Diagnostic {
     Diagnostic::at(codes::NO_LOCATION_COLUMN, name.span, message, "no columns")
         .help("no atom of this program has a `#`, so the first column of an atom is its location")
         .help(format!(
-            "add a column for the location, `{0}(N)`, or mark all locations with `#`: `{0}(#N)`",
+            "to leave locations implicit, give one fact a node, as in `start(#n1);`, or else give \
+             every atom a first column, as in `{0}(N)`",
             name.text
         ))
 }

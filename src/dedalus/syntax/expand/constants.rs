@@ -3,7 +3,7 @@
 //! If several files declare a name, the one with the greatest [`ConstPrecedence`] wins, and
 //! `--const` overrides them all. A value can be the name of another constant.
 
-use super::switches::{Switch, ineffective_override};
+use super::switches::{Switch, unknown_override};
 use super::{ConstPrecedence, DeclaredRole, own_node};
 use crate::diagnostic::{Diagnostic, codes};
 use crate::source::{SourceMap, Span};
@@ -69,7 +69,7 @@ impl ConstDefinitions {
         let mut switches = Switch::all_in(trees, &values);
         for (name, declared) in replaced {
             let declared = follow_aliases(declared, &bindings).unwrap_or(declared);
-            diagnostics.extend(ineffective_override(trees, &switches, name, declared));
+            diagnostics.extend(unknown_override(trees, &switches, name, declared));
         }
         switches.retain(Switch::is_off_on_purpose);
 

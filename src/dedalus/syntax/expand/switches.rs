@@ -58,19 +58,22 @@ impl<'a> Switch<'a> {
     }
 
     /// Returns whether the switch is false, and not just because two symbols differ by a typo.
+    /// Numbered ones, such as `v1` and `v2`, are alternatives.
     pub fn is_off_on_purpose(&self) -> bool {
         if self.comparator == Comparator::Ne {
             return self.value == self.operand;
         }
         let similar =
             self.value.symbol().and_then(|value| nearest(value, self.operand.symbol().into_iter()));
-        self.value != self.operand && similar.is_none()
+        let is_numbered =
+            |term: &TermKind| term.symbol().is_some_and(|name| name.ends_with(char::is_numeric));
+        self.value != self.operand && (similar.is_none() || is_numbered(self.operand))
     }
 }
 
-/// Warns if `--const` has replaced the `declared` value of `name` without any effect, because the
-/// program uses that name only in switches, and none of them tells the two values apart.
-pub fn ineffective_override(
+/// Warns if `--const` has replaced the `declared` value of `name` by one that looks misspelled,
+/// because the program uses that name only in switches, and none of them has the new value.
+pub fn unknown_override(
     trees: &[Ast],
     switches: &[Switch<'_>],
     name: &str,
@@ -78,19 +81,21 @@ pub fn ineffective_override(
 ) -> Option<Diagnostic> {
     let switches: Vec<_> = switches.iter().filter(|switch| switch.name == name).collect();
     let value = switches.first()?.value;
-    let flips = |switch: &&Switch<'_>| switch.operand == value || switch.operand == declared;
-    // An integer may be a size or a step too, which `count_uses` does not see.
-    let has_other_uses = value.symbol().is_none() || count_uses(trees, name) > switches.len();
-    if value == declared || has_other_uses || switches.iter().any(flips) {
+    let is_known = value == declared || switches.iter().any(|switch| switch.operand == value);
+    // If `retries == yes` is the only test, then any other value means no.
+    let is_negation = switches.iter().all(|switch| switch.operand == declared);
+    // An integer may be a step too, which `count_uses` does not see.
+    let has_other_uses = declared.symbol().is_none() || count_uses(trees, name) > switches.len();
+    if is_known || is_negation || has_other_uses {
         return None;
     }
 
     let operands: BTreeSet<String> =
         switches.iter().map(|switch| format!("`{}`", switch.operand)).collect();
     let operands = Vec::from_iter(operands).join(", ");
-    let message = format!("`--const {name}={value}` switches no rule on or off");
+    let message = format!("no rule tests for the value of `--const {name}={value}`");
     let help = format!("check the spelling: the program compares `{name}` only with {operands}");
-    Some(Diagnostic::new(codes::INEFFECTIVE_CONSTANT, message).help(help))
+    Some(Diagnostic::new(codes::UNKNOWN_SWITCH_VALUE, message).help(help))
 }
 
 /// Counts the terms that are the symbol `name`.

@@ -5,7 +5,9 @@
 
 use super::FalseLiteral;
 use super::rules::{contributing_rules, isolate_atom};
-use dedalus::program::{Condition, Property, RelationId, Rule, Term, Value, VariableId, scalar};
+use dedalus::program::{
+    Comparator, Condition, Expr, Property, RelationId, Rule, Term, Value, VariableId, scalar,
+};
 use itertools::iproduct;
 use std::collections::{BTreeMap, BTreeSet};
 use verify::probe::{BodyTruth, Prober, VariableValues};
@@ -55,7 +57,10 @@ pub fn find<'p>(
         let may_hold_in = |variant: &Prober<'_>| {
             variant.values(&columns, may_satisfy).as_ref().is_some_and(may_satisfy)
         };
-        if !may_satisfy(&values) && !variants.iter().any(may_hold_in) {
+        if !may_satisfy(&values)
+            && !is_reached_bound(condition, &values)
+            && !variants.iter().any(may_hold_in)
+        {
             return Some(FalseLiteral { property, rule, literal: *span, values: Some(values) });
         }
     }
@@ -81,6 +86,24 @@ fn binding_atoms(
         pairs.extend(binding.into_iter().map(|probe| (probe.clone(), variable)));
     }
     Some(pairs)
+}
+
+/// Returns whether a comparison such as `Attempts > Max` is a bound that a changing value reaches.
+/// That it is never exceeded is then the point of the property, and no mistake.
+fn is_reached_bound(comparison: &Condition, values: &VariableValues) -> bool {
+    let mut equality = comparison.clone();
+    let Condition::Compare {
+        comparator, left: Expr::Variable(_), right: Expr::Variable(_), ..
+    } = &mut equality
+    else {
+        return false;
+    };
+    let is_strict = matches!(comparator, Comparator::Lt | Comparator::Gt);
+    *comparator = Comparator::Eq;
+
+    let has_two_variables = values.len() == 2;
+    let changes = values.values().any(|domain| domain.len() > 1);
+    is_strict && has_two_variables && changes && may_hold(&equality, values)
 }
 
 /// Returns `false` only if a comparison is false for each combination of these values.

@@ -14,6 +14,7 @@ use verify::{Basis, GoalStatus, Scope, Verdict};
 pub fn part<'a>(case: &CheckCase<'_>) -> DocumentPart<'a> {
     let mut steps = Vec::new();
     steps.extend(view::advice_on_false_lemma(case));
+    steps.extend(advice_on_specification(case.program));
     steps.extend(advice_on_limit(case));
     steps.extend(advice_on_verdict(case).map(str::to_string));
     if case.needs_timely {
@@ -59,8 +60,29 @@ fn advice_on_limit(case: &CheckCase<'_>) -> Vec<String> {
     steps
 }
 
+/// Returns whether runs differ on a message or a timer that the user has not asked about.
+fn contests_event_by_default(case: &CheckCase<'_>) -> bool {
+    let CheckCase { program, answer, .. } = *case;
+    let mut contested = answer.known.contested.iter();
+    !program.outputs_declared && contested.any(|located| program.is_event(located.fact.relation))
+}
+
+/// Says that a specification for Molly has not been checked.
+fn advice_on_specification(program: &Program) -> Option<String> {
+    let has_specification =
+        ["pre", "post"].iter().all(|name| program.relation_named(name).is_some());
+    if !has_specification || program.properties_declared {
+        return None;
+    }
+    Some("this says nothing about `pre` and `post`, which `watershed faults` checks".to_string())
+}
+
 fn advice_on_verdict(case: &CheckCase<'_>) -> Option<&'static str> {
     match case.answer.verdict {
+        Verdict::Diffluent if contests_event_by_default(case) => Some(
+            "without a declaration such as `output result;`, even messages and timers count as \
+             outcome, so name the relations that matter",
+        ),
         Verdict::Diffluent if !divergence_has_faults(case) => {
             Some("`watershed coordinate` looks for a fix")
         }

@@ -153,10 +153,14 @@ pub fn reached_limits(case: &CheckCase<'_>) -> Option<Diagnostic> {
     for &limit in others {
         warning = warning.with_label(limit, LABEL);
     }
-    Some(warning.help(
-        "if the real system has no such limit, it may go on forever: model it without the \
+    Some(
+        warning
+            .help(
+                "if the real system has no such limit, it may go on forever: model it without the \
          counter to find a livelock",
-    ))
+            )
+            .help("if the limit is part of the design, write `// allow: W2130` above this rule"),
+    )
 }
 
 /// Returns the sentence about a limit that the first violating run reaches.
@@ -207,6 +211,9 @@ pub(super) fn firing_counts<'a>(case: &CheckCase<'_>) -> Option<DocumentPart<'a>
 pub fn why_unreached(case: &CheckCase<'_>, property: &Property) -> Vec<Text> {
     let name = &case.program.relation(property.relation).name;
     let mut sentences = vec![format!("No run has a fact of `{name}`.").into()];
+    if case.program.environment.inputs.iter().any(|input| input.limit.is_some()) {
+        sentences.push("It may take more inputs than the limits after `may` allow.".into());
+    }
     let Some(vacuity) = case.vacuity else { return sentences };
     for (unreached, dead) in &vacuity.unreached_causes {
         if unreached == property {
