@@ -22,7 +22,7 @@
 
 use super::script::is_input;
 use super::timing::{
-    Moment, cone, follows_events, is_decision, is_partly_event, is_steady, is_view, moment,
+    Moment, cone, follows_events, is_computed, is_decision, is_partly_event, is_steady, moment,
     needs_event, rules_of,
 };
 use dedalus::program::{Program, Property, PropertyKind, RelationId, Rule, RuleKind, When};
@@ -239,18 +239,13 @@ impl<'k> Knowledge<'k> {
         self.sources(relation).into_iter().any(|read| self.program.is_history(read))
     }
 
-    /// Returns the views of nodes that we compute from the replies, on the way to a relation.
+    /// Returns the views of nodes that we compute for a relation, apart from static ones.
     pub fn derived_views(self, relation: RelationId) -> BTreeSet<RelationId> {
-        let program = self.program;
+        let can_change = |view| {
+            self.reads_events(view) || !self.sources(view).is_disjoint(&self.reports.relations)
+        };
         let mut views = &self.sources(relation) - &self.reports.relations;
-        views.retain(|&view| {
-            is_view(program, view)
-                && !program.is_helper(view)
-                && !program.is_hidden(view)
-                && view != program.original(relation)
-                && !self.sources(view).is_disjoint(&self.reports.relations)
-        });
-        views.retain(|&view| program.environment.inputs.iter().all(|input| input.relation != view));
+        views.retain(|&view| is_computed(self.program, view) && can_change(view));
         views
     }
 

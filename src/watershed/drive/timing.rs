@@ -108,13 +108,28 @@ pub fn is_view(program: &Program, relation: RelationId) -> bool {
     rules_of(program, relation).map(|rule| rule.kind).all_equal_value() == Ok(RuleKind::Deductive)
 }
 
+/// Returns whether the user has written a deductive rule for a relation of nodes. That of an input
+/// does not count, because it only copies what we pass in.
+pub fn is_computed(program: &Program, relation: RelationId) -> bool {
+    let copies_input = |rule: &Rule| rule.reads().any(|read| program.input_rule(read).is_some());
+    let computes = |rule: &Rule| rule.kind == RuleKind::Deductive && !copies_input(rule);
+    !program.is_helper(relation)
+        && !program.is_hidden(relation)
+        && rules_of(program, relation).any(computes)
+}
+
+/// Returns whether a relation reads an event, or its absence, other than through stored facts.
+fn reacts_to_events(program: &Program, relation: RelationId) -> bool {
+    let is_stored = |read| rules_of(program, read).any(|rule| rule.kind == RuleKind::Inductive);
+    let mut sources = cone(program, relation, is_stored).into_iter();
+    sources.any(|read| program.is_event(read) || is_partly_event(program, read))
+}
+
 /// Returns whether a relation is a *decision* of a handler: a view that reacts to an event, and on
 /// which something depends that the node stores, sends or outputs, or that history records. Any
 /// other such view only serves a property, and so is part of the specification.
 pub fn is_decision(program: &Program, relation: RelationId) -> bool {
-    let is_passed_in = program.environment.inputs.iter().any(|input| input.relation == relation);
-    let reacts = program.is_event(relation) || follows_events(program, relation);
-    if is_passed_in || program.is_helper(relation) || !is_view(program, relation) || !reacts {
+    if !is_computed(program, relation) || !reacts_to_events(program, relation) {
         return false;
     }
 

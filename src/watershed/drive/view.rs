@@ -419,9 +419,13 @@ pub(super) fn unseen(DriveResult { model, scope, findings, .. }: &DriveResult) -
 
 /// Returns the views for which the model's rules have stood in for the real system.
 pub(super) fn derived(DriveResult { model, scope, .. }: &DriveResult) -> Vec<String> {
-    let knowledge = scope.knowledge(&model.program);
-    let views = scope.properties().flat_map(|property| knowledge.derived_views(property.relation));
-    views.unique().map(|view| model.program.relation(view).name.clone()).collect()
+    let program = &model.program;
+    let knowledge = scope.knowledge(program);
+    let properties = Vec::from_iter(scope.properties().map(|property| property.relation));
+    let goals = properties.iter().chain(&scope.comparable);
+    let mut views = Vec::from_iter(goals.flat_map(|&goal| knowledge.derived_views(goal)).unique());
+    views.retain(|&view| properties.iter().all(|&property| program.original(property) != view));
+    views.into_iter().map(|view| program.relation(view).name.clone()).collect()
 }
 
 fn derived_row(result: &DriveResult) -> Option<LabeledRow> {
