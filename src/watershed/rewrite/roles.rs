@@ -29,9 +29,12 @@ pub fn restore_roles(text: String, original: &[Ast]) -> String {
         return text;
     }
 
-    // If the rewrite adds facts for each node, further nodes would lack them.
+    // Further nodes would lack the facts that the rewrite adds for each node, and those of a fact
+    // with a body, which is printed as its results.
     let written = relations_naming_members(original, &roles);
-    if !relations_naming_members(std::slice::from_ref(&tree), &roles).is_subset(&written) {
+    let printed = relations_naming_members(std::slice::from_ref(&tree), &roles);
+    let has_computed_facts = original.iter().any(|tree| !tree.facts_with_body.is_empty());
+    if has_computed_facts || !printed.is_subset(&written) {
         size_constants.clear();
     }
 
