@@ -9,6 +9,8 @@ use semantics::eval::naive::Naive;
 use semantics::eval::{LocalStep, StepResult};
 use semantics::snapshot::{Snapshot, VisibleNodes};
 use std::collections::BTreeSet;
+use support::load::Source;
+use support::repository::root;
 
 /// Two workers send their names and two values to a hub.
 const BASE: &str = "nodes hub, worker[2]; item(u)@1; item(v)@1; me(#N, N) :- worker(#N, N);
@@ -299,9 +301,8 @@ fn protocols_have_the_expected_classes() {
         ("multi-paxos", ""),
         ("termination", ""),
     ] {
-        let path = format!("{}/../../benchmarks/search/{name}.ded", env!("CARGO_MANIFEST_DIR"));
-        let file = dedalus::files::File::open(path.as_ref()).expect("a protocol");
-        let program = parse(&std::io::read_to_string(file).expect("text"));
+        let path = root().join(format!("benchmarks/search/{name}.ded"));
+        let (program, _) = Source::file(path).read().program.expect("a valid protocol");
         assert_eq!(format_classes(&program, None), expected, "{name}");
         assert!(is_sound(&program, None), "{name}");
     }
