@@ -79,7 +79,7 @@ impl ConstDefinitions {
             values,
             overrides: overrides.iter().map(|(name, value)| format!("{name}={value}")).collect(),
             roles: Vec::new(),
-            size_constants: size_constants(trees),
+            size_constants: size_constants(trees, &overrides),
         }
     }
 
@@ -218,9 +218,17 @@ fn used_constants(trees: &[Ast], values: &BTreeMap<String, TermKind>) -> Vec<Str
 }
 
 /// Returns [`ConstDefinitions::size_constants`].
-fn size_constants(trees: &[Ast]) -> BTreeMap<String, String> {
+fn size_constants(
+    trees: &[Ast],
+    overrides: &BTreeMap<String, TermKind>,
+) -> BTreeMap<String, String> {
     let mut sizes = BTreeMap::new();
     let mut used = BTreeSet::new();
+    for (name, value) in overrides {
+        if let Some(alias) = value.symbol() {
+            used.extend([name.as_str(), alias]);
+        }
+    }
     for item in all_items(trees) {
         match &item.kind {
             ItemKind::Declaration(Declaration::Roles(members)) => {
