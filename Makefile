@@ -17,7 +17,7 @@ PEERS = benchmarks/peers/target/release
 .PHONY: help demo setup build install dist lint test quick golden browser book fuzz examples test-all bench
 
 help:
-	@echo "make demo      build watershed and run an example (about three minutes)"
+	@echo "make demo      build watershed and run two examples (about four minutes)"
 	@echo "make install   install the watershed command"
 	@echo "make quick     run the fast tests, for example after a change in the explorer (about 2 minutes)"
 	@echo "make test      run all tests with fixed seeds, and a sample of each slow campaign"
