@@ -304,6 +304,7 @@ pub fn report_panic(panic: &std::panic::PanicHookInfo<'_>) {
         return;
     }
 
+    crate::session::plain_answer::print();
     let _ = writeln!(
         std::io::stderr(),
         "watershed: internal error: {panic}\n\

@@ -13,6 +13,7 @@ pub(crate) mod logging;
 pub(crate) mod memory;
 pub(crate) mod options;
 pub mod outputs;
+pub(crate) mod plain_answer;
 pub(crate) mod progress;
 pub(crate) mod quantity;
 mod signals;

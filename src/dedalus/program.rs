@@ -131,7 +131,7 @@ pub struct Program {
     pub computed_facts: Option<Span>,
     /// The output relations, without duplicates. They have the order of their declaration or of the
     /// command line. If there is neither, these are all IDB relations in order of first appearance,
-    /// except observer relations.
+    /// except observer relations and timers.
     pub outputs: Vec<RelationId>,
     /// Whether `outputs` was declared in the program or on the command line.
     pub outputs_declared: bool,

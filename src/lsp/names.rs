@@ -229,7 +229,9 @@ impl NameCollector<'_> {
             | Declaration::Fifo(relations, _)
             | Declaration::Causal(relations)
             | Declaration::Keep(relations)
-            | Declaration::Premise(Premise::Shared(relations) | Premise::Once(relations))
+            | Declaration::Premise(
+                Premise::Shared(relations) | Premise::Once(relations) | Premise::Fixed(relations),
+            )
             | Declaration::Property(_, relations) => {
                 self.add_all(NameKind::Relation, Used, relations)
             }

@@ -280,6 +280,11 @@ impl<'p> Prover<'p> {
         budget: &'p Budget,
     ) -> Self {
         let mut rules = translate(task.program);
+        if !limits.assumes_nodes {
+            rules
+                .assumptions
+                .retain(|(assumption, _)| !matches!(assumption, crate::ProofAssumption::Nodes(_)));
+        }
         mark_counters(&mut rules, task);
         rules.add_histories();
         if task.outcome {

@@ -34,8 +34,7 @@ pub(crate) mod trace;
 use crate::translate::rules::ClausalProgram;
 use crate::translate::{faulty_nodes, roles, translate};
 use dedalus::program::{
-    Destination, Expr, Fact, NodeId, Premise, Program, RelationId, Spelling, SymbolId, Symbols,
-    Term, Value, When,
+    Fact, NodeId, Premise, Program, RelationId, Spelling, SymbolId, Symbols, Value, When,
 };
 use inputs::InputRelation;
 use itertools::Itertools as _;
@@ -243,7 +242,9 @@ impl GeneratedInstance {
     /// Like [`InstanceGenerator::text`], with these names for some values. A trace of
     /// [`Self::program`] renames none.
     fn text_with(&self, new_names: &BTreeMap<&Value, String>) -> String {
-        let GeneratedInstance { inputs, program } = self;
+        // `--instance` replaces the fixed inputs too, so the text lists them.
+        let program = &self.program;
+        let inputs = &given_inputs(program, |id| program.relation(id).is_edb());
         let show = |value: &Value| match new_names.get(value) {
             Some(name) => name.clone(),
             None => program.show_value(*value),
@@ -278,6 +279,16 @@ impl GeneratedInstance {
     }
 }
 
+/// Returns the facts that a program gives to some of its relations.
+fn given_inputs(program: &Program, is_wanted: impl Fn(RelationId) -> bool) -> BTreeSet<InputFact> {
+    let mut inputs = BTreeSet::new();
+    for given in program.facts.iter().filter(|given| is_wanted(given.fact.relation)) {
+        let node = program.node_value(given.node);
+        inputs.insert(InputFact { node, when: given.when, fact: given.fact.clone() });
+    }
+    inputs
+}
+
 /// For the letter `n`, iterates over those of `n1`, `n2`, … that a program does not use.
 fn unused_names(program: &Program, letter: char) -> impl Iterator<Item = String> {
     (1..)
@@ -300,18 +311,9 @@ fn with_new_symbols(symbols: &Symbols, count: usize) -> (Symbols, Vec<Value>) {
     (extended, new)
 }
 
-/// Returns the nodes that rules, facts of derived relations and declarations name.
+/// Returns the nodes that the protocol and its declarations name.
 pub(crate) fn named_nodes(program: &Program) -> BTreeSet<Value> {
-    let mut named: BTreeSet<Value> =
-        program.premises.facts.iter().filter_map(|written| written.node).collect();
-    for rule in &program.rules {
-        if let Some(Term::Constant(node)) = rule.location {
-            named.insert(node);
-        }
-        if let Destination::At(Expr::Constant(node)) = rule.head.destination {
-            named.insert(node);
-        }
-    }
+    let mut named = program.nodes_named_by_protocol();
     for (premise, _) in &program.premises.assumptions {
         if let Premise::Node(node) = premise {
             named.insert(*node);

@@ -106,6 +106,7 @@ pub use counterexample::{CandidateCounterexample, CounterexampleLine, Remedy};
 pub use induction::HintStatus;
 pub use instances::samples::SimulatedViolation;
 pub use report::{FaultCoverage, ProofBasis, ProofStatus, ProverReport};
+pub use translate::roles;
 pub use translate::rules::ProofAssumption;
 
 use crate::smt::ground::{IS_AVAILABLE, with_fresh_context};
@@ -172,6 +173,9 @@ pub struct ProofLimits {
     pub simulates: bool,
     /// Whether to find out exactly what each proof rests on, and to write its certificate.
     pub certifies: bool,
+    /// Whether proofs may assume that the nodes exist which the protocol names. The solver often
+    /// uses this although it could do without.
+    pub assumes_nodes: bool,
     /// A side condition that a test leaves out, to show that it is needed.
     /// Release builds ignore this.
     pub skipped_obligation: Option<&'static str>,
@@ -188,6 +192,7 @@ impl ProofLimits {
         guesses: false,
         simulates: true,
         certifies: true,
+        assumes_nodes: true,
         skipped_obligation: None,
     };
 
@@ -211,6 +216,7 @@ impl ProofLimits {
         guesses: true,
         simulates: true,
         certifies: true,
+        assumes_nodes: true,
         skipped_obligation: None,
     };
 }
@@ -235,6 +241,12 @@ pub struct ProofTask<'t> {
 /// a model.
 fn is_provable(task: ProofTask<'_>) -> bool {
     obstacle::program_obstacle(task).is_none()
+}
+
+/// Returns all that a proof about a program may assume. Each proof lists the part that it uses.
+pub fn available_assumptions(program: &Program) -> Vec<ProofAssumption> {
+    let assumptions = translate::translate(program).assumptions;
+    assumptions.into_iter().map(|(assumption, _)| assumption).collect()
 }
 
 /// Tries to prove the goals of a task, for all instances in which no rule fails with a runtime

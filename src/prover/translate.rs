@@ -7,6 +7,8 @@
 //!   2, and the real run is the one in which both arrive in the same step. A rule that only copies
 //!   a merged value copies its parts instead, which have the same join. So a state that travels as
 //!   a whole becomes a growing set of parts.
+//! - A fixed input is derived from its facts. Unlike initial state, they do not hold again after a
+//!   restart.
 //! - With restarts, an arbitrary predicate says after which steps a node restarts. Clauses with
 //!   `@next` negate it, unless their relation is durable, and the facts of the first step hold
 //!   again.
@@ -79,6 +81,7 @@ pub fn translate(program: &Program) -> ClausalProgram {
         facts,
         assumptions: _,
         roles: _,
+        fixed: _,
         lasting: _,
         seen: _,
         between: _,
@@ -137,7 +140,7 @@ enum Item {
     Rule,
     /// An observer rule or a history rule.
     Observer,
-    /// A fact of a derived relation.
+    /// A fact of a derived relation or of a fixed input.
     Fact(When),
     /// Initial facts with a condition, such as `term(#N, 0)@1 :- server(#N, N)`.
     FactWithBody,
@@ -376,9 +379,11 @@ impl Translator<'_> {
 
     fn add_fact_with_body(&mut self, rule: &Rule) -> Result<Treatment, TranslationError> {
         let first_clause = self.rules.clauses.len();
+        let is_normalized = self.program.relation(rule.head.relation).normalised;
         let mut builder = ClauseBuilder::new(self, rule, TimeDomain::Static, Viewpoint::Observer);
         builder.read_body()?;
-        let step = Some(1);
+        // A normalized relation keeps these facts forever.
+        let step = if is_normalized { None } else { Some(1) };
         builder.add_clauses(RuleKind::Deductive, step)?;
         self.repeat_after_restart(first_clause, rule.head.relation);
         Ok(Treatment::Clauses)

@@ -129,7 +129,7 @@ pub fn expand_facts_and_foralls(
 
 fn read_loaded(mut loaded: LoadedSources, options: &resolve::ResolveOptions) -> ReadResult {
     let (unknowns, misplaced_unknowns) = Unknowns::collect(&loaded.trees);
-    if !loaded.has_unreadable_file() {
+    if !loaded.is_unreadable() {
         loaded.diagnostics.extend(misplaced_unknowns);
     }
 
@@ -253,8 +253,7 @@ fn resolve_and_check(
 
 /// Adds the resolver's diagnostics, except those that may be consequences of an earlier error.
 fn add_resolver_diagnostics(loaded: &mut LoadedSources, mut diagnostics: Vec<Diagnostic>) {
-    // If a file cannot be read, everything that it declares seems to be missing.
-    if loaded.has_unreadable_file() {
+    if loaded.is_unreadable() {
         return;
     }
 

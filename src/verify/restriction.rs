@@ -40,6 +40,8 @@ pub enum Restriction {
     Constants,
     /// The facts of derived relations, such as the initial state, are those that the program gives.
     GivenFacts,
+    /// The [fixed inputs](dedalus::program::Premises::fixed) have the facts that the program gives.
+    FixedInputs,
     /// No rule fails with a runtime error.
     NoRuntimeError,
     /// Declared joins and functions obey laws that were only tested.
@@ -56,7 +58,7 @@ impl Restriction {
             SortedSends(_) | Shorter(..) => true,
             Valuation(_) | Comparison(_) => true,
             IntegerUnknowns(_) | IntegerInputs(_) | NoRuntimeError => true,
-            Constants | GivenFacts | TestedLaws => false,
+            Constants | GivenFacts | FixedInputs | TestedLaws => false,
         }
     }
 }
@@ -168,6 +170,9 @@ pub fn of_proof(
     if program.given_in_any_instance().any(|(relation, _)| !program.relation(relation).is_edb()) {
         restrictions.insert(Restriction::GivenFacts);
     }
+    if !program.premises.fixed.is_empty() {
+        restrictions.insert(Restriction::FixedInputs);
+    }
 
     // A proof takes for granted that all expressions are well defined.
     if program.rules_with_initial().any(|rule| rule.can_err) {
@@ -185,13 +190,11 @@ pub fn of_proof(
 
 /// Returns the input relations that have a column with whose values rules compute.
 fn inputs_with_integers(program: &Program) -> Vec<RelationId> {
-    let mut inputs = Vec::new();
-    for (index, relation) in program.relations.iter().enumerate() {
-        if relation.is_edb() && program.integers[index].contains(&true) {
-            inputs.push(RelationId(index as u32));
-        }
-    }
+    let inputs =
+        RelationId::range(program.relations.len()).filter(|&id| program.relation(id).is_edb());
     inputs
+        .filter(|id| !program.premises.fixed.contains(id) && program.integers[*id].contains(&true))
+        .collect()
 }
 
 /// Returns whether a law of a declared lattice or function, such as associativity, has no proof.

@@ -8,7 +8,8 @@ pub mod view;
 use crate::error::both;
 use crate::load::LoadedProgram;
 use crate::{Checker, Error};
-use question::{EquivRequirement, EquivResult};
+use dedalus::diagnostic::{Diagnostic, codes};
+use question::{EquivRequirement, EquivResult, OutcomeComparison};
 use search::explore::SearchProgress;
 use semantics::budget::Budget;
 use verify::read::Model;
@@ -78,5 +79,25 @@ impl EquivCase {
 
         let files = ["the first program", "the second program"].map(|name| vec![name.to_string()]);
         Ok(EquivCase { files, shell_words: Default::default(), sides, unmatched, compared })
+    }
+
+    /// Returns a warning about the first program if it refines the second, but takes none of its
+    /// inputs.
+    pub fn warning(&self) -> Option<Diagnostic> {
+        let EquivResult { comparison, takes_inputs, unaccepted, .. } = &self.compared;
+        if !matches!(comparison, OutcomeComparison::Same) || *takes_inputs || unaccepted.is_empty()
+        {
+            return None;
+        }
+
+        let Model { sources, program, .. } = &self.sides[0];
+        let message = "this program takes none of the other's inputs, so only runs without inputs \
+                       were compared";
+        let mut warning = Diagnostic::new(codes::TAKES_NO_INPUT, message)
+            .help("check that the bodies of its `may` rules can be true");
+        if let Some(rule) = program.may_rules().next() {
+            warning = warning.or_at(rule.span, "never applies");
+        }
+        if sources.silences(&warning) { None } else { Some(warning) }
     }
 }

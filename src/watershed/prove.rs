@@ -9,7 +9,10 @@
 //! real run.
 
 mod certificate;
+mod divisions;
+pub mod events;
 pub mod proof;
 pub mod question;
 pub mod recheck;
+mod unvaried;
 pub mod view;

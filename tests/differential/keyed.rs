@@ -75,6 +75,9 @@ fn check(protocol: &Protocol, seed: u64, bug: Option<ReductionBug>) -> Result<Ve
     if right.as_ref().is_some_and(|right| right.verdict == Verdict::Inconclusive) {
         return Ok(vec!["too large".to_string()]);
     }
+    if let Some(right) = &right {
+        crate::rendering::render_answer(&protocol.text, &program, right);
+    }
 
     let options = ExhaustiveOptions {
         reductions: Reductions { mutation: bug, ..Reductions::ALL },

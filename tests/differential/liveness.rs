@@ -93,6 +93,7 @@ fn random_protocols_have_the_answers_of_the_reference_search() {
             ..ExhaustiveOptions::DEFAULT
         };
         let right = reference(&program).expect("no rule fails");
+        crate::rendering::render_answer(&text, &program, &right);
         let mut checked = check(&program, Some(&right), options);
         if options.is_large && program.outputs_declared {
             // With so few models, even a small search takes a sample of its loops.

@@ -333,6 +333,12 @@ fn check(seed: u64, program: &Program) -> Option<Report> {
         ..Report::default()
     };
     let (text, options) = (program.text(), program.options());
+    for format in ["--format=text", "--format=html"] {
+        let mut command = vec!["check", "-", "--all", "--why", format, "--max-transitions=10000"];
+        command.extend(options.iter().map(String::as_str));
+        let output = with_input(&command, &text);
+        assert!(matches!(output.code, Some(0 | 1 | 3)), "seed {seed}: {}\n{text}", output.stderr);
+    }
     for mut command in commands(seed) {
         let limit = if truth.is_cut { "--max-transitions=10000" } else { "--max-states=200000" };
         command.extend(["-", "--format=json", "--threads=1", limit]);

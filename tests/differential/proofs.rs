@@ -12,7 +12,7 @@ mod withdrawal;
 
 use analysis::{Analysis, analyze};
 use dedalus::program::resolve::FaultOptions;
-use dedalus::program::{FaultLimits, Program};
+use dedalus::program::{FaultLimits, Program, RelationId};
 use prover::instances::InstanceGenerator;
 use prover::theory::RUNS;
 use prover::{ProofBasis, ProofLimits, ProofStatus, ProofTask, audit, prove};
@@ -284,6 +284,30 @@ fn compare_family(sample: fn(u64) -> Sample, work: u64, kind: &str, share: u64) 
     println!("{} programs: {counts:?}", results.len());
     seeds::share(kind, counts.get(kind).copied().unwrap_or(0), results.len() as u64)
         .at_least(1, share);
+}
+
+/// Returns a random program in which most inputs keep their facts.
+fn with_fixed_inputs(seed: u64) -> Option<Sample> {
+    let Sample { text, program, .. } = sample(seed)?;
+    let inputs = RelationId::range(program.relations.len())
+        .filter(|id| program.is_free_input(*id) && !program.premises.roles.contains(id))
+        .filter(|id| !(seed / 12 + u64::from(id.0)).is_multiple_of(4));
+    let fixed: String =
+        inputs.map(|id| format!("\nassume fixed {};", program.relation(id).name)).collect();
+    let faults = FaultOptions { restarts: program.faults.restarts, ..FaultOptions::default() };
+    Sample::read(text + &fixed, faults)
+}
+
+#[test]
+fn no_search_refutes_what_is_proved_of_fixed_inputs() {
+    let check = |seed| {
+        let kinds = compare(&with_fixed_inputs(seed)?, RUNS, limits(PROOF_WORK));
+        Some(!kinds.unwrap_or_else(|wrong| panic!("seed {seed}: {wrong}")).is_empty())
+    };
+    let results: Vec<bool> = parallel_seeds(seeds::size(24, 300)).filter_map(check).collect();
+    let proved = results.iter().filter(|&&is_proved| is_proved).count();
+    println!("{proved} of {} programs have a proof", results.len());
+    seeds::share("proved", proved as u64, results.len() as u64).at_least(1, 10);
 }
 
 #[test]

@@ -168,6 +168,7 @@ fn check(protocol: &Protocol, seed: u64, mutation: Option<ReductionBug>) -> Repo
         Ok(whole) => whole,
         Err(text) => return Report { failures: vec![complaint(text)], ..Report::default() },
     };
+    crate::rendering::render_answer(&protocol.text, &program, &whole);
     if whole.needs_greater_limits() {
         return Report { cases: vec!["too large"], ..Report::default() };
     }

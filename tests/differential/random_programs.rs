@@ -357,6 +357,7 @@ fn witnesses_replay(model: &Model, tally: &mut Tally) -> Result<(), String> {
         &mut |_| (),
     );
     let answer = answer.map_err(|failure| format!("a rule fails: {:?}", failure.error))?;
+    crate::rendering::render_answer(&model.text(), &program, &answer);
     let violated = found.properties.iter().any(|i| matches!(i, KnownStatus::Fails(_)));
     let unknown = found.stop_reason.is_some()
         || !found.undecided.is_empty()

@@ -78,6 +78,7 @@ pub fn run(arguments: &EquivArguments, session: &mut Session) -> Result<Exit, Er
     }
     case.files = programs.each_ref().map(ProgramOptions::names);
     case.shell_words = programs.each_ref().map(ProgramOptions::shell_words);
+    session.report(&case.sides[0].sources, case.warning().as_slice());
     Ok(session.print_answer(&case))
 }
 

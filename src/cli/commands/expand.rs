@@ -4,7 +4,7 @@ use crate::commands::Exit;
 use crate::session::Session;
 use crate::session::limits::ResourceOptions;
 use crate::session::options::{ProgramOptions, ReadingOptions};
-use dedalus::program::{Program, RuleKind};
+use dedalus::program::{HelperKind, Program};
 use dedalus::syntax::ast::{Ast, Declaration, Item, ItemKind, Name};
 use dedalus::syntax::expand::promises;
 use dedalus::syntax::print::print;
@@ -65,16 +65,21 @@ fn plain_items(program: &Program, trees: &[Ast]) -> Vec<Item> {
     items.extend(trees.iter().flat_map(|tree| tree.deferred_facts.clone()));
     items.retain(|item| !matches!(item.kind, ItemKind::Include(_)));
 
-    // A key keeps a deduced relation local to each node. The plain program lacks that key, so the
-    // heads of its rules must name their location.
-    let is_deduced = |id| {
-        program
-            .rules
-            .iter()
-            .any(|rule| rule.head.relation == id && rule.kind == RuleKind::Deductive)
-    };
-    if program.keys.iter().any(|key| is_deduced(key.relation)) {
-        watershed::rewrite::locate_heads(program, &mut items);
+    // `key`, `seal` and `converge` read the views of single nodes. The plain program has ordinary
+    // properties instead, so the heads of these views must name their location.
+    let checks = program.helpers.iter().copied();
+    let checks = checks.filter(|&id| program.helper_kind(id) == Some(HelperKind::Property));
+    let is_checked = program.cone_of_influence(checks);
+    let is_protocol = program.protocol_relations();
+    for item in &mut items {
+        if let ItemKind::Rule(rule) = &item.kind
+            && rule.head.time.is_none()
+            && program
+                .relation_named(&rule.head.name.text)
+                .is_some_and(|id| is_checked[id] && !is_protocol[id])
+        {
+            watershed::rewrite::locate_heads(program, std::slice::from_mut(item));
+        }
     }
     watershed::rewrite::anonymize_singletons(&mut items);
     items

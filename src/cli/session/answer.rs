@@ -8,10 +8,10 @@ use crate::commands::Exit;
 use crate::session::console::Verbosity;
 use crate::session::format::Format;
 use crate::session::watchdog::{KnownVerdict, PartialAnswer};
-use crate::session::{Session, json_text, quantity};
+use crate::session::{Session, json_text, plain_answer, quantity};
 use dedalus::diagnostic::{Diagnostic, codes};
-use dedalus::escape;
 use dedalus::source::SourceMap;
+use dedalus::{escape, plant_bug};
 use report::document::{
     Block, Document, DocumentPart, Headline, LinkTarget, PartVisibility, Text, TextPiece,
 };
@@ -75,7 +75,10 @@ impl Session {
     /// Prints an answer. With `-o`, writes it to the file, and prints the headline.
     pub fn print_answer(&mut self, answer: &impl CommandAnswer) -> Exit {
         let exit = if self.failed_to_write { Exit::Invalid } else { answer.exit() };
-        let text = match self.render(answer) {
+        self.keep_plain_answer(answer);
+        let rendered = self.render(answer);
+        plain_answer::discard();
+        let text = match rendered {
             Ok(text) => text,
             Err(diagnostic) => {
                 // Having nothing to draw is only a warning, which leaves the exit code alone.
@@ -109,6 +112,7 @@ impl Session {
     /// Hands an answer with a verdict to the watchdog, which prints it if it has to end the
     /// command.
     pub fn set_fallback(&self, answer: &impl CommandAnswer) {
+        self.keep_plain_answer(answer);
         let fallback = match self.request.format {
             // The watchdog writes neither files nor pictures.
             _ if self.request.output_file.is_some() => None,
@@ -158,6 +162,11 @@ impl Session {
     /// Returns a warning if there is nothing to draw, and an error if `--run` selects a run that
     /// does not exist.
     pub fn render(&self, answer: &impl CommandAnswer) -> Result<String, Box<Diagnostic>> {
+        plant_bug!(
+            std::env::var("WATERSHED_BUG").ok().as_deref(),
+            "explanation",
+            panic!("a deliberate bug")
+        );
         let statistics = self.statistics(&answer.search_statistics());
         match self.request.format {
             Format::Text => Ok(self.render_text(answer, &statistics)),

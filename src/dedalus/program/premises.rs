@@ -2,9 +2,13 @@
 //! instance has (semantics §1).
 
 use super::cube::{Cube, NODE, RESTARTED, RankRule};
-use super::{Fact, Program, RelationId, RelationKind, Rule, RuleKind, Value, When};
+use super::{
+    Destination, Expr, Fact, HeadTerm, HelperKind, Program, RelationId, RelationKind, Rule,
+    RuleKind, Term, Value, When,
+};
 use crate::source::Span;
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeSet;
 
 /// An `assume` declaration. Answers about all instances leave out those that violate it.
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -35,7 +39,7 @@ impl Premise {
     }
 }
 
-/// A fact of a derived relation, as the program writes it.
+/// A fact of a derived relation or of a [fixed input](Premises::fixed), as the program writes it.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct WrittenFact {
     /// The node at which it holds. `None` if it holds at every node.
@@ -56,10 +60,12 @@ pub struct Premises {
     pub assumptions: Vec<(Premise, Span)>,
     /// The relation of each role, such as `replica` for `nodes replica[3];`.
     pub roles: Vec<RelationId>,
-    /// The facts of derived relations that have a body, such as `term(#R, 0)@1 :- replica(R);`, as
-    /// observer rules.
+    /// The inputs that proofs do not vary, because of `assume fixed` or a fact with a body.
+    pub fixed: Vec<RelationId>,
+    /// The facts of derived relations and fixed inputs that have a body, such as
+    /// `term(#R, 0)@1 :- replica(R);`, as observer rules.
     pub initial: Vec<Rule>,
-    /// The other facts of derived relations.
+    /// The other facts of these relations.
     pub facts: Vec<WrittenFact>,
     /// The event relations to which the program also gives a static fact. An instance may then give
     /// such a relation both static facts and events.
@@ -117,9 +123,51 @@ impl Premises {
 }
 
 impl Program {
+    /// Returns whether a proof covers any facts of a relation that the assumptions allow.
+    pub fn is_free_input(&self, id: RelationId) -> bool {
+        let relation = self.relation(id);
+        relation.is_edb()
+            && !relation.observer
+            && !self.is_built_in(id)
+            && !self.premises.fixed.contains(&id)
+    }
+
+    /// Marks the relations that nodes keep, send or take as inputs, and all that these depend on.
+    /// No property, lemma or output adds to them.
+    pub fn protocol_relations(&self) -> Vec<bool> {
+        let acting = self.rules.iter().filter(|rule| rule.kind != RuleKind::Deductive);
+        let heads = acting.map(|rule| rule.head.relation);
+        self.cone_of_influence(
+            heads.filter(|&id| self.helper_kind(id) != Some(HelperKind::Property)),
+        )
+    }
+
+    /// Returns the constants at which the protocol runs a rule, to which it sends, or that have a
+    /// fact in every instance. They need not be in the network.
+    pub fn nodes_named_by_protocol(&self) -> BTreeSet<Value> {
+        let mut named: BTreeSet<Value> =
+            self.premises.facts.iter().filter_map(|given| given.node).collect();
+        for rule in &self.premises.initial {
+            if let HeadTerm::Expr(Expr::Constant(node)) = rule.head.terms[0] {
+                named.insert(node);
+            }
+        }
+
+        let is_protocol = self.protocol_relations();
+        for rule in self.rules.iter().filter(|rule| is_protocol[rule.head.relation]) {
+            if let Some(Term::Constant(node)) = rule.location {
+                named.insert(node);
+            }
+            if let Destination::At(Expr::Constant(node)) = rule.head.destination {
+                named.insert(node);
+            }
+        }
+        named
+    }
+
     /// Iterates over the facts that do not depend on the choice of an instance, each as its
     /// relation and its steps. These are the facts of derived relations, and one static fact for
-    /// each relation in [`Premises::lasting`].
+    /// each relation in [`Premises::lasting`]. Fixed inputs count as any other input here.
     ///
     /// An argument about every network must read this instead of [`Program::facts`], which lists
     /// the facts of one network. For example, a fact without a location is not in that list if the
@@ -128,7 +176,8 @@ impl Program {
         let written = self.premises.facts.iter().map(|given| (given.fact.relation, given.when));
         let computed = self.premises.initial.iter().map(|rule| (rule.head.relation, When::Step(1)));
         let lasting = self.premises.lasting.iter().map(|&relation| (relation, When::Always));
-        written.chain(computed).chain(lasting)
+        let derived = written.chain(computed).filter(|&(id, _)| !self.relation(id).is_edb());
+        derived.chain(lasting)
     }
 
     /// Returns for each relation whether it has the same facts in all steps, because it is a static

@@ -301,8 +301,15 @@ fn build_program(
     lints::underived::check(&drafts, &relations, &environment, suggestions, diagnostics);
 
     // What to check, and in which runs.
-    let mut goals =
-        declarations::read_goals(&drafts, &relations, options, &helpers, suggestions, diagnostics);
+    let mut goals = declarations::read_goals(
+        &drafts,
+        &relations,
+        options,
+        &helpers,
+        &environment.timers,
+        suggestions,
+        diagnostics,
+    );
     let (promised, keys) =
         expanded.promises.properties(&drafts, &relations, &rules.operational, diagnostics);
     goals.properties.extend(promised);

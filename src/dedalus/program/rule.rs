@@ -168,7 +168,7 @@ pub enum NegatedTerm {
 }
 
 /// An expression of a rule.
-#[derive(Debug, Clone, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Expr {
     /// A constant.
     Constant(Value),

@@ -62,8 +62,8 @@ pub struct Ast {
     /// The facts with a body that reads unknown inputs. They were removed from `items`, and are
     /// evaluated anew for each valuation.
     pub deferred_facts: Vec<Item>,
-    /// The `maybe` facts that a valuation, which decides the unknown inputs, has removed.
-    pub absent_facts: Vec<Atom>,
+    /// The facts that had `maybe` or an unknown constant, before a valuation decided them.
+    pub unknown_facts: Vec<Atom>,
     /// The `converge` declarations of the program, after they were desugared. Only its first tree
     /// has them.
     pub convergences: Vec<Convergence>,
@@ -288,6 +288,8 @@ pub enum Premise {
     Shared(Vec<Name>),
     /// `assume once r, s;`: no fact of these relations happens twice.
     Once(Vec<Name>),
+    /// `assume fixed r, s;`: these inputs have exactly the facts that the program gives them.
+    Fixed(Vec<Name>),
     /// `assume ring r;`: the relation is one cycle through all nodes.
     Ring(Name),
     /// `assume nodes a, b;`: the network has these nodes.
@@ -634,6 +636,13 @@ pub enum Argument {
     /// An aggregate. The resolver checks that it is in a head. Boxed to keep atoms small, because a
     /// program may have millions of facts.
     Aggregate(Box<Aggregate>),
+}
+
+impl Argument {
+    /// Returns whether it is an unknown constant, such as `?v`.
+    pub fn is_unknown(&self) -> bool {
+        matches!(self, Argument::Expr(Expr { kind: ExprKind::Term(TermKind::Unknown(_)), .. }))
+    }
 }
 
 impl Argument {

@@ -105,6 +105,13 @@ impl LoadedSources {
         self.diagnostics.iter().any(|diagnostic| read_errors.contains(&diagnostic.code))
     }
 
+    /// Returns whether a file is missing or the spelling is in doubt, so that further errors may be
+    /// spurious.
+    pub fn is_unreadable(&self) -> bool {
+        let is_about_spelling = |error: &Diagnostic| error.code == codes::UNMARKED_LOCATIONS;
+        self.has_unreadable_file() || self.diagnostics.iter().any(is_about_spelling)
+    }
+
     /// Returns the formatted text of the first file, or `None` if there are errors.
     ///
     /// # Panics
@@ -143,6 +150,10 @@ pub fn load(inputs: &[SourceInput]) -> LoadedSources {
         loader.add_input(input, index);
     }
     loader.loaded.diagnostics.extend(singletons::warnings(&loader.loaded.trees));
+    // An item with a syntax error is not in the trees, and may have had the `#`.
+    if !any_error(&loader.loaded.diagnostics) {
+        loader.loaded.diagnostics.extend(super::spelling::check(&loader.loaded.trees));
+    }
     let private_relations = loader.add_ready_made();
 
     let Loader { mut loaded, precedences, overrides, .. } = loader;
@@ -150,8 +161,7 @@ pub fn load(inputs: &[SourceInput]) -> LoadedSources {
     if let Some(first) = loaded.trees.first_mut() {
         first.helpers.extend(private_relations);
     }
-    // A missing file would cause spurious errors about the relations that it declares.
-    if !loaded.has_unreadable_file() {
+    if !loaded.is_unreadable() {
         loaded.diagnostics.extend(shorthand_errors);
     }
     loaded

@@ -182,6 +182,9 @@ impl Display for Declaration {
             Declaration::Premise(Premise::Shared(names)) => {
                 write!(f, "assume shared {}", commas(names))
             }
+            Declaration::Premise(Premise::Fixed(names)) => {
+                write!(f, "assume fixed {}", commas(names))
+            }
             Declaration::Premise(Premise::Once(names)) => {
                 write!(f, "assume once {}", commas(names))
             }

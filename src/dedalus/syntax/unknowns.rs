@@ -289,13 +289,17 @@ impl Valuation {
         for tree in &mut trees {
             let mut remaining = Vec::with_capacity(tree.items.len());
             for mut item in std::mem::take(&mut tree.items) {
+                if let ItemKind::Fact(fact) = &item.kind
+                    && (fact.maybe || fact.atom.arguments.iter().any(Argument::is_unknown))
+                {
+                    tree.unknown_facts.push(fact.atom.clone());
+                }
                 if let ItemKind::Fact(fact) = &mut item.kind
                     && fact.maybe
                 {
                     fact.maybe = false;
                     let is_present = presence.next().unwrap_or(true);
                     if !is_present {
-                        tree.absent_facts.push(fact.atom.clone());
                         continue;
                     }
                 }

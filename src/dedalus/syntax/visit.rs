@@ -172,7 +172,9 @@ macro_rules! traversal {
                         | Declaration::Keep(relations)
                         | Declaration::History(relations)
                         | Declaration::Premise(
-                            Premise::Shared(relations) | Premise::Once(relations),
+                            Premise::Shared(relations)
+                            | Premise::Once(relations)
+                            | Premise::Fixed(relations),
                         )
                         | Declaration::Property(_, relations) => {
                             self.visit_all(relations, Self::relation)

@@ -302,6 +302,9 @@ impl SymbolicSystem {
                 let start = self.initial_facts(predicate);
                 self.set_copy((Aspect::Kept, predicate), Version::Before, before);
                 self.set_copy((Aspect::Kept, predicate), Version::Start, start);
+                if self.is_initial_event(predicate) {
+                    self.equate_with_all_events(predicate, start);
+                }
             }
             if kind == PredicateKind::Input {
                 let happened = self.arbitrary_facts(predicate);
@@ -309,6 +312,24 @@ impl SymbolicSystem {
             }
         }
         next_events
+    }
+
+    /// Whether a predicate is a fixed input that has facts in the first step only.
+    fn is_initial_event(&self, predicate: usize) -> bool {
+        let rules = &self.encoding.program;
+        let declaration = &rules.predicates[predicate];
+        declaration.is_fixed
+            && declaration.kind == PredicateKind::Derived
+            && rules.clauses_of(predicate).all(|clause| clause.step == Some(1))
+    }
+
+    /// States that a copy has exactly the facts that an event has at some time.
+    fn equate_with_all_events(&mut self, event: usize, copy: PredicateCopy) {
+        let row = self.encoding.row(event);
+        let happens = self.encoding.has(Some(&event), &row);
+        let is_in_copy = self.encoding.has(copy.as_ref(), &row);
+        self.encoding.forbid(AxiomSource::Runs, vec![happens.clone(), !is_in_copy.clone()]);
+        self.encoding.forbid(AxiomSource::Runs, vec![is_in_copy, !happens]);
     }
 
     /// Returns a copy with the `@1` facts of a predicate.
@@ -403,7 +424,8 @@ impl SymbolicSystem {
     /// instance gives at some time.
     fn arbitrary_facts(&mut self, predicate: usize) -> PredicateCopy {
         let row = self.encoding.row(predicate);
-        let is_event = self.encoding.program.predicates[predicate].kind == PredicateKind::Input;
+        let is_event = self.encoding.program.predicates[predicate].kind == PredicateKind::Input
+            || self.is_initial_event(predicate);
         let mut body = if is_event {
             vec![self.encoding.has(Some(&predicate), &row)]
         } else {

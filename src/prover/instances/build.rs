@@ -1,7 +1,6 @@
 //! Turns nodes and input facts into a program, and checks that this is a valid instance.
 
 use super::{GeneratedInstance, InputFact, InstanceGenerator, roles_of};
-use crate::ProofAssumption;
 use crate::translate::{faulty_nodes, split_into_roles};
 use dedalus::program::resolve::ambiguous_locations;
 use dedalus::program::{Delivery, Fact, InitialFact, NodeId, Program, Value, When};
@@ -36,18 +35,9 @@ impl InstanceGenerator {
         let is_expected = |node: &Value| {
             self.fixed_nodes.contains(node) || roles.iter().any(|role| role.members.contains(node))
         };
-        let has_other_nodes = !instance.nodes.iter().all(is_expected);
         roles.len() == self.roles.len()
             && have_same_fixed_nodes
-            && (!has_other_nodes || self.allows_other_nodes())
-    }
-
-    /// Whether a network may have nodes without a role that the program does not name.
-    pub(super) fn allows_other_nodes(&self) -> bool {
-        self.rules
-            .assumptions
-            .iter()
-            .all(|(assumption, _)| *assumption != ProofAssumption::NoOtherNodes)
+            && (roles.is_empty() || instance.nodes.iter().all(is_expected))
     }
 
     /// Returns the program with these nodes and inputs, without checking its assumptions. Returns
@@ -67,7 +57,7 @@ impl InstanceGenerator {
             ..self.program.clone()
         };
 
-        for input in inputs {
+        for input in inputs.iter().filter(|input| self.program.is_free_input(input.fact.relation)) {
             program.facts.push(initial_fact(&program, input)?);
         }
         program.facts.extend(written_facts(&program));
@@ -78,6 +68,7 @@ impl InstanceGenerator {
         program.faults.nodes = self.faulty_nodes(&program);
         program.facts.extend(computed);
         program.facts.sort();
+        program.facts.dedup_by(|a, b| (a.node, a.when, &a.fact) == (b.node, b.when, &b.fact));
         Some(program)
     }
 
@@ -129,8 +120,8 @@ fn initial_fact(program: &Program, input: &InputFact) -> Option<InitialFact> {
     Some(InitialFact { node, when: input.when, fact: input.fact.clone(), span: relation.span })
 }
 
-/// Returns the facts of derived relations, which belong to every instance. One that is written
-/// without a location holds at each node.
+/// Returns the written facts that belong to every instance. One without a location holds at each
+/// node.
 fn written_facts(program: &Program) -> Vec<InitialFact> {
     let mut facts = Vec::new();
     for written in &program.premises.facts {
@@ -151,7 +142,9 @@ fn computed_facts(program: &Program) -> Option<Vec<InitialFact>> {
         for Fact { relation, values } in apply_to_inputs(program, rule).ok()? {
             let node = program.node_of(values[0])?;
             let fact = Fact { relation, values: values[1..].into() };
-            facts.push(InitialFact { node, when: When::Step(1), fact, span: rule.span });
+            let when =
+                if program.relation(relation).normalised { When::Always } else { When::Step(1) };
+            facts.push(InitialFact { node, when, fact, span: rule.span });
         }
     }
     Some(facts)

@@ -187,12 +187,10 @@ impl InstanceGenerator {
             .or_else(|| self.instance(SCRATCH_PERIOD * seed))
     }
 
-    /// Adds many inputs to an instance, and a node if there is room. With `is_outsider`, that node
-    /// gets no role.
+    /// Adds many inputs to an instance, and a node if there is room.
     pub(super) fn enrich(
-        &mut self,
+        &self,
         instance: &GeneratedInstance,
-        is_outsider: bool,
         random: &mut ChaCha8Rng,
     ) -> Option<GeneratedInstance> {
         // Half of the time, the new node is an integer, which sorts before all names, so that
@@ -202,17 +200,11 @@ impl InstanceGenerator {
         let mut nodes = instance.nodes();
         if nodes.len() < MAX_NODES && !nodes.contains(&new_node) {
             nodes.insert(new_node);
-            if is_outsider {
-                // The repair assigns no role to a fixed node.
-                self.fixed_nodes.insert(new_node);
-            }
         }
 
         let mut inputs = instance.inputs.clone();
         inputs.extend(self.random_inputs_without_roles(&nodes, random));
-        let enriched = self.repair(&nodes, inputs, random);
-        self.fixed_nodes.remove(&new_node);
-        enriched
+        self.repair(&nodes, inputs, random)
     }
 
     /// Returns a network with this many nodes, or with more if the program needs them.

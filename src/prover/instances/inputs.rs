@@ -3,7 +3,7 @@
 //! Each column draws from a small *domain*, so that joins have a chance to match. It has the values
 //! that the program uses in the column's [class](crate::translate::sorts), and a few new ones.
 
-use super::{InputFact, InstanceGenerator, MAX_FACTS};
+use super::{InputFact, InstanceGenerator, MAX_FACTS, given_inputs};
 use crate::translate::rules::ClausalProgram;
 use dedalus::program::{Fact, Program, RelationId, RelationKind, Value, When};
 use rand::RngExt as _;
@@ -43,8 +43,7 @@ pub(super) fn input_relations(
     let mut relations = Vec::new();
     for id in (0..program.relations.len() as u32).map(RelationId) {
         let relation = program.relation(id);
-        let is_input = relation.is_edb() && !program.is_built_in(id) && !relation.observer;
-        if is_input && is_read(program, id) {
+        if program.is_free_input(id) && is_read(program, id) {
             let classes = classes_from_end(rules, id).take(relation.arity);
             let mut domains: Vec<Domain> = classes.map(domain_of).collect();
             domains.reverse();
@@ -110,16 +109,9 @@ fn domain(
 }
 
 impl InstanceGenerator {
-    /// Returns the input facts of the program's own instance.
+    /// Returns the facts of free inputs in the program's own instance.
     pub(super) fn original_inputs(&self) -> BTreeSet<InputFact> {
-        let mut inputs = BTreeSet::new();
-        for given in &self.program.facts {
-            if self.program.relation(given.fact.relation).is_edb() {
-                let node = self.program.node_value(given.node);
-                inputs.insert(InputFact { node, when: given.when, fact: given.fact.clone() });
-            }
-        }
-        inputs
+        given_inputs(&self.program, |id| self.program.is_free_input(id))
     }
 
     pub(super) fn input_relation(&self, id: RelationId) -> Option<&InputRelation> {

@@ -9,7 +9,7 @@ use super::rules::{
 use super::sorts::{ClassIndex, NODES};
 use crate::obstacle::TranslationError;
 use dedalus::lattice::Lattice;
-use dedalus::program::{Feature, RelationId, RelationKind, RuleKind};
+use dedalus::program::{Feature, RelationId, RuleKind};
 
 impl Translator<'_> {
     pub fn declare_predicates(&mut self) {
@@ -67,13 +67,10 @@ impl Translator<'_> {
 
         let kind = if Some(id) == program.environment.crashed && program.has(Feature::Crashes) {
             PredicateKind::Arbitrary
-        } else if program.is_built_in(id) || relation.observer {
-            PredicateKind::Derived
+        } else if program.is_free_input(id) {
+            PredicateKind::Input
         } else {
-            match relation.kind {
-                RelationKind::Idb => PredicateKind::Derived,
-                RelationKind::Static | RelationKind::Event => PredicateKind::Input,
-            }
+            PredicateKind::Derived
         };
 
         let index = self.add_predicate(&escaped(&relation.name), time, is_located, kind, classes);
@@ -83,8 +80,10 @@ impl Translator<'_> {
         }
         predicate.is_kept = program.is_history(id);
         predicate.is_event = program.is_event(id);
+        predicate.is_fixed = program.premises.fixed.contains(&id);
         // An instance has finitely many events, but some event relations have static facts too.
-        let is_input_event = kind == PredicateKind::Input && time == TimeDomain::Local;
+        let is_input_event =
+            (kind == PredicateKind::Input || predicate.is_fixed) && time == TimeDomain::Local;
         predicate.ends = is_input_event && !program.premises.lasting.contains(&id);
     }
 

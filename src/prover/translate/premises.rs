@@ -3,6 +3,9 @@
 //! Besides the `assume` declarations, three kinds of assumptions are read from the program's own
 //! instance: its roles, which nodes are `serial`, and which constants are not nodes. A proof lists
 //! those that it uses, so it claims nothing about instances that differ in them.
+//!
+//! Which nodes exist is read from the declarations and the protocol alone, so that one goal cannot
+//! narrow the networks for which another is proved.
 #![expect(
     clippy::disallowed_fields,
     clippy::disallowed_methods,
@@ -18,9 +21,7 @@ use super::sorts::NODES;
 use crate::instances::named_nodes;
 use crate::obstacle::{TranslationError, UntranslatedItem};
 use crate::smt::terms::SmtTerm;
-use dedalus::program::{
-    Destination, Expr, Feature, Premise, Program, RelationId, RelationKind, Rule, Value,
-};
+use dedalus::program::{Feature, Premise, Program, RelationId, RelationKind, Rule, Value};
 use semantics::assumptions::why_not_shared;
 use std::collections::BTreeSet;
 
@@ -53,16 +54,6 @@ pub fn roles(program: &Program) -> Vec<(RelationId, BTreeSet<Value>)> {
         roles.push((role, members));
     }
     roles
-}
-
-/// Whether a program has goals or lemmas that are likely to fail on a network that lacks a server,
-/// or has a node that takes no part. Other programs are proved for such networks too.
-fn is_about_whole_network(program: &Program) -> bool {
-    let has_state_lemma = program.premises.hints.iter().any(|(cube, _)| cube.is_about_states());
-    let has_inputs = !program.environment.inputs.is_empty();
-    has_state_lemma
-        || program.has(Feature::Finally)
-        || (has_inputs && program.asks_for_confluence())
 }
 
 /// Returns the nodes that can have faults, unless all can.
@@ -110,9 +101,8 @@ impl Translator<'_> {
         self.assume_roles(&roles);
         self.assume_serial(&roles);
         self.assume_non_nodes();
-        if is_about_whole_network(program) {
-            self.assume_declared_network(&roles);
-        }
+        self.assume_declared_network(&roles);
+        self.assume_members_with_inputs(&roles);
 
         if program.has(Feature::Fifo) {
             self.assume(ProofAssumption::Fifo, Statement::Fifo);
@@ -143,6 +133,11 @@ impl Translator<'_> {
 
     fn assume_declarations(&mut self) {
         for (index, (premise, span)) in self.program.premises.assumptions.iter().enumerate() {
+            // The clauses of a fixed event already say when it happens. Induction treats it as
+            // stored, and would find that it has happened before it does.
+            if matches!(premise, Premise::Once(event) if !self.program.is_free_input(*event)) {
+                continue;
+            }
             match self.translate_premise(premise) {
                 Ok(statement) => self.assume(ProofAssumption::Declared(index), statement),
                 Err(reason) => {
@@ -234,15 +229,12 @@ impl Translator<'_> {
             }
         }
 
-        // The other nodes that the program names exist, and have no role.
-        for value in self.constants_in_node_columns() {
-            let is_in_role = roles.iter().any(|(_, members)| members.contains(&value));
-            if self.program.node_of(value).is_some() && !is_in_role {
-                let node = self.constant(value, NODES);
-                statements.push(Statement::Exists(vec![self.node_literal(&node)]));
-                for &(role, _) in roles {
-                    statements.push(Statement::Never(vec![has_role(role, &node)]));
-                }
+        // The other declared nodes exist, and have no role.
+        for value in self.nodes_without_role(roles) {
+            let node = self.constant(value, NODES);
+            statements.push(Statement::Exists(vec![self.node_literal(&node)]));
+            for &(role, _) in roles {
+                statements.push(Statement::Never(vec![has_role(role, &node)]));
             }
         }
 
@@ -251,8 +243,29 @@ impl Translator<'_> {
         }
     }
 
+    fn nodes_without_role(&self, roles: &[(RelationId, BTreeSet<Value>)]) -> Vec<Value> {
+        split_into_roles(&self.program.nodes.iter().copied().collect(), roles).1
+    }
+
+    /// Assumes that the members of roles to which a fixed input gives a fact exist, and have their
+    /// role.
+    fn assume_members_with_inputs(&mut self, roles: &[(RelationId, BTreeSet<Value>)]) {
+        let premises = &self.program.premises;
+        let fixed =
+            premises.facts.iter().filter(|given| premises.fixed.contains(&given.fact.relation));
+        let named: BTreeSet<Value> = fixed.filter_map(|given| given.node).collect();
+        for (role, members) in roles {
+            let members = Vec::from_iter(members & &named);
+            for &member in &members {
+                let node = self.constant(member, NODES);
+                let statement = Statement::Exists(vec![has_role(*role, &node)]);
+                self.assume(ProofAssumption::Nodes(members.clone()), statement);
+            }
+        }
+    }
+
     /// With roles, assumes that each node has one or is declared by name. Without roles, assumes
-    /// that the nodes exist at which rules run or to which they send.
+    /// that the nodes exist which the protocol names.
     fn assume_declared_network(&mut self, roles: &[(RelationId, BTreeSet<Value>)]) {
         if roles.is_empty() {
             let named = named_nodes(self.program);
@@ -267,8 +280,7 @@ impl Translator<'_> {
         let node = self.rules.generic_atom(self.rules.node, "N_").arguments.remove(0);
         let mut is_outsider = vec![self.node_literal(&node)];
         is_outsider.extend(roles.iter().map(|&(role, _)| !has_role(role, &node)));
-        let (_, declared) = split_into_roles(&self.program.nodes.iter().copied().collect(), roles);
-        for value in declared {
+        for value in self.nodes_without_role(roles) {
             is_outsider
                 .push(!ClauseLiteral::Test(self.constant(value, NODES).equals(node.clone())));
         }
@@ -311,24 +323,14 @@ impl Translator<'_> {
     }
 
     /// Assumes that a constant such as `none` in `leader(none)` is not a node, unless the instance
-    /// has such a node, or a rule runs there or sends to it.
+    /// has such a node, or the protocol runs a rule there or sends to it.
     fn assume_non_nodes(&mut self) {
         let program = self.program;
         if program.nodes.is_empty() {
             return;
         }
 
-        let mut candidates = self.constants_in_node_columns();
-        for rule in &program.rules {
-            if let Some(dedalus::program::Term::Constant(node)) = rule.location {
-                candidates.remove(&node);
-            }
-            if let Destination::At(Expr::Constant(node)) = rule.head.destination {
-                candidates.remove(&node);
-            }
-        }
-
-        for value in candidates {
+        for value in &self.constants_in_node_columns() - &program.nodes_named_by_protocol() {
             if program.node_of(value).is_none() {
                 let term = self.constant(value, NODES);
                 let statement = Statement::Never(vec![self.node_literal(&term)]);

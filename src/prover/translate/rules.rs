@@ -130,6 +130,8 @@ pub struct Predicate {
     /// Whether it has facts in finitely many steps only. This is about *when* facts hold, whereas
     /// `is_endless` is about *how many* there are: a static input has neither flag.
     pub ends: bool,
+    /// Whether it is a [fixed input](dedalus::program::Premises::fixed), whose clauses are facts.
+    pub is_fixed: bool,
     /// Whether a run may have infinitely many different facts of it, as with a counter.
     pub is_endless: bool,
     /// Whether its only clause leaves out columns of another predicate.
@@ -626,6 +628,7 @@ impl ClausalProgram {
             cancellations: Vec::new(),
             is_kept: false,
             ends: false,
+            is_fixed: false,
             is_endless: false,
             is_projection: false,
             is_part: false,

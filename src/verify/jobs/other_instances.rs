@@ -116,9 +116,10 @@ struct SmallInstances;
 
 impl Job<'_> for SmallInstances {
     fn is_ready(&mut self, request: &JobRequest<'_, '_>) -> bool {
-        // Small instances have only integers and symbols, and no roles.
+        // Small instances have only integers and symbols, and neither roles nor fixed inputs.
         let program = &request.problem.program;
         refutable_problem(request).is_some()
+            && program.premises.fixed.is_empty()
             && program.first_compound().is_none()
             && !InstanceGenerator::new(program).has_roles()
     }

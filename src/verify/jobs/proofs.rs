@@ -84,6 +84,7 @@ impl Job<'_> for ConfluenceProofJob {
             commuting: work.max(MIN_COMMUTING_WORK),
             quiescence: 0,
             simulates: false,
+            assumes_nodes: false,
             ..ProofLimits::FIRST
         };
         let confluence = Goals { outcome: true, properties: Vec::new() };

@@ -208,7 +208,7 @@ impl FactBody {
         atom.arguments.extend(values.iter().copied().map(argument));
 
         for (computed, written) in atom.arguments.iter_mut().zip(&head.arguments) {
-            if is_unknown(written) {
+            if written.is_unknown() {
                 computed.clone_from(written);
             }
         }
@@ -453,7 +453,7 @@ impl Expander<'_> {
         let mut deductive = Rule { shorthand: None, ..rule.clone() };
         deductive.head.time = None;
         // Any value will do, because `ground_atom` puts the unknown constants back.
-        for argument in deductive.head.arguments.iter_mut().filter(|argument| is_unknown(argument))
+        for argument in deductive.head.arguments.iter_mut().filter(|argument| argument.is_unknown())
         {
             *argument = Argument::Expr(Expr { kind: ExprKind::Term(0.into()), span });
         }
@@ -535,15 +535,11 @@ fn check_unknowns_are_independent(rule: &Rule, span: Span, read: &Unknowns) -> O
 }
 
 fn is_unknown_fact(rule: &Rule) -> bool {
-    is_maybe(rule) || rule.head.arguments.iter().any(is_unknown)
+    is_maybe(rule) || rule.head.arguments.iter().any(Argument::is_unknown)
 }
 
 fn has_unknown(item: &ItemKind) -> bool {
-    matches!(item, ItemKind::Fact(fact) if fact.atom.arguments.iter().any(is_unknown))
-}
-
-fn is_unknown(argument: &Argument) -> bool {
-    matches!(argument, Argument::Expr(Expr { kind: ExprKind::Term(TermKind::Unknown(_)), .. }))
+    matches!(item, ItemKind::Fact(fact) if fact.atom.arguments.iter().any(Argument::is_unknown))
 }
 
 /// Returns the location of the head, or `_` if it has none or the body does not mention its

@@ -1,7 +1,7 @@
 //! Enumerates which of the `maybe` facts are present.
 
 use crate::read::open::OpenProgram;
-use dedalus::program::{Feature, Program, RelationId};
+use dedalus::program::{Feature, Program, RelationId, RuleKind};
 use dedalus::syntax::ast::Literal;
 use itertools::Itertools;
 use std::collections::BTreeSet;
@@ -69,7 +69,7 @@ impl Iterator for FactChoices {
     }
 }
 
-/// Returns whether, with a feature, only the relations that a verdict reads can change it.
+/// Returns whether, with a feature, only the [`decisive_relations`] can change a verdict.
 fn ignores_unread_relations(feature: Feature) -> bool {
     use Feature::*;
     match feature {
@@ -99,6 +99,12 @@ fn decisive_relations(program: &Program) -> Vec<RelationId> {
     relations.extend(program.properties.iter().map(|property| property.relation));
     // Even an input that no rule reads decides which runs confluence compares.
     relations.extend(program.may_rules().map(|input| input.offer));
+    // A step that receives a message or a timer takes no input. So even an unread one rules out the
+    // runs in which a node takes an input in every step.
+    if program.may_rules().any(|input| input.limit.is_none()) {
+        let sending = program.rules.iter().filter(|rule| rule.kind == RuleKind::Async);
+        relations.extend(sending.map(|rule| rule.head.relation));
+    }
 
     let fallible = program.rules_and_observers().filter(|rule| rule.can_err);
     relations.extend(fallible.map(|rule| rule.head.relation));

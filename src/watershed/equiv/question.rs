@@ -120,6 +120,8 @@ pub struct EquivResult {
     pub agrees_up_to: Option<u32>,
     /// Whether some outcome that was found has a fact.
     pub has_facts: bool,
+    /// Whether the first program takes an input in some run that was found.
+    pub takes_inputs: bool,
     /// The size of all searches.
     pub search: SearchStatistics,
 }
@@ -156,6 +158,7 @@ pub fn compare(
         unaccepted: Vec::new(),
         agrees_up_to: None,
         has_facts: false,
+        takes_inputs: false,
         search: SearchStatistics::default(),
     };
 
@@ -166,6 +169,7 @@ pub fn compare(
             result.has_facts |= behaviors.iter().any(|(_, outcome, _)| !outcome.is_empty());
             result.search.add(&behaviors.statistics);
         }
+        result.takes_inputs |= lists.behaviors[0].by_inputs.keys().any(|inputs| !inputs.is_empty());
 
         match lists.compare(requirement, watch) {
             OutcomeComparison::Same if lists.may_be_cut(requirement) => {

@@ -5,6 +5,7 @@ use crate::json::{
     classification, invariants, nodes, outputs, polarity, witness,
 };
 use crate::keywords::ClassName;
+use crate::prove::events::VariedEvents;
 use crate::prove::proof::{ProveCase, covered_faults};
 use crate::view::scope;
 use prover::HintStatus;
@@ -72,6 +73,9 @@ pub struct ProofObject {
     pub instance: Option<String>,
     /// A declaration that excludes this instance, and that the program's own instance satisfies.
     pub exclusion: Option<String>,
+    /// If the counterexample needs events of the file to be absent, repeated or elsewhere: the
+    /// declaration that keeps them as written.
+    pub fixed_events: Option<String>,
     /// The number of random instances that were searched.
     pub random_instances: usize,
     /// The kinds of the EDB relations. A proof for all instances assumes them.
@@ -200,6 +204,7 @@ impl ProofObject {
             instances_bound: instances_bound.map(|bound| bound.to_string()),
             instance: case.instance.map(str::to_string),
             exclusion: random_counterexample.and_then(|random| random.assumption.clone()),
+            fixed_events: found.varied_events.as_ref().map(VariedEvents::assumption),
             random_instances: found.other_instances.random_count,
             edb: classification::edb(program),
             assumptions: proof.assumptions(),

@@ -4,6 +4,7 @@ use crate::check::vacuous::examine;
 use crate::check::warnings::warnings;
 use crate::check::{CheckCase, CheckCommand};
 use crate::prove::question::ProveResult;
+use crate::prove::{divisions, unvaried};
 use crate::view;
 use analysis::Analysis;
 use dedalus::diagnostic::Diagnostic;
@@ -168,14 +169,23 @@ impl<'a> ProveCase<'a> {
     /// Returns the warnings about the answer. A proof can be as vacuous as a search, so the runs of
     /// the program's own instance are examined as they are for `check`.
     pub fn warnings(&self, budget: &Budget) -> Vec<Diagnostic> {
-        if !self.is_proved() {
-            return self.found.own_answer.withdrawal().into_iter().collect();
+        let mut about_scope = unvaried::idle_assumptions(self.program);
+        if self.is_proved() {
+            about_scope.extend(unvaried::idle_nodes(self.program));
+            about_scope.extend(divisions::warnings(self.program));
         }
+        about_scope.retain(|warning| !self.sources.silences(warning));
+        if !self.is_proved() {
+            return about_scope.into_iter().chain(self.found.own_answer.withdrawal()).collect();
+        }
+
         let case = self.case();
         let is_verbose = false;
         let no_reported_codes = &[];
         let vacuity = examine(&case, Reductions::ALL, is_verbose, budget);
-        warnings(&CheckCase { vacuity: Some(&vacuity), ..case }, no_reported_codes)
+        let about_runs =
+            warnings(&CheckCase { vacuity: Some(&vacuity), ..case }, no_reported_codes);
+        [about_scope, about_runs].concat()
     }
 
     /// Returns whether the program's own instance is confluent. Returns `None` if a search did not

@@ -3,6 +3,7 @@
 //! Cheap things come first: theorems, the program's own instance, tiny instances and short proofs.
 //! Then lemmas are guessed, and further instances are searched.
 
+use super::events::{VariedEvents, varied_events};
 use dedalus::diagnostic::{Diagnostic, codes};
 use prover::CandidateCounterexample;
 use search::explore::SearchProgress;
@@ -37,6 +38,8 @@ pub struct ProveResult {
     pub own_answer: ProblemAnswer,
     /// For a refuted goal: a state and some updates that do not commute, if a run reaches them.
     pub cause: Option<CandidateCounterexample>,
+    /// The events of the file that the refuting instance has to change, if any.
+    pub varied_events: Option<VariedEvents>,
     /// What was found in other instances.
     pub other_instances: OtherInstances,
     /// The limit on time or memory, or the interrupt, that ended the work early.
@@ -92,8 +95,13 @@ pub fn prove(
         SchedulerContext { on_interim: Some(pass_on), ..SchedulerContext::new(&limited, watch) };
     let (own, others) = decide_in(problem, plan, context)?;
 
-    let mut result =
-        ProveResult { own_answer: own, other_instances: others, cause: None, cut: None };
+    let mut result = ProveResult {
+        own_answer: own,
+        other_instances: others,
+        cause: None,
+        varied_events: None,
+        cut: None,
+    };
     if result.answer().verdict == Verdict::Inconclusive {
         result.cut = budget.check().err();
         return Ok(result);
@@ -105,6 +113,10 @@ pub fn prove(
     let properties =
         problem.goals.properties.iter().copied().filter(|&index| fails(Goal::Property(index)));
     let refuted = Goals { outcome: fails(Goal::Outcome), properties: properties.collect() };
+    if let Some((instance, _)) = result.refuting() {
+        let problem = Problem { goals: refuted.clone(), ..problem.clone() };
+        result.varied_events = varied_events(&problem, instance, &limited);
+    }
     result.cause = prover::explain(problem.proof_task(&refuted), budget);
     Ok(result)
 }
@@ -124,6 +136,7 @@ fn report_interim(answer: &ProblemAnswer, on_interim: &mut dyn FnMut(&ProveResul
         own_answer: answer.clone(),
         other_instances: OtherInstances::default(),
         cause: None,
+        varied_events: None,
         cut: None,
     };
     if answer.verdict == Verdict::Inconclusive {

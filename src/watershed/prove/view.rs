@@ -62,12 +62,16 @@ fn proved(proof: &ProveCase<'_>) -> String {
         let proviso = if compares_all_runs { "" } else { " with the same choices and inputs" };
         claims.push(format!("all fair runs{proviso} have the same outcome"));
     }
-    format!("{}, {}", scope::all_instances(program, &answer.restrictions), claims.join(", and "))
+    let instances = scope::all_instances(program, &answer.restrictions);
+    let runs = scope::once_inputs_stop(program, &answer.goals);
+    format!("{instances}, {}{runs}", claims.join(", and "))
 }
 
 /// Says what goes wrong, and on which instance.
 fn refuted(proof: &ProveCase<'_>) -> String {
-    let instance = if proof.refuting_instance().is_some() {
+    let instance = if let Some(varied) = &proof.found.varied_events {
+        &format!("if {}", varied.difference)
+    } else if proof.refuting_instance().is_some() {
         "on a small network"
     } else if proof.valuation.is_some() {
         "for some values of the unknown inputs"
@@ -114,6 +118,12 @@ pub fn document<'a>(proof: &ProveCase<'a>, statistics: &Statistics) -> Document<
     let ProveCase { program, sources, analysis, found: result, .. } = *proof;
     let case = proof.case();
     let mut summary = all_unreached(&case);
+    if let Some(varied) = &result.varied_events {
+        let line = varied.assumption();
+        let advice =
+            format!("A proof varies the events of a file. To keep them as written, add `{line}`");
+        summary.insert(0, advice.into());
+    }
     if let Some(bound) = result.cut {
         let why = advice::meaning(bound);
         summary.push(format!("There may be more to find, because {why} (bound:{bound}).").into());

@@ -2,11 +2,12 @@
 //! contains it), its *points of order* (literals whose truth depends on which messages have
 //! arrived), and the *polarity* of its relations (how their facts change over time).
 
+use super::scope::free_inputs;
 use crate::json::polarity;
 use crate::keywords::OutputStanding;
 use analysis::outputs::confluent_outputs;
 use analysis::{Analysis, Class, Construct, Exclusion, Theorem, order, strata};
-use dedalus::program::{Program, RelationKind};
+use dedalus::program::{Program, RelationId, RelationKind};
 use dedalus::source::{FileId, SourceMap, Span};
 use itertools::Itertools;
 use report::document::{Block, Document, DocumentPart, Headline, LabeledRow, PartVisibility, Text};
@@ -161,7 +162,8 @@ fn line(sources: &SourceMap, span: Span) -> Text {
 }
 
 fn relation_rows(program: &Program) -> Vec<LabeledRow> {
-    let mut rows = vec![LabeledRow::new("inputs", inputs(program))];
+    let inputs = free_inputs(program).chain(program.premises.fixed.iter().copied());
+    let mut rows = vec![LabeledRow::new("inputs", with_kinds(program, inputs))];
     for (stratum, relations) in strata::by_stratum(program).iter().enumerate() {
         let names = relations.iter().map(|&id| &program.relation(id).name).join(", ");
         rows.push(LabeledRow::new(format!("stratum {stratum}"), names));
@@ -215,15 +217,13 @@ pub fn row(sources: &SourceMap, analysis: &Analysis) -> LabeledRow {
     LabeledRow::new("class", reason.and(Text::place(sources, first.span)).and(format!("{more})")))
 }
 
-/// Returns the input relations, each with the kind of its facts.
+/// Returns the input relations whose facts a proof varies, each with the kind of its facts.
 pub fn inputs(program: &Program) -> String {
-    let relations = program.relations.iter().filter(|relation| {
-        let is_restart = program
-            .environment
-            .restarted
-            .is_some_and(|id| program.relation(id).name == relation.name);
-        relation.is_edb() && !relation.builtin && relation.name != LOCATION_MARKER && !is_restart
-    });
+    with_kinds(program, free_inputs(program))
+}
+
+fn with_kinds(program: &Program, inputs: impl Iterator<Item = RelationId>) -> String {
+    let relations = inputs.map(|id| program.relation(id));
     let named = relations.map(|relation| match relation.kind {
         RelationKind::Event => format!("{} (event)", relation.name),
         _ => format!("{} (constant)", relation.name),

@@ -13,11 +13,17 @@ use prover::ProofAssumption;
 use report::document::{LabeledRow, Text};
 use report::words::{conjoined, counted};
 use std::collections::BTreeSet;
+use verify::problem::Goals;
+use verify::read::LOCATION_MARKER;
 use verify::restriction::Restriction;
 
 /// Returns the beginning of a headline about all instances.
 pub fn all_instances(program: &Program, restrictions: &BTreeSet<Restriction>) -> String {
-    let mut text = "for any number of nodes and any input".to_string();
+    let mut text = "for any number of nodes".to_string();
+    // The facts of a role only describe the network.
+    if free_inputs(program).any(|id| !program.premises.roles.contains(&id)) {
+        text.push_str(" and any input");
+    }
     if restrictions.iter().any(Restriction::excludes_runs) {
         text.push_str(" that the assumptions allow");
     }
@@ -26,6 +32,28 @@ pub fn all_instances(program: &Program, restrictions: &BTreeSet<Restriction>) ->
         text.push_str(&format!(" ({})", highlights.join(", ")));
     }
     text
+}
+
+/// Iterates over the author's relations whose facts a proof varies.
+pub fn free_inputs(program: &Program) -> impl Iterator<Item = RelationId> {
+    RelationId::range(program.relations.len())
+        .filter(|&id| program.is_free_input(id) && program.relation(id).name != LOCATION_MARKER)
+}
+
+/// Returns the end of a positive verdict if it has a liveness property and limited inputs. Such a
+/// property can hold only because the inputs run out, as a lease expires once its heartbeats do.
+pub fn once_inputs_stop(program: &Program, goals: &Goals) -> &'static str {
+    let mut properties = goals.properties.iter().map(|&index| &program.properties[index]);
+    let has_liveness =
+        properties.any(|property| property.kind.is_eventual() && property.promise.is_none());
+    let limits: Vec<_> = program.may_rules().map(|rule| rule.limit).collect();
+    if !has_liveness || !limits.iter().any(|limit| matches!(limit, Some(1..))) {
+        ""
+    } else if limits.contains(&None) {
+        ", in runs whose limited inputs stop"
+    } else {
+        ", in runs whose inputs stop"
+    }
 }
 
 /// Returns short phrases for the restrictions that a headline names, because a reader would not
@@ -45,6 +73,11 @@ pub fn highlights(program: &Program, restrictions: &BTreeSet<Restriction>) -> Ve
     let mut phrases = Vec::new();
     if !limits.is_empty() {
         phrases.push(format!("at most {}", conjoined(&limits, usize::MAX)));
+    }
+    if restrictions.contains(&Restriction::FixedInputs) {
+        let name = |&id: &RelationId| format!("`{}`", program.relation(id).name);
+        let names: Vec<String> = program.premises.fixed.iter().map(name).collect();
+        phrases.push(format!("{} as written", conjoined(&names, usize::MAX)));
     }
     phrases.extend(about_unknowns(restrictions));
     phrases
@@ -167,6 +200,9 @@ fn describe(program: &Program, sources: &SourceMap, restriction: &Restriction) -
              gives them"
                 .to_string()
         }
+        Restriction::FixedInputs => {
+            format!("fixed {}", relation_names(program, &program.premises.fixed))
+        }
         Restriction::NoRuntimeError => {
             "no rule fails with a runtime error, and no integer exceeds 64 bits".to_string()
         }
@@ -199,7 +235,7 @@ fn describe_assumption(
         }
         ProofAssumption::Roles => {
             let roles: Vec<String> = program.premises.roles.iter().copied().map(name).collect();
-            let text = "nonempty, disjoint and of any size; other nodes named in rules exist and \
+            let text = "nonempty, disjoint and of any size; other declared nodes exist and \
                 have no role";
             format!("roles ({}) are {text}", roles.join(", "))
         }

@@ -366,6 +366,13 @@ impl<'a> Clauses<'a> {
     ) -> Result<Vec<Binding>, BodyFailure> {
         let mut bindings = vec![start];
         for (guard_index, literal) in clause.body.iter().enumerate() {
+            // No atom need bind the node before a literal such as `self == a` reads it.
+            if !literal.is_positive() {
+                let placed = bindings
+                    .iter()
+                    .flat_map(|binding| clause.at_each_node(self.program, literal, binding));
+                bindings = placed.collect();
+            }
             let rows =
                 literal.relation().map_or(0, |relation| of_relation(facts, relation).count());
             self.spend(bindings.len() * (1 + rows));

@@ -12,7 +12,7 @@ const aspects = ["earlier", "kept", "latest", "flying", "sent", "ever"];
 // All words that start an item or a literal. They are also names of relations and symbols.
 const words = [
   ...declarations, "include", "table", "message", "lattice", "join", "function", "monotone", "morphism", "seal", "maybe", "once",
-  "delete", "may", "must", "converge", "fifo", "timer", "shared", "ring", "forall", "lemma", "rank", ...aspects,
+  "delete", "may", "must", "converge", "fifo", "timer", "shared", "fixed", "ring", "forall", "lemma", "rank", ...aspects,
 ];
 
 module.exports = grammar({
@@ -35,7 +35,7 @@ module.exports = grammar({
     declaration: ($) =>
       prec.dynamic(-1, seq(choice(...declarations), optional($._kind), optional(list($._declared)))),
 
-    _kind: () => choice("never", "shared", "once", "ring", "nodes"),
+    _kind: () => choice("never", "shared", "once", "fixed", "ring", "nodes"),
 
     _declared: ($) => choice($._expression, $.comparison, $.role, $.negation, $.member),
 

@@ -50,6 +50,7 @@ pub fn show(
     let case = decided.case(command, &files, &shell_words);
     let CheckCase { program, analysis, answer, .. } = case;
     let sizes = request.sizes.as_ref();
+    session.keep_plain_answer(&CheckCase { sizes, ..case });
     if matches!(answer.verdict, Verdict::Diffluent | Verdict::Violated) {
         // The verdict stands, even if a limit ends the command while it looks for the race, that
         // is, the deliveries whose order made the difference.

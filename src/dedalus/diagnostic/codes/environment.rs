@@ -141,17 +141,6 @@ codes! {
          let the input come at any time, and test the condition in the rule that reads it.\n\
          The same goes for inputs that only a restart enables.";
 
-    HELPER_STAYS_LOCAL = "W2117", "a helper of a property that keeps its location",
-        "A relation such as `won() :- leader(#N);` is about the whole \
-         network if only properties read it, and it is never\n\
-         written with `#`. Here, another use makes it a relation of each node, \
-         so a rule without locations compares each\n\
-         node only with itself. Write the locations in that rule to say which nodes you mean.\n\n\
-         unsure: output won; never bad; leader(#a); lost(#b); \
-         won() :- leader(#N); bad() :- won(), lost();\n\
-         sure:   output won; never bad; leader(#a); lost(#b); \
-         won() :- leader(#N); bad() :- won(#N), lost(#M);";
-
     HISTORY_IS_LATE = "W2118", "a property that can see a fact before history records it",
         "A snapshot shows the state that a step leaves behind, \
          whereas a history rule reads the facts of the step itself.\n\

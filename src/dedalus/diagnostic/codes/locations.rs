@@ -52,10 +52,10 @@ codes! {
          right:  post(N, M) :- log(N, M), notin crash(N, N, _);";
 
     OBSERVED_OUTPUT = "E0307", "an output that observer rules derive",
-        "An output or a choice is a relation of a single node, \
-         whereas history, and a rule that reads several nodes,\n\
-         describe the whole network. Properties can read such a relation, \
-         but outcomes cannot be compared by it.\n\n\
+        "`output`, `choice` and `converge` need a relation that each node computes, \
+         whereas history, and a rule that\n\
+         reads several nodes, describe the whole network. \
+         Only `never`, `finally` and `reachable` can ask about those.\n\n\
          wrong:  never differ;   output differ;   differ(#X) :- val(#X, A), val(#Y, B), A != B;\n\
          right:  never differ;   output val;      differ(#X) :- val(#X, A), val(#Y, B), A != B;";
 
@@ -68,6 +68,28 @@ codes! {
          always a symbol.\n\n\
          wrong:  never two;   two() :- leader(self), leader(#M, M), leader(#N, N), M != N;\n\
          right:  never two;   two() :- leader(#M, M), leader(#N, N), M != N;";
+
+    TWO_READINGS = "E0309", "a view that is read both across the network and at one node",
+        "A property reads `won() :- leader(#N);` as \"some node leads\", because the head drops \
+         the location. The protocol,\n\
+         an output, a lemma, a history rule or an atom `won(#N)` reads it as \"this node leads\". \
+         One view cannot mean both,\n\
+         so write its location in the head and wherever it is read, or define two views.\n\n\
+         wrong:  output won; never bad; leader(#a); lost(#b); \
+         won() :- leader(#N); bad() :- won(), lost(#M);\n\
+         right:  output won; never bad; leader(#a); lost(#b); \
+         won(#N) :- leader(#N); bad() :- won(#_), lost(#M);";
+
+    UNMARKED_LOCATIONS = "E0310", "a program that does not say how it writes locations",
+        "Without any `#`, the first column of each relation is its location, as in Molly. \
+         That is rarely meant in a\n\
+         program with `table`, `message`, `keep`, `once`, `may`, `must`, `timer` or a role, \
+         so such a program needs a `#`.\n\
+         One is enough, and `#self` fits any rule of a node. \
+         Conversely, a `#` that has nothing to do with the protocol\n\
+         or with a goal cannot change how these are read.\n\n\
+         wrong:  nodes a; keep seen; color(red); seen(C)@next :- color(C);\n\
+         right:  nodes a; keep seen; color(red); seen(#self, C)@next :- color(C);";
 
     EVERY_NODE = "W0301", "a message to every node",
         "If the body does not bind the location of an `@async` head, \

@@ -58,4 +58,29 @@ codes! {
          It lets the relation in the head have any facts instead, or\n\
          does without the assumption. A proof that succeeds anyway is valid, \
          but one that needs this item cannot succeed.";
+
+    IDLE_ASSUMPTION = "W2209", "an assumption about facts that a proof does not vary",
+        "A proof varies the network and the inputs. A relation is no input if it has a rule, \
+         even one that a `const`\n\
+         switches off, and its facts stay as written if one of them has a body. \
+         An assumption about it therefore does not\n\
+         extend the proof to other values.\n\n\
+         unsure: assume never skew(X), X > 5; skew(#a, 1); skew(0) :- 1 == 2;\n\
+         sure:   assume never skew(X), X > 5; skew(#a, 1);";
+
+    IDLE_NODES = "W2210", "a proof in which further nodes lack their initial state",
+        "A fact that names its node is given to that node alone, however large the network is. \
+         If nodes need such a fact\n\
+         to act, a proof \"for any number of nodes\" only adds bystanders. \
+         Leave out the location, or give the fact a body.\n\n\
+         unsure: nodes worker[2]; phase(#worker1, idle)@1; phase(#worker2, idle)@1;\n\
+         sure:   nodes worker[2]; phase(#W, idle)@1 :- worker(W);";
+
+    UNCHECKED_DIVISION = "W2211", "a division that a proof assumes to succeed",
+        "A proof says nothing about instances in which a rule fails with a runtime error, \
+         and does not show that there are\n\
+         none. Compare the divisor with 0 earlier in the rule, so that the division \
+         cannot fail.\n\n\
+         unsure: share(100 / N) :- users(N);\n\
+         sure:   share(100 / N) :- users(N), N != 0;";
 }

@@ -235,4 +235,10 @@ codes! {
          write `// allow: W0711` at its rule.\n\n\
          unsure: paid(#ledger, 0)@1;   twice() :- paid(#shop, N), N > 1;\n\
          sure:   paid(#ledger, 0)@1;   twice() :- paid(#ledger, N), N > 1;";
+
+    TAKES_NO_INPUT = "W0712", "a refinement by a program that takes no input",
+        "`equiv --refines` compares only the inputs that the first program takes. \
+         If it takes none, for example because\n\
+         the body of its `may` rule is never true, then all that was compared is \
+         what both programs do without inputs.";
 }

@@ -57,6 +57,7 @@ pub fn read_goals(
     relations: &[Relation],
     options: &ResolveOptions,
     helpers: &FxHashSet<&str>,
+    timers: &[RelationId],
     suggestions: &mut Suggestions,
     diagnostics: &mut Vec<Diagnostic>,
 ) -> DeclaredGoals {
@@ -135,27 +136,51 @@ pub fn read_goals(
     check_not_derived(drafts, relations, diagnostics);
     reject_observers(&outputs, relations, "an output", diagnostics);
     reject_observers(&choices, relations, "a choice", diagnostics);
+    reject_observers(
+        &compared_replicas(drafts, &properties),
+        relations,
+        "a replica's state",
+        diagnostics,
+    );
     super::lints::derivable::check(drafts, &outputs, &properties, diagnostics);
 
     let outputs = if outputs_declared {
         distinct(&outputs)
     } else {
-        default_outputs(drafts, relations, helpers)
+        default_outputs(drafts, relations, helpers, timers)
     };
     DeclaredGoals { outputs, outputs_declared, choices: distinct(&choices), properties }
 }
 
-/// Returns all of the user's relations that nodes derive.
+/// Returns the relations that `converge` declarations name. Each is read by the first atom in the
+/// rules of a generated property.
+fn compared_replicas(drafts: &Drafts<'_>, properties: &[Property]) -> Vec<NamedRelation> {
+    let mut compared = Vec::new();
+    for &Property { relation, span, .. } in properties {
+        if drafts.entry(relation).checks_declaration
+            && let Some(rule) = drafts.rules.iter().find(|rule| rule.head.relation == relation)
+            && let Some(atom) = rule.atoms().next()
+        {
+            compared.push(NamedRelation { id: atom.relation, span: Some(span) });
+        }
+    }
+    compared
+}
+
+/// Returns all of the user's relations that nodes derive, except for timers, whose firing is no
+/// result.
 fn default_outputs(
     drafts: &Drafts<'_>,
     relations: &[Relation],
     helpers: &FxHashSet<&str>,
+    timers: &[RelationId],
 ) -> Vec<RelationId> {
     let is_output = |&id: &RelationId| {
         let relation = &relations[id];
         relation.kind == RelationKind::Idb
             && !relation.observer
             && !relation.builtin
+            && !timers.contains(&id)
             && !helpers.contains(drafts.entry(id).name)
     };
     drafts.ids().filter(is_output).collect()
@@ -248,8 +273,8 @@ fn derived_input(relation: &Relation, keyword: &str, span: Span, rule: Option<Sp
     diagnostic.help("only a relation that no rule with a body derives can be an input")
 }
 
-/// Reports the observer relations among the outputs or choices, which hold in global snapshots and
-/// not at a node. `role` is `an output` or `a choice`.
+/// Reports the observer relations among those that a declaration needs at single nodes. `role`
+/// says what they should be, such as `an output`.
 fn reject_observers(
     declared: &[NamedRelation],
     relations: &[Relation],

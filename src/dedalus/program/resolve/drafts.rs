@@ -18,6 +18,7 @@ use crate::syntax::ast::{
 };
 use crate::syntax::expand::own_node;
 use rustc_hash::FxHashMap;
+use std::collections::BTreeSet;
 
 /// What the program text says about a relation, with positions for diagnostics.
 pub struct RelationEntry<'a> {
@@ -28,6 +29,8 @@ pub struct RelationEntry<'a> {
     pub span: Span,
     /// Whether it is the built-in `node/1`.
     pub builtin: bool,
+    /// Whether it was generated to check a `converge`, a `key`, a `seal` or a lemma.
+    pub checks_declaration: bool,
     /// The first body atom that reads it.
     pub first_read: Option<Span>,
     /// The head of the first rule that derives it.
@@ -40,6 +43,8 @@ pub struct RelationEntry<'a> {
     pub has_first_step_fact: bool,
     /// Whether it has a fact with any other suffix, such as `@2`.
     pub has_later_fact: bool,
+    /// Whether proofs take its facts as written, even if it is an input.
+    pub is_fixed: bool,
     pub declared_input: Option<Span>,
     pub declared_event: Option<Span>,
     /// How the last column merges, and the declaration that says so.
@@ -237,6 +242,14 @@ impl<'a> Drafts<'a> {
             }
         }
         drafts.record_potential_facts(trees);
+        drafts.record_fixed_facts(trees);
+        for helper in trees.iter().flat_map(|tree| &tree.helpers) {
+            if let Some((ast::HelperKind::Property, _)) = helper.origin
+                && let Some(id) = drafts.named(&helper.name)
+            {
+                drafts.entry_mut(id).checks_declaration = true;
+            }
+        }
         drafts
     }
 
@@ -247,13 +260,35 @@ impl<'a> Drafts<'a> {
     /// meaning of a property must not depend on the instance.
     fn record_potential_facts(&mut self, trees: &[Ast]) {
         for tree in trees {
-            for atom in tree.facts_with_body.iter().map(|rule| &rule.head).chain(&tree.absent_facts)
+            for atom in
+                tree.facts_with_body.iter().map(|rule| &rule.head).chain(&tree.unknown_facts)
             {
                 if let Some(id) = self.named(&atom.name.text)
                     && self.entry(id).first_head.is_some()
                 {
                     self.entry_mut(id).first_fact.get_or_insert(atom.span);
                 }
+            }
+        }
+    }
+
+    /// Sets `is_fixed` for the relations that have a fact with a body, or that `assume fixed`
+    /// names. One with an unknown fact stays free, because a proof must cover every valuation.
+    fn record_fixed_facts(&mut self, trees: &[Ast]) {
+        let with_body = trees.iter().flat_map(|tree| &tree.facts_with_body);
+        let mut names: BTreeSet<&str> = with_body.map(|rule| &*rule.head.name.text).collect();
+        for declaration in &self.declarations {
+            if let Declaration::Premise(ast::Premise::Fixed(fixed)) = declaration {
+                names.extend(fixed.iter().map(|name| name.text.as_str()));
+            }
+        }
+        for atom in trees.iter().flat_map(|tree| &tree.unknown_facts) {
+            names.remove(atom.name.text.as_str());
+        }
+
+        for name in names {
+            if let Some(id) = self.named(name) {
+                self.entry_mut(id).is_fixed = true;
             }
         }
     }
@@ -513,12 +548,14 @@ impl<'a> Drafts<'a> {
             arity,
             span: name.span,
             builtin: namespace == Namespace::BuiltIn,
+            checks_declaration: false,
             first_read: None,
             first_head: None,
             first_fact: None,
             has_static_fact: false,
             has_first_step_fact: false,
             has_later_fact: false,
+            is_fixed: false,
             declared_input: None,
             declared_event: None,
             lattice: None,

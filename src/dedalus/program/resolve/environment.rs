@@ -5,7 +5,7 @@
 //! rule holds the inputs that are on offer, and that of a `delete` rule holds the timers to cancel.
 
 use super::declarations::find_relation;
-use super::drafts::{Drafts, location_arguments};
+use super::drafts::Drafts;
 use super::suggest::Suggestions;
 use crate::diagnostic::{Diagnostic, codes};
 use crate::program::environment::{Cancellation, Environment, EnvironmentKeyword, InputRule};
@@ -171,8 +171,6 @@ fn add_helper(
             environment.words.push((word, helper.span));
         }
         EnvironmentHelperKind::Cancellation { is_in_helper } => {
-            let is_in_helper =
-                is_in_helper.get(location_arguments(drafts.spelling)..).unwrap_or_default();
             if is_in_helper.len() != drafts.entry(relation).arity {
                 let message =
                     format!("this head has the wrong number of columns for the timer `{name}`");

@@ -28,7 +28,7 @@ enum Location {
 
 impl FactReader<'_> {
     /// Returns all facts, sorted and without duplicates, where a fact without a location has a copy
-    /// for each node. Also returns the facts of derived relations as they are written.
+    /// for each node. Also returns the facts that proofs do not vary, as they are written.
     pub fn read(&self, diagnostics: &mut Vec<Diagnostic>) -> (Vec<InitialFact>, Vec<WrittenFact>) {
         let mut facts = Vec::with_capacity(self.drafts.facts.len());
         let mut written_facts = Vec::new();
@@ -39,7 +39,7 @@ impl FactReader<'_> {
             if !draft.is_valid || relation.builtin {
                 continue;
             }
-            if !relation.is_edb() {
+            if !relation.is_edb() || self.drafts.entry(draft.atom.relation).is_fixed {
                 written_facts.push(written.clone());
             }
 

@@ -32,9 +32,7 @@ use crate::syntax::ast::{
     Argument, Ast, Atom, Comparator, Expr, ExprKind, Function, Item, ItemKind, Literal,
     LiteralKind, Rule, TermKind,
 };
-use crate::syntax::expand::{
-    RelationCatalog, VariableNames, as_term, numbered_variables, own_node, parse_generated,
-};
+use crate::syntax::expand::{RelationCatalog, VariableNames, as_term, own_node, parse_generated};
 use crate::syntax::unknowns::Unknowns;
 use crate::syntax::visit::change;
 use crate::syntax::visit::read::{Part, Visitor};
@@ -306,15 +304,6 @@ fn outline(trees: &[Ast]) -> Vec<Ast> {
         let span = rule.head.span;
         rule.body.extend(parse_literal(&format!("{everywhere}()"), span));
         added.extend(parse_generated(&format!("{everywhere}();"), span));
-
-        // If no rule reads this head, `network_wide` may let each node evaluate it as an
-        // optimization, which would hide that it is about the whole network. Adding `head :- head;`
-        // gives it a reader.
-        if rule.head.location.is_none() && is_deductive(rule) {
-            let columns = numbered_variables("X", rule.head.arguments.len()).join(", ");
-            let head = format!("{}({columns})", rule.head.name);
-            added.extend(parse_generated(&format!("{head} :- {head};"), span));
-        }
     }
     trees[0].items.extend(added);
     trees[0].outlined_comprehensions = comprehensions;

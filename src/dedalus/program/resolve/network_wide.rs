@@ -1,170 +1,65 @@
-//! Finds the helpers of properties that are about the whole network (semantics §1, *Helpers of
-//! properties*).
+//! Finds the views that properties read across the network (semantics §1, *Views of the network*).
 //!
-//! A *helper* is a relation without facts that only deductive rules derive, and on which nothing
-//! but properties depend. If it is never written with `#`, although one of its bodies names a
-//! location, it becomes an observer relation without a location. So
-//! `committed() :- decided(#N, commit);` means that some node has committed, whereas
-//! `committed(#N)` would be a fact of each such node.
+//! The head of `committed() :- decided(#N, commit);` drops the location that its body names, so
+//! this view has two readings: some node has committed, or this one has. Each *use* of the view
+//! selects a reading, and if two uses disagree, the program has an error.
+//!
+//! **Why another question changes no answer.** The reading that a goal selects follows from the
+//! rules on which that goal depends, and from the protocol. No use can overrule another, so a new
+//! declaration either agrees with all earlier uses or is rejected. The only use that selects
+//! nothing is a property for which [both readings agree](Views::is_true_at_some_node).
 //!
 //! Only the text of the program counts, so an option such as `--compare` never changes what a
 //! property means.
 
-use super::drafts::{Drafts, LocationTerm, RuleDraft};
+use super::drafts::{AtomDraft, Drafts, LiteralDraft, LocationTerm, RuleDraft};
 use super::location::BodyLocation;
-use super::observers::RuleRole;
-use super::occurrences::Occurrences;
+use super::occurrences::as_variable;
 use crate::diagnostic::{Diagnostic, codes};
 use crate::program::{Environment, PropertyKind, RelationId, RuleKind, Spelling};
 use crate::source::Span;
 use crate::syntax::ast::{Argument, Declaration};
 use crate::syntax::expand::premises;
-use itertools::Itertools;
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-/// A use that ties a relation to the nodes, so that it is not a helper.
+/// A part of the program that needs each node to have a relation of its own.
 #[derive(Clone, Copy)]
-enum LocalUse {
-    /// The protocol, a `key` or a `seal` needs the relation, so nobody expects it to be about the
-    /// network.
-    Protocol,
-    /// A use that is easy to overlook, with its position and its description.
-    Subtle(Span, &'static str),
+struct LocalUse {
+    span: Span,
+    /// What it is, such as "this output".
+    description: &'static str,
 }
 
-/// How the program uses each relation.
-pub struct HelperAnalysis<'h, 'a> {
-    drafts: &'h Drafts<'a>,
+/// The rules of a program, before its views have their readings.
+pub struct Views<'v, 'a> {
+    pub drafts: &'v Drafts<'a>,
+    pub environment: &'v Environment,
     /// The location of each rule.
-    locations: &'h [BodyLocation<'a>],
+    pub locations: &'v [BodyLocation<'a>],
     /// For each relation, the indices of its rules.
-    derivers: &'h [Vec<usize>],
-    /// For each relation, the properties that name it.
-    properties: Vec<Vec<PropertyKind>>,
-    /// For each relation, why it is not a helper.
-    local_use: Vec<Option<LocalUse>>,
-    /// For each relation, the first `#` in one of its atoms.
-    first_hash: Vec<Option<Span>>,
+    pub derivers: &'v [Vec<usize>],
+    /// For each relation, whether its rules make it an observer relation in any case.
+    pub is_observer: &'v [bool],
 }
 
-impl<'h, 'a> HelperAnalysis<'h, 'a> {
-    pub fn new(
-        drafts: &'h Drafts<'a>,
-        locations: &'h [BodyLocation<'a>],
-        derivers: &'h [Vec<usize>],
-        environment: &Environment,
-    ) -> Self {
-        let count = drafts.relations.len();
-        let mut first_hash = vec![None; count];
-        for draft in &drafts.rules {
-            for atom in std::iter::once(&draft.head).chain(draft.atoms()) {
-                if atom.location.is_written() {
-                    first_hash[atom.relation].get_or_insert(atom.location_span);
-                }
+impl<'a> Views<'_, 'a> {
+    /// Returns the views that become observer relations without a location, and reports those that
+    /// are needed at single nodes too.
+    pub fn network_wide(&self, diagnostics: &mut Vec<Diagnostic>) -> Vec<RelationId> {
+        if self.drafts.spelling == Spelling::FirstColumn {
+            return Vec::new();
+        }
+        let protocol = self.with_dependencies(self.uses_by_protocol());
+        let others = self.with_dependencies(self.other_local_uses());
+
+        let mut views = Vec::new();
+        for (view, reader) in self.read_across_network(&protocol) {
+            match protocol.get(&view).or(others.get(&view)) {
+                Some(local) => diagnostics.push(self.two_readings(view, reader, local)),
+                None => views.push(view),
             }
         }
-
-        let mut properties = vec![Vec::new(); count];
-        for declaration in &drafts.declarations {
-            let Declaration::Property(kind, names) = declaration else { continue };
-            for id in names.iter().filter_map(|name| drafts.named(&name.text)) {
-                properties[id].push(*kind);
-            }
-        }
-
-        let local_use = vec![None; count];
-        let mut analysis =
-            HelperAnalysis { drafts, locations, derivers, properties, local_use, first_hash };
-        analysis.propagate_local_uses(environment);
-        analysis
-    }
-
-    /// Passes each local use on to all relations on which the used one depends.
-    fn propagate_local_uses(&mut self, environment: &Environment) {
-        let mut uses = self.uses_by_declarations(environment);
-        uses.extend(self.uses_by_rules(environment));
-        let (protocol, subtle): (Vec<_>, Vec<_>) =
-            uses.into_iter().partition(|(_, reason)| matches!(reason, LocalUse::Protocol));
-
-        // The uses of the protocol go on top, so that they take precedence.
-        let mut stack = [subtle, protocol].concat();
-        while let Some((relation, reason)) = stack.pop() {
-            if self.local_use[relation].is_some() {
-                continue;
-            }
-            self.local_use[relation] = Some(reason);
-            for (draft, _) in self.rules(relation) {
-                stack.extend(draft.atoms().map(|atom| (atom.relation, reason)));
-            }
-        }
-    }
-
-    fn uses_by_declarations(&self, environment: &Environment) -> Vec<(RelationId, LocalUse)> {
-        let mut uses: Vec<_> =
-            environment.inputs.iter().map(|input| (input.relation, LocalUse::Protocol)).collect();
-        let mut add = |name: &str, reason| {
-            if let Some(relation) = self.drafts.named(name) {
-                uses.push((relation, reason));
-            }
-        };
-
-        // `watershed faults` reads these two relations without a declaration.
-        add("pre", LocalUse::Protocol);
-        add("post", LocalUse::Protocol);
-        for declaration in &self.drafts.declarations {
-            match declaration {
-                Declaration::Output(names) => {
-                    for name in names {
-                        add(&name.text, LocalUse::Subtle(name.span, "this output"));
-                    }
-                }
-                Declaration::Choice(names) => {
-                    for name in names {
-                        add(&name.text, LocalUse::Protocol);
-                    }
-                }
-                Declaration::Key(atoms) => {
-                    for atom in atoms {
-                        add(&atom.name.text, LocalUse::Protocol);
-                    }
-                }
-                // Seals and `may` rules have become `@next` rules, which `uses_by_rules` finds.
-                _ => {}
-            }
-        }
-        uses
-    }
-
-    fn uses_by_rules(&self, environment: &Environment) -> Vec<(RelationId, LocalUse)> {
-        let drafts = self.drafts;
-        let premise_spans: Vec<Span> = drafts
-            .rules
-            .iter()
-            .filter(|draft| premises::is_generated_head(drafts.entry(draft.head.relation).name))
-            .map(|draft| draft.span)
-            .collect();
-
-        let mut uses = Vec::new();
-        for draft in &drafts.rules {
-            let head = draft.head.relation;
-            // The rules that remember facts for a lemma have a position inside of it.
-            let premise = premise_spans.iter().find(|&&span| draft.span.starts_within(span));
-            if let Some(&span) = premise {
-                uses.push((head, LocalUse::Subtle(span, "this declaration")));
-            } else if draft.kind != RuleKind::Deductive {
-                uses.push((head, LocalUse::Protocol));
-            } else if environment.history.contains(&head) {
-                uses.push((head, LocalUse::Subtle(draft.span, "this history rule")));
-            } else if !self.is_property(head)
-                && let Some(fact) = drafts.entry(head).first_fact
-            {
-                uses.push((head, LocalUse::Subtle(fact, "this fact")));
-            }
-        }
-        uses
-    }
-
-    fn is_property(&self, relation: RelationId) -> bool {
-        !self.properties[relation].is_empty()
+        views
     }
 
     fn rules(
@@ -175,92 +70,180 @@ impl<'h, 'a> HelperAnalysis<'h, 'a> {
         indices.iter().map(|&index| (&self.drafts.rules[index], &self.locations[index]))
     }
 
-    fn has_body_with_hash(&self, relation: RelationId) -> bool {
-        self.drafts.spelling == Spelling::Hash
-            && self.rules(relation).any(|(_, location)| location.naming_literal.is_some())
+    fn atoms_of(&self, relation: RelationId) -> impl Iterator<Item = &AtomDraft<'a>> {
+        self.rules(relation).flat_map(|(draft, _)| draft.atoms())
     }
 
-    /// Returns whether a relation on which a property depends becomes an observer relation.
-    pub fn is_network_wide(&self, relation: RelationId) -> bool {
-        let is_helper =
-            self.local_use[relation].is_none() && self.drafts.entry(relation).first_fact.is_none();
-        is_helper
-            && self.first_hash[relation].is_none()
-            && self.has_body_with_hash(relation)
-            && !self.can_stay_at_nodes(relation)
-    }
-
-    /// Returns whether a helper means the same if each node evaluates it, which needs no snapshots.
-    /// An example is `never bad;` with `bad() :- red(#N), blue(#N);`.
-    ///
-    /// If no rule reads the helper, all that matters is whether it has a fact. Its body normally
-    /// matches in the whole network exactly if the body matches at some node. This equivalence
-    /// fails for an aggregate, and for `notin p(#_)`. It also fails for `finally` with several
-    /// rules, because a snapshot can show each body at a different moment. And a rule with `self`
-    /// must not escape the error that it gets as an observer rule.
-    fn can_stay_at_nodes(&self, relation: RelationId) -> bool {
-        let is_eventual = self.properties[relation].iter().any(|kind| kind.is_eventual());
-        let spans_nodes =
-            |(draft, location)| negates_at_all_nodes(draft, location) || is_aggregated(draft);
-        let mixes_moments = is_eventual && self.rules(relation).count() != 1;
-        self.drafts.entry(relation).first_read.is_none()
-            && !mixes_moments
-            && !self.rules(relation).any(spans_nodes)
-            && self.rules(relation).all(|(draft, _)| draft.own_node.is_none())
-    }
-
-    /// Warns if the rule of a property reads a relation as if it were about the whole network, but
-    /// a [`LocalUse::Subtle`] ties that relation to the nodes. `affects_property` marks the
-    /// relations on which properties depend.
-    pub fn warn_about_local_helpers(
-        &self,
-        affects_property: &[bool],
-        is_observer: &[bool],
-        diagnostics: &mut Vec<Diagnostic>,
-    ) {
-        let serves_property = |&head: &RelationId| match self.local_use[head] {
-            None => affects_property[head],
-            Some(_) => self.is_property(head) && !is_observer[head],
+    /// Returns whether a node could deduce a relation, and none of its heads has a `#`.
+    fn has_plain_heads(&self, relation: RelationId) -> bool {
+        let is_plain = |draft: &RuleDraft<'_>| {
+            draft.kind == RuleKind::Deductive && !draft.head.location.is_written()
         };
-        let suspects = self
-            .drafts
-            .ids()
-            .filter(serves_property)
-            .flat_map(|head| self.rules(head))
-            .filter(|(draft, location)| {
-                location.naming_literal.is_none() && !self.is_deliberately_local(draft)
-            })
-            .flat_map(|(draft, _)| draft.atoms())
-            .unique_by(|atom| atom.relation);
+        let is_input = self.environment.inputs.iter().any(|input| input.relation == relation);
+        !self.is_observer[relation]
+            && !is_input
+            && self.rules(relation).all(|(draft, _)| is_plain(draft))
+    }
 
-        for atom in suspects {
-            let relation = atom.relation;
-            if is_observer[relation] || !self.has_body_with_hash(relation) {
-                continue;
+    /// Returns a rule that gives a view two readings, because only its body names a location.
+    fn ambiguous_rule(&self, relation: RelationId) -> Option<&RuleDraft<'a>> {
+        let (draft, _) = self.rules(relation).find(|(_, body)| body.naming_literal.is_some())?;
+        if self.has_plain_heads(relation) { Some(draft) } else { None }
+    }
+
+    /// Returns whether the `#` of an atom is what gives its relation a location.
+    fn locates_relation(&self, atom: &AtomDraft<'_>) -> bool {
+        atom.location.is_written() && self.has_plain_heads(atom.relation)
+    }
+
+    /// Returns the views with two readings that properties read without `#`, each with such a
+    /// place. The rules of the `protocol` and of history do not belong to a property.
+    fn read_across_network(
+        &self,
+        protocol: &BTreeMap<RelationId, LocalUse>,
+    ) -> BTreeMap<RelationId, Span> {
+        let has_own_rules = |relation: &RelationId| {
+            !protocol.contains_key(relation)
+                && !self.environment.history.contains(relation)
+                && !self.drafts.entry(*relation).checks_declaration
+        };
+
+        let mut readers = BTreeMap::new();
+        let mut worklist = Vec::new();
+        for declaration in &self.drafts.declarations {
+            let Declaration::Property(kind, names) = declaration else { continue };
+            for name in names {
+                let relation = self.drafts.named(&name.text).filter(has_own_rules);
+                let Some(relation) = relation else { continue };
+                if !self.is_true_at_some_node(relation, *kind) {
+                    readers.entry(relation).or_insert(name.span);
+                }
+                worklist.push(relation);
             }
-            let hash = self.first_hash[relation].map(|span| LocalUse::Subtle(span, "this `#`"));
-            let Some(LocalUse::Subtle(span, cause)) = self.local_use[relation].or(hash) else {
+        }
+
+        let mut visited = BTreeSet::from_iter(worklist.clone());
+        while let Some(relation) = worklist.pop() {
+            for atom in self.atoms_of(relation).filter(|atom| !self.locates_relation(atom)) {
+                readers.entry(atom.relation).or_insert(atom.span);
+                if has_own_rules(&atom.relation) && visited.insert(atom.relation) {
+                    worklist.push(atom.relation);
+                }
+            }
+        }
+        readers.retain(|&relation, _| self.ambiguous_rule(relation).is_some());
+        readers
+    }
+
+    /// Returns whether the relation of a property has a fact in the whole network exactly if it has
+    /// one at some node, like `bad() :- red(#N), blue(#N);`. That is all that the property asks, so
+    /// each node can check it in its own steps, which needs no snapshots.
+    ///
+    /// The equivalence fails for an aggregate, and for `notin p(#_)`. It also fails for `finally`
+    /// with several rules, because a snapshot can show each body at a different moment. And a rule
+    /// with `self` must not escape the error that it gets as an observer rule.
+    fn is_true_at_some_node(&self, relation: RelationId, kind: PropertyKind) -> bool {
+        let mixes_moments = kind.is_eventual() && self.derivers[relation].len() != 1;
+        !mixes_moments
+            && self.rules(relation).all(|(draft, location)| {
+                selects_one_node(draft, location)
+                    && !is_aggregated(draft)
+                    && draft.own_node.is_none()
+            })
+    }
+
+    /// Returns the relations that nodes keep, send or take as inputs.
+    fn uses_by_protocol(&self) -> Vec<(RelationId, LocalUse)> {
+        let description = "this rule of the protocol";
+        let mut uses = Vec::new();
+        for draft in self.drafts.rules.iter().filter(|draft| draft.kind != RuleKind::Deductive) {
+            if !self.drafts.entry(draft.head.relation).checks_declaration {
+                uses.push((draft.head.relation, LocalUse { span: draft.span, description }));
+            }
+        }
+        for input in &self.environment.inputs {
+            uses.push((input.relation, LocalUse { span: input.span, description }));
+        }
+        uses
+    }
+
+    /// Returns all other uses that read the steps of single nodes.
+    fn other_local_uses(&self) -> Vec<(RelationId, LocalUse)> {
+        let drafts = self.drafts;
+        let mut uses = Vec::new();
+        let mut add =
+            |relation, span, description| uses.push((relation, LocalUse { span, description }));
+
+        for declaration in &drafts.declarations {
+            let (Declaration::Output(names) | Declaration::Choice(names)) = declaration else {
                 continue;
             };
-
-            let name = self.drafts.entry(relation).name;
-            let message = format!("`{name}` has a location, so this rule reads one node at a time");
-            let help =
-                format!("write the locations in this rule, such as `{name}(#N, …)` for the node N");
-            diagnostics.push(
-                Diagnostic::at(codes::HELPER_STAYS_LOCAL, atom.span, message, "local to each node")
-                    .with_label(span, format!("{cause} makes `{name}` local to each node"))
-                    .help(help),
-            );
+            for name in names {
+                if let Some(relation) = drafts.named(&name.text) {
+                    add(relation, name.span, "this declaration");
+                }
+            }
         }
+
+        for draft in &drafts.rules {
+            let head = draft.head.relation;
+            let entry = drafts.entry(head);
+            if entry.checks_declaration || premises::is_generated_head(entry.name) {
+                add(head, draft.span, "this declaration");
+            } else if self.environment.history.contains(&head) {
+                add(head, draft.span, "this history rule");
+            } else if matches!(entry.name, "pre" | "post") {
+                add(head, draft.span, "this rule for `watershed faults`");
+            } else if let Some(fact) = entry.first_fact
+                && !self.is_observer[head]
+            {
+                add(head, fact, "this fact");
+            }
+            for atom in draft.atoms().filter(|atom| self.locates_relation(atom)) {
+                add(atom.relation, atom.span, "this atom");
+            }
+        }
+        uses
     }
 
-    /// Returns whether the author evidently means each node: the body is a single atom, so it
-    /// compares nothing, and the relation of that atom is defined with `#` in its head.
-    fn is_deliberately_local(&self, draft: &RuleDraft<'_>) -> bool {
-        let Ok(atom) = draft.atoms().exactly_one() else { return false };
-        let definition = self.rules(atom.relation).next();
-        !is_aggregated(draft) && definition.is_none_or(|(rule, _)| rule.head.location.is_written())
+    /// Passes each use on to all relations on which the used one depends. The nearest use wins.
+    fn with_dependencies(
+        &self,
+        uses: Vec<(RelationId, LocalUse)>,
+    ) -> BTreeMap<RelationId, LocalUse> {
+        let mut used = BTreeMap::new();
+        let mut queue = VecDeque::from(uses);
+        while let Some((relation, local)) = queue.pop_front() {
+            if used.contains_key(&relation) {
+                continue;
+            }
+            used.insert(relation, local);
+            queue.extend(self.atoms_of(relation).map(|atom| (atom.relation, local)));
+        }
+        used
+    }
+
+    fn two_readings(&self, view: RelationId, reader: Span, local: &LocalUse) -> Diagnostic {
+        let entry = self.drafts.entry(view);
+        let name = entry.name;
+        let columns = if entry.arity == 0 { "" } else { ", …" };
+        let user = local.description;
+
+        let message = format!("`{name}` is read both across the network and at one node");
+        let label = format!("{user} needs each node's own `{name}`");
+        let mut error = Diagnostic::at(codes::TWO_READINGS, local.span, message, label)
+            .with_label(reader, "a property reads it across the network here");
+        if let Some(rule) = self.ambiguous_rule(view) {
+            error = error.with_label(rule.head.span, "this head drops the location of its body");
+        }
+        error
+            .help(format!(
+                "if it describes one node, write the head as `{name}(#N{columns})`, and let the \
+                 property read `{name}(#_{columns})` for any node"
+            ))
+            .help(format!(
+                "if it describes the whole network, give {user} a second view, with `#N` in its head"
+            ))
     }
 }
 
@@ -268,18 +251,16 @@ fn is_aggregated(draft: &RuleDraft<'_>) -> bool {
     draft.head.columns.iter().any(|column| matches!(column, Argument::Aggregate(_)))
 }
 
-/// Returns whether the location of a body comes from `notin p(#_)`, or from `notin p(#N)` with an
-/// existential `N`.
-fn negates_at_all_nodes<'a>(draft: &RuleDraft<'a>, location: &BodyLocation<'a>) -> bool {
-    let Some(index) = location.negated_literal(draft) else { return false };
+/// Returns whether each match of a body is at one node. That is not so if its location occurs only
+/// under `notin` or in a `forall`, where it ranges over all nodes.
+fn selects_one_node(draft: &RuleDraft<'_>, location: &BodyLocation<'_>) -> bool {
     match location.term {
-        LocationTerm::Anonymous => true,
-        // An atom without `#` would be at the same node, and so bind the variable.
-        LocationTerm::Variable(name) => {
-            draft.atoms().all(|atom| atom.location.is_written())
-                && Occurrences::read(draft, location, RuleRole::Observer)
-                    .is_existential(name, index)
-        }
-        _ => false,
+        LocationTerm::Anonymous => location.negated_literal(draft).is_none(),
+        LocationTerm::Variable(name) => draft.body.iter().any(|literal| {
+            let LiteralDraft::Positive(atom) = literal else { return false };
+            atom.location.is_same_node(location.term)
+                || atom.columns.iter().any(|column| as_variable(column) == Some(name))
+        }),
+        LocationTerm::Unwritten | LocationTerm::Constant(_) | LocationTerm::Computed(_) => true,
     }
 }

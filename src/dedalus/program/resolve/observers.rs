@@ -8,7 +8,7 @@
 //! needed head reads it. What a node keeps or sends depends on needed relations only.
 //!
 //! A rule across nodes is an observer rule if it is deductive and its head is not needed; otherwise
-//! it is an error. The rules of helpers that are about the whole network ([`super::network_wide`])
+//! it is an error. The rules of views that are about the whole network ([`super::network_wide`])
 //! are observer rules as well. Then these deductive rules become observer rules, too:
 //!
 //! - rules that read a relation derived by an observer rule,
@@ -22,7 +22,7 @@
 use super::ResolveOptions;
 use super::drafts::{Drafts, RuleDraft};
 use super::location::{BodyLocation, FIRST_COLUMN_HELP, RemoteAtom};
-use super::network_wide::HelperAnalysis;
+use super::network_wide::Views;
 use crate::diagnostic::{Diagnostic, codes};
 use crate::program::{Environment, Program, Property, RelationId, RuleKind, Spelling, Symbols};
 use crate::source::Span;
@@ -135,13 +135,14 @@ pub fn assign_roles<'a>(
         }
     }
 
-    // Then the network-wide helpers, and the rules that touch an observer relation.
-    let helpers = HelperAnalysis::new(drafts, locations, &graph.derivers, environment);
-    new_observers
-        .extend(drafts.ids().filter(|&id| affects_property[id] && helpers.is_network_wide(id)));
     graph.spread_observers(drafts, new_observers, &mut roles);
 
-    helpers.warn_about_local_helpers(&affects_property, &roles.is_observer, diagnostics);
+    // Then the views that properties read across the network.
+    let is_observer = &roles.is_observer;
+    let views = Views { drafts, environment, locations, derivers: &graph.derivers, is_observer };
+    let network_wide = views.network_wide(diagnostics);
+    graph.spread_observers(drafts, network_wide, &mut roles);
+
     reject_mixed_relations(drafts, &roles, &graph, diagnostics);
     roles
 }
@@ -199,6 +200,10 @@ impl RuleGraph {
                 continue;
             }
             affects_property[relation] = true;
+            // `converge` compares what each node computes, so it justifies no observer rule.
+            if drafts.entry(relation).checks_declaration {
+                continue;
+            }
             for &rule in &self.derivers[relation] {
                 worklist.extend(drafts.rules[rule].atoms().map(|atom| atom.relation));
             }

@@ -153,7 +153,7 @@ pub fn visit_variables<'a>(expr: &'a Expr, visit: &mut impl FnMut(&'a str, Span)
     }
 }
 
-fn as_variable(argument: &Argument) -> Option<&str> {
+pub fn as_variable(argument: &Argument) -> Option<&str> {
     match argument {
         Argument::Expr(Expr { kind: ExprKind::Term(TermKind::Variable(name)), .. }) => Some(name),
         _ => None,

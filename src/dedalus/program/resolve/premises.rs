@@ -32,6 +32,8 @@ pub fn read(
         program.relation(id).kind == RelationKind::Event && drafts.entry(id).has_static_fact
     };
     program.premises.lasting = drafts.ids().filter(is_lasting).collect();
+    let is_fixed = |&id: &RelationId| program.relation(id).is_edb() && drafts.entry(id).is_fixed;
+    program.premises.fixed = drafts.ids().filter(is_fixed).collect();
 
     let Some(generated) = generated else { return };
     move_initial_rules(program, drafts, generated);
@@ -63,8 +65,7 @@ fn move_initial_rules(program: &mut Program, drafts: &Drafts<'_>, generated: &Pr
         rule.head.relation = relation;
         // Drop the facts that the rule yields in this instance, which have the span of its head.
         program.premises.facts.retain(|written| written.span != rule.head.span);
-        // Each instance chooses its own input facts, so the rule of an input is no premise.
-        if !program.relation(relation).is_edb() {
+        if !program.is_free_input(relation) {
             program.premises.initial.push(rule);
         }
     }
@@ -146,6 +147,13 @@ impl AssumptionReader<'_> {
                     .filter_map(|node| self.program.symbols.value(node.kind.constant()?));
                 return values.map(Premise::Node).collect();
             }
+            // These facts belong to every instance, so there is nothing to test or to exclude.
+            ast::Premise::Fixed(names) => {
+                for name in names {
+                    self.check_can_be_fixed(name);
+                }
+                return Vec::new();
+            }
             ast::Premise::Shared(names) => (InputAssumption::Shared, &names[..]),
             ast::Premise::Once(names) => (InputAssumption::Once, &names[..]),
             ast::Premise::Ring(name) => (InputAssumption::Ring, std::slice::from_ref(name)),
@@ -178,6 +186,26 @@ impl AssumptionReader<'_> {
                 self.reject(span, &message, "expected an input", help);
             }
         }
+    }
+
+    fn check_can_be_fixed(&mut self, name: &Name) {
+        let suggestions = &mut Suggestions::default();
+        let found = find_relation(self.drafts, name, "assume fixed", suggestions, self.diagnostics);
+        let Some(id) = found else { return };
+
+        let program = self.program;
+        let relation = program.relation(id);
+        let (what, help) = if !relation.is_edb() || relation.observer || program.is_built_in(id) {
+            ("is not an input", "remove it, because a proof varies only the inputs")
+        } else if program.premises.roles.contains(&id) {
+            ("is a role", "to verify one size, use `watershed check`")
+        } else if program.is_free_input(id) {
+            ("has an unknown fact", "give the unknown facts to a relation of their own")
+        } else {
+            return;
+        };
+        let message = format!("`assume fixed` names `{name}`, which {what}");
+        self.reject(name.span, &message, "expected an input with known facts", help);
     }
 
     fn input_premise(&mut self, assumption: InputAssumption, name: &Name) -> Option<Premise> {

@@ -54,9 +54,8 @@ pub(super) fn expand(
     // A role named `node` has all nodes, and its facts are those of the built-in `node/1`, which
     // has no location. So it is treated like no role: B ranges over a generated relation that holds
     // at every running node.
-    let is_built_in = |role: &str| role == "node" && !relations.first_column;
     let replicas = match &role {
-        Some(role) if !is_built_in(role) => format!("{role}({hash}A, A), {role}({hash}B, B)"),
+        Some(role) if role != "node" => format!("{role}(#A, A), {role}(#B, B)"),
         Some(_) | None => format!("{}({hash}B)", relations.running_relation(name.span, &mut items)),
     };
 

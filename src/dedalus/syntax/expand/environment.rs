@@ -63,7 +63,6 @@ pub fn with_helpers(trees: &[Ast]) -> Option<(Vec<Ast>, Vec<EnvironmentHelper>)>
         return None;
     }
 
-    let first_column = !trees.iter().any(Ast::marks_locations);
     let mut trees = trees.to_vec();
     let mut helpers = Vec::new();
     for tree in &mut trees {
@@ -72,7 +71,7 @@ pub fn with_helpers(trees: &[Ast]) -> Option<(Vec<Ast>, Vec<EnvironmentHelper>)>
             if let ItemKind::Rule(rule) = &mut item.kind
                 && needs_helper(rule)
             {
-                let helper = redirect_to_helper(rule, item.span, first_column, &helpers);
+                let helper = redirect_to_helper(rule, item.span, &helpers);
                 if matches!(helper.kind, EnvironmentHelperKind::Offer { .. }) {
                     copy = copy_rule(&helper, rule);
                 }
@@ -98,7 +97,6 @@ fn needs_helper(rule: &Rule) -> bool {
 fn redirect_to_helper(
     rule: &mut Rule,
     span: Span,
-    first_column: bool,
     earlier: &[EnvironmentHelper],
 ) -> EnvironmentHelper {
     let head = &mut rule.head;
@@ -110,7 +108,7 @@ fn redirect_to_helper(
             ("must", EnvironmentHelperKind::Offer { limit: None, is_must: true })
         }
         _ => {
-            let is_in_helper = remove_wildcards(head, first_column);
+            let is_in_helper = remove_wildcards(head);
             ("delete", EnvironmentHelperKind::Cancellation { is_in_helper })
         }
     };
@@ -125,13 +123,11 @@ fn redirect_to_helper(
     EnvironmentHelper { name: head.name.text.clone(), relation, kind, span }
 }
 
-/// Removes the arguments `_` from a head, except for a location in the first column. Returns
-/// whether each of the original arguments remains.
-fn remove_wildcards(head: &mut Atom, first_column: bool) -> Vec<bool> {
+/// Removes the arguments `_` from a head. Returns whether each of the original ones remains.
+fn remove_wildcards(head: &mut Atom) -> Vec<bool> {
     let mut remains = Vec::new();
-    for (column, argument) in std::mem::take(&mut head.arguments).into_iter().enumerate() {
-        let is_location = first_column && column == 0;
-        let is_kept = is_location || as_term(&argument) != Some(&TermKind::Anonymous);
+    for argument in std::mem::take(&mut head.arguments) {
+        let is_kept = as_term(&argument) != Some(&TermKind::Anonymous);
         remains.push(is_kept);
         if is_kept {
             head.arguments.push(argument);

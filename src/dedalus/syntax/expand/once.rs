@@ -7,8 +7,7 @@
 //! m(X)@async :- m_due(X), notin m_sent(X);
 //! ```
 //!
-//! A destination that the body binds is a column of `m_due`. In the first-column spelling, so is
-//! the sender.
+//! A destination that the body binds is a column of `m_due`.
 
 use super::{
     RelationCatalog, VariableNames, as_term, generated_item, parse_generated, plain_atom,
@@ -17,7 +16,7 @@ use super::{
 use crate::diagnostic::{Diagnostic, codes};
 use crate::source::Span;
 use crate::syntax::ast::{
-    Argument, ExprKind, HelperKind, Item, ItemKind, LiteralKind, Name, Rule, Term, TermKind, Time,
+    Argument, HelperKind, Item, ItemKind, LiteralKind, Name, Rule, Term, TermKind, Time,
 };
 use crate::syntax::visit::read::{Part, Visitor};
 use std::collections::BTreeSet;
@@ -53,19 +52,15 @@ pub(super) fn expand(
 
     // Collect the arguments of `m_due`.
     let mut arguments = Vec::new();
-    if relations.first_column {
-        arguments.push(bind_sender(&mut rule, &mut variables)?);
-    }
-    let message_start = arguments.len();
     let bound_destination = head.location.as_ref().filter(|location| is_bound(location, &rule));
     if let Some(destination) = bound_destination {
         arguments.push(term_argument(destination.kind.clone(), destination.span));
     }
     arguments.extend(head.arguments.iter().cloned());
 
-    // The message has the same columns without the sender, and marks its destination with `#`.
+    // The message has the same columns, and marks its destination with `#`.
     let columns = column_patterns(&arguments, &mut variables);
-    let mut message = columns[message_start..].to_vec();
+    let mut message = columns.clone();
     if bound_destination.is_some() {
         message[0].insert(0, '#');
     } else if let Some(location) = &head.location {
@@ -121,31 +116,4 @@ fn is_bound(destination: &Term, rule: &Rule) -> bool {
         visitor.argument(argument);
     }
     occurs
-}
-
-/// Returns the location of the body in the first-column spelling. If it is `_`, it gets a name.
-fn bind_sender(
-    rule: &mut Rule,
-    variables: &mut VariableNames,
-) -> Result<Argument, Box<Diagnostic>> {
-    let sender = rule.body.iter_mut().find_map(|literal| match &mut literal.kind {
-        LiteralKind::Positive(atom) | LiteralKind::Negative(atom) => atom.arguments.first_mut(),
-        LiteralKind::Comparison(..) | LiteralKind::Member(..) | LiteralKind::Forall(..) => None,
-    });
-    let Some(sender) = sender else {
-        let message =
-            "`once` needs to know which node sends, but no atom of this body has a location";
-        let error =
-            Diagnostic::at(codes::MISPLACED_SHORTHAND, rule.head.span, message, "unknown sender");
-        return Err(Box::new(
-            error.help("add an atom whose first column is the sender, or mark locations with `#`"),
-        ));
-    };
-
-    if let Argument::Expr(expr) = sender
-        && expr.kind == ExprKind::Term(TermKind::Anonymous)
-    {
-        expr.kind = ExprKind::Term(TermKind::Variable(variables.fresh("Sender")));
-    }
-    Ok(sender.clone())
 }

@@ -39,7 +39,7 @@ pub struct PremiseRules {
     pub tree: Ast,
     pub assumptions: Vec<ExpandedAssumption>,
     pub lemmas: Vec<ExpandedLemma>,
-    /// The facts with a body that belong to derived relations.
+    /// The facts with a body.
     pub initial: Vec<ExpandedFact>,
     /// For each relation that changes and that a lemma reads, the relation that remembers its
     /// facts.
@@ -101,9 +101,7 @@ pub fn generate_premise_rules(
         }
     }
     for rule in trees.iter().flat_map(|tree| &tree.facts_with_body) {
-        if generator.derived.contains(rule.head.name.text.as_str()) {
-            generator.add_initial_rule(rule.clone());
-        }
+        generator.add_initial_rule(rule.clone());
     }
 
     generator.output.tree.helpers.append(&mut generator.relations.added);
@@ -126,8 +124,6 @@ fn atoms(body: &[Literal]) -> impl Iterator<Item = &Atom> {
 
 struct Generator<'t> {
     relations: RelationCatalog,
-    /// The relations in the heads of rules.
-    derived: BTreeSet<&'t str>,
     /// The relations whose facts may differ between steps, except those in `history`.
     changing: BTreeSet<&'t str>,
     /// The relations declared with `history`, which never forget a fact.
@@ -139,14 +135,13 @@ struct Generator<'t> {
 
 impl<'t> Generator<'t> {
     fn new(trees: &'t [Ast]) -> Self {
-        let mut derived = BTreeSet::new();
         let mut changing = BTreeSet::from(["restarted"]);
         let mut history = BTreeSet::new();
         let mut ring = None;
         for item in all_items(trees) {
             match &item.kind {
                 ItemKind::Rule(rule) => {
-                    derived.insert(rule.head.name.text.as_str());
+                    changing.insert(rule.head.name.text.as_str());
                 }
                 ItemKind::Fact(fact) if fact.atom.time.is_some() => {
                     changing.insert(fact.atom.name.text.as_str());
@@ -163,11 +158,10 @@ impl<'t> Generator<'t> {
                 _ => {}
             }
         }
-        changing.extend(&derived);
         changing.retain(|name| !history.contains(name));
 
         let relations = RelationCatalog::collect(trees);
-        Generator { relations, derived, changing, history, ring, output: PremiseRules::default() }
+        Generator { relations, changing, history, ring, output: PremiseRules::default() }
     }
 
     /// Whether `body` has a `#` although the program uses the first-column spelling.

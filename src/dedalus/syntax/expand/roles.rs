@@ -1,8 +1,7 @@
 //! Roles: `nodes replica[2], lock;` stands for
 //! `nodes replica1, replica2, lock; replica(replica1); replica(replica2);`.
 //!
-//! The facts hold at every node. In the first-column spelling, they are written once for each
-//! declared node. After `serial`, the name of a role stands for its nodes.
+//! The facts hold at every node. After `serial`, the name of a role stands for its nodes.
 
 use super::{ConstDefinitions, parse_generated, rewrite_items};
 use crate::diagnostic::{Diagnostic, codes};
@@ -58,14 +57,8 @@ pub(super) fn expand(
         (0..roles.len()).find_map(|index| name_clash(&roles, index, &network, definitions));
     diagnostics.extend(first_clash);
 
-    // In the hash spelling, one fact without a location holds at all nodes.
-    let location_prefixes = if trees.iter().any(Ast::marks_locations) {
-        vec![String::new()]
-    } else {
-        network.iter().map(|node| format!("{node}, ")).collect()
-    };
     for tree in trees {
-        rewrite_items(&mut tree.items, |item| expand_item(item, &roles, &location_prefixes));
+        rewrite_items(&mut tree.items, |item| expand_item(item, &roles));
     }
     roles
 }
@@ -157,13 +150,8 @@ fn nodes_of(member: &NetworkMember, roles: &[DeclaredRole]) -> Vec<Term> {
     }
 }
 
-/// Returns the items that replace a `serial` declaration or a `nodes` declaration with roles. Each
-/// fact of a role is written once for each of `location_prefixes`, such as `"lock, "`.
-fn expand_item(
-    item: &Item,
-    roles: &[DeclaredRole],
-    location_prefixes: &[String],
-) -> Option<Vec<Item>> {
+/// Returns the items that replace a `serial` declaration or a `nodes` declaration with roles.
+fn expand_item(item: &Item, roles: &[DeclaredRole]) -> Option<Vec<Item>> {
     let to_item =
         |declaration| super::generated_item(ItemKind::Declaration(declaration), item.span);
     match &item.kind {
@@ -183,11 +171,7 @@ fn expand_item(
             for member in members {
                 let NetworkMember::Role(name, _) = member else { continue };
                 for node in nodes_of(member, roles) {
-                    let facts: String = location_prefixes
-                        .iter()
-                        .map(|prefix| format!("{name}({prefix}{node});"))
-                        .collect();
-                    items.extend(parse_generated(&facts, name.span));
+                    items.extend(parse_generated(&format!("{name}({node});"), name.span));
                 }
             }
             Some(items)

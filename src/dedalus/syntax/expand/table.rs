@@ -111,13 +111,6 @@ impl DeclaredTables {
                 let message = format!("the table `{name}` has two columns `{column}`");
                 diagnostics.push(column_error(column, message, "the second column"));
             }
-            if relations.first_column && table.keys.is_empty() {
-                let message = format!("the key of the table `{name}` lacks the location");
-                let help = "no atom of this program has a `#`, so write the location first: \
-                    `table t(node -> value);`";
-                let error = column_error(name, message, "expected a column before `->`");
-                diagnostics.push(error.help(help));
-            }
             if tables.contains_key(&name.text) {
                 let message = format!("`{name}` is declared as a table twice");
                 diagnostics.push(column_error(name, message, "the second declaration"));

@@ -14,7 +14,7 @@ impl Parser<'_> {
         if self.kind() == TokenKind::Identifier && self.kind_ahead(1) == TokenKind::Identifier {
             return true;
         }
-        if !matches!(self.word(), "never" | "shared" | "once" | "ring" | "nodes") {
+        if !matches!(self.word(), "never" | "shared" | "once" | "fixed" | "ring" | "nodes") {
             return false;
         }
 
@@ -32,6 +32,8 @@ impl Parser<'_> {
             self.relation_names().map(Premise::Shared)
         } else if self.accept_word("once") {
             self.relation_names().map(Premise::Once)
+        } else if self.accept_word("fixed") {
+            self.relation_names().map(Premise::Fixed)
         } else if self.accept_word("ring") {
             let help = "name the ring: `assume ring successor;`";
             self.name("the name of a relation", help).map(Premise::Ring)
@@ -39,7 +41,7 @@ impl Parser<'_> {
             self.node_names().map(Premise::Nodes)
         } else {
             let help = "for example, write `assume shared acceptor;`";
-            Err(self.unexpected("`never`, `shared`, `once`, `ring` or `nodes`", help))
+            Err(self.unexpected("`never`, `shared`, `once`, `fixed`, `ring` or `nodes`", help))
         }
     }
 

@@ -234,6 +234,7 @@ fn premise() -> impl Strategy<Value = Declaration> {
         body().prop_map(Premise::Never),
         vec(relation(), 1..3).prop_map(Premise::Shared),
         vec(relation(), 1..3).prop_map(Premise::Once),
+        vec(relation(), 1..3).prop_map(Premise::Fixed),
         relation().prop_map(Premise::Ring),
         vec(term(constant()), 1..3).prop_map(Premise::Nodes),
     ];

@@ -45,6 +45,10 @@ impl ReferenceRunner<'_> {
         } else {
             let can_restart = program.has(Feature::Restarts);
             let mut input = state.local_facts(program);
+            if program.relation(relation).normalised {
+                let static_facts = effects.remove(&Effect::Given(1)).unwrap_or_default();
+                input.extend(static_facts.iter().map(without_location));
+            }
             let is_reinitialized =
                 can_restart && state.has_restarted && program.reinitializes_on_restart(relation);
             if is_reinitialized && let Some(initial_facts) = effects.get(&Effect::Given(1)) {

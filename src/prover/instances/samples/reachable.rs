@@ -54,7 +54,7 @@ pub fn sample_states(
     max_work: u64,
     budget: &Budget,
 ) -> (Vec<NumericFacts>, u64) {
-    let mut generator = InstanceGenerator::with_rules(program, rules);
+    let generator = InstanceGenerator::with_rules(program, rules);
     let random = &mut ChaCha8Rng::seed_from_u64(set as u64);
     let max_work = max_work.min(MAX_WORK);
     let budget = Budget { max_facts: budget.max_facts.min(MAX_FACTS_PER_STEP), ..budget.clone() };
@@ -66,7 +66,7 @@ pub fn sample_states(
             break;
         }
         let Some(GeneratedInstance { program: instance, .. }) =
-            instance_for_run(&mut generator, seed, random)
+            instance_for_run(&generator, seed, random)
         else {
             continue;
         };
@@ -84,18 +84,17 @@ pub fn sample_states(
 /// Returns the instance for the run with this seed. As in the transition system, `may` rules have
 /// no limit, and the network may have an outsider, which is a node without a role.
 fn instance_for_run(
-    generator: &mut InstanceGenerator,
+    generator: &InstanceGenerator,
     seed: u64,
     random: &mut ChaCha8Rng,
 ) -> Option<GeneratedInstance> {
     // The seeds cycle through all combinations of these choices.
     let is_original = seed % 4 < 2;
     let is_enriched = seed % 2 == 1;
-    let has_outsider = generator.allows_other_nodes() && seed % 5 < 2;
 
     let mut instance = generator.instance(if is_original { ORIGINAL_SEED } else { seed })?;
     if is_enriched {
-        instance = generator.enrich(&instance, has_outsider, random).unwrap_or(instance);
+        instance = generator.enrich(&instance, random).unwrap_or(instance);
     }
     for rule in &mut instance.program.environment.inputs {
         rule.limit = None;
@@ -141,7 +140,7 @@ pub fn sample_steps(
     rules: &ClausalProgram,
     budget: &Budget,
 ) -> Vec<SampledStep> {
-    let mut generator = InstanceGenerator::with_rules(program, rules);
+    let generator = InstanceGenerator::with_rules(program, rules);
     let random = &mut ChaCha8Rng::seed_from_u64(0);
     let budget = Budget { max_facts: budget.max_facts.min(MAX_FACTS_PER_STEP), ..budget.clone() };
 
@@ -151,7 +150,7 @@ pub fn sample_steps(
             break;
         }
         let Some(GeneratedInstance { program: mut instance, .. }) =
-            instance_for_run(&mut generator, seed, random)
+            instance_for_run(&generator, seed, random)
         else {
             continue;
         };
@@ -204,12 +203,12 @@ pub fn find_violation(
         return None;
     }
 
-    let mut generator = InstanceGenerator::with_rules(program, rules);
+    let generator = InstanceGenerator::with_rules(program, rules);
     let own_text = generator.instance(ORIGINAL_SEED).map(|own| generator.text(&own));
     let random = &mut ChaCha8Rng::seed_from_u64(SampleSet::Training as u64);
     let budget = Budget { max_facts: budget.max_facts.min(MAX_FACTS_PER_STEP), ..budget.clone() };
     let instances = (0..MAX_RUNS).filter_map(|seed| {
-        let instance = instance_for_run(&mut generator, seed, random)?;
+        let instance = instance_for_run(&generator, seed, random)?;
         let text = Some(instance.text_with(&BTreeMap::new()))
             .filter(|text| Some(text) != own_text.as_ref());
         Some((seed, instance.program, text))

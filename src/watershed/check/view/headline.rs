@@ -36,6 +36,9 @@ pub fn headline(case: &CheckCase<'_>) -> Headline {
     {
         meaning = sizes.qualify(&meaning);
     }
+    if case.is_verified() {
+        meaning += scope::once_inputs_stop(case.program, &case.answer.goals);
+    }
     Headline::new(verdict.name(), tone, meaning)
 }
 

@@ -80,7 +80,7 @@ fn advice_on_specification(program: &Program) -> Option<String> {
 fn advice_on_verdict(case: &CheckCase<'_>) -> Option<&'static str> {
     match case.answer.verdict {
         Verdict::Diffluent if contests_event_by_default(case) => Some(
-            "without a declaration such as `output result;`, even messages and timers count as \
+            "without a declaration such as `output result;`, even messages count as \
              outcome, so name the relations that matter",
         ),
         Verdict::Diffluent if !divergence_has_faults(case) => {

@@ -195,6 +195,23 @@ impl Clause {
         Some(binding)
     }
 
+    /// Extends a binding by each node that could evaluate the clause, if a literal needs that node.
+    pub(super) fn at_each_node(
+        &self,
+        program: &Program,
+        literal: &Literal,
+        binding: &Binding,
+    ) -> Vec<Binding> {
+        let Some(node) = self.node.filter(|_| !literal.can_evaluate(binding)) else {
+            return vec![binding.clone()];
+        };
+        let at_node = |&value: &Value| {
+            let mut extended = binding.clone();
+            matches_term(node, value, &mut extended).then_some(extended)
+        };
+        program.nodes.iter().filter_map(at_node).collect()
+    }
+
     /// Returns its head, as far as the variables are bound.
     pub fn head(&self, binding: &Binding) -> FactPattern {
         let values = self.head.iter().map(|expr| evaluate(expr.as_ref()?, binding)).collect();

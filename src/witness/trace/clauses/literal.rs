@@ -110,6 +110,12 @@ impl Literal {
         self.operands().iter().flatten().flat_map(Expr::variables).all(has_value)
     }
 
+    /// Whether a binding has all the values that it needs.
+    pub(super) fn can_evaluate(&self, binding: &Binding) -> bool {
+        let variables = VariableId::range(binding.len());
+        self.is_ready(&Vec::from_iter(variables.filter(|&variable| binding[variable].is_some())))
+    }
+
     /// Returns the variables to which it can give a value.
     pub fn binds(&self) -> Vec<VariableId> {
         match self {
@@ -154,12 +160,14 @@ impl Literal {
         }
     }
 
-    /// Returns the extensions of a binding with which it holds.
+    /// Returns the extensions of a binding with which it holds. There are none if the binding lacks
+    /// a value that it needs.
     pub fn extend(&self, binding: &Binding, facts: &Facts) -> Vec<Binding> {
         match self {
             Literal::Positive(atom) => of_relation(facts, atom.relation)
                 .filter_map(|fact| match_atom(atom, fact, binding))
                 .collect(),
+            _ if !self.can_evaluate(binding) => Vec::new(),
             Literal::Negative(atom) => match forbidden_pattern(atom, binding) {
                 Some(forbidden) if !has_match(facts, &forbidden) => vec![binding.clone()],
                 _ => Vec::new(),

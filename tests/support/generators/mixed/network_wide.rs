@@ -1,4 +1,4 @@
-//! Generates helpers of properties, and the uses that keep a helper at its nodes. All rules start
+//! Generates helpers of properties, and views of single nodes beside them. All rules start
 //! as rules of nodes, and `Program::resolve_helpers` then decides which of them are about the whole
 //! network.
 
@@ -59,15 +59,15 @@ impl Generator {
         helper
     }
 
-    /// Adds a relation that looks like a helper, but has a use that keeps it at its nodes.
+    /// Adds a view with `#` in its head, and mostly a use that needs it at its nodes.
     fn add_local_view(&mut self) -> RelationId {
+        let view = self.relation("own", 1);
+        let body = self.conditions_at(&HERE);
+        self.rule(RuleKind::Deductive, atom(view, vec![X]), body);
         if self.chance(25) {
-            let marked = self.relation("own", 1);
-            let body = self.conditions_at(&HERE);
-            self.rule(RuleKind::Deductive, atom(marked, vec![X]), body);
-            return marked;
+            return view;
         }
-        let view = self.add_view(1);
+
         let body = vec![Literal::Positive(atom(view, vec![X]))];
         match self.rng.random_range(0..4) {
             0 => self.program.relations[view].output = true,

@@ -29,7 +29,7 @@
 (declaration
   [
     "nodes" "output" "input" "event" "choice" "never" "finally" "durable" "serial" "causal" "drift" "assume" "key"
-    "const" "keep" "timely" "history" "reachable" "shared" "once" "ring"
+    "const" "keep" "timely" "history" "reachable" "shared" "once" "fixed" "ring"
   ] @keyword)
 (negation ["notin" "not"] @keyword.operator)
 (forall "forall" @keyword.operator)

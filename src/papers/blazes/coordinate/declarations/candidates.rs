@@ -215,7 +215,7 @@ fn state_relations(program: &Program) -> impl Iterator<Item = RelationId> {
     // With unknown inputs, a fact with a body may exist for some values only.
     let heads = inductive.chain(&program.premises.initial).map(|rule| rule.head.relation);
     let relations = heads.chain(reset.map(|fact| fact.relation));
-    relations.filter(|&id| !program.helpers.contains(&id) && !program.is_built_in(id))
+    relations.filter(|&id| !program.helpers.contains(&id) && !program.relation(id).is_edb())
 }
 
 /// The nodes of a role run the same code, so `serial` is for all of them or none.

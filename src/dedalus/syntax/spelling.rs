@@ -1,0 +1,154 @@
+//! Rejects the programs whose [spelling](crate::program::Spelling) may be an accident (semantics
+//! §1, *Location*).
+//!
+//! One `#` decides whether the first column of every relation is its location. So it must not be
+//! missing from a program that was evidently not written for Molly, and in one that could have
+//! been, it must not come from an unrelated question.
+
+use super::ast::{Ast, Atom, Declaration, Item, ItemKind, Literal, Shorthand, all_items};
+use crate::diagnostic::{Diagnostic, codes};
+use crate::source::Span;
+use itertools::Itertools;
+use std::collections::BTreeSet;
+
+/// Returns an error if the spelling of a program is in doubt. It must still have its shorthands.
+pub(super) fn check(trees: &[Ast]) -> Option<Diagnostic> {
+    let first_hash = all_items(trees).find(|item| item.marks_locations());
+    let extension = all_items(trees).find_map(|item| Some((extension(item)?, item.span)));
+    match (first_hash, extension) {
+        (None, Some((extension, span))) => Some(missing_hash(trees, extension, span)),
+        (Some(item), None) => Some(unrelated_hash(item.span, goal_without_hash(trees)?)),
+        (None, None) | (Some(_), Some(_)) => None,
+    }
+}
+
+/// Names the extension of the language that an item uses, if that rules out Molly's spelling.
+fn extension(item: &Item) -> Option<&'static str> {
+    match &item.kind {
+        ItemKind::Declaration(Declaration::Table(_)) => Some("`table`"),
+        ItemKind::Declaration(Declaration::Message(..)) => Some("`message`"),
+        ItemKind::Declaration(Declaration::Keep(_)) => Some("`keep`"),
+        ItemKind::Declaration(Declaration::Timer(_)) => Some("`timer`"),
+        ItemKind::Declaration(Declaration::Roles(_)) => Some("a role"),
+        ItemKind::Rule(rule) => match rule.shorthand.as_ref()? {
+            Shorthand::Once => Some("`once`"),
+            Shorthand::May(_) => Some("`may`"),
+            Shorthand::Must => Some("`must`"),
+            Shorthand::Delete | Shorthand::Change(_) | Shorthand::Maybe => None,
+        },
+        ItemKind::Declaration(_) | ItemKind::Fact(_) | ItemKind::Include(_) => None,
+    }
+}
+
+fn head(item: &Item) -> Option<&Atom> {
+    match &item.kind {
+        ItemKind::Fact(fact) => Some(&fact.atom),
+        ItemKind::Rule(rule) => Some(&rule.head),
+        ItemKind::Declaration(_) | ItemKind::Include(_) => None,
+    }
+}
+
+fn body(item: &Item) -> Vec<&Atom> {
+    if let ItemKind::Rule(rule) = &item.kind { rule.atoms_read() } else { Vec::new() }
+}
+
+/// Returns whether an item is a certain fact, or a rule that keeps, sends or offers an input.
+fn is_protocol(item: &Item) -> bool {
+    match &item.kind {
+        ItemKind::Fact(fact) => !fact.maybe,
+        ItemKind::Rule(rule) => match &rule.shorthand {
+            Some(shorthand) => *shorthand != Shorthand::Maybe,
+            None => rule.head.time.is_some(),
+        },
+        ItemKind::Declaration(_) | ItemKind::Include(_) => false,
+    }
+}
+
+/// Returns the position of a goal that, together with the protocol, is in Molly's spelling.
+fn goal_without_hash(trees: &[Ast]) -> Option<Span> {
+    let protocol = || all_items(trees).filter(|item| is_protocol(item));
+    if protocol().any(Item::marks_locations) {
+        return None;
+    }
+
+    // Mark the relations that depend on an atom which Molly's spelling does not allow.
+    let needs_hash = |atom: &Atom| atom.location.is_some() || atom.arguments.is_empty();
+    let mut worklist = Vec::new();
+    let mut edges = Vec::new();
+    for item in all_items(trees) {
+        let Some(head) = head(item) else { continue };
+        let name = head.name.text.as_str();
+        if needs_hash(head) || body(item).into_iter().any(needs_hash) {
+            worklist.push(name);
+        }
+        edges.extend(body(item).into_iter().map(|atom| (atom.name.text.as_str(), name)));
+    }
+    let mut readers = edges.into_iter().into_group_map();
+    let mut marked = BTreeSet::new();
+    while let Some(name) = worklist.pop() {
+        marked.insert(name);
+        worklist.extend(readers.remove(name).unwrap_or_default());
+    }
+
+    // A fact marks nothing through its relation, which an unrelated `maybe` fact could share.
+    let is_marked = |atom: &Atom| needs_hash(atom) || marked.contains(atom.name.text.as_str());
+    if protocol().filter_map(head).any(needs_hash) || protocol().flat_map(body).any(is_marked) {
+        return None;
+    }
+    let unmarked_goal = all_items(trees).find(|item| match &item.kind {
+        ItemKind::Declaration(
+            Declaration::Property(_, names)
+            | Declaration::Output(names)
+            | Declaration::Converge(names, _),
+        ) => names.iter().any(|name| !marked.contains(name.text.as_str())),
+        ItemKind::Declaration(Declaration::Key(atoms)) => !atoms.iter().all(is_marked),
+        ItemKind::Declaration(Declaration::Seal(left, right)) => {
+            !is_marked(left) && !is_marked(right)
+        }
+        ItemKind::Declaration(Declaration::Lemma(literals)) => {
+            !literals.iter().flat_map(Literal::atoms).any(is_marked)
+        }
+        _ => false,
+    });
+    unmarked_goal.map(|item| item.span)
+}
+
+fn missing_hash(trees: &[Ast], extension: &str, span: Span) -> Diagnostic {
+    let message = "the program has no `#`, so each first column would be taken for a location";
+    let reason = format!("a program with {extension} marks locations with `#`");
+
+    // `#self` changes nothing in a rule of a node, so that is the best place.
+    let is_rule = |item: &Item| matches!(item.kind, ItemKind::Rule(_));
+    let candidates = all_items(trees).filter_map(|item| Some((item, head(item)?)));
+    // The head of an update lacks its named columns, so it would be shown wrongly.
+    let candidates = candidates.filter(|(item, _)| {
+        !matches!(&item.kind, ItemKind::Rule(rule) if matches!(rule.shorthand, Some(Shorthand::Change(_))))
+    });
+    let Some((item, atom)) =
+        candidates.min_by_key(|(item, _)| (!is_rule(item), !is_protocol(item)))
+    else {
+        return Diagnostic::at(codes::UNMARKED_LOCATIONS, span, message, reason)
+            .help("add a fact at a node, such as `start(#a)@1;`");
+    };
+
+    let name = &atom.name;
+    let node = if is_rule(item) { "#self" } else { "#NODE" };
+    let columns: String = atom.arguments.iter().map(|column| format!(", {column}")).collect();
+    let error = Diagnostic::at(codes::UNMARKED_LOCATIONS, atom.span, message, "expected a `#`")
+        .with_label(span, reason)
+        .help(format!("one is enough: write `{name}({node}{columns})` here"));
+    match columns.strip_prefix(", ") {
+        Some(columns) => error.help(format!(
+            "if the first columns are locations, mark them all, as in `{name}(#{columns})`"
+        )),
+        None => error,
+    }
+}
+
+fn unrelated_hash(hash: Span, goal: Span) -> Diagnostic {
+    let message = "this `#` would turn the first columns of the protocol from locations into data";
+    Diagnostic::at(codes::UNMARKED_LOCATIONS, hash, message, "has the first `#`")
+        .with_label(goal, "neither this goal nor the protocol has one")
+        .help("if the first columns are locations, remove each `#`")
+        .help("if they are data, write a `#` in the protocol too, such as `#self` in a head")
+}

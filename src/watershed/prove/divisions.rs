@@ -1,0 +1,153 @@
+//! Warns about the divisions that a proof takes for granted.
+//!
+//! A proof leaves out every instance with a runtime error, which may be the author's own. We accept
+//! only divisors that evidently are not 0.
+
+use dedalus::aggregate::AggregateBehavior;
+use dedalus::diagnostic::{Diagnostic, codes};
+use dedalus::function::Function;
+use dedalus::program::clauses::FunctionClauses;
+use dedalus::program::rule::BinaryOperator;
+use dedalus::program::{
+    Atom, Condition, Expr, HeadTerm, Premise, Program, RelationId, Rule, Term, Value, scalar,
+};
+use itertools::Itertools;
+use std::any::Any;
+use std::collections::BTreeSet;
+
+/// Returns a warning for each rule that may divide by zero.
+pub fn warnings(program: &Program) -> Vec<Diagnostic> {
+    let rules = program.rules_with_initial().filter(|rule| {
+        unguarded_divisors(rule).any(|divisor| !is_nonzero_column(program, rule, divisor))
+    });
+    let clauses = called_clauses(program).into_iter();
+    let clauses = clauses.filter(|clause| unguarded_divisors(clause).next().is_some());
+
+    let warning = |span| {
+        let message = "the proof assumes that this rule never divides by zero";
+        Diagnostic::at(codes::UNCHECKED_DIVISION, span, message, "not ruled out")
+            .help("compare the divisor with 0 earlier in the body, as in `N != 0`")
+    };
+    rules.chain(clauses).map(|rule| rule.span).unique().map(warning).collect()
+}
+
+/// Returns whether a divisor is a variable that comes from a column without zeros.
+fn is_nonzero_column(program: &Program, rule: &Rule, divisor: &Expr) -> bool {
+    let Expr::Variable(variable) = *divisor else { return false };
+    rule.positive.iter().any(|atom| {
+        let column =
+            columns(program, atom).iter().position(|&term| term == Term::Variable(variable));
+        column.is_some_and(|column| excludes_zero(program, atom.relation, column))
+    })
+}
+
+/// Returns the clauses of the declared functions that rules call, directly or not.
+fn called_clauses(program: &Program) -> Vec<&Rule> {
+    let mut called = BTreeSet::new();
+    let mut clauses = Vec::new();
+    let mut worklist: Vec<&Rule> = program.rules_with_initial().collect();
+    while let Some(caller) = worklist.pop() {
+        for expr in caller.exprs().flat_map(Expr::subexpressions) {
+            if let Expr::Apply(Function::UserDefined(function), _) = expr
+                && called.insert(&function.name)
+                && let Some(body) =
+                    (&*function.definition.body as &dyn Any).downcast_ref::<FunctionClauses>()
+                && let Some(written) = body.written.get()
+            {
+                clauses.extend(written);
+                worklist.extend(written);
+            }
+        }
+    }
+    clauses
+}
+
+fn unguarded_divisors(rule: &Rule) -> impl Iterator<Item = &Expr> {
+    rule.exprs().flat_map(|expr| unguarded_in(expr, &rule.conditions))
+}
+
+/// Iterates over the divisors in an expression that are neither a constant other than 0, nor
+/// compared with one in time. `conditions` are those of its body, in the order of evaluation.
+fn unguarded_in<'e>(expr: &'e Expr, conditions: &'e [Condition]) -> impl Iterator<Item = &'e Expr> {
+    let is_earlier = |condition: &&Condition| match condition {
+        Condition::Compare { left, right, .. } => {
+            !std::ptr::eq(left, expr) && !std::ptr::eq(right, expr)
+        }
+        Condition::Bind { value, .. } | Condition::Member { value, .. } => {
+            !std::ptr::eq(value, expr)
+        }
+    };
+    let guards = &conditions[..conditions.iter().take_while(is_earlier).count()];
+
+    let divisors = expr.subexpressions().filter_map(|part| match part {
+        Expr::Binary(BinaryOperator::Divide | BinaryOperator::Remainder, _, divisor) => {
+            Some(&**divisor)
+        }
+        _ => None,
+    });
+    divisors.filter(move |divisor| match constant(divisor) {
+        Some(value) => value == Value::Int(0),
+        None => guards.iter().all(|guard| holds_for_zero(guard, divisor) != Some(false)),
+    })
+}
+
+fn constant(expr: &Expr) -> Option<Value> {
+    if expr.variables().next().is_some() {
+        return None;
+    }
+    scalar::evaluate(expr, &|_| unreachable!("the expression has no variable")).ok()
+}
+
+/// If a condition compares `operand` with a constant, returns whether it holds for the value 0.
+fn holds_for_zero(condition: &Condition, operand: &Expr) -> Option<bool> {
+    let Condition::Compare { comparator, left, right, .. } = condition else { return None };
+    let value = |side| if side == operand { Some(Value::Int(0)) } else { constant(side) };
+    scalar::compare(*comparator, value(left)?, value(right)?, false).ok()
+}
+
+/// Returns the terms of an atom without its location, which only observer rules have.
+fn columns<'a>(program: &Program, atom: &'a Atom) -> &'a [Term] {
+    &atom.terms[atom.terms.len() - program.relation(atom.relation).arity..]
+}
+
+/// Returns whether a column has only counts and constants other than 0, or an assumption rules out
+/// a 0 in it.
+fn excludes_zero(program: &Program, relation: RelationId, column: usize) -> bool {
+    if program.is_free_input(relation) || program.is_built_in(relation) {
+        return program.premises.assumptions.iter().any(|(premise, _)| {
+            matches!(premise, Premise::Never(rule) if forbids_zero(rule, relation, column))
+        });
+    }
+
+    let from_end = program.relation(relation).arity - column;
+    let writes_nonzero = |rule: &Rule| match &rule.head.terms[rule.head.terms.len() - from_end] {
+        // An empty group has no row.
+        HeadTerm::Aggregate(aggregate) => aggregate.function.behavior() == AggregateBehavior::Count,
+        HeadTerm::Expr(expr) => constant(expr).is_some_and(|value| value != Value::Int(0)),
+    };
+    let mut rules = program.rules_with_initial().filter(|rule| rule.head.relation == relation);
+    let mut facts = program.premises.facts.iter().filter(|given| given.fact.relation == relation);
+    rules.all(writes_nonzero) && facts.all(|given| given.fact.values[column] != Value::Int(0))
+}
+
+/// Returns whether the body of an `assume never` matches every fact with a 0 in this column.
+fn forbids_zero(rule: &Rule, relation: RelationId, column: usize) -> bool {
+    let ([atom], []) = (&rule.positive[..], &rule.negative[..]) else { return false };
+    if atom.relation != relation {
+        return false;
+    }
+
+    let mut others = atom.terms.clone();
+    let term = others.remove(1 + column);
+    let named = atom.terms.iter().filter(|term| **term != Term::Anonymous);
+    let matches_any_row = named.tuple_combinations().all(|(first, second)| first != second)
+        && !others.iter().any(|term| matches!(term, Term::Constant(_)));
+    let matches_zero = match term {
+        Term::Variable(variable) => {
+            let operand = Expr::Variable(variable);
+            rule.conditions.iter().all(|test| holds_for_zero(test, &operand) == Some(true))
+        }
+        _ => term == Term::Constant(Value::Int(0)) && rule.conditions.is_empty(),
+    };
+    matches_any_row && matches_zero
+}
