@@ -19,7 +19,7 @@ pub mod print;
 pub mod ready_made;
 pub mod schedule_tree;
 pub mod singletons;
-mod spelling;
+pub mod spelling;
 pub mod token;
 pub mod unknowns;
 pub mod visit;

@@ -149,6 +149,8 @@ impl InstanceGenerator {
 
         let roles = roles_of(program);
         let mut fixed_nodes = named_nodes(program);
+        // A fact outside the network would be an error.
+        fixed_nodes.extend(program.premises.facts.iter().filter_map(|written| written.node));
         if !roles.is_empty() {
             let has_role = |node: &Value| roles.iter().any(|role| role.members.contains(node));
             fixed_nodes.extend(program.nodes.iter().filter(|node| !has_role(node)));

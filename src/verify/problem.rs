@@ -217,13 +217,13 @@ impl<'p> Problem<'p> {
         self
     }
 
-    /// Asks about every network and every input. A key of an input relation is then an assumption
+    /// Asks about every network and every input. A key of a free input is then an assumption
     /// rather than a goal.
     #[must_use]
     pub fn for_any_inputs(mut self) -> Self {
         let program = &self.program;
         let is_assumed = |index: usize| match program.properties[index].promise {
-            Some(Promise::Key(relation)) => program.relation(relation).is_edb(),
+            Some(Promise::Key(relation)) => program.is_free_input(relation),
             _ => false,
         };
         self.goals.properties.retain(|&index| !is_assumed(index));

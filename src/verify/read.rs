@@ -23,11 +23,7 @@ use prover::path_conditions::domain::Domain;
 use rustc_hash::FxHashMap;
 use semantics::assumptions;
 
-/// The relation of a generated fact whose only purpose is to contain a `#`.
-///
-/// If a program has no `#` at all, the first column of each relation is its location (semantics §1,
-/// *Location*). So whenever we remove facts that may have had the only `#`, we add this one.
-pub const LOCATION_MARKER: &str = "watershed_located";
+pub use dedalus::syntax::spelling::LOCATION_MARKER;
 
 /// A valid program with its sources and its analysis.
 #[derive(Debug, Clone)]
@@ -169,8 +165,13 @@ fn read_open(
         Ok(bodies) => Vec::from_iter(bodies.into_iter().map(|body| body.program)),
         Err(errors) => return ReadResult::failed(read.sources, errors),
     };
+    let domain = Domain::new(&program, &bodies, &unknowns, &stand_ins);
+    if let Some(number) = domain.disputed {
+        read.diagnostics.push(disputed_type_error(&unknowns, number));
+        return read;
+    }
     let open = OpenProgram {
-        domain: Domain::new(&program, &bodies, &unknowns, &stand_ins),
+        domain,
         distinct: unknowns.distinct(),
         options: options.clone(),
         loaded,
@@ -184,6 +185,15 @@ fn read_open(
     read.diagnostics.retain(|diagnostic| !spurious.contains(diagnostic));
     read.diagnostics.push(values_needed_error(&open.unknowns));
     ReadResult { open: Some(Box::new(open)), ..read }
+}
+
+fn disputed_type_error(unknowns: &Unknowns, number: usize) -> Diagnostic {
+    let (name, span) = &unknowns.constants[number];
+    let message =
+        format!("the protocol computes with `?{name}`, but another rule tests it for a symbol");
+    Diagnostic::at(codes::DISPUTED_UNKNOWN, *span, message, "an integer, or any value?")
+        .help(format!("if it is an integer, give it a range, as in `assume ?{name} >= 0;`"))
+        .help("if it can be a symbol, let the protocol test for that symbol too")
 }
 
 /// Returns an error if the inferred network has a tuple, a set or a map as a node. No declaration

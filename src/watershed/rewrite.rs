@@ -21,6 +21,7 @@ use dedalus::syntax::expand::{locate_head, own_node};
 use dedalus::syntax::parser;
 use dedalus::syntax::print::print;
 use dedalus::syntax::singletons::singletons;
+use dedalus::syntax::spelling::confirm_hash;
 use dedalus::syntax::visit::{change, read};
 use itertools::Itertools;
 use names::is_node_fact;
@@ -32,6 +33,7 @@ pub fn format_rewritten(text: String) -> String {
     let file = sources.add("<rewritten>", text.clone());
     let (mut tree, findings) = parser::parse(&sources, file);
     anonymize_singletons(&mut tree.items);
+    confirm_hash(&mut tree);
     // If the text does not parse, the code that reads it reports the errors.
     if findings.is_empty() { print(&tree) } else { text }
 }

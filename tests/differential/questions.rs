@@ -1,6 +1,6 @@
 //! Asking another question changes no answer (semantics §3).
 //!
-//! Each kind of declaration is added to a program, about a random relation. Unless that is an error,
+//! Each kind of declaration is added to a program, about a random relation. Unless it is an error,
 //! the earlier goals must keep their verdicts. A short search decides few goals of a large program,
 //! so we also compare how their views are read, and what a proof may assume about the network.
 

@@ -349,7 +349,7 @@ fn declared_columns_appear_in_traces_and_json() {
     );
     assert!(with_input(&["fmt", "-"], &program).stdout.contains("message ask(from, term);"));
     let first_column = "never got; message ask(to, term); go(a)@1; up(b); ask(b, 2)@async :- go(_); got(N) :- ask(N, _);";
-    assert!(with_input(&["check", "-"], first_column).stdout.contains("sends ask(term: 2) to b"));
+    assert!(with_input(&["check", "-"], first_column).stderr.contains("E0310"));
 }
 
 #[test]

@@ -8,6 +8,7 @@ use dedalus::program::{HelperKind, Program};
 use dedalus::syntax::ast::{Ast, Declaration, Item, ItemKind, Name};
 use dedalus::syntax::expand::promises;
 use dedalus::syntax::print::print;
+use dedalus::syntax::spelling::confirm_hash;
 use std::ffi::OsString;
 use std::path::PathBuf;
 use verify::read::{Model, read_trees};
@@ -52,7 +53,9 @@ pub fn run(arguments: &ExpandArguments, session: &mut Session) -> Result<Exit, E
 
     let items = plain_items(&program, &trees);
     let closing_comments = trees.into_iter().flat_map(|tree| tree.closing_comments).collect();
-    let text = print(&Ast { items, closing_comments, ..Ast::default() });
+    let mut tree = Ast { items, closing_comments, ..Ast::default() };
+    confirm_hash(&mut tree);
+    let text = print(&tree);
     Ok(session.print_verbatim(&text, Exit::Yes))
 }
 

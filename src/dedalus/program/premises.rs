@@ -142,18 +142,18 @@ impl Program {
         )
     }
 
-    /// Returns the constants at which the protocol runs a rule, to which it sends, or that have a
-    /// fact in every instance. They need not be in the network.
+    /// Returns the constants at which the protocol runs a rule, to which it sends, or that have one
+    /// of its facts in every instance. They need not be in the network.
     pub fn nodes_named_by_protocol(&self) -> BTreeSet<Value> {
-        let mut named: BTreeSet<Value> =
-            self.premises.facts.iter().filter_map(|given| given.node).collect();
-        for rule in &self.premises.initial {
+        let is_protocol = self.protocol_relations();
+        let facts = self.premises.facts.iter().filter(|given| is_protocol[given.fact.relation]);
+        let mut named: BTreeSet<Value> = facts.filter_map(|given| given.node).collect();
+        for rule in self.premises.initial.iter().filter(|rule| is_protocol[rule.head.relation]) {
             if let HeadTerm::Expr(Expr::Constant(node)) = rule.head.terms[0] {
                 named.insert(node);
             }
         }
 
-        let is_protocol = self.protocol_relations();
         for rule in self.rules.iter().filter(|rule| is_protocol[rule.head.relation]) {
             if let Some(Term::Constant(node)) = rule.location {
                 named.insert(node);

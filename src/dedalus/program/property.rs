@@ -171,10 +171,10 @@ impl Program {
         matches!(property.promise, Some(Promise::Key(_))) && keys.all(|key| key.is_implicit)
     }
 
-    /// Returns whether input facts break a declared key. A key on an input is an assumption, so
+    /// Returns whether input facts break a declared key. That of a free input is an assumption, so
     /// answers about all instances leave such an instance out.
     pub fn breaks_key(&self) -> bool {
-        let mut input_keys = self.keys.iter().filter(|key| self.relation(key.relation).is_edb());
+        let mut input_keys = self.keys.iter().filter(|key| self.is_free_input(key.relation));
         input_keys.any(|key| self.given_facts_break(key))
     }
 

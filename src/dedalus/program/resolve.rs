@@ -58,8 +58,8 @@ mod suggest;
 mod unlocated;
 mod user_types;
 
+pub use integers::protocol_alone;
 pub use placement::possible_locations;
-
 pub use unlocated::ambiguous_locations;
 
 use super::{DeliveryOrder, Environment, Premises, Program, Relation, RelationId, Rule};

@@ -6,10 +6,25 @@
 //! been, it must not come from an unrelated question.
 
 use super::ast::{Ast, Atom, Declaration, Item, ItemKind, Literal, Shorthand, all_items};
+use super::expand::parse_generated;
 use crate::diagnostic::{Diagnostic, codes};
 use crate::source::Span;
 use itertools::Itertools;
 use std::collections::BTreeSet;
+
+/// The relation of a generated fact whose only purpose is to show the hash spelling. We add one
+/// whenever we remove items that may have been the only ones to show it.
+pub const LOCATION_MARKER: &str = "watershed_located";
+
+/// Adds a fact of [`LOCATION_MARKER`] to a rewritten program with a `#`, if it would otherwise be
+/// rejected because it has lost its shorthands.
+pub fn confirm_hash(tree: &mut Ast) {
+    let trees = std::slice::from_ref(tree);
+    if tree.marks_locations() && check(trees).is_some() {
+        let span = tree.items[0].span;
+        tree.items.extend(parse_generated(&format!("{LOCATION_MARKER}();"), span));
+    }
+}
 
 /// Returns an error if the spelling of a program is in doubt. It must still have its shorthands.
 pub(super) fn check(trees: &[Ast]) -> Option<Diagnostic> {
@@ -52,32 +67,47 @@ fn body(item: &Item) -> Vec<&Atom> {
     if let ItemKind::Rule(rule) = &item.kind { rule.atoms_read() } else { Vec::new() }
 }
 
-/// Returns whether an item is a certain fact, or a rule that keeps, sends or offers an input.
+/// Returns whether an item is a rule that keeps, sends or offers an input.
 fn is_protocol(item: &Item) -> bool {
+    let ItemKind::Rule(rule) = &item.kind else { return false };
+    item.fact_with_body().is_none() && (rule.shorthand.is_some() || rule.head.time.is_some())
+}
+
+fn is_maybe(item: &Item) -> bool {
     match &item.kind {
-        ItemKind::Fact(fact) => !fact.maybe,
-        ItemKind::Rule(rule) => match &rule.shorthand {
-            Some(shorthand) => *shorthand != Shorthand::Maybe,
-            None => rule.head.time.is_some(),
-        },
+        ItemKind::Fact(fact) => fact.maybe,
+        ItemKind::Rule(rule) => rule.shorthand == Some(Shorthand::Maybe),
         ItemKind::Declaration(_) | ItemKind::Include(_) => false,
     }
 }
 
-/// Returns the position of a goal that, together with the protocol, is in Molly's spelling.
+/// Returns the position of a goal that, with the protocol and its inputs, is in Molly's spelling.
 fn goal_without_hash(trees: &[Ast]) -> Option<Span> {
     let protocol = || all_items(trees).filter(|item| is_protocol(item));
-    if protocol().any(Item::marks_locations) {
+    let is_fact =
+        |item: &&Item| matches!(item.kind, ItemKind::Fact(_)) || item.fact_with_body().is_some();
+    let heads = all_items(trees).filter(|item| !is_fact(item)).filter_map(head);
+    let derived: BTreeSet<&str> = heads.map(|atom| atom.name.text.as_str()).collect();
+    let inputs = all_items(trees).filter(|item| {
+        !is_maybe(item) && head(item).is_some_and(|atom| !derived.contains(&*atom.name.text))
+    });
+    if protocol().chain(inputs).any(Item::marks_locations) {
         return None;
     }
 
-    // Mark the relations that depend on an atom which Molly's spelling does not allow.
+    // Mark the relations that depend on an atom which Molly's spelling does not allow. A `maybe`
+    // fact must not change how the other facts and rules of its relation are read.
+    let certain = all_items(trees).filter(|item| !is_maybe(item)).filter_map(head);
+    let defined: BTreeSet<&str> = certain.map(|atom| atom.name.text.as_str()).collect();
     let needs_hash = |atom: &Atom| atom.location.is_some() || atom.arguments.is_empty();
     let mut worklist = Vec::new();
     let mut edges = Vec::new();
     for item in all_items(trees) {
         let Some(head) = head(item) else { continue };
         let name = head.name.text.as_str();
+        if is_maybe(item) && defined.contains(name) {
+            continue;
+        }
         if needs_hash(head) || body(item).into_iter().any(needs_hash) {
             worklist.push(name);
         }
@@ -90,9 +120,8 @@ fn goal_without_hash(trees: &[Ast]) -> Option<Span> {
         worklist.extend(readers.remove(name).unwrap_or_default());
     }
 
-    // A fact marks nothing through its relation, which an unrelated `maybe` fact could share.
     let is_marked = |atom: &Atom| needs_hash(atom) || marked.contains(atom.name.text.as_str());
-    if protocol().filter_map(head).any(needs_hash) || protocol().flat_map(body).any(is_marked) {
+    if marked.contains(LOCATION_MARKER) || protocol().filter_map(head).any(is_marked) {
         return None;
     }
     let unmarked_goal = all_items(trees).find(|item| match &item.kind {
@@ -122,7 +151,8 @@ fn missing_hash(trees: &[Ast], extension: &str, span: Span) -> Diagnostic {
     let candidates = all_items(trees).filter_map(|item| Some((item, head(item)?)));
     // The head of an update lacks its named columns, so it would be shown wrongly.
     let candidates = candidates.filter(|(item, _)| {
-        !matches!(&item.kind, ItemKind::Rule(rule) if matches!(rule.shorthand, Some(Shorthand::Change(_))))
+        let ItemKind::Rule(rule) = &item.kind else { return true };
+        !matches!(rule.shorthand, Some(Shorthand::Change(_)))
     });
     let Some((item, atom)) =
         candidates.min_by_key(|(item, _)| (!is_rule(item), !is_protocol(item)))

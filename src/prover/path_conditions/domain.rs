@@ -8,6 +8,7 @@ use super::ConditionBug;
 use super::sorts::Slot;
 use super::symbols::SymbolPlaces;
 use super::walk::{Operator, ValueFlow};
+use dedalus::program::resolve::protocol_alone;
 use dedalus::program::rule::{BinaryOperator, Comparator};
 use dedalus::program::{Constant, Program, SymbolId};
 use dedalus::syntax::ast::{Assumption, Expr, ExprKind, TermKind};
@@ -29,6 +30,8 @@ pub struct Domain {
     pub names: Vec<String>,
     /// For each unknown, whether it is inferred to be an integer. The others can also be symbols.
     pub is_integer: Vec<bool>,
+    /// An unknown with which the protocol computes, although another rule expects symbols there.
+    pub disputed: Option<usize>,
     /// For tests: what the path conditions leave out.
     pub bug: Option<ConditionBug>,
     /// For each unknown, the symbol that stands for it in the template of the program.
@@ -51,12 +54,9 @@ impl Domain {
         let stand_ins: Vec<Constant> = names.iter().filter_map(stand_in).collect();
 
         let mut mentioned = BTreeSet::new();
-        let mut flow = ValueFlow::default();
-        flow.add_facts(template, &stand_ins);
         for program in std::iter::once(template).chain(fact_bodies) {
             let symbols = &program.symbols;
             mentioned.extend(SymbolId::range(symbols.len()).map(|id| symbols.name(id)));
-            flow.add_rules(&mut program.clone(), &BTreeSet::new());
         }
         for stand_in in stand_ins.iter().filter_map(Constant::symbol) {
             mentioned.remove(stand_in);
@@ -64,6 +64,7 @@ impl Domain {
 
         let mut domain = Domain {
             is_integer: vec![false; names.len()],
+            disputed: None,
             bug: None,
             symbols: SymbolPlaces::new(
                 &mentioned,
@@ -74,7 +75,8 @@ impl Domain {
             names,
             stand_ins,
         };
-        domain.infer_integers_from_rules(&flow);
+        domain.infer_integers_from_assumptions();
+        domain.infer_integers_from_rules(template, fact_bodies);
         domain.infer_integers_from_assumptions();
         domain
     }
@@ -96,22 +98,74 @@ impl Domain {
         typed.filter(|(_, is_integer)| **is_integer).map(|(name, _)| name)
     }
 
-    fn infer_integers_from_rules(&mut self, flow: &ValueFlow) {
-        let with_symbols = slots_with_symbols(flow);
-        let need_integers = &integer_operands(flow) - &with_symbols;
-        let computed = flow.sorts.downstream(flow.sites.iter().filter_map(|site| site.result));
+    /// Only the protocol can rule out symbols that might matter, since one goal must not narrow the
+    /// values for which another is checked. Other rules count if the unknown can meet no symbol,
+    /// because a symbol then either makes an operator fail, or acts like a large integer.
+    fn infer_integers_from_rules(&mut self, template: &Program, fact_bodies: &[Program]) {
+        let [whole, protocol] = [template.clone(), protocol_alone(template)].map(|program| {
+            let mut flow = ValueFlow::default();
+            flow.add_facts(template, &self.stand_ins);
+            for mut program in std::iter::once(program).chain(fact_bodies.iter().cloned()) {
+                flow.add_rules(&mut program, &BTreeSet::new());
+            }
+            flow
+        });
+        let computed = whole.sorts.downstream(whole.sites.iter().filter_map(|site| site.result));
+        let near_symbols = self.sorts_near_symbols(&whole);
 
         for number in 0..self.names.len() {
-            let origins = flow.unknowns.iter().filter(|&&(_, unknown)| unknown == number);
-            let reached = flow.sorts.downstream(origins.map(|&(slot, _)| slot));
-
-            // A column such as that of a log can hold anything, so sharing it with computed
-            // integers is only a hint, which any mention of a symbol outweighs.
-            let meets_symbol =
-                !reached.is_disjoint(&with_symbols) || self.is_compared_with_symbol(number);
-            let is_among_integers = !reached.is_disjoint(&computed) && !meets_symbol;
-            self.is_integer[number] = is_among_integers || !reached.is_disjoint(&need_integers);
+            if self.is_integer[number] {
+                continue;
+            }
+            let reached = whole.sorts.downstream(origins(&whole, number));
+            let is_operand = needs_integer(&whole, number);
+            if needs_integer(&protocol, number) {
+                self.is_integer[number] = true;
+                let [before, after] = [&protocol, &whole].map(|flow| {
+                    let with_symbols = slots_with_symbols(flow);
+                    origins(flow, number).filter(|slot| with_symbols.contains(slot)).count()
+                });
+                if !is_operand || after > before {
+                    self.disputed.get_or_insert(number);
+                }
+            } else if !reached.iter().any(|&slot| near_symbols.contains(&whole.sorts.sort(slot))) {
+                self.is_integer[number] = is_operand || !reached.is_disjoint(&computed);
+            }
         }
+    }
+
+    /// Returns the sorts that a chain of comparisons or shared unknowns links with a symbol.
+    fn sorts_near_symbols(&self, flow: &ValueFlow) -> BTreeSet<Slot> {
+        // A huge integer counts too, because it may leave no room for others above it.
+        let is_huge = |constant: &Constant| constant.integer().is_some_and(|value| value > 1 << 62);
+        let symbols = flow
+            .constants
+            .iter()
+            .filter(|(_, constant)| constant.symbol().is_some() || is_huge(constant));
+        let mut worklist: Vec<Slot> = symbols.map(|&(slot, _)| slot).collect();
+        let mut links: Vec<Vec<Slot>> =
+            flow.compared.iter().map(|&(left, right)| vec![left, right]).collect();
+        for number in 0..self.names.len() {
+            links.push(origins(flow, number).collect());
+            if self.is_compared_with_symbol(number) {
+                worklist.extend(origins(flow, number));
+            }
+        }
+        for Assumption { left, right, .. } in &self.assumptions {
+            let unknowns = [left, right].into_iter().flat_map(|side| self.unknowns_in(side));
+            links.push(unknowns.flat_map(|number| origins(flow, number)).collect());
+        }
+
+        let mut near = BTreeSet::new();
+        while let Some(slot) = worklist.pop() {
+            let sort = flow.sorts.sort(slot);
+            if near.insert(sort) {
+                let has_sort =
+                    |link: &&Vec<Slot>| link.iter().any(|&end| flow.sorts.sort(end) == sort);
+                worklist.extend(links.iter().filter(has_sort).flatten());
+            }
+        }
+        near
     }
 
     /// Returns whether an assumption compares an unknown with a symbol.
@@ -243,6 +297,17 @@ impl Domain {
         let place = term.constant().and_then(|constant| self.symbols.place(constant));
         encode_integer(place.unwrap_or(self.symbols.end))
     }
+}
+
+/// Iterates over the slots into which facts put an unknown.
+fn origins(flow: &ValueFlow, number: usize) -> impl Iterator<Item = Slot> {
+    flow.unknowns.iter().filter(move |&&(_, unknown)| unknown == number).map(|&(slot, _)| slot)
+}
+
+/// Returns whether an unknown flows to an operator that neither accepts nor expects a symbol.
+fn needs_integer(flow: &ValueFlow, number: usize) -> bool {
+    let operands = &integer_operands(flow) - &slots_with_symbols(flow);
+    !flow.sorts.downstream(origins(flow, number)).is_disjoint(&operands)
 }
 
 /// Returns the slots in which a symbol would make an operator fail.

@@ -21,7 +21,7 @@ use super::sorts::NODES;
 use crate::instances::named_nodes;
 use crate::obstacle::{TranslationError, UntranslatedItem};
 use crate::smt::terms::SmtTerm;
-use dedalus::program::{Feature, Premise, Program, RelationId, RelationKind, Rule, Value};
+use dedalus::program::{Expr, Feature, Premise, Program, RelationId, RelationKind, Rule, Value};
 use semantics::assumptions::why_not_shared;
 use std::collections::BTreeSet;
 
@@ -54,6 +54,21 @@ pub fn roles(program: &Program) -> Vec<(RelationId, BTreeSet<Value>)> {
         roles.push((role, members));
     }
     roles
+}
+
+/// Returns the constants in the facts and expressions of the protocol.
+fn constants_of_protocol(program: &Program) -> BTreeSet<Value> {
+    let is_protocol = program.protocol_relations();
+    let facts = program.premises.facts.iter().filter(|given| is_protocol[given.fact.relation]);
+    let mut constants: BTreeSet<Value> =
+        facts.flat_map(|given| given.fact.values.iter().copied()).collect();
+    let rules = program.rules_with_initial().filter(|rule| is_protocol[rule.head.relation]);
+    for expr in rules.flat_map(Rule::exprs).flat_map(Expr::subexpressions) {
+        if let Expr::Constant(value) = expr {
+            constants.insert(*value);
+        }
+    }
+    constants
 }
 
 /// Returns the nodes that can have faults, unless all can.
@@ -151,6 +166,19 @@ impl Translator<'_> {
     fn translate_premise(&mut self, premise: &Premise) -> Result<Statement, TranslationError> {
         Ok(match *premise {
             Premise::Never(ref rule) => Statement::Never(self.translate_forbidden_body(rule)?),
+            // The clauses of a fixed input may need its location, which then cannot be dropped.
+            Premise::Shared(relation) if !self.program.is_free_input(relation) => {
+                let here = self.rules.generic_atom(predicate_of(relation), "X_");
+                let mut elsewhere = here.clone();
+                elsewhere.arguments[0] =
+                    self.rules.generic_atom(self.rules.node, "N_").arguments.remove(0);
+                let is_node = self.node_literal(elsewhere.location());
+                Statement::Never(vec![
+                    ClauseLiteral::Positive(here),
+                    is_node,
+                    ClauseLiteral::Negative(elsewhere),
+                ])
+            }
             Premise::Shared(relation) => Statement::Shared(predicate_of(relation)),
             Premise::Once(relation) => Statement::Once(predicate_of(relation)),
             Premise::Ring(relation) => {
@@ -181,7 +209,7 @@ impl Translator<'_> {
 
     fn assume_input_keys(&mut self) {
         for (index, key) in self.program.keys.iter().enumerate() {
-            if self.program.relation(key.relation).is_edb() {
+            if self.program.is_free_input(key.relation) {
                 let statement =
                     Statement::Key(predicate_of(key.relation), with_location(&key.columns));
                 self.assume(ProofAssumption::Key(index), statement);
@@ -247,12 +275,14 @@ impl Translator<'_> {
         split_into_roles(&self.program.nodes.iter().copied().collect(), roles).1
     }
 
-    /// Assumes that the members of roles to which a fixed input gives a fact exist, and have their
-    /// role.
+    /// Assumes that the members of roles exist, and have their role, if they have a fixed input of
+    /// the protocol.
     fn assume_members_with_inputs(&mut self, roles: &[(RelationId, BTreeSet<Value>)]) {
         let premises = &self.program.premises;
         let fixed =
             premises.facts.iter().filter(|given| premises.fixed.contains(&given.fact.relation));
+        let is_protocol = self.program.protocol_relations();
+        let fixed = fixed.filter(|given| is_protocol[given.fact.relation]);
         let named: BTreeSet<Value> = fixed.filter_map(|given| given.node).collect();
         for (role, members) in roles {
             let members = Vec::from_iter(members & &named);
@@ -330,8 +360,12 @@ impl Translator<'_> {
             return;
         }
 
+        // A goal cannot tell a symbol that it does not mention from a similar one. But it can
+        // single out an integer, as in `N > 1, N < 3`, so another goal must not exclude that.
+        let in_protocol = constants_of_protocol(program);
         for value in &self.constants_in_node_columns() - &program.nodes_named_by_protocol() {
-            if program.node_of(value).is_none() {
+            let may_exclude = matches!(value, Value::Symbol(_)) || in_protocol.contains(&value);
+            if may_exclude && program.node_of(value).is_none() {
                 let term = self.constant(value, NODES);
                 let statement = Statement::Never(vec![self.node_literal(&term)]);
                 self.assume(ProofAssumption::NoNode(value), statement);

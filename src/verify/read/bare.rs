@@ -7,7 +7,9 @@
 use crate::read::{LOCATION_MARKER, ReadResult, expand_facts_and_foralls};
 use analysis::analyze;
 use dedalus::diagnostic::{Diagnostic, any_error, codes};
-use dedalus::program::{Premise, Program, Relation, RelationKind, Spelling, resolve};
+use dedalus::program::{
+    Destination, Expr, Premise, Program, Relation, RelationKind, Spelling, Term, Value, resolve,
+};
 use dedalus::source::{SourceMap, Span};
 use dedalus::syntax::ast::{Ast, Atom, Declaration, Item, ItemKind, Time};
 use dedalus::syntax::expand::{ConstDefinitions, own_node};
@@ -361,7 +363,16 @@ fn first_node(tree: &Ast) -> Option<Span> {
 
 /// Returns the nodes that a program still names without its instance. `trees` is what remains.
 fn named_nodes(program: &Program, trees: &[Ast]) -> BTreeSet<String> {
-    let mut nodes = Vec::from_iter(program.nodes_named_by_protocol());
+    let mut nodes: Vec<Value> = Vec::new();
+    for rule in &program.rules {
+        if let Some(Term::Constant(value)) = rule.location {
+            nodes.push(value);
+        }
+        if let Destination::At(Expr::Constant(value)) = rule.head.destination {
+            nodes.push(value);
+        }
+    }
+
     for item in trees.iter().flat_map(|tree| &tree.items) {
         if let ItemKind::Declaration(Declaration::Serial(serial)) = &item.kind {
             nodes.extend(serial.iter().filter_map(|node| program.value(&node.kind)));
@@ -372,6 +383,7 @@ fn named_nodes(program: &Program, trees: &[Ast]) -> BTreeSet<String> {
             nodes.push(*node);
         }
     }
+    nodes.extend(program.premises.facts.iter().filter_map(|fact| fact.node));
     nodes.extend(program.faults.nodes.iter().flatten().map(|&node| program.node_value(node)));
 
     nodes.into_iter().map(|node| program.show_value(node)).collect()

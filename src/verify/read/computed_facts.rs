@@ -115,7 +115,10 @@ fn replace_items(trees: &mut [Ast], mut replacements: BTreeMap<usize, Replacemen
                 continue;
             };
             // An unknown constant that is in no fact gets no value. For a derived relation, an
-            // error has said so, and for an input, nothing needs the rule.
+            // error has said so. An input stays free, since other instances can have such facts.
+            if is_unknown_fact(rule) {
+                tree.unknown_facts.push(rule.head.clone());
+            }
             let lacks_value = is_unknown_fact(rule) && !replacement.items.iter().any(has_unknown);
             if !is_maybe(rule) && !lacks_value {
                 tree.facts_with_body.push(rule.clone());

@@ -1,6 +1,6 @@
 //! Finds out whether a refutation needs an event of the file to happen differently.
 //!
-//! Authors often write `start(#client)@1;` as a part of their protocol, whereas a proof takes it for
+//! Authors often write `start(#client)@1;` as part of their protocol, whereas a proof takes it for
 //! one of many inputs. Shrinking drops every event that a counterexample can do without, so a
 //! missing event does not mean that its absence matters. We therefore put the events back, and
 //! search again. No verdict depends on this.

@@ -2,8 +2,8 @@
 
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::program::{
-    Destination, Expr, Program, RelationId, Rule, RuleKind, Spelling, Term, Value, When,
-    WrittenFact,
+    Atom, Destination, Expr, HeadTerm, InitialFact, Premise, Program, RelationId, Rule, RuleKind,
+    Spelling, Term, Value, When,
 };
 use dedalus::source::Span;
 use itertools::Itertools;
@@ -15,7 +15,7 @@ pub fn idle_assumptions(program: &Program) -> Vec<Diagnostic> {
     for (premise, span) in &program.premises.assumptions {
         let reads = premise.reads();
         let Some(&first) = reads.first() else { continue };
-        if reads_varied_facts(program, reads) {
+        if reads_varied_facts(program, reads) || compares_nodes(program, premise) {
             continue;
         }
 
@@ -33,6 +33,14 @@ pub fn idle_assumptions(program: &Program) -> Vec<Diagnostic> {
     warnings
 }
 
+/// Returns whether an assumption compares different nodes by facts that further nodes can have, and
+/// so restricts the network.
+fn compares_nodes(program: &Program, premise: &Premise) -> bool {
+    let Premise::Never(rule) = premise else { return false };
+    let mut locations = rule.positive.iter().map(|atom| atom.terms[0]);
+    !locations.all_equal() && rule.reads().any(|id| named_holders(program, id).is_none())
+}
+
 /// Returns whether some relations depend on the network or on a free input.
 fn reads_varied_facts(program: &Program, relations: Vec<RelationId>) -> bool {
     let is_read = program.cone_of_influence(relations.into_iter());
@@ -41,16 +49,27 @@ fn reads_varied_facts(program: &Program, relations: Vec<RelationId>) -> bool {
         return true;
     }
 
-    // In the body of a fact, a role only says which nodes have the fact.
-    let bodies = program.premises.initial.iter().filter(|rule| is_read[rule.head.relation]);
-    let mut read = bodies.flat_map(Rule::reads);
-    read.any(|id| program.is_free_input(id) && !program.premises.roles.contains(&id))
+    // In the body of a fact, the role of its own node only says who has the fact.
+    let mut bodies = program.premises.initial.iter().filter(|rule| is_read[rule.head.relation]);
+    bodies.any(|rule| {
+        let lists_others = |atom: &Atom| !atom.terms.iter().all_equal();
+        let mut roles =
+            rule.positive.iter().filter(|atom| program.premises.roles.contains(&atom.relation));
+        let mut others = rule.reads().filter(|id| !program.premises.roles.contains(id));
+        roles.any(lists_others) || others.any(|id| program.is_free_input(id))
+    })
 }
 
 /// Warns if further nodes lack a fact that the named ones need in order to act.
 pub fn idle_nodes(program: &Program) -> Option<Diagnostic> {
     let roles = prover::roles(program);
-    let first_facts = program.premises.facts.iter().unique_by(|given| given.fact.relation);
+    // A model of a single node is not about the size of the network.
+    if roles.is_empty() && program.nodes.len() == 1 {
+        return None;
+    }
+
+    let facts = program.facts.iter().filter(|given| !program.is_free_input(given.fact.relation));
+    let first_facts = facts.unique_by(|given| given.fact.relation);
     let named: Vec<_> = first_facts
         .filter_map(|given| Some((given, named_holders(program, given.fact.relation)?)))
         .collect();
@@ -60,22 +79,24 @@ pub fn idle_nodes(program: &Program) -> Option<Diagnostic> {
 
     for (given, holders) in named {
         let relation = given.fact.relation;
-        let role = roles.iter().find(|(_, members)| members.is_subset(&holders));
-        let role = role.map(|&(role, _)| role);
-        // A fact that only some members of a role have, such as a token, sets them apart.
-        if role.is_none() && !roles.is_empty() {
-            continue;
-        }
-        // Without roles, so does a fact of nodes that rules name, such as a server. And so does that
-        // of a single node, unless the others could do nothing at all.
-        if role.is_none() && holders.iter().all(|&node| has_own_rules(program, node)) {
-            continue;
-        }
-        let is_single = role.is_none() && holders.len() == 1;
-        if is_single && (can_act || program.relation(relation).is_edb()) {
+        let whole_role = roles.iter().find(|(_, members)| members.is_subset(&holders));
+        let role = whole_role.or(roles.iter().find(|(_, members)| !members.is_disjoint(&holders)));
+
+        // Further nodes are not meant to resemble a node without a role, or one that rules name.
+        let is_unique = if roles.is_empty() {
+            holders.iter().all(|&node| has_own_rules(program, node))
+        } else {
+            role.is_none()
+        };
+        // A fact that only some have, such as a token, sets them apart on purpose, unless the
+        // others could do nothing at all.
+        let is_common = whole_role.is_some() || (roles.is_empty() && holders.len() > 1);
+        let is_privilege = !is_common && (can_act || program.relation(relation).is_edb());
+        if is_unique || is_privilege {
             continue;
         }
 
+        let role = role.map(|&(role, _)| role);
         if let Some(&action) = all_actions.difference(&actions_without(program, &[relation])).next()
         {
             return Some(idle_nodes_warning(program, given, role, action));
@@ -95,11 +116,13 @@ fn has_own_rules(program: &Program, node: Value) -> bool {
 
 /// Returns the nodes that start with facts of a relation, unless further nodes can have some too.
 fn named_holders(program: &Program, relation: RelationId) -> Option<BTreeSet<Value>> {
-    if program.premises.initial.iter().any(|rule| rule.head.relation == relation) {
-        return None;
-    }
+    let bodies = program.premises.initial.iter().filter(|rule| rule.head.relation == relation);
+    let with_body = bodies.map(|rule| match rule.head.terms[0] {
+        HeadTerm::Expr(Expr::Constant(node)) => Some(node),
+        _ => None,
+    });
     let facts = program.premises.facts.iter().filter(|given| given.fact.relation == relation);
-    facts.map(|given| given.node).collect()
+    facts.map(|given| given.node).chain(with_body).collect()
 }
 
 /// Returns the rules with which a node that the program does not name may send, write or take an
@@ -112,7 +135,7 @@ fn actions_without(program: &Program, lacking: &[RelationId]) -> BTreeSet<Span> 
         is_possible[given.fact.relation] = !lacking.contains(&given.fact.relation);
     }
     for rule in &program.premises.initial {
-        is_possible[rule.head.relation] = true;
+        is_possible[rule.head.relation] = !lacking.contains(&rule.head.relation);
     }
 
     let can_fire = |rule: &Rule, is_possible: &[bool]| {
@@ -151,7 +174,7 @@ fn is_action(program: &Program, rule: &Rule) -> bool {
 
 fn idle_nodes_warning(
     program: &Program,
-    given: &WrittenFact,
+    given: &InitialFact,
     role: Option<RelationId>,
     action: Span,
 ) -> Diagnostic {

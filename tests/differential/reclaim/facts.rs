@@ -115,7 +115,8 @@ const PROGRAMS: [(&str, &str, &str, &str); 19] = [
     ),
     (
         "`keep` where a reader uses its names",
-        "nodes a; output shown; event put, hide; keep log, gone; log(S, I) :- put(S, I);
+        "nodes a; output shown; event put, hide; log(S, I)@next :- log(S, I);
+         gone(S, I)@next :- gone(S, I); log(S, I) :- put(S, I);
          gone(S, I) :- hide(S, I); shown(I, X1) :- log(I, X1), notin gone(I, X1);",
         "put(a, 1)@1; hide(a, 1)@2;",
         "put(a, 1)@1;",

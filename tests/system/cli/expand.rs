@@ -14,7 +14,7 @@ fn plain(text: &str) -> String {
 #[test]
 fn each_shorthand_stands_for_rules() {
     for (short, long) in [
-        ("keep p; p(a, b)@1;", "p(X1, X2)@next :- p(X1, X2);\np(a, b)@1;\n"),
+        ("keep p; p(#n, a, b)@1;", "p(X1, X2)@next :- p(X1, X2);\np(#n, a, b)@1;\n"),
         ("const n = 2; p(X) :- q(X), X > n;", "p(X) :- q(X), X > 2;\n"),
         ("const n = m, m = 3; p(#a, n);", "p(#a, 3);\n"),
         (
@@ -23,10 +23,10 @@ fn each_shorthand_stands_for_rules() {
              m(#N, X)@async :- m_due(N, X), notin m_sent(N, X);\n",
         ),
         (
-            "output t; table t(k -> v); t(K, 0)@next :- add(K); delete t(K)@next :- drop(K);",
+            "output t; table t(k -> v); t(K, 0)@next :- add(#a, K); delete t(K)@next :- drop(K);",
             "output t;\nt(K, V)@next :- t_row(K, V), notin t_deleted(K);\n\
              t(K, V)@next :- t(K, V), notin t_row(K, _), notin t_deleted(K);\n\
-             t_key(K) :- t(K, A), t(K, B), A != B;\nnever t_key;\nt_row(K, 0) :- add(K);\nt_deleted(K) :- drop(K);\n",
+             t_key(K) :- t(K, A), t(K, B), A != B;\nnever t_key;\nt_row(K, 0) :- add(#a, K);\nt_deleted(K) :- drop(K);\n",
         ),
         (
             "never p; key p(K, _); p(K, V) :- q(K, V);",

@@ -44,9 +44,9 @@ fn once_sends_what_the_plain_rule_sends() {
             "violated",
             &format!("{lattice} once m(#b, S)@async :- s(S); full() :- m(#b, S), size(S) >= 2;"),
         ),
-        ("violated", "nodes a, b; go(a)@1; once m(b)@async :- go(_); never m;"),
-        ("violated", "nodes a, b; input stop(n); once m(b)@async :- notin stop(a); never m;"),
-        ("E1806", "nodes a, b; once m(b, X)@async :- X == 1;"),
+        ("violated", "nodes a, b; go(#a)@1; once m(#b)@async :- go(#_); never m;"),
+        ("violated", "nodes a, b; input stop(); once m(#b)@async :- notin stop(#a); never m;"),
+        ("E0310", "nodes a, b; once m(b, X)@async :- X == 1;"),
         ("E1806", "nodes a; go(#a)@1; once m()@next :- go();"),
         ("E1806", "nodes a; table t(k -> v); go(#a, 1)@1; once t(K)@next :- go(K);"),
     ]);
@@ -56,8 +56,7 @@ fn once_sends_what_the_plain_rule_sends() {
 fn a_seal_is_about_the_facts_that_it_names() {
     let race = "nodes a, b, c; go(#a)@1; keep r, s; output s; s(#b, (1, x))@async :- go();";
     let with = |rest: &str| format!("{race} r(#b, (1, y), c)@async :- go(); {rest}");
-    let first =
-        "nodes a, b; go(a)@1; keep r, s; output s; s(b, 1)@async :- go(a); r(b, 1)@async :- go(a);";
+    let first = "nodes a, b; go(a)@1; r(N, E)@next :- r(N, E); s(N, E)@next :- s(N, E); output s; s(b, 1)@async :- go(a); r(b, 1)@async :- go(a);";
     check_all(&[
         ("violated", &with("seal r((E, _), _) :- s((E, _));")),
         ("violated", &with("seal r(#b, (L2, _), _) :- s((L2, _));")),

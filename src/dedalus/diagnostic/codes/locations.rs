@@ -57,7 +57,8 @@ codes! {
          reads several nodes, describe the whole network. \
          Only `never`, `finally` and `reachable` can ask about those.\n\n\
          wrong:  never differ;   output differ;   differ(#X) :- val(#X, A), val(#Y, B), A != B;\n\
-         right:  never differ;   output val;      differ(#X) :- val(#X, A), val(#Y, B), A != B;";
+         right:  never differ;   output val;      differ(#X) :- val(#X, A), val(#Y, B), A != B;   \
+         val(#a, 1);";
 
     MISPLACED_SELF = "E0308", "`self` outside the rules of the protocol",
         "`self` is the node that runs a rule, or at which the body of a fact is evaluated. \

@@ -51,4 +51,11 @@ codes! {
          programs derive are compared. The relations need\n\
          the same columns in both programs. `--compare` selects other relations.\n\
          The programs must also have `may` rules for the same relations.";
+
+    DISPUTED_UNKNOWN = "E1208", "an unknown constant that may or may not be an integer",
+        "An unknown with which the protocol computes is an integer, so a property that tests it \
+         for a symbol would be\n\
+         vacuous. Letting that test widen its values would change what the other goals mean.\n\n\
+         wrong:  p(#a, ?v); q(X + 1)@next :- p(X); never bad; bad() :- p(X), X == none;\n\
+         right:  p(#a, ?v); q(X + 1)@next :- p(X); never bad; bad() :- p(X), X == 0;";
 }

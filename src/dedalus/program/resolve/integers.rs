@@ -11,7 +11,7 @@ use super::rules::RulesByRole;
 use crate::aggregate::AggregateBehavior;
 use crate::diagnostic::{Diagnostic, codes};
 use crate::program::{
-    Condition, Destination, Expr, HeadTerm, NegatedTerm, Relation, RelationId, Rule, Term,
+    Condition, Destination, Expr, HeadTerm, NegatedTerm, Program, Relation, RelationId, Rule, Term,
 };
 use crate::source::Span;
 use crate::syntax::ast::Comparator;
@@ -100,6 +100,20 @@ impl IntegerColumns {
         }
         rule.can_err = can_fail(rule);
     }
+}
+
+/// Returns a program without the rules that only its goals need. A comparison is checked only if
+/// the remaining rules make it so.
+pub fn protocol_alone(program: &Program) -> Program {
+    let is_protocol = program.protocol_relations();
+    let mut rules = RulesByRole { operational: program.rules.clone(), ..RulesByRole::default() };
+    rules.operational.retain(|rule| is_protocol[rule.head.relation]);
+
+    let integers = IntegerColumns::infer(&program.relations, &rules);
+    for rule in &mut rules.operational {
+        integers.mark_fallible(rule, RuleRole::Operational);
+    }
+    Program { rules: rules.operational, observers: Vec::new(), ..program.clone() }
 }
 
 /// The warning about a symbol in a fact where rules require an integer.

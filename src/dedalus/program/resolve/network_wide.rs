@@ -242,7 +242,8 @@ impl<'a> Views<'_, 'a> {
                  property read `{name}(#_{columns})` for any node"
             ))
             .help(format!(
-                "if it describes the whole network, give {user} a second view, with `#N` in its head"
+                "if it describes the whole network, give {user} a second view, with `#N` in its \
+                 head"
             ))
     }
 }

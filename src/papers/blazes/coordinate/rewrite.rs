@@ -110,5 +110,5 @@ pub fn with_permanent_inputs(program: &Program, trees: &[Ast]) -> String {
     }
 
     let tree = Ast { items, ..Ast::default() };
-    format!("{}{}", print(&tree), writer.finish(&tree).text)
+    format_rewritten(format!("{}{}", print(&tree), writer.finish(&tree).text))
 }

@@ -28,8 +28,8 @@ pub fn with_plan(checker: &Checker, program: &Program, plan: &DeclarationPlan) -
         checked.set_guarantees(&plan.selection);
     }
 
-    // Unlike `--compare`, an `output` can clash with a property's reading of a view (semantics §1,
-    // *Views of the network*). The option must then stay an option.
+    // Unlike `--compare`, an `output` is a declared goal, which can be an error (E0310). The option
+    // must then stay an option.
     let mut text = write(checker, program, plan);
     if !is_faithful(&text, &checked) {
         let mut as_declared = checker.clone();
