@@ -83,9 +83,9 @@ codes! {
         "A relation without persistence has only the values of the current step, \
          so a threshold depends on which\n\
          messages arrive in the same step.\n\n\
-         wrong: lattice votes(Who: set);   votes({W}) :- vote(W);                 \
+         wrong: lattice votes(Who: set);   votes({W}) :- vote(#self, W);                 \
          won() :- votes(S), size(S) >= 2;\n\
-         right: lattice votes(Who: set);   votes({W}) :- vote(W);   \
+         right: lattice votes(Who: set);   votes({W}) :- vote(#self, W);   \
          keep votes;   won() :- votes(S), size(S) >= 2;";
 
     SMALL_VALUES_ONLY = "W1703", "a join or a function that was checked on small values only",

@@ -7,8 +7,8 @@ codes! {
         "`key`, `seal`, `keep` and `converge` name relations of the program, \
          and `among` names a role. `delete` and heads\n\
          that name columns change the rows of a `table`.\n\n\
-         wrong: delete account(A)@next :- closed(A);\n\
-         right: table account(owner -> balance); delete account(A)@next :- closed(A);";
+         wrong: delete account(A)@next :- closed(#self, A);\n\
+         right: table account(owner -> balance); delete account(A)@next :- closed(#self, A);";
 
     WRONG_COLUMNS = "E1802", "mismatched columns",
         "`key r(K, _)` names the columns that identify a fact of r, \
@@ -27,8 +27,8 @@ codes! {
         "The rows of a table change from one step to the next, \
          so each rule for the table has `@next`. To change a\n\
          table of another node, send a message and change the table when it arrives.\n\n\
-         wrong: table t(k -> v); t(K, V) :- set(K, V);\n\
-         right: table t(k -> v); t(K, V)@next :- set(K, V);";
+         wrong: table t(k -> v); t(K, V) :- set(#self, K, V);\n\
+         right: table t(k -> v); t(K, V)@next :- set(#self, K, V);";
 
     TWO_VALUES = "E1804", "a constant with two values",
         "`const` gives a name to one value. To change a value for one instance, \
@@ -45,14 +45,13 @@ codes! {
          once a fact holds at a node, it holds there at all later steps. \
          `keep r;` makes a relation grow-only.\n\n\
          wrong: event join; seal member(E, _) :- closed(E); member(E, \
-         N) :- join(E, N); closed(E) :- done(E);\n\
+         N) :- join(E, N); closed(E) :- done(#self, E);\n\
          right: event join; seal member(E, _) :- closed(E); \
          member(E, N) :- join(E, N); keep member;\n\
-         closed(E) :- done(E);";
+         closed(E) :- done(#self, E);";
 
     MISPLACED_SHORTHAND = "E1806", "a misplaced shorthand",
-        "`once` goes before an `@async` rule. In a program without `#`, \
-         an atom of its body names the sender.\n\
+        "`once` goes before an `@async` rule.\n\
          `once` and `keep` do not apply to a table, \
          whose rows persist until a rule changes or deletes them.\n\n\
          wrong: table lock(name -> owner); keep lock; lock(#a, l, x)@1;\n\
