@@ -167,7 +167,7 @@ fn read_open(
     };
     let domain = Domain::new(&program, &bodies, &unknowns, &stand_ins);
     if let Some(number) = domain.disputed {
-        read.diagnostics.push(disputed_type_error(&unknowns, number));
+        read.diagnostics.push(disputed_type_error(&unknowns, &domain, number));
         return read;
     }
     let open = OpenProgram {
@@ -187,13 +187,16 @@ fn read_open(
     ReadResult { open: Some(Box::new(open)), ..read }
 }
 
-fn disputed_type_error(unknowns: &Unknowns, number: usize) -> Diagnostic {
+fn disputed_type_error(unknowns: &Unknowns, domain: &Domain, number: usize) -> Diagnostic {
     let (name, span) = &unknowns.constants[number];
-    let message =
-        format!("the protocol computes with `?{name}`, but another rule tests it for a symbol");
+    let message = if domain.is_integer[number] {
+        format!("a rule computes with `?{name}`, but nothing makes it an integer for all goals")
+    } else {
+        format!("a goal needs `?{name}` to be an integer, but another rule expects a symbol")
+    };
     Diagnostic::at(codes::DISPUTED_UNKNOWN, *span, message, "an integer, or any value?")
         .help(format!("if it is an integer, give it a range, as in `assume ?{name} >= 0;`"))
-        .help("if it can be a symbol, let the protocol test for that symbol too")
+        .help("if it can be a symbol, test for that symbol wherever a rule computes with it")
 }
 
 /// Returns an error if the inferred network has a tuple, a set or a map as a node. No declaration

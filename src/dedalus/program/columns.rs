@@ -1,7 +1,7 @@
 //! The names that `table` and `message` give to columns (semantics §1, *Shorthands*). They do not
 //! change what a program means.
 
-use super::{Program, RelationId, RuleId, RuleKind, Spelling};
+use super::{Program, RelationId, RuleId, RuleKind};
 use crate::diagnostic::{Diagnostic, codes};
 use crate::source::Span;
 use crate::syntax::ast::{Ast, Declaration, DesugaredTable, ItemKind, Name};
@@ -74,7 +74,7 @@ pub(super) fn read(program: &mut Program, trees: &[Ast], diagnostics: &mut Vec<D
         };
         match check_message(program, name, columns, item.span) {
             Ok(id) => {
-                let names = names_without_location(program.spelling, columns);
+                let names = column_names(columns);
                 program.columns.insert(id, Columns { names, keys: None });
             }
             Err(error) => diagnostics.push(*error),
@@ -86,12 +86,12 @@ fn read_tables(program: &mut Program, trees: &[Ast]) {
     for DesugaredTable { table, helpers } in trees.iter().flat_map(|tree| &tree.tables) {
         let Some(id) = program.relation_named(&table.name.text) else { continue };
         let declared = [&table.keys[..], &table.columns].concat();
-        let names = names_without_location(program.spelling, &declared);
+        let names = column_names(&declared);
         if names.len() != program.relation(id).arity {
             continue;
         }
 
-        let keys = table.keys.len().checked_sub(location_columns(program.spelling));
+        let keys = Some(table.keys.len());
         program.columns.insert(id, Columns { names, keys });
         for (name, change) in helpers {
             if let Some(helper) = program.relation_named(name) {
@@ -101,16 +101,8 @@ fn read_tables(program: &mut Program, trees: &[Ast]) {
     }
 }
 
-/// Returns how many columns of a declaration stand for the location.
-fn location_columns(spelling: Spelling) -> usize {
-    match spelling {
-        Spelling::FirstColumn => 1,
-        Spelling::Hash => 0,
-    }
-}
-
-fn names_without_location(spelling: Spelling, columns: &[Name]) -> Vec<String> {
-    columns.iter().skip(location_columns(spelling)).map(|name| name.text.clone()).collect()
+fn column_names(columns: &[Name]) -> Vec<String> {
+    columns.iter().map(|name| name.text.clone()).collect()
 }
 
 /// Checks the declaration `message name(columns);`, and returns its relation.
@@ -129,17 +121,13 @@ fn check_message(
         return Err(error(problem, "check its spelling, or add a rule with `@async`"));
     };
 
-    let arity = program.relation(id).arity + location_columns(program.spelling);
+    let arity = program.relation(id).arity;
     if columns.len() != arity {
         let problem = format!(
             "the rules give `{name}` {arity} column(s), but this declaration names {}",
             columns.len()
         );
-        let fix = match program.spelling {
-            Spelling::Hash => "name each column, but not the location after `#`",
-            Spelling::FirstColumn => "name each column, starting with the receiver",
-        };
-        return Err(error(problem, fix));
+        return Err(error(problem, "name each column, but not the location after `#`"));
     }
 
     for (index, column) in columns.iter().enumerate() {

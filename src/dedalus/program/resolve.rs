@@ -58,7 +58,7 @@ mod suggest;
 mod unlocated;
 mod user_types;
 
-pub use integers::protocol_alone;
+pub use integers::goal_slices;
 pub use placement::possible_locations;
 pub use unlocated::ambiguous_locations;
 

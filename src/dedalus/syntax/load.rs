@@ -426,6 +426,7 @@ impl<'a> Loader<'a> {
         }
 
         let (program, added) = self.loaded.trees.split_at_mut(user_files);
+        self.loaded.diagnostics.extend(ready_made::captured_symbol_error(program, added));
         ready_made::rename_private_relations(program, added)
     }
 

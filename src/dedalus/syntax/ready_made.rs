@@ -4,9 +4,11 @@
 //! Each is a file in `ready_made/`, which says why its rules are right. The files are part of the
 //! binary, so they can be included where no file can be read.
 
-use super::ast::{Ast, Helper};
+use super::ast::{Ast, Declaration, Helper, ItemKind, TermKind, all_items};
 use super::expand::RelationCatalog;
 use super::visit::change::{Part, parts};
+use super::visit::read;
+use crate::diagnostic::{Diagnostic, codes};
 use std::collections::BTreeMap;
 
 /// The name and the text of each file.
@@ -64,4 +66,36 @@ pub(super) fn rename_private_relations(program: &[Ast], ready_made: &mut [Ast]) 
         }
     });
     relations.added
+}
+
+/// Returns an error if the program has a symbol that only the ready-made files declare as a
+/// constant, since including a property must not change the program's rules.
+pub(super) fn captured_symbol_error(program: &[Ast], ready_made: &[Ast]) -> Option<Diagnostic> {
+    let own = declared_constants(program);
+    let mut defaults = declared_constants(ready_made);
+    defaults.retain(|name, _| !own.contains_key(name));
+
+    let mut first_use = None;
+    read::parts(all_items(program), |part| {
+        if let read::Part::Term(term, span) = part
+            && let Some(default) = term.symbol().and_then(|name| defaults.get_key_value(name))
+        {
+            first_use.get_or_insert((span, default));
+        }
+    });
+
+    let (span, (name, value)) = first_use?;
+    let message = format!("`{name}` is a constant of the ready-made properties");
+    let error = Diagnostic::at(codes::NO_VALUE, span, message, "not declared in your program");
+    Some(error.help(format!("add `const {name} = {value};`, or rename this symbol")))
+}
+
+fn declared_constants(trees: &[Ast]) -> BTreeMap<&str, &TermKind> {
+    let mut constants = BTreeMap::new();
+    for item in all_items(trees) {
+        if let ItemKind::Declaration(Declaration::Const(list)) = &item.kind {
+            constants.extend(list.iter().map(|(name, value)| (name.text.as_str(), &value.kind)));
+        }
+    }
+    constants
 }

@@ -8,7 +8,7 @@ use super::ConditionBug;
 use super::sorts::Slot;
 use super::symbols::SymbolPlaces;
 use super::walk::{Operator, ValueFlow};
-use dedalus::program::resolve::protocol_alone;
+use dedalus::program::resolve::goal_slices;
 use dedalus::program::rule::{BinaryOperator, Comparator};
 use dedalus::program::{Constant, Program, SymbolId};
 use dedalus::syntax::ast::{Assumption, Expr, ExprKind, TermKind};
@@ -30,7 +30,7 @@ pub struct Domain {
     pub names: Vec<String>,
     /// For each unknown, whether it is inferred to be an integer. The others can also be symbols.
     pub is_integer: Vec<bool>,
-    /// An unknown with which the protocol computes, although another rule expects symbols there.
+    /// An unknown that has another type for some goal than for the whole program, which is an error.
     pub disputed: Option<usize>,
     /// For tests: what the path conditions leave out.
     pub bug: Option<ConditionBug>,
@@ -75,9 +75,14 @@ impl Domain {
             names,
             stand_ins,
         };
-        domain.infer_integers_from_assumptions();
-        domain.infer_integers_from_rules(template, fact_bodies);
-        domain.infer_integers_from_assumptions();
+        domain.is_integer = domain.infer_integers(template, fact_bodies);
+
+        // One goal must not change the values for which another is checked. It cannot if each goal
+        // on its own has the types of the whole program.
+        domain.disputed = goal_slices(template).find_map(|slice| {
+            let alone = domain.infer_integers(&slice, &[]);
+            alone.iter().zip(&domain.is_integer).position(|(alone, whole)| alone != whole)
+        });
         domain
     }
 
@@ -98,114 +103,49 @@ impl Domain {
         typed.filter(|(_, is_integer)| **is_integer).map(|(name, _)| name)
     }
 
-    /// Only the protocol can rule out symbols that might matter, since one goal must not narrow the
-    /// values for which another is checked. Other rules count if the unknown can meet no symbol,
-    /// because a symbol then either makes an operator fail, or acts like a large integer.
-    fn infer_integers_from_rules(&mut self, template: &Program, fact_bodies: &[Program]) {
-        let [whole, protocol] = [template.clone(), protocol_alone(template)].map(|program| {
-            let mut flow = ValueFlow::default();
-            flow.add_facts(template, &self.stand_ins);
-            for mut program in std::iter::once(program).chain(fact_bodies.iter().cloned()) {
-                flow.add_rules(&mut program, &BTreeSet::new());
-            }
-            flow
-        });
-        let computed = whole.sorts.downstream(whole.sites.iter().filter_map(|site| site.result));
-        let near_symbols = self.sorts_near_symbols(&whole);
-
-        for number in 0..self.names.len() {
-            if self.is_integer[number] {
-                continue;
-            }
-            let reached = whole.sorts.downstream(origins(&whole, number));
-            let is_operand = needs_integer(&whole, number);
-            if needs_integer(&protocol, number) {
-                self.is_integer[number] = true;
-                let [before, after] = [&protocol, &whole].map(|flow| {
-                    let with_symbols = slots_with_symbols(flow);
-                    origins(flow, number).filter(|slot| with_symbols.contains(slot)).count()
-                });
-                if !is_operand || after > before {
-                    self.disputed.get_or_insert(number);
-                }
-            } else if !reached.iter().any(|&slot| near_symbols.contains(&whole.sorts.sort(slot))) {
-                self.is_integer[number] = is_operand || !reached.is_disjoint(&computed);
-            }
-        }
-    }
-
-    /// Returns the sorts that a chain of comparisons or shared unknowns links with a symbol.
-    fn sorts_near_symbols(&self, flow: &ValueFlow) -> BTreeSet<Slot> {
-        // A huge integer counts too, because it may leave no room for others above it.
-        let is_huge = |constant: &Constant| constant.integer().is_some_and(|value| value > 1 << 62);
-        let symbols = flow
-            .constants
-            .iter()
-            .filter(|(_, constant)| constant.symbol().is_some() || is_huge(constant));
-        let mut worklist: Vec<Slot> = symbols.map(|&(slot, _)| slot).collect();
-        let mut links: Vec<Vec<Slot>> =
-            flow.compared.iter().map(|&(left, right)| vec![left, right]).collect();
-        for number in 0..self.names.len() {
-            links.push(origins(flow, number).collect());
-            if self.is_compared_with_symbol(number) {
-                worklist.extend(origins(flow, number));
-            }
-        }
-        for Assumption { left, right, .. } in &self.assumptions {
-            let unknowns = [left, right].into_iter().flat_map(|side| self.unknowns_in(side));
-            links.push(unknowns.flat_map(|number| origins(flow, number)).collect());
+    /// Returns for each unknown whether the assumptions or the rules of a program make it an
+    /// integer.
+    fn infer_integers(&self, template: &Program, fact_bodies: &[Program]) -> Vec<bool> {
+        let mut flow = ValueFlow::default();
+        flow.add_facts(template, &self.stand_ins);
+        for program in std::iter::once(template).chain(fact_bodies) {
+            flow.add_rules(&mut program.clone(), &BTreeSet::new());
         }
 
-        let mut near = BTreeSet::new();
-        while let Some(slot) = worklist.pop() {
-            let sort = flow.sorts.sort(slot);
-            if near.insert(sort) {
-                let has_sort =
-                    |link: &&Vec<Slot>| link.iter().any(|&end| flow.sorts.sort(end) == sort);
-                worklist.extend(links.iter().filter(has_sort).flatten());
-            }
-        }
-        near
-    }
-
-    /// Returns whether an assumption compares an unknown with a symbol.
-    fn is_compared_with_symbol(&self, number: usize) -> bool {
-        let is_symbol =
-            |side: &Expr| matches!(&side.kind, ExprKind::Term(term) if term.symbol().is_some());
-        self.assumptions.iter().any(|Assumption { left, right, .. }| {
-            let is_about_unknown =
-                [left, right].iter().any(|side| self.unknowns_in(side) == [number]);
-            is_about_unknown && (is_symbol(left) || is_symbol(right))
-        })
+        let numbers = 0..self.names.len();
+        let mut is_integer = Vec::from_iter(numbers.map(|number| needs_integer(&flow, number)));
+        self.infer_integers_from_assumptions(&mut is_integer);
+        is_integer
     }
 
     /// Marks the unknowns with which an assumption computes, or which it orders against an integer.
     /// That can be another unknown, so we repeat until nothing changes.
-    fn infer_integers_from_assumptions(&mut self) {
+    fn infer_integers_from_assumptions(&self, is_integer: &mut [bool]) {
         loop {
             let mut integers = Vec::new();
             for Assumption { left, comparator, right, .. } in &self.assumptions {
                 let is_ordering = !matches!(comparator, Comparator::Eq | Comparator::Ne);
                 for (side, other) in [(left, right), (right, left)] {
-                    if is_computed(side) || (is_ordering && self.is_integer_expr(other)) {
+                    if is_computed(side) || (is_ordering && self.is_integer_expr(other, is_integer))
+                    {
                         integers.extend(self.unknowns_in(side));
                     }
                 }
             }
 
-            integers.retain(|&number| !self.is_integer[number]);
+            integers.retain(|&number| !is_integer[number]);
             if integers.is_empty() {
                 return;
             }
             for number in integers {
-                self.is_integer[number] = true;
+                is_integer[number] = true;
             }
         }
     }
 
-    fn is_integer_expr(&self, expr: &Expr) -> bool {
+    fn is_integer_expr(&self, expr: &Expr, is_integer: &[bool]) -> bool {
         match &expr.kind {
-            ExprKind::Term(TermKind::Unknown(name)) => self.is_integer[self.number(name)],
+            ExprKind::Term(TermKind::Unknown(name)) => is_integer[self.number(name)],
             ExprKind::Term(term) => matches!(term.constant(), Some(Constant::Int(_))),
             _ => true,
         }

@@ -181,16 +181,16 @@ fn idle_nodes_warning(
     let name = &program.relation(given.fact.relation).name;
     let columns = given.fact.values.iter().map(|&value| program.show_value(value));
     let step = if let When::Step(step) = given.when { format!("@{step}") } else { String::new() };
-    let help = match role.filter(|_| given.when == When::Step(1)) {
-        Some(role) => {
+    let help = match role {
+        Some(role) if given.when == When::Step(1) => {
             let role = &program.relation(role).name;
             let terms = std::iter::once("#N".to_string()).chain(columns).join(", ");
             format!("to give it to every {role}, write `{name}({terms})@1 :- {role}(N);`")
         }
-        None if program.spelling == Spelling::Hash => {
+        _ if program.spelling == Spelling::Hash => {
             format!("to give it to every node, write `{name}({}){step};`", columns.format(", "))
         }
-        None => format!("to let the proof choose who has it, derive `{name}` from an input"),
+        _ => format!("to let the proof choose who has it, derive `{name}` from an input"),
     };
 
     let message = format!("in this proof, further nodes start without `{name}`");

@@ -77,7 +77,7 @@ pub fn highlights(program: &Program, restrictions: &BTreeSet<Restriction>) -> Ve
     if restrictions.contains(&Restriction::FixedInputs) {
         let name = |&id: &RelationId| format!("`{}`", program.relation(id).name);
         let names: Vec<String> = program.premises.fixed.iter().map(name).collect();
-        phrases.push(format!("{} as written", conjoined(&names, usize::MAX)));
+        phrases.push(format!("{} as given", conjoined(&names, usize::MAX)));
     }
     phrases.extend(about_unknowns(restrictions));
     phrases

@@ -3,6 +3,7 @@
 //! It is not enough that the overall verdict agrees. Each small valuation must lie in some case,
 //! and have the verdict of each case and each printed condition that includes it.
 
+use dedalus::diagnostic::codes::DISPUTED_UNKNOWN;
 use dedalus::syntax::ast::TermKind;
 use dedalus::syntax::unknowns::{Unknowns, Valuation};
 use explorer::reduction::Reductions;
@@ -61,8 +62,13 @@ fn truth(open: &OpenProgram, valuation: &Valuation) -> Truth {
 }
 
 fn read(seed: u64) -> (String, OpenProgram) {
-    let (text, options) = program(seed);
-    let read = Source::text(&text).with_options(&options).read();
+    let (mut text, options) = program(seed);
+    let mut read = Source::text(&text).with_options(&options).read();
+    while let Some(error) = read.diagnostics.iter().find(|error| error.code == DISPUTED_UNKNOWN) {
+        let unknown = read.sources.text(error.primary.as_ref().expect("a position").span);
+        text += &format!("\nassume {unknown} + 0 == {unknown};");
+        read = Source::text(&text).with_options(&options).read();
+    }
     let open = read.open.unwrap_or_else(|| panic!("{text}\n{:?}", read.diagnostics));
     (format!("{text}\n{:?}", options.faults), *open)
 }

@@ -57,9 +57,10 @@ codes! {
          wrong: table lock(name -> owner); keep lock; lock(#a, l, x)@1;\n\
          right: table lock(name -> owner); lock(#a, l, x)@1;";
 
-    NO_VALUE = "E1807", "a cyclic constant definition",
+    NO_VALUE = "E1807", "a constant without a value",
         "The value of a `const` can be the name of another one. \
-         Such a chain must end with a value.\n\n\
+         Such a chain must end with a value.\n\
+         To use `initial_value` beside a ready-made property, declare it yourself.\n\n\
          wrong: const low = high, high = low;\n\
          right: const low = high, high = 3;";
 

@@ -53,9 +53,12 @@ codes! {
          The programs must also have `may` rules for the same relations.";
 
     DISPUTED_UNKNOWN = "E1208", "an unknown constant that may or may not be an integer",
-        "An unknown with which the protocol computes is an integer, so a property that tests it \
-         for a symbol would be\n\
-         vacuous. Letting that test widen its values would change what the other goals mean.\n\n\
-         wrong:  p(#a, ?v); q(X + 1)@next :- p(X); never bad; bad() :- p(X), X == none;\n\
-         right:  p(#a, ?v); q(X + 1)@next :- p(X); never bad; bad() :- p(X), X == 0;";
+        "An unknown is an integer if rules compute with it. But one goal must not change the \
+         values for which another is\n\
+         checked, so each goal must lead to the same type on its own, with the protocol and \
+         without the bodies of facts.\n\
+         A range after `assume` settles the type for all goals.\n\n\
+         wrong:  p(#a, ?v); never low, odd; low() :- p(0); odd() :- p(X), X % 2 == 1;\n\
+         right:  p(#a, ?v); never low, odd; low() :- p(0); odd() :- p(X), X % 2 == 1; \
+         assume ?v >= 0;";
 }

@@ -11,7 +11,8 @@ use super::rules::RulesByRole;
 use crate::aggregate::AggregateBehavior;
 use crate::diagnostic::{Diagnostic, codes};
 use crate::program::{
-    Condition, Destination, Expr, HeadTerm, NegatedTerm, Program, Relation, RelationId, Rule, Term,
+    Condition, Destination, Expr, HeadTerm, NegatedTerm, Premise, Program, Relation, RelationId,
+    Rule, Term,
 };
 use crate::source::Span;
 use crate::syntax::ast::Comparator;
@@ -102,18 +103,50 @@ impl IntegerColumns {
     }
 }
 
-/// Returns a program without the rules that only its goals need. A comparison is checked only if
-/// the remaining rules make it so.
-pub fn protocol_alone(program: &Program) -> Program {
+/// Iterates over one program for each goal, with only the rules and facts on which that goal, the
+/// protocol or an assumption depends. Only these rules make its comparisons checked.
+pub fn goal_slices(program: &Program) -> impl Iterator<Item = Program> {
     let is_protocol = program.protocol_relations();
-    let mut rules = RulesByRole { operational: program.rules.clone(), ..RulesByRole::default() };
-    rules.operational.retain(|rule| is_protocol[rule.head.relation]);
+    let mut common = Vec::from_iter(RelationId::range(is_protocol.len()));
+    common.retain(|&id| is_protocol[id]);
+    for (premise, _) in &program.premises.assumptions {
+        if let Premise::Never(rule) = premise {
+            common.extend(rule.reads());
+        }
+    }
+
+    let mut goals = Vec::from_iter(program.properties.iter().map(|goal| vec![goal.relation]));
+    if program.asks_for_confluence() {
+        goals.push([&program.outputs[..], &program.choices].concat());
+    }
+    goals.into_iter().map(move |goal| {
+        let is_needed = program.cone_of_influence(goal.iter().chain(&common).copied());
+        slice(program, &is_needed)
+    })
+}
+
+fn slice(program: &Program, is_needed: &[bool]) -> Program {
+    let needed = |rules: &[Rule]| {
+        rules.iter().filter(|rule| is_needed[rule.head.relation]).cloned().collect()
+    };
+    let mut rules = RulesByRole {
+        operational: needed(&program.rules),
+        observers: needed(&program.observers),
+        synchronous: Vec::new(),
+    };
 
     let integers = IntegerColumns::infer(&program.relations, &rules);
     for rule in &mut rules.operational {
         integers.mark_fallible(rule, RuleRole::Operational);
     }
-    Program { rules: rules.operational, observers: Vec::new(), ..program.clone() }
+    for rule in &mut rules.observers {
+        integers.mark_fallible(rule, RuleRole::Observer);
+    }
+
+    let mut slice =
+        Program { rules: rules.operational, observers: rules.observers, ..program.clone() };
+    slice.facts.retain(|given| is_needed[given.fact.relation]);
+    slice
 }
 
 /// The warning about a symbol in a fact where rules require an integer.

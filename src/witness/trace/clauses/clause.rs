@@ -202,8 +202,9 @@ impl Clause {
         literal: &Literal,
         binding: &Binding,
     ) -> Vec<Binding> {
-        let Some(node) = self.node.filter(|_| !literal.can_evaluate(binding)) else {
-            return vec![binding.clone()];
+        let node = match self.node {
+            Some(node) if !literal.can_evaluate(binding) => node,
+            _ => return vec![binding.clone()],
         };
         let at_node = |&value: &Value| {
             let mut extended = binding.clone();
