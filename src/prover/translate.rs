@@ -63,6 +63,16 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// Translates a program. What has no translation is listed in [`ClausalProgram::untranslated`].
 pub fn translate(program: &Program) -> ClausalProgram {
+    let mut translator = translate_items(program, &vec![true; program.relations.len()]);
+    translator.add_premises();
+    for rule in &program.rules {
+        translator.add_input_guard(rule);
+    }
+    translator.finish()
+}
+
+/// Translates the rules and facts of the relations that `is_wanted` marks.
+fn translate_items<'p>(program: &'p Program, is_wanted: &[bool]) -> Translator<'p> {
     let mut translator = Translator {
         program,
         visibility: program.visibility(),
@@ -91,24 +101,20 @@ pub fn translate(program: &Program) -> ClausalProgram {
         constants: _,
         valuation: _,
     } = &program.premises;
-    for rule in &program.rules {
-        translator.add_item(rule, Item::Rule);
+    let groups = [
+        (&program.rules, Item::Rule),
+        (&program.observers, Item::Observer),
+        (initial, Item::FactWithBody),
+    ];
+    for (rules, item) in groups {
+        for rule in rules.iter().filter(|rule| is_wanted[rule.head.relation]) {
+            translator.add_item(rule, item);
+        }
     }
-    for rule in &program.observers {
-        translator.add_item(rule, Item::Observer);
-    }
-    for rule in initial {
-        translator.add_item(rule, Item::FactWithBody);
-    }
-    for given in facts {
+    for given in facts.iter().filter(|given| is_wanted[given.fact.relation]) {
         translator.add_item(&fact_as_rule(given), Item::Fact(given.when));
     }
-
-    translator.add_premises();
-    for rule in &program.rules {
-        translator.add_input_guard(rule);
-    }
-    translator.finish()
+    translator
 }
 
 /// Returns a fact as a rule without a body, at one node or at all.

@@ -196,7 +196,7 @@ fn disputed_type_error(unknowns: &Unknowns, domain: &Domain, number: usize) -> D
     };
     Diagnostic::at(codes::DISPUTED_UNKNOWN, *span, message, "an integer, or any value?")
         .help(format!("if it is an integer, give it a range, as in `assume ?{name} >= 0;`"))
-        .help("if it can be a symbol, test for that symbol wherever a rule computes with it")
+        .help("for a symbol such as `none`, write a fact of its own, perhaps with `maybe`")
 }
 
 /// Returns an error if the inferred network has a tuple, a set or a map as a node. No declaration

@@ -12,16 +12,16 @@
     reason = "the instance only suggests assumptions"
 )]
 
-use super::Translator;
 use super::body::{ClauseBuilder, Viewpoint};
 use super::rules::{
     ClauseAtom, ClauseLiteral, ProofAssumption, Statement, TimeDomain, predicate_of, with_location,
 };
 use super::sorts::NODES;
+use super::{Translator, translate_items};
 use crate::instances::named_nodes;
 use crate::obstacle::{TranslationError, UntranslatedItem};
 use crate::smt::terms::SmtTerm;
-use dedalus::program::{Expr, Feature, Premise, Program, RelationId, RelationKind, Rule, Value};
+use dedalus::program::{Feature, Premise, Program, RelationId, RelationKind, Rule, Value};
 use semantics::assumptions::why_not_shared;
 use std::collections::BTreeSet;
 
@@ -54,21 +54,6 @@ pub fn roles(program: &Program) -> Vec<(RelationId, BTreeSet<Value>)> {
         roles.push((role, members));
     }
     roles
-}
-
-/// Returns the constants in the facts and expressions of the protocol.
-fn constants_of_protocol(program: &Program) -> BTreeSet<Value> {
-    let is_protocol = program.protocol_relations();
-    let facts = program.premises.facts.iter().filter(|given| is_protocol[given.fact.relation]);
-    let mut constants: BTreeSet<Value> =
-        facts.flat_map(|given| given.fact.values.iter().copied()).collect();
-    let rules = program.rules_with_initial().filter(|rule| is_protocol[rule.head.relation]);
-    for expr in rules.flat_map(Rule::exprs).flat_map(Expr::subexpressions) {
-        if let Expr::Constant(value) = expr {
-            constants.insert(*value);
-        }
-    }
-    constants
 }
 
 /// Returns the nodes that can have faults, unless all can.
@@ -362,7 +347,8 @@ impl Translator<'_> {
 
         // A goal cannot tell a symbol that it does not mention from a similar one. But it can
         // single out an integer, as in `N > 1, N < 3`, so another goal must not exclude that.
-        let in_protocol = constants_of_protocol(program);
+        let protocol = translate_items(program, &program.protocol_relations());
+        let in_protocol = protocol.constants_in_node_columns();
         for value in &self.constants_in_node_columns() - &program.nodes_named_by_protocol() {
             let may_exclude = matches!(value, Value::Symbol(_)) || in_protocol.contains(&value);
             if may_exclude && program.node_of(value).is_none() {

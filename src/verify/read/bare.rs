@@ -373,6 +373,10 @@ fn named_nodes(program: &Program, trees: &[Ast]) -> BTreeSet<String> {
         }
     }
 
+    // Proofs may assume that any other constant is no node, so counterexamples must too.
+    let of_protocol = program.nodes_named_by_protocol();
+    nodes.retain(|node| program.nodes.contains(node) || of_protocol.contains(node));
+
     for item in trees.iter().flat_map(|tree| &tree.items) {
         if let ItemKind::Declaration(Declaration::Serial(serial)) = &item.kind {
             nodes.extend(serial.iter().filter_map(|node| program.value(&node.kind)));

@@ -185,10 +185,13 @@ fn idle_nodes_warning(
         Some(role) if given.when == When::Step(1) => {
             let role = &program.relation(role).name;
             let terms = std::iter::once("#N".to_string()).chain(columns).join(", ");
-            format!("to give it to every {role}, write `{name}({terms})@1 :- {role}(N);`")
+            format!("to give it to every {role}, write `{name}({terms})@1 :- {role}(N);` instead")
         }
         _ if program.spelling == Spelling::Hash => {
-            format!("to give it to every node, write `{name}({}){step};`", columns.format(", "))
+            format!(
+                "to give it to every node, write `{name}({}){step};` instead",
+                columns.format(", ")
+            )
         }
         _ => format!("to let the proof choose who has it, derive `{name}` from an input"),
     };
