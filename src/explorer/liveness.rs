@@ -118,6 +118,7 @@ use search::explore::SearchProgress;
 use search::system::{SystemTables as _, TransitionError};
 use search::words::number;
 use semantics::budget::{Bound, Budget};
+use semantics::mechanism::Mechanism;
 use serde::{Deserialize, Serialize};
 use std::io;
 use stems::{FETCHED_AT_ONCE, StemSystem, StoredStems, UncoveredState, unpack_state};
@@ -311,7 +312,7 @@ impl<'p> FairSearch<'p> {
 
         let control = Control {
             needs_warm_up: options.is_large,
-            uses_symmetry: options.is_large && options.reductions.symmetry,
+            uses_symmetry: options.is_large && options.reductions.uses(Mechanism::Symmetry),
             next_review: FIRST_REVIEW_STATES,
             ..Control::default()
         };

@@ -54,6 +54,7 @@ use search::cover::{CoverSearch, StateStore};
 use search::explore::SearchProgress;
 use search::system::{System as _, TransitionError};
 use semantics::budget::{Bound, Budget};
+use semantics::mechanism::Mechanism;
 use std::collections::BTreeMap;
 use std::io;
 use system::MoveSystem;
@@ -117,12 +118,11 @@ impl<'p> SafetySearch<'p> {
     pub fn new(program: &'p Program, budget: &Budget, reductions: Reductions) -> Self {
         // The system counts all copies exactly. Only `coverability` turns a count into ω.
         let system = AsynchronousSystem::new(program, budget, &CopyCounting::default());
-        let mut node_states = NodeStates::new(system, budget, reductions.mutation);
-        // The switch `eager` covers dead messages too.
-        if reductions.eager {
+        let mut node_states = NodeStates::new(system, budget, reductions);
+        if reductions.uses(Mechanism::DeadMessages) {
             node_states.dead = DeadMessages::new(program, budget, reductions.mutation);
         }
-        if reductions.symmetry {
+        if reductions.uses(Mechanism::Symmetry) {
             let classes = symmetry::classes(program, reductions.mutation);
             node_states.renaming = Renaming::new(&node_states.system, &classes);
         }

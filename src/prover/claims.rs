@@ -18,6 +18,7 @@ use crate::induction::Progress;
 use crate::induction::cubes::NumericFacts;
 use crate::induction::{Outline, cubes};
 use crate::instances::samples::{self, RefutedClaims, SampleSet};
+use crate::schedule::{Allowance, share};
 use crate::smt::instantiation::{
     PartialModel, PortfolioEntry, QueryLimits, QueryResult, Refutation, refute,
 };
@@ -36,9 +37,6 @@ use semantics::budget::Budget;
 use std::collections::BTreeMap;
 use std::rc::Rc;
 use strengthen::StrengthenedFrom;
-
-/// The maximum cost of an axiom instance in a query about a goal.
-const MAX_COST_FOR_GOAL: u32 = 90;
 
 /// An index into [`Prover::entries`].
 pub type ClaimIndex = usize;
@@ -247,6 +245,10 @@ pub struct Prover<'p> {
     pub task: ProofTask<'p>,
     pub theory: &'p Theory,
     pub limits: ProofLimits,
+    /// Only [`crate::schedule::Scheduled::within`] changes this.
+    pub allowance: Allowance,
+    /// What is left of [`ProofLimits::commuting`].
+    pub commuting_work: u64,
     /// Whether lemmas about runs have been guessed, so that no work needs to be saved for them.
     pub has_guessed: bool,
     pub budget: &'p Budget,
@@ -302,6 +304,8 @@ impl<'p> Prover<'p> {
             task,
             theory,
             limits,
+            allowance: Allowance::initial(limits),
+            commuting_work: limits.commuting,
             budget,
             structure: PredicateStructure::new(&rules),
             rules,
@@ -309,7 +313,8 @@ impl<'p> Prover<'p> {
             progress: BTreeMap::new(),
             routine: None,
             has_guessed: false,
-            sampling_work: limits.work.max(limits.commuting).max(limits.quiescence) / 8,
+            sampling_work: share::SAMPLED_STATES
+                .of(limits.work.max(limits.commuting).max(limits.quiescence)),
             training_states: None,
             held_out_states: None,
             refuted_by_simulation: None,
@@ -431,34 +436,6 @@ impl<'p> Prover<'p> {
             states.into()
         });
         Rc::clone(states)
-    }
-
-    /// Whether the attempt must stop, because its work or the caller's budget is used up.
-    pub fn is_out_of_budget(&self) -> bool {
-        self.work_spent >= self.limits.work || self.budget.check().is_err()
-    }
-
-    /// Returns the work that the attempt may still do.
-    pub fn work_left(&self) -> u64 {
-        self.limits.work.saturating_sub(self.work_spent)
-    }
-
-    /// Lets an action use all work that is left, and then gives that work back. In this way, a
-    /// further goal or lemma takes none from the others.
-    pub fn without_charge(&mut self, action: impl FnOnce(&mut Self)) {
-        let work_left = self.work_left();
-        action(self);
-        self.limits.work = self.work_spent + work_left;
-    }
-
-    /// Returns the most that one query about a goal may spend.
-    pub fn full_effort(&self) -> QueryLimits {
-        QueryLimits { work: self.limits.query, max_cost: Some(MAX_COST_FOR_GOAL) }
-    }
-
-    /// Returns [`Self::full_effort`] with only a fraction of its work.
-    pub fn effort_divided_by(&self, divisor: u64) -> QueryLimits {
-        QueryLimits { work: self.limits.query / divisor, ..self.full_effort() }
     }
 
     /// Returns the setting for any run, fair or not, of clauses that need not be the program's.

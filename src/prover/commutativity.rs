@@ -69,29 +69,31 @@ use crate::counterexample::{self, CandidateCounterexample};
 use crate::induction::encoding::{EncodedFacts, anywhere};
 use crate::induction::system::SymbolicSystem;
 use crate::induction::{Induction, Obligation, ShownFacts};
+use crate::schedule::{Allowance, Scheduled as _, share};
 use crate::smt::terms::{AxiomSource, SmtTerm};
 use crate::translate::rules::{ClausalProgram, ClauseAtom};
 use dedalus::plant_bug;
 use dedalus::program::Program;
 use dedalus::program::cube::Aspect;
 use plans::{Dissemination, UpdatePlan};
+use semantics::mechanism::Mechanism;
 use std::collections::BTreeSet;
 
 impl Prover<'_> {
     /// Tries to prove `finally`, `finally never` or the claim `Late` from commuting updates. Each
     /// obligation may spend `work_for_guesses` units of work on guessing invariants.
-    ///
-    /// This may leave `self.limits.work` lowered, so a caller that goes on must restore it.
     pub fn prove_commuting(&mut self, claim: usize, work_for_guesses: u64) {
         if !self.entries[claim].should_try_commuting
             || self.is_proved(claim)
             || self.is_out_of_budget()
+            || !self.uses(Mechanism::CommutingUpdates)
         {
             return;
         }
-        let work_limit = self.limits.work;
         // The plan for `Growth` comes last, and the others must not use up its work.
-        let reserve_for_growth = (work_limit - self.work_spent) / 4;
+        let whole = self.allowance;
+        let reserve = share::GROWTH_RESERVE.of(self.work_left());
+        let before_growth = Allowance { until: whole.until - reserve, ..whole };
         let Some(mut induction) = self.start_induction(Some(claim)) else { return };
         let plans = plans::for_claim(&induction, claim);
 
@@ -108,14 +110,13 @@ impl Prover<'_> {
             let is_favorite = plan.dissemination == plans[0].dissemination;
             let growth_follows =
                 plans[index + 1..].iter().any(|later| later.dissemination == Dissemination::Growth);
-            induction.prover.limits.work =
-                if growth_follows { work_limit - reserve_for_growth } else { work_limit };
-            induction.work_for_guesses =
-                if is_favorite { work_for_guesses } else { work_for_guesses / 3 };
+            let allowance = if growth_follows { before_growth } else { whole };
+            let share = if is_favorite { share::ALL } else { share::UNLIKELY_PLAN };
+            induction.work_for_guesses = share.of(work_for_guesses);
 
             tracing::debug!(claim, ?plan.dissemination, plan.lag, "trying commuting updates");
             induction.switch_to_plan(index);
-            if let Some(reason) = induction.follow_plan(claim) {
+            if let Some(reason) = induction.within(allowance, |proof| proof.follow_plan(claim)) {
                 self.entries[claim].evidence = Some(induction.into_evidence(Vec::new()));
                 self.entries[claim].reason = Some(reason);
                 return;
@@ -140,10 +141,9 @@ impl Prover<'_> {
     /// Like [`Self::prove_commuting`], but tries only the plan for [`growth`], briefly and without
     /// guesses.
     pub fn try_growth(&mut self, claim: usize) {
-        if self.is_proved(claim) {
+        if self.is_proved(claim) || !self.uses(Mechanism::CommutingUpdates) {
             return;
         }
-        self.limits.work = self.work_spent + self.limits.commuting / 10;
         let Some(mut induction) = self.start_induction(Some(claim)) else { return };
         let plans = plans::for_claim(&induction, claim);
         let Some(index) = plans.iter().position(|plan| plan.dissemination == Dissemination::Growth)

@@ -72,6 +72,7 @@ use cubes::NumericFacts;
 use dedalus::program::PropertyKind;
 use dedalus::program::cube::{Aspect, Cube, RelationAspect};
 use encoding::{EncodedFacts, StepEncoding, truth};
+use semantics::mechanism::Mechanism;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::rc::Rc;
@@ -395,7 +396,7 @@ impl<'p> Prover<'p> {
     /// Looks for an inductive invariant that includes a claim, unless the claim is already proved.
     /// It stops guessing after `work_for_guesses` units of work.
     pub fn find_invariant(&mut self, claim: usize, work_for_guesses: u64) {
-        if self.is_proved(claim) || self.is_out_of_budget() {
+        if self.is_proved(claim) || self.is_out_of_budget() || !self.uses(Mechanism::Induction) {
             return;
         }
         let Some(cube) = self.forbidden_cube(claim) else { return };
@@ -503,7 +504,7 @@ impl<'i, 'p> Induction<'i, 'p> {
         let Progress { system, cubes, proofs, restated, suspended } = progress;
         let parts = proofs.keys().copied().collect();
         let wants_routine = prover.limits.guesses
-            || prover.limits.is_last
+            || prover.allowance.is_last
             || prover.rules.hints.iter().any(Cube::is_about_states);
         Induction {
             prover,

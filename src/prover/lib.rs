@@ -26,6 +26,7 @@
 //! | [`translate`] | Turns the program into predicates with sorts, and clauses. |
 //! | [`theory`], [`axioms`] | State the axioms about one run of these clauses. |
 //! | [`claims`] | Tracks what is proved so far, and builds the queries for the rest. |
+//! | [`schedule`] | Says in which order the following rules work, and how much each may spend. |
 //! | [`axioms::safety`] | Proves `never` and lemmas, by induction on the position in the run. |
 //! | [`axioms::confluence`] | Proves `finally`, and that two runs agree, relation by relation. |
 //! | [`axioms::guess`] | Guesses lemmas, which must then be proved. |
@@ -98,6 +99,7 @@ pub mod obstacle;
 pub mod path_conditions;
 mod quiescence;
 mod report;
+mod schedule;
 pub mod smt;
 pub mod theory;
 mod translate;
@@ -106,6 +108,7 @@ pub use counterexample::{CandidateCounterexample, CounterexampleLine, Remedy};
 pub use induction::HintStatus;
 pub use instances::samples::SimulatedViolation;
 pub use report::{FaultCoverage, ProofBasis, ProofStatus, ProverReport};
+pub use schedule::ProofLimits;
 pub use translate::roles;
 pub use translate::rules::ProofAssumption;
 
@@ -113,10 +116,12 @@ use crate::smt::ground::{IS_AVAILABLE, with_fresh_context};
 use crate::smt::terms::Theory;
 use analysis::theorem::TheoremGround;
 use analysis::{Analysis, Theorem};
-use axioms::confluence::Agreement;
 use claims::{ClaimIndex, Prover};
 use dedalus::program::{Feature, Program};
 use semantics::budget::Budget;
+
+/// Whether this build includes Z3.
+pub const HAS_SOLVER: bool = IS_AVAILABLE;
 
 /// The work for [`explain`], which only adds detail to an answer that is already known.
 const EXPLANATION_WORK: u64 = 3_000_000;
@@ -148,77 +153,6 @@ pub fn covers_fair_runs(program: &Program) -> bool {
     let inputs_end = program.environment.inputs.iter().all(|rule| rule.limit.is_some());
     // With infinitely many states, `timely` can remove all fair runs.
     inputs_end && !program.faults.allow_any() && !program.environment.timely
-}
-
-/// The limits and options of an *attempt*, which is one call of [`prove`].
-///
-/// Work is counted instead of timed, so that results are deterministic. About two million units
-/// take a second.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct ProofLimits {
-    /// The maximum total work, not counting the next two.
-    pub work: u64,
-    /// The maximum work for proofs from updates that commute.
-    pub commuting: u64,
-    /// The maximum work for each proof that the state settles and a goal holds at rest.
-    pub quiescence: u64,
-    /// The maximum work for one query about a goal. Other queries get a fraction of it.
-    pub query: u64,
-    /// Whether to guess lemmas and invariants.
-    pub guesses: bool,
-    /// Whether no attempt follows, so that this one must explain what it leaves open.
-    pub is_last: bool,
-    /// Whether to leave out claims that simulated runs refute. Tests turn this off, so that the
-    /// solver sees false claims.
-    pub simulates: bool,
-    /// Whether to find out exactly what each proof rests on, and to write its certificate.
-    pub certifies: bool,
-    /// Whether proofs may assume that the nodes exist which the protocol names. The solver often
-    /// uses this although it could do without.
-    pub assumes_nodes: bool,
-    /// A side condition that a test leaves out, to show that it is needed.
-    /// Release builds ignore this.
-    pub skipped_obligation: Option<&'static str>,
-}
-
-impl ProofLimits {
-    /// The limits for a first attempt of `prove`.
-    pub const FIRST: ProofLimits = ProofLimits {
-        work: 5_000_000,
-        commuting: 10_000_000,
-        quiescence: 10_000_000,
-        is_last: false,
-        query: 2_000_000,
-        guesses: false,
-        simulates: true,
-        certifies: true,
-        assumes_nodes: true,
-        skipped_obligation: None,
-    };
-
-    /// The limits for the only attempt of `prove --no-guess`.
-    pub const WRITTEN: ProofLimits = ProofLimits {
-        work: 24_000_000,
-        commuting: 15_000_000,
-        quiescence: 30_000_000,
-        query: 24_000_000,
-        is_last: true,
-        ..Self::FIRST
-    };
-
-    /// The limits for the last attempt of `prove`.
-    pub const LAST: ProofLimits = ProofLimits {
-        work: 100_000_000,
-        commuting: 60_000_000,
-        quiescence: 100_000_000,
-        is_last: true,
-        query: 24_000_000,
-        guesses: true,
-        simulates: true,
-        certifies: true,
-        assumes_nodes: true,
-        skipped_obligation: None,
-    };
 }
 
 /// What to prove.
@@ -261,24 +195,7 @@ pub fn prove(task: ProofTask<'_>, limits: ProofLimits, budget: &Budget) -> Prove
     with_fresh_context(|| {
         let theory = Theory::read(task.theory);
         let mut prover = Prover::new(task, &theory, limits, budget);
-        let goals: Vec<ClaimIndex> = prover.property_claims().chain(prover.hint_claims()).collect();
-
-        prover.prove_safety(&goals);
-        let mut agreement = prover.prove_fair(&goals);
-
-        let is_confluence_open = matches!(agreement, Some(Agreement::Open(_)));
-        let needs_lemmas = |&goal: &ClaimIndex| {
-            !prover.is_proved(goal) && !prover.is_convergence_of_mutable_state(goal)
-        };
-        if limits.guesses && (goals.iter().any(needs_lemmas) || is_confluence_open) {
-            tracing::info!(
-                work = prover.work_spent,
-                is_confluence_open,
-                "guessing lemmas, because the stated ones leave goals open"
-            );
-            prover.prove_with_guesses(&goals, is_confluence_open);
-            agreement = prover.prove_fair(&goals);
-        }
+        let agreement = prover.follow_schedule();
         prover.into_report(agreement)
     })
 }

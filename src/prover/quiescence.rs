@@ -50,17 +50,18 @@ mod measures;
 mod rest;
 mod settle;
 
-use crate::ProofLimits;
 use crate::claims::{ProofClaim, Prover};
 use crate::counterexample::{CandidateCounterexample, relation_names};
 use crate::induction::system::SymbolicSystem;
 use crate::induction::{Induction, missing_effect};
+use crate::schedule::share::Share;
 use crate::translate::rules::{ArrivalKind, ClausalProgram, Predicate, PredicateKind};
 use dedalus::plant_bug;
 use dedalus::program::cube::Aspect;
 use dedalus::program::{Feature, Program, PropertyKind, RuleKind};
 use itertools::Itertools as _;
 use late::LateSteps;
+use semantics::mechanism::Mechanism;
 use std::collections::BTreeSet;
 
 /// What guesses are about.
@@ -81,26 +82,9 @@ fn supports(feature: Feature) -> bool {
 }
 
 impl Prover<'_> {
-    /// Tries to prove `finally`, `finally never` or [`ProofClaim::SameAtRest`] with this much work.
-    /// That does not count against the general limit, so a further goal takes nothing from the
-    /// others.
-    pub fn prove_by_quiescence(&mut self, claim: usize, work: u64) {
-        if work <= self.entries[claim].quiescence_work {
-            return;
-        }
-        let is_first_try = std::mem::replace(&mut self.entries[claim].quiescence_work, work) == 0;
-        if is_first_try
-            && self.limits.guesses
-            && let Some(events) = self.operation_events()
-        {
-            self.try_quiescence(claim, self.limits.quiescence / 2, Some(events));
-        }
-        self.try_quiescence(claim, work, None);
-    }
-
     /// Returns all events and messages, if each message just passes an event on, as in an
     /// operation-based CRDT. The state of a node then depends on what it has ever received.
-    fn operation_events(&self) -> Option<BTreeSet<usize>> {
+    pub fn operation_events(&self) -> Option<BTreeSet<usize>> {
         let rules = &self.rules;
         let is_event = |predicate: &Predicate| predicate.is_event && predicate.relation.is_some();
         let events = rules.predicates.iter().positions(is_event).collect();
@@ -112,17 +96,12 @@ impl Prover<'_> {
         (are_operations && !self.task.program.has(Feature::Omissions)).then_some(events)
     }
 
-    /// With `events`, the guesses are about the history of these.
-    fn try_quiescence(&mut self, claim: usize, work: u64, events: Option<BTreeSet<usize>>) {
-        if self.is_proved(claim) {
+    /// Tries to prove `finally`, `finally never` or [`ProofClaim::SameAtRest`]. With `events`, the
+    /// guesses are about the history of these.
+    pub fn prove_by_quiescence(&mut self, claim: usize, events: Option<BTreeSet<usize>>) {
+        if self.is_proved(claim) || !self.uses(Mechanism::Quiescence) {
             return;
         }
-        let limits = self.limits;
-        let work_left = limits.work.saturating_sub(self.work_spent);
-        let is_last = limits.is_last && work == limits.quiescence;
-        self.limits =
-            ProofLimits { work: self.work_spent + work, quiescence: work, is_last, ..limits };
-
         if let Some(mut induction) = self.start_induction(Some(claim)) {
             if let Some(events) = events {
                 induction.guess_about_history(ASPECTS, events);
@@ -140,7 +119,6 @@ impl Prover<'_> {
             work = self.work_spent,
             "tried quiescence"
         );
-        self.limits = ProofLimits { work: self.work_spent + work_left, ..limits };
     }
 }
 
@@ -224,10 +202,9 @@ impl Quiescence<'_, '_, '_> {
 
     /// Lets the following obligations spend a fraction of the work on guesses, if these are
     /// allowed.
-    fn allow_guesses(&mut self, divisor: u64) {
-        let limits = self.induction.prover.limits;
-        self.induction.work_for_guesses =
-            if limits.guesses { limits.quiescence / divisor } else { 0 };
+    fn allow_guesses(&mut self, share: Share) {
+        let prover = &self.induction.prover;
+        self.induction.work_for_guesses = prover.for_guesses(share, prover.allowance.work);
     }
 
     /// Returns the predicates of the cone that nodes store.

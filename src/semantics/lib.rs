@@ -42,6 +42,7 @@ pub mod divergence;
 pub mod eval;
 pub mod facts;
 pub mod log;
+pub mod mechanism;
 pub mod replay;
 pub mod rounds;
 pub mod simulate;

@@ -14,6 +14,7 @@ use crate::simplify::{history, invariants, simplified};
 use crate::task::{OutcomeDetail, ProgramArena, Task, TaskAim, TaskEnd};
 use dedalus::program::{Feature, Program};
 use semantics::budget::{Bound, Budget};
+use semantics::mechanism::Mechanism;
 use std::borrow::Cow;
 use std::ops::ControlFlow;
 use tracing::{debug, info};
@@ -197,7 +198,9 @@ impl<'d> Agenda<'d> {
         }
 
         let mut task = simplified(self.new_task(&purpose, program, known), self.programs);
-        if let Some(smaller) = history::without_unread_history(task.program) {
+        if self.plan.mechanisms().contains(Mechanism::UnreadHistory)
+            && let Some(smaller) = history::without_unread_history(task.program)
+        {
             self.task_with_history = Some(task.clone());
             task.program = self.programs.alloc(smaller);
             task.simplifications.push(history::NAME);
@@ -248,7 +251,8 @@ impl<'d> Agenda<'d> {
     ) -> (Purpose, Cow<'d, Program>) {
         let program = &*self.problem.program;
         let narrowed = wanted.narrow(program);
-        let split_helps = self.plan.search.reductions.tables && invariants::split_helps(&narrowed);
+        let split_helps = self.plan.search.reductions.uses(Mechanism::SeparateInvariants)
+            && invariants::split_helps(&narrowed);
         let may_have_errors = known.error_free < self.required_error_free;
 
         // The search for invariants evaluates the observer rules on every snapshot. That search is

@@ -25,6 +25,7 @@ use explorer::safety::SafetySearch;
 use reference::{ReferenceSearches, ReferenceStep};
 use search::explore::SearchProgress;
 use semantics::budget::Bound;
+use semantics::mechanism::Mechanism;
 use shorten::shorten_violations;
 use tracing::{debug, info};
 
@@ -196,12 +197,12 @@ impl<'d> ExhaustiveSearch<'d> {
     /// messages (which can no longer affect their addressee) from an ordered channel, where they
     /// hold up the later ones.
     fn restart_with_dead_messages(&mut self) -> Stage<'d> {
-        // In the safety search, `eager` is the switch for dropping them.
         let reductions = &mut self.task.options.reductions;
-        let may_be_spurious = self.task.program.has(Feature::Fifo) && reductions.eager;
+        let may_be_spurious =
+            self.task.program.has(Feature::Fifo) && reductions.uses(Mechanism::DeadMessages);
         assert!(may_be_spurious, "internal error: a run of the search on tables does not replay");
         info!("restarting the safety search with its dead messages, because a run did not replay");
-        reductions.eager = false;
+        *reductions = reductions.without(Mechanism::DeadMessages);
         Stage::Start(Algorithm::Safety)
     }
 

@@ -13,6 +13,7 @@ pub(crate) mod job;
 
 use crate::task::{ExhaustiveOptions, OutcomeDetail};
 pub use job::JobKind;
+use semantics::mechanism::Mechanisms;
 use serde::{Deserialize, Serialize};
 
 /// When to stop, unless a limit is reached first. A greater value stops later.
@@ -79,6 +80,12 @@ pub struct Plan {
 }
 
 impl Plan {
+    /// Returns what is switched on. It is kept with the options of the search, so that it reaches
+    /// the plans for single keys and other processes too.
+    pub(crate) fn mechanisms(self) -> Mechanisms {
+        self.search.reductions.enabled
+    }
+
     /// Does not call the solver, and trusts theorems without auditing them. This is for questions
     /// that check many programs.
     #[must_use]

@@ -143,7 +143,7 @@ impl Row {
 fn enabled_rows(problem: &Problem<'_>, plan: Plan) -> Vec<Row> {
     let mut rows = Vec::new();
     for &(kind, share) in plan.shares {
-        if kind.method > plan.max_method {
+        if kind.method > plan.max_method || !plan.mechanisms().contains(kind.mechanism) {
             continue;
         }
         if problem.program.is_supported_by(kind.supports) {
@@ -466,6 +466,7 @@ impl<'d, 'c: 'd> Scheduler<'d, 'c> {
     fn finish(self) -> Result<(ProblemAnswer, OtherInstances), Box<RuntimeFailure>> {
         let mut known = self.known.into_evidence();
         ensure_no_runtime_error(&known)?;
+        known.statistics.search_work = self.summaries.iter().map(|job| job.work as u64).sum();
         known.limit_models(self.plan.search.max_models);
 
         let Replays { violations, mut examples } = self.replays.unwrap_or_default();

@@ -24,6 +24,7 @@ pub mod slice;
 
 use crate::task::{Algorithm, ProgramArena, Task};
 use dedalus::program::feature::SupportsFeature;
+use semantics::mechanism::Mechanism;
 
 /// All simplifications, each with the features that it supports. A simplification is off for a
 /// program with any other feature.
@@ -40,12 +41,17 @@ pub const SUPPORT: [(&str, SupportsFeature); 7] = [
 /// Applies the simplifications from which all results carry over, and chooses the algorithm that
 /// suits the simplified program.
 pub(crate) fn simplified<'d>(mut task: Task<'d>, programs: &'d ProgramArena) -> Task<'d> {
-    if let Some(smaller) = needed_faults::without_needless_faults(task.program) {
+    let enabled = task.options.reductions.enabled;
+    if enabled.contains(Mechanism::NeededFaults)
+        && let Some(smaller) = needed_faults::without_needless_faults(task.program)
+    {
         task.program = programs.alloc(smaller);
         task.simplifications.push(needed_faults::NAME);
     }
 
-    if let Some(smaller) = slice::slice_for_invariants(task.program) {
+    if enabled.contains(Mechanism::Slicing)
+        && let Some(smaller) = slice::slice_for_invariants(task.program)
+    {
         if smaller.rules.len() < task.program.rules.len() {
             task.simplifications.push(slice::NAME);
         }

@@ -41,6 +41,10 @@ pub struct SearchStatistics {
     pub tables: Option<Savings>,
     /// The number of calls of a solver.
     pub solver_calls: u64,
+    /// The work of all jobs that search or simulate, in transitions or their equivalent.
+    pub search_work: u64,
+    /// The work of the prover, in the units of [`prover::ProofLimits`].
+    pub proof_work: u64,
 }
 
 impl SearchStatistics {
@@ -86,6 +90,8 @@ impl SearchStatistics {
         self.components += other.components;
         self.searches += other.searches;
         self.solver_calls += other.solver_calls;
+        self.search_work += other.search_work;
+        self.proof_work += other.proof_work;
     }
 
     /// Adds the statistics of later work on the same instance. The fields that do not add up, such

@@ -9,6 +9,7 @@ pub use explorer::liveness::OutcomeDetail;
 use explorer::liveness::RunEnding;
 use explorer::reduction::Reductions;
 use semantics::budget::Budget;
+use semantics::mechanism::Mechanism;
 use serde::{Deserialize, Serialize};
 
 /// What an exhaustive search should find out, and with which reductions.
@@ -16,7 +17,7 @@ use serde::{Deserialize, Serialize};
 pub struct ExhaustiveOptions {
     /// The maximum number of ultimate models to list (`--max-models`).
     pub max_models: usize,
-    /// Which reductions to use (`--reduce`, `--no-reduction`).
+    /// Which reductions to use (`--without`, `--no-reduction`).
     pub reductions: Reductions,
     /// How much to find out about outcomes. For a verdict, two different ones are enough.
     pub detail: OutcomeDetail,
@@ -149,7 +150,7 @@ impl<'d> Task<'d> {
         self.is_for_verdict()
             && !program.properties.is_empty()
             && !program.nodes.is_empty()
-            && self.options.reductions.tables
+            && self.options.reductions.uses(Mechanism::Tables)
             && program.is_supported_by(explorer::safety::supports)
     }
 }

@@ -99,6 +99,10 @@ pub struct Statistics {
     pub duplicates: usize,
     /// The number of questions to a solver.
     pub solver_calls: u64,
+    /// The counted work of all searches and random runs, in transitions or their equivalent.
+    pub search_work: u64,
+    /// The counted work of the prover. About two million units take a second.
+    pub proof_work: u64,
     /// The number of seconds since the start.
     pub wall_seconds: f64,
     /// The peak of the physical memory of the process, in bytes. Where the system does not report

@@ -37,6 +37,8 @@ pub fn statistics(searched: &SearchStatistics, start: Instant, peak: fn() -> usi
         schedules: searched.components,
         duplicates: searched.duplicates,
         solver_calls: searched.solver_calls,
+        search_work: searched.search_work,
+        proof_work: searched.proof_work,
         wall_seconds: start.elapsed().as_secs_f64(),
         peak_bytes: process_size("VmHWM:").unwrap_or_else(peak),
     }

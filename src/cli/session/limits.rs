@@ -11,6 +11,7 @@ use dedalus::diagnostic::Diagnostic;
 use explorer::reduction::Reductions;
 use itertools::Itertools as _;
 use semantics::budget::Budget;
+use semantics::mechanism::Mechanism;
 use std::num::NonZeroUsize;
 use std::time::Instant;
 use watershed::limits::CheckerLimits;
@@ -121,15 +122,9 @@ pub struct LimitOptions {
     /// Use the reference search, which explores every choice in every state on one thread
     #[arg(long, help_heading = "Search")]
     pub no_reduction: bool,
-    /// Use only these reductions besides `tables`, such as `eager,symmetry` [default: all]
-    #[arg(
-        long,
-        value_name = "NAMES",
-        allow_hyphen_values = true,
-        help_heading = "Search",
-        conflicts_with = "no_reduction"
-    )]
-    pub reduce: Option<String>,
+    /// Switch off these jobs, reductions or proof rules, such as `symmetry,random-runs`
+    #[arg(long, value_name = "NAMES", allow_hyphen_values = true, hide = true)]
+    pub without: Option<String>,
 }
 
 /// Options that limit the searches of a program, which may have unknown inputs.
@@ -176,16 +171,13 @@ impl LimitOptions {
     }
 
     fn reductions(&self, errors: &mut Vec<Diagnostic>) -> Reductions {
-        let Some(text) = &self.reduce else {
-            return if self.no_reduction { Reductions::NONE } else { Reductions::ALL };
-        };
-        let expected = format!("one of the reductions {}", Reductions::names().join(", "));
-
-        let mut reductions = Reductions::NONE;
-        for name in list::items(text) {
-            match Reductions::only(&name) {
-                Some(reduction) => reductions = reductions.union(reduction),
-                None => errors.push(malformed("--reduce", &name, &expected)),
+        let mut reductions = if self.no_reduction { Reductions::NONE } else { Reductions::ALL };
+        for name in self.without.iter().flat_map(|text| list::items(text)) {
+            if let Some(mechanism) = Mechanism::named(&name) {
+                reductions = reductions.without(mechanism);
+            } else {
+                let names = Mechanism::ALL.iter().map(|mechanism| mechanism.name()).join(", ");
+                errors.push(malformed("--without", &name, &format!("one of {names}")));
             }
         }
         reductions

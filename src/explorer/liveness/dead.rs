@@ -46,6 +46,7 @@ use dedalus::plant_bug;
 use rustc_hash::{FxHashMap, FxHashSet};
 use search::words::map_growth;
 use semantics::budget::Bound;
+use semantics::mechanism::Mechanism;
 use serde::{Deserialize, Serialize};
 
 /// A message, together with all that decides whether it is dead.
@@ -96,8 +97,9 @@ impl FairTables<'_> {
             return Ok(true);
         }
 
-        // The switch `eager` covers dead messages too.
-        let may_guess = self.reductions.eager && !self.is_warming_up && !self.learned.uses_orbits;
+        let may_guess = self.reductions.uses(Mechanism::DeadMessages)
+            && !self.is_warming_up
+            && !self.learned.uses_orbits;
         let is_testable_alone = may_guess && self.steps.acts_alone(local, message);
         let may_be_dead = is_testable_alone || self.steps.message(message).is_absorbed;
         if !may_be_dead {

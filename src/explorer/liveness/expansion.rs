@@ -25,6 +25,7 @@ use dedalus::plant_bug;
 use dedalus::program::NodeId;
 use search::cover::Expansion;
 use semantics::budget::Bound;
+use semantics::mechanism::Mechanism;
 
 /// Something about an expanded state that the search has to follow up after the round.
 #[derive(Debug, Clone, Copy)]
@@ -130,7 +131,7 @@ impl TableAccess<'_, '_> {
         let may_reorder =
             self.may_reorder && !self.learned.uses_orbits && !self.learned.takes_all_moves;
         if may_reorder
-            && self.reductions.eager
+            && self.reductions.uses(Mechanism::EagerSteps)
             && let Some(transition) = self.find_eager_transition(state)?
         {
             expansion.notes.push(ExpansionNote::Eager(transition).encode());
@@ -145,7 +146,7 @@ impl TableAccess<'_, '_> {
             moves_by_node.push(summary.moves);
         }
 
-        let persistent_set = if may_reorder && self.reductions.persistent {
+        let persistent_set = if may_reorder && self.reductions.uses(Mechanism::PersistentSets) {
             let move_counts: Inline<usize> =
                 moves_by_node.iter().map(|&moves| self.steps.list(moves).len()).collect();
             self.find_persistent_set(state, &move_counts)?

@@ -29,6 +29,7 @@ use dedalus::plant_bug;
 use dedalus::program::{Feature, Program, RelationId, RuleKind};
 use early::timing_sensitive_relations;
 use polarity::StepPolarities;
+use semantics::mechanism::Mechanism;
 use staging::staging_targets;
 use views::is_staging_invisible;
 
@@ -59,14 +60,16 @@ pub fn treatments(
     let tests_every_snapshot = needs_every_snapshot(program);
     let may_change_snapshots = tests_every_snapshot && !is_staging_invisible(program, &polarities);
     plant_bug!(reductions.mutation, ReductionBug::StagedViews, may_change_snapshots = false);
-    let may_stage =
-        reductions.batches && program.is_supported_by(staging_supports) && !may_change_snapshots;
+    let may_stage = reductions.uses(Mechanism::Staging)
+        && program.is_supported_by(staging_supports)
+        && !may_change_snapshots;
     if !may_stage {
         return vec![RelationTreatment::default(); program.relations.len()];
     }
 
-    let allows_early_facts =
-        reductions.eager && !tests_every_snapshot && program.is_supported_by(early_facts_support);
+    let allows_early_facts = reductions.uses(Mechanism::EarlyFacts)
+        && !tests_every_snapshot
+        && program.is_supported_by(early_facts_support);
     let sensitive = timing_sensitive_relations(program, &polarities, can_fail, reductions.mutation);
     let targets = staging_targets(program, kept, reductions.mutation);
     let mut treatments = Vec::new();

@@ -37,6 +37,7 @@ use crate::reduction::ReductionBug;
 use bytemuck::{Pod, Zeroable};
 use dedalus::plant_bug;
 use semantics::budget::Bound;
+use semantics::mechanism::Mechanism;
 
 /// A silent closure can be infinite, so it is cut off at this depth and this number of
 /// configurations. Nothing is lost, because a silent transition that leaves it counts as a move.
@@ -192,6 +193,9 @@ impl FairTables<'_> {
         self.mark_visited(start);
         let mut members = vec![ClosureMember { configuration: start, reached_by: None }];
 
+        let merges_steps = self.reductions.uses(Mechanism::SilentSteps);
+        let max_depth = if merges_steps { MAX_CLOSURE_DEPTH } else { 0 };
+
         // The indices of the members at the current depth.
         let mut level = 0..1;
         let mut depth = 0;
@@ -200,7 +204,7 @@ impl FairTables<'_> {
                 for id in self.transitions(members[index].configuration)? {
                     let transition = self.transition(id);
                     let target = transition.to;
-                    let has_room = depth < MAX_CLOSURE_DEPTH && members.len() < MAX_CLOSURE_SIZE;
+                    let has_room = depth < max_depth && members.len() < MAX_CLOSURE_SIZE;
                     if self.is_merged(transition) && !self.was_visited(target) && has_room {
                         self.mark_visited(target);
                         members.push(ClosureMember { configuration: target, reached_by: Some(id) });

@@ -18,6 +18,7 @@ use super::{FairSearch, OutcomeDetail, needs_reference_search};
 use crate::driver::SearchEnd;
 use search::cover::{CoverSearch, StateStore};
 use semantics::budget::Bound;
+use semantics::mechanism::Mechanism;
 use std::fmt;
 
 /// The number of states at which a search is first [reviewed](FairSearch::review).
@@ -239,7 +240,7 @@ impl FairSearch<'_> {
         let tables = &self.stems.tables;
         let has_early_facts = tables.learned.has_early_facts.contains(&true);
         let has_more_moves_than_steps = self.cover.transitions > tables.steps.table.known.len();
-        tables.reductions.symmetry
+        tables.reductions.uses(Mechanism::Symmetry)
             && !has_early_facts
             && has_more_moves_than_steps
             && tables.find_symmetries().is_some()
@@ -257,7 +258,9 @@ impl FairSearch<'_> {
         self.control.has_considered_orbits = true;
 
         let Some(renaming) = tables.find_symmetries() else { return };
-        if !tables.reductions.symmetry || !self.program().is_supported_by(orbits_support) {
+        let is_enabled = tables.reductions.uses(Mechanism::Symmetry)
+            && tables.reductions.uses(Mechanism::Orbits);
+        if !is_enabled || !self.program().is_supported_by(orbits_support) {
             return;
         }
 

@@ -25,6 +25,7 @@ use super::tables::FairTables;
 use super::{FairSearchOptions, OutcomeDetail};
 use crate::reduction::ReductionBug;
 use dedalus::plant_bug;
+use semantics::mechanism::Mechanism;
 use std::collections::BTreeSet;
 
 /// This many starts or outcomes take only a moment, so we never settle for fewer.
@@ -40,7 +41,7 @@ const HOPELESS_FACTOR: usize = 1 << 11;
 /// Returns how many starts of one stem, or images of outcomes, we list before we turn to a sample.
 pub fn sample_size(options: &FairSearchOptions) -> usize {
     let needs_every_outcome = options.choices.is_some() || options.wanted.is_some();
-    if needs_every_outcome {
+    if needs_every_outcome || !options.reductions.uses(Mechanism::LoopSamples) {
         return usize::MAX;
     }
     let at_least = if options.is_large { 1 } else { MIN_SAMPLE_SIZE };

@@ -38,6 +38,7 @@ use search::cover::{CoverSearch, Expansion, MonotoneSystem, StateStore, WordOrde
 use search::system::{OMEGA, TransitionError};
 use search::words::{map_growth, number};
 use semantics::budget::Bound;
+use semantics::mechanism::Mechanism;
 
 /// The number of states that are read from the store at a time.
 pub const FETCHED_AT_ONCE: usize = 1 << 10;
@@ -237,6 +238,9 @@ impl MonotoneSystem for StemSystem<'_> {
         let last_move = [WordOrder::Ignored; 2];
         plant_bug!(mutation, ReductionBug::CoverFaults, adversary = WordOrder::Ignored);
         words.extend([inputs, history, adversary]);
+        if !self.tables.reductions.uses(Mechanism::Covering) {
+            words.fill(WordOrder::Equal);
+        }
         words.extend(last_move);
         words
     }

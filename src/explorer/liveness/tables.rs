@@ -214,7 +214,7 @@ impl<'p> FairTables<'p> {
             may_reorder: !tests_every_snapshot && program.is_supported_by(partial_order::supports),
             node_count,
             tests_every_snapshot,
-            invariants: InvariantTester::new(program, options.reductions.mutation),
+            invariants: InvariantTester::new(program, options.reductions),
             is_warming_up: false,
             max_work: usize::MAX,
         }

@@ -28,13 +28,14 @@
 
 mod width;
 
-use crate::reduction::ReductionBug;
+use crate::reduction::Reductions;
 use crate::system::asynchronous::AsynchronousSystem;
 use crate::system::local::UNDEFINED_SNAPSHOT;
 use dedalus::program::{Program, RelationKind};
 use itertools::Itertools as _;
 use search::system::TransitionError;
 use semantics::budget::{Bound, Budget};
+use semantics::mechanism::Mechanism;
 use std::collections::BTreeMap;
 use width::Width;
 
@@ -68,8 +69,12 @@ pub struct SnapshotViolations {
 }
 
 impl InvariantTester {
-    pub fn new(program: &Program, mutation: Option<ReductionBug>) -> Self {
-        InvariantTester { width: Width::of_violations(program, mutation), blanks: Vec::new() }
+    pub fn new(program: &Program, reductions: Reductions) -> Self {
+        let mut width = Width::of_violations(program, reductions.mutation);
+        if !reductions.uses(Mechanism::Projection) {
+            width.nodes = program.nodes.len();
+        }
+        InvariantTester { width, blanks: Vec::new() }
     }
 
     /// Returns how many tests a state may need if each of its nodes has this many candidates.

@@ -37,6 +37,7 @@ use dedalus::plant_bug;
 use dedalus::program::NodeId;
 use search::cover::{Expansion, MonotoneSystem, WordOrder};
 use search::system::{BufferId, OMEGA, TransitionError};
+use semantics::mechanism::Mechanism;
 
 // The kinds of words that are compared as multisets.
 const BUFFER: u32 = 0;
@@ -64,6 +65,9 @@ impl MonotoneSystem for MoveSystem<'_> {
 
     fn words(&self) -> Vec<WordOrder> {
         let system = &self.node_states.system;
+        if !self.node_states.reductions.uses(Mechanism::Covering) {
+            return vec![WordOrder::Equal; system.parts().len()];
+        }
         let comparison = |part: StatePart| match part {
             StatePart::Local(_) | StatePart::Precedence | StatePart::History => WordOrder::Equal,
             StatePart::Buffer(_) if system.is_ordered() => WordOrder::Equal,
@@ -84,8 +88,11 @@ impl MonotoneSystem for MoveSystem<'_> {
     }
 
     fn accelerate(&mut self, earlier: &[u32], later: &mut [u32]) -> bool {
+        if !self.node_states.reductions.uses(Mechanism::Acceleration) {
+            return false;
+        }
         let program = self.node_states.system.program();
-        let mutation = self.node_states.mutation;
+        let mutation = self.node_states.reductions.mutation;
         let (steps, Traffic::Unordered(buffers)) = self.node_states.system.tables_mut() else {
             return false;
         };
@@ -123,7 +130,7 @@ impl MoveSystem<'_> {
         };
         let members = buffers.contents(buffer).map(|(fact, copies)| {
             plant_bug!(
-                self.node_states.mutation,
+                self.node_states.reductions.mutation,
                 ReductionBug::CoverCopies,
                 copies = copies.min(1)
             );
@@ -134,7 +141,11 @@ impl MoveSystem<'_> {
 
     /// A snapshot covers only itself and [`NO_SNAPSHOT`].
     fn snapshot_multiset(&self, snapshot: u32) -> Multiset {
-        plant_bug!(self.node_states.mutation, ReductionBug::CoverUnseen, return Vec::new());
+        plant_bug!(
+            self.node_states.reductions.mutation,
+            ReductionBug::CoverUnseen,
+            return Vec::new()
+        );
         if snapshot == NO_SNAPSHOT { Vec::new() } else { vec![[snapshot, 1]] }
     }
 
@@ -161,7 +172,7 @@ impl MoveSystem<'_> {
         }
 
         for remaining in adversary.faults_and_inputs_left(word) {
-            plant_bug!(self.node_states.mutation, ReductionBug::CoverFaults, continue);
+            plant_bug!(self.node_states.reductions.mutation, ReductionBug::CoverFaults, continue);
             add_counter(remaining);
         }
         multiset

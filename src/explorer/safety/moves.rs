@@ -48,14 +48,15 @@
 //! end of each one.
 
 use super::node_states::{NO_SNAPSHOT, NodeState, NodeStateId, NodeStates, NodeStep, NodeStepKind};
-use crate::reduction::ReductionBug;
 use crate::reduction::observed::ObserverPolarities;
 use crate::reduction::projection::InvariantTester;
+use crate::reduction::{ReductionBug, Reductions};
 use dedalus::plant_bug;
 use dedalus::program::Program;
 use rustc_hash::{FxHashMap, FxHashSet};
 use search::system::TransitionError;
 use search::words::number;
+use semantics::mechanism::Mechanism;
 use serde::{Deserialize, Serialize};
 use std::ops::Range;
 
@@ -114,7 +115,7 @@ pub struct MoveTable {
 }
 
 impl MoveTable {
-    pub fn new(program: &Program, invariants: &InvariantTester) -> Self {
+    pub fn new(program: &Program, invariants: &InvariantTester, reductions: Reductions) -> Self {
         let needs_few_tests = |&snapshots_per_node: &usize| {
             invariants.max_tests(program.nodes.len(), snapshots_per_node) <= MAX_SNAPSHOT_TESTS
         };
@@ -122,15 +123,17 @@ impl MoveTable {
             .take_while(needs_few_tests)
             .last()
             .unwrap_or(MIN_SNAPSHOT_LIMIT);
+        let subsumes = reductions.uses(Mechanism::Subsumption);
+        // A single node has no interleavings to save, and its walks would only overlap.
+        let merges_steps = program.nodes.len() > 1 && reductions.uses(Mechanism::SilentSteps);
         MoveTable {
             last_steps: Vec::new(),
-            polarities: ObserverPolarities::new(program),
+            polarities: if subsumes { ObserverPolarities::new(program) } else { None },
             maximal_snapshots: FxHashMap::default(),
             last_walk: 0,
             walked_snapshots: Vec::new(),
             max_walked_snapshots,
-            // A single node has no interleavings to save, and its walks would only overlap.
-            max_walked_node_states: if program.nodes.len() == 1 { 1 } else { MAX_NODE_STATES },
+            max_walked_node_states: if merges_steps { MAX_NODE_STATES } else { 1 },
         }
     }
 
@@ -277,7 +280,7 @@ impl NodeStates<'_> {
                 if !self.was_walked(other.to) {
                     return false;
                 }
-                plant_bug!(self.mutation, ReductionBug::MoveUnseen, return true);
+                plant_bug!(self.reductions.mutation, ReductionBug::MoveUnseen, return true);
                 self.subsumes(step.snapshot, other.snapshot)
                     || self.any_subsumes(later_snapshots, other.snapshot)
             };
@@ -296,7 +299,7 @@ impl NodeStates<'_> {
     fn maximal_walked_snapshots(&mut self) -> u32 {
         let snapshots = &self.moves.walked_snapshots[..];
         plant_bug!(
-            self.mutation,
+            self.reductions.mutation,
             ReductionBug::SilentUnseen,
             snapshots = &snapshots[..snapshots.len().min(1)]
         );
@@ -341,7 +344,7 @@ impl NodeStates<'_> {
         let weaker = steps.snapshot_facts(weaker);
         let subsumes = polarities.subsumes(stronger, weaker, |fact| steps.fact(fact).relation);
         plant_bug!(
-            self.mutation,
+            self.reductions.mutation,
             ReductionBug::ShowsMore,
             subsumes = subsumes || weaker.iter().all(|fact| stronger.contains(fact))
         );

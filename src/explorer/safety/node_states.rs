@@ -8,11 +8,11 @@
 
 use super::NEEDS_FALLBACK;
 use super::moves::{MoveSummary, MoveTable};
-use crate::reduction::ReductionBug;
 use crate::reduction::dead::{DeadMessages, LocalEdge};
 use crate::reduction::projection::InvariantTester;
 pub use crate::reduction::projection::RUNTIME_ERROR;
 use crate::reduction::renaming::Renaming;
+use crate::reduction::{ReductionBug, Reductions};
 use crate::system::asynchronous::adversary::NO_INJECTIONS;
 use crate::system::asynchronous::parts::{Parts as _, StatePart};
 use crate::system::asynchronous::{AsynchronousSystem, buffer, local, set_buffer, set_local};
@@ -143,7 +143,7 @@ pub struct NodeStates<'p> {
     pub dead: Option<DeadMessages>,
     /// `None` without symmetry reduction.
     pub renaming: Option<Renaming>,
-    pub mutation: Option<ReductionBug>,
+    pub reductions: Reductions,
     pub budget: Budget,
     /// The number of steps that were tried, plus the number of global snapshots that were tested.
     pub work: usize,
@@ -162,7 +162,7 @@ impl<'p> NodeStates<'p> {
     pub fn new(
         mut system: AsynchronousSystem<'p>,
         budget: &Budget,
-        mutation: Option<ReductionBug>,
+        reductions: Reductions,
     ) -> Self {
         // Delivering several copies at once is the same local step as delivering one, but leaves
         // fewer in flight, so it can lead to no further violation.
@@ -181,15 +181,15 @@ impl<'p> NodeStates<'p> {
         };
 
         let lists = SliceInterner::starting_with(&[]);
-        let invariants = InvariantTester::new(system.program(), mutation);
+        let invariants = InvariantTester::new(system.program(), reductions);
         NodeStates {
-            moves: MoveTable::new(system.program(), &invariants),
+            moves: MoveTable::new(system.program(), &invariants, reductions),
             invariants,
             system,
             layout,
             dead: None,
             renaming: None,
-            mutation,
+            reductions,
             budget: budget.clone(),
             work: 0,
             lists,
@@ -446,7 +446,7 @@ impl<'p> NodeStates<'p> {
         // message matter again.
         let may_revive = !self.system.has_stopped(next, node);
         plant_bug!(
-            self.mutation,
+            self.reductions.mutation,
             ReductionBug::DeadAfterRestart,
             may_revive = may_revive && choice.injections == NO_INJECTIONS
         );
@@ -487,7 +487,7 @@ impl<'p> NodeStates<'p> {
         if after.precedence != before.precedence || self.system.receives_with_precedence(choice) {
             return Ok(true);
         }
-        plant_bug!(self.mutation, ReductionBug::SilentHistory, return Ok(false));
+        plant_bug!(self.reductions.mutation, ReductionBug::SilentHistory, return Ok(false));
         self.system.may_record_later(isolated, choice)
     }
 
@@ -536,7 +536,7 @@ impl<'p> NodeStates<'p> {
         let mut worklist = vec![step];
         while let Some(step) = worklist.pop() {
             let is_new = dead.note_step(step);
-            plant_bug!(self.mutation, ReductionBug::DeadImages, continue);
+            plant_bug!(self.reductions.mutation, ReductionBug::DeadImages, continue);
             if is_new && let Some(renaming) = &mut self.renaming {
                 for swap in renaming.swaps() {
                     worklist.push(LocalEdge {

@@ -34,18 +34,14 @@ mod arguments;
 pub use arguments::trusts_polarity;
 
 use crate::claims::{ClaimIndex, Lemma, ProofClaim, Prover, Spreading};
-use crate::commutativity::brief_predicates;
 use crate::commutativity::{Views, basis};
+use crate::covers_fair_runs;
 use crate::instances::samples::RefutedClaims;
+use crate::schedule::share;
 use crate::smt::instantiation::QueryLimits;
-use crate::translate::rules::{ClauseLiteral, PredicateIndex, PredicateKind, TimeDomain};
-use crate::{ProofLimits, covers_fair_runs};
-use dedalus::program::RuleKind;
+use crate::translate::rules::{ClauseLiteral, PredicateIndex, PredicateKind};
 use std::collections::BTreeSet;
 use std::mem::discriminant;
-
-/// The maximum cost of an axiom instance in [`Pass::Quick`].
-const MAX_QUICK_COST: u32 = 36;
 
 /// The result of trying to prove that all fair runs agree on the outputs.
 pub enum Agreement {
@@ -58,133 +54,13 @@ pub enum Agreement {
 /// A variant of [`ProofClaim`] that is about one predicate, such as [`ProofClaim::Ever`].
 type ClaimKind = fn(PredicateIndex) -> ProofClaim;
 
-/// A proof of confluence goes over the predicates twice, so that a hard claim which it does not
-/// need cannot use up the work.
-#[derive(Clone, Copy, PartialEq)]
-enum Pass {
-    Quick,
-    Thorough,
-}
-
 impl Prover<'_> {
-    /// Tries to prove the goals about fair runs. Returns the result for confluence, if the task
-    /// asks for it.
-    pub fn prove_fair(&mut self, goals: &[ClaimIndex]) -> Option<Agreement> {
-        for &goal in goals {
-            if self.is_about_fair_runs(goal) {
-                // Each goal gets the full limits.
-                let commuting = self.limits.commuting;
-                self.without_charge(|prover| prover.prove_liveness(goal));
-                self.limits.commuting = commuting;
-            }
-        }
-        if !self.task.outcome {
-            return None;
-        }
-
-        let by_axioms = covers_fair_runs(self.task.program).then(|| self.prove_confluence());
-        if let Some(Agreement::Proved(_)) = by_axioms {
-            return by_axioms;
-        }
-        let outputs = self.output_predicates();
-        let claim = self
-            .same_at_rest_claim()
-            .unwrap_or_else(|| self.add_claim(ProofClaim::SameAtRest(outputs.clone())));
-        self.prove_by_quiescence(claim, self.limits.quiescence);
-        if self.is_proved(claim) {
-            return Some(Agreement::Proved(vec![claim]));
-        }
-        by_axioms.or(outputs.first().copied().map(Agreement::Open))
-    }
-
-    /// Tries each proof rule on a `finally` or `converge` goal.
-    fn prove_liveness(&mut self, goal: ClaimIndex) {
-        // Guessing for the wrong rule is slow, so these two rules get a short turn first.
-        if self.limits.guesses && self.works_in_background() {
-            self.without_charge(|prover| prover.try_growth(goal));
-            self.prove_by_quiescence(goal, self.limits.quiescence / 6);
-        }
-        self.try_both_rules(goal);
-
-        let divisor = if self.is_convergence_of_mutable_state(goal) { 16 } else { 1 };
-        let effort = self.effort_divided_by(divisor);
-        if covers_fair_runs(self.task.program) && self.is_worth_trying(goal, effort) {
-            self.prove_together(&[goal], effort);
-        }
-    }
-
-    fn same_at_rest_claim(&self) -> Option<ClaimIndex> {
+    pub fn same_at_rest_claim(&self) -> Option<ClaimIndex> {
         self.entries.iter().position(|entry| matches!(entry.claim, ProofClaim::SameAtRest(_)))
     }
 
-    /// Tries commuting updates and then quiescence. Lemmas could complete either proof of an
-    /// operation-based type, so its counterexample explains both failures.
-    fn try_both_rules(&mut self, goal: ClaimIndex) {
-        let earlier = self.entries[goal].counterexample.take();
-        self.try_commuting(goal);
-        let of_commuting = self.entries[goal].counterexample.take();
-        self.prove_by_quiescence(goal, self.limits.quiescence);
-        let of_quiescence = self.entries[goal].counterexample.take();
-
-        let is_operation_based =
-            self.is_convergence_of_mutable_state(goal) && !self.works_in_background();
-        self.entries[goal].counterexample = match (of_commuting, of_quiescence) {
-            (Some(first), Some(second)) if is_operation_based => Some(first.followed_by(second)),
-            (first, second) => second.or(earlier).or(first),
-        };
-    }
-
-    /// Whether nodes may still send or compute after the last operation has arrived, as with gossip
-    /// or a buffer.
-    fn works_in_background(&self) -> bool {
-        let rules = &self.rules;
-        let brief = brief_predicates(rules);
-        let lasts = |read: &usize| {
-            rules.predicates[*read].time == TimeDomain::Local && !brief.contains(read)
-        };
-        let mut live = rules.clauses.iter().filter(|clause| !clause.needs_any(&brief));
-        live.any(|clause| match clause.kind {
-            RuleKind::Async => rules.predicates[clause.head.predicate].is_message_or_timer(),
-            RuleKind::Inductive => clause.body_predicates().filter(lasts).count() > 1,
-            RuleKind::Deductive => false,
-        })
-    }
-
-    /// Tries a proof from updates that commute, and charges it to [`ProofLimits::commuting`].
-    fn try_commuting(&mut self, claim: ClaimIndex) {
-        let limits = self.limits;
-        let work_before = self.work_spent;
-
-        // For outputs that depend on counting, the axioms about runs are more promising.
-        let is_for_output = self.entries[claim].property.is_none();
-        let available = if is_for_output && self.depends_on_counting(claim) {
-            limits.commuting / 16
-        } else {
-            limits.commuting
-        };
-        let work_for_guesses = if limits.guesses { limits.commuting / 3 } else { 0 };
-        self.limits =
-            ProofLimits { work: work_before + available, query: limits.commuting, ..limits };
-        self.prove_commuting(claim, work_for_guesses);
-
-        // This work must not count against the general limit, which therefore rises by as much.
-        let spent = self.work_spent - work_before;
-        self.limits = ProofLimits {
-            work: limits.work + spent,
-            commuting: limits.commuting.saturating_sub(spent),
-            ..limits
-        };
-    }
-
-    /// Whether a claim is a `converge` declaration about state that is updated in place, which the
-    /// axioms about runs hardly ever prove.
-    pub fn is_convergence_of_mutable_state(&self, claim: ClaimIndex) -> bool {
-        let Some(property) = self.property_of(claim) else { return false };
-        self.task.program.convergence(property.relation).is_some()
-            && self.depends_on_mutable_state(claim)
-    }
-
-    fn prove_confluence(&mut self) -> Agreement {
+    /// Tries to prove that all fair runs agree on the outputs, relation by relation.
+    pub fn prove_confluence(&mut self) -> Agreement {
         self.add_initial_arguments();
         let outputs = self.output_predicates();
         // The *cone* of the outputs consists of them and all that they depend on.
@@ -195,12 +71,7 @@ impl Prover<'_> {
             cone.contains(&members[0]) && !self.structure.is_deterministic[members[0]]
         });
 
-        for pass in [Pass::Quick, Pass::Thorough] {
-            self.try_commuting_outputs(&components, pass);
-            for component in &components {
-                self.prove_component(component, self.pass_effort(pass));
-            }
-        }
+        self.try_components(&components);
 
         let mut claims = Vec::new();
         let mut open_outputs = Vec::new();
@@ -223,39 +94,6 @@ impl Prover<'_> {
         Agreement::Open(first_open.unwrap_or(outputs[0]))
     }
 
-    fn pass_effort(&self, pass: Pass) -> QueryLimits {
-        // If lemmas may be guessed later, these passes leave most of the work for proving them.
-        let saves_work = self.limits.guesses;
-        match pass {
-            Pass::Quick if saves_work => {
-                QueryLimits { max_cost: Some(MAX_QUICK_COST), ..self.effort_divided_by(64) }
-            }
-            Pass::Quick => {
-                QueryLimits { max_cost: Some(MAX_QUICK_COST), ..self.effort_divided_by(8) }
-            }
-            Pass::Thorough if saves_work && !self.has_guessed => self.effort_divided_by(4),
-            Pass::Thorough => self.full_effort(),
-        }
-    }
-
-    /// Tries to prove the open outputs from updates that commute. Before and after each try, it
-    /// adds the claims that follow without a query.
-    fn try_commuting_outputs(&mut self, components: &[Vec<PredicateIndex>], pass: Pass) {
-        for component in components {
-            self.draw_conclusions(component);
-        }
-        for claim in self.output_claims() {
-            // For state that only grows, the axioms come first, because they need fewer
-            // assumptions.
-            if pass == Pass::Thorough || self.depends_on_mutable_state(claim) {
-                self.try_commuting(claim);
-            }
-            for component in components {
-                self.draw_conclusions(component);
-            }
-        }
-    }
-
     /// Returns unproved `Late` claims from which the remaining outputs would follow.
     pub fn output_claims(&mut self) -> Vec<ClaimIndex> {
         let outputs = self.output_predicates().into_iter();
@@ -268,7 +106,7 @@ impl Prover<'_> {
     }
 
     /// Tries `Stays`, `Ever` and `Late` for the predicates of a strongly connected component.
-    fn prove_component(&mut self, component: &[PredicateIndex], effort: QueryLimits) {
+    pub fn prove_component(&mut self, component: &[PredicateIndex], effort: QueryLimits) {
         self.draw_conclusions(component);
         if self.is_confluent()
             || self.rules.predicates[component[0]].kind == PredicateKind::Arbitrary
@@ -357,7 +195,7 @@ impl Prover<'_> {
         });
         if !is_hopeless {
             let claims = self.find_or_add_claims(ProofClaim::Ever, predicates.iter().copied());
-            self.prove_together(&claims, self.effort_divided_by(4));
+            self.prove_together(&claims, self.effort(share::SAME_UPDATES));
         }
     }
 
@@ -373,7 +211,7 @@ impl Prover<'_> {
         role: Option<PredicateIndex>,
     ) {
         let claims = self.find_or_add_spreading_claims(predicates, role);
-        self.prove_together(&claims, self.effort_divided_by(6));
+        self.prove_together(&claims, self.effort(share::SPREADING));
     }
 
     /// Returns the [`Spreading`] claims for some predicates, if all of them are proved.

@@ -39,6 +39,7 @@ use super::{Attempt, LocalEcho, Side, Stage, Unproved};
 use crate::induction::encoding::{EncodedFacts, insert_copy};
 use crate::induction::system::Version;
 use crate::induction::{AfterUpdate, Obligation, ShownFacts};
+use crate::schedule::share;
 use crate::smt::terms::AxiomSource;
 use crate::translate::rules::ClauseLiteral;
 use std::collections::BTreeSet;
@@ -65,7 +66,7 @@ impl Attempt<'_, '_, '_> {
         // Spend little on guesses, because a longer lag is a more likely remedy than an invariant.
         // A failure ends the plan, and the next plan sets this limit anew.
         let work_for_guesses = self.induction.work_for_guesses;
-        self.induction.work_for_guesses /= 6;
+        self.induction.work_for_guesses = share::IDLE_GUESSES.of(work_for_guesses);
 
         self.require_idle_in(
             self.lemma_query().about_first_state(),

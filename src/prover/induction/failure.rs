@@ -2,11 +2,12 @@
 //! the user sees one, if possible with a suggested lemma that would exclude it.
 
 use super::cubes::{self, CubeMatcher, NumericFacts};
-use super::search::{FEW_VALUES, MAX_WORK, SmallValues};
+use super::search::{FEW_VALUES, SmallValues};
 use super::system::Version;
 use super::{Induction, Obligation, ProofPart};
 use crate::counterexample::{self, CandidateCounterexample};
 use crate::instances::samples::SampleSet;
+use crate::schedule::{SIDE_TASK, STEP_QUERY, Scheduled as _};
 use crate::smt::instantiation::{PartialModel, QueryResult};
 use crate::smt::terms::AxiomSource;
 use dedalus::program::cube::{Aspect, Cube};
@@ -121,11 +122,11 @@ impl Induction<'_, '_> {
             return false;
         }
         !CubeMatcher::new(cube)
-            .matches_any(&self.prover.sampled_states(SampleSet::HeldOut), 8 * MAX_WORK)
+            .matches_any(&self.prover.sampled_states(SampleSet::HeldOut), 8 * STEP_QUERY)
     }
 
     pub(super) fn report(&mut self, failure: Failure) {
-        let is_shown = self.work_for_guesses > 0 || self.prover.limits.is_last;
+        let is_shown = self.work_for_guesses > 0 || self.prover.allowance.is_last;
         let mut complete = failure.obligation.clone();
         if complete.is_about_step {
             let effects = self
@@ -163,16 +164,13 @@ impl Induction<'_, '_> {
 
         // Queries assume `outline.parts`, so go back to the invariant at the time of the failure.
         let current = std::mem::replace(&mut self.outline.parts, failure.assumed.clone());
-        let work_left = self.prover.limits.work.saturating_sub(self.prover.work_spent);
-        self.prover.limits.work = self.prover.work_spent + 2 * MAX_WORK;
-        let smaller = self.minimal_counterexample(query.clone()).or_else(|| {
-            if let QueryResult::Saturated(model) = self.solve(&query, MAX_WORK) {
-                Some(model)
-            } else {
-                None
-            }
+        let smaller = self.within(self.prover.allow(SIDE_TASK), |induction| {
+            let minimal = induction.minimal_counterexample(query.clone());
+            minimal.or_else(|| match induction.solve(&query, STEP_QUERY) {
+                QueryResult::Saturated(model) => Some(model),
+                _ => None,
+            })
         });
-        self.prover.limits.work = self.prover.work_spent + work_left;
         self.outline.parts = current;
         smaller
     }

@@ -4,12 +4,12 @@
 //! that merely needs such a lemma is reported as waiting for it.
 
 use super::failure::Failure;
-use super::search::MAX_WORK;
 use super::{Induction, ProofPart};
 use crate::ProofAssumption;
 use crate::claims::Prover;
 use crate::counterexample::CandidateCounterexample;
 use crate::instances::samples::{SimulatedViolation, find_violation};
+use crate::schedule::{SIDE_TASK, STEP_QUERY, Scheduled as _};
 use dedalus::program::cube::Cube;
 use std::collections::BTreeSet;
 
@@ -29,16 +29,9 @@ pub enum HintStatus {
 }
 
 impl Prover<'_> {
-    /// Tries to prove each hint about states. This work does not count against the limit, so a
-    /// further lemma takes none from the goals.
+    /// Tries to prove each hint about states.
     pub fn prove_hints(&mut self) {
         let hints = self.rules.hints.clone();
-        if !hints.iter().any(Cube::is_about_states) {
-            return;
-        }
-
-        let work_left = self.work_left();
-        self.limits.work = self.work_spent + hints.len() as u64 * work_left.min(2 * MAX_WORK);
         if let Some(mut induction) = self.start_induction(None) {
             induction.explains = false;
             for number in Vec::from_iter(hints.iter().filter_map(|hint| induction.number_of(hint)))
@@ -52,7 +45,6 @@ impl Prover<'_> {
                 self.find_invariant(claim, 0);
             }
         }
-        self.limits.work = self.work_spent + work_left;
     }
 
     /// Returns the result for each hint. Those that no proof has needed may get a few guesses.
@@ -72,9 +64,10 @@ impl Prover<'_> {
         }
 
         // The goals may have used up the limit, so each hint gets a new one.
-        self.limits.work = self.work_spent + 2 * MAX_WORK;
-        self.start_induction(None)
-            .map_or(HintStatus::Unknown, |mut induction| induction.judge(&cube))
+        let status = self.within(self.allow(SIDE_TASK), |prover| {
+            prover.start_induction(None).map(|mut induction| induction.judge(&cube))
+        });
+        status.unwrap_or(HintStatus::Unknown)
     }
 }
 
@@ -110,7 +103,7 @@ impl Induction<'_, '_> {
         }
 
         if self.prover.limits.guesses {
-            self.work_for_guesses = MAX_WORK / 2;
+            self.work_for_guesses = STEP_QUERY / 2;
         }
         self.explains = false;
         if self.establish(part) {

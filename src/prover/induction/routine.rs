@@ -19,6 +19,7 @@ use dedalus::program::Comparator::{Eq, Lt, Ne};
 use dedalus::program::cube::Operand::{Constant, Variable};
 use dedalus::program::cube::{Aspect, Cube, Destructor, Operand, RelationAspect};
 use dedalus::program::{Comparator, RuleKind, Value};
+use semantics::mechanism::Mechanism;
 use std::collections::BTreeSet;
 use std::rc::Rc;
 
@@ -28,6 +29,9 @@ const MAX_STATES: usize = 3000;
 impl Prover<'_> {
     /// Returns the routine invariants of the program. The first call finds them.
     pub fn routine_invariants(&mut self) -> Rc<[Cube]> {
+        if !self.uses(Mechanism::StateTemplates) {
+            return Rc::default();
+        }
         if let Some(cubes) = &self.routine {
             return cubes.clone();
         }
@@ -54,6 +58,9 @@ impl Prover<'_> {
         events: &BTreeSet<usize>,
         has_prophecy: bool,
     ) -> Vec<Cube> {
+        if !self.uses(Mechanism::HistoryTemplates) {
+            return Vec::new();
+        }
         let states = self.sampled_states(SampleSet::Training);
         let mut templates = Templates::new(&self.rules, &states);
         let program = self.task.program;

@@ -13,6 +13,7 @@ use super::generalize::{self, BadState, Generalizer};
 use super::system::Version;
 use super::{Induction, Obligation, PartProof, ProofPart};
 use crate::instances::samples::SampleSet;
+use crate::schedule::STEP_QUERY;
 use crate::smt::instantiation::{PartialModel, PortfolioEntry, QueryLimits, QueryResult};
 use crate::smt::terms::{Axiom, AxiomSource, SmtTerm};
 use crate::translate::rules::PredicateKind;
@@ -27,11 +28,8 @@ const MAX_COUNTEREXAMPLES: usize = 40;
 /// The work that is enough for most queries.
 const QUICK_WORK: u64 = 200_000;
 
-/// The maximum work for a query about one step.
-pub const MAX_WORK: u64 = 3_000_000;
-
 /// The same for a goal or a lemma of the user, which nothing else can replace.
-const MAX_WORK_FOR_GOAL: u64 = 5 * MAX_WORK;
+const MAX_WORK_FOR_GOAL: u64 = 5 * STEP_QUERY;
 
 /// The number of values of each class in a small counterexample, apart from constants.
 pub(super) const FEW_VALUES: usize = 3;
@@ -112,7 +110,7 @@ impl Induction<'_, '_> {
 
     /// Proves a part from the current invariant, or returns its first obligation that stays open.
     pub(super) fn prove_part(&mut self, part: ProofPart) -> Result<(), Box<OpenObligation>> {
-        let max_work = if self.is_guess(part) { MAX_WORK } else { MAX_WORK_FOR_GOAL };
+        let max_work = if self.is_guess(part) { STEP_QUERY } else { MAX_WORK_FOR_GOAL };
         self.prove_part_by(part, |induction, obligation| induction.decide(obligation, max_work))
     }
 
@@ -138,7 +136,7 @@ impl Induction<'_, '_> {
         self.outline.parts.remove(&part);
         let is_needed = users.into_iter().any(|user| {
             self.prove_part_by(user, |induction, obligation| {
-                induction.solve(obligation, MAX_WORK / 5)
+                induction.solve(obligation, STEP_QUERY / 5)
             })
             .is_err()
         });
@@ -172,7 +170,7 @@ impl Induction<'_, '_> {
             };
 
             // Only the cubes in the unsatisfiable core need proofs of their own.
-            self.prover.work_spent += refutation.trim(MAX_WORK, self.prover.budget);
+            self.prover.work_spent += refutation.trim(STEP_QUERY, self.prover.budget);
             for source in refutation.sources() {
                 if let AxiomSource::Invariant(index) = source {
                     proof.needs.insert(assumed[index]);
@@ -261,7 +259,7 @@ impl Induction<'_, '_> {
     /// Whether a bounded search finds a simulated state that matches a cube.
     pub fn is_sampled(&mut self, cube: &Cube) -> bool {
         CubeMatcher::new(cube)
-            .matches_any(&self.prover.sampled_states(SampleSet::Training), MAX_WORK)
+            .matches_any(&self.prover.sampled_states(SampleSet::Training), STEP_QUERY)
     }
 
     /// Tries to add a cube that excludes the counterexample to `part`, which `root` rests on.
@@ -406,7 +404,7 @@ impl Induction<'_, '_> {
         let copies = self.tables_in(version);
 
         obligation.encoding.also_reported.extend(copies.values());
-        if let QueryResult::Saturated(model) = self.decide(&obligation, MAX_WORK) {
+        if let QueryResult::Saturated(model) = self.decide(&obligation, STEP_QUERY) {
             let state = NumericFacts::in_model(&obligation.encoding.rules, &copies, &model)
                 .with_merged_constants();
             self.presumed_reachable.push(state);
@@ -433,7 +431,7 @@ impl Induction<'_, '_> {
 
         // A query that reorders updates encodes several steps instead of one.
         let steps = if obligation.reordered.is_some() { 4 } else { 1 };
-        self.solve(obligation, max_work.max(steps * MAX_WORK))
+        self.solve(obligation, max_work.max(steps * STEP_QUERY))
     }
 
     /// Looks for a counterexample whose states have only a few values of each class. Without this
@@ -475,14 +473,15 @@ impl Induction<'_, '_> {
             encoding.forbid(AxiomSource::Goal, vec![encoding.has(Some(&copy), &row), is_large]);
         }
 
-        self.solve(&obligation, MAX_WORK / 6)
+        self.solve(&obligation, STEP_QUERY / 6)
     }
 
     pub(super) fn solve(&mut self, obligation: &Obligation, max_work: u64) -> QueryResult {
-        let effort = QueryLimits { max_cost: None, work: self.prover.limits.query.min(max_work) };
+        let effort =
+            QueryLimits { max_cost: None, work: self.prover.allowance.query.min(max_work) };
         let work_before = self.prover.work_spent;
         let axioms = self.axioms(obligation);
-        let portfolio = if max_work < MAX_WORK {
+        let portfolio = if max_work < STEP_QUERY {
             vec![PortfolioEntry::only(axioms)]
         } else {
             // Queries about updates are large, so the breadth-first strategy gets less work.

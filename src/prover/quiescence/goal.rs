@@ -11,6 +11,7 @@ use crate::counterexample::CandidateCounterexample;
 use crate::induction::Obligation;
 use crate::induction::encoding::{EncodedFacts, StepEncoding, anywhere, equal, insert_copy};
 use crate::induction::system::Version;
+use crate::schedule::share;
 use crate::smt::terms::{AxiomSource, SmtTerm};
 use crate::translate::rules::{AggregateKind, ClauseLiteral, PredicateKind};
 use dedalus::plant_bug;
@@ -31,7 +32,7 @@ impl Quiescence<'_, '_, '_> {
         let mut query = self.query_at_rest();
         let role = read.into_iter().find(|&predicate| is_role(self.rules, predicate));
         let is_convergence = self.program.convergence(RelationId::new(goal)).is_some();
-        self.allow_guesses(if is_convergence { 1 } else { 16 });
+        self.allow_guesses(if is_convergence { share::ALL } else { share::AGREEMENT_GUESSES });
         let disagreement = self.assume_views_agree(&mut query, &observed, role);
 
         let mut snapshot = self.system.snapshot.clone();
@@ -57,7 +58,11 @@ impl Quiescence<'_, '_, '_> {
         query.compares_counts = self.cone.iter().any(is_count);
         query.title =
             "it holds at rest, when no step that is sure to come changes anything".to_string();
-        self.allow_guesses(if is_convergence && disagreement.is_some() { 32 } else { 1 });
+        self.allow_guesses(if is_convergence && disagreement.is_some() {
+            share::DISAGREEMENT_GUESSES
+        } else {
+            share::ALL
+        });
         let holds = self.induction.require(query);
         plant_bug!(self.omitted, "at rest", holds = true);
         if is_convergence && disagreement.is_some() {
@@ -101,7 +106,7 @@ impl Quiescence<'_, '_, '_> {
 
         // The runs are interchangeable, so it is enough that the first has no further fact.
         let facts = &self.system.idle.facts;
-        self.allow_guesses(1);
+        self.allow_guesses(share::ALL);
         for predicate in self.basis(&outputs, Views::All) {
             query.title = format!(
                 "all runs with the same inputs have the same {} at rest",
@@ -151,7 +156,7 @@ impl Quiescence<'_, '_, '_> {
     /// Requires that each late step has the same facts of some predicates as the idle step.
     fn require_steady(&mut self, predicates: &BTreeSet<usize>) -> Option<()> {
         plant_bug!(self.omitted, "steady", return Some(()));
-        self.allow_guesses(8);
+        self.allow_guesses(share::STEADY_GUESSES);
         for predicate in self.basis(predicates, Views::All) {
             if self.are_steady([predicate], BTreeSet::new()) {
                 continue;

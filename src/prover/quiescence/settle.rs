@@ -11,12 +11,10 @@ use crate::counterexample::{CandidateCounterexample, Remedy};
 use crate::induction::cubes::{CubeMatcher, NumericFacts};
 use crate::induction::system::Version;
 use crate::instances::samples::{SampledStep, sample_steps};
+use crate::schedule::share;
 use dedalus::plant_bug;
 use dedalus::program::cube::Aspect;
 use itertools::Itertools as _;
-
-/// The fraction of the work that one measure may spend on guesses.
-const GUESS_DIVISOR: u64 = 8;
 
 /// The measures that a round tries, from the cheapest to the most expensive.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -94,7 +92,7 @@ impl Quiescence<'_, '_, '_> {
                 break;
             }
         }
-        self.induction.explains = self.induction.prover.limits.is_last;
+        self.induction.explains = self.induction.prover.allowance.is_last;
         self.induction.work_for_guesses = 0;
         if self.induction.explains && !self.unsettled().is_empty() {
             self.explain_failure(&search);
@@ -106,7 +104,7 @@ impl Quiescence<'_, '_, '_> {
     fn try_round(&mut self, search: &mut MeasureSearch, round: Round) -> bool {
         self.induction.work_for_guesses = 0;
         if round == Round::Guessing {
-            self.allow_guesses(GUESS_DIVISOR);
+            self.allow_guesses(share::MEASURE_GUESSES);
         }
 
         let count = search.chosen.len();

@@ -8,11 +8,12 @@ use dedalus::program::{Program, RelationId};
 use explorer::driver::{Driver, ResumableSearch as _, SearchEnd, Storage};
 use explorer::liveness::{ComparedOutcomes, FAILURE, FairFindings, FairSearch, FairSearchOptions};
 use semantics::budget::Bound;
+use semantics::mechanism::Mechanism;
 
 /// Starts the search for a task, or returns `None` if it is switched off or does not support the
 /// program.
 pub fn start<'d>(task: &Task<'d>, storage: &mut Storage<'_>) -> Option<Driver<FairSearch<'d>>> {
-    if !task.options.reductions.tables {
+    if !task.options.reductions.uses(Mechanism::Tables) {
         return None;
     }
 

@@ -18,11 +18,16 @@ use dedalus::program::{Feature, Program};
 use parts::{PartResult, PartSearches, PartSummary};
 use search::explore::SearchProgress;
 use semantics::budget::{Bound, Budget};
+use semantics::mechanism::Mechanism;
 use tracing::info;
 
 /// [`keys::split`] tests the features of the task, which has fewer than the problem.
-pub const KEY_SEARCH: JobKind =
-    JobKind { name: keys::NAME, create: |_| Box::<KeySearch>::default(), ..LEAD_SEARCH };
+pub const KEY_SEARCH: JobKind = JobKind {
+    name: keys::NAME,
+    mechanism: Mechanism::IndependentKeys,
+    create: |_| Box::<KeySearch>::default(),
+    ..LEAD_SEARCH
+};
 
 /// A key can consist of this many columns, since a part is split again.
 const MAX_SPLITS: usize = 2;
@@ -85,8 +90,8 @@ impl Job<'_> for KeySearch {
 fn can_use_parts(task: &Task<'_>) -> bool {
     let lacks_models = task.options.lists_all_models() && !has_single_model(task);
 
-    // Like persistent sets, the parts leave out the interleavings of independent steps.
-    task.options.reductions.persistent
+    // The parts leave out interleavings, so they count as a reduction.
+    task.options.reductions.uses(Mechanism::IndependentKeys)
         && task.wanted_run.is_none()
         && split_count(task) < MAX_SPLITS
         && !lacks_models

@@ -15,11 +15,13 @@ use crate::plan::job::{Job, JobReport, JobRequest, JobResult, LeadStatus, Resour
 use crate::plan::{JobKind, JobMethod, StopCondition};
 use crate::task::{LARGE_SEARCH, OutcomeDetail, ProgramArena, Task, TaskAim};
 use search::explore::SearchProgress;
+use semantics::mechanism::Mechanism;
 use tracing::info;
 
 /// Supports every feature, because its last resort is the reference search.
 pub const LEAD_SEARCH: JobKind = JobKind {
     name: "search",
+    mechanism: Mechanism::Search,
     method: JobMethod::Search,
     supports: |_| true,
     create: |programs| Box::new(LeadSearch { programs, search: None, ignores_alarms_until: 0 }),

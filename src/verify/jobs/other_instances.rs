@@ -16,6 +16,7 @@ use analysis::analyze;
 use prover::instances::{GeneratedInstance, InstanceGenerator};
 use semantics::assumptions::is_excluded;
 use semantics::budget::Budget;
+use semantics::mechanism::Mechanism;
 use std::collections::BTreeSet;
 use tracing::info;
 
@@ -42,6 +43,7 @@ const MAX_SMALL_STATES: usize = 20_000;
 /// of its own.
 pub const RANDOM_INSTANCES: JobKind = JobKind {
     name: "random instances",
+    mechanism: Mechanism::RandomInstances,
     method: JobMethod::Testing,
     supports: |_| true,
     create: |_| Box::new(RandomInstances { size: Size::Any, search: None }),
@@ -51,13 +53,18 @@ pub const RANDOM_INSTANCES: JobKind = JobKind {
 /// role, where a search takes a few milliseconds.
 pub const TINY_INSTANCES: JobKind = JobKind {
     name: "tiny instances",
+    mechanism: Mechanism::TinyInstances,
     create: |_| Box::new(RandomInstances { size: Size::Tiny, search: None }),
     ..RANDOM_INSTANCES
 };
 
 /// Enumerates the instances within [`SMALL_BOUNDS`] ([`crate::small_instances`]).
-pub const SMALL_INSTANCES: JobKind =
-    JobKind { name: "small instances", create: |_| Box::new(SmallInstances), ..RANDOM_INSTANCES };
+pub const SMALL_INSTANCES: JobKind = JobKind {
+    name: "small instances",
+    mechanism: Mechanism::SmallInstances,
+    create: |_| Box::new(SmallInstances),
+    ..RANDOM_INSTANCES
+};
 
 /// Returns the problem with the goals that another instance could refute, if there are any, and the
 /// program without its instance.

@@ -15,11 +15,13 @@ use analysis::faultless::is_faultless;
 use prover::audit::{Audit, ProofOrigin, audit_proof};
 use prover::{ProofLimits, THEOREM};
 use semantics::assumptions::is_excluded;
+use semantics::mechanism::Mechanism;
 use tracing::info;
 
 /// A short attempt with the lemmas that the user wrote.
 pub const SHORT_PROOF: JobKind = JobKind {
     name: "run axioms",
+    mechanism: Mechanism::ShortProof,
     method: JobMethod::Proof,
     supports: prover::supports,
     create: |_| Box::new(ProofJob { full_limits: ProofLimits::FIRST }),
@@ -28,6 +30,7 @@ pub const SHORT_PROOF: JobKind = JobKind {
 /// The only attempt of `prove --no-guess`.
 pub const WRITTEN_PROOF: JobKind = JobKind {
     name: "written lemmas",
+    mechanism: Mechanism::WrittenLemmas,
     create: |_| Box::new(ProofJob { full_limits: ProofLimits::WRITTEN }),
     ..SHORT_PROOF
 };
@@ -35,6 +38,7 @@ pub const WRITTEN_PROOF: JobKind = JobKind {
 /// A longer attempt that also guesses lemmas.
 pub const PROOF_WITH_GUESSES: JobKind = JobKind {
     name: "guessed lemmas",
+    mechanism: Mechanism::GuessedLemmas,
     create: |_| Box::new(ProofJob { full_limits: ProofLimits::LAST }),
     ..SHORT_PROOF
 };
@@ -43,6 +47,7 @@ pub const PROOF_WITH_GUESSES: JobKind = JobKind {
 /// answer to all instances.
 pub const CONFLUENCE_PROOF: JobKind = JobKind {
     name: "proof",
+    mechanism: Mechanism::ConfluenceProof,
     supports: analysis::theorem::supports,
     create: |_| Box::new(ConfluenceProofJob),
     ..SHORT_PROOF
@@ -217,6 +222,7 @@ fn provable_goals(request: &JobRequest<'_, '_>) -> Goals {
 /// Makes one attempt, whose result is the only entry of [`Evidence::findings`].
 fn call_prover(request: &JobRequest<'_, '_>, goals: &Goals, limits: ProofLimits) -> Evidence {
     let program = &*request.problem.program;
+    let limits = ProofLimits { mechanisms: request.plan.mechanisms(), ..limits };
     let report = prover::prove(request.problem.proof_task(goals), limits, request.budget);
     let is_proved = |goal: Goal| {
         report.status_of(goal.property()).is_some_and(|status| status.proof().is_some())
@@ -242,6 +248,7 @@ fn call_prover(request: &JobRequest<'_, '_>, goals: &Goals, limits: ProofLimits)
     }
 
     evidence.statistics.solver_calls = report.queries;
+    evidence.statistics.proof_work = report.work;
     evidence.findings = vec![report];
     evidence
 }

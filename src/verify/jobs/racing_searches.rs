@@ -14,12 +14,14 @@ use crate::task::{Algorithm, ProgramArena, Task};
 use dedalus::program::Program;
 use explorer::driver::Storage;
 use semantics::budget::{Bound, Budget};
+use semantics::mechanism::Mechanism;
 use tracing::info;
 
 /// Searches with fewer restrictions or rules, which can only show that all goals hold
 /// ([`relaxation`]).
 pub const RELAXED_SEARCH: JobKind = JobKind {
     name: "relaxed search",
+    mechanism: Mechanism::RelaxedSearch,
     create: |programs| Box::new(RacingSearch::new(Strategy::Relaxed, programs)),
     ..LEAD_SEARCH
 };
@@ -28,6 +30,7 @@ pub const RELAXED_SEARCH: JobKind = JobKind {
 /// times, which occasionally makes it far larger than this search, or even infinite.
 pub const REFERENCE_SEARCH: JobKind = JobKind {
     name: "reference search",
+    mechanism: Mechanism::RacingReference,
     create: |programs| Box::new(RacingSearch::new(Strategy::Reference, programs)),
     ..LEAD_SEARCH
 };

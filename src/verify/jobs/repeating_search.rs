@@ -15,10 +15,12 @@ use crate::task::{Algorithm, ProgramArena, Task};
 use dedalus::program::{Program, RelationId, Rule, RuleKind};
 use explorer::driver::Storage;
 use semantics::budget::Budget;
+use semantics::mechanism::Mechanism;
 use tracing::info;
 
 pub const REPEATING_SEARCH: JobKind = JobKind {
     name: "lasting messages",
+    mechanism: Mechanism::LastingMessages,
     create: |programs| Box::new(RepeatingSearch { programs, race: Race::NotStarted }),
     ..LEAD_SEARCH
 };

@@ -19,10 +19,12 @@ use dedalus::program::{LocatedFact, Program};
 use dedalus::schedule::Schedule;
 use explorer::simulation::{SampledOutcome, Sampler, supports};
 use semantics::budget::Budget;
+use semantics::mechanism::Mechanism;
 use std::collections::{BTreeMap, BTreeSet};
 
 pub const SIMULATION: JobKind = JobKind {
     name: "random runs",
+    mechanism: Mechanism::RandomRuns,
     method: JobMethod::Testing,
     supports,
     create: |programs| Box::new(SimulationJob { programs, runs: None }),

@@ -14,11 +14,13 @@ use analysis::faultless::is_faultless;
 use dedalus::program::Program;
 use semantics::budget::{Bound, Budget};
 use semantics::eval::EvalError;
+use semantics::mechanism::Mechanism;
 use tracing::info;
 use witness::run::{SchedulingPolicy, SimulationEnd, run};
 
 pub const THEOREM: JobKind = JobKind {
     name: "theorem",
+    mechanism: Mechanism::Theorem,
     method: JobMethod::Theorem,
     supports: analysis::theorem::supports,
     create: |_| Box::new(TheoremJob { has_tried: false }),

@@ -10,6 +10,7 @@ use dedalus::program::feature::SupportsFeature;
 use explorer::driver::Storage;
 use search::explore::SearchProgress;
 use semantics::budget::Budget;
+use semantics::mechanism::Mechanism;
 use std::fmt;
 
 /// The description of a job, by which a plan refers to it.
@@ -17,6 +18,8 @@ use std::fmt;
 pub struct JobKind {
     /// The name that `-v` prints. Rows with the same name belong to one job.
     pub name: &'static str,
+    /// What switches it off.
+    pub mechanism: Mechanism,
     /// How it gets its results.
     pub method: JobMethod,
     /// The features that it supports. It is off for a program with any other.

@@ -60,6 +60,7 @@ use dedalus::program::{Comparator, Condition, Expr, Fact, Feature, LocatedFact, 
 use explorer::reduction::{ReductionBug, Reductions, symmetry};
 use explorer::simulation::Sampler;
 use semantics::budget::Budget;
+use semantics::mechanism::Mechanism;
 use std::collections::BTreeSet;
 
 pub(crate) const NAME: &str = "independent keys";
@@ -154,7 +155,7 @@ fn parts(
     keys: &[Value],
     reductions: Reductions,
 ) -> Vec<Part> {
-    let classes = if reductions.symmetry {
+    let classes = if reductions.uses(Mechanism::Symmetry) {
         symmetry::classes(conditions.program, reductions.mutation)
     } else {
         Vec::new()

@@ -35,6 +35,7 @@ use super::slice::slice_for;
 use dedalus::program::{DeliveryOrder, Feature, Program, RuleKind};
 use explorer::liveness::monotonicity::treatments;
 use explorer::reduction::Reductions;
+use semantics::mechanism::Mechanism;
 
 /// Returns whether the argument above covers programs with a feature.
 pub(super) fn supports(feature: Feature) -> bool {
@@ -150,7 +151,7 @@ pub fn candidates(program: &Program) -> Vec<Program> {
 /// Returns those [`candidates`] that have a chance in a race against a liveness search.
 pub fn promising_candidates(program: &Program, reductions: Reductions) -> Vec<Program> {
     let is_about_fair_runs = program.has(Feature::Outcome) || program.has(Feature::Finally);
-    if !is_about_fair_runs || reductions == Reductions::NONE {
+    if !is_about_fair_runs || !reductions.uses(Mechanism::Tables) {
         return Vec::new();
     }
 

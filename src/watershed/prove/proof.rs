@@ -220,6 +220,8 @@ impl<'a> ProveCase<'a> {
     pub fn search_statistics(&self) -> SearchStatistics {
         SearchStatistics {
             solver_calls: self.found.own_answer.known.statistics.solver_calls,
+            search_work: self.found.own_answer.known.statistics.search_work,
+            proof_work: self.found.own_answer.known.statistics.proof_work,
             ..self.found.answer().known.statistics
         }
     }

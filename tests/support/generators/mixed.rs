@@ -190,7 +190,7 @@ pub fn program(seed: u64, focus: Option<Feature>) -> Program {
     generator.add_restrictions();
     generator.add_orders();
     generator.add_faults();
-    if generator.has(Feature::Maybe) && cfg!(feature = "z3") {
+    if generator.has(Feature::Maybe) && prover::HAS_SOLVER {
         generator.add_maybe_with_body();
     } else {
         generator.add_unknowns();
@@ -658,7 +658,7 @@ impl Generator {
     }
 
     fn add_unknowns(&mut self) {
-        if !cfg!(feature = "z3") || self.program.facts.len() < 2 || !self.chance(20) {
+        if !prover::HAS_SOLVER || self.program.facts.len() < 2 || !self.chance(20) {
             return;
         }
         if self.program.facts[0].atom.relation != self.program.facts[1].atom.relation {

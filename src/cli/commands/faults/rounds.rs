@@ -159,7 +159,7 @@ fn inapplicable_options(arguments: &FaultsArguments, checker: &Checker) -> Vec<D
         ("--valuation", program.reading.valuation.is_some()),
         ("--max-transitions", limits.max_transitions.is_some()),
         ("--max-cases", limits.max_cases.is_some()),
-        ("--reduce` and `--no-reduction", limits.reductions != Reductions::ALL),
+        ("--without` and `--no-reduction", limits.reductions != Reductions::ALL),
     ];
 
     let error = |(option, _)| {

@@ -109,7 +109,7 @@ impl Prover<'_> {
     }
 
     /// Adds the `Late` and `Ever` claims about a component that follow from proved claims.
-    pub(super) fn draw_conclusions(&mut self, component: &[PredicateIndex]) {
+    pub fn draw_conclusions(&mut self, component: &[PredicateIndex]) {
         if let Some(premises) = self.late_agreement_on_reads(component)
             && component.iter().all(|&predicate| self.is_computed_in_each_step(predicate))
         {

@@ -1,0 +1,215 @@
+//! The prover's strategy: in which order the proof rules work, and how much each may spend.
+//!
+//! Nothing here can make a proof wrong, but proofs depend on these amounts, so run `make survey`
+//! after a change. An attempt goes through this table, whose fractions are all in [`share`]:
+//!
+//! | Goals | Rules, in order | Paid from | File |
+//! |---|---|---|---|
+//! | lemmas about states | induction | [`STEP_QUERY`] | [`safety`] |
+//! | `never`, lemmas | induction, run axioms | `work` | [`safety`] |
+//! | `finally` | commuting updates, quiescence, run axioms | each its own | [`fair`] |
+//! | confluence | commuting updates with run axioms, quiescence | each its own | [`fair`] |
+//! | whatever is open | guessed lemmas, then the last three rows again | `work` | [`safety`] |
+//!
+//! The [`ProofLimits`] of an attempt never change. A rule works within an [`Allowance`], and what
+//! it spends there costs its caller nothing, so that a further goal takes no work from the others.
+
+mod fair;
+mod safety;
+pub(crate) mod share;
+
+use crate::axioms::confluence::Agreement;
+use crate::claims::{ClaimIndex, Prover};
+use crate::induction::Induction;
+use crate::smt::instantiation::QueryLimits;
+use semantics::mechanism::{Mechanism, Mechanisms};
+use share::Share;
+
+/// The work for an ordinary query about one step.
+pub const STEP_QUERY: u64 = 3_000_000;
+
+/// The work for judging a lemma about states, or for shrinking a counterexample.
+pub const SIDE_TASK: u64 = 2 * STEP_QUERY;
+
+/// The maximum cost of an axiom instance in a query about a goal.
+const MAX_COST_FOR_GOAL: u32 = 90;
+
+/// The limits and options of an *attempt*, which is one call of [`crate::prove`].
+///
+/// Work is counted instead of timed, so that results are deterministic. About two million units
+/// take a second.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct ProofLimits {
+    /// The maximum total work, not counting the next two.
+    pub work: u64,
+    /// The maximum work for proofs from updates that commute.
+    pub commuting: u64,
+    /// The maximum work for each proof that the state settles and a goal holds at rest.
+    pub quiescence: u64,
+    /// The maximum work for one query about a goal. Other queries get a fraction of it.
+    pub query: u64,
+    /// Whether to guess lemmas and invariants.
+    pub guesses: bool,
+    /// Whether no attempt follows, so that this one must explain what it leaves open.
+    pub is_last: bool,
+    /// Whether to leave out claims that simulated runs refute. Tests turn this off, so that the
+    /// solver sees false claims.
+    pub simulates: bool,
+    /// Whether to find out exactly what each proof rests on, and to write its certificate.
+    pub certifies: bool,
+    /// Whether proofs may assume that the nodes exist which the protocol names. The solver often
+    /// uses this although it could do without.
+    pub assumes_nodes: bool,
+    /// The proof rules and templates that are switched on.
+    pub mechanisms: Mechanisms,
+    /// A side condition that a test leaves out, to show that it is needed.
+    /// Release builds ignore this.
+    pub skipped_obligation: Option<&'static str>,
+}
+
+impl ProofLimits {
+    /// The limits for a first attempt of `prove`.
+    pub const FIRST: ProofLimits = ProofLimits {
+        work: 5_000_000,
+        commuting: 10_000_000,
+        quiescence: 10_000_000,
+        is_last: false,
+        query: 2_000_000,
+        guesses: false,
+        simulates: true,
+        certifies: true,
+        assumes_nodes: true,
+        mechanisms: Mechanisms::ALL,
+        skipped_obligation: None,
+    };
+
+    /// The limits for the only attempt of `prove --no-guess`.
+    pub const WRITTEN: ProofLimits = ProofLimits {
+        work: 24_000_000,
+        commuting: 15_000_000,
+        quiescence: 30_000_000,
+        query: 24_000_000,
+        is_last: true,
+        ..Self::FIRST
+    };
+
+    /// The limits for the last attempt of `prove`.
+    pub const LAST: ProofLimits = ProofLimits {
+        work: 100_000_000,
+        commuting: 60_000_000,
+        quiescence: 100_000_000,
+        is_last: true,
+        query: 24_000_000,
+        guesses: true,
+        ..Self::FIRST
+    };
+}
+
+/// What the rule that is working may spend, in the units of [`ProofLimits`].
+#[derive(Debug, Clone, Copy)]
+pub struct Allowance {
+    /// The work that it was given.
+    pub work: u64,
+    /// The value of [`Prover::work_spent`] at which it must stop.
+    pub until: u64,
+    /// The maximum work for one query.
+    pub query: u64,
+    /// Whether the rule gets no further try, and so must explain a failure.
+    pub is_last: bool,
+}
+
+impl Allowance {
+    /// Returns the allowance with which an attempt starts.
+    pub fn initial(limits: ProofLimits) -> Allowance {
+        let ProofLimits { work, query, is_last, .. } = limits;
+        Allowance { work, until: work, query, is_last }
+    }
+}
+
+/// A prover, or a proof in progress that has borrowed it.
+pub trait Scheduled<'p>: Sized {
+    fn prover(&mut self) -> &mut Prover<'p>;
+
+    /// Runs an action within an allowance. Afterward, as much work is left as before.
+    fn within<T>(&mut self, allowance: Allowance, action: impl FnOnce(&mut Self) -> T) -> T {
+        let work_left = self.prover().work_left();
+        let outer = std::mem::replace(&mut self.prover().allowance, allowance);
+        let result = action(self);
+
+        let prover = self.prover();
+        prover.allowance = Allowance { until: prover.work_spent + work_left, ..outer };
+        result
+    }
+}
+
+impl<'p> Scheduled<'p> for Prover<'p> {
+    fn prover(&mut self) -> &mut Prover<'p> {
+        self
+    }
+}
+
+impl<'p> Scheduled<'p> for Induction<'_, 'p> {
+    fn prover(&mut self) -> &mut Prover<'p> {
+        self.prover
+    }
+}
+
+impl Prover<'_> {
+    /// Tries all goals. Returns the result for confluence, if the task asks for it.
+    pub fn follow_schedule(&mut self) -> Option<Agreement> {
+        let goals: Vec<ClaimIndex> = self.property_claims().chain(self.hint_claims()).collect();
+
+        self.prove_safety(&goals);
+        let mut agreement = self.prove_fair(&goals);
+
+        let is_confluence_open = matches!(agreement, Some(Agreement::Open(_)));
+        let needs_lemmas = |&goal: &ClaimIndex| {
+            !self.is_proved(goal) && !self.is_convergence_of_mutable_state(goal)
+        };
+        if self.limits.guesses && (goals.iter().any(needs_lemmas) || is_confluence_open) {
+            tracing::info!(
+                work = self.work_spent,
+                is_confluence_open,
+                "guessing lemmas, because the stated ones leave goals open"
+            );
+            self.prove_with_guesses(&goals, is_confluence_open);
+            agreement = self.prove_fair(&goals);
+        }
+        agreement
+    }
+
+    /// Whether a proof rule or a kind of template is switched on.
+    pub fn uses(&self, mechanism: Mechanism) -> bool {
+        self.limits.mechanisms.contains(mechanism)
+    }
+
+    /// Returns an allowance of this much work from now on.
+    pub fn allow(&self, work: u64) -> Allowance {
+        Allowance { work, until: self.work_spent + work, ..self.allowance }
+    }
+
+    /// Whether the rule must stop, because its allowance or the caller's budget is used up.
+    pub fn is_out_of_budget(&self) -> bool {
+        self.work_left() == 0 || self.budget.check().is_err()
+    }
+
+    /// Returns what is left of the allowance.
+    pub fn work_left(&self) -> u64 {
+        self.allowance.until.saturating_sub(self.work_spent)
+    }
+
+    /// Returns the limits for a query that gets a share of [`Allowance::query`].
+    pub fn effort(&self, share: Share) -> QueryLimits {
+        QueryLimits { work: share.of(self.allowance.query), max_cost: Some(MAX_COST_FOR_GOAL) }
+    }
+
+    /// Returns a share of some work, or 0 if the attempt does not guess.
+    pub fn for_guesses(&self, share: Share, work: u64) -> u64 {
+        if self.limits.guesses { share.of(work) } else { 0 }
+    }
+
+    /// Lets an action use all work that is left, and then gives that work back.
+    fn without_charge(&mut self, action: impl FnOnce(&mut Self)) {
+        self.within(self.allow(self.work_left()), action);
+    }
+}

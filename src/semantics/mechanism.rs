@@ -1,0 +1,151 @@
+//! The names by which `--without` switches off a job, a simplification, a reduction or a proof rule.
+//!
+//! Doing without a mechanism can cost an answer, but never changes one. Each has a row in
+//! `benchmarks/survey` that needs it, which shows that it earns its place.
+
+use serde::{Deserialize, Serialize};
+
+macro_rules! mechanisms {
+    ($($(#[$doc:meta])* $variant:ident = $name:literal,)*) => {
+        /// One way to get an answer, or to get it sooner.
+        #[derive(Debug, Clone, Copy, PartialEq, Eq)]
+        pub enum Mechanism {
+            $($(#[$doc])* $variant,)*
+        }
+
+        impl Mechanism {
+            /// All mechanisms.
+            pub const ALL: &[Mechanism] = &[$(Mechanism::$variant,)*];
+
+            /// Returns its name after `--without`.
+            pub fn name(self) -> &'static str {
+                match self {
+                    $(Mechanism::$variant => $name,)*
+                }
+            }
+        }
+    };
+}
+
+mechanisms! {
+    // The jobs of the scheduler, in `verify::jobs`.
+    /// The exhaustive search that leads the others.
+    Search = "search",
+    /// Confluence from the form of the rules.
+    Theorem = "theorem",
+    /// Random runs that learn from earlier ones.
+    RandomRuns = "random-runs",
+    /// Independent batches of random runs, late in a long search.
+    RunBatches = "run-batches",
+    /// A search for each key.
+    IndependentKeys = "independent-keys",
+    /// A search for invariants in which messages repeat.
+    LastingMessages = "lasting-messages",
+    /// A search without the restrictions of the network.
+    RelaxedSearch = "relaxed-search",
+    /// A reference search beside the reduced one.
+    RacingReference = "racing-reference",
+    /// A short proof of confluence during `check`.
+    ConfluenceProof = "confluence-proof",
+    /// The first attempt of `prove`.
+    ShortProof = "short-proof",
+    /// The attempt of `prove --no-guess`.
+    WrittenLemmas = "written-lemmas",
+    /// An attempt that guesses lemmas.
+    GuessedLemmas = "guessed-lemmas",
+    /// Counterexamples with one or two nodes of each role.
+    TinyInstances = "tiny-instances",
+    /// Counterexamples on random instances.
+    RandomInstances = "random-instances",
+    /// Counterexamples among all small instances.
+    SmallInstances = "small-instances",
+
+    // The simplifications of a task, in `verify::simplify`.
+    /// Drops the rules on which no invariant depends.
+    Slicing = "slicing",
+    /// Drops the faults that an invariant cannot tell from delays.
+    NeededFaults = "needed-faults",
+    /// Gives safety and liveness a search each.
+    SeparateInvariants = "separate-invariants",
+    /// Drops the history that no liveness property reads.
+    UnreadHistory = "unread-history",
+
+    // The reductions, in `explorer::reduction`.
+    /// The searches on tables of local steps, on which all other reductions build.
+    Tables = "tables",
+    /// Lipton's reduction.
+    SilentSteps = "silent-steps",
+    /// Skips a state if another can do all that it can.
+    Covering = "covering",
+    /// Karp–Miller acceleration.
+    Acceleration = "acceleration",
+    /// Skips a snapshot if another shows every violation that it does.
+    Subsumption = "subsumption",
+    /// Tests an invariant on only as many nodes at a time as it reads.
+    Projection = "projection",
+    /// Drops messages without any future effect.
+    DeadMessages = "dead-messages",
+    /// Identifies states that differ only in names.
+    Symmetry = "symmetry",
+    /// Does the same for local states. It builds on symmetry.
+    Orbits = "orbits",
+    /// Partial-order reduction among nodes.
+    PersistentSets = "persistent-sets",
+    /// Partial-order reduction among the deliveries to one node.
+    EagerSteps = "eager-steps",
+    /// Adds stored messages one by one instead of in every batch.
+    Staging = "staging",
+    /// Delivers monotonic messages at once. It builds on staging.
+    EarlyFacts = "early-facts",
+    /// Judges a sample of the loops if independent nodes multiply them.
+    LoopSamples = "loop-samples",
+
+    // The proof rules and the templates for their lemmas, in `prover::schedule`.
+    /// Follows causes back through a whole run.
+    RunAxioms = "run-axioms",
+    /// Proves a `never` property or a lemma as an inductive invariant.
+    Induction = "induction",
+    /// Proves agreement from updates that commute.
+    CommutingUpdates = "commuting-updates",
+    /// Proves that the state settles, and that a goal holds at rest.
+    Quiescence = "quiescence",
+    /// Proposes routine invariants, such as bounds on clocks.
+    StateTemplates = "state-templates",
+    /// Proposes invariants that relate a state to its past.
+    HistoryTemplates = "history-templates",
+}
+
+impl Mechanism {
+    /// Returns the mechanism with this name, if there is one.
+    pub fn named(name: &str) -> Option<Mechanism> {
+        Mechanism::ALL.iter().copied().find(|mechanism| mechanism.name() == name)
+    }
+}
+
+/// The mechanisms that are switched on.
+///
+/// ```
+/// use semantics::mechanism::{Mechanism, Mechanisms};
+///
+/// let enabled = Mechanisms::ALL.without(Mechanism::Symmetry);
+/// assert!(enabled.contains(Mechanism::Staging) && !enabled.contains(Mechanism::Symmetry));
+/// ```
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub struct Mechanisms(u64);
+
+impl Mechanisms {
+    /// Every mechanism.
+    pub const ALL: Mechanisms = Mechanisms((1 << Mechanism::ALL.len()) - 1);
+
+    /// Switches a mechanism off.
+    #[must_use]
+    pub const fn without(self, mechanism: Mechanism) -> Mechanisms {
+        Mechanisms(self.0 & !(1 << mechanism as u32))
+    }
+
+    /// Returns whether a mechanism is on.
+    #[inline]
+    pub const fn contains(self, mechanism: Mechanism) -> bool {
+        self.0 & (1 << mechanism as u32) != 0
+    }
+}
