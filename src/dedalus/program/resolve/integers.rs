@@ -103,8 +103,9 @@ impl IntegerColumns {
     }
 }
 
-/// Iterates over one program for each goal, with only the rules and facts on which that goal, the
-/// protocol or an assumption depends. Only these rules make its comparisons checked.
+/// Iterates over one program for each property and declared output, with only the rules and facts
+/// on which that goal, the protocol or an assumption depends. Only these rules make its comparisons
+/// checked.
 pub fn goal_slices(program: &Program) -> impl Iterator<Item = Program> {
     let is_protocol = program.protocol_relations();
     let mut common = Vec::from_iter(RelationId::range(is_protocol.len()));
@@ -116,8 +117,9 @@ pub fn goal_slices(program: &Program) -> impl Iterator<Item = Program> {
     }
 
     let mut goals = Vec::from_iter(program.properties.iter().map(|goal| vec![goal.relation]));
-    if program.asks_for_confluence() {
-        goals.push([&program.outputs[..], &program.choices].concat());
+    if program.outputs_declared {
+        let with_choices = |&output| [&[output], &program.choices[..]].concat();
+        goals.extend(program.outputs.iter().map(with_choices));
     }
     goals.into_iter().map(move |goal| {
         let is_needed = program.cone_of_influence(goal.iter().chain(&common).copied());

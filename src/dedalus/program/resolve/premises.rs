@@ -195,7 +195,10 @@ impl AssumptionReader<'_> {
 
         let program = self.program;
         let relation = program.relation(id);
-        let (what, help) = if !relation.is_edb() || relation.observer || program.is_built_in(id) {
+        // The facts of a derived relation are fixed anyway, and `reclaim` may derive a former input.
+        let has_facts = program.facts.iter().any(|given| given.fact.relation == id);
+        let can_be_given = relation.is_edb() || has_facts;
+        let (what, help) = if !can_be_given || relation.observer || program.is_built_in(id) {
             ("is not an input", "remove it, because a proof varies only the inputs")
         } else if program.premises.roles.contains(&id) {
             ("is a role", "to verify one size, use `watershed check`")

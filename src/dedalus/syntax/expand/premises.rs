@@ -241,17 +241,18 @@ impl<'t> Generator<'t> {
     /// `between`.
     fn redirect_lemma_atom(&mut self, atom: &mut Atom, is_observer: &dyn Fn(&str) -> bool) {
         let name = atom.name.text.as_str();
-        if let Some(arity) = self.relations.arity(name) {
+        if name == "between"
+            && !self.relations.is_defined(name)
+            && let Some(ring) = self.ring
+        {
+            atom.name.text = self.between_relation(ring);
+        } else if let Some(arity) = self.relations.arity(name) {
             // An atom with the wrong arity keeps its name for the resolver's error.
             if !is_observer(name) && self.changing.contains(name) && arity == atom.arguments.len() {
                 atom.name.text = self.seen_relation(name, arity, atom.name.span);
                 // The helper has no lattice column, and its own rule reads the final value.
                 atom.exact = false;
             }
-        } else if name == "between"
-            && let Some(ring) = self.ring
-        {
-            atom.name.text = self.between_relation(ring);
         }
     }
 

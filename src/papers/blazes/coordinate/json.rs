@@ -213,7 +213,7 @@ impl CoordinateObject {
             Some(Aim::Any) | None => None,
         };
         self.meets_aim = case.meets_aim();
-        self.proved = case.robustness.is_proved;
+        self.proved = case.robustness.proved_scope.is_some();
         self.loss = loss_warning(case);
 
         self.plan = case.chosen().map(|plan| plan_object(case, plan));

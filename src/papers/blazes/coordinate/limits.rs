@@ -20,8 +20,8 @@ const TRANSITIONS_PER_STATE: usize = 32;
 /// How far a plan holds beyond the instance on which it was checked.
 #[derive(Debug, Clone, Default)]
 pub struct PlanRobustness {
-    /// Whether it is proved for every network and every input.
-    pub is_proved: bool,
+    /// If it is proved: for which networks and inputs, as in "for any number of nodes".
+    pub proved_scope: Option<String>,
     /// What that proof takes for granted, such as an `assume never`. Each one is a sentence.
     pub assumptions: Vec<String>,
     /// What a lost message breaks with the plan, but is not known to break without it.
@@ -57,19 +57,19 @@ pub fn check_robustness(
         WorkClock::default(),
         &budget.with_half_the_time(),
     );
-    let is_proved = proof.is_some();
+    let proved_scope = proof.as_ref().map(|proof| scope::all_instances(&program, &proof.restrictions));
     let mut restrictions = proof.map(|proof| proof.restrictions).unwrap_or_default();
     restrictions.retain(Restriction::excludes_runs);
     let assumptions = scope::sentences(&program, &read.sources, &restrictions);
     if original.faults.allow_any() || original.nodes.len() < 2 {
-        return PlanRobustness { is_proved, assumptions, loss: None };
+        return PlanRobustness { proved_scope, assumptions, loss: None };
     }
 
     let max_states = budget.max_states.min(BASE_STATES + STATE_GROWTH * trial.search.states);
     let max_transitions = budget.max_transitions.min(TRANSITIONS_PER_STATE * max_states);
     let budget = Budget { max_states, max_transitions, ..budget.with_half_the_time() };
     let loss = find_regression(original, &program, &budget, options);
-    PlanRobustness { is_proved, assumptions, loss }
+    PlanRobustness { proved_scope, assumptions, loss }
 }
 
 /// Returns a goal that a lost message breaks in `coordinated`, but is not known to break in

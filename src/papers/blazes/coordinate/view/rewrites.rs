@@ -90,8 +90,8 @@ fn check_rows(case: &CoordinateCase<'_>, chosen: &Coordinated) -> Vec<LabeledRow
     let program = case.program;
     let trial = &chosen.trial;
     let after = format!("{}; a run takes {}", describe_check(trial), describe_run(trial.measured));
-    let scope = if case.robustness.is_proved {
-        "any number of nodes and any input (proved)"
+    let scope = if let Some(scope) = &case.robustness.proved_scope {
+        &format!("{} (proved)", scope.trim_start_matches("for "))
     } else if program.faults.allow_any() {
         "this network, these facts and the faults below; more faults may need more"
     } else {
