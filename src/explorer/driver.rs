@@ -7,6 +7,7 @@
 use search::checkpoint::{CheckpointReader, CheckpointWriter, Checkpoints};
 use search::cover::{ShardedStore, StateStore};
 use search::explore::{CheckpointSlot, SearchProgress};
+use search::system::SearchStop;
 use semantics::budget::Bound;
 use std::fmt::Debug;
 use std::io;
@@ -22,10 +23,10 @@ pub enum SearchEnd {
     Dismissed,
     /// A rule fails with a runtime error.
     Failure,
-    /// A limit was reached. Despite its name, [`Bound::Copies`] here means any reason why the
-    /// caller should try another algorithm, for example because an ordered channel grows, or
-    /// because a node can receive too many different sets of messages in one step.
+    /// A limit was reached.
     Bound(Bound),
+    /// The program needs another algorithm, for this reason.
+    NeedsFallback(&'static str),
 }
 
 /// A search that can pause and resume, and that keeps its states in a [`StateStore`].
@@ -45,8 +46,8 @@ pub trait ResumableSearch {
     /// Does some work, and returns why the search has ended, if it has.
     ///
     /// # Errors
-    /// Returns a limit that was reached. The search can be resumed with a higher limit.
-    fn advance(&mut self, store: &mut dyn StateStore) -> Result<Option<SearchEnd>, Bound>;
+    /// Returns why it cannot go on. After a limit, it can be resumed with a higher one.
+    fn advance(&mut self, store: &mut dyn StateStore) -> Result<Option<SearchEnd>, SearchStop>;
 
     /// Copies the states that are still needed, such as those of counterexamples, before the store
     /// is cleared. Returns `end`, or the limit that was reached while copying.
@@ -190,7 +191,10 @@ impl<S: ResumableSearch> Driver<S> {
     fn advance_to_pause(&mut self, storage: &mut Storage<'_>) -> Option<SearchEnd> {
         loop {
             match self.search.advance(select_store(&mut self.shards, storage)) {
-                Err(bound) => return Some(SearchEnd::Bound(bound)),
+                Err(SearchStop::Limit(bound)) => return Some(SearchEnd::Bound(bound)),
+                Err(SearchStop::NeedsFallback(reason)) => {
+                    return Some(SearchEnd::NeedsFallback(reason));
+                }
                 Ok(Some(end)) => return Some(end),
                 Ok(None) => {}
             }
@@ -212,10 +216,8 @@ impl<S: ResumableSearch> Driver<S> {
 
     /// Writes a last checkpoint if that is worthwhile, and frees the states.
     fn finish(&mut self, storage: &mut Storage<'_>, end: SearchEnd) -> SearchEnd {
-        // `Bound::Copies` asks for another algorithm, so resuming with a higher limit would not
-        // help.
         let raisable_limit = match end {
-            SearchEnd::Bound(bound) if bound != Bound::Copies => Some(bound),
+            SearchEnd::Bound(bound) => Some(bound),
             _ => None,
         };
         if let Some(slot) = &self.slot

@@ -59,7 +59,7 @@
 //!
 //! Lasting messages add runs, so a counterexample counts only if it replays. If it does not, the
 //! search is repeated with more [`Precision`](configurations::Precision). If that does not help
-//! either, or if the program exceeds a built-in limit, the search ends with [`Bound::Copies`]. The
+//! either, or if the program exceeds a built-in limit, the search asks for a fallback. The
 //! caller then falls back on the reference search, which counts copies.
 
 mod comparison;
@@ -115,7 +115,8 @@ use restart::FIRST_REVIEW_STATES;
 use search::checkpoint::{CheckpointReader, CheckpointWriter};
 use search::cover::{CoverSearch, StateStore};
 use search::explore::SearchProgress;
-use search::system::{SystemTables as _, TransitionError};
+use search::system::SearchStop;
+use search::system::SystemTables as _;
 use search::words::number;
 use semantics::budget::{Bound, Budget};
 use semantics::mechanism::Mechanism;
@@ -158,13 +159,6 @@ pub fn reduces_batches(program: &Program, reductions: Reductions) -> bool {
         && !program.has(Feature::Fifo)
         && !program.has(Feature::Crashes)
         && program.is_supported_by(partial_order::supports)
-}
-
-/// Logs why the search cannot handle a program, and returns the limit that asks the caller to fall
-/// back on the reference search.
-fn needs_reference_search(reason: &str) -> Bound {
-    tracing::info!("the search for fair runs needs a fallback: {reason}");
-    Bound::Copies
 }
 
 /// A long computation does at least this many units of work before it pauses for other jobs.
@@ -365,7 +359,10 @@ impl<'p> FairSearch<'p> {
     }
 
     /// Starts, expands, reviews or concludes the search, whichever is next.
-    fn take_next_action(&mut self, store: &mut dyn StateStore) -> Result<Option<SearchEnd>, Bound> {
+    fn take_next_action(
+        &mut self,
+        store: &mut dyn StateStore,
+    ) -> Result<Option<SearchEnd>, SearchStop> {
         self.restart_if_newly_lasting();
         self.restart_if_newly_counted();
         if !self.control.is_started {
@@ -403,7 +400,7 @@ impl<'p> FairSearch<'p> {
 
     /// Expands one round of states. A single state can take very long, so this also returns, with
     /// the round unfinished, once the work on the tables has grown by half.
-    fn expand(&mut self, store: &mut dyn StateStore) -> Result<(), Bound> {
+    fn expand(&mut self, store: &mut dyn StateStore) -> Result<(), SearchStop> {
         let tables = &mut self.stems.tables;
         tables.learn_images()?;
 
@@ -414,17 +411,13 @@ impl<'p> FairSearch<'p> {
         let result = self.cover.advance(&mut self.stems, store, &budget);
         let is_pause = self.stems.tables.learned.work > pause_at;
         match result {
-            Ok(()) => Ok(()),
-            Err(TransitionError::Bound(Bound::Transitions)) if is_pause => Ok(()),
-            Err(TransitionError::Bound(bound)) => Err(bound),
-            Err(TransitionError::RuntimeError { .. }) => {
-                unreachable!("internal error: a runtime error without its step")
-            }
+            Err(SearchStop::Limit(Bound::Transitions)) if is_pause => Ok(()),
+            other => other,
         }
     }
 
     /// Handles the notes that the latest round has left about its states.
-    fn process_notes(&mut self, store: &mut dyn StateStore) -> Result<(), Bound> {
+    fn process_notes(&mut self, store: &mut dyn StateStore) -> Result<(), SearchStop> {
         for (state, words) in std::mem::take(&mut self.cover.notes) {
             match ExpansionNote::decode(&words) {
                 ExpansionNote::Eager(_) | ExpansionNote::Persistent(_) => {
@@ -443,7 +436,7 @@ impl<'p> FairSearch<'p> {
         &mut self,
         store: &mut dyn StateStore,
         state: StemStateId,
-    ) -> Result<(), Bound> {
+    ) -> Result<(), SearchStop> {
         self.control.states_with_duplicates += 1;
         let count = self.control.states_with_duplicates;
         let is_square = count.isqrt().pow(2) == count;
@@ -461,7 +454,7 @@ impl<'p> FairSearch<'p> {
 
     /// Builds a run of the program for each goal that a state has violated. Returns `false` as soon
     /// as one of them does not replay.
-    fn replay_violations(&mut self, store: &mut dyn StateStore) -> Result<bool, Bound> {
+    fn replay_violations(&mut self, store: &mut dyn StateStore) -> Result<bool, SearchStop> {
         let mut stems = StoredStems::new(&self.cover, store);
         for (&goal, &state) in &self.cover.violations {
             if self.findings.violations.contains_key(&goal) {
@@ -488,7 +481,7 @@ impl<'p> FairSearch<'p> {
 
     /// Tests the reduced states against all known steps, and queues those again whose partial-order
     /// reduction is no longer justified. They only lack successors, so no restart is needed.
-    fn confirm_reductions(&mut self, store: &mut dyn StateStore) -> Result<(), Bound> {
+    fn confirm_reductions(&mut self, store: &mut dyn StateStore) -> Result<(), SearchStop> {
         let mut stems = StoredStems::new(&self.cover, store);
         let mut unjustified = Vec::new();
         for chunk in self.control.reduced_states.chunks(FETCHED_AT_ONCE) {
@@ -513,31 +506,34 @@ impl<'p> FairSearch<'p> {
         &mut self,
         store: &mut dyn StateStore,
         coverage: StemCoverage,
-    ) -> Result<JudgingResult, Bound> {
+    ) -> Result<JudgingResult, SearchStop> {
         let stems = StoredStems::new(&self.cover, store);
         self.findings.judge(&mut self.stems.tables, stems, &self.options, coverage)
     }
 
     /// Looks for counterexamples in the loops of the states so far, with about a quarter of the
     /// work that these states took.
-    fn judge_partial_search(&mut self, store: &mut dyn StateStore) -> Result<(), Bound> {
+    fn judge_partial_search(&mut self, store: &mut dyn StateStore) -> Result<(), SearchStop> {
         let allowance = self.progress().transitions / 4 + MIN_WORK_BEFORE_PAUSE;
         let tables = &mut self.stems.tables;
         tables.max_work = tables.learned.work + allowance;
 
         match self.judge(store, StemCoverage::Partial) {
             Ok(_) => Ok(()),
-            Err(bound @ (Bound::States | Bound::Transitions | Bound::Copies)) => {
-                tracing::info!(%bound, "ignoring a limit: it only ends an optional look at loops");
+            Err(
+                stop @ (SearchStop::Limit(Bound::States | Bound::Transitions)
+                | SearchStop::NeedsFallback(_)),
+            ) => {
+                tracing::info!(?stop, "going on, because this only ends an optional look at loops");
                 Ok(())
             }
-            Err(bound) => Err(bound),
+            Err(stop) => Err(stop),
         }
     }
 
     /// Confirms the guesses of a search whose queue is empty, and judges its loops if they were
     /// right. Returns `None` if the search has to go on.
-    fn conclude(&mut self, store: &mut dyn StateStore) -> Result<Option<SearchEnd>, Bound> {
+    fn conclude(&mut self, store: &mut dyn StateStore) -> Result<Option<SearchEnd>, SearchStop> {
         let are_guesses_right = self.confirm_guesses()?;
         if !are_guesses_right {
             return Ok(None);
@@ -560,12 +556,14 @@ impl<'p> FairSearch<'p> {
             Ok(JudgingResult::Judged) if self.is_decided() => Ok(Some(SearchEnd::Complete)),
             Ok(JudgingResult::Judged) => Ok(self.refine_or_give_up()),
             Ok(JudgingResult::FoundNewSteps) => Ok(None),
-            Err(Bound::Transitions) if self.stems.tables.learned.work > pause_at => {
+            Err(SearchStop::Limit(Bound::Transitions))
+                if self.stems.tables.learned.work > pause_at =>
+            {
                 tracing::debug!(work = pause_at, "judging the loops pauses for other jobs");
                 self.control.has_paused_judging = true;
                 Ok(None)
             }
-            Err(bound) => Err(bound),
+            Err(stop) => Err(stop),
         }
     }
 
@@ -596,7 +594,7 @@ fn unjustified_states(
     tables: &mut FairTables<'_>,
     stems: &mut StoredStems<'_>,
     reduced_states: &[ReducedState],
-) -> Result<Vec<StemStateId>, Bound> {
+) -> Result<Vec<StemStateId>, SearchStop> {
     tables.steps.budget.check()?;
     let ids: Vec<StemStateId> = reduced_states.iter().map(|reduced| reduced.state).collect();
     let uncovered = stems.uncovered(&ids)?;
@@ -645,7 +643,7 @@ impl ResumableSearch for FairSearch<'_> {
         self.options.repeats_messages || (has_work && self.cover.is_between_rounds())
     }
 
-    fn advance(&mut self, store: &mut dyn StateStore) -> Result<Option<SearchEnd>, Bound> {
+    fn advance(&mut self, store: &mut dyn StateStore) -> Result<Option<SearchEnd>, SearchStop> {
         self.consider_orbits();
 
         // Moves and work on the tables share the limit on transitions.
@@ -662,7 +660,11 @@ impl ResumableSearch for FairSearch<'_> {
         let pause_at = tables.learned.work + MIN_RACING_WORK.max(tables.learned.work / 4);
         tables.max_work = tables.max_work.min(pause_at);
         match self.take_next_action(store) {
-            Err(Bound::Transitions) if self.stems.tables.learned.work > pause_at => Ok(None),
+            Err(SearchStop::Limit(Bound::Transitions))
+                if self.stems.tables.learned.work > pause_at =>
+            {
+                Ok(None)
+            }
             result => result,
         }
     }

@@ -52,7 +52,8 @@ use node_states::{NodeStates, RUNTIME_ERROR};
 use search::checkpoint::{CheckpointReader, CheckpointWriter};
 use search::cover::{CoverSearch, StateStore};
 use search::explore::SearchProgress;
-use search::system::{System as _, TransitionError};
+use search::system::SearchStop;
+use search::system::System as _;
 use semantics::budget::{Bound, Budget};
 use semantics::mechanism::Mechanism;
 use std::collections::BTreeMap;
@@ -79,9 +80,6 @@ pub fn supports(feature: Feature) -> bool {
 
 /// Dead messages are first confirmed at this many states, and then whenever the number has doubled.
 const FIRST_CONFIRMATION: usize = 1 << 6;
-
-/// Ends a search that exceeds a built-in limit. The caller then falls back on another algorithm.
-const NEEDS_FALLBACK: TransitionError = TransitionError::Bound(Bound::Copies);
 
 /// The words of some states, by their numbers in the search.
 type FetchedStates = BTreeMap<u32, Vec<u32>>;
@@ -185,7 +183,7 @@ impl<'p> SafetySearch<'p> {
         &mut self,
         property: Option<usize>,
         budget: &Budget,
-    ) -> Result<Option<Schedule>, TransitionError> {
+    ) -> Result<Option<Schedule>, SearchStop> {
         self.move_system.node_states.set_budget(budget);
         let goal = property.map_or(RUNTIME_ERROR, |index| index as u32);
         let Some(&state) = self.cover.violations.get(&goal) else { return Ok(None) };
@@ -295,7 +293,7 @@ impl ResumableSearch for SafetySearch<'_> {
         self.cover.is_between_rounds() && self.cover.frontier() > 0 && self.early_end().is_none()
     }
 
-    fn advance(&mut self, store: &mut dyn StateStore) -> Result<Option<SearchEnd>, Bound> {
+    fn advance(&mut self, store: &mut dyn StateStore) -> Result<Option<SearchEnd>, SearchStop> {
         if let Some(end) = self.early_end() {
             return Ok(Some(end));
         }
@@ -312,14 +310,8 @@ impl ResumableSearch for SafetySearch<'_> {
         }
 
         let budget = self.move_system.node_states.budget.clone();
-        match self.cover.advance(&mut self.move_system, store, &budget) {
-            Ok(()) => Ok(None),
-            Err(TransitionError::Bound(bound)) => Err(bound),
-            // The tables turn each runtime error into a violation of `RUNTIME_ERROR`.
-            Err(TransitionError::RuntimeError { .. }) => {
-                unreachable!("internal error: a runtime error without its step")
-            }
-        }
+        self.cover.advance(&mut self.move_system, store, &budget)?;
+        Ok(None)
     }
 
     fn finish(&mut self, store: &mut dyn StateStore, end: SearchEnd) -> SearchEnd {

@@ -46,7 +46,7 @@ pub use store::{
     AcceptedState, FetchedBatch, OfferedBatch, ShardedStore, StateAddress, StateStore,
 };
 
-use crate::system::TransitionError;
+use crate::system::SearchStop;
 use crate::words::{growth_of, number};
 use itertools::izip;
 use rustc_hash::FxHashMap;
@@ -65,7 +65,7 @@ pub trait MonotoneSystem: Sync {
     ///
     /// # Errors
     /// Returns an error if a limit is reached.
-    fn expand(&mut self, state: &[u32], expansion: &mut Expansion) -> Result<(), TransitionError>;
+    fn expand(&mut self, state: &[u32], expansion: &mut Expansion) -> Result<(), SearchStop>;
 
     /// Does as much of [`Self::expand`] as is possible without changing the system, so that threads
     /// can call it in parallel. Returns whether the expansion is complete.
@@ -207,7 +207,7 @@ impl ExpansionBuffer {
         system: &mut dyn MonotoneSystem,
         order: &mut CoverOrder,
         state: &[u32],
-    ) -> Result<(), TransitionError> {
+    ) -> Result<(), SearchStop> {
         if !self.is_complete {
             system.expand(state, &mut self.expansion)?;
         }
@@ -407,7 +407,7 @@ impl CoverSearch {
         system: &mut dyn MonotoneSystem,
         store: &mut dyn StateStore,
         budget: &Budget,
-    ) -> Result<(), TransitionError> {
+    ) -> Result<(), SearchStop> {
         budget.check_growth(system.growth() + growth_of(&self.states) + self.order.growth())?;
 
         if self.is_between_rounds() {
@@ -438,7 +438,7 @@ impl CoverSearch {
         system: &mut dyn MonotoneSystem,
         store: &mut dyn StateStore,
         budget: &Budget,
-    ) -> Result<(), TransitionError> {
+    ) -> Result<(), SearchStop> {
         let count = self.round_size().min(self.urgent.len());
         let states = self.urgent[..count].to_vec();
         self.expand(system, store, &states, budget)?;
@@ -452,7 +452,7 @@ impl CoverSearch {
         system: &mut dyn MonotoneSystem,
         store: &mut dyn StateStore,
         budget: &Budget,
-    ) -> Result<(), TransitionError> {
+    ) -> Result<(), SearchStop> {
         if self.block.states.is_empty() {
             self.refill_block();
         }
@@ -493,7 +493,7 @@ impl CoverSearch {
         store: &mut dyn StateStore,
         states: &[u32],
         budget: &Budget,
-    ) -> Result<(), TransitionError> {
+    ) -> Result<(), SearchStop> {
         let fetched = self.fetch(store, states)?;
         let state_words = fetched.words.chunks_exact(self.order.width());
         let mut uncovered = Vec::new();

@@ -94,6 +94,34 @@ impl From<EvalError> for TransitionError {
     }
 }
 
+/// Why a search on tables of local steps cannot go on.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum SearchStop {
+    /// A limit was reached.
+    Limit(Bound),
+    /// The program needs another algorithm, for this reason, which goes to the log.
+    NeedsFallback(&'static str),
+}
+
+impl From<Bound> for SearchStop {
+    fn from(bound: Bound) -> Self {
+        SearchStop::Limit(bound)
+    }
+}
+
+impl From<TransitionError> for SearchStop {
+    /// # Panics
+    /// Panics on a runtime error, which the tables must record as a violation instead.
+    fn from(error: TransitionError) -> Self {
+        match error {
+            TransitionError::Bound(bound) => SearchStop::Limit(bound),
+            TransitionError::RuntimeError { .. } => {
+                panic!("internal error: a runtime error without its step")
+            }
+        }
+    }
+}
+
 /// A transition system with `never` properties.
 ///
 /// A state is a slice of [`System::width`] words. Equal states have equal words.

@@ -181,10 +181,10 @@ impl<'d> ExhaustiveSearch<'d> {
 
         // The safety search lets each node run far ahead through steps that no other node notices,
         // so it meets these limits early. Another search may find a violation before them.
-        if let SearchEnd::Bound(limit) = end
-            && matches!(limit, Bound::Copies | Bound::Facts | Bound::Integer | Bound::Value)
-        {
-            info!(%limit, "falling back on the liveness search: the safety search hit a limit");
+        let is_too_far =
+            matches!(end, SearchEnd::Bound(Bound::Facts | Bound::Integer | Bound::Value));
+        if is_too_far || matches!(end, SearchEnd::NeedsFallback(_)) {
+            info!(?end, "falling back on the liveness search");
             return Stage::Start(Algorithm::Liveness);
         }
         match safety::evidence(&self.task, driver.search, end) {
@@ -217,19 +217,22 @@ impl<'d> ExhaustiveSearch<'d> {
         self.record_progress(driver.progress);
 
         let evidence = liveness::evidence(self.task.program, driver.search, end);
-        if evidence.bound() == Some(Bound::Copies) {
-            let reason = "the liveness search cannot decide all goals (bound:copies)";
+        if let Some(StopReason::NeedsFallback(reason)) = evidence.stop_reason {
             return self.fall_back_on_reference(evidence, reason);
         }
         Stage::Ended(Box::new(shorten_violations(&self.task, evidence)))
     }
 
     /// Lets the reference search take over from the liveness search, which has found `evidence`.
-    fn fall_back_on_reference(&mut self, mut evidence: Evidence, reason: &str) -> Stage<'d> {
+    fn fall_back_on_reference(
+        &mut self,
+        mut evidence: Evidence,
+        reason: &'static str,
+    ) -> Stage<'d> {
         // The reference search can neither compare choices nor repeat messages.
         if self.task.choices.is_some() || self.task.algorithm == Algorithm::Repeating {
             info!(reason, "ending the task, because no other search can take over");
-            evidence.record_stop(StopReason::Bound(Bound::Copies));
+            evidence.record_stop(StopReason::NeedsFallback(reason));
             return Stage::Ended(Box::new(evidence));
         }
         info!(reason, "falling back on the reference search");

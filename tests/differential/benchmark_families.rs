@@ -113,7 +113,7 @@ fn verdicts_are_those_of_the_protocols() {
             assert_eq!(
                 figures(&family.program(), reductions).1,
                 verdict,
-                "{family:?} with {reductions}"
+                "{family:?} with {reductions:?}"
             );
         }
     }
@@ -130,7 +130,7 @@ fn resends_are_confluent_at_any_size() {
                     assert_eq!(
                         (class, verdict),
                         ("dedalus+", "confluent"),
-                        "{family:?} with {reductions}"
+                        "{family:?} with {reductions:?}"
                     );
                 }
             }

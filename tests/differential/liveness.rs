@@ -195,7 +195,7 @@ fn every_deliberate_bug_of_the_search_is_listed() {
 ///
 /// - `// bug: EagerTimers` names a bug that has to change the answer.
 /// - `// faults: restarts 1` allows faults.
-/// - `// reduce: persistent` switches the other reductions off, because they would hide a mistake.
+/// - `// without: staging` switches a reduction off, because it would hide a mistake.
 /// - `// search: large` starts with the random runs and the symmetry of a large search.
 /// - `// models: 1` sets `--max-models`, on which the size of a sample of loops depends.
 /// - `// level: 3` allows the reference search to take over, which would otherwise hide that the
@@ -228,10 +228,9 @@ impl Case {
         }
         let (program, _) =
             Source::file(path).with_options(&resolving).read().program.ok_or("it is invalid")?;
-        let reductions =
-            header("// reduce: ").map(|name| Reductions::only(name).expect("a reduction"));
+        let off = header("// without: ").map(|name| Mechanism::named(name).expect("a reduction"));
         let options = ExhaustiveOptions {
-            reductions: reductions.reduce(Reductions::union).unwrap_or_default(),
+            reductions: off.fold(Reductions::ALL, Reductions::without),
             // Asking for models would turn all relations into outputs, which leaves little to
             // reduce.
             detail: if program.outputs_declared {

@@ -15,6 +15,7 @@ use explorer::safety::SafetySearch;
 use explorer::system::asynchronous::{AsynchronousSystem, CopyCounting};
 use rayon::prelude::*;
 use semantics::budget::Budget;
+use semantics::mechanism::Mechanism;
 use std::collections::BTreeSet;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use support::generators::protocols::{Protocol, protocol};
@@ -68,7 +69,11 @@ fn searches(
         let persistent = !(seed + index as u64).is_multiple_of(3);
         searches.push((
             Goals { outcome: false, properties: vec![index] },
-            Reductions { persistent, ..all },
+            if persistent {
+                all
+            } else {
+                all.without(Mechanism::PersistentSets).without(Mechanism::IndependentKeys)
+            },
         ));
     }
     searches.extend(
@@ -181,7 +186,7 @@ fn check(protocol: &Protocol, seed: u64, mutation: Option<ReductionBug>) -> Repo
             ..ExhaustiveOptions::DEFAULT
         };
         let asked =
-            format!("{goals:?} with {reductions} and a head start of {}", options.head_start);
+            format!("{goals:?} with {reductions:?} and a head start of {}", options.head_start);
         let reduced = search(&Problem { goals, ..problem.clone() }, options, 10 * MAX_TRANSITIONS);
         match reduced.and_then(|reduced| compare(&program, &whole, &reduced)) {
             Ok(false) => {}

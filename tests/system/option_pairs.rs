@@ -73,11 +73,11 @@ impl Campaign {
     }
 
     /// Returns whether no two ingredients give values to the same option. `--no-reduction` is a
-    /// value of `--reduce`.
+    /// value of `--without`.
     fn is_possible(&self, members: &Case) -> bool {
         let mut flags = BTreeSet::new();
         let is_first =
-            |flag| flags.insert(if flag == "--no-reduction" { "--reduce" } else { flag });
+            |flag| flags.insert(if flag == "--no-reduction" { "--without" } else { flag });
         ingredients(&self.case(members)).filter_map(|ingredient| ingredient.flag()).all(is_first)
     }
 

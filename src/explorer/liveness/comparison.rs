@@ -16,8 +16,8 @@ use crate::eval::store::FactId;
 use bytemuck::cast_slice;
 use dedalus::program::{LocatedFact, NodeId, RelationId};
 use dedalus::schedule::Schedule;
+use search::system::SearchStop;
 use search::words::SliceInterner;
-use semantics::budget::Bound;
 
 /// If a verdict is enough, we replay at most this many outcomes to see whether they are real.
 const MAX_REPLAYS_FOR_VERDICT: usize = 64;
@@ -97,7 +97,7 @@ impl OutcomeReplayer<'_, '_> {
         &mut self,
         options: &FairSearchOptions,
         coverage: StemCoverage,
-    ) -> Result<ComparedOutcomes, Bound> {
+    ) -> Result<ComparedOutcomes, SearchStop> {
         match &options.wanted {
             Some(wanted) => self.find_ending(&|ending| wanted == ending),
             None => self.compare(options, coverage),
@@ -108,7 +108,7 @@ impl OutcomeReplayer<'_, '_> {
     fn find_ending(
         &mut self,
         is_wanted: &dyn Fn(&RunEnding) -> bool,
-    ) -> Result<ComparedOutcomes, Bound> {
+    ) -> Result<ComparedOutcomes, SearchStop> {
         let mut has_unconfirmed_match = false;
         for outcome in OutcomeId::range(self.outcomes.count()) {
             self.tables.count_work()?;
@@ -134,7 +134,7 @@ impl OutcomeReplayer<'_, '_> {
         &mut self,
         options: &FairSearchOptions,
         coverage: StemCoverage,
-    ) -> Result<ComparedOutcomes, Bound> {
+    ) -> Result<ComparedOutcomes, SearchStop> {
         let program = self.tables.steps.program;
         let is_search_complete = coverage == StemCoverage::Complete;
         let outcome_count = self.outcomes.count();
@@ -274,7 +274,7 @@ impl OutcomeReplayer<'_, '_> {
 
     /// Keeps only the outcomes that are exact (known to be real without a replay), or that one of
     /// the first `max_replays` replays confirms.
-    fn retain_real(&mut self, groups: &mut [Group], max_replays: usize) -> Result<(), Bound> {
+    fn retain_real(&mut self, groups: &mut [Group], max_replays: usize) -> Result<(), SearchStop> {
         let mut replays = 0;
         let mut failures = 0;
         for group in groups {
@@ -309,7 +309,7 @@ impl OutcomeReplayer<'_, '_> {
     }
 
     /// Looks for two runs with different outcomes in the same group.
-    fn find_divergence(&mut self, groups: &[Group]) -> Result<Option<Divergence>, Bound> {
+    fn find_divergence(&mut self, groups: &[Group]) -> Result<Option<Divergence>, SearchStop> {
         for group in groups.iter().take(MAX_DIVERGENCE_CANDIDATES) {
             let mut replayed: Vec<(RunEnding, Schedule)> = Vec::new();
             for &outcome in group.iter().take(MAX_DIVERGENCE_CANDIDATES) {

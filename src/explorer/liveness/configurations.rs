@@ -33,8 +33,8 @@ use super::tables::FairTables;
 use crate::reduction::ReductionBug;
 use bytemuck::{Pod, Zeroable};
 use dedalus::plant_bug;
+use search::system::SearchStop;
 use search::words::number;
-use semantics::budget::Bound;
 use serde::{Deserialize, Serialize};
 use std::ops::Range;
 
@@ -217,7 +217,7 @@ impl FairTables<'_> {
         &mut self,
         base: Configuration,
         buffer: BufferDraft,
-    ) -> Result<ConfigurationId, Bound> {
+    ) -> Result<ConfigurationId, SearchStop> {
         let mut due = Vec::with_capacity(buffer.due.len());
         for copy in buffer.due {
             if !self.is_dead(base.local, base.counters, copy.message)? {
@@ -240,7 +240,7 @@ impl FairTables<'_> {
         &mut self,
         base: Configuration,
         buffer: BufferDraft,
-    ) -> Result<ConfigurationId, Bound> {
+    ) -> Result<ConfigurationId, SearchStop> {
         let lasting = self.steps.intern_set(buffer.lasting);
         let mut due = buffer.due;
         due.sort_unstable();
@@ -267,7 +267,7 @@ impl FairTables<'_> {
     }
 
     /// Returns whether we remember that one copy of a lasting message must arrive.
-    fn stays_due(&mut self, local: LocalRef, message: MessageId) -> Result<bool, Bound> {
+    fn stays_due(&mut self, local: LocalRef, message: MessageId) -> Result<bool, SearchStop> {
         if self.learned.precision == Precision::Joined {
             return Ok(false);
         }
@@ -302,7 +302,7 @@ impl FairTables<'_> {
         configuration: ConfigurationId,
         messages: List<MessageId>,
         sending: SendMode,
-    ) -> Result<ConfigurationId, Bound> {
+    ) -> Result<ConfigurationId, SearchStop> {
         let messages = self.steps.list(messages).to_vec();
         self.learned.work += messages.len().saturating_sub(UNCHARGED_MESSAGES);
 
@@ -386,7 +386,7 @@ impl FairTables<'_> {
         &mut self,
         configuration: ConfigurationId,
         counters: CounterSet,
-    ) -> Result<ConfigurationId, Bound> {
+    ) -> Result<ConfigurationId, SearchStop> {
         let base = Configuration { counters, ..self[configuration] };
         self.intern_without_dead(base, self.buffer(configuration))
     }

@@ -12,8 +12,8 @@ use super::tables::FairTables;
 use super::walks::{edges_from, extend_walk};
 use crate::system::local::EMPTY_SNAPSHOT;
 use dedalus::program::NodeId;
+use search::system::SearchStop;
 use search::words::{SliceInterner, number};
-use semantics::budget::Bound;
 
 /// A goal, and a walk in a fair component that ends with a snapshot which contradicts it.
 pub struct LoopContradiction {
@@ -94,7 +94,7 @@ impl LoopGraph {
         &self,
         tables: &mut FairTables<'_>,
         component: &[LoopEdge],
-    ) -> Result<Vec<LoopContradiction>, Bound> {
+    ) -> Result<Vec<LoopContradiction>, SearchStop> {
         // All states of a component have the history and the crashes of its first one.
         let first_state = self.state(component[0].from);
         let mut prefix = Vec::new();

@@ -44,8 +44,8 @@ use super::tables::FairTables;
 use crate::reduction::ReductionBug;
 use dedalus::plant_bug;
 use rustc_hash::{FxHashMap, FxHashSet};
+use search::system::SearchStop;
 use search::words::map_growth;
-use semantics::budget::Bound;
 use semantics::mechanism::Mechanism;
 use serde::{Deserialize, Serialize};
 
@@ -92,7 +92,7 @@ impl FairTables<'_> {
         local: LocalRef,
         counters: CounterSet,
         message: MessageId,
-    ) -> Result<bool, Bound> {
+    ) -> Result<bool, SearchStop> {
         if self.steps.has_crashed(local) {
             return Ok(true);
         }
@@ -111,7 +111,7 @@ impl FairTables<'_> {
 
 impl Steps<'_> {
     /// Returns whether receiving a message has the same effect as an idle step.
-    pub fn ignores(&mut self, local: LocalRef, message: MessageId) -> Result<bool, Bound> {
+    pub fn ignores(&mut self, local: LocalRef, message: MessageId) -> Result<bool, SearchStop> {
         let idle = self.idle_step(local)?;
         let receiving = self.receiving_step(local, message)?;
         Ok(self.noticeable_effect(idle) == self.noticeable_effect(receiving))
@@ -146,7 +146,7 @@ impl DeadGuesses {
     }
 
     /// Returns whether a message seems dead, and if so remembers to confirm it.
-    fn try_dropping(&mut self, steps: &mut Steps<'_>, key: MessageAt) -> Result<bool, Bound> {
+    fn try_dropping(&mut self, steps: &mut Steps<'_>, key: MessageAt) -> Result<bool, SearchStop> {
         let status = self.status(steps, key)?;
         if status == Status::SeemsDead {
             self.statuses.insert(key, Status::Dropped);
@@ -157,13 +157,17 @@ impl DeadGuesses {
 
     /// Returns whether a message seems dead. Nothing confirms this later, so a wrong `true` must be
     /// harmless for the caller.
-    pub fn seems_dead(&mut self, steps: &mut Steps<'_>, key: MessageAt) -> Result<bool, Bound> {
+    pub fn seems_dead(
+        &mut self,
+        steps: &mut Steps<'_>,
+        key: MessageAt,
+    ) -> Result<bool, SearchStop> {
         Ok(self.status(steps, key)? != Status::Alive)
     }
 
     /// Tests all guesses against the steps that are known now. Returns the first dropped message
     /// that is not dead after all, in which case the search must start over.
-    pub fn find_revived(&mut self, steps: &mut Steps<'_>) -> Result<Option<MessageId>, Bound> {
+    pub fn find_revived(&mut self, steps: &mut Steps<'_>) -> Result<Option<MessageId>, SearchStop> {
         self.statuses.retain(|_, status| *status == Status::Alive);
         for index in 0..self.dropped.len() {
             let key = self.dropped[index];
@@ -183,7 +187,7 @@ impl DeadGuesses {
         self.dropped.clear();
     }
 
-    fn status(&mut self, steps: &mut Steps<'_>, key: MessageAt) -> Result<Status, Bound> {
+    fn status(&mut self, steps: &mut Steps<'_>, key: MessageAt) -> Result<Status, SearchStop> {
         if let Some(&status) = self.statuses.get(&key) {
             return Ok(status);
         }
@@ -205,7 +209,7 @@ impl DeadGuesses {
         &mut self,
         steps: &mut Steps<'_>,
         start: MessageAt,
-    ) -> Result<Status, Bound> {
+    ) -> Result<Status, SearchStop> {
         let key = |local| MessageAt { local, ..start };
         let counters = start.counters;
         plant_bug!(

@@ -24,7 +24,7 @@ use bytemuck::cast_slice;
 use dedalus::plant_bug;
 use dedalus::program::NodeId;
 use search::cover::Expansion;
-use semantics::budget::Bound;
+use search::system::SearchStop;
 use semantics::mechanism::Mechanism;
 
 /// Something about an expanded state that the search has to follow up after the round.
@@ -66,7 +66,11 @@ impl<'a> ExpansionNote<'a> {
 impl TableAccess<'_, '_> {
     /// Overwrites `expansion` with the successors of a state, the goals that its steps violate, and
     /// its notes.
-    pub fn expand(&mut self, state: &GlobalState, expansion: &mut Expansion) -> Result<(), Bound> {
+    pub fn expand(
+        &mut self,
+        state: &GlobalState,
+        expansion: &mut Expansion,
+    ) -> Result<(), SearchStop> {
         expansion.clear();
         if state.nodes.iter().any(|&configuration| self.entry(configuration).has_duplicates) {
             expansion.notes.push(ExpansionNote::Duplicates.encode());
@@ -127,7 +131,7 @@ impl TableAccess<'_, '_> {
         &mut self,
         state: &GlobalState,
         expansion: &mut Expansion,
-    ) -> Result<Inline<TransitionId>, Bound> {
+    ) -> Result<Inline<TransitionId>, SearchStop> {
         let may_reorder =
             self.may_reorder && !self.learned.uses_orbits && !self.learned.takes_all_moves;
         if may_reorder
@@ -179,7 +183,7 @@ impl TableAccess<'_, '_> {
     fn silent_crash_point(
         &mut self,
         start: ConfigurationId,
-    ) -> Result<Option<TransitionId>, Bound> {
+    ) -> Result<Option<TransitionId>, SearchStop> {
         // The closure summary has computed the transitions, so only a crashed node has none.
         let Some(idle) = self.idle_transition(start) else { return Ok(None) };
         let Transition { step, kind, .. } = self.transition(idle);
@@ -203,7 +207,7 @@ impl TableAccess<'_, '_> {
         &mut self,
         state: &GlobalState,
         note: ExpansionNote<'_>,
-    ) -> Result<bool, Bound> {
+    ) -> Result<bool, SearchStop> {
         plant_bug!(self.steps.mutation, ReductionBug::StaleReductions, return Ok(true));
         match note {
             ExpansionNote::Eager(transition) => self.is_eager(state, transition),

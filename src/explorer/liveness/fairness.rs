@@ -23,8 +23,8 @@ use super::tables::FairTables;
 use crate::reduction::ReductionBug;
 use dedalus::plant_bug;
 use dedalus::program::NodeId;
+use search::system::SearchStop;
 use search::words::number;
-use semantics::budget::Bound;
 
 /// A reason why no fair run takes exactly the edges of some set infinitely often.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -108,7 +108,7 @@ impl LoopGraph {
         &self,
         tables: &mut FairTables<'_>,
         edges: &[LoopEdge],
-    ) -> Result<Vec<Vec<LoopEdge>>, Bound> {
+    ) -> Result<Vec<Vec<LoopEdge>>, SearchStop> {
         tables.learned.work += edges.len();
         tables.check_work()?;
         tables.steps.budget.check()?;
@@ -139,7 +139,7 @@ impl LoopGraph {
         &self,
         tables: &mut FairTables<'_>,
         edges: &[LoopEdge],
-    ) -> Result<Vec<FairnessDefect>, Bound> {
+    ) -> Result<Vec<FairnessDefect>, SearchStop> {
         let activity = Activity::new(self, tables, edges);
         let mut defects = Vec::new();
 
@@ -170,7 +170,7 @@ impl LoopGraph {
         tables: &mut FairTables<'_>,
         edges: &[LoopEdge],
         activity: &Activity,
-    ) -> Result<Vec<MessageId>, Bound> {
+    ) -> Result<Vec<MessageId>, SearchStop> {
         let mut starved = self.pending(tables, edges[0].from)?;
         starved.retain(|&message| !activity.receives(message));
 
@@ -189,7 +189,7 @@ impl LoopGraph {
         &self,
         tables: &mut FairTables<'_>,
         state: LoopStateId,
-    ) -> Result<Vec<MessageId>, Bound> {
+    ) -> Result<Vec<MessageId>, SearchStop> {
         let mut pending = Vec::new();
         for &configuration in self.nodes(state) {
             pending.extend(tables.due_messages(configuration));

@@ -10,8 +10,7 @@
 use super::counters::CounterSet;
 use super::ids::{List, MessageId, StepId};
 use super::messages::Mail;
-use super::needs_reference_search;
-use super::states::{GlobalState, error_to_bound};
+use super::states::{GlobalState, error_to_stop};
 use super::steps::StepAction;
 use super::tables::{FairTables, TableAccess, TableQuery};
 use crate::system::asynchronous::adversary::{
@@ -19,7 +18,7 @@ use crate::system::asynchronous::adversary::{
 };
 use crate::system::network::AddressedFact;
 use bytemuck::{Pod, Zeroable};
-use semantics::budget::Bound;
+use search::system::SearchStop;
 
 /// The faults that strike a step, and what the step then does to the rest of the system.
 #[derive(Debug, Clone, Copy, Default, Pod, Zeroable)]
@@ -85,7 +84,7 @@ impl FairTables<'_> {
         &mut self,
         adversary_state: u32,
         step: StepId,
-    ) -> Result<List<FaultVariant>, Bound> {
+    ) -> Result<List<FaultVariant>, SearchStop> {
         let mut variants = Vec::new();
         for injections in self.possible_injections(adversary_state, step)? {
             variants.push(self.variant_with(adversary_state, step, &injections));
@@ -140,7 +139,7 @@ impl FairTables<'_> {
         &mut self,
         adversary_state: u32,
         step: StepId,
-    ) -> Result<Vec<Injections>, Bound> {
+    ) -> Result<Vec<Injections>, SearchStop> {
         let input = self.input_taken_by(step);
         let steps = &self.steps;
         let action = steps[step].action;
@@ -156,7 +155,7 @@ impl FairTables<'_> {
         {
             // The rule shares its counter with others, so the configuration could not tell that it
             // is used up.
-            return Err(needs_reference_search("the program has too many `may` rules"));
+            return Err(SearchStop::NeedsFallback("the program has too many `may` rules"));
         }
 
         // Faults only strike messages to other nodes that are still running.
@@ -170,7 +169,7 @@ impl FairTables<'_> {
         exposed.sort_by_key(|message| message.to);
         let faulty = adversary
             .with_faults(adversary_state, node, &faultless, &exposed)
-            .map_err(error_to_bound)?;
+            .map_err(error_to_stop)?;
 
         let mut possible = vec![faultless];
         // In this search, a restart is a step of its own and not a variant.
@@ -200,7 +199,7 @@ impl TableAccess<'_, '_> {
         state: &GlobalState,
         step: StepId,
         index: u32,
-    ) -> Result<Option<FaultVariant>, Bound> {
+    ) -> Result<Option<FaultVariant>, SearchStop> {
         // Most steps do not involve the adversary, and need no query.
         let is_faultless = index == FaultVariant::FAULTLESS_INDEX;
         if is_faultless && self.steps[step].used_counters.is_empty() {

@@ -37,7 +37,7 @@ use super::steps::LocalEffect;
 use super::tables::{FairTables, TableAccess, TableQuery};
 use bytemuck::{Pod, Zeroable};
 use dedalus::program::NodeId;
-use semantics::budget::Bound;
+use search::system::SearchStop;
 
 /// Saturation visits each node at most this often, because new early facts may never end.
 const MAX_ROUNDS: usize = 1 << 8;
@@ -81,7 +81,7 @@ impl FairTables<'_> {
 
     /// Returns the steps that the search takes at once in a configuration: the idle step if it is
     /// inevitable, and otherwise the free steps that receive at most one message.
-    pub fn saturation(&mut self, from: ConfigurationId) -> Result<Saturation, Bound> {
+    pub fn saturation(&mut self, from: ConfigurationId) -> Result<Saturation, SearchStop> {
         if self.has_crashed(from) {
             return Ok(Saturation { next: from, mail: List::EMPTY, steps: List::EMPTY });
         }
@@ -120,7 +120,7 @@ impl FairTables<'_> {
 
     /// Returns what a node may receive without using it up: offers without a limit, timers (which
     /// the step can set again), and lasting messages that are not staged.
-    fn repeatable_messages(&mut self, from: ConfigurationId) -> Result<Vec<MessageId>, Bound> {
+    fn repeatable_messages(&mut self, from: ConfigurationId) -> Result<Vec<MessageId>, SearchStop> {
         let local = self[from].local;
         if self.steps.is_recovering(local) {
             return Ok(Vec::new());
@@ -163,7 +163,7 @@ impl FairTables<'_> {
 
 impl TableAccess<'_, '_> {
     /// Takes free steps until nothing changes.
-    pub fn saturate_all_nodes(&mut self, state: &mut GlobalState) -> Result<(), Bound> {
+    pub fn saturate_all_nodes(&mut self, state: &mut GlobalState) -> Result<(), SearchStop> {
         self.saturate(state, &mut Vec::new())
     }
 
@@ -174,7 +174,7 @@ impl TableAccess<'_, '_> {
         &mut self,
         state: &mut GlobalState,
         saturated: &mut Vec<ConfigurationId>,
-    ) -> Result<(), Bound> {
+    ) -> Result<(), SearchStop> {
         self.saturate_with_trace(state, saturated, None)
     }
 
@@ -184,7 +184,7 @@ impl TableAccess<'_, '_> {
         state: &mut GlobalState,
         saturated: &mut Vec<ConfigurationId>,
         mut trace: Option<&mut Vec<SaturationStep>>,
-    ) -> Result<(), Bound> {
+    ) -> Result<(), SearchStop> {
         saturated.resize(self.node_count, NO_CONFIGURATION);
         for _ in 0..MAX_ROUNDS {
             if *saturated == state.nodes {
@@ -217,7 +217,7 @@ impl TableAccess<'_, '_> {
         &mut self,
         state: &mut GlobalState,
         node: NodeId,
-    ) -> Result<List<StepId>, Bound> {
+    ) -> Result<List<StepId>, SearchStop> {
         let Saturation { next, mail, steps } =
             self.ask_struct(TableQuery::Saturation { configuration: state.nodes[node] })?;
         state.nodes[node] = next;

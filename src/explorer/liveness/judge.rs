@@ -17,13 +17,13 @@ use super::sampling::sample_size;
 use super::stems::StoredStems;
 use super::tables::FairTables;
 use super::witness::{confirm_violation, lasso_run};
-use super::{FAILURE, FairSearchOptions, needs_reference_search};
+use super::{FAILURE, FairSearchOptions};
 use crate::reduction::ReductionBug;
 use dedalus::plant_bug;
 use dedalus::program::{Feature, Program};
 use dedalus::schedule::Schedule;
+use search::system::SearchStop;
 use search::words::number;
-use semantics::budget::Bound;
 use std::collections::BTreeMap;
 
 /// For each property, we look for a run in at most this many of the components that contradict it.
@@ -80,7 +80,7 @@ impl FairFindings {
         mut stems: StoredStems<'_>,
         options: &FairSearchOptions,
         coverage: StemCoverage,
-    ) -> Result<JudgingResult, Bound> {
+    ) -> Result<JudgingResult, SearchStop> {
         let graph = if !tables.steps.program.outputs.is_empty() {
             LoopGraph::build(tables, &mut stems, WantedLoops::UpTo(sample_size(options)))?
         } else if has_loop_properties(tables) {
@@ -112,7 +112,7 @@ impl FairFindings {
         graph: &LoopGraph,
         options: &FairSearchOptions,
         coverage: StemCoverage,
-    ) -> Result<JudgingResult, Bound> {
+    ) -> Result<JudgingResult, SearchStop> {
         let program = tables.steps.program;
         let shows_outcomes = graph.wanted != WantedLoops::ForProperties;
         let has_loop_properties = has_loop_properties(tables);
@@ -146,7 +146,7 @@ impl FairFindings {
         }
 
         if contradicted.contains_key(&FAILURE) {
-            return Err(needs_reference_search("an observer rule fails in a loop"));
+            return Err(SearchStop::NeedsFallback("an observer rule fails in a loop"));
         }
         let may_lack_bad_loops = has_loop_properties && graph.sampled_from.is_some();
         plant_bug!(tables.steps.mutation, ReductionBug::SampleProves, may_lack_bad_loops = false);
@@ -177,7 +177,7 @@ impl FairFindings {
         graph: &LoopGraph,
         options: &FairSearchOptions,
         coverage: StemCoverage,
-    ) -> Result<(), Bound> {
+    ) -> Result<(), SearchStop> {
         let has_all_stems = coverage == StemCoverage::Complete;
         let Some(starts) = &graph.sampled_from else {
             self.keep_better_comparison(replayer.judge_outcomes(options, coverage)?, has_all_stems);
@@ -200,7 +200,7 @@ impl FairFindings {
         graph: &LoopGraph,
         component: &[LoopEdge],
         contradicted: &mut BTreeMap<GoalIndex, usize>,
-    ) -> Result<(), Bound> {
+    ) -> Result<(), SearchStop> {
         for LoopContradiction { goal, mut walk } in graph.contradictions(tables, component)? {
             let component_count = contradicted.entry(goal).or_default();
             *component_count += 1;

@@ -29,6 +29,7 @@ use super::transitions::Transition;
 use bytemuck::{Pod, cast_slice};
 use dedalus::program::NodeId;
 use rustc_hash::FxHashMap;
+use search::system::SearchStop;
 use search::words::SliceInterner;
 use semantics::budget::Bound;
 
@@ -96,7 +97,7 @@ impl FairTables<'_> {
     }
 
     /// Returns whether `timely`, as far as we respect it, lets timers fire in a state.
-    fn may_fire_timers(&mut self, state: &GlobalState) -> Result<bool, Bound> {
+    fn may_fire_timers(&mut self, state: &GlobalState) -> Result<bool, SearchStop> {
         if !self.learned.cycles.timers_wait_for_quiet {
             return Ok(true);
         }
@@ -115,7 +116,7 @@ impl LoopGraph {
         tables: &mut FairTables<'_>,
         stems: &mut StoredStems<'_>,
         wanted: WantedLoops,
-    ) -> Result<Self, Bound> {
+    ) -> Result<Self, SearchStop> {
         let mut graph = starts::graph_of_starts(tables, stems, wanted)?;
 
         // New states join the end, so this is a breadth-first search.
@@ -159,7 +160,7 @@ impl LoopGraph {
         tables: &FairTables<'_>,
         state: &GlobalState,
         origin: LoopOrigin,
-    ) -> Result<LoopStateId, Bound> {
+    ) -> Result<LoopStateId, SearchStop> {
         let budget = &tables.steps.budget;
         let id = LoopStateId(self.states.intern(&state_key(&state.nodes, state)));
         let is_new = id.index() == self.state_count();
@@ -171,7 +172,7 @@ impl LoopGraph {
         }
 
         if self.state_count() > budget.max_states {
-            return Err(Bound::States);
+            return Err(Bound::States.into());
         }
         Ok(id)
     }
@@ -180,7 +181,7 @@ impl LoopGraph {
         &mut self,
         tables: &mut FairTables<'_>,
         from: LoopStateId,
-    ) -> Result<(), Bound> {
+    ) -> Result<(), SearchStop> {
         let state = self.state(from);
         let may_fire_timers = tables.may_fire_timers(&state)?;
         for &configuration in &state.nodes {
@@ -202,7 +203,7 @@ impl LoopGraph {
         from: LoopStateId,
         state: &GlobalState,
         transition: TransitionId,
-    ) -> Result<(), Bound> {
+    ) -> Result<(), SearchStop> {
         tables.count_work()?;
         let counts_exactly = tables.learned.cycles.timers_wait_for_quiet;
         let sending = if counts_exactly { SendMode::Exact } else { SendMode::InLoop };
@@ -238,7 +239,7 @@ impl LoopGraph {
         before: &GlobalState,
         taken: Transition,
         after: &GlobalState,
-    ) -> Result<bool, Bound> {
+    ) -> Result<bool, SearchStop> {
         if after.history != before.history {
             return Ok(false);
         }
@@ -260,7 +261,7 @@ impl LoopGraph {
         &mut self,
         tables: &mut FairTables<'_>,
         configuration: ConfigurationId,
-    ) -> Result<bool, Bound> {
+    ) -> Result<bool, SearchStop> {
         if let Some(&is_at_rest) = self.is_at_rest.get(&configuration) {
             return Ok(is_at_rest);
         }

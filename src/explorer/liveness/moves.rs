@@ -36,6 +36,7 @@ use super::transitions::{Transition, TransitionKind};
 use crate::reduction::ReductionBug;
 use bytemuck::{Pod, Zeroable};
 use dedalus::plant_bug;
+use search::system::SearchStop;
 use semantics::budget::Bound;
 use semantics::mechanism::Mechanism;
 
@@ -81,7 +82,10 @@ struct GlobalEffect {
 
 impl FairTables<'_> {
     /// Returns the moves from a configuration, and what properties can see on the way.
-    pub fn closure_summary(&mut self, start: ConfigurationId) -> Result<ClosureSummary, Bound> {
+    pub fn closure_summary(
+        &mut self,
+        start: ConfigurationId,
+    ) -> Result<ClosureSummary, SearchStop> {
         let mut moves = Vec::new();
         let mut visible = Vec::new();
         let mut violated = Vec::new();
@@ -124,7 +128,7 @@ impl FairTables<'_> {
         &mut self,
         visible: &[TransitionId],
         moves: &mut Vec<TransitionId>,
-    ) -> Result<(), Bound> {
+    ) -> Result<(), SearchStop> {
         let mut by_effect: Vec<(GlobalEffect, usize)> = visible
             .iter()
             .enumerate()
@@ -170,7 +174,7 @@ impl FairTables<'_> {
         &mut self,
         start: ConfigurationId,
         is_wanted: &dyn Fn(&Self, Transition) -> bool,
-    ) -> Result<Option<TransitionId>, Bound> {
+    ) -> Result<Option<TransitionId>, SearchStop> {
         for member in self.silent_closure(start)? {
             for transition in self.transitions(member.configuration)? {
                 if is_wanted(self, self.transition(transition)) {
@@ -183,13 +187,19 @@ impl FairTables<'_> {
 
     /// Returns the configurations on the silent paths from `start`, breadth first. Until the next
     /// traversal, [`Self::was_visited`] holds for exactly these.
-    pub fn silent_closure(&mut self, start: ConfigurationId) -> Result<Vec<ClosureMember>, Bound> {
+    pub fn silent_closure(
+        &mut self,
+        start: ConfigurationId,
+    ) -> Result<Vec<ClosureMember>, SearchStop> {
         self.begin_traversal();
         self.visit_silent_paths(start)
     }
 
     /// Like [`Self::silent_closure`], but skips what the current traversal has already visited.
-    fn visit_silent_paths(&mut self, start: ConfigurationId) -> Result<Vec<ClosureMember>, Bound> {
+    fn visit_silent_paths(
+        &mut self,
+        start: ConfigurationId,
+    ) -> Result<Vec<ClosureMember>, SearchStop> {
         self.mark_visited(start);
         let mut members = vec![ClosureMember { configuration: start, reached_by: None }];
 
@@ -213,7 +223,7 @@ impl FairTables<'_> {
             }
             // The unreduced search would have a state for each member.
             if members.len() > self.steps.budget.max_states {
-                return Err(Bound::States);
+                return Err(Bound::States.into());
             }
             level = level.end..members.len();
             depth += 1;

@@ -6,13 +6,13 @@
 
 use super::ids::{GoalIndex, List, NO_SNAPSHOT, SnapshotWord, StepId};
 use super::moves::ClosureSummary;
-use super::states::{GlobalState, error_to_bound};
+use super::states::{GlobalState, error_to_stop};
 use super::steps::FAILURE;
 use super::tables::{FairTables, TableAccess, TableQuery};
 use crate::reduction::projection::SnapshotViolations;
 use crate::system::asynchronous::parts::{Parts as _, StatePart};
+use search::system::SearchStop;
 use search::system::TransitionError;
-use semantics::budget::Bound;
 use serde::{Deserialize, Serialize};
 
 /// All that observers can see in a state and on its *silent paths*, which consist of steps that no
@@ -41,7 +41,7 @@ pub fn cartesian_product<T: Copy>(lists: &[Vec<T>]) -> impl ExactSizeIterator<It
 }
 
 impl TableAccess<'_, '_> {
-    pub fn observer_view(&mut self, state: &GlobalState) -> Result<ObserverView, Bound> {
+    pub fn observer_view(&mut self, state: &GlobalState) -> Result<ObserverView, SearchStop> {
         let mut snapshots = Vec::with_capacity(state.nodes.len());
         for &configuration in &state.nodes {
             let summary: ClosureSummary =
@@ -76,12 +76,12 @@ impl FairTables<'_> {
         step: StepId,
         history: u32,
         adversary: u32,
-    ) -> Result<u32, Bound> {
+    ) -> Result<u32, SearchStop> {
         let Some(facts) = self.steps[step].effect.recorded else { return Ok(history) };
         let no_snapshots = vec![NO_SNAPSHOT; self.node_count];
         let state = self.reference_state(&no_snapshots, history, adversary);
         let node = self.steps.node(step);
-        self.steps.system.history_after_step(node, facts, &state).map_err(error_to_bound)
+        self.steps.system.history_after_step(node, facts, &state).map_err(error_to_stop)
     }
 
     /// Returns the properties that a global snapshot contradicts, given the history and the crashes
@@ -90,13 +90,13 @@ impl FairTables<'_> {
         &mut self,
         snapshots: &[SnapshotWord],
         state: &GlobalState,
-    ) -> Result<Vec<GoalIndex>, Bound> {
+    ) -> Result<Vec<GoalIndex>, SearchStop> {
         self.count_work()?;
         let words = self.reference_state(snapshots, state.history, state.adversary);
         match self.steps.system.contradictions(&words) {
             Ok(goals) => Ok(goals.to_vec()),
             Err(TransitionError::RuntimeError { .. }) => Ok(vec![FAILURE]),
-            Err(error) => Err(error_to_bound(error)),
+            Err(error) => Err(error_to_stop(error)),
         }
     }
 
@@ -105,7 +105,7 @@ impl FairTables<'_> {
     pub fn snapshot_violations(
         &mut self,
         state: &GlobalState,
-    ) -> Result<SnapshotViolations, Bound> {
+    ) -> Result<SnapshotViolations, SearchStop> {
         let view = TableAccess::Write(self).observer_view(state)?;
         let snapshots_by_node: Vec<Vec<SnapshotWord>> =
             view.snapshots.iter().map(|&set| self.steps.list(set).to_vec()).collect();
@@ -116,7 +116,10 @@ impl FairTables<'_> {
         let violations = self
             .invariants
             .test(&mut steps.system, words, snapshots_by_node, &steps.budget)
-            .map_err(|bound| error_to_bound(bound.into()))?;
+            .map_err(|stop| match stop {
+                SearchStop::Limit(bound) => error_to_stop(bound.into()),
+                SearchStop::NeedsFallback(_) => stop,
+            })?;
         self.learned.work += violations.work;
         Ok(violations)
     }

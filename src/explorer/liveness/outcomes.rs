@@ -30,8 +30,8 @@ use dedalus::plant_bug;
 use dedalus::program::{Feature, LocatedFact, NodeId};
 use dedalus::schedule::Schedule;
 use rustc_hash::FxHashSet;
+use search::system::SearchStop;
 use search::words::SliceInterner;
-use semantics::budget::Bound;
 use std::collections::BTreeSet;
 
 /// Takes the place of the output facts of a node that has crashed.
@@ -259,7 +259,7 @@ impl OutcomeTable {
         tables: &mut FairTables<'_>,
         outputs: &[List<FactId>],
         provenance: Provenance,
-    ) -> Result<OutcomeId, Bound> {
+    ) -> Result<OutcomeId, SearchStop> {
         tables.count_work()?;
         tables.check_work()?;
 
@@ -279,7 +279,7 @@ impl OutcomeTable {
         tables: &mut FairTables<'_>,
         graph: &LoopGraph,
         maximal: Vec<LoopEdge>,
-    ) -> Result<(), Bound> {
+    ) -> Result<(), SearchStop> {
         let flickering = self.add_outcome_of(tables, graph, &maximal)?;
         plant_bug!(tables.steps.mutation, ReductionBug::Steady, return Ok(()));
         if flickering.is_empty() {
@@ -318,7 +318,7 @@ impl OutcomeTable {
         tables: &mut FairTables<'_>,
         graph: &LoopGraph,
         component: &[LoopEdge],
-    ) -> Result<Vec<LocatedFactId>, Bound> {
+    ) -> Result<Vec<LocatedFactId>, SearchStop> {
         // In a fair component, only a crashed node has no step.
         let mut outputs = vec![CRASHED; tables.node_count];
         let mut flickering = Vec::new();
@@ -348,7 +348,11 @@ impl OutcomeTable {
 
     /// Adds the images of all outcomes under the [symmetries](super::symmetry). Beyond `limit`
     /// outcomes, it adds only those that give some node a set of facts which it has in no other.
-    pub fn add_images(&mut self, tables: &mut FairTables<'_>, limit: usize) -> Result<(), Bound> {
+    pub fn add_images(
+        &mut self,
+        tables: &mut FairTables<'_>,
+        limit: usize,
+    ) -> Result<(), SearchStop> {
         plant_bug!(tables.steps.mutation, ReductionBug::OutcomeImages, return Ok(()));
 
         if tables.swaps().is_empty() {
@@ -400,7 +404,7 @@ impl OutcomeTable {
         tables: &mut FairTables<'_>,
         preimage: Preimage,
         outputs: &[List<FactId>],
-    ) -> Result<(), Bound> {
+    ) -> Result<(), SearchStop> {
         let Preimage { outcome, swap } = preimage;
         let original = &self.provenance[outcome];
         let provenance = Provenance {

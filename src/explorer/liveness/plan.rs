@@ -29,18 +29,18 @@ use super::transitions::{Transition, TransitionKind};
 use crate::reduction::renaming::IDENTITY;
 use dedalus::program::NodeId;
 use rustc_hash::FxHashMap;
-use semantics::budget::Bound;
+use search::system::SearchStop;
 
 /// Why finishing or executing a plan has produced no run.
 pub enum PlanError {
     /// We find no run that follows the plan.
     Infeasible,
-    Limit(Bound),
+    Stopped(SearchStop),
 }
 
-impl From<Bound> for PlanError {
-    fn from(bound: Bound) -> Self {
-        PlanError::Limit(bound)
+impl<S: Into<SearchStop>> From<S> for PlanError {
+    fn from(stop: S) -> Self {
+        PlanError::Stopped(stop.into())
     }
 }
 
@@ -81,7 +81,7 @@ impl<'t, 'p> RunPlanner<'t, 'p> {
         tables: &'t mut FairTables<'p>,
         stems: &mut StoredStems<'_>,
         end: StemStateId,
-    ) -> Result<Self, Bound> {
+    ) -> Result<Self, SearchStop> {
         let mut initial = tables.initial_state()?;
         let plan = plan_saturation(tables, &mut initial, Vec::new())?;
         let mut planner = RunPlanner { tables, plan, state: initial };
@@ -100,7 +100,7 @@ impl<'t, 'p> RunPlanner<'t, 'p> {
         stems: &mut StoredStems<'_>,
         graph: &LoopGraph,
         end: LoopStateId,
-    ) -> Result<Self, Bound> {
+    ) -> Result<Self, SearchStop> {
         let mut edges_backward = Vec::new();
         let mut current = end;
         let (stem_state, rest_points) = loop {
@@ -130,7 +130,10 @@ impl<'t, 'p> RunPlanner<'t, 'p> {
 
     /// Repeats what [`TableAccess::expand`] did for one move from the current state, and adds its
     /// steps.
-    fn retrace(&mut self, StemMove { transition, variant_index }: StemMove) -> Result<(), Bound> {
+    fn retrace(
+        &mut self,
+        StemMove { transition, variant_index }: StemMove,
+    ) -> Result<(), SearchStop> {
         let step = self.tables.transition(transition).step;
         let variant = TableAccess::Write(self.tables).variant(&self.state, step, variant_index)?;
         let variant = variant.unwrap_or_default();
@@ -163,7 +166,7 @@ impl<'t, 'p> RunPlanner<'t, 'p> {
         &mut self,
         transition: TransitionId,
         variant: FaultVariant,
-    ) -> Result<(), Bound> {
+    ) -> Result<(), SearchStop> {
         let Transition { from, step, .. } = self.tables.transition(transition);
         let node = self.tables.steps.node(step);
         self.add_silent_path(node, &|_, end| end == from)?;
@@ -187,7 +190,7 @@ impl<'t, 'p> RunPlanner<'t, 'p> {
         &mut self,
         node: NodeId,
         is_end: &dyn Fn(&mut FairTables<'_>, ConfigurationId) -> bool,
-    ) -> Result<(), Bound> {
+    ) -> Result<(), SearchStop> {
         let start = self.state.nodes[node];
         if is_end(self.tables, start) {
             return Ok(());
@@ -212,7 +215,7 @@ impl<'t, 'p> RunPlanner<'t, 'p> {
     }
 
     /// Renames the steps so far. They still start in the initial state, which is its own image.
-    fn rename(&mut self, permutation: u32) -> Result<(), Bound> {
+    fn rename(&mut self, permutation: u32) -> Result<(), SearchStop> {
         if permutation == IDENTITY {
             return Ok(());
         }
@@ -257,7 +260,7 @@ fn plan_saturation(
     tables: &mut FairTables<'_>,
     state: &mut GlobalState,
     mut saturated: Vec<ConfigurationId>,
-) -> Result<Vec<PlannedStep>, Bound> {
+) -> Result<Vec<PlannedStep>, SearchStop> {
     let mut trace = Vec::new();
     TableAccess::Write(tables).saturate_with_trace(state, &mut saturated, Some(&mut trace))?;
 

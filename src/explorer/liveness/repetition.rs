@@ -23,7 +23,7 @@ use super::messages::MessageSource;
 use super::steps::StepAction;
 use super::tables::FairTables;
 use dedalus::program::{Program, RuleKind};
-use semantics::budget::Bound;
+use search::system::SearchStop;
 
 /// Returns the relations whose messages travel on the network without any order.
 pub fn unordered_messages(program: &Program) -> RelationSubset {
@@ -58,7 +58,7 @@ impl FairTables<'_> {
 
     /// Stops repeating the relation that a step receives, if receiving it twice differs from
     /// receiving it once.
-    pub fn test_idempotence(&mut self, step: StepId) -> Result<(), Bound> {
+    pub fn test_idempotence(&mut self, step: StepId) -> Result<(), SearchStop> {
         let &[message] = self.steps.inbox(step) else { return Ok(()) };
         let step = self.steps[step];
         if !self.is_repeated(message)

@@ -25,7 +25,7 @@ use super::tables::{FairTables, TableQuery};
 use crate::reduction::ReductionBug;
 use bytemuck::{Pod, Zeroable};
 use dedalus::plant_bug;
-use semantics::budget::Bound;
+use search::system::SearchStop;
 
 /// A configuration in which a node can begin a loop.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Pod, Zeroable)]
@@ -38,7 +38,7 @@ pub struct RestPoint {
 
 impl FairTables<'_> {
     /// Returns whether no silent path brings a node to rest.
-    pub fn must_move(&mut self, start: ConfigurationId) -> Result<bool, Bound> {
+    pub fn must_move(&mut self, start: ConfigurationId) -> Result<bool, SearchStop> {
         if self.is_at_rest(start)? {
             return Ok(false);
         }
@@ -52,7 +52,7 @@ impl FairTables<'_> {
     }
 
     /// Returns the set of configurations on the silent paths from `start` that can begin a loop.
-    pub fn rest_points(&mut self, start: ConfigurationId) -> Result<List<RestPoint>, Bound> {
+    pub fn rest_points(&mut self, start: ConfigurationId) -> Result<List<RestPoint>, SearchStop> {
         let mut rest_points = Vec::new();
         for ClosureMember { configuration, .. } in self.silent_closure(start)? {
             let Some(sent) = self.sent_if_at_rest(configuration)? else { continue };
@@ -67,7 +67,7 @@ impl FairTables<'_> {
         Ok(self.steps.intern_set(rest_points))
     }
 
-    pub fn is_at_rest(&mut self, configuration: ConfigurationId) -> Result<bool, Bound> {
+    pub fn is_at_rest(&mut self, configuration: ConfigurationId) -> Result<bool, SearchStop> {
         Ok(self.sent_if_at_rest(configuration)?.is_some())
     }
 
@@ -76,7 +76,7 @@ impl FairTables<'_> {
     fn sent_if_at_rest(
         &mut self,
         configuration: ConfigurationId,
-    ) -> Result<Option<Vec<MessageId>>, Bound> {
+    ) -> Result<Option<Vec<MessageId>>, SearchStop> {
         let Configuration { local, due, .. } = self[configuration];
         if self.steps.has_crashed(local) {
             return Ok(Some(Vec::new()));
@@ -136,7 +136,7 @@ impl FairTables<'_> {
         &mut self,
         component: u32,
         consumed: Option<MessageId>,
-    ) -> Result<Option<List<MessageId>>, Bound> {
+    ) -> Result<Option<List<MessageId>>, SearchStop> {
         self.ask(TableQuery::CertainlySent { component, consumed }).map(List::into_option)
     }
 
@@ -152,7 +152,7 @@ impl FairTables<'_> {
         local: LocalRef,
         counters: CounterSet,
         messages: List<MessageId>,
-    ) -> Result<bool, Bound> {
+    ) -> Result<bool, SearchStop> {
         // Without a component, the node has crashed or its local state is not yet analyzed.
         let Some(component) = self.learned.cycles.component(local) else { return Ok(true) };
         for message in self.steps.list(messages).to_vec() {
@@ -181,7 +181,7 @@ impl FairTables<'_> {
 
     /// Returns whether a node is quiet in the sense of `timely` (semantics §2): only timers are
     /// due, its idle step does nothing, and no `must` rule applies. A crashed node is quiet.
-    pub fn is_quiet(&mut self, configuration: ConfigurationId) -> Result<bool, Bound> {
+    pub fn is_quiet(&mut self, configuration: ConfigurationId) -> Result<bool, SearchStop> {
         let Some(idle) = self.transitions(configuration)?.next() else { return Ok(true) };
         let idle = self.transition(idle);
         let before = self[configuration];

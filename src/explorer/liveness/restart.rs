@@ -14,10 +14,10 @@ use super::ids::RelationSubset;
 use super::stems::StemMove;
 use super::symmetry::orbits::{may_communicate_forever, orbits_support};
 use super::tables::{ConfigurationCache, TableAccess};
-use super::{FairSearch, OutcomeDetail, needs_reference_search};
+use super::{FairSearch, OutcomeDetail};
 use crate::driver::SearchEnd;
 use search::cover::{CoverSearch, StateStore};
-use semantics::budget::Bound;
+use search::system::SearchStop;
 use semantics::mechanism::Mechanism;
 use std::fmt;
 
@@ -123,7 +123,7 @@ impl FairSearch<'_> {
     }
 
     /// Discards all states, and begins with the initial one.
-    pub(super) fn start(&mut self, store: &mut dyn StateStore) -> Result<(), Bound> {
+    pub(super) fn start(&mut self, store: &mut dyn StateStore) -> Result<(), SearchStop> {
         store.clear();
         self.reset_renaming();
         let tables = &mut self.stems.tables;
@@ -182,7 +182,7 @@ impl FairSearch<'_> {
 
     /// Reviews a search that has grown: tests its guesses, looks for counterexamples, and switches
     /// on the techniques for large searches.
-    pub(super) fn review(&mut self, store: &mut dyn StateStore) -> Result<(), Bound> {
+    pub(super) fn review(&mut self, store: &mut dyn StateStore) -> Result<(), SearchStop> {
         self.review_partial_order(store)?;
 
         let states = self.cover.states();
@@ -209,7 +209,7 @@ impl FairSearch<'_> {
 
     /// Returns whether the guesses about orbits and dead messages hold for all known steps, and
     /// requests a restart if they do not.
-    pub(super) fn confirm_guesses(&mut self) -> Result<bool, Bound> {
+    pub(super) fn confirm_guesses(&mut self) -> Result<bool, SearchStop> {
         let tables = &mut self.stems.tables;
         tables.analyze_known_steps()?;
 
@@ -290,10 +290,10 @@ impl FairSearch<'_> {
         let learned = &mut tables.learned;
         // Precision only concerns lasting messages.
         if learned.precision == Precision::Separate || learned.lasting_relations.is_empty() {
-            return Some(SearchEnd::Bound(needs_reference_search(
+            return Some(SearchEnd::NeedsFallback(
                 "a possible violation or outcome could not be confirmed, and no higher precision \
                  can help",
-            )));
+            ));
         }
 
         learned.precision = Precision::Separate;

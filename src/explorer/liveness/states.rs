@@ -4,12 +4,12 @@ use super::configurations::{Configuration, SendMode};
 use super::faults::FaultVariant;
 use super::ids::{ConfigurationId, MessageId, TransitionId};
 use super::messages::{Mail, MessagesTo};
-use super::needs_reference_search;
 use super::tables::{FairTables, TableAccess, TableQuery};
 use super::transitions::{Transition, TransitionKind};
 use crate::system::asynchronous::adversary::INITIAL_ADVERSARY_STATE;
 use crate::system::asynchronous::profile::{SampledFact, SampledState};
 use dedalus::program::NodeId;
+use search::system::SearchStop;
 use search::system::{OMEGA, TransitionError};
 use semantics::budget::Bound;
 
@@ -24,26 +24,30 @@ pub struct GlobalState {
     pub adversary: u32,
 }
 
-/// Converts an error outside the table of steps, such as that of a history rule, into a limit. We
+/// Converts an error outside the table of steps, such as that of a history rule. We
 /// cannot build a run for such an error, so we leave it to the reference search.
-pub fn error_to_bound(error: TransitionError) -> Bound {
+pub fn error_to_stop(error: TransitionError) -> SearchStop {
     match error {
-        TransitionError::Bound(bound @ (Bound::Time | Bound::Memory | Bound::Interrupt)) => bound,
-        _ => needs_reference_search("computing a snapshot, the history or the faults has failed"),
+        TransitionError::Bound(bound @ (Bound::Time | Bound::Memory | Bound::Interrupt)) => {
+            bound.into()
+        }
+        _ => {
+            SearchStop::NeedsFallback("computing a snapshot, the history or the faults has failed")
+        }
     }
 }
 
 impl FairTables<'_> {
     /// Returns the initial state, before any free step (one that can repeat at will, such as a
     /// retry).
-    pub fn initial_state(&mut self) -> Result<GlobalState, Bound> {
+    pub fn initial_state(&mut self) -> Result<GlobalState, SearchStop> {
         let counters = self.counters_left(INITIAL_ADVERSARY_STATE);
         let mut nodes = Vec::new();
         for node in NodeId::range(self.node_count) {
             let local = self.steps.initial_local(node);
             let mut configuration = Configuration { local, counters, ..Configuration::default() };
             if self.tests_every_snapshot {
-                configuration.snapshot = self.steps.idle_snapshot(local).map_err(error_to_bound)?;
+                configuration.snapshot = self.steps.idle_snapshot(local).map_err(error_to_stop)?;
             }
             nodes.push(self.intern_configuration(configuration));
         }
@@ -85,7 +89,7 @@ impl TableAccess<'_, '_> {
         state: &mut GlobalState,
         mail: Mail,
         sending: SendMode,
-    ) -> Result<(), Bound> {
+    ) -> Result<(), SearchStop> {
         for index in 0..self.steps.list(mail).len() {
             let MessagesTo { to, messages } = self.steps.list(mail)[index];
             let configuration = state.nodes[to];
@@ -106,7 +110,7 @@ impl TableAccess<'_, '_> {
         transition: TransitionId,
         variant: FaultVariant,
         sending: SendMode,
-    ) -> Result<(), Bound> {
+    ) -> Result<(), SearchStop> {
         let Transition { to, step, kind, .. } = self.transition(transition);
         let node = self.steps.node(step);
         state.nodes[node] = if variant.crashes() {
@@ -144,7 +148,7 @@ impl TableAccess<'_, '_> {
         state: &mut GlobalState,
         transition: TransitionId,
         sending: SendMode,
-    ) -> Result<(), Bound> {
+    ) -> Result<(), SearchStop> {
         let step = self.transition(transition).step;
         let variant = self.variant(state, step, FaultVariant::FAULTLESS_INDEX)?;
         let variant = variant.expect("internal error: a step without its faultless variant");

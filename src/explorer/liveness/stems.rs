@@ -35,9 +35,9 @@ use bytemuck::{Pod, Zeroable, cast, cast_slice, cast_slice_mut};
 use dedalus::plant_bug;
 use rustc_hash::FxHashMap;
 use search::cover::{CoverSearch, Expansion, MonotoneSystem, StateStore, WordOrder};
-use search::system::{OMEGA, TransitionError};
+use search::system::OMEGA;
+use search::system::SearchStop;
 use search::words::{map_growth, number};
-use semantics::budget::Bound;
 use semantics::mechanism::Mechanism;
 
 /// The number of states that are read from the store at a time.
@@ -114,7 +114,7 @@ impl TableAccess<'_, '_> {
         state: &GlobalState,
         last_move: StemMove,
         words: &mut Vec<u32>,
-    ) -> Result<(), Bound> {
+    ) -> Result<(), SearchStop> {
         let GlobalState { history, adversary, .. } = *state;
         let inputs = if adversary == INITIAL_ADVERSARY_STATE {
             List::EMPTY
@@ -148,7 +148,7 @@ impl<'p> StemSystem<'p> {
     }
 
     /// Returns the goals that the global snapshots on the silent paths of a state violate.
-    fn observed_violations(&mut self, state: &GlobalState) -> Result<List<GoalIndex>, Bound> {
+    fn observed_violations(&mut self, state: &GlobalState) -> Result<List<GoalIndex>, SearchStop> {
         let view = TableAccess::Write(&mut self.tables).observer_view(state)?;
         if let Some(&goals) = self.violations_by_view.get(&view) {
             return Ok(goals);
@@ -199,7 +199,7 @@ impl<'p> StemSystem<'p> {
 }
 
 impl MonotoneSystem for StemSystem<'_> {
-    fn expand(&mut self, words: &[u32], expansion: &mut Expansion) -> Result<(), TransitionError> {
+    fn expand(&mut self, words: &[u32], expansion: &mut Expansion) -> Result<(), SearchStop> {
         let state = unpack_state(words);
         TableAccess::Write(&mut self.tables).expand(&state, expansion)?;
         if self.tables.tests_every_snapshot {
@@ -312,7 +312,7 @@ impl<'a> StoredStems<'a> {
     }
 
     /// Returns the path from the initial state to `end`, including both.
-    pub fn path_to(&mut self, end: StemStateId) -> Result<Vec<StemPathEntry>, Bound> {
+    pub fn path_to(&mut self, end: StemStateId) -> Result<Vec<StemPathEntry>, SearchStop> {
         let backward: Vec<StemStateId> = self.cover.path(end).collect();
         let words = self.cover.fetch(self.store, &backward)?.words;
         let rows = words.chunks_exact(words.len() / backward.len());
@@ -324,7 +324,7 @@ impl<'a> StoredStems<'a> {
     }
 
     /// Returns those of a nonempty list of states that nothing covers.
-    pub fn uncovered(&mut self, states: &[StemStateId]) -> Result<Vec<UncoveredState>, Bound> {
+    pub fn uncovered(&mut self, states: &[StemStateId]) -> Result<Vec<UncoveredState>, SearchStop> {
         let fetched = self.cover.fetch(self.store, states)?;
         let rows = fetched.words.chunks_exact(fetched.words.len() / states.len());
         Ok(rows

@@ -23,8 +23,9 @@ use bytemuck::{Pod, cast_slice};
 use dedalus::plant_bug;
 use dedalus::program::{Fact, NodeId, Program};
 use rustc_hash::FxHashMap;
+use search::system::SearchStop;
 use search::words::{SliceInterner, growth_of, map_growth};
-use semantics::budget::{Bound, Budget};
+use semantics::budget::Budget;
 use serde::{Deserialize, Serialize};
 
 /// Takes the place of the index of a violated property if a step fails, because it has a runtime
@@ -286,7 +287,7 @@ impl Steps<'_> {
         &mut self,
         local: LocalRef,
         counters: CounterSet,
-    ) -> Result<Vec<MessageId>, Bound> {
+    ) -> Result<Vec<MessageId>, SearchStop> {
         if self.is_recovering(local) {
             return Ok(Vec::new());
         }
@@ -300,7 +301,7 @@ impl Steps<'_> {
     }
 
     /// Returns the offers of `must` rules in a local state.
-    pub fn obligations(&mut self, local: LocalRef) -> Result<Vec<MessageId>, Bound> {
+    pub fn obligations(&mut self, local: LocalRef) -> Result<Vec<MessageId>, SearchStop> {
         if self.program.environment.inputs.is_empty() || self.has_crashed(local) {
             return Ok(Vec::new());
         }
@@ -319,7 +320,7 @@ impl Steps<'_> {
         from: LocalRef,
         action: StepAction,
         inbox: List<MessageId>,
-    ) -> Result<StepId, Bound> {
+    ) -> Result<StepId, SearchStop> {
         if let Some(&id) = self.table.step_ids.get(&(from, action, inbox)) {
             return Ok(id);
         }
@@ -334,7 +335,7 @@ impl Steps<'_> {
         Ok(id)
     }
 
-    pub fn idle_step(&mut self, local: LocalRef) -> Result<StepId, Bound> {
+    pub fn idle_step(&mut self, local: LocalRef) -> Result<StepId, SearchStop> {
         self.step(local, StepAction::Evaluate, List::EMPTY)
     }
 
@@ -346,7 +347,11 @@ impl Steps<'_> {
     }
 
     /// Returns the step that stages or receives a single message.
-    pub fn receiving_step(&mut self, local: LocalRef, message: MessageId) -> Result<StepId, Bound> {
+    pub fn receiving_step(
+        &mut self,
+        local: LocalRef,
+        message: MessageId,
+    ) -> Result<StepId, SearchStop> {
         let (action, inbox) = self.reception(message);
         self.step(local, action, inbox)
     }

@@ -39,8 +39,8 @@ use crate::system::local::LocalId;
 use bytemuck::Pod;
 use dedalus::plant_bug;
 use dedalus::program::{Fact, NodeId, Program, Value};
+use search::system::SearchStop;
 use search::words::number;
-use semantics::budget::Bound;
 
 /// Applies one permutation to the entries of the tables.
 #[derive(Clone, Copy)]
@@ -254,7 +254,7 @@ impl FairTables<'_> {
         self.renamed_word(permutation, adversary_position(self.node_count), adversary)
     }
 
-    pub fn renamed_step(&mut self, permutation: u32, step: StepId) -> Result<StepId, Bound> {
+    pub fn renamed_step(&mut self, permutation: u32, step: StepId) -> Result<StepId, SearchStop> {
         let StepInfo { from, action, inbox, .. } = self.steps[step];
         let position = local_position(self.steps.node(step));
         let from = LocalRef(self.renamed_word(permutation, position, from.0));
@@ -264,7 +264,7 @@ impl FairTables<'_> {
 
     /// Makes all images of the known steps known, unless the search uses orbits. A step is *known*
     /// once the search has found it possible.
-    pub fn learn_images(&mut self) -> Result<(), Bound> {
+    pub fn learn_images(&mut self) -> Result<(), SearchStop> {
         if self.renaming.is_none() || self.learned.uses_orbits {
             return Ok(());
         }
@@ -298,7 +298,7 @@ impl TableAccess<'_, '_> {
         &mut self,
         state: &mut GlobalState,
         last_step: StepId,
-    ) -> Result<u32, Bound> {
+    ) -> Result<u32, SearchStop> {
         // With orbits, we do not rename after a step that neither receives nor sends. That step may
         // lie on a cycle, and since orbits compute no images of steps, a renaming along the way
         // could hide the cycle.

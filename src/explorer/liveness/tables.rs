@@ -26,6 +26,7 @@ use crate::reduction::renaming::Renaming;
 use bytemuck::{Pod, cast};
 use dedalus::program::{NodeId, Program, RelationId};
 use rustc_hash::FxHashMap;
+use search::system::SearchStop;
 use search::words::{growth_of, map_growth};
 use semantics::budget::{Bound, Budget};
 use serde::{Deserialize, Serialize};
@@ -237,7 +238,7 @@ impl<'p> FairTables<'p> {
     }
 
     /// Counts a unit of work, and checks time and memory now and then.
-    pub fn count_work(&mut self) -> Result<(), Bound> {
+    pub fn count_work(&mut self) -> Result<(), SearchStop> {
         self.learned.work += 1;
         if self.learned.work.is_multiple_of(WORK_PER_BUDGET_CHECK) {
             self.steps.budget.check_growth(self.next_growth())?;
@@ -246,8 +247,8 @@ impl<'p> FairTables<'p> {
     }
 
     /// Fails if the work has exceeded [`Self::max_work`].
-    pub fn check_work(&self) -> Result<(), Bound> {
-        if self.learned.work > self.max_work { Err(Bound::Transitions) } else { Ok(()) }
+    pub fn check_work(&self) -> Result<(), SearchStop> {
+        if self.learned.work > self.max_work { Err(Bound::Transitions.into()) } else { Ok(()) }
     }
 
     /// The number of questions about the future that were computed since
@@ -262,7 +263,7 @@ impl<'p> FairTables<'p> {
     }
 
     /// Brings the cyclic steps up to date, and forgets the answers that came from fewer steps.
-    pub fn analyze_known_steps(&mut self) -> Result<(), Bound> {
+    pub fn analyze_known_steps(&mut self) -> Result<(), SearchStop> {
         self.learn_images()?;
         if self.has_new_steps() {
             self.steps.update_heights();
@@ -274,7 +275,7 @@ impl<'p> FairTables<'p> {
     }
 
     /// Answers a query, from memory if possible. `T` must be the type of its answer.
-    pub fn ask<T: Pod>(&mut self, query: TableQuery) -> Result<T, Bound> {
+    pub fn ask<T: Pod>(&mut self, query: TableQuery) -> Result<T, SearchStop> {
         TableAccess::Write(self).ask(query)
     }
 
@@ -291,7 +292,7 @@ impl<'p> FairTables<'p> {
         }
     }
 
-    fn compute_and_memoize(&mut self, query: TableQuery) -> Result<u32, Bound> {
+    fn compute_and_memoize(&mut self, query: TableQuery) -> Result<u32, SearchStop> {
         let answer = self.compute(query)?;
         match query {
             TableQuery::ClosureSummary { configuration } => {
@@ -311,7 +312,7 @@ impl<'p> FairTables<'p> {
     }
 
     /// Calls the method behind a query, and encodes its result as a word.
-    fn compute(&mut self, query: TableQuery) -> Result<u32, Bound> {
+    fn compute(&mut self, query: TableQuery) -> Result<u32, SearchStop> {
         Ok(match query {
             TableQuery::ClosureSummary { configuration } => {
                 let summary = self.closure_summary(configuration)?;
@@ -386,16 +387,16 @@ impl<'p> std::ops::Deref for TableAccess<'_, 'p> {
 impl<'p> TableAccess<'_, 'p> {
     /// Returns the tables for a computation. A reader fails with [`Bound::Transitions`], as if it
     /// had a budget of zero, and its caller repeats the work later with write access.
-    pub fn write(&mut self) -> Result<&mut FairTables<'p>, Bound> {
+    pub fn write(&mut self) -> Result<&mut FairTables<'p>, SearchStop> {
         match self {
-            TableAccess::Read(_) => Err(Bound::Transitions),
+            TableAccess::Read(_) => Err(Bound::Transitions.into()),
             TableAccess::Write(tables) => Ok(tables),
         }
     }
 
     /// Answers a query, from memory if possible. `T` must be the type of its answer.
     #[inline]
-    pub fn ask<T: Pod>(&mut self, query: TableQuery) -> Result<T, Bound> {
+    pub fn ask<T: Pod>(&mut self, query: TableQuery) -> Result<T, SearchStop> {
         let answer = match self.memoized(query) {
             Some(answer) => answer,
             None => self.write()?.compute_and_memoize(query)?,
@@ -405,12 +406,12 @@ impl<'p> TableAccess<'_, 'p> {
 
     /// Answers a query whose answer is a `bool`.
     #[inline]
-    pub fn ask_whether(&mut self, query: TableQuery) -> Result<bool, Bound> {
+    pub fn ask_whether(&mut self, query: TableQuery) -> Result<bool, SearchStop> {
         Ok(self.ask::<u32>(query)? != 0)
     }
 
     /// Answers a query whose answer is a struct of several words.
-    pub fn ask_struct<T: Pod>(&mut self, query: TableQuery) -> Result<T, Bound> {
+    pub fn ask_struct<T: Pod>(&mut self, query: TableQuery) -> Result<T, SearchStop> {
         let singleton: List<T> = self.ask(query)?;
         Ok(self.steps.list(singleton)[0])
     }

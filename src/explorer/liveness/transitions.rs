@@ -13,13 +13,12 @@ use super::counters::CounterSet;
 use super::ids::{
     ConfigurationId, List, MessageId, NO_SNAPSHOT, SnapshotWord, StepId, TransitionId,
 };
-use super::needs_reference_search;
 use super::steps::{StepAction, StepInfo};
 use super::tables::FairTables;
 use crate::reduction::ReductionBug;
 use dedalus::plant_bug;
+use search::system::SearchStop;
 use search::words::number;
-use semantics::budget::Bound;
 use serde::{Deserialize, Serialize};
 
 /// The maximum number of batches that a node can receive in one configuration.
@@ -90,7 +89,7 @@ impl FairTables<'_> {
     pub fn transitions(
         &mut self,
         from: ConfigurationId,
-    ) -> Result<impl Iterator<Item = TransitionId> + use<>, Bound> {
+    ) -> Result<impl Iterator<Item = TransitionId> + use<>, SearchStop> {
         if let Some(range) = &self.entry(from).transitions {
             return Ok(range.clone().map(TransitionId));
         }
@@ -113,7 +112,7 @@ impl FairTables<'_> {
         transitions.next().map(TransitionId)
     }
 
-    fn add_transitions(&mut self, from: ConfigurationId) -> Result<(), Bound> {
+    fn add_transitions(&mut self, from: ConfigurationId) -> Result<(), SearchStop> {
         if self.has_crashed(from) {
             return Ok(());
         }
@@ -140,7 +139,7 @@ impl FairTables<'_> {
     }
 
     /// Adds the transitions that receive something from the buffer: single copies, then batches.
-    fn add_deliveries(&mut self, from: ConfigurationId) -> Result<(), Bound> {
+    fn add_deliveries(&mut self, from: ConfigurationId) -> Result<(), SearchStop> {
         let local = self[from].local;
         let mut copies = self.due(from).to_vec();
         for &message in self.lasting(from) {
@@ -173,11 +172,11 @@ impl FairTables<'_> {
         &self,
         from: ConfigurationId,
         copies: &[MessageCopy],
-    ) -> Result<Vec<Vec<MessageCopy>>, Bound> {
+    ) -> Result<Vec<Vec<MessageCopy>>, SearchStop> {
         let is_unstaged = |copy: &MessageCopy| !self.steps.message(copy.message).is_staged();
         let mut copies: Vec<MessageCopy> = copies.iter().copied().filter(is_unstaged).collect();
         if copies.len() > Subset::CAPACITY {
-            return Err(needs_reference_search("too many messages are in flight to one node"));
+            return Err(SearchStop::NeedsFallback("too many messages are in flight to one node"));
         }
         copies.sort_by_key(|copy| copy.rank);
 
@@ -192,7 +191,7 @@ impl FairTables<'_> {
                 .collect();
             subsets.extend(extended);
             if subsets.len() > MAX_BATCHES {
-                return Err(needs_reference_search("a node can receive too many batches"));
+                return Err(SearchStop::NeedsFallback("a node can receive too many batches"));
             }
         }
 
@@ -252,7 +251,7 @@ impl FairTables<'_> {
         from: ConfigurationId,
         step_id: StepId,
         copies: &[MessageCopy],
-    ) -> Result<(), Bound> {
+    ) -> Result<(), SearchStop> {
         self.count_work()?;
         if !self.steps[step_id].is_known {
             self.test_idempotence(step_id)?;
@@ -304,7 +303,7 @@ impl FairTables<'_> {
     /// In a real run, a staged message arrives in the next step of its node, so no run needs a
     /// snapshot in between. If that step changes nothing, we give it its snapshot now, which saves
     /// a configuration.
-    fn snapshot_after(&mut self, step: &StepInfo) -> Result<SnapshotWord, Bound> {
+    fn snapshot_after(&mut self, step: &StepInfo) -> Result<SnapshotWord, SearchStop> {
         if step.action != StepAction::Stage {
             return Ok(step.effect.snapshot);
         }

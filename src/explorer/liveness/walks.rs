@@ -9,7 +9,7 @@ use super::ids::LoopStateId;
 use super::loops::{LoopEdge, LoopGraph};
 use super::tables::FairTables;
 use rustc_hash::FxHashMap;
-use semantics::budget::Bound;
+use search::system::SearchStop;
 use std::collections::VecDeque;
 
 /// Returns the edges that leave a state. `edges` must be sorted by their sources.
@@ -57,7 +57,7 @@ impl LoopGraph {
         tables: &mut FairTables<'_>,
         component: &[LoopEdge],
         walk: &mut Vec<LoopEdge>,
-    ) -> Result<(), Bound> {
+    ) -> Result<(), SearchStop> {
         let start = walk[0].from;
         // Each extension can bring new defects, even the one that closes the walk.
         loop {

@@ -11,7 +11,7 @@ use super::tables::{ConfigurationCache, FairTables, TableAccess};
 use super::transitions::{Transition, TransitionKind};
 use dedalus::program::NodeId;
 use rustc_hash::FxBuildHasher;
-use semantics::budget::Bound;
+use search::system::SearchStop;
 use std::hash::BuildHasher as _;
 
 const RUNS: u64 = 20;
@@ -37,7 +37,7 @@ fn random(seed: u64, stream: u64, index: u64) -> u64 {
 
 impl FairTables<'_> {
     /// Takes the random runs. They leave out batches, so the caller must reset the cache afterward.
-    pub fn warm_up(&mut self) -> Result<(), Bound> {
+    pub fn warm_up(&mut self) -> Result<(), SearchStop> {
         self.cache = ConfigurationCache::default();
         self.is_warming_up = true;
         let result = self.take_random_runs();
@@ -46,14 +46,14 @@ impl FairTables<'_> {
         result
     }
 
-    fn take_random_runs(&mut self) -> Result<(), Bound> {
+    fn take_random_runs(&mut self) -> Result<(), SearchStop> {
         for seed in 0..RUNS {
             self.take_random_run(seed)?;
         }
         Ok(())
     }
 
-    fn take_random_run(&mut self, seed: u64) -> Result<(), Bound> {
+    fn take_random_run(&mut self, seed: u64) -> Result<(), SearchStop> {
         let mut state = self.initial_state()?;
         let mut saturated = Vec::new();
         let mut last_discovery = 0;
@@ -84,7 +84,7 @@ impl FairTables<'_> {
         state: &GlobalState,
         seed: u64,
         time: u64,
-    ) -> Result<Option<TransitionId>, Bound> {
+    ) -> Result<Option<TransitionId>, SearchStop> {
         let mut total_weight = 0;
         let mut chosen = None;
         for (node, &configuration) in NodeId::enumerate(&state.nodes) {

@@ -12,7 +12,6 @@ use super::execution::{ConfirmRun, PlanExecution};
 use super::faults::FaultVariant;
 use super::ids::{GoalIndex, MessageId, StemStateId};
 use super::loops::{LoopEdge, LoopGraph};
-use super::needs_reference_search;
 use super::plan::{PlanError, RunPlanner};
 use super::stems::StoredStems;
 use super::steps::FAILURE;
@@ -20,15 +19,16 @@ use super::tables::FairTables;
 use super::transitions::Transition;
 use dedalus::program::{NodeId, Program};
 use dedalus::schedule::Schedule;
-use semantics::budget::{Bound, Budget};
+use search::system::SearchStop;
+use semantics::budget::Budget;
 use semantics::violation::{failing_step, violating_part};
 
 /// Turns the error [`PlanError::Infeasible`] into `None`.
-fn if_feasible<T>(result: Result<T, PlanError>) -> Result<Option<T>, Bound> {
+fn if_feasible<T>(result: Result<T, PlanError>) -> Result<Option<T>, SearchStop> {
     match result {
         Ok(value) => Ok(Some(value)),
         Err(PlanError::Infeasible) => Ok(None),
-        Err(PlanError::Limit(bound)) => Err(bound),
+        Err(PlanError::Stopped(stop)) => Err(stop),
     }
 }
 
@@ -61,9 +61,9 @@ pub fn finite_run(
     stems: &mut StoredStems<'_>,
     state: StemStateId,
     goal: GoalIndex,
-) -> Result<Option<Schedule>, Bound> {
+) -> Result<Option<Schedule>, SearchStop> {
     if goal == FAILURE && tables.steps.table.has_huge_step {
-        return Err(needs_reference_search("a step has exceeded the limit on facts"));
+        return Err(SearchStop::NeedsFallback("a step has exceeded the limit on facts"));
     }
 
     let mut planner = RunPlanner::to_stem_state(tables, stems, state)?;
@@ -80,7 +80,7 @@ pub fn finite_run(
 }
 
 /// Extends a plan from its last state to the step or the global snapshot that violates a goal.
-fn plan_violation(planner: &mut RunPlanner<'_, '_>, goal: GoalIndex) -> Result<(), Bound> {
+fn plan_violation(planner: &mut RunPlanner<'_, '_>, goal: GoalIndex) -> Result<(), SearchStop> {
     let violates_goal = |tables: &FairTables<'_>, transition: Transition| {
         tables.steps.contains(tables.steps[transition.step].effect.violated, goal)
     };
@@ -107,7 +107,7 @@ pub fn lasso_run(
     graph: &LoopGraph,
     walk: &[LoopEdge],
     confirm: &mut ConfirmRun<'_>,
-) -> Result<Option<Schedule>, Bound> {
+) -> Result<Option<Schedule>, SearchStop> {
     // The walk may need copies that the stem leaves in flight. A run without such a stock is easier
     // to read, so we try that first.
     let stocks = [Vec::new(), received_before_sent(tables, walk)];

@@ -33,6 +33,7 @@ use crate::system::asynchronous::AsynchronousSystem;
 use crate::system::local::UNDEFINED_SNAPSHOT;
 use dedalus::program::{Program, RelationKind};
 use itertools::Itertools as _;
+use search::system::SearchStop;
 use search::system::TransitionError;
 use semantics::budget::{Bound, Budget};
 use semantics::mechanism::Mechanism;
@@ -92,14 +93,14 @@ impl InvariantTester {
     /// state of `system`, of which only the history and the adversary matter.
     ///
     /// # Errors
-    /// Fails at a limit, and with [`Bound::Copies`] if there are too many combinations.
+    /// Fails at a limit, and asks for a fallback if there are too many combinations.
     pub fn test(
         &mut self,
         system: &mut AsynchronousSystem<'_>,
         state: Vec<u32>,
         mut candidates: Vec<Vec<u32>>,
         budget: &Budget,
-    ) -> Result<SnapshotViolations, Bound> {
+    ) -> Result<SnapshotViolations, SearchStop> {
         for of_node in &mut candidates {
             of_node.retain(|&snapshot| snapshot != UNDEFINED_SNAPSHOT);
         }
@@ -138,7 +139,9 @@ impl InvariantTester {
         }
 
         if combinations > MAX_TESTS {
-            return Err(Bound::Copies);
+            return Err(SearchStop::NeedsFallback(
+                "a state has too many combinations of snapshots",
+            ));
         }
         tests.test_combinations(&showing)?;
         Ok(tests.found)

@@ -20,7 +20,8 @@ use crate::system::asynchronous::buffer;
 use dedalus::program::{LocatedFact, NodeId};
 use dedalus::schedule::{Delivered, Schedule, ScheduledStep};
 use search::cover::{CoverSearch, MonotoneSystem as _};
-use search::system::{OMEGA, TransitionChoice, TransitionError};
+use search::system::SearchStop;
+use search::system::{OMEGA, TransitionChoice};
 use semantics::budget::Bound;
 use std::collections::BTreeMap;
 
@@ -41,7 +42,7 @@ pub fn build(
     states: &FetchedStates,
     state: u32,
     goal: u32,
-) -> Result<Schedule, TransitionError> {
+) -> Result<Schedule, SearchStop> {
     let program = move_system.node_states.system.program();
     let mut builder = RunBuilder {
         move_system,
@@ -82,7 +83,7 @@ struct Acceleration {
 
 impl<'b> RunBuilder<'b, '_> {
     /// Prepends the steps from the last state of the path to the violation of a goal.
-    fn prepend_violation(&mut self, state: &[u32], goal: u32) -> Result<(), TransitionError> {
+    fn prepend_violation(&mut self, state: &[u32], goal: u32) -> Result<(), SearchStop> {
         for node in NodeId::range(self.move_system.node_count) {
             let start = self.node_state(state, node);
             let node_states = &mut self.move_system.node_states;
@@ -98,11 +99,7 @@ impl<'b> RunBuilder<'b, '_> {
         self.prepend_paths_to_snapshots(state, goal)
     }
 
-    fn prepend_violating_step(
-        &mut self,
-        from: NodeStateId,
-        goal: u32,
-    ) -> Result<(), TransitionError> {
+    fn prepend_violating_step(&mut self, from: NodeStateId, goal: u32) -> Result<(), SearchStop> {
         let node_states = &mut self.move_system.node_states;
         let (isolated, choices) = node_states.choices(from)?;
         let violating_choice = choices.iter().position(|&choice| {
@@ -121,11 +118,7 @@ impl<'b> RunBuilder<'b, '_> {
     }
 
     /// Finds snapshots that together violate a goal, and prepends a silent path to each of them.
-    fn prepend_paths_to_snapshots(
-        &mut self,
-        state: &[u32],
-        goal: u32,
-    ) -> Result<(), TransitionError> {
+    fn prepend_paths_to_snapshots(&mut self, state: &[u32], goal: u32) -> Result<(), SearchStop> {
         let view = self.move_system.retry(|system| system.view(state))?;
         let violating = self.move_system.test_snapshots(&view)?.by_goal.remove(&goal);
         let snapshots = violating.expect("internal error: no snapshot violates the goal");
@@ -158,7 +151,7 @@ impl<'b> RunBuilder<'b, '_> {
         ancestor: u32,
         mut state: u32,
         mut loop_starts: &'b [u32],
-    ) -> Result<(), TransitionError> {
+    ) -> Result<(), SearchStop> {
         while state != ancestor {
             let arrival = self.cover.arrival(state);
             let parent = &self.states[&arrival.parent];
@@ -188,11 +181,7 @@ impl<'b> RunBuilder<'b, '_> {
     }
 
     /// Returns the node and the last step of the move to the successor with this index.
-    fn nth_move(
-        &mut self,
-        state: &[u32],
-        index: usize,
-    ) -> Result<(NodeId, NodeStep), TransitionError> {
+    fn nth_move(&mut self, state: &[u32], index: usize) -> Result<(NodeId, NodeStep), SearchStop> {
         self.move_system.retry(|system| {
             let mut moves = Vec::new();
             for node in NodeId::range(system.node_count) {
@@ -222,7 +211,7 @@ impl<'b> RunBuilder<'b, '_> {
         state: u32,
         mut words: Vec<u32>,
         loop_starts: &'b [u32],
-    ) -> Result<(), TransitionError> {
+    ) -> Result<(), SearchStop> {
         let mut accelerations = Vec::new();
         for start in loop_starts {
             let before = words.clone();
@@ -246,7 +235,7 @@ impl<'b> RunBuilder<'b, '_> {
         start: u32,
         end: u32,
         earlier_starts: &'b [u32],
-    ) -> Result<(), TransitionError> {
+    ) -> Result<(), SearchStop> {
         if self.loop_depth >= MAX_DEPTH || self.reversed_steps.len() >= MAX_STEPS {
             return Err(Bound::Copies.into());
         }
@@ -295,7 +284,7 @@ impl<'b> RunBuilder<'b, '_> {
         &mut self,
         start: NodeStateId,
         end: NodeStateId,
-    ) -> Result<(), TransitionError> {
+    ) -> Result<(), SearchStop> {
         let visits = self.move_system.node_states.walk_silent_paths(start)?;
         let incoming: BTreeMap<NodeStateId, Option<NodeStep>> =
             visits.into_iter().map(|visit| (visit.node_state, visit.incoming)).collect();
@@ -308,7 +297,7 @@ impl<'b> RunBuilder<'b, '_> {
         Ok(())
     }
 
-    fn prepend_step(&mut self, step: NodeStep) -> Result<(), TransitionError> {
+    fn prepend_step(&mut self, step: NodeStep) -> Result<(), SearchStop> {
         let (isolated, choice) = self.look_up_choice(step.from, step.choice as usize)?;
         self.credit_sent_copies(&isolated, choice)?;
         self.prepend_choice(&isolated, choice);
@@ -320,7 +309,7 @@ impl<'b> RunBuilder<'b, '_> {
         &mut self,
         from: NodeStateId,
         index: usize,
-    ) -> Result<(Vec<u32>, TransitionChoice), TransitionError> {
+    ) -> Result<(Vec<u32>, TransitionChoice), SearchStop> {
         let node_states = &mut self.move_system.node_states;
         node_states.budget.check()?;
         let (isolated, choices) = node_states.choices(from)?;
@@ -332,7 +321,7 @@ impl<'b> RunBuilder<'b, '_> {
         &mut self,
         state: &[u32],
         choice: TransitionChoice,
-    ) -> Result<(), TransitionError> {
+    ) -> Result<(), SearchStop> {
         for (to, fact) in self.move_system.node_states.system.sent_copies(state, choice)? {
             let message = self.to_run_names.located(to, &fact);
             if let Some(needed) = self.needed_copies.get_mut(&message) {

@@ -36,7 +36,8 @@ use crate::system::network::traffic::Traffic;
 use dedalus::plant_bug;
 use dedalus::program::NodeId;
 use search::cover::{Expansion, MonotoneSystem, WordOrder};
-use search::system::{BufferId, OMEGA, TransitionError};
+use search::system::SearchStop;
+use search::system::{BufferId, OMEGA};
 use semantics::mechanism::Mechanism;
 
 // The kinds of words that are compared as multisets.
@@ -48,7 +49,7 @@ const ADVERSARY: u32 = 2;
 type Multiset = Vec<[u32; 2]>;
 
 impl MonotoneSystem for MoveSystem<'_> {
-    fn expand(&mut self, state: &[u32], expansion: &mut Expansion) -> Result<(), TransitionError> {
+    fn expand(&mut self, state: &[u32], expansion: &mut Expansion) -> Result<(), SearchStop> {
         self.retry(|system| system.find_violations(state, &mut expansion.violated))?;
 
         let mut scratch = std::mem::take(&mut self.scratch);

@@ -54,7 +54,7 @@ use crate::reduction::{ReductionBug, Reductions};
 use dedalus::plant_bug;
 use dedalus::program::Program;
 use rustc_hash::{FxHashMap, FxHashSet};
-use search::system::TransitionError;
+use search::system::SearchStop;
 use search::words::number;
 use semantics::mechanism::Mechanism;
 use serde::{Deserialize, Serialize};
@@ -147,7 +147,7 @@ impl MoveTable {
 
 impl NodeStates<'_> {
     /// Computes the moves of a node state, and stores its [`MoveSummary`].
-    pub fn summarize(&mut self, node_state: NodeState) -> Result<(), TransitionError> {
+    pub fn summarize(&mut self, node_state: NodeState) -> Result<(), SearchStop> {
         self.check_limits()?;
         let start = self.intern(node_state);
         let visits = self.walk_silent_paths(start)?;
@@ -176,7 +176,7 @@ impl NodeStates<'_> {
     pub fn walk_silent_paths(
         &mut self,
         start: NodeStateId,
-    ) -> Result<Vec<SilentVisit>, TransitionError> {
+    ) -> Result<Vec<SilentVisit>, SearchStop> {
         self.moves.last_walk += 1;
         self.moves.walked_snapshots.clear();
         self.entries[start].last_walk = self.moves.last_walk;
@@ -223,7 +223,7 @@ impl NodeStates<'_> {
     }
 
     /// Returns the last steps of the moves, given the visits of the latest walk.
-    fn find_moves(&mut self, visits: &[SilentVisit]) -> Result<Vec<NodeStep>, TransitionError> {
+    fn find_moves(&mut self, visits: &[SilentVisit]) -> Result<Vec<NodeStep>, SearchStop> {
         let mut moves = Vec::new();
         let mut visible_steps = Vec::new();
         let mut effects = FxHashSet::default();
@@ -257,10 +257,7 @@ impl NodeStates<'_> {
 
     /// Takes moves that all send the same messages, and returns those that are not redundant. Each
     /// keeps its snapshot only if no silent path after it subsumes that snapshot.
-    fn without_redundant_moves(
-        &mut self,
-        moves: &[NodeStep],
-    ) -> Result<Vec<NodeStep>, TransitionError> {
+    fn without_redundant_moves(&mut self, moves: &[NodeStep]) -> Result<Vec<NodeStep>, SearchStop> {
         if moves.len() == 1 && self.layout.first_snapshot.is_none() {
             return Ok(moves.to_vec());
         }

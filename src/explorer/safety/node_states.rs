@@ -6,7 +6,6 @@
 //! global states share a node state, so its steps are listed only once. [`super::moves`] then
 //! merges them into the transitions of the search.
 
-use super::NEEDS_FALLBACK;
 use super::moves::{MoveSummary, MoveTable};
 use crate::reduction::dead::{DeadMessages, LocalEdge};
 use crate::reduction::projection::InvariantTester;
@@ -24,6 +23,7 @@ use dedalus::plant_bug;
 use dedalus::program::NodeId;
 use rustc_hash::FxHashMap;
 use search::checkpoint::{CheckpointReader, CheckpointWriter};
+use search::system::SearchStop;
 use search::system::{
     BufferId, System as _, SystemOutcomes as _, SystemTables as _, TransitionChoice,
     TransitionError,
@@ -347,7 +347,7 @@ impl<'p> NodeStates<'p> {
     pub fn choices(
         &mut self,
         id: NodeStateId,
-    ) -> Result<(Vec<u32>, Vec<TransitionChoice>), TransitionError> {
+    ) -> Result<(Vec<u32>, Vec<TransitionChoice>), SearchStop> {
         let mut isolated = vec![0; self.system.width()];
         self.write(id, &mut isolated);
 
@@ -357,8 +357,10 @@ impl<'p> NodeStates<'p> {
             // No channel can overflow, because this search caps no counts.
             Ok(_) => Ok((isolated, choices)),
             // There are more than `MAX_BATCHES`.
-            Err(TransitionError::Bound(Bound::Transitions)) => Err(NEEDS_FALLBACK),
-            Err(error) => Err(error),
+            Err(TransitionError::Bound(Bound::Transitions)) => {
+                Err(SearchStop::NeedsFallback("a node can receive too many batches"))
+            }
+            Err(error) => Err(error.into()),
         }
     }
 
@@ -369,20 +371,20 @@ impl<'p> NodeStates<'p> {
         isolated: &[u32],
         choice: TransitionChoice,
         next: &mut Vec<u32>,
-    ) -> Result<Vec<u32>, TransitionError> {
+    ) -> Result<Vec<u32>, SearchStop> {
         let violates_invariant = match self.system.step(isolated, choice, next) {
             Err(TransitionError::RuntimeError { .. }) => return Ok(vec![RUNTIME_ERROR]),
             result => result?,
         };
         if violates_invariant {
-            self.system.violated_invariants(isolated, choice)
+            Ok(self.system.violated_invariants(isolated, choice)?)
         } else {
             Ok(Vec::new())
         }
     }
 
     /// Takes all steps from a node state, and adds them to the table.
-    pub fn list_steps(&mut self, from: NodeStateId) -> Result<(), TransitionError> {
+    pub fn list_steps(&mut self, from: NodeStateId) -> Result<(), SearchStop> {
         let before = self.entries[from].node_state;
         let node = before.node;
         let (isolated, choices) = self.choices(from)?;
@@ -438,7 +440,7 @@ impl<'p> NodeStates<'p> {
         before: NodeState,
         choice: TransitionChoice,
         next: &[u32],
-    ) -> Result<NodeState, TransitionError> {
+    ) -> Result<NodeState, SearchStop> {
         let node = before.node;
         let mut after = self.read(next, node);
 
@@ -478,7 +480,7 @@ impl<'p> NodeStates<'p> {
         after: NodeState,
         isolated: &[u32],
         choice: TransitionChoice,
-    ) -> Result<bool, TransitionError> {
+    ) -> Result<bool, SearchStop> {
         if after.history != before.history || after.adversary != before.adversary {
             return Ok(true);
         }
@@ -488,7 +490,7 @@ impl<'p> NodeStates<'p> {
             return Ok(true);
         }
         plant_bug!(self.reductions.mutation, ReductionBug::SilentHistory, return Ok(false));
-        self.system.may_record_later(isolated, choice)
+        Ok(self.system.may_record_later(isolated, choice)?)
     }
 
     /// Whether the greatest number of copies of a message in a buffer has risen, to 2 or more.
@@ -506,7 +508,7 @@ impl<'p> NodeStates<'p> {
         node: NodeId,
         local: LocalId,
         mut buffer: BufferId,
-    ) -> Result<BufferId, TransitionError> {
+    ) -> Result<BufferId, SearchStop> {
         if let Some(dead) = &mut self.dead {
             let (steps, traffic) = self.system.tables_mut();
             buffer = dead.prune(steps, traffic, node, local, buffer)?;
@@ -514,7 +516,7 @@ impl<'p> NodeStates<'p> {
         if self.system.is_ordered()
             && self.system.traffic().max_finite_count(buffer) > MAX_ORDERED_COPIES
         {
-            return Err(NEEDS_FALLBACK);
+            return Err(SearchStop::NeedsFallback("an ordered channel keeps growing"));
         }
         Ok(buffer)
     }

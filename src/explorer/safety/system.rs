@@ -21,7 +21,8 @@ use dedalus::program::NodeId;
 use rustc_hash::FxHashMap;
 use search::checkpoint::{CheckpointReader, CheckpointWriter};
 use search::cover::CoverSearch;
-use search::system::{BufferId, System as _, TransitionError};
+use search::system::SearchStop;
+use search::system::{BufferId, System as _};
 use search::words::map_growth;
 use std::io;
 use std::ops::Range;
@@ -106,7 +107,7 @@ impl<'p> MoveSystem<'p> {
     pub fn retry<T>(
         &mut self,
         mut attempt: impl FnMut(&Self) -> Result<T, TableMiss>,
-    ) -> Result<T, TransitionError> {
+    ) -> Result<T, SearchStop> {
         loop {
             match attempt(self) {
                 Ok(result) => return Ok(result),
@@ -116,7 +117,7 @@ impl<'p> MoveSystem<'p> {
     }
 
     #[inline(never)]
-    fn fill_in(&mut self, miss: TableMiss) -> Result<(), TransitionError> {
+    fn fill_in(&mut self, miss: TableMiss) -> Result<(), SearchStop> {
         match miss {
             TableMiss::Summary(node_state) => self.node_states.summarize(node_state)?,
             TableMiss::ViewViolations(view) => {
@@ -269,7 +270,7 @@ impl<'p> MoveSystem<'p> {
     }
 
     /// Returns the goals that some choice of a snapshot for each node violates in a view.
-    pub fn test_snapshots(&mut self, view: &[u32]) -> Result<SnapshotViolations, TransitionError> {
+    pub fn test_snapshots(&mut self, view: &[u32]) -> Result<SnapshotViolations, SearchStop> {
         let nodes = NodeId::range(self.node_count);
         let candidates = nodes.map(|node| self.candidate_snapshots(view, node)).collect();
 

@@ -33,8 +33,7 @@ pub fn start<'d>(task: &Task<'d>, storage: &mut Storage<'_>) -> Option<Driver<Fa
     Some(Driver::new(search, &checkpoint_identity, storage))
 }
 
-/// Returns what a search has found. [`Bound::Copies`] means that the reference search has to
-/// decide the rest.
+/// Returns what a search has found.
 pub fn evidence(program: &Program, search: FairSearch<'_>, end: SearchEnd) -> Evidence {
     let mut statistics = SearchStatistics::of_tables(
         search.progress(),
@@ -63,11 +62,10 @@ pub fn evidence(program: &Program, search: FairSearch<'_>, end: SearchEnd) -> Ev
     }
     for (goal, run) in violations {
         if goal == FAILURE {
-            // The run should end with a runtime error. If it does not, it was spurious. We then
-            // report `Bound::Copies`, the limit for approximated message counts, which makes the
-            // caller fall back on the reference search.
+            // The run should end with a runtime error. If it does not, it was spurious.
+            let spurious = StopReason::NeedsFallback("a run to a runtime error does not replay");
             let error = StopReason::from_failing_run(program, &run);
-            evidence.stop_reason = Some(error.unwrap_or(StopReason::Bound(Bound::Copies)));
+            evidence.stop_reason = Some(error.unwrap_or(spurious));
         } else {
             evidence.properties[goal as usize] = KnownStatus::Fails(run);
         }

@@ -7,6 +7,7 @@ use dedalus::program::{Feature, Program};
 use dedalus::schedule::Schedule;
 use explorer::driver::{Driver, ResumableSearch as _, SearchEnd, Storage};
 use explorer::safety::SafetySearch;
+use search::system::SearchStop;
 use search::system::TransitionError;
 use semantics::budget::{Bound, Budget};
 use semantics::violation::violating_part;
@@ -91,9 +92,8 @@ fn find_run(
             deliver_blocking_messages(program, run, budget).map(Some)
         }
         Ok(run) => Ok(run),
-        Err(TransitionError::Bound(bound)) => Err(bound),
-        Err(TransitionError::RuntimeError { .. }) => {
-            panic!("internal error: a step of the tables fails when it is taken again")
-        }
+        Err(SearchStop::Limit(bound)) => Err(bound),
+        // The search has taken these steps, so only the copies in an unrolled loop can be too many.
+        Err(SearchStop::NeedsFallback(_)) => Err(Bound::Copies),
     }
 }

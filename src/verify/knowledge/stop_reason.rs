@@ -17,6 +17,8 @@ pub enum StopReason {
     Dismissed,
     /// A limit was reached.
     Bound(Bound),
+    /// The algorithm cannot decide the task, for this reason, so another one must take over.
+    NeedsFallback(&'static str),
     /// A rule fails with a runtime error at the end of this run.
     RuntimeError {
         /// The rule and the error.
@@ -33,6 +35,7 @@ impl StopReason {
         match end {
             SearchEnd::Complete | SearchEnd::Failure => None,
             SearchEnd::Dismissed => Some(StopReason::Dismissed),
+            SearchEnd::NeedsFallback(reason) => Some(StopReason::NeedsFallback(reason)),
             SearchEnd::Bound(bound) => Some(StopReason::Bound(bound)),
         }
     }
@@ -68,7 +71,7 @@ impl StopReason {
         let severity = |reason: &Option<StopReason>| match reason {
             None => 0,
             Some(StopReason::Dismissed) => 1,
-            Some(StopReason::Bound(_)) => 2,
+            Some(StopReason::Bound(_) | StopReason::NeedsFallback(_)) => 2,
             Some(StopReason::RuntimeError { .. }) => 3,
         };
         if severity(&second) > severity(&first) { second } else { first }
@@ -80,6 +83,7 @@ impl fmt::Display for StopReason {
         match self {
             StopReason::Dismissed => f.write_str("dismissed"),
             StopReason::Bound(bound) => write!(f, "bound:{bound}"),
+            StopReason::NeedsFallback(reason) => f.write_str(reason),
             StopReason::RuntimeError { .. } => f.write_str("runtime error"),
         }
     }

@@ -156,8 +156,8 @@ impl<'d> ChoiceComparison<'d> {
     }
 
     fn add_verdict(&mut self, result: Evidence, end: TaskEnd) -> NextStep<'d> {
-        // The liveness search reports `Bound::Copies` for what it cannot decide.
-        if result.bound() == Some(Bound::Copies) && end == TaskEnd::Finished {
+        let needs_fallback = matches!(result.stop_reason, Some(StopReason::NeedsFallback(_)));
+        if needs_fallback && end == TaskEnd::Finished {
             info!("falling back on a list of all models: the liveness search cannot compare them");
             self.evidence.statistics.searches = result.statistics.searches;
             self.awaited = Awaited::Models;

@@ -3,6 +3,7 @@
 
 use explorer::reduction::{ReductionBug, Reductions};
 use semantics::budget::Budget;
+use semantics::mechanism::Mechanism;
 use support::load::{Source, program};
 use support::oracles::unreduced::{Verified, compare};
 use verify::Evidence;
@@ -219,7 +220,7 @@ fn batches_of_kept_messages_are_not_tried() {
         explore_instance(&program, &Budget::default(), options, &mut |_| ()).statistics.local_steps
     };
     let whole = Reductions::ALL;
-    let (with, without) = (steps(whole), steps(Reductions { batches: false, ..whole }));
+    let (with, without) = (steps(whole), steps(whole.without(Mechanism::Staging)));
     assert!(with * 2 < without, "{with} local steps instead of {without}");
 }
 

@@ -3,6 +3,7 @@
 use super::answers;
 use dedalus::program::Program;
 use explorer::reduction::{ReductionBug, Reductions};
+use semantics::mechanism::Mechanism;
 use semantics::replay::check_claim;
 use semantics::violation::check_violation;
 use support::campaign::Tally;
@@ -23,16 +24,27 @@ fn options(reductions: Reductions) -> ExhaustiveOptions {
         max_models: 64,
         reductions,
         detail: OutcomeDetail::Models,
-        is_large: reductions.symmetry,
+        is_large: reductions.uses(Mechanism::Symmetry),
         ..ExhaustiveOptions::DEFAULT
     }
 }
 
 /// Returns the reductions to test, with their names.
 pub fn tried() -> Vec<(String, Reductions)> {
-    let alone =
-        Reductions::names().filter_map(|name| Some((name.to_string(), Reductions::only(name)?)));
-    alone.chain([("all".to_string(), Reductions::ALL)]).collect()
+    use Mechanism::*;
+    let groups: [(&str, &[Mechanism]); 5] = [
+        ("eager", &[EagerSteps, DeadMessages, EarlyFacts]),
+        ("persistent", &[PersistentSets, IndependentKeys]),
+        ("batches", &[Staging]),
+        ("symmetry", &[Symmetry]),
+        ("tables", &[]),
+    ];
+    let alone = groups.map(|(name, _)| {
+        let others = groups.iter().filter(|(other, _)| *other != name);
+        let off = others.flat_map(|(_, members)| members.iter().copied());
+        (name.to_string(), off.fold(Reductions::ALL, Reductions::without))
+    });
+    alone.into_iter().chain([("all".to_string(), Reductions::ALL)]).collect()
 }
 
 /// Compares searches of a model's program with and without reductions, and replays their runs.

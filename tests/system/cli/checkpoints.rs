@@ -61,7 +61,11 @@ fn a_search_that_is_killed_goes_on_to_the_same_answer() {
     for (number, (name, text, wait)) in programs.into_iter().enumerate() {
         let program = file(directory.path(), &format!("{name}.ded"), &text).display().to_string();
         // The sample has every second pair of a program and its reductions.
-        let choices = [&["--no-reduction"][..], &[], &["--reduce", "symmetry"]];
+        let choices = [
+            &["--no-reduction"][..],
+            &[],
+            &["--without", "eager-steps,dead-messages,persistent-sets,independent-keys,staging"],
+        ];
         for reductions in seeds::sample(choices.into_iter().skip(seeds::size(number % 2, 0)), 2) {
             let whole = [&["explore", &program, "--format", "json"], reductions].concat();
             let expected = watershed(&whole);

@@ -161,7 +161,8 @@ fn a_fact_is_explained_in_the_run_in_which_it_matters() {
 fn options_of_check_are_usage_errors_in_rounds() {
     let of_runs =
         ["--omissions=1", "--restarts=1", "--duplications=1", "--faulty=a", "--witness=bad.json"];
-    let of_searches = ["--max-transitions=9", "--no-reduction", "--reduce=eager", "--compare=log"];
+    let of_searches =
+        ["--max-transitions=9", "--no-reduction", "--without=staging", "--compare=log"];
     for option in of_runs.into_iter().chain(of_searches) {
         let output = faults("retry", &[option]);
         assert_eq!(output.code, Some(2), "{option}");

@@ -290,10 +290,13 @@ fn names_given_to_options_are_checked() {
 #[test]
 fn a_command_rejects_the_options_that_would_have_no_effect() {
     for (command, options) in [
-        ("run", "--max-models --threads --no-reduction --reduce"),
-        ("replay", "--max-states --max-transitions --max-models --threads --no-reduction --reduce"),
+        ("run", "--max-models --threads --no-reduction --without"),
+        (
+            "replay",
+            "--max-states --max-transitions --max-models --threads --no-reduction --without",
+        ),
         ("explore", "--no-theorems"),
-        ("conform", "--compare --max-models --threads --no-reduction --reduce"),
+        ("conform", "--compare --max-models --threads --no-reduction --without"),
     ] {
         let help = watershed(&[command, "--help"]).stdout;
         assert!(help.contains("--timeout") && help.contains("--max-facts"), "{help}");

@@ -144,7 +144,11 @@ pub const INGREDIENTS: &[Ingredient] = &[
     option("--why", Role::Visible),
     option("--witness=witness.json", Role::Visible),
     option("--no-reduction", Role::Visible),
-    option("--reduce=tables", Role::Visible).after(&["ping"]),
+    option(
+        "--without=eager-steps,dead-messages,persistent-sets,independent-keys,staging,symmetry",
+        Role::Visible,
+    )
+    .after(&["ping"]),
     option("--no-theorems", Role::Visible).after(&["output"]),
     option("--checkpoint=checkpoint", Role::Invisible),
     option(if cfg!(feature = "timely") { "--workers=2" } else { "--workers=1" }, Role::Invisible),

@@ -22,8 +22,8 @@ use crate::liveness::stems::{FETCHED_AT_ONCE, StoredStems, UncoveredState};
 use crate::liveness::tables::{FairTables, TableAccess, TableQuery};
 use crate::system::local::EMPTY_SNAPSHOT;
 use rustc_hash::{FxHashMap, FxHashSet};
+use search::system::SearchStop;
 use search::words::number;
-use semantics::budget::Bound;
 use std::collections::BTreeMap;
 
 /// The most combinations of snapshots, or of groups of them, that we test in order to save starts.
@@ -34,7 +34,7 @@ pub fn graph_of_starts(
     tables: &mut FairTables<'_>,
     stems: &mut StoredStems<'_>,
     wanted: WantedLoops,
-) -> Result<LoopGraph, Bound> {
+) -> Result<LoopGraph, SearchStop> {
     let mut finder = StartFinder::new(tables, wanted);
     let ids: Vec<StemStateId> = (0..number(stems.cover.states())).collect();
     for chunk in ids.chunks(FETCHED_AT_ONCE) {
@@ -106,7 +106,7 @@ impl<'t, 'p> StartFinder<'t, 'p> {
     }
 
     /// Adds the starts that silent paths lead to from a stem.
-    fn add_starts(&mut self, stem: &Stem) -> Result<(), Bound> {
+    fn add_starts(&mut self, stem: &Stem) -> Result<(), SearchStop> {
         let mut rest_points = Vec::new();
         for &configuration in &stem.state.nodes {
             let of_node: List<RestPoint> =
@@ -133,7 +133,7 @@ impl<'t, 'p> StartFinder<'t, 'p> {
         &mut self,
         stem: &Stem,
         rest_points: &[List<RestPoint>],
-    ) -> Result<(), Bound> {
+    ) -> Result<(), SearchStop> {
         let mut combinations: usize = 1;
         for &of_node in rest_points {
             let points = self.tables.steps.list(of_node);
@@ -158,7 +158,7 @@ impl<'t, 'p> StartFinder<'t, 'p> {
         &mut self,
         stem: &Stem,
         rest_points: &[List<RestPoint>],
-    ) -> Result<(), Bound> {
+    ) -> Result<(), SearchStop> {
         for (node, &of_node) in rest_points.iter().enumerate() {
             for point in self.tables.steps.list(of_node).to_vec() {
                 if !self.used_rest_points.contains(&point.configuration) {
@@ -177,7 +177,7 @@ impl<'t, 'p> StartFinder<'t, 'p> {
         &mut self,
         stem: &Stem,
         rest_points: &[List<RestPoint>],
-    ) -> Result<(), Bound> {
+    ) -> Result<(), SearchStop> {
         let mut groups_by_node = Vec::new();
         let mut ungrouped_count: usize = 1;
         for &of_node in rest_points {
@@ -225,7 +225,7 @@ impl<'t, 'p> StartFinder<'t, 'p> {
         stem: &Stem,
         rest_points: &[List<RestPoint>],
         limit: usize,
-    ) -> Result<usize, Bound> {
+    ) -> Result<usize, SearchStop> {
         let mut count = 0;
         // The rest points of the first nodes.
         let mut chosen: Vec<RestPoint> = Vec::new();
@@ -260,7 +260,7 @@ impl<'t, 'p> StartFinder<'t, 'p> {
     /// Returns whether the chosen nodes can consume what they are certain to send each other. Only
     /// mail to or from the last of them is tested, because earlier calls have tested the mail among
     /// the others.
-    fn is_last_compatible(&mut self, chosen: &[RestPoint]) -> Result<bool, Bound> {
+    fn is_last_compatible(&mut self, chosen: &[RestPoint]) -> Result<bool, SearchStop> {
         let last = chosen.len() - 1;
         for (sender, &RestPoint { certain_mail, .. }) in chosen.iter().enumerate() {
             for index in 0..self.tables.steps.list(certain_mail).len() {
@@ -281,7 +281,7 @@ impl<'t, 'p> StartFinder<'t, 'p> {
     }
 
     /// Adds the state in which each node is at its chosen rest point, if it is needed.
-    fn add_start(&mut self, stem: &Stem, chosen: &[RestPoint]) -> Result<(), Bound> {
+    fn add_start(&mut self, stem: &Stem, chosen: &[RestPoint]) -> Result<(), SearchStop> {
         let nodes: Vec<ConfigurationId> = chosen.iter().map(|point| point.configuration).collect();
         if self.needs_bad_snapshot {
             let snapshots: Vec<_> = nodes.iter().map(|&id| self.possible_snapshots(id)).collect();
@@ -334,7 +334,7 @@ impl<'t, 'p> StartFinder<'t, 'p> {
         &mut self,
         snapshots: &[List<SnapshotWord>],
         state: &GlobalState,
-    ) -> Result<bool, Bound> {
+    ) -> Result<bool, SearchStop> {
         let key = state_key(snapshots, state);
         if let Some(&may_be_bad) = self.may_be_bad.get(&key) {
             return Ok(may_be_bad);
@@ -348,7 +348,7 @@ impl<'t, 'p> StartFinder<'t, 'p> {
         &mut self,
         snapshots: &[List<SnapshotWord>],
         state: &GlobalState,
-    ) -> Result<bool, Bound> {
+    ) -> Result<bool, SearchStop> {
         let snapshots_by_node: Vec<Vec<SnapshotWord>> =
             snapshots.iter().map(|&set| self.tables.steps.list(set).to_vec()).collect();
         let global_snapshots = cartesian_product(&snapshots_by_node);

@@ -11,7 +11,7 @@ use crate::reduction::names::ValuePermutation;
 use dedalus::program::{Program, Value};
 use dedalus::schedule::Schedule;
 use rustc_hash::FxHashSet;
-use semantics::budget::Bound;
+use search::system::SearchStop;
 use semantics::simulate::Simulation;
 
 /// The outcomes of a search, with all that it takes to find and replay their runs.
@@ -40,7 +40,7 @@ impl<'a, 'p> OutcomeReplayer<'a, 'p> {
     }
 
     /// Returns a run of the program with an outcome, if we find one.
-    pub fn find_run(&mut self, outcome: OutcomeId) -> Result<Option<Schedule>, Bound> {
+    pub fn find_run(&mut self, outcome: OutcomeId) -> Result<Option<Schedule>, SearchStop> {
         // For an outcome that was found by symmetry, we rename the run of its original.
         let mut original = outcome;
         let mut swaps = Vec::new();
@@ -61,7 +61,7 @@ impl<'a, 'p> OutcomeReplayer<'a, 'p> {
     }
 
     /// Tries the fair components of an outcome until one of them yields a run that ends with it.
-    fn replay_components(&mut self, outcome: OutcomeId) -> Result<ReplayStatus, Bound> {
+    fn replay_components(&mut self, outcome: OutcomeId) -> Result<ReplayStatus, SearchStop> {
         let expected = self.ending(outcome);
         let OutcomeReplayer { tables, outcomes, stems, graph, simulation } = self;
         let program = tables.steps.program;
@@ -103,7 +103,7 @@ impl<'a, 'p> OutcomeReplayer<'a, 'p> {
 fn walk_through_all_outputs(
     tables: &FairTables<'_>,
     component: &[LoopEdge],
-) -> Result<Vec<LoopEdge>, Bound> {
+) -> Result<Vec<LoopEdge>, SearchStop> {
     let outputs_of = |edge: &LoopEdge| StepOutputs::of_edge(tables, edge);
     let mut walk = Vec::new();
     let mut seen = FxHashSet::default();

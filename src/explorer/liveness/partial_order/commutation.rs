@@ -34,7 +34,7 @@ use crate::reduction::ReductionBug;
 use dedalus::plant_bug;
 use dedalus::program::NodeId;
 use rustc_hash::FxHashSet;
-use semantics::budget::Bound;
+use search::system::SearchStop;
 use serde::{Deserialize, Serialize};
 
 /// The maximum number of [`Position`]s that one test visits.
@@ -79,7 +79,7 @@ impl FairTables<'_> {
     ///
     /// A success also makes the steps known that the search skips by taking the eager step first.
     /// Real runs take them, so other guesses must account for them.
-    pub fn mail_if_commuting(&mut self, question: Commutation) -> Result<Option<Mail>, Bound> {
+    pub fn mail_if_commuting(&mut self, question: Commutation) -> Result<Option<Mail>, SearchStop> {
         let Commutation { local, message, available, .. } = question;
         let node = self.steps.local(local).node;
         // Two copies in one batch count as one, so that batch is not the same as two steps.
@@ -144,7 +144,7 @@ impl FairTables<'_> {
         question: Commutation,
         consumed: List<MessageId>,
         skipped_steps: &mut Vec<StepId>,
-    ) -> Result<Option<Vec<StepId>>, Bound> {
+    ) -> Result<Option<Vec<StepId>>, SearchStop> {
         let Commutation { local, message, has_message_faults, .. } = question;
         let eager = self.steps.receiving_step(local, message)?;
         let after_eager = self.steps[eager].effect.to;
@@ -190,7 +190,7 @@ impl FairTables<'_> {
         &mut self,
         question: Commutation,
         eager: StepId,
-    ) -> Result<bool, Bound> {
+    ) -> Result<bool, SearchStop> {
         let Commutation { local, counters, message, available, .. } = question;
         let after_eager = self.steps[eager].effect.to;
 
@@ -227,7 +227,7 @@ impl FairTables<'_> {
     /// Returns whether a message seems dead once all counters are used up. Counters limit restarts
     /// and inputs. Without these steps the node reaches the fewest local states in which the
     /// message could matter, so the message is the likeliest to be dropped.
-    fn may_be_dropped(&mut self, local: LocalRef, message: MessageId) -> Result<bool, Bound> {
+    fn may_be_dropped(&mut self, local: LocalRef, message: MessageId) -> Result<bool, SearchStop> {
         let key = MessageAt { local, counters: CounterSet::EMPTY, message };
         self.learned.dead.seems_dead(&mut self.steps, key)
     }
@@ -245,7 +245,7 @@ impl FairTables<'_> {
         question: Commutation,
         after_eager: LocalRef,
         consumed: List<MessageId>,
-    ) -> Result<Vec<(StepAction, List<MessageId>)>, Bound> {
+    ) -> Result<Vec<(StepAction, List<MessageId>)>, SearchStop> {
         let Commutation { local, counters, message: withheld, available, .. } = question;
         let mut messages = self.steps.list(available).to_vec();
         messages.retain(|&message| message != withheld && !self.steps.contains(consumed, message));

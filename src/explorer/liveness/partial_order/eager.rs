@@ -51,14 +51,14 @@ use crate::reduction::ReductionBug;
 use crate::system::asynchronous::adversary::FaultCounts;
 use dedalus::plant_bug;
 use dedalus::program::NodeId;
-use semantics::budget::Bound;
+use search::system::SearchStop;
 
 impl TableAccess<'_, '_> {
     /// Returns the first eager transition of a state, if it has one.
     pub fn find_eager_transition(
         &mut self,
         state: &GlobalState,
-    ) -> Result<Option<TransitionId>, Bound> {
+    ) -> Result<Option<TransitionId>, SearchStop> {
         for &configuration in &state.nodes {
             let candidates: List<TransitionId> =
                 self.ask(TableQuery::EagerCandidates { configuration })?;
@@ -77,7 +77,7 @@ impl TableAccess<'_, '_> {
         &mut self,
         state: &GlobalState,
         transition: TransitionId,
-    ) -> Result<bool, Bound> {
+    ) -> Result<bool, SearchStop> {
         let Transition { from: configuration, step, received, .. } = self.transition(transition);
         let candidates: List<TransitionId> =
             self.ask(TableQuery::EagerCandidates { configuration })?;
@@ -116,7 +116,7 @@ impl TableAccess<'_, '_> {
         state: &GlobalState,
         node: NodeId,
         question: Commutation,
-    ) -> Result<bool, Bound> {
+    ) -> Result<bool, SearchStop> {
         // A conflict with a message in flight saves us the look-ahead.
         let has_conflict = self.ask_mail_if_commuting(question)?.is_none();
         if has_conflict {
@@ -141,7 +141,7 @@ impl TableAccess<'_, '_> {
     }
 
     /// The memoized form of [`FairTables::mail_if_commuting`].
-    fn ask_mail_if_commuting(&mut self, question: Commutation) -> Result<Option<Mail>, Bound> {
+    fn ask_mail_if_commuting(&mut self, question: Commutation) -> Result<Option<Mail>, SearchStop> {
         self.ask(TableQuery::MailIfCommuting(question)).map(List::into_option)
     }
 }
@@ -152,7 +152,7 @@ impl FairTables<'_> {
     pub fn eager_candidates(
         &mut self,
         configuration: ConfigurationId,
-    ) -> Result<List<TransitionId>, Bound> {
+    ) -> Result<List<TransitionId>, SearchStop> {
         let candidates: Vec<TransitionId> = self
             .transitions(configuration)?
             .filter(|&transition| self.is_eager_candidate(transition))

@@ -20,7 +20,7 @@ use crate::reduction::ReductionBug;
 use dedalus::plant_bug;
 use dedalus::program::NodeId;
 use rustc_hash::{FxHashMap, FxHashSet};
-use semantics::budget::Bound;
+use search::system::SearchStop;
 
 /// The worklist of the fixed point. Callers drive the iteration, because they treat some nodes
 /// specially, and stop at the first conflict.
@@ -38,7 +38,7 @@ impl LookAhead {
         access: &mut TableAccess<'_, '_>,
         state: &GlobalState,
         node: NodeId,
-    ) -> Result<Self, Bound> {
+    ) -> Result<Self, SearchStop> {
         let mut available = Inline::new();
         for &configuration in &state.nodes {
             available
@@ -65,7 +65,7 @@ impl LookAhead {
         access: &mut TableAccess<'_, '_>,
         state: &GlobalState,
         node: NodeId,
-    ) -> Result<Mail, Bound> {
+    ) -> Result<Mail, SearchStop> {
         let Configuration { local, counters, .. } = access[state.nodes[node]];
         if access.may_get_early_facts(node) {
             // Early facts are delivered as soon as they are sent, so the steps that the node would
@@ -84,7 +84,7 @@ impl LookAhead {
         &mut self,
         access: &mut TableAccess<'_, '_>,
         mail: Mail,
-    ) -> Result<(), Bound> {
+    ) -> Result<(), SearchStop> {
         for index in 0..access.steps.list(mail).len() {
             let MessagesTo { to, messages } = access.steps.list(mail)[index];
             let before = self.available[to.index()];
@@ -139,7 +139,7 @@ impl FairTables<'_> {
         local: LocalRef,
         counters: CounterSet,
         available: List<MessageId>,
-    ) -> Result<Mail, Bound> {
+    ) -> Result<Mail, SearchStop> {
         let steps = &self.steps;
         let node = steps.local(local).node;
         let mut is_in_flight = vec![false; steps.table.messages.len()];

@@ -12,8 +12,8 @@ use crate::liveness::stems::unpack_state;
 use crate::liveness::tables::{FairTables, TableAccess};
 use rustc_hash::FxHashSet;
 use search::cover::{Expansion, StateStore};
+use search::system::SearchStop;
 use search::words::number;
-use semantics::budget::Bound;
 use std::ops::Range;
 
 /// A smaller search says too little, and the states of a larger one are too many to copy.
@@ -30,7 +30,7 @@ impl FairSearch<'_> {
     pub(in crate::liveness) fn review_partial_order(
         &mut self,
         store: &mut dyn StateStore,
-    ) -> Result<(), Bound> {
+    ) -> Result<(), SearchStop> {
         let tables = &mut self.stems.tables;
         // Other paths have had no time yet to reach the successors of the latest states.
         let reduced = &self.control.reduced_states[..self.control.reduced_states.len() / 4];
@@ -71,7 +71,7 @@ fn skipped_successors(
     tables: &mut FairTables<'_>,
     state: &GlobalState,
     width: usize,
-) -> Result<Vec<GlobalState>, Bound> {
+) -> Result<Vec<GlobalState>, SearchStop> {
     let mut successors = |takes_all_moves| {
         let mut expansion = Expansion::default();
         tables.learned.takes_all_moves = takes_all_moves;

@@ -43,7 +43,7 @@ use crate::liveness::tables::{FairTables, TableAccess, TableQuery};
 use crate::reduction::ReductionBug;
 use dedalus::plant_bug;
 use dedalus::program::NodeId;
-use semantics::budget::Bound;
+use search::system::SearchStop;
 
 impl TableAccess<'_, '_> {
     /// Grows a persistent set from each node that must move, and returns the one with the fewest
@@ -52,7 +52,7 @@ impl TableAccess<'_, '_> {
         &mut self,
         state: &GlobalState,
         move_counts: &[usize],
-    ) -> Result<Option<Inline<NodeId>>, Bound> {
+    ) -> Result<Option<Inline<NodeId>>, SearchStop> {
         let mut best_set = None;
         let mut fewest_moves: usize = move_counts.iter().sum();
         for seed in NodeId::range(move_counts.len()) {
@@ -78,11 +78,15 @@ impl TableAccess<'_, '_> {
     }
 
     /// Returns whether a set is persistent. Its first node has to be the one that must move.
-    pub fn is_persistent(&mut self, state: &GlobalState, set: &[NodeId]) -> Result<bool, Bound> {
+    pub fn is_persistent(
+        &mut self,
+        state: &GlobalState,
+        set: &[NodeId],
+    ) -> Result<bool, SearchStop> {
         Ok(self.node_must_move(state, set[0])? && self.find_interfering_node(state, set)?.is_none())
     }
 
-    fn node_must_move(&mut self, state: &GlobalState, node: NodeId) -> Result<bool, Bound> {
+    fn node_must_move(&mut self, state: &GlobalState, node: NodeId) -> Result<bool, SearchStop> {
         let must_move =
             self.ask_whether(TableQuery::MustMove { configuration: state.nodes[node] })?;
         plant_bug!(self.steps.mutation, ReductionBug::PersistentAtRest, return Ok(true));
@@ -94,7 +98,7 @@ impl TableAccess<'_, '_> {
         &mut self,
         state: &GlobalState,
         set: &[NodeId],
-    ) -> Result<Option<NodeId>, Bound> {
+    ) -> Result<Option<NodeId>, SearchStop> {
         let mut look_ahead = LookAhead::starting_after(self, state, set[0])?;
         while let Some(sender) = look_ahead.next_sender() {
             if set.contains(&sender) {
@@ -123,7 +127,7 @@ impl FairTables<'_> {
         &mut self,
         configuration: ConfigurationId,
         messages: List<MessageId>,
-    ) -> Result<bool, Bound> {
+    ) -> Result<bool, SearchStop> {
         let Configuration { local, counters, lasting, .. } = self[configuration];
         for message in self.steps.list(messages).to_vec() {
             let is_uncounted = self.learned.precision == Precision::Joined

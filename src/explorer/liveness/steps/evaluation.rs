@@ -10,6 +10,7 @@ use crate::system::local::NOTHING_SENT;
 use crate::system::network::AddressedFact;
 use bytemuck::cast_slice;
 use dedalus::program::Fact;
+use search::system::SearchStop;
 use search::system::TransitionError;
 use semantics::budget::Bound;
 
@@ -20,7 +21,7 @@ impl Steps<'_> {
         from: LocalRef,
         action: StepAction,
         inbox: List<MessageId>,
-    ) -> Result<StepInfo, Bound> {
+    ) -> Result<StepInfo, SearchStop> {
         let mut step = StepInfo { from, action, inbox, ..StepInfo::default() };
         let result = match action {
             StepAction::Evaluate => self.evaluate(&mut step),
@@ -33,7 +34,7 @@ impl Steps<'_> {
             // These limits say nothing about the step, so the table must not remember them.
             Err(TransitionError::Bound(
                 bound @ (Bound::Time | Bound::Memory | Bound::Interrupt),
-            )) => Err(bound),
+            )) => Err(bound.into()),
             Err(failure) => {
                 if matches!(failure, TransitionError::Bound(Bound::Facts)) {
                     self.table.has_huge_step = true;

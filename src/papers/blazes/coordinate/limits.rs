@@ -57,7 +57,8 @@ pub fn check_robustness(
         WorkClock::default(),
         &budget.with_half_the_time(),
     );
-    let proved_scope = proof.as_ref().map(|proof| scope::all_instances(&program, &proof.restrictions));
+    let proved_scope =
+        proof.as_ref().map(|proof| scope::all_instances(&program, &proof.restrictions));
     let mut restrictions = proof.map(|proof| proof.restrictions).unwrap_or_default();
     restrictions.retain(Restriction::excludes_runs);
     let assumptions = scope::sentences(&program, &read.sources, &restrictions);
