@@ -39,10 +39,10 @@ use crate::session::format::OutputRequest;
 pub use crate::session::memory::used as used_memory;
 use crate::session::{Session, checkpoint, logging, outputs, usage};
 use clap::{ArgMatches, FromArgMatches as _, Parser, Subcommand};
+use questions::Error;
 use semantics::budget::Bound;
 use std::ffi::OsString;
 use std::io::Write as _;
-use watershed::Error;
 
 /// Model-check and prove distributed programs written in Dedalus
 #[derive(Debug, Parser)]

@@ -10,14 +10,14 @@ use blazes::flow::json::FlowObject;
 use conform::json::ConformObject;
 use edelweiss::json::ReclaimObject;
 use ldfi::json::FaultsObject;
-use reproduce::json::ReproduceObject;
-use schemars::generate::SchemaSettings;
-use schemars::{JsonSchema, Schema, SchemaGenerator};
-use watershed::drive::json::DriveObject;
-use watershed::json::{
+use questions::drive::json::DriveObject;
+use questions::json::{
     CheckObject, ClassificationObject, Envelope, EquivObject, ExplanationObject, ProofObject,
     RecheckObject, Refusal, ReplayObject, RunObject, TestObject, ToleranceObject,
 };
+use reproduce::json::ReproduceObject;
+use schemars::generate::SchemaSettings;
+use schemars::{JsonSchema, Schema, SchemaGenerator};
 use witness::file::WitnessFile;
 
 /// Returns the schema of what these invocations print: a `T`, or a [`Refusal`]. An invocation is a

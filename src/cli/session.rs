@@ -33,6 +33,9 @@ use dedalus::program::resolve;
 use dedalus::program::unsupported::Unsupported;
 use dedalus::source::SourceMap;
 use dedalus::{escape, files};
+use questions::json::{DiagnosticObject, Statistics};
+use questions::load::LoadedProgram;
+use questions::{Error, Settings, machine};
 use report::style::Style;
 use search::explore::SearchProgress;
 use serde::Serialize;
@@ -44,9 +47,6 @@ use std::time::Instant;
 use verify::Goal;
 use verify::read::Model;
 use verify::statistics::SearchStatistics;
-use watershed::json::{DiagnosticObject, Statistics};
-use watershed::load::LoadedProgram;
-use watershed::{Checker, Error, machine};
 
 /// The state of one invocation.
 #[derive(Debug)]
@@ -206,12 +206,12 @@ impl Session {
         resolve::ResolveOptions { gap: self.unsupported, ..options.resolve_options() }
     }
 
-    /// Returns the checker for the program that these options name.
-    pub fn checker(&self, options: &ProgramOptions) -> Checker {
-        let mut checker = Checker::new(options.inputs(), self.resolve_options(options));
-        checker.instance.clone_from(&options.reading.instance);
-        checker.valuation.clone_from(&options.reading.valuation);
-        checker
+    /// Returns the settings for the program that these options name.
+    pub fn settings(&self, options: &ProgramOptions) -> Settings {
+        let mut settings = Settings::new(options.inputs(), self.resolve_options(options));
+        settings.instance.clone_from(&options.reading.instance);
+        settings.valuation.clone_from(&options.reading.valuation);
+        settings
     }
 
     /// Reports the warnings about a program that was loaded. It is an error if an output would
@@ -224,7 +224,7 @@ impl Session {
 
     /// Loads a program that is to run. Unknown inputs and a network without nodes are errors.
     pub fn load_instance(&mut self, options: &ProgramOptions) -> Result<Model, Error> {
-        let subject = LoadedProgram::closed(self.checker(options).read()?)?;
+        let subject = LoadedProgram::closed(self.settings(options).read()?)?;
         self.accept(subject)?.into_runnable_model()
     }
 

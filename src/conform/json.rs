@@ -4,10 +4,10 @@ use crate::keywords::ConformVerdict;
 use crate::question::{Conformance, ExplainingRun, NearMiss};
 use crate::view::ConformCase;
 use dedalus::program::{Fact, LocatedFact};
+use questions::json::{DiagnosticObject, Statistics, nodes};
 use schemars::JsonSchema;
 use semantics::log::LoggedStep;
 use serde::Serialize;
-use watershed::json::{DiagnosticObject, Statistics, nodes};
 use witness::file::StepObject;
 
 /// The answer of `conform`.

@@ -1,7 +1,7 @@
 //! The fixed words, such as verdicts, that scripts can rely on in the answers (see
-//! [`watershed::keywords`](mod@watershed::keywords)).
+//! [`questions::keywords`](mod@questions::keywords)).
 
-watershed::keywords! {
+questions::keywords! {
     /// The verdict of `conform`.
     ConformVerdict from crate::question::Conformance {
         Accepted = "accepted",

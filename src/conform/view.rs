@@ -8,15 +8,15 @@ use crate::question::{ConformAnswer, Conformance, ExplainingRun, LogViolation};
 use dedalus::program::{Program, PropertyKind};
 use dedalus::source::SourceMap;
 use itertools::Itertools;
+use questions::json::Statistics;
+use questions::view;
+use questions::view::advice;
 use report::document::{Document, DocumentPart, Headline, LabeledRow, Text};
 use report::style::Tone;
 use report::words::counted;
 use semantics::StepError;
 use semantics::log::{LogGuarantees, LoggedStep};
 use std::collections::BTreeMap;
-use watershed::json::Statistics;
-use watershed::view;
-use watershed::view::advice;
 
 /// A run is printed as a command only if its schedule and instance have at most this many bytes.
 const MAX_COMMAND_BYTES: usize = 4000;

@@ -57,6 +57,7 @@ pub mod diagnostic;
 pub mod escape;
 pub mod files;
 pub mod function;
+pub mod graph;
 mod id;
 pub mod lattice;
 pub mod mutation;

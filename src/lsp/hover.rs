@@ -8,10 +8,10 @@ use crate::program::AnalyzedProgram;
 use analysis::{Analysis, Class};
 use dedalus::program::{Program, RelationId, RelationKind};
 use dedalus::source::SourceMap;
+use questions::json::PolarityObject;
+use questions::view::classification::{changes, with_remedy};
 use std::collections::BTreeMap;
 use std::ops::Range;
-use watershed::json::PolarityObject;
-use watershed::view::classification::{changes, with_remedy};
 
 /// The maximum number of reasons to show why a program is not in a smaller class, which is a more
 /// restricted sublanguage such as Dedalus+.

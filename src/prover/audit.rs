@@ -45,8 +45,6 @@ pub use schemas::check_run;
 use crate::claims::Prover;
 use crate::instances::trace::RandomRun;
 use crate::instances::{GeneratedInstance, InstanceGenerator};
-use crate::smt::ground::with_fresh_context;
-use crate::smt::terms::Theory;
 use crate::{ProofLimits, ProofTask};
 use dedalus::program::rule::BinaryOperator;
 use dedalus::program::{
@@ -59,6 +57,8 @@ use rand::rngs::ChaCha8Rng;
 use semantics::budget::Budget;
 use semantics::snapshot::contradicts;
 use side_conditions::SideCondition;
+use smt::ground::with_fresh_context;
+use smt::terms::Theory;
 use std::collections::BTreeSet;
 use transitions::TransitionChecker;
 

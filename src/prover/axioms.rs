@@ -43,11 +43,11 @@ mod scope;
 pub(crate) mod snapshots;
 mod values;
 
-use crate::smt::terms::{Axiom, SmtTerm, Sort, TermHead, Theory, Trigger};
 use crate::translate::rules::{
     ClausalProgram, ClauseAtom, ClauseLiteral, PredicateIndex, PredicateKind, PredicateStructure,
     TimeDomain,
 };
+use smt::terms::{Axiom, SmtTerm, Sort, TermHead, Theory, Trigger};
 use snapshots::SnapshotStep;
 use std::cell::RefCell;
 use std::collections::BTreeSet;

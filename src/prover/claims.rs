@@ -19,10 +19,6 @@ use crate::induction::cubes::NumericFacts;
 use crate::induction::{Outline, cubes};
 use crate::instances::samples::{self, RefutedClaims, SampleSet};
 use crate::schedule::{Allowance, share};
-use crate::smt::instantiation::{
-    PartialModel, PortfolioEntry, QueryLimits, QueryResult, Refutation, refute,
-};
-use crate::smt::terms::{AxiomSource, SmtTerm, Theory};
 use crate::translate::rules::{
     ClausalProgram, ClauseAtom, ClauseLiteral, PredicateIndex, PredicateStructure, TimeDomain,
     predicate_of,
@@ -34,6 +30,10 @@ use dedalus::program::cube::RelationAspect;
 use dedalus::program::{Feature, Promise, Property, PropertyKind};
 use itertools::Itertools as _;
 use semantics::budget::Budget;
+use smt::instantiation::{
+    PartialModel, PortfolioEntry, QueryLimits, QueryResult, Refutation, refute,
+};
+use smt::terms::{AxiomSource, SmtTerm, Theory};
 use std::collections::BTreeMap;
 use std::rc::Rc;
 use strengthen::StrengthenedFrom;

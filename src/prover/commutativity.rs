@@ -70,13 +70,13 @@ use crate::induction::encoding::{EncodedFacts, anywhere};
 use crate::induction::system::SymbolicSystem;
 use crate::induction::{Induction, Obligation, ShownFacts};
 use crate::schedule::{Allowance, Scheduled as _, share};
-use crate::smt::terms::{AxiomSource, SmtTerm};
 use crate::translate::rules::{ClausalProgram, ClauseAtom};
 use dedalus::plant_bug;
 use dedalus::program::Program;
 use dedalus::program::cube::Aspect;
 use plans::{Dissemination, UpdatePlan};
 use semantics::mechanism::Mechanism;
+use smt::terms::{AxiomSource, SmtTerm};
 use std::collections::BTreeSet;
 
 impl Prover<'_> {

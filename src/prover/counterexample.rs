@@ -14,10 +14,10 @@ mod trace;
 pub(crate) use causes::from_run;
 pub(crate) use step::from_obligation;
 
-use crate::smt::instantiation::ModelFact;
 use crate::translate::rules::{ClausalProgram, PredicateIndex, predicate_of};
 use dedalus::program::{Program, RelationId};
 use itertools::Itertools as _;
+use smt::instantiation::ModelFact;
 use std::collections::BTreeSet;
 
 /// The number of lines beyond which a candidate counterexample becomes hard to read.

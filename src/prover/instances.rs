@@ -26,7 +26,6 @@ mod directed;
 mod exclude;
 mod generate;
 mod inputs;
-mod random_steps;
 mod repair;
 pub(crate) mod samples;
 pub(crate) mod trace;

@@ -34,7 +34,6 @@
 //! on, which theorems assume cannot happen. The functions below return `None` for all that is not
 //! supported.
 
-use crate::smt::script::{DEFAULT_WORK_LIMIT, ScriptAnswer, satisfiable};
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::function::Function;
 use dedalus::lattice::{Lattice, UserLattice};
@@ -45,6 +44,7 @@ use dedalus::program::{
 };
 use itertools::Itertools as _;
 use semantics::budget::Budget;
+use smt::script::{DEFAULT_WORK_LIMIT, ScriptAnswer, satisfiable};
 use std::any::Any;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;

@@ -1,12 +1,10 @@
-//! Dedalus rules as formulas: proofs for all instances of a program, and cases of symbolic inputs.
+//! Dedalus rules as formulas: proofs for all instances of a program.
 //!
 //! A search explores one *instance*, which is one network with its input facts. This crate reasons
 //! about many at once:
 //!
 //! - [`prove`] shows properties and confluence for every network and every input that the
 //!   assumptions of a program allow.
-//! - [`path_conditions`] finds the values of symbolic inputs for which the search of one instance
-//!   stands.
 //! - [`lattice_laws`] proves that a declared join is associative, commutative and idempotent.
 //!
 //! Only [`smt`] calls a solver. No proof rests on a search or on a simulated run, so proofs and
@@ -96,11 +94,9 @@ mod induction;
 pub mod instances;
 pub mod lattice_laws;
 pub mod obstacle;
-pub mod path_conditions;
 mod quiescence;
 mod report;
 mod schedule;
-pub mod smt;
 pub mod theory;
 mod translate;
 
@@ -112,13 +108,13 @@ pub use schedule::ProofLimits;
 pub use translate::roles;
 pub use translate::rules::ProofAssumption;
 
-use crate::smt::ground::{IS_AVAILABLE, with_fresh_context};
-use crate::smt::terms::Theory;
 use analysis::theorem::TheoremGround;
 use analysis::{Analysis, Theorem};
 use claims::{ClaimIndex, Prover};
 use dedalus::program::{Feature, Program};
 use semantics::budget::Budget;
+use smt::ground::{IS_AVAILABLE, with_fresh_context};
+use smt::terms::Theory;
 
 /// Whether this build includes Z3.
 pub const HAS_SOLVER: bool = IS_AVAILABLE;

@@ -2,7 +2,6 @@
 //! starts.
 
 use crate::ProofTask;
-use crate::smt::ground::IS_AVAILABLE;
 use crate::translate::rules::{ClauseLiteral, PredicateStructure, predicate_of};
 use crate::translate::translate;
 use analysis::infinite::CounterExtent;
@@ -13,6 +12,7 @@ use dedalus::source::Span;
 use petgraph::algo::has_path_connecting;
 use petgraph::graphmap::DiGraphMap;
 use semantics::assumptions::breach_diagnostic;
+use smt::ground::IS_AVAILABLE;
 
 /// The size of the largest program that the prover accepts, in rules plus facts of derived
 /// relations.

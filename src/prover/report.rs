@@ -9,12 +9,12 @@ use crate::claims::{ClaimEvidence, ClaimIndex, Lemma, ProofClaim, Prover, used_c
 use crate::counterexample::{self, CandidateCounterexample};
 use crate::induction::HintStatus;
 use crate::induction::{Outline, cubes};
-use crate::smt::terms::AxiomSource;
 use crate::translate::rules::{
     ClauseLiteral, PredicateIndex, ProofAssumption, Statement, predicate_of,
 };
 use dedalus::program::cube::Cube;
 use dedalus::program::{Feature, RelationId};
+use smt::terms::AxiomSource;
 use std::collections::BTreeSet;
 
 /// The result of an attempt.

@@ -21,9 +21,9 @@ pub(crate) mod share;
 use crate::axioms::confluence::Agreement;
 use crate::claims::{ClaimIndex, Prover};
 use crate::induction::Induction;
-use crate::smt::instantiation::QueryLimits;
 use semantics::mechanism::{Mechanism, Mechanisms};
 use share::Share;
+use smt::instantiation::QueryLimits;
 
 /// The work for an ordinary query about one step.
 pub const STEP_QUERY: u64 = 3_000_000;

@@ -120,7 +120,7 @@ impl<'f> Family<'f> {
     }
 
     /// Like [`Self::decide_case`], but evaluates `logging` if it is given, which is the same
-    /// program with the logs for [`prover::path_conditions`].
+    /// program with the logs for [`path_conditions`].
     pub fn decide_logged_case(
         &self,
         text: &str,

@@ -18,8 +18,8 @@ use dedalus::source::SourceMap;
 use dedalus::syntax::ast::{Ast, Declaration, Item, ItemKind};
 use dedalus::syntax::load::{LoadedSources, SourceInput, load};
 use dedalus::syntax::unknowns::Unknowns;
+use path_conditions::domain::Domain;
 use prover::lattice_laws;
-use prover::path_conditions::domain::Domain;
 use rustc_hash::FxHashMap;
 use semantics::assumptions;
 

@@ -1,7 +1,7 @@
 //! Decides a problem for all values of its unknown inputs.
 //!
 //! We search the program for one *valuation* (one choice of values), and
-//! [`prover::path_conditions`] tells for which others that search stands. These form a *case*. Then
+//! [`path_conditions`] tells for which others that search stands. These form a *case*. Then
 //! we take a valuation outside all cases so far, until there is none.
 //!
 //! For example, let node `a` send `bid(?v)` to `b`, which has the rule `high() :- bid(X), X > 10;`.
@@ -39,8 +39,8 @@ use dedalus::program::{Program, Value};
 use facts::FactChoices;
 pub use instance::Sample;
 use instance::{Admission, TracedInstance};
+use path_conditions::condition::PathCondition;
 use prover::ProofAssumption;
-use prover::path_conditions::condition::PathCondition;
 use sampler::Sampler;
 use semantics::budget::{Bound, Budget};
 use std::collections::{BTreeMap, BTreeSet};
@@ -57,7 +57,7 @@ const MAX_SKIPPED: usize = 1 << 10;
 /// gives up waiting for the answer, and printing long conditions takes time too.
 const LATE_SUMMARY: Duration = Duration::from_millis(150);
 
-/// The maximum [work](prover::smt) for a query that only simplifies a condition. The verdict is
+/// The maximum [work](smt) for a query that only simplifies a condition. The verdict is
 /// known by then, and should not wait for hard arithmetic.
 const SUMMARY_WORK: u32 = 500_000;
 

@@ -6,15 +6,16 @@ pub mod comparison;
 pub mod driven;
 pub mod tolerance;
 
-use crate::check::{CheckCase, view};
-use crate::prove::proof::ProveCase;
-use crate::replay::ReplayedSchedule;
-use crate::{Basis, Bound, Scope, Statistics, Step, Verdict, machine, prove};
+use crate::{Basis, Bound, Scope, Statistics, Step, Verdict};
 use dedalus::diagnostic::render::render;
 use dedalus::diagnostic::{Diagnostic, Severity};
 use dedalus::program::Program;
 use dedalus::schedule::Schedule;
 use dedalus::source::SourceMap;
+use questions::check::{CheckCase, view};
+use questions::prove::proof::ProveCase;
+use questions::replay::ReplayedSchedule;
+use questions::{machine, prove};
 use report::document::{Block, Document};
 use report::style::Style;
 use report::words::{show_facts, show_models};
@@ -323,13 +324,7 @@ impl Run {
     }
 
     /// Converts the replay of `schedule`. The first `stem` records come before the loop.
-    #[doc(hidden)]
-    pub fn new(
-        program: &Program,
-        schedule: &Schedule,
-        records: &[StepRecord],
-        stem: usize,
-    ) -> Self {
+    fn new(program: &Program, schedule: &Schedule, records: &[StepRecord], stem: usize) -> Self {
         let steps = |records: &[StepRecord]| {
             records.iter().map(|record| Step::new(program, record)).collect()
         };

@@ -1,21 +1,18 @@
-//! [`Checker`], the entry point of the library, on which the commands are built too.
-//!
-//! A command fills a [`Checker`] from its options, and calls the same two stages as the public
-//! methods do: [`load`](crate::load) and [`decide`](crate::decide). It adds only what needs a
-//! process of its own, such as signals, checkpoints and other machines.
+//! [`Checker`], the entry point of the library.
 
-use crate::check::warnings::warnings;
-use crate::check::{CheckCommand, vacuous};
-use crate::limits::{CheckerLimits, MAX_FAULTS};
-use crate::load::LoadedProgram;
-use crate::prove::proof::ProveCase;
-use crate::prove::view::obstacles;
-use crate::replay::ReplayStop;
 use crate::{Answer, Error, Replay, Verdict};
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::program::{DeliveryOrder, resolve};
 use dedalus::syntax::load::SourceInput;
 use explorer::reduction::Reductions;
+use questions::Settings;
+use questions::check::warnings::warnings;
+use questions::check::{CheckCommand, vacuous};
+use questions::limits::MAX_FAULTS;
+use questions::load::LoadedProgram;
+use questions::prove::proof::ProveCase;
+use questions::prove::view::obstacles;
+use questions::replay::ReplayStop;
 use std::fmt::Display;
 use std::num::NonZeroUsize;
 use std::path::PathBuf;
@@ -45,71 +42,26 @@ use verify::read::Model;
 #[derive(Debug, Clone)]
 #[must_use = "a checker does nothing until you ask it a question"]
 pub struct Checker {
-    /// The source files and texts, the include permissions, and the values of constants.
-    #[doc(hidden)]
-    pub inputs: Vec<SourceInput>,
-    /// The faults, and the settings that override declarations of the program.
-    #[doc(hidden)]
-    pub options: resolve::ResolveOptions,
-    /// The text that replaces the network and the input facts.
-    #[doc(hidden)]
-    pub instance: Option<String>,
-    /// The text that gives values to the unknown inputs.
-    #[doc(hidden)]
-    pub valuation: Option<String>,
-    /// The names of the selected properties. If there are none, everything is checked.
-    #[doc(hidden)]
-    pub properties: Vec<String>,
-    /// Whether a theorem or a proof may replace the search.
-    #[doc(hidden)]
-    pub theorems: bool,
-    /// Whether `prove` may guess lemmas.
-    #[doc(hidden)]
-    pub guesses: bool,
-    /// Whether a check goes on after the first violation.
-    #[doc(hidden)]
-    pub keep_going: bool,
-    /// The limits that apply to each question.
-    #[doc(hidden)]
-    pub limits: CheckerLimits,
+    pub(crate) settings: Settings,
 }
 
 impl Checker {
     /// Creates a checker for the program that these files make up together.
     pub fn from_files(paths: impl IntoIterator<Item = impl Into<PathBuf>>) -> Self {
-        Checker::new(
-            paths.into_iter().map(|path| SourceInput::Path(path.into())).collect(),
-            resolve::ResolveOptions::default(),
-        )
+        let inputs = paths.into_iter().map(|path| SourceInput::Path(path.into())).collect();
+        Checker { settings: Settings::new(inputs, resolve::ResolveOptions::default()) }
     }
 
     /// Creates a checker for the text of a program, which counts as the file `program.ded` in the
     /// working directory.
     pub fn from_text(text: impl Into<String>) -> Self {
-        let input = SourceInput::Text { name: "program.ded".to_string(), text: text.into() };
-        Checker::new(vec![input], resolve::ResolveOptions::default())
-    }
-
-    /// Creates a checker from the inputs and options of a command, with the default limits.
-    #[doc(hidden)]
-    pub fn new(inputs: Vec<SourceInput>, options: resolve::ResolveOptions) -> Self {
-        Checker {
-            inputs,
-            options,
-            instance: None,
-            valuation: None,
-            properties: Vec::new(),
-            theorems: true,
-            guesses: true,
-            keep_going: false,
-            limits: CheckerLimits::default(),
-        }
+        Checker { settings: Settings::from_text(text) }
     }
 
     /// Allows the program to include files below this directory (`--include`). This is a
     /// permission, and not a search path.
     pub fn include(mut self, directory: impl Into<PathBuf>) -> Self {
-        self.inputs.push(SourceInput::Includes(directory.into()));
+        self.settings.inputs.push(SourceInput::Includes(directory.into()));
         self
     }
 
@@ -117,96 +69,96 @@ impl Checker {
     /// the program has no such constant.
     pub fn constant(mut self, name: &str, value: impl Display) -> Self {
         let prefix = format!("{name}=");
-        self.inputs.retain(
+        self.settings.inputs.retain(
             |input| !matches!(input, SourceInput::Constant(text) if text.starts_with(&prefix)),
         );
-        self.inputs.push(SourceInput::Constant(format!("{prefix}{value}")));
+        self.settings.inputs.push(SourceInput::Constant(format!("{prefix}{value}")));
         self
     }
 
     /// Replaces the network and the input facts by a text such as `nodes a, b; r(#a, 1);`
     /// (`--instance`).
     pub fn instance(mut self, text: impl Into<String>) -> Self {
-        self.instance = Some(text.into());
+        self.settings.instance = Some(text.into());
         self
     }
 
     /// Gives values to the unknown inputs, such as `?v == 1, notin q(#a)` (`--valuation`). By
     /// default, all values are checked.
     pub fn valuation(mut self, text: impl Into<String>) -> Self {
-        self.valuation = Some(text.into());
+        self.settings.valuation = Some(text.into());
         self
     }
 
     /// Replaces the declared order in which the network delivers messages (`--network`).
     pub fn network(mut self, order: DeliveryOrder) -> Self {
-        self.options.order = Some(order);
+        self.settings.options.order = Some(order);
         self
     }
 
     /// Allows this many omissions in a run. Each loses some of the messages that one node sends
     /// another in one step.
     pub fn omissions(mut self, count: u32) -> Self {
-        self.options.faults.omissions = count.min(MAX_FAULTS);
+        self.settings.options.faults.omissions = count.min(MAX_FAULTS);
         self
     }
 
     /// Allows this many duplications in a run. Each doubles some of the messages that one node
     /// sends another in one step.
     pub fn duplications(mut self, count: u32) -> Self {
-        self.options.faults.duplications = count.min(MAX_FAULTS);
+        self.settings.options.faults.duplications = count.min(MAX_FAULTS);
         self
     }
 
     /// Allows this many crashes in a run. Each stops a node forever.
     pub fn crashes(mut self, count: u32) -> Self {
-        self.options.faults.crashes = count.min(MAX_FAULTS);
+        self.settings.options.faults.crashes = count.min(MAX_FAULTS);
         self
     }
 
     /// Allows this many restarts in a run. Each leaves a node only its `durable` facts and timers.
     pub fn restarts(mut self, count: u32) -> Self {
-        self.options.faults.restarts = count.min(MAX_FAULTS);
+        self.settings.options.faults.restarts = count.min(MAX_FAULTS);
         self
     }
 
     /// Lets [`Self::prove`] use only the lemmas that the program states (`--no-guess`).
     pub fn no_guess(mut self) -> Self {
-        self.guesses = false;
+        self.settings.guesses = false;
         self
     }
 
     /// Lets only these nodes or roles fail (`--faulty`). It is an error if no faults are allowed.
     pub fn faulty(mut self, names: impl IntoIterator<Item = impl Into<String>>) -> Self {
-        self.options.faults.nodes = Some(names.into_iter().map(Into::into).collect());
+        self.settings.options.faults.nodes = Some(names.into_iter().map(Into::into).collect());
         self
     }
 
     /// Checks only this property, such as `two` or `never two`, and not the outcome (`--property`).
     /// Further calls add to the selection. It is an error if the program has no such property.
     pub fn property(mut self, name: impl Into<String>) -> Self {
-        self.properties.push(name.into());
+        self.settings.properties.push(name.into());
         self
     }
 
     /// Sets whether a check goes on after a violation, until all properties are decided (`--all`).
     /// The default is `false`.
     pub fn keep_going(mut self, enabled: bool) -> Self {
-        self.keep_going = enabled;
+        self.settings.keep_going = enabled;
         self
     }
 
     /// Lets a theorem or a proof replace the search, which is the default. `false` corresponds to
     /// `--no-theorems`.
     pub fn theorems(mut self, enabled: bool) -> Self {
-        self.theorems = enabled;
+        self.settings.theorems = enabled;
         self
     }
 
     /// Lets the search reduce the state space, which is the default. `false` corresponds to
     /// `--no-reduction`.
     pub fn reductions(mut self, enabled: bool) -> Self {
-        self.limits.reductions = if enabled { Reductions::ALL } else { Reductions::NONE };
+        self.settings.limits.reductions = if enabled { Reductions::ALL } else { Reductions::NONE };
         self
     }
 
@@ -214,38 +166,38 @@ impl Checker {
     /// command line, a library cannot end the process, so reading a program, a call of the solver,
     /// or the replay of a counterexample may overrun the limit.
     pub fn timeout(mut self, duration: Duration) -> Self {
-        self.limits.timeout = Some(duration);
+        self.settings.limits.timeout = Some(duration);
         self
     }
 
     /// Limits the number of states to explore.
     pub fn max_states(mut self, count: usize) -> Self {
-        self.limits.max_states = Some(count);
+        self.settings.limits.max_states = Some(count);
         self
     }
 
     /// Limits the number of cases of unknown constants, for each choice of the `maybe` facts. The
     /// default is 1000 if they meet computed integers, because their cases may then never end.
     pub fn max_cases(mut self, count: usize) -> Self {
-        self.limits.max_cases = Some(count);
+        self.settings.limits.max_cases = Some(count);
         self
     }
 
     /// Limits the number of transitions to explore.
     pub fn max_transitions(mut self, count: usize) -> Self {
-        self.limits.max_transitions = Some(count);
+        self.settings.limits.max_transitions = Some(count);
         self
     }
 
     /// Limits the number of facts in one step of a node. The default is 1,000,000.
     pub fn max_facts(mut self, count: usize) -> Self {
-        self.limits.max_facts = Some(count);
+        self.settings.limits.max_facts = Some(count);
         self
     }
 
     /// Limits the number of outcomes that an answer lists (`--max-models`). The default is 1,000.
     pub fn max_outcomes(mut self, count: usize) -> Self {
-        self.limits.max_models = Some(count);
+        self.settings.limits.max_models = Some(count);
         self
     }
 
@@ -254,15 +206,15 @@ impl Checker {
     /// is called often, and should be cheap. On Linux, a search expects the spare capacity of its
     /// vectors to cost nothing, so a count that includes it can overshoot `bytes`.
     pub fn max_memory(mut self, bytes: usize, allocated: fn() -> usize) -> Self {
-        self.limits.max_memory = Some(bytes);
-        self.limits.allocated = Some(allocated);
+        self.settings.limits.max_memory = Some(bytes);
+        self.settings.limits.allocated = Some(allocated);
         self
     }
 
     /// Sets the number of threads, which does not change the answer. The default, 0, means one for
     /// each processor.
     pub fn threads(mut self, count: usize) -> Self {
-        self.limits.threads = NonZeroUsize::new(count);
+        self.settings.limits.threads = NonZeroUsize::new(count);
         self
     }
 
@@ -293,17 +245,17 @@ impl Checker {
     /// is an error too. Without the feature `z3`, a question that stays open is the error E1204,
     /// because a solver might have answered it.
     pub fn prove(&self) -> Result<Answer, Error> {
-        if self.keep_going || !self.theorems {
+        if self.settings.keep_going || !self.settings.theorems {
             let message = "`prove` does not accept the settings `keep_going` and `theorems`";
             return Err(Diagnostic::new(codes::USAGE, message).into());
         }
 
         let start = Instant::now();
-        let budget = self.limits.budget_from(start);
-        let mut checker = self.clone();
-        let subject = checker.load_for_proof(&budget)?;
-        let found = checker.find_proof(&subject, &budget, &mut |_| (), &mut |_| ())?;
-        if !cfg!(feature = "z3") && found.answer().verdict == Verdict::Inconclusive {
+        let budget = self.settings.limits.budget_from(start);
+        let mut settings = self.settings.clone();
+        let subject = settings.load_for_proof(&budget)?;
+        let found = settings.find_proof(&subject, &budget, &mut |_| (), &mut |_| ())?;
+        if !prover::HAS_SOLVER && found.answer().verdict == Verdict::Inconclusive {
             let message =
                 "a proof of this program needs a solver, and this build of watershed has none";
             return Err(Diagnostic::new(codes::NO_SOLVER, message)
@@ -315,13 +267,13 @@ impl Checker {
         let proof = ProveCase {
             files: &[],
             shell_words: &[],
-            valuation: checker.valuation.as_deref(),
+            valuation: settings.valuation.as_deref(),
             sources,
             program,
             analysis,
             found: &found,
         };
-        let obstacles = obstacles::warnings(&checker.proof_problem(program, analysis)?);
+        let obstacles = obstacles::warnings(&settings.proof_problem(program, analysis)?);
         let warnings = [subject.warnings, obstacles, proof.warnings(&budget)].concat();
         Ok(Answer::from_proof(&proof, &warnings, start))
     }
@@ -334,14 +286,14 @@ impl Checker {
     /// Returns an error if the program, a setting or the schedule is invalid, or if a step is
     /// impossible.
     pub fn replay(&self, schedule: &str) -> Result<Replay, Error> {
-        let budget = self.limits.budget_from(Instant::now());
-        let subject = LoadedProgram::closed(self.read()?)?;
+        let budget = self.settings.limits.budget_from(Instant::now());
+        let subject = LoadedProgram::closed(self.settings.read()?)?;
         let warnings = subject.warnings.clone();
         let model = subject.into_runnable_model()?;
-        self.check_property_names(&model.program)?;
+        self.settings.check_property_names(&model.program)?;
 
-        let schedule = crate::replay::read_schedule(&model.program, "<schedule>", schedule)?;
-        match crate::replay::replay_without_claim(&model.program, &schedule, &budget) {
+        let schedule = questions::replay::read_schedule(&model.program, "<schedule>", schedule)?;
+        match questions::replay::replay_without_claim(&model.program, &schedule, &budget) {
             Ok(replayed) => Ok(Replay::new(&model, replayed, &warnings)),
             Err(ReplayStop::Bound(bound)) => Ok(Replay::Inconclusive(bound)),
             Err(ReplayStop::Wrong(error)) => Err(Error::new(&model.sources, [*error])),
@@ -351,13 +303,13 @@ impl Checker {
     /// Answers `check` or `explore`, which differ only in their plan.
     fn answer_for_instance(&self, command: CheckCommand, plan: Plan) -> Result<Answer, Error> {
         let start = Instant::now();
-        let budget = self.limits.budget_from(start);
-        let subject = self.load()?;
-        let decided = self.decide(&subject, plan, &budget, &mut |_| ())?;
+        let budget = self.settings.limits.budget_from(start);
+        let subject = self.settings.load()?;
+        let decided = self.settings.decide(&subject, plan, &budget, &mut |_| ())?;
         let mut case = decided.case(command, &[], &[]);
 
         let is_verbose = false;
-        let vacuity = vacuous::examine(&case, self.limits.reductions, is_verbose, &budget);
+        let vacuity = vacuous::examine(&case, self.settings.limits.reductions, is_verbose, &budget);
         case.vacuity = Some(&vacuity);
 
         let no_reported_codes = &[];

@@ -27,6 +27,8 @@ use dedalus::schedule::ScheduledStep;
 use dedalus::schedule::parse::parse_global_fact;
 use rand::rngs::ChaCha8Rng;
 use rand::{RngExt as _, SeedableRng as _};
+use runs::sampling::{random_node, random_step};
+use runs::shrink::remove_chunks;
 use semantics::budget::{Bound, Budget};
 use semantics::channels::ChannelContents;
 use semantics::eval::EvalError;
@@ -292,7 +294,7 @@ impl GoalSearch<'_, '_> {
                 && let Some(steps) = self.sample()?
             {
                 return Ok(Reachability::Possible {
-                    steps: self.shorten(steps)?,
+                    steps: self.shorten(steps),
                     is_shortest: false,
                 });
             }
@@ -402,7 +404,9 @@ impl GoalSearch<'_, '_> {
             let probability = self.rng.random_range(0.2..1.0);
             let mut steps = Vec::new();
             for _ in 0..length {
-                let step = self.random_step(probability);
+                let node = random_node(program, &mut self.rng);
+                let mut step = random_step(self.simulation, node, probability, &mut self.rng);
+                step.faults.clear();
                 if self.try_step(&step)? {
                     steps.push(step);
                     if self.goal.holds(self.simulation)? {
@@ -414,43 +418,38 @@ impl GoalSearch<'_, '_> {
         Ok(None)
     }
 
-    /// Returns a step of a random node, which chooses each offer with the given probability.
-    fn random_step(&mut self, probability: f64) -> ScheduledStep {
-        let program = self.simulation.program();
-        let node = NodeId(self.rng.random_range(0..program.nodes.len() as u32));
-        let offers = offers(self.simulation, node);
-        let mut chosen = Vec::new();
-        for index in 0..offers.len() {
-            if self.rng.random_bool(probability) {
-                chosen.push(index);
-                if program.is_serial(node) {
-                    break;
-                }
-            }
-        }
-        step_receiving(node, &offers, &chosen)
-    }
-
-    /// Removes single steps and messages for as long as the goal still becomes true.
-    fn shorten(&mut self, mut steps: Vec<ScheduledStep>) -> Result<Vec<ScheduledStep>, EvalError> {
+    /// Removes steps and messages for as long as the goal still becomes true.
+    fn shorten(&mut self, mut steps: Vec<ScheduledStep>) -> Vec<ScheduledStep> {
         loop {
             let before = steps.clone();
+            remove_chunks(steps.len(), |chunk| {
+                self.try_change(&mut steps, |shorter| drop(shorter.drain(chunk)));
+                steps.len()
+            });
             for index in (0..steps.len()).rev() {
-                let step = steps.remove(index);
-                if self.replays(&steps)? {
-                    continue;
-                }
-                steps.insert(index, step);
-                for position in (0..steps[index].deliver.len()).rev() {
-                    let message = steps[index].deliver.remove(position);
-                    if !self.replays(&steps)? {
-                        steps[index].deliver.insert(position, message);
-                    }
-                }
+                remove_chunks(steps[index].deliver.len(), |chunk| {
+                    self.try_change(&mut steps, |shorter| {
+                        drop(shorter[index].deliver.drain(chunk))
+                    });
+                    steps[index].deliver.len()
+                });
             }
             if steps == before {
-                return Ok(steps);
+                return steps;
             }
+        }
+    }
+
+    /// Changes the steps if the goal then still becomes true.
+    fn try_change(
+        &mut self,
+        steps: &mut Vec<ScheduledStep>,
+        change: impl FnOnce(&mut Vec<ScheduledStep>),
+    ) {
+        let mut changed = steps.clone();
+        change(&mut changed);
+        if self.budget.check().is_ok() && self.replays(&changed) == Ok(true) {
+            *steps = changed;
         }
     }
 }

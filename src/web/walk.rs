@@ -12,12 +12,12 @@ use dedalus::source::SourceMap;
 use maud::{Markup, html};
 use report::trace::{MAX_STEPS, page};
 use report::words::{counted, listed, show_facts};
+use runs::{ScriptedChooser, SimulationEnd, run_with_chooser};
 use semantics::budget::Budget;
 use semantics::eval::EvalError;
 use semantics::replay::ImpossibleStep;
 use semantics::{Simulation, StepRecord, check_lasso};
 use serde::{Deserialize, Serialize};
-use witness::run::{ScriptedChooser, SimulationEnd, run_with_chooser};
 use witness::trace::{RecordedRun, ShownSteps, TraceSubject};
 
 /// The maximum number of errors that the page shows.

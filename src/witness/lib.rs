@@ -17,7 +17,6 @@
 pub mod file;
 pub mod provenance;
 pub mod reorder;
-pub mod run;
 pub mod shrink;
 pub mod trace;
 pub mod unblock;

@@ -17,10 +17,10 @@ mod closest;
 
 pub use closest::{are_close, neighbors};
 
-use crate::run::{Chooser, NodeChoices, SchedulingChoice};
 use crate::why::readings::MessageArrival;
 use dedalus::program::{Fact, NodeId, Program};
 use dedalus::schedule::{Delivered, ScheduledStep};
+use runs::{Chooser, NodeChoices, SchedulingChoice};
 use semantics::simulate::StepRecord;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 

@@ -11,6 +11,7 @@
 
 use dedalus::program::{LocatedFact, Program, Property, RelationId};
 use dedalus::schedule::{Schedule, ScheduledStep};
+use runs::shrink::remove_chunks;
 use semantics::budget::Budget;
 use semantics::replay::{check_claim_in, check_lasso_in};
 use semantics::simulate::Simulation;
@@ -163,21 +164,14 @@ impl Shrinker<'_> {
     }
 
     fn remove_steps(&mut self, best: &mut Schedule, segment: Segment) {
-        let mut chunk_length = segment.steps_in(best).len();
-        while chunk_length > 0 {
-            // Go backward, so that a removal does not shift the steps that are still to be tried.
-            let mut end = segment.steps_in(best).len();
-            while end > 0 {
-                let start = end.saturating_sub(chunk_length);
-                let mut candidate = best.clone();
-                segment.steps_in(&mut candidate).drain(start..end);
-                if self.shows_claim(&candidate) {
-                    *best = candidate;
-                }
-                end = start;
+        remove_chunks(segment.steps_in(best).len(), |chunk| {
+            let mut candidate = best.clone();
+            segment.steps_in(&mut candidate).drain(chunk);
+            if self.shows_claim(&candidate) {
+                *best = candidate;
             }
-            chunk_length /= 2;
-        }
+            segment.steps_in(best).len()
+        });
     }
 
     /// Tries to remove each delivery, or failing that, to reduce it to a single copy.

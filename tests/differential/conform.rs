@@ -12,6 +12,7 @@ use dedalus::program::{Fact, Program, RelationKind, When};
 use rand::rngs::ChaCha8Rng;
 use rand::seq::IndexedRandom;
 use rand::{RngExt, SeedableRng};
+use runs::{SchedulingPolicy, run};
 use semantics::StepRecord;
 use semantics::budget::Budget;
 use semantics::log::{LogGuarantees, LoggedStep};
@@ -21,7 +22,6 @@ use std::process::Command;
 use support::command::{Output, watershed};
 use support::load::Source;
 use support::seeds;
-use witness::run::{SchedulingPolicy, run};
 
 /// Returns a line for each step of a run. It has the messages that arrive, and some or all of the
 /// facts and sent messages.

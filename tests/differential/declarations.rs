@@ -3,28 +3,29 @@
 
 use blazes::coordinate::{CoordinateOptions, PlanKind, coordinate};
 use blazes::keywords::CoordinateVerdict;
+use questions::Settings;
+use questions::series::SHORT_CHECK;
 use semantics::budget::Budget;
 use support::campaign::{Tally, each_seed};
 use support::generators::guarantees::{self, Uncoordinated};
 use support::seeds;
-use watershed::series::SHORT_CHECK;
-use watershed::{Checker, Verdict};
+use verify::Verdict;
 
 const KEYWORDS: [&str; 6] = ["serial", "fifo", "causal", "timer", "timely", "durable"];
 
-fn checker(program: &Uncoordinated, text: &str) -> Checker {
-    let checker = Checker::from_text(text).threads(1);
+fn settings(program: &Uncoordinated, text: &str) -> Settings {
+    let mut settings = Settings::from_text(text);
     if program.restarts > 0 {
-        checker.restarts(program.restarts).faulty(["server"])
-    } else {
-        checker
+        settings.options.faults.restarts = program.restarts;
+        settings.options.faults.nodes = Some(vec!["server".to_string()]);
     }
+    settings
 }
 
 fn passes(program: &Uncoordinated, text: &str) -> bool {
-    let checker = checker(program, text);
-    let subject = checker.load().expect("a valid program");
-    let decided = checker.decide(&subject, SHORT_CHECK, &Budget::default(), &mut |_| ());
+    let settings = settings(program, text);
+    let subject = settings.load().expect("a valid program");
+    let decided = settings.decide(&subject, SHORT_CHECK, &Budget::default(), &mut |_| ());
     let verdict = decided.expect("no runtime error").answer.verdict;
     assert_ne!(verdict, Verdict::Inconclusive, "{text}");
     verdict.is_positive()
@@ -33,7 +34,7 @@ fn passes(program: &Uncoordinated, text: &str) -> bool {
 fn check(seed: u64, tally: &mut Tally) -> Result<(), String> {
     let program = guarantees::program(seed);
     let options = CoordinateOptions { only: Some(PlanKind::Declarations), ..Default::default() };
-    let answer = coordinate(&checker(&program, &program.text), options);
+    let answer = coordinate(&settings(&program, &program.text), options);
     let answer = answer.map_err(|error| error.to_string())?;
     tally.count(answer.verdict().name());
 

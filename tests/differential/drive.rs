@@ -172,12 +172,17 @@ impl Mirror {
 }
 
 fn compare(text: &str, faults: FaultOptions, tally: &mut Tally) -> Result<(), String> {
-    let source = SourceInput::Text { name: "p.ded".into(), text: text.into() };
-    let options =
-        ResolveOptions { faults: faults.clone(), serial: Some(true), ..ResolveOptions::default() };
-    let checker =
-        Checker::new(vec![source], options).threads(1).theorems(false).max_transitions(3000);
-    let Ok(loaded) = checker.load() else { return Ok(()) };
+    let text = &format!("{text}\nserial;");
+    let mut settings = questions::Settings::from_text(text);
+    settings.options.faults = faults.clone();
+    let Ok(loaded) = settings.load() else { return Ok(()) };
+
+    let mut checker = Checker::from_text(text).threads(1).theorems(false).max_transitions(3000);
+    checker = checker.omissions(faults.omissions).duplications(faults.duplications);
+    checker = checker.crashes(faults.crashes).restarts(faults.restarts);
+    if let Some(nodes) = &faults.nodes {
+        checker = checker.faulty(nodes);
+    }
     let program = loaded.model.program;
     // The mirror does not count steps, and cannot tell an event from an offer of its relation.
     let is_offered =

@@ -3,13 +3,13 @@
 use dedalus::program::{Program, Property, PropertyKind, RelationId};
 use dedalus::schedule::Schedule;
 use dedalus::schedule::parse::parse;
+use runs::{SchedulingPolicy, run};
 use semantics::Simulation;
 use semantics::budget::Budget;
 use semantics::violation::check_violation;
 use support::load::Source;
 use verify::{Plan, Problem, Verdict, decide};
 use web::reach::{ReachTarget, Reachability, reach};
-use witness::run::{SchedulingPolicy, run};
 
 /// A counter that never stops.
 const ENDLESS: &str = "nodes a; never bad; n(#a, 0)@1; n(N + 2)@next :- n(N); bad() :- n(7);";

@@ -12,10 +12,10 @@ use edelweiss::question::{MessageFaults, ReclaimAnswer, ReclaimOptions, reclaim_
 use edelweiss::relations::RelationTable;
 use edelweiss::storage::{StorageUse, measure_storage};
 use edelweiss::uses::ReclaimMutation;
+use questions::equiv::question::OutcomeComparison;
 use semantics::budget::Budget;
 use std::path::{Path, PathBuf};
 use support::load::Source;
-use watershed::equiv::question::OutcomeComparison;
 
 // After the rewrite, `kvs.ded` has 185,212 states. That is too many for a test.
 const FOLDER: &str = "tests/corpus/reclamation";

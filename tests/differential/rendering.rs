@@ -2,12 +2,12 @@
 //! that the search handles well.
 
 use dedalus::program::Program;
+use questions::check::{CheckCase, CheckCommand, view};
+use questions::json::Statistics;
 use report::style::Style;
 use report::{page, terminal};
 use support::load::Source;
 use verify::ProblemAnswer;
-use watershed::check::{CheckCase, CheckCommand, view};
-use watershed::json::Statistics;
 
 /// Renders an answer as text and as a page, both briefly and with all steps and reasons.
 pub fn render(case: &CheckCase<'_>) {

@@ -8,6 +8,7 @@
 use analysis::Class;
 use analysis::{Analysis, analyze};
 use dedalus::program::{Fact, InitialFact, Program, RelationId, RelationKind, Value, When};
+use questions::prove::question::{ProveResult, prove};
 use rand::rngs::ChaCha8Rng;
 use rand::{RngExt, SeedableRng};
 use rayon::prelude::*;
@@ -23,7 +24,6 @@ use support::repository::root;
 use support::seeds;
 use verify::knowledge::StopReason;
 use verify::ultimate_models::{ExhaustiveOptions, explore_instance};
-use watershed::prove::question::{ProveResult, prove};
 
 /// The name of each data type, its file, and whether it is proved.
 const TYPES: [(&str, &str, bool); 24] = [

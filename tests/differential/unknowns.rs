@@ -475,6 +475,6 @@ fn an_interrupted_proof_still_gets_values() {
 
     let goals = Problem::new(&open.program, &open.analysis).goals;
     let (text, _) =
-        watershed::prove::question::choose_values(&open, goals, &budget).expect("values");
+        questions::prove::question::choose_values(&open, goals, &budget).expect("values");
     assert_eq!(text, "?n == 4");
 }

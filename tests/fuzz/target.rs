@@ -9,6 +9,8 @@ use dedalus::source::{FileId, SourceMap};
 use dedalus::syntax::ast::Ast;
 use dedalus::syntax::expand::expand;
 use dedalus::syntax::{parser, print};
+use questions::check::{CheckCase, CheckCommand, view};
+use questions::json::Statistics;
 use report::page;
 use semantics::budget::Budget;
 use semantics::replay;
@@ -17,8 +19,6 @@ use std::cmp::Reverse;
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 use verify::{Basis, Plan, Problem, ProblemAnswer, decide};
-use watershed::check::{CheckCase, CheckCommand, view};
-use watershed::json::Statistics;
 use witness::file;
 
 /// Separates the program from the witness file or schedule in an input of [`Target::Replay`].

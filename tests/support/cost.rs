@@ -1,8 +1,8 @@
 //! What a run of a program costs, by running it: in rounds, each node with all that is in flight to
 //! it.
 
+use runs::{SchedulingPolicy, SimulationEnd, run};
 use semantics::budget::Budget;
-use witness::run::{SchedulingPolicy, SimulationEnd, run};
 
 /// What a run took until it fell quiet.
 pub struct Cost {

@@ -86,7 +86,7 @@ const ABSENCES: &[Absence] = &[
     Absence {
         of: &["prover/"],
         // The audit is where one checks the other.
-        except: &["prover/path_conditions", "prover/audit"],
+        except: &["prover/audit"],
         absent: &["program::scalar", "eval::scalar", "eval::naive"],
         reason: "proofs share no evaluator with the search, so that each can check the other",
     },
@@ -99,9 +99,9 @@ const ABSENCES: &[Absence] = &[
     Absence {
         of: &[
             "report/",
-            "watershed/json",
-            "watershed/sarif",
-            "watershed/view",
+            "questions/json",
+            "questions/sarif",
+            "questions/view",
             "conform/json",
             "papers/blazes/coordinate/json",
             "papers/blazes/flow/json",
@@ -119,7 +119,7 @@ const ABSENCES: &[Absence] = &[
         reason: "output shows what a question answered, and computes nothing",
     },
     Absence {
-        of: &["watershed/", "conform/", "papers/"],
+        of: &["questions/", "conform/", "papers/"],
         except: VIEWS,
         absent: &["report::"],
         reason: "an answer does not depend on how it is shown",

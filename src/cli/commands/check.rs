@@ -1,7 +1,7 @@
 //! `watershed check`: checks the properties of a program, and whether its outcome depends on when
 //! messages arrive.
 //!
-//! The library's [`Checker`] does the work. This module adds checkpoints, distributed searches and
+//! The library's [`Settings`] does the work. This module adds checkpoints, distributed searches and
 //! fallback answers for the watchdog, all of which `explore` shares. The *watchdog* is the thread
 //! that ends a command which overruns its limits, and a *fallback* is the answer that it then
 //! prints.
@@ -20,6 +20,12 @@ use crate::session::limits::CaseLimitOptions;
 use crate::session::options::{FaultArguments, ProgramOptions};
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::source::SourceMap;
+use questions::check::sizes::SizeSweep;
+use questions::check::{CheckCase, CheckCommand};
+use questions::decide::Host;
+use questions::error::both;
+use questions::load::LoadedProgram;
+use questions::{Error, Settings};
 use search::explore::SearchProgress;
 use semantics::budget::Budget;
 use show::{set_fallback, show};
@@ -30,12 +36,6 @@ use verify::parallel::{RemoteWorkers, UnitUpdate};
 use verify::read::{Model, ReadResult};
 use verify::scheduler::{SchedulerContext, decide_in};
 use verify::{Plan, Problem, ProblemAnswer};
-use watershed::check::sizes::SizeSweep;
-use watershed::check::{CheckCase, CheckCommand};
-use watershed::decide::Host;
-use watershed::error::both;
-use watershed::load::LoadedProgram;
-use watershed::{Checker, Error};
 
 /// The arguments of `watershed check`.
 #[derive(Debug, clap::Args)]
@@ -106,9 +106,9 @@ pub fn run(arguments: &CheckArguments, session: &mut Session) -> Result<Exit, Er
         session,
     )?;
     for name in &arguments.property {
-        request.checker = request.checker.property(name);
+        request.settings = request.settings.property(name);
     }
-    request.checker = request.checker.theorems(!arguments.no_theorems).keep_going(arguments.all);
+    request.settings = request.settings.theorems(!arguments.no_theorems).keep_going(arguments.all);
 
     let ranges = sizes::take_ranges(&mut request.program.reading.constants)?;
     if ranges.is_empty() { request.run(session) } else { sizes::run(request, ranges, session) }
@@ -120,13 +120,13 @@ pub(super) struct CheckRequest<'a> {
     /// The program, with the limits on faults.
     pub program: ProgramOptions,
     pub question: &'a QuestionOptions,
-    /// The plan of the command, before the settings of the checker apply.
+    /// The plan of the command, before the settings apply.
     pub plan: Plan,
     pub budget: Budget,
-    pub checker: Checker,
+    pub settings: Settings,
     /// `None` unless the search is distributed.
     topology: Option<Topology>,
-    /// If `--const` has a range, the position in it that `program` and `checker` are set to.
+    /// If `--const` has a range, the position in it that `program` and `settings` are set to.
     sizes: Option<SizeSweep>,
 }
 
@@ -149,14 +149,14 @@ impl<'a> CheckRequest<'a> {
         }
 
         let budget = session.budget(&limits);
-        let checker = Checker { limits, ..session.checker(&program) };
+        let settings = Settings { limits, ..session.settings(&program) };
         Ok(CheckRequest {
             command,
             program,
             question,
             plan,
             budget,
-            checker,
+            settings,
             topology,
             sizes: None,
         })
@@ -164,7 +164,7 @@ impl<'a> CheckRequest<'a> {
 
     /// Answers for the program's own instance, or for all values of its unknown inputs.
     pub fn run(&self, session: &mut Session) -> Result<Exit, Error> {
-        let subject = session.accept(self.checker.load()?)?;
+        let subject = session.accept(self.settings.load()?)?;
         let has_unknown_inputs = subject.open.is_some();
         if has_unknown_inputs && self.question.checkpoint.is_enabled() {
             let message = "`--checkpoint` needs values for the unknown inputs";
@@ -172,12 +172,12 @@ impl<'a> CheckRequest<'a> {
             return Err(Diagnostic::new(codes::NOT_SYMBOLIC, message).help(help).into());
         }
 
-        let backend = match self.start_backend(&subject, &self.checker, session)? {
+        let backend = match self.start_backend(&subject, &self.settings, session)? {
             ProcessRole::Leader(backend) => backend,
             ProcessRole::Finished(exit) => return Ok(exit),
         };
         let mut host = CommandHost::new(self, backend, session);
-        let decided = self.checker.decide(&subject, self.plan, &self.budget, &mut host);
+        let decided = self.settings.decide(&subject, self.plan, &self.budget, &mut host);
         let backend = host.finish();
 
         let result = decided.and_then(|decided| show(self, decided, session));
@@ -194,11 +194,11 @@ impl<'a> CheckRequest<'a> {
     }
 
     /// Opens the checkpoint or joins the other processes, if the options ask for that. If `--const`
-    /// has a range, `base` is the checker without a value for it.
+    /// has a range, `base` has the settings without a value for it.
     fn start_backend(
         &self,
         subject: &LoadedProgram,
-        base: &Checker,
+        base: &Settings,
         session: &mut Session,
     ) -> Result<ProcessRole, Error> {
         let model = &subject.model;
@@ -207,8 +207,8 @@ impl<'a> CheckRequest<'a> {
         // limit among them is `max_facts`, because it changes what a local step derives.
         let command = self.command.name();
         let max_facts = self.budget.max_facts;
-        let plan = self.checker.plan(self.plan);
-        let goals = self.checker.problem(model)?.goals;
+        let plan = self.settings.plan(self.plan);
+        let goals = self.settings.problem(model)?.goals;
         let checkpoint_key = format!("{command} {goals:?} {plan:?} {max_facts}");
 
         let checkpoints =
@@ -219,7 +219,7 @@ impl<'a> CheckRequest<'a> {
         };
 
         let server = UnitServer {
-            checker: base.clone(),
+            settings: base.clone(),
             plan: self.plan,
             open: subject.open.clone(),
             goals,

@@ -10,13 +10,13 @@ use crate::session::limits::ResourceOptions;
 use crate::session::options::ProgramOptions;
 use analysis::dot::to_dot;
 use dedalus::source::SourceMap;
+use questions::Error;
+use questions::json::{ClassificationObject, DiagnosticObject, Statistics};
+use questions::view::classification;
 use report::document::Document;
 use serde::Serialize;
 use std::path::PathBuf;
 use verify::read::Model;
-use watershed::Error;
-use watershed::json::{ClassificationObject, DiagnosticObject, Statistics};
-use watershed::view::classification;
 
 /// The arguments of `watershed classify`.
 #[derive(Debug, clap::Args)]
@@ -39,7 +39,7 @@ pub fn run(arguments: &ClassifyArguments, session: &mut Session) -> Result<Exit,
     arguments.resources.enforce(session)?;
 
     // The class does not depend on the values of unknown inputs.
-    let subject = session.checker(&arguments.program).load()?;
+    let subject = session.settings(&arguments.program).load()?;
     let model = session.accept(subject)?.model;
 
     // These warnings can fill several screens, so the summary only counts them.

@@ -14,16 +14,16 @@ use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::escape;
 use dedalus::program::{Program, Property};
 use dedalus::syntax::load::{SourceInput, read_text};
+use questions::Error;
+use questions::error::both;
+use questions::json::{DiagnosticObject, Statistics};
+use questions::load::LoadedProgram;
 use report::document::Document;
 use semantics::log::{LogGuarantees, LoggedStep};
 use serde::Serialize;
 use std::ffi::OsString;
 use verify::read::Model;
 use verify::statistics::SearchStatistics;
-use watershed::Error;
-use watershed::error::both;
-use watershed::json::{DiagnosticObject, Statistics};
-use watershed::load::LoadedProgram;
 
 /// The arguments of `watershed conform`.
 #[derive(Debug, clap::Args)]
@@ -124,7 +124,7 @@ pub fn run(arguments: &ConformArguments, session: &mut Session) -> Result<Exit, 
 }
 
 fn load_program(options: &ProgramOptions, session: &mut Session) -> Result<Model, Error> {
-    let mut subject = LoadedProgram::closed(session.checker(options).read()?)?;
+    let mut subject = LoadedProgram::closed(session.settings(options).read()?)?;
     // The log can refer to a relation that no rule reads, such as a reply to a client.
     subject.warnings.retain(|warning| warning.code != codes::UNREAD_HEAD);
     session.accept(subject)?.into_runnable_model()
@@ -192,7 +192,7 @@ fn failure_diagnostic(
     log_name: &str,
 ) -> Diagnostic {
     let mut diagnostic =
-        watershed::error::runtime_error_diagnostic(&failure.program, &failure.report);
+        questions::error::runtime_error_diagnostic(&failure.program, &failure.report);
     if let Some(instance) = &failure.instance {
         diagnostic = diagnostic.help(format!(
             "to replay it with the inputs of the log, add --instance {}",

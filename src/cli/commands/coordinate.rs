@@ -16,15 +16,15 @@ use blazes::keywords::CoordinateVerdict;
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::source::SourceMap;
 use dedalus::syntax::load::{SourceInput, read_text};
+use questions::error::both;
+use questions::json::{DiagnosticObject, Statistics};
+use questions::series::SeriesUpdate;
+use questions::{Error, Settings};
 use report::document::Document;
 use serde::Serialize;
 use std::path::{Path, PathBuf};
 use verify::scheduler::SUDDEN_LIMITS;
 use verify::statistics::SearchStatistics;
-use watershed::error::both;
-use watershed::json::{DiagnosticObject, Statistics};
-use watershed::series::SeriesUpdate;
-use watershed::{Checker, Error};
 
 /// The arguments of `watershed coordinate`.
 #[derive(Debug, clap::Args)]
@@ -80,14 +80,14 @@ pub fn run(arguments: &CoordinateArguments, session: &mut Session) -> Result<Exi
     let ((limits, program), options) = both(common, own)?;
 
     let budget = session.budget(&limits);
-    let checker = Checker { limits, ..session.checker(&program) };
-    let subject = session.accept(checker.load()?)?;
+    let settings = Settings { limits, ..session.settings(&program) };
+    let subject = session.accept(settings.load()?)?;
     let files = &program.names();
     let shell_words = &program.shell_words();
 
     let mut show_progress = session.progress();
     let answer =
-        coordinate_loaded(&checker, subject, options, &budget, &mut |update| match update {
+        coordinate_loaded(&settings, subject, options, &budget, &mut |update| match update {
             SeriesUpdate::Progress(progress) => show_progress(progress),
             SeriesUpdate::Started(plan, answer) => {
                 session.output().open_goals = Some(plan.to_string());

@@ -23,18 +23,18 @@ use dedalus::program::Program;
 use dedalus::source::SourceMap;
 use itertools::Itertools as _;
 use protocol::ProcessAdapter;
+use questions::drive::DriveVerdict;
+use questions::drive::json::{DriveObject, witness_file};
+use questions::drive::question::{DriveQuestion, RunSource, drive, load};
+use questions::drive::view::{self, DriveCase};
+use questions::json::{DiagnosticObject, Statistics};
+use questions::{Error, Settings};
 use report::document::{Document, Headline};
 use report::formats::DrawableRuns;
 use serde::Serialize;
 use std::ffi::OsString;
 use std::path::PathBuf;
 use std::time::Duration;
-use watershed::drive::DriveVerdict;
-use watershed::drive::json::{DriveObject, witness_file};
-use watershed::drive::question::{DriveQuestion, RunSource, drive, load};
-use watershed::drive::view::{self, DriveCase};
-use watershed::json::{DiagnosticObject, Statistics};
-use watershed::{Checker, Error};
 use witness::file::DrivenSettings;
 
 const DEFAULT_RUNS: usize = 100;
@@ -115,8 +115,9 @@ pub fn run(arguments: &DriveArguments, session: &mut Session) -> Result<Exit, Er
         None => arguments.faults.apply(&arguments.program)?,
     };
 
-    let checker = Checker { properties: arguments.property.clone(), ..session.checker(&options) };
-    let mut model = session.accept(load(&checker)?)?.into_runnable_model()?;
+    let settings =
+        Settings { properties: arguments.property.clone(), ..session.settings(&options) };
+    let mut model = session.accept(load(&settings)?)?.into_runnable_model()?;
     let mut question = question(arguments, given.as_ref(), count, &mut model.program, session)?;
     question.settings.seed = seed.map_or(question.settings.seed, |seed| seed as u64);
 
@@ -128,7 +129,7 @@ pub fn run(arguments: &DriveArguments, session: &mut Session) -> Result<Exit, Er
         &budget,
     );
     let mut line = session.progress_line();
-    let result = drive(&checker, model, question, &mut adapter, &budget, &mut |counts| {
+    let result = drive(&settings, model, question, &mut adapter, &budget, &mut |counts| {
         line.update_runs(counts.runs, counts.steps)
     })?;
     drop(line);
@@ -136,7 +137,7 @@ pub fn run(arguments: &DriveArguments, session: &mut Session) -> Result<Exit, Er
 
     let mut witness = None;
     if let Some(path) = &arguments.witness
-        && let Some(file) = witness_file(&checker, &result)
+        && let Some(file) = witness_file(&settings, &result)
         && session.write_file(path, &file.to_json())
     {
         witness = path.to_str();

@@ -7,16 +7,16 @@ use crate::session::format::PageOptions;
 use crate::session::limits::LimitOptions;
 use crate::session::options::{ProgramOptions, ReadingOptions};
 use dedalus::diagnostic::{Diagnostic, codes};
+use questions::equiv::question::{EquivRequirement, OutcomeComparison, unlimited_inputs};
+use questions::equiv::{self, EquivCase, view};
+use questions::json::{DiagnosticObject, EquivObject, Statistics};
+use questions::{Error, Settings};
 use report::document::Document;
 use report::formats::DrawableRuns;
 use serde::Serialize;
 use std::ffi::{OsStr, OsString};
 use std::path::Path;
 use verify::statistics::SearchStatistics;
-use watershed::equiv::question::{EquivRequirement, OutcomeComparison, unlimited_inputs};
-use watershed::equiv::{self, EquivCase, view};
-use watershed::json::{DiagnosticObject, EquivObject, Statistics};
-use watershed::{Checker, Error};
 
 /// The arguments of `watershed equiv`.
 #[derive(Debug, clap::Args)]
@@ -61,7 +61,7 @@ pub fn run(arguments: &EquivArguments, session: &mut Session) -> Result<Exit, Er
 
     let checkers = programs
         .each_ref()
-        .map(|program| Checker { limits: limits.clone(), ..session.checker(program) });
+        .map(|program| Settings { limits: limits.clone(), ..session.settings(program) });
     let [first, second] = equiv::load(checkers.each_ref())?;
     let subjects = [session.accept(first)?, session.accept(second)?];
 

@@ -9,11 +9,11 @@ use dedalus::syntax::ast::{Ast, Declaration, Item, ItemKind, Name};
 use dedalus::syntax::expand::promises;
 use dedalus::syntax::print::print;
 use dedalus::syntax::spelling::confirm_hash;
+use questions::Error;
+use questions::load::LoadedProgram;
 use std::ffi::OsString;
 use std::path::PathBuf;
 use verify::read::{Model, read_trees};
-use watershed::Error;
-use watershed::load::LoadedProgram;
 
 /// The arguments of `watershed expand`.
 #[derive(Debug, Clone, clap::Args)]
@@ -81,10 +81,10 @@ fn plain_items(program: &Program, trees: &[Ast]) -> Vec<Item> {
                 .relation_named(&rule.head.name.text)
                 .is_some_and(|id| is_checked[id] && !is_protocol[id])
         {
-            watershed::rewrite::locate_heads(program, std::slice::from_mut(item));
+            questions::rewrite::locate_heads(program, std::slice::from_mut(item));
         }
     }
-    watershed::rewrite::anonymize_singletons(&mut items);
+    questions::rewrite::anonymize_singletons(&mut items);
     items
 }
 

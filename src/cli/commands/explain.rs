@@ -7,8 +7,8 @@ use crate::session::format::Format;
 use clap::Args;
 use dedalus::diagnostic::Diagnostic;
 use dedalus::diagnostic::codes::{Code, TABLE, UNKNOWN_CODE, lookup};
-use watershed::Error;
-use watershed::json::{CodeObject, ExplanationObject};
+use questions::Error;
+use questions::json::{CodeObject, ExplanationObject};
 
 /// The arguments of `watershed explain`.
 #[derive(Debug, Clone, Args)]

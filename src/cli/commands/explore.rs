@@ -4,9 +4,9 @@ use crate::commands::Exit;
 use crate::commands::check::{CheckRequest, QuestionOptions};
 use crate::session::Session;
 use crate::session::options::ProgramOptions;
+use questions::Error;
+use questions::check::CheckCommand;
 use verify::Plan;
-use watershed::Error;
-use watershed::check::CheckCommand;
 
 /// The arguments of `watershed explore`.
 #[derive(Debug, clap::Args)]

@@ -1,6 +1,6 @@
 //! `watershed faults`: which faults a program survives.
 //!
-//! Usually, the answer is a [table](watershed::tolerance) of goals by kinds of fault. A program
+//! Usually, the answer is a [table](questions::tolerance) of goals by kinds of fault. A program
 //! with `pre` and `post` runs in Molly's synchronous [`rounds`] instead.
 
 mod diagnostics;
@@ -17,6 +17,11 @@ use dedalus::source::SourceMap;
 use dedalus::syntax::ast::{Ast, Declaration, ItemKind};
 use dedalus::syntax::expand::RelationCatalog;
 use dedalus::syntax::load::{load, pin_sources};
+use questions::json::{DiagnosticObject, Statistics, ToleranceObject};
+use questions::series::SeriesUpdate;
+use questions::tolerance::tabulate;
+use questions::tolerance::view::{self, ToleranceCase};
+use questions::{Error, Settings, ToleranceVerdict};
 use report::document::{Document, Headline};
 use report::formats::DrawableRuns;
 use rounds::RoundOptions;
@@ -24,11 +29,6 @@ use semantics::budget::Budget;
 use serde::Serialize;
 use verify::scheduler::SUDDEN_LIMITS;
 use verify::statistics::SearchStatistics;
-use watershed::json::{DiagnosticObject, Statistics, ToleranceObject};
-use watershed::series::SeriesUpdate;
-use watershed::tolerance::tabulate;
-use watershed::tolerance::view::{self, ToleranceCase};
-use watershed::{Checker, Error, ToleranceVerdict};
 
 /// The arguments of `watershed faults`.
 #[derive(Debug, clap::Args)]
@@ -71,21 +71,21 @@ fn describe(option: clap::Arg, faults: &str) -> clap::Arg {
 pub fn run(arguments: &FaultsArguments, session: &mut Session) -> Result<Exit, Error> {
     let limits = arguments.limits.limits()?;
     let budget = session.budget(&limits);
-    let mut checker = Checker { limits, ..session.checker(&arguments.program) };
+    let mut settings = Settings { limits, ..session.settings(&arguments.program) };
     if arguments.rounds != RoundOptions::default() {
-        return rounds::run(arguments, checker, &budget, session);
+        return rounds::run(arguments, settings, &budget, session);
     }
 
-    let loaded = load(&checker.inputs);
+    let loaded = load(&settings.inputs);
     if loaded.has_unreadable_file() {
         return Err((loaded.sources, loaded.diagnostics).into());
     }
-    pin_sources(&mut checker.inputs, &loaded.sources);
+    pin_sources(&mut settings.inputs, &loaded.sources);
 
     if is_written_for_rounds(&loaded.trees) {
-        rounds::run(arguments, checker, &budget, session)
+        rounds::run(arguments, settings, &budget, session)
     } else {
-        run_table(arguments, checker, &budget, session)
+        run_table(arguments, settings, &budget, session)
     }
 }
 
@@ -105,20 +105,20 @@ fn is_written_for_rounds(trees: &[Ast]) -> bool {
 
 fn run_table(
     arguments: &FaultsArguments,
-    mut checker: Checker,
+    mut settings: Settings,
     budget: &Budget,
     session: &mut Session,
 ) -> Result<Exit, Error> {
-    checker.options.faults = arguments.faults.limits_or(1)?;
-    checker.properties.clone_from(&arguments.property);
-    let subject = session.accept(checker.load()?)?;
+    settings.options.faults = arguments.faults.limits_or(1)?;
+    settings.properties.clone_from(&arguments.property);
+    let subject = session.accept(settings.load()?)?;
 
     let files = &arguments.program.names();
     let shell_words = &arguments.program.shell_words();
     let shows_traces = session.verbosity == Verbosity::Verbose;
 
     let mut show_progress = session.progress();
-    let table = tabulate(&checker, subject, budget, &mut |update| match update {
+    let table = tabulate(&settings, subject, budget, &mut |update| match update {
         SeriesUpdate::Progress(progress) => show_progress(progress),
         SeriesUpdate::Started(faults, table) => {
             session.output().open_goals = Some(format!("the runs with {faults}"));

@@ -15,14 +15,14 @@ use blazes::flow::question::{
 use blazes::flow::view;
 use dedalus::source::SourceMap;
 use dedalus::syntax::load::SourceInput;
+use questions::Error;
+use questions::json::{DiagnosticObject, Statistics};
 use report::document::Document;
 use serde::Serialize;
 use std::ffi::OsString;
 use std::path::PathBuf;
 use verify::Plan;
 use verify::statistics::SearchStatistics;
-use watershed::Error;
-use watershed::json::{DiagnosticObject, Statistics};
 
 /// The arguments of `watershed flow`.
 #[derive(Debug, clap::Args)]

@@ -7,9 +7,9 @@ use crate::session::limits::ResourceOptions;
 use clap::Args;
 use dedalus::escape;
 use dedalus::syntax::load::{SourceInput, load_alone};
+use questions::Error;
 use std::ffi::OsString;
 use std::path::Path;
-use watershed::Error;
 
 /// The arguments of `watershed fmt`.
 #[derive(Debug, Clone, Args)]

@@ -7,8 +7,8 @@ use clap::Args;
 use dedalus::diagnostic::{Diagnostic, codes};
 use lsp::worker;
 use lsp::worker::AnalysisWorker;
+use questions::Error;
 use std::io::{BufReader, IsTerminal as _};
-use watershed::Error;
 
 /// The arguments of `watershed lsp`.
 #[derive(Debug, Clone, Args)]

@@ -6,7 +6,7 @@ use crate::session::Session;
 use clap::Args;
 use clap_mangen::Man;
 use dedalus::diagnostic::{Diagnostic, codes};
-use watershed::Error;
+use questions::Error;
 
 /// The arguments of `watershed man`.
 #[derive(Debug, Clone, Args)]

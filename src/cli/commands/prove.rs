@@ -9,6 +9,14 @@ use crate::session::format::PageOptions;
 use crate::session::limits::LimitOptions;
 use crate::session::options::{FaultArguments, ProgramOptions, read_file_argument};
 use dedalus::source::SourceMap;
+use questions::json::{DiagnosticObject, ProofObject, RecheckObject, Statistics};
+use questions::prove::proof::ProveCase;
+use questions::prove::question::ProveResult;
+use questions::prove::recheck::{CertificateObjection, recheck};
+use questions::prove::view;
+use questions::prove::view::obstacles;
+use questions::view::runs;
+use questions::{Error, Settings};
 use report::document::Document;
 use report::formats::DrawableRuns;
 use semantics::budget::{Bound, Budget};
@@ -17,14 +25,6 @@ use std::path::{Path, PathBuf};
 use verify::read::Model;
 use verify::statistics::SearchStatistics;
 use verify::{Problem, Verdict};
-use watershed::json::{DiagnosticObject, ProofObject, RecheckObject, Statistics};
-use watershed::prove::proof::ProveCase;
-use watershed::prove::question::ProveResult;
-use watershed::prove::recheck::{CertificateObjection, recheck};
-use watershed::prove::view;
-use watershed::prove::view::obstacles;
-use watershed::view::runs;
-use watershed::{Checker, Error};
 
 /// The arguments of `watershed prove`.
 #[derive(Debug, clap::Args)]
@@ -79,14 +79,15 @@ pub fn run(arguments: &ProveArguments, session: &mut Session) -> Result<Exit, Er
     let mut options = arguments.faults.apply(&arguments.program)?;
     let budget = session.budget(&limits);
 
-    let mut checker = Checker { limits, guesses: !arguments.no_guess, ..session.checker(&options) };
+    let mut settings =
+        Settings { limits, guesses: !arguments.no_guess, ..session.settings(&options) };
     for name in &arguments.property {
-        checker = checker.property(name);
+        settings = settings.property(name);
     }
-    let subject = session.accept(checker.load_for_proof(&budget)?)?;
-    options.reading.valuation.clone_from(&checker.valuation);
+    let subject = session.accept(settings.load_for_proof(&budget)?)?;
+    options.reading.valuation.clone_from(&settings.valuation);
     let model = &subject.model;
-    let problem = checker.proof_problem(&model.program, &model.analysis)?;
+    let problem = settings.proof_problem(&model.program, &model.analysis)?;
 
     if let Some(path) = &arguments.recheck {
         return recheck_certificate(path, names, model, &problem, &budget, session);
@@ -96,7 +97,7 @@ pub fn run(arguments: &ProveArguments, session: &mut Session) -> Result<Exit, Er
     session.report(sources, &obstacles::warnings(&problem));
     session.set_open_goals(&problem.program, problem.goals.iter());
 
-    let valuation = checker.valuation.as_deref();
+    let valuation = settings.valuation.as_deref();
     let saves_proof = arguments.certificate.is_some() || arguments.save_lemmas.is_some();
     // Interim results go to the watchdog, the thread that prints an answer if the command overruns
     // a limit. `found.cut` is the limit that such a result names.
@@ -112,7 +113,7 @@ pub fn run(arguments: &ProveArguments, session: &mut Session) -> Result<Exit, Er
             None => session.set_fallback(&proof),
         }
     };
-    let found = checker.find_proof(&subject, &budget, &mut session.progress(), on_interim)?;
+    let found = settings.find_proof(&subject, &budget, &mut session.progress(), on_interim)?;
 
     let shell_words = &replay_arguments(&options, &found);
     let proof = ProveCase {

@@ -14,13 +14,13 @@ use edelweiss::keywords::ReclaimVerdict;
 use edelweiss::question::{MessageFaults, ReclaimAnswer, ReclaimOptions, reclaim};
 use edelweiss::view;
 use edelweiss::view::ReclaimCase;
+use questions::Error;
+use questions::json::{DiagnosticObject, Statistics};
+use questions::load::LoadedProgram;
 use report::document::{Document, Headline};
 use serde::Serialize;
 use std::path::PathBuf;
 use verify::read::{Model, compound_node_error, read_trees};
-use watershed::Error;
-use watershed::json::{DiagnosticObject, Statistics};
-use watershed::load::LoadedProgram;
 
 /// The arguments of `watershed reclaim`.
 #[derive(Debug, clap::Args)]

@@ -15,6 +15,12 @@ use dedalus::diagnostic::Diagnostic;
 use dedalus::program::{Program, Property, PropertyKind};
 use dedalus::schedule::Schedule;
 use dedalus::source::SourceMap;
+use questions::json::{DiagnosticObject, ReplayObject, ReplayedRun, Statistics, nodes, outputs};
+use questions::keywords::ReplayVerdict;
+use questions::replay::{ReplayStop, ReplayedSchedule, replay_without_claim, stop_reason};
+use questions::view::advice;
+use questions::view::runs::{RequestedRuns, document};
+use questions::{Error, view};
 use report::document::{Document, Headline, LabeledRow, Text};
 use report::formats::DrawableRuns;
 use report::style::Tone;
@@ -25,12 +31,7 @@ use semantics::replay::{ClaimError, LassoRun, check_claim};
 use serde::Serialize;
 use std::ffi::OsString;
 use verify::read::Model;
-use watershed::json::{DiagnosticObject, ReplayObject, ReplayedRun, Statistics, nodes, outputs};
-use watershed::keywords::ReplayVerdict;
-use watershed::replay::{ReplayStop, ReplayedSchedule, replay_without_claim, stop_reason};
-use watershed::view::advice;
-use watershed::view::runs::{RequestedRuns, document};
-use watershed::{Error, Run, view};
+use witness::file::StepObject;
 use witness::file::{ClaimedWitness, WitnessClaims, check_claimed_violation};
 use witness::trace::{RecordedRun, TraceSubject};
 
@@ -315,8 +316,8 @@ impl CommandAnswer for ReplayAnswer {
 }
 
 fn run_object(program: &Program, run: &ReplayedSchedule) -> ReplayedRun {
-    let Run { stem, cycle, .. } =
-        Run::new(program, &run.schedule, &run.records, run.schedule.stem.len());
+    let mut stem = Vec::from_iter(run.records.iter().map(|step| StepObject::new(program, step)));
+    let cycle = stem.split_off(run.schedule.stem.len());
     ReplayedRun {
         claim: run.claim.clone(),
         reproduced: run.failure.is_none(),

@@ -14,6 +14,8 @@ use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::files;
 use dedalus::source::SourceMap;
 use dedalus::syntax::load::{SourceInput, read_text};
+use questions::Error;
+use questions::json::{DiagnosticObject, Statistics};
 use report::document::Document;
 use report::terminal;
 use reproduce::json::ReproduceObject;
@@ -28,8 +30,6 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 use verify::statistics::SearchStatistics;
-use watershed::Error;
-use watershed::json::{DiagnosticObject, Statistics};
 
 /// The arguments of `watershed reproduce`.
 #[derive(Debug, Clone, Args)]

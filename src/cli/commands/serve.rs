@@ -13,12 +13,12 @@ use clap::Args;
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::syntax::load::{SourceInput, load};
 use dedalus::syntax::ready_made::is_ready_made;
+use questions::Error;
 use std::ffi::OsString;
 use std::io::{self, IsTerminal as _};
 use std::net::{Ipv4Addr, TcpListener};
 use std::path::PathBuf;
 use std::process::{Command, Stdio};
-use watershed::Error;
 use web::page::EXAMPLE;
 use web::server::WebServer;
 

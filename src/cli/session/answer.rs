@@ -12,6 +12,9 @@ use crate::session::{Session, json_text, plain_answer, quantity};
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::source::SourceMap;
 use dedalus::{escape, plant_bug};
+use questions::json::{DiagnosticObject, Refusal, SizesObject, SpanObject, Statistics};
+use questions::sarif;
+use questions::sarif::SarifFinding;
 use report::document::{
     Block, Document, DocumentPart, Headline, LinkTarget, PartVisibility, Text, TextPiece,
 };
@@ -20,9 +23,6 @@ use report::{page, terminal};
 use semantics::budget::Bound;
 use serde::Serialize;
 use verify::statistics::SearchStatistics;
-use watershed::json::{DiagnosticObject, Refusal, SizesObject, SpanObject, Statistics};
-use watershed::sarif;
-use watershed::sarif::SarifFinding;
 
 /// The answer of a command, in the forms that the formats are made from.
 pub trait CommandAnswer {

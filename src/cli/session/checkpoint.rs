@@ -2,13 +2,13 @@
 
 use crate::session::options::{collect_errors, parse_seconds};
 use dedalus::diagnostic::{Diagnostic, codes};
+use questions::Error;
 use search::checkpoint::Checkpoints;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 use verify::read::Model;
-use watershed::Error;
 
 /// Options that save a search.
 #[derive(Debug, Clone, clap::Args)]

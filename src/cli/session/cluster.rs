@@ -14,10 +14,10 @@ pub use join::join;
 use crate::commands::Exit;
 use crate::session::options::{parse_count, read_file_argument};
 use dedalus::diagnostic::{Diagnostic, codes};
+use questions::Error;
 use search::checkpoint::Checkpoints;
 use std::path::{Path, PathBuf};
 use verify::scheduler::Storage;
-use watershed::Error;
 
 /// Options that distribute a search among processes and machines.
 #[derive(Debug, Clone, Default, clap::Args)]

@@ -4,10 +4,10 @@ use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
 use clap::{ArgMatches, Args};
 use dedalus::diagnostic::{Code, Severity};
 use itertools::Itertools as _;
+use questions::json::Envelope;
 use report::formats::{FORMATS, RunWriter};
 use std::ffi::OsString;
 use std::path::PathBuf;
-use watershed::json::Envelope;
 
 /// An output format.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]

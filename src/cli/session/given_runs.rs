@@ -7,10 +7,10 @@ use dedalus::program::Program;
 use dedalus::schedule::Schedule;
 use dedalus::syntax::load::{SourceInput, read_text};
 use itertools::Itertools as _;
+use questions::Error;
+use questions::replay::read_schedule;
 use std::ffi::OsString;
 use std::path::Path;
-use watershed::Error;
-use watershed::replay::read_schedule;
 use witness::file::restrictions::WitnessRestrictions;
 use witness::file::{self, WitnessClaims};
 

@@ -10,12 +10,12 @@ use clap::Args;
 use dedalus::diagnostic::Diagnostic;
 use explorer::reduction::Reductions;
 use itertools::Itertools as _;
+use questions::limits::QuestionLimits;
+use questions::{Error, machine};
 use semantics::budget::Budget;
 use semantics::mechanism::Mechanism;
 use std::num::NonZeroUsize;
 use std::time::Instant;
-use watershed::limits::CheckerLimits;
-use watershed::{Error, machine};
 
 /// Options that limit the memory and time of a command.
 #[derive(Debug, Clone, Args)]
@@ -45,11 +45,11 @@ impl ResourceOptions {
         Ok(session.budget(&limits))
     }
 
-    fn parse(&self, errors: &mut Vec<Diagnostic>) -> CheckerLimits {
-        CheckerLimits {
+    fn parse(&self, errors: &mut Vec<Diagnostic>) -> QuestionLimits {
+        QuestionLimits {
             max_memory: parse_max_memory(&self.max_memory, errors),
             timeout: parse_seconds("--timeout", &self.timeout, errors),
-            ..CheckerLimits::default()
+            ..QuestionLimits::default()
         }
     }
 }
@@ -68,8 +68,8 @@ pub struct StepLimitOptions {
 
 impl StepLimitOptions {
     /// Parses the options, and adds a diagnostic to `errors` for each invalid one.
-    pub fn parse(&self, errors: &mut Vec<Diagnostic>) -> CheckerLimits {
-        CheckerLimits {
+    pub fn parse(&self, errors: &mut Vec<Diagnostic>) -> QuestionLimits {
+        QuestionLimits {
             max_facts: parse_count("--max-facts", &self.max_facts, errors),
             ..self.resources.parse(errors)
         }
@@ -93,8 +93,8 @@ pub struct RunLimitOptions {
 
 impl RunLimitOptions {
     /// Parses the options, and adds a diagnostic to `errors` for each invalid one.
-    pub fn parse(&self, errors: &mut Vec<Diagnostic>) -> CheckerLimits {
-        CheckerLimits {
+    pub fn parse(&self, errors: &mut Vec<Diagnostic>) -> QuestionLimits {
+        QuestionLimits {
             max_states: parse_count("--max-states", &self.max_states, errors),
             max_transitions: parse_count("--max-transitions", &self.max_transitions, errors),
             ..self.steps.parse(errors)
@@ -143,8 +143,8 @@ impl CaseLimitOptions {
     ///
     /// # Errors
     /// Returns one diagnostic for each invalid option.
-    pub fn limits(&self) -> Result<CheckerLimits, Vec<Diagnostic>> {
-        collect_errors(|errors| CheckerLimits {
+    pub fn limits(&self) -> Result<QuestionLimits, Vec<Diagnostic>> {
+        collect_errors(|errors| QuestionLimits {
             max_cases: parse_count("--max-cases", &self.max_cases, errors),
             ..self.searches.parse(errors)
         })
@@ -156,13 +156,13 @@ impl LimitOptions {
     ///
     /// # Errors
     /// Returns one diagnostic for each invalid option.
-    pub fn limits(&self) -> Result<CheckerLimits, Vec<Diagnostic>> {
+    pub fn limits(&self) -> Result<QuestionLimits, Vec<Diagnostic>> {
         collect_errors(|errors| self.parse(errors))
     }
 
     /// Parses the options, and adds a diagnostic to `errors` for each invalid one.
-    pub fn parse(&self, errors: &mut Vec<Diagnostic>) -> CheckerLimits {
-        CheckerLimits {
+    pub fn parse(&self, errors: &mut Vec<Diagnostic>) -> QuestionLimits {
+        QuestionLimits {
             max_models: parse_count("--max-models", &self.max_models, errors),
             reductions: self.reductions(errors),
             threads: parse_threads(&self.threads, errors),
@@ -208,12 +208,12 @@ fn parse_threads(text: &Option<String>, errors: &mut Vec<Diagnostic>) -> Option<
 
 impl Session {
     /// Returns a budget whose time starts with the command. The watchdog enforces it.
-    pub fn budget(&self, limits: &CheckerLimits) -> Budget {
+    pub fn budget(&self, limits: &QuestionLimits) -> Budget {
         self.budget_from(limits, self.started)
     }
 
     /// Returns a budget whose time starts at `start`. The watchdog enforces it.
-    pub fn budget_from(&self, limits: &CheckerLimits, start: Instant) -> Budget {
+    pub fn budget_from(&self, limits: &QuestionLimits, start: Instant) -> Budget {
         let budget = limits.budget_from(start);
         let max_memory = limits
             .max_memory

@@ -23,13 +23,16 @@ const CRATES: &[&str] = &[
     "explorer",
     "ldfi",
     "lsp",
+    "path_conditions",
     "prover",
+    "questions",
     "report",
     "reproduce",
+    "runs",
     "search",
     "semantics",
+    "smt",
     "verify",
-    "watershed",
     "web",
     "witness",
 ];
@@ -127,11 +130,11 @@ mod tests {
 
     #[test]
     fn a_target_overrides_the_default_level() {
-        let filter = parse_filter("info, explorer=debug,prover::smt").expect("a valid filter");
+        let filter = parse_filter("info, explorer=debug,smt").expect("a valid filter");
         assert!(filter.would_enable("verify::scheduler", &Level::INFO));
         assert!(!filter.would_enable("verify::scheduler", &Level::DEBUG));
         assert!(filter.would_enable("explorer::safety", &Level::DEBUG));
-        assert!(filter.would_enable("prover::smt", &Level::DEBUG));
+        assert!(filter.would_enable("smt", &Level::DEBUG));
     }
 
     #[test]

@@ -4,9 +4,9 @@
 //! ([`semantics::budget::Budget::search_share`]), then all other computations, and finally the
 //! watchdog ends the process.
 
+use questions::machine;
 use std::cell::Cell;
 use std::time::{Duration, Instant};
-use watershed::machine;
 
 /// The smallest limit that we accept, in bytes. The executable and Z3 take up much of it.
 pub const MIN_LIMIT: usize = 64 << 20;

@@ -11,10 +11,10 @@ use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::escape;
 use dedalus::program::{DeliveryOrder, resolve};
 use dedalus::syntax::load::{SourceInput, read_text};
+use questions::limits::{MAX_FAULTS, faulty_without_faults};
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
-use watershed::limits::{MAX_FAULTS, faulty_without_faults};
 
 /// Options that name a program and change how it is read.
 #[derive(Debug, Clone, Args)]

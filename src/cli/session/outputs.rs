@@ -8,9 +8,9 @@ use clap::{ArgMatches, Command};
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::files;
 use dedalus::source::SourceMap;
+use questions::Error;
 use std::ffi::{OsStr, OsString};
 use std::path::{Path, PathBuf};
-use watershed::Error;
 
 /// The IDs of the arguments that name output files, for all commands.
 pub const OUTPUTS: [&str; 5] =

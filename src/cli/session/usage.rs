@@ -8,9 +8,9 @@ use clap::error::{ContextKind, ContextValue, ErrorKind};
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::escape;
 use dedalus::source::SourceMap;
+use questions::json::DiagnosticObject;
 use std::ffi::OsString;
 use std::path::Path;
-use watershed::json::DiagnosticObject;
 
 /// Prints the help or the version on standard output, and anything else as a usage error.
 ///

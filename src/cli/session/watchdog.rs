@@ -13,6 +13,10 @@ use crate::session::console::Verbosity;
 use crate::session::format::{Format, OutputRequest};
 use crate::session::{console, json_text, memory, progress};
 use dedalus::diagnostic::codes;
+use questions::check::sizes::SizeSweep;
+use questions::json::{DiagnosticObject, Refusal, SizesObject, Statistics};
+use questions::view::advice;
+use questions::{machine, sarif, view};
 use report::document::Headline;
 use report::style::{Style, Tone};
 use report::terminal;
@@ -24,10 +28,6 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, TryLockError};
 use std::thread;
 use std::time::{Duration, Instant};
-use watershed::check::sizes::SizeSweep;
-use watershed::json::{DiagnosticObject, Refusal, SizesObject, Statistics};
-use watershed::view::advice;
-use watershed::{machine, sarif, view};
 
 /// How long a command may take to stop by itself after the time limit or a signal.
 const GRACE_PERIOD: Duration = Duration::from_millis(700);

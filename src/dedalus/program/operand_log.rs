@@ -1,6 +1,6 @@
 //! Records the operands of one operator of a program, for concolic execution.
 //!
-//! A program that was just read has no logs. `prover::path_conditions` adds them, and explains why
+//! A program that was just read has no logs. `path_conditions` adds them, and explains why
 //! a search then fills them with enough operands.
 
 use super::{Expr, Value};

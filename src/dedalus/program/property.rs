@@ -1,6 +1,8 @@
 //! Properties: what a program claims about all of its runs (semantics §3).
 
+use super::Rule;
 use super::{Convergence, Fact, NodeId, Program, RelationId, Value, When};
+use crate::graph::reachable;
 use crate::source::Span;
 pub use crate::syntax::ast::PropertyKind;
 use serde::{Deserialize, Serialize};
@@ -74,26 +76,18 @@ impl Program {
     /// timer also depends on the helpers of the `delete` rules that cancel it. The result is
     /// indexed by relation.
     pub fn cone_of_influence(&self, wanted: impl Iterator<Item = RelationId>) -> Vec<bool> {
-        let mut is_needed = vec![false; self.relations.len()];
-        let mut worklist: Vec<RelationId> = wanted.collect();
-        while let Some(relation) = worklist.pop() {
-            if is_needed[relation] {
-                continue;
-            }
-            is_needed[relation] = true;
+        let cone = reachable(wanted, |relation| {
+            let cancellations = self.environment.cancellations.iter();
+            let canceling = cancellations.filter(move |rule| rule.timer == relation);
+            let helpers = canceling.map(|rule| rule.helper);
+            self.rules_deriving(relation).flat_map(Rule::reads).chain(helpers)
+        });
+        RelationId::range(self.relations.len()).map(|id| cone.contains(&id)).collect()
+    }
 
-            for cancellation in &self.environment.cancellations {
-                if cancellation.timer == relation {
-                    worklist.push(cancellation.helper);
-                }
-            }
-            for rule in self.rules_and_observers() {
-                if rule.head.relation == relation {
-                    worklist.extend(rule.reads());
-                }
-            }
-        }
-        is_needed
+    /// Iterates over the operational and observer rules with this head.
+    pub fn rules_deriving(&self, relation: RelationId) -> impl Iterator<Item = &Rule> {
+        self.rules_and_observers().filter(move |rule| rule.head.relation == relation)
     }
 
     /// Returns the `converge` declaration for which a relation was generated.

@@ -6,6 +6,7 @@
 //! the node would take next if nothing arrived.
 
 use super::{Program, RelationId, RelationKind, Rule, RuleKind, When};
+use crate::graph::reachable;
 use std::collections::BTreeSet;
 
 /// The moment at which a snapshot reads a relation of a node.
@@ -35,12 +36,9 @@ impl Program {
 
         // An arrival can change the heads of `@async` rules, and all that is deduced from them.
         let sending = self.rules.iter().filter(|rule| rule.kind == RuleKind::Async);
-        let mut worklist: Vec<RelationId> = sending.map(|rule| rule.head.relation).collect();
-        while let Some(relation) = worklist.pop() {
-            if visibility[relation] == Visibility::After {
-                visibility[relation] = Visibility::Mixed;
-                worklist.extend(readers[relation].iter().map(|rule| rule.head.relation));
-            }
+        let views = |relation: RelationId| readers[relation].iter().map(|rule| rule.head.relation);
+        for relation in reachable(sending.map(|rule| rule.head.relation), views) {
+            visibility[relation] = Visibility::Mixed;
         }
 
         for &event in &self.environment.events {

@@ -23,6 +23,7 @@
 //! subsumes `{stored(1)}`. So one of these four combinations is enough to find any violation.
 
 use crate::eval::store::FactId;
+use dedalus::graph::reachable;
 use dedalus::program::{Program, RelationId, Rule};
 
 /// How observer rules read a relation.
@@ -101,20 +102,10 @@ fn invariant_relations(program: &Program) -> impl Iterator<Item = RelationId> + 
 
 /// Returns the observer rules on which these properties depend, directly or indirectly.
 fn relevant_rules(program: &Program) -> Vec<&Rule> {
-    let mut worklist: Vec<RelationId> = invariant_relations(program).collect();
-    let mut is_visited = vec![false; program.relations.len()];
-    let mut rules = Vec::new();
-    while let Some(relation) = worklist.pop() {
-        if is_visited[relation] {
-            continue;
-        }
-        is_visited[relation] = true;
-        for rule in program.observers.iter().filter(|rule| rule.head.relation == relation) {
-            worklist.extend(rule.reads());
-            rules.push(rule);
-        }
-    }
-    rules
+    let rules_of =
+        |relation| program.observers.iter().filter(move |rule| rule.head.relation == relation);
+    let cone = reachable(invariant_relations(program), |id| rules_of(id).flat_map(Rule::reads));
+    cone.into_iter().flat_map(rules_of).collect()
 }
 
 /// Whether a rule keeps us from reading polarities off the signs of atoms. Everything that the

@@ -13,6 +13,7 @@ use super::rounds::{FairLoop, RoundDelivery};
 use super::run::RandomRun;
 use dedalus::schedule::Schedule;
 use itertools::Itertools;
+use runs::shrink::remove_chunks;
 use std::ops::Range;
 
 /// The maximum work for shortening one run.
@@ -79,30 +80,13 @@ struct Shortener<'s, 'p> {
 }
 
 impl Shortener<'_, '_> {
-    /// Tries to remove the whole stem, then its halves, its quarters, and so on down to single
-    /// steps.
     fn remove_steps(&mut self) {
-        let mut chunk_size =
-            self.log[..self.stem_len].iter().filter(|event| event.is_step()).count();
-        while chunk_size > 0 {
-            self.remove_chunks(chunk_size);
-            chunk_size /= 2;
-        }
-    }
-
-    /// Tries to remove each chunk of this many steps, from the end of the stem to its start.
-    fn remove_chunks(&mut self, chunk_size: usize) {
-        let mut end_step = usize::MAX;
-        while end_step > 0 && self.has_work_left() {
-            // Each successful removal changes the stem, so we count its steps again.
-            let offsets = self.step_offsets();
-            let step_count = offsets.len() - 1;
-            end_step = end_step.min(step_count);
-
-            let first_step = end_step.saturating_sub(chunk_size);
-            self.try_removing(offsets[first_step]..offsets[end_step]);
-            end_step = first_step;
-        }
+        let mut offsets = self.step_offsets();
+        remove_chunks(offsets.len() - 1, |steps| {
+            self.try_removing(offsets[steps.start]..offsets[steps.end]);
+            offsets = self.step_offsets();
+            if self.has_work_left() { offsets.len() - 1 } else { 0 }
+        });
     }
 
     /// Returns where each step of the stem begins in the log, and finally where the last one ends.

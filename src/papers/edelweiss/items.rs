@@ -5,7 +5,7 @@ use dedalus::program::Spelling;
 use dedalus::source::SourceMap;
 use dedalus::syntax::ast::{Comment, Item, ItemKind, Spacing};
 use dedalus::syntax::parser;
-use watershed::rewrite::wrap_as_comments;
+use questions::rewrite::wrap_as_comments;
 
 /// A rule that a rewrite adds or changes.
 #[derive(Debug, Clone)]

@@ -7,10 +7,10 @@ use crate::select::Auxiliary;
 use crate::storage::StorageUse;
 use crate::view::{KeptRelation, ReclaimCase};
 use dedalus::program::{Program, Property, RuleKind};
+use questions::json::{DiagnosticObject, SpanObject, Statistics, instance_assumptions, nodes};
 use schemars::JsonSchema;
 use serde::Serialize;
 use std::collections::BTreeMap;
-use watershed::json::{DiagnosticObject, SpanObject, Statistics, instance_assumptions, nodes};
 
 /// The answer of `reclaim`.
 #[derive(Debug, Clone, Serialize, JsonSchema)]

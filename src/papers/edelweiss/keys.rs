@@ -7,8 +7,8 @@ use crate::select::{ReclaimPlan, select_logs};
 use crate::uses::RetentionReason;
 use dedalus::program::Program;
 use itertools::Itertools;
+use questions::rewrite::names::UsedNames;
 use std::collections::BTreeMap;
-use watershed::rewrite::names::UsedNames;
 
 /// A key with which a log would lose entries.
 #[derive(Debug, Clone)]

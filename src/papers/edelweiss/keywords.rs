@@ -1,7 +1,7 @@
 //! The closed sets of words in the answers of this crate (see
-//! [`watershed::keywords`](mod@watershed::keywords)).
+//! [`questions::keywords`](mod@questions::keywords)).
 
-watershed::keywords! {
+questions::keywords! {
     /// The verdict of `reclaim`.
     ReclaimVerdict {
         Derived = "derived",

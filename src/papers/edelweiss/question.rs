@@ -27,6 +27,10 @@ use verify::problem::Goals;
 use dedalus::syntax::load::SourceInput;
 use dedalus::syntax::print::print;
 use itertools::Itertools;
+use questions::equiv::question::{
+    self as equiv, DistinguishingRun, EquivRequirement, OutcomeComparison,
+};
+use questions::rewrite::names::UsedNames;
 use search::explore::SearchProgress;
 use semantics::budget::{Bound, Budget};
 use std::collections::BTreeMap;
@@ -36,10 +40,6 @@ use verify::read::{LOCATION_MARKER, Model, ReadResult, read_trees};
 use verify::scheduler::SUDDEN_LIMITS;
 use verify::ultimate_models::ExhaustiveOptions;
 use verify::{Basis, Problem, RuntimeFailure, decide};
-use watershed::equiv::question::{
-    self as equiv, DistinguishingRun, EquivRequirement, OutcomeComparison,
-};
-use watershed::rewrite::names::UsedNames;
 
 /// The limit for each search that compares the answers for a property.
 const PROPERTY_TRANSITIONS: usize = 50_000;
@@ -161,7 +161,7 @@ impl ReclaimAnswer {
         match self.verdict() {
             ReclaimVerdict::Derived => Some(text.clone()),
             ReclaimVerdict::Inconclusive => {
-                Some(watershed::rewrite::format_rewritten(format!("// not fully checked\n{text}")))
+                Some(questions::rewrite::format_rewritten(format!("// not fully checked\n{text}")))
             }
             _ => None,
         }
@@ -201,7 +201,7 @@ pub fn write(
     mutation: Option<ReclaimMutation>,
 ) -> ReclaimedProgram {
     // The analysis must see the very rules that are rewritten.
-    let merged = Ast { items: watershed::rewrite::merged_items(program, trees), ..Ast::default() };
+    let merged = Ast { items: questions::rewrite::merged_items(program, trees), ..Ast::default() };
     let mut relations = RelationTable::read(program, std::slice::from_ref(&merged));
     plant_bug!(mutation, ReclaimMutation::IgnoreKeys, relations.identify_by_last_columns());
     let names = UsedNames::of(program, trees);
@@ -212,7 +212,7 @@ pub fn write(
     if !plan.freed.is_empty() {
         items = LogRewriter::new(&relations, &plan, &names, mutation).rewrite(items);
         // Under `--network any`, the rewrite may rename a message that a `fifo … by` names.
-        watershed::rewrite::drop_stale_sorting(&mut items);
+        questions::rewrite::drop_stale_sorting(&mut items);
     }
 
     let mut written = ReclaimedProgram {
@@ -232,7 +232,7 @@ pub fn write(
     if !written.plan.freed.is_empty() {
         written.compress_ranges(program);
     }
-    written.text = watershed::rewrite::restore_roles(written.text, trees);
+    written.text = questions::rewrite::restore_roles(written.text, trees);
     written
 }
 
@@ -260,7 +260,7 @@ impl ReclaimedProgram {
                 // These entries stay until they are replaced, so there are no uses to list.
                 self.plan.freed.insert(log.to_string(), Vec::new());
             }
-            let items = watershed::rewrite::merged_items(&program, &trees);
+            let items = questions::rewrite::merged_items(&program, &trees);
             self.text =
                 print_items(original, versions.rewrite(items, &UsedNames::of(&program, &trees)));
         }
@@ -272,7 +272,7 @@ impl ReclaimedProgram {
         loop {
             let (program, trees) = self.reread(original);
             let relations = RelationTable::read(&program, &trees);
-            let items = watershed::rewrite::merged_items(&program, &trees);
+            let items = questions::rewrite::merged_items(&program, &trees);
             let mut untried = relations.all.keys().filter(|name| !tried.contains(name));
             let Some(memory) = untried.find(|name| ranges::can_compress(&relations, name)) else {
                 self.rules_after = count_rules(&items);
@@ -328,7 +328,7 @@ fn print_items(program: &Program, items: Vec<Item>) -> String {
     {
         text += &format!("\n{LOCATION_MARKER}(#{});\n", program.show_node(node));
     }
-    watershed::rewrite::format_rewritten(text)
+    questions::rewrite::format_rewritten(text)
 }
 
 /// Reads a program text with the delivery guarantees of `program`, which the command line may have
@@ -346,7 +346,7 @@ fn read_like(
         &resolve::ResolveOptions {
             faults,
             limits_inputs: true,
-            ..watershed::rewrite::options_like(program)
+            ..questions::rewrite::options_like(program)
         },
     )
 }
@@ -393,7 +393,7 @@ impl<'p> Side<'p> {
 /// Returns the program before, and the one with this text.
 fn both_sides<'p>(program: &'p Program, trees: &[Ast], text: &str) -> [Side<'p>; 2] {
     let (_, new_trees) = read_like(text, program, MessageFaults::NONE);
-    let old_items = watershed::rewrite::merged_items(program, trees);
+    let old_items = questions::rewrite::merged_items(program, trees);
     let new_items = new_trees.into_iter().flat_map(|tree| tree.items).collect();
     let compared = compared_relations(program, &RelationTable::read(program, trees));
     [old_items, new_items].map(|items| Side::new(items, program, compared.clone()))
@@ -403,7 +403,7 @@ fn both_sides<'p>(program: &'p Program, trees: &[Ast], text: &str) -> [Side<'p>;
 /// only for properties, the derived relations that these read.
 pub fn compared_relations(program: &Program, relations: &RelationTable) -> Vec<String> {
     if program.asks_for_confluence() {
-        return watershed::json::outputs(program);
+        return questions::json::outputs(program);
     }
     let name = |&id: &RelationId| program.relation(id).name.clone();
     program.outputs.iter().map(name).filter(|name| relations.relation(name).is_specified).collect()
@@ -606,7 +606,7 @@ fn changed_property(
     };
 
     let (rewritten, _) = written.reread(program);
-    if let Some(relation) = watershed::rewrite::relocated_relation(program, &rewritten) {
+    if let Some(relation) = questions::rewrite::relocated_relation(program, &rewritten) {
         return Some(relation.to_string());
     }
     let mut stated = program.properties.iter().filter(|property| property.promise.is_none());

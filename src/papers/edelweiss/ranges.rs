@@ -26,8 +26,8 @@ use crate::items::{NewRule, commented, replace_item};
 use crate::relations::RelationTable;
 use dedalus::program::RuleKind;
 use dedalus::syntax::ast::{Item, ItemKind};
+use questions::rewrite::names::UsedNames;
 use std::collections::BTreeSet;
-use watershed::rewrite::names::UsedNames;
 
 /// Returns whether a relation is a memory of integers that can be stored as ranges.
 pub fn can_compress(relations: &RelationTable, name: &str) -> bool {

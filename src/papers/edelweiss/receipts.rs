@@ -15,8 +15,8 @@ use crate::uses::{ReclaimMutation, find_uses};
 use dedalus::plant_bug;
 use dedalus::program::{Program, RuleKind};
 use itertools::Itertools;
+use questions::rewrite::names::UsedNames;
 use std::collections::BTreeSet;
-use watershed::rewrite::names::UsedNames;
 
 /// Whether the messages of a rule can be acknowledged.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -8,6 +8,7 @@
 //! facts in later steps.
 
 use crate::clause::{Column, TextAtom, TextClause};
+use dedalus::graph::reachable;
 use dedalus::program::premises::Premise;
 use dedalus::program::{Program, RelationId, RuleKind, Spelling};
 use dedalus::source::Span;
@@ -235,15 +236,14 @@ impl RelationTable {
     }
 
     /// Returns some relations and those from which they are computed, up to the memories.
-    pub fn with_sources<'a>(&'a self, mut worklist: Vec<&'a str>) -> BTreeSet<&'a str> {
-        let mut reached = BTreeSet::new();
-        while let Some(name) = worklist.pop() {
-            if reached.insert(name) && !self.relation(name).is_memory {
-                let read = self.definitions(name).flat_map(TextClause::atoms);
-                worklist.extend(read.map(|atom| atom.relation.as_str()));
+    pub fn with_sources<'a>(&'a self, roots: Vec<&'a str>) -> BTreeSet<&'a str> {
+        reachable(roots, |name| {
+            if self.relation(name).is_memory {
+                return Vec::new();
             }
-        }
-        reached
+            let read = self.definitions(name).flat_map(TextClause::atoms);
+            read.map(|atom| atom.relation.as_str()).collect()
+        })
     }
 
     /// Takes the last column of each relation as its key, whatever is declared. For tests.

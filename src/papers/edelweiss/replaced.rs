@@ -57,8 +57,8 @@ use dedalus::program::{DeliveryOrder, Program, RuleKind};
 use dedalus::syntax::ast::{Item, ItemKind};
 use itertools::Itertools;
 use layout::{Later, Layout, Stamp, VersionComparison, suggest_layout};
+use questions::rewrite::names::UsedNames;
 use std::collections::{BTreeMap, BTreeSet};
-use watershed::rewrite::names::UsedNames;
 
 type Logs<'a> = BTreeSet<&'a str>;
 

@@ -17,8 +17,8 @@ use crate::uses::{EntryUse, ReclaimMutation, RetentionReason, find_uses};
 use dedalus::plant_bug;
 use dedalus::program::{Program, RuleKind};
 use itertools::Itertools;
+use questions::rewrite::names::UsedNames;
 use std::collections::{BTreeMap, BTreeSet};
-use watershed::rewrite::names::UsedNames;
 
 /// A relation that the rewrite adds for a log or a message relation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -5,13 +5,13 @@
 use crate::relations::RelationTable;
 use dedalus::program::{NodeId, Program, RelationId};
 use explorer::system::asynchronous::{AsynchronousSystem, CopyCounting};
+use runs::{SchedulingPolicy, SimulationEnd, run};
 use search::explore::{ExplorationStop, explore};
 use search::system::SystemOutcomes as _;
 use search::ultimate::fairness::GraphRegion;
 use semantics::budget::Budget;
 use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
-use witness::run::{SchedulingPolicy, SimulationEnd, run};
 
 /// The number of random runs that are simulated after the one in rounds.
 const RANDOM_RUNS: u64 = 8;

@@ -11,14 +11,14 @@ use analysis::idempotence::can_be_kept;
 use dedalus::program::{Program, RelationId, RuleKind, Spelling};
 use dedalus::source::{SourceMap, Span};
 use itertools::Itertools;
+use questions::equiv::question::OutcomeComparison;
+use questions::view;
+use questions::view::advice;
 use report::document::{Block, Document, DocumentPart, Headline, LabeledRow, PartVisibility};
 use report::style::{Style, Tone};
 use report::terminal;
 use report::words::{counted, listed};
 use std::fmt::Write as _;
-use watershed::equiv::question::OutcomeComparison;
-use watershed::view;
-use watershed::view::advice;
 
 /// An answer of `reclaim`, with the program that it is about.
 #[derive(Debug)]
@@ -322,7 +322,7 @@ fn listings<'a>(case: &ReclaimCase<'a>) -> Vec<DocumentPart<'a>> {
     if matches!(case.answer.verdict(), ReclaimVerdict::Derived | ReclaimVerdict::Inconclusive) {
         let text = &case.answer.written.text;
         let note = Block::Text("The lines marked + are new.".into());
-        let listing = Block::Marked(text, watershed::rewrite::new_lines(case.sources, text));
+        let listing = Block::Marked(text, questions::rewrite::new_lines(case.sources, text));
         parts.push(DocumentPart::new("new program", vec![note, listing]));
     }
     parts

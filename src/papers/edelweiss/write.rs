@@ -17,8 +17,8 @@ use dedalus::plant_bug;
 use dedalus::program::RuleKind;
 use dedalus::syntax::ast::{Comment, Declaration, Item, ItemKind, Spacing};
 use itertools::Itertools;
+use questions::rewrite::names::UsedNames;
 use std::collections::{BTreeMap, BTreeSet};
-use watershed::rewrite::names::UsedNames;
 
 /// What the rewrite does with one of the author's rules.
 enum RuleEdit {

@@ -7,10 +7,10 @@ use crate::judge::Tuple;
 use crate::keywords::{BadRun, CrashKind, FaultsVerdict, StageVerdict};
 use crate::{FaultCounterexample, FaultsAnswer, FaultsQuestion, Sweep};
 use dedalus::program::{Fact, Program, RelationId};
+use questions::json::{DiagnosticObject, Statistics};
 use schemars::JsonSchema;
 use serde::Serialize;
 use std::collections::BTreeSet;
-use watershed::json::{DiagnosticObject, Statistics};
 
 /// The answer of `faults`.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
@@ -142,7 +142,7 @@ impl FaultsObject {
                 crate::LdfiVerdict::Inconclusive(bound) => format!("bound:{bound}"),
                 _ => "searched".to_string(),
             },
-            nodes: watershed::json::nodes(program),
+            nodes: questions::json::nodes(program),
             specification: SpecificationObject {
                 eot: specification.eot,
                 eff: specification.eff,

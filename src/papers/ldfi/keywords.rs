@@ -1,7 +1,7 @@
 //! The closed sets of words in the answers of this crate (see
-//! [`watershed::keywords`](mod@watershed::keywords)).
+//! [`questions::keywords`](mod@questions::keywords)).
 
-watershed::keywords! {
+questions::keywords! {
     /// The verdict of `faults`.
     FaultsVerdict from crate::LdfiVerdict {
         Counterexample = "counterexample",
@@ -55,6 +55,6 @@ watershed::keywords! {
     }
 }
 
-watershed::convert!(
+questions::convert!(
     crate::LdfiVerdict => StageVerdict { Counterexample, Certified, Vacuous, Inconclusive }
 );

@@ -11,6 +11,8 @@ use crate::{
 };
 use dedalus::program::Program;
 use dedalus::source::SourceMap;
+use questions::view;
+use questions::view::advice;
 use reasons::explanation_tree;
 use report::document::{Block, Document, DocumentPart, Headline, LabeledRow, PartVisibility, Text};
 use report::rounds::RecordedRounds;
@@ -18,8 +20,6 @@ use report::style::Tone;
 use report::words::{counted, listed};
 use semantics::rounds::specification::RoundFault;
 use std::borrow::Cow;
-use watershed::view;
-use watershed::view::advice;
 
 /// The maximum number of facts in a sentence.
 const MAX_FACTS: usize = 8;

@@ -4,9 +4,9 @@ use crate::keywords::{PaperSource, ReproduceVerdict, RowStatus};
 use crate::reproduced::ArtifactResults;
 use crate::view::verdict;
 use crate::{Artifact, ArtifactRow, ExpectedResult, RowResult, SourceMaterial, VERSION};
+use questions::json::{DiagnosticObject, Statistics};
 use schemars::JsonSchema;
 use serde::Serialize;
-use watershed::json::{DiagnosticObject, Statistics};
 
 /// The answer of `reproduce`.
 #[derive(Debug, Clone, Serialize, JsonSchema)]

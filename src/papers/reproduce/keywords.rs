@@ -1,7 +1,7 @@
 //! The fixed words, such as verdicts, that scripts can rely on in the answers (see
-//! [`watershed::keywords`](mod@watershed::keywords)).
+//! [`questions::keywords`](mod@questions::keywords)).
 
-watershed::keywords! {
+questions::keywords! {
     /// The verdict of `reproduce`.
     ReproduceVerdict {
         Agree = "agree",
@@ -29,4 +29,4 @@ watershed::keywords! {
     }
 }
 
-watershed::convert!(crate::ArtifactVerdict => ReproduceVerdict { Agree, Mixed, Disagree, NotYet });
+questions::convert!(crate::ArtifactVerdict => ReproduceVerdict { Agree, Mixed, Disagree, NotYet });

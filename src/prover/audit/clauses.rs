@@ -13,7 +13,6 @@
 use super::evaluate::{ClauseEvaluator, Rows, TermValues};
 use crate::axioms::snapshots::SnapshotStep;
 use crate::instances::trace::{RandomRun, facts_of};
-use crate::smt::terms::SmtTerm;
 use crate::translate::rules::{
     ArrivalKind, ClausalProgram, ClauseAtom, ClauseLiteral, NormalClause, PredicateKind,
     PredicateStructure, Statement, TimeDomain,
@@ -21,6 +20,7 @@ use crate::translate::rules::{
 use dedalus::program::{Fact, Fault, NodeId, Program, RelationId, RuleKind, Value};
 use itertools::Itertools as _;
 use semantics::StepRecord;
+use smt::terms::SmtTerm;
 use std::collections::BTreeMap;
 use std::rc::Rc;
 

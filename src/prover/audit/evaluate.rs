@@ -8,11 +8,11 @@
 //! Whatever cannot be evaluated is `None`, such as a variable that nothing binds or a function that
 //! fails. The audit does not compare anything that depends on it.
 
-use crate::smt::terms::{SmtOperator, SmtTerm, TermHead};
 use crate::translate::rules::{AggregateKind, ClausalProgram, ClauseLiteral, PredicateKind};
 use dedalus::function::members;
 use dedalus::program::{Fact, Program, RelationId, Value};
 use semantics::eval::naive::of_relation;
+use smt::terms::{SmtOperator, SmtTerm, TermHead};
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 

@@ -13,15 +13,15 @@ mod constraints;
 
 use super::evaluate::ClauseEvaluator;
 use super::states::TestState;
-use crate::smt::answer::Satisfiability;
-use crate::smt::ground::GroundSolver;
-use crate::smt::instantiation::arena::TermArena;
-use crate::smt::terms::SmtTerm;
 use constraints::{BodyConstraints, FIRST_SYMBOL, SymbolicFact, SymbolicValue};
 use dedalus::function::Function;
 use dedalus::program::{Fact, Rule, SymbolId, Value};
 use dedalus::value::CompoundShape;
 use semantics::budget::Budget;
+use smt::answer::Satisfiability;
+use smt::ground::GroundSolver;
+use smt::instantiation::arena::TermArena;
+use smt::terms::SmtTerm;
 use std::collections::BTreeSet;
 
 /// The numbers of elements that are tried for the sets and maps of a state.

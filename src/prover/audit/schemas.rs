@@ -8,9 +8,6 @@ use super::MAX_RUN_WORK;
 use crate::axioms::{RunSetting, SymbolicRun, integer_variable, late, now};
 use crate::claims::{Prover, with_background_axioms};
 use crate::instances::trace::{RANDOM_STEPS, RandomRun};
-use crate::smt::ground::with_fresh_context;
-use crate::smt::instantiation::{PortfolioEntry, QueryLimits, QueryResult};
-use crate::smt::terms::{Axiom, SmtTerm, Sort, Theory, Trigger};
 use crate::translate::rules::{ClausalProgram, ClauseAtom, PredicateKind, TimeDomain};
 use crate::translate::sorts::overloaded;
 use crate::{ProofLimits, ProofTask, covers_fair_runs};
@@ -21,6 +18,9 @@ use semantics::StepRecord;
 use semantics::budget::Budget;
 use semantics::facts::SortedFacts as _;
 use semantics::snapshot::located;
+use smt::ground::with_fresh_context;
+use smt::instantiation::{PortfolioEntry, QueryLimits, QueryResult};
+use smt::terms::{Axiom, SmtTerm, Sort, Theory, Trigger};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// A run with more facts is not checked.

@@ -3,7 +3,6 @@
 
 use super::{Audit, ProofOrigin, audit_proof, examine, network};
 use crate::claims::Prover;
-use crate::smt::terms::Theory;
 use crate::theory::RUNS;
 use crate::translate::rules::{NormalClause, PredicateStructure};
 use crate::{ProofLimits, ProofTask};
@@ -11,6 +10,7 @@ use analysis::analyze;
 use dedalus::program::{Program, RuleKind, resolve};
 use dedalus::syntax::load::{SourceInput, load};
 use semantics::budget::Budget;
+use smt::terms::Theory;
 
 /// All rules depend on `heavy`, which needs a weight from 51 to 89. But random instances only have
 /// weights that the program mentions, or 1, 2 or 102.

@@ -5,12 +5,12 @@
 //! t, namely that q(n, x, Y) holds in step t − 1 for some Y.
 
 use super::{BodyFormula, BodyTime, RunSetting, SymbolicRun, integer_variable};
-use crate::smt::terms::{Axiom, AxiomSource, SmtTerm, Sort, Trigger};
 use crate::translate::rules::{
     ClauseLiteral, NormalClause, PredicateIndex, PredicateKind, TimeDomain,
 };
 use dedalus::program::RuleKind;
 use itertools::Itertools;
+use smt::terms::{Axiom, AxiomSource, SmtTerm, Sort, Trigger};
 use std::collections::BTreeSet;
 
 /// The cost of following a cause that lies on a cycle of clauses. That could go on forever, and a

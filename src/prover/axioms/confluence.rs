@@ -38,8 +38,8 @@ use crate::commutativity::{Views, basis};
 use crate::covers_fair_runs;
 use crate::instances::samples::RefutedClaims;
 use crate::schedule::share;
-use crate::smt::instantiation::QueryLimits;
 use crate::translate::rules::{ClauseLiteral, PredicateIndex, PredicateKind};
+use smt::instantiation::QueryLimits;
 use std::collections::BTreeSet;
 use std::mem::discriminant;
 

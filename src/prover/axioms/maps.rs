@@ -7,12 +7,12 @@
 use super::values::apply_to_variables;
 use super::{BodyFormula, SymbolicRun, integer_variable};
 use crate::induction::cubes::destructuring;
-use crate::smt::terms::{Axiom, FunctionSymbol, SmtTerm, Sort, Trigger};
 use crate::translate::joins::{JoinLeaf, LeafKind};
 use crate::translate::rules::{AggregateKind, ClausalProgram, PredicateIndex, PredicateKind};
 use crate::translate::sorts::{ValuePart, overloaded};
 use dedalus::function::Function;
 use dedalus::program::cube::Destructor;
+use smt::terms::{Axiom, FunctionSymbol, SmtTerm, Sort, Trigger};
 
 fn entry(key: &SmtTerm, value: &SmtTerm, map: &SmtTerm) -> SmtTerm {
     overloaded("entry", vec![key.clone(), value.clone(), map.clone()], Sort::Bool)

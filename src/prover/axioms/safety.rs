@@ -26,8 +26,8 @@
 //! still depends on other claims.
 
 use crate::claims::{ClaimEvidence, ClaimIndex, Prover, used_claims};
-use crate::smt::instantiation::{QueryLimits, Refutation};
 use semantics::mechanism::Mechanism;
+use smt::instantiation::{QueryLimits, Refutation};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// A refutation that counts only if the claims whose hypotheses it uses are proved too.

@@ -12,11 +12,11 @@ use super::clauses::source_comment;
 use super::scope::PredicateScope;
 use super::snapshots::SnapshotStep;
 use super::{BodyFormula, RunSetting, SymbolicRun, integer_variable};
-use crate::smt::terms::{Axiom, AxiomSource, SmtTerm};
 use crate::translate::rules::{
     AggregateKind, ArrivalKind, PredicateIndex, PredicateKind, Statement, TimeDomain,
 };
 use dedalus::program::RuleKind;
+use smt::terms::{Axiom, AxiomSource, SmtTerm};
 use std::collections::BTreeSet;
 
 /// The cost of explaining a carried fact by the previous step. It is high, because the step in

@@ -5,12 +5,12 @@
 //! flattened form: a row begins with its location, and is followed by the time unless it is static.
 
 use super::{RunSetting, SymbolicRun, late, now};
-use crate::smt::terms::{Axiom, SchemaScope, SmtTerm, Sort};
 use crate::translate::rules::{
     AggregateKind, ClauseAtom, Predicate, PredicateIndex, PredicateKind, Statement, TimeDomain,
 };
 use crate::translate::sorts::{overloaded, set_of};
 use dedalus::program::RuleKind;
+use smt::terms::{Axiom, SchemaScope, SmtTerm, Sort};
 
 /// The meaning of the schemas for one predicate, or for one sort of sets.
 pub struct PredicateScope<'a, 's> {

@@ -4,13 +4,13 @@
 use super::SymbolicRun;
 use super::maps;
 use super::scope::PredicateScope;
-use crate::smt::terms::{Axiom, FunctionSymbol, SmtTerm, Sort, TermHead, Trigger};
 use crate::translate::rules::{ClauseConstant, TimeDomain};
 use crate::translate::sorts::overloaded;
 use crate::translate::{arithmetic, precedes};
 use dedalus::program::Value;
 use dedalus::program::rule::BinaryOperator::{Divide, Multiply, Subtract};
 use itertools::Itertools as _;
+use smt::terms::{Axiom, FunctionSymbol, SmtTerm, Sort, TermHead, Trigger};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The cost of the definition of `%`. Division slows the solver down, and is rarely needed.

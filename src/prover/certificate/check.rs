@@ -7,13 +7,13 @@ use crate::claims::strengthen::Strengthening;
 use crate::claims::{ClaimEvidence, ClaimIndex, Lemma, ProofClaim, Prover, QueryExtent, Spreading};
 use crate::commutativity::is_role;
 use crate::induction::cubes;
-use crate::smt::instantiation::axiom_definitions;
-use crate::smt::terms::{Axiom, AxiomSource, Theory};
 use crate::translate::rules::{PredicateIndex, TimeDomain};
 use crate::{ProofLimits, ProofTask, covers_fair_runs, is_provable};
 use petgraph::algo::has_path_connecting;
 use petgraph::graphmap::DiGraphMap;
 use semantics::budget::Budget;
+use smt::instantiation::axiom_definitions;
+use smt::terms::{Axiom, AxiomSource, Theory};
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
 

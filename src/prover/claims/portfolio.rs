@@ -6,10 +6,10 @@
 //! history of a table about which a lemma says enough. Each [`Strategy`] is a bet of this kind.
 
 use super::{ClaimIndex, ProofClaim, Prover};
-use crate::smt::instantiation::PortfolioEntry;
-use crate::smt::terms::Axiom;
 use crate::translate::rules::{ClausalProgram, PredicateIndex};
 use itertools::Itertools;
+use smt::instantiation::PortfolioEntry;
+use smt::terms::Axiom;
 
 /// Some axioms, given by the prefixes of their names.
 type Family = &'static [&'static str];

@@ -15,11 +15,11 @@ use crate::axioms::{
     BodyFormula, BodyTime, NEGATION_COST, RunSetting, SymbolicRun, existential_closure,
     integer_variable, late, now,
 };
-use crate::smt::terms::{Axiom, AxiomSource, SmtTerm, Trigger};
 use crate::translate::rules::{
     ClausalProgram, ClauseAtom, ClauseLiteral, PredicateIndex, Statement, TimeDomain,
 };
 use dedalus::program::PropertyKind;
+use smt::terms::{Axiom, AxiomSource, SmtTerm, Trigger};
 use std::collections::BTreeSet;
 
 /// The cost of carrying a fact over to the other run by [`ProofClaim::Ever`].

@@ -20,11 +20,11 @@ use super::lemma::Pairs;
 use super::operations::Broadcasts;
 use super::{Attempt, LocalEcho, Unproved};
 use crate::ProofAssumption;
-use crate::smt::terms::SmtTerm;
 use crate::translate::rules::{ArrivalKind, ClauseLiteral};
 use dedalus::plant_bug;
 use dedalus::program::{Feature, RelationId};
 use itertools::Itertools as _;
+use smt::terms::SmtTerm;
 
 /// What the rest of a proof can show about the updates of the nodes or runs that it compares.
 #[derive(Clone, Copy, PartialEq, Eq)]

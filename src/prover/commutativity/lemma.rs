@@ -40,8 +40,8 @@ use crate::induction::encoding::{EncodedFacts, insert_copy};
 use crate::induction::system::Version;
 use crate::induction::{AfterUpdate, Obligation, ShownFacts};
 use crate::schedule::share;
-use crate::smt::terms::AxiomSource;
 use crate::translate::rules::ClauseLiteral;
+use smt::terms::AxiomSource;
 use std::collections::BTreeSet;
 
 /// The pairs of updates that must commute.

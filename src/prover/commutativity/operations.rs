@@ -26,10 +26,10 @@ use super::{Attempt, LocalEcho, Unproved};
 use crate::induction::ShownFacts;
 use crate::induction::encoding::{StepEncoding, equal, truth};
 use crate::induction::system::Version;
-use crate::smt::terms::SmtTerm;
 use crate::translate::rules::ClauseLiteral;
 use dedalus::plant_bug;
 use dedalus::program::cube::Aspect;
+use smt::terms::SmtTerm;
 
 /// When a step that sends an update to one replica must send it to all.
 #[derive(Clone, Copy, PartialEq, Eq)]

@@ -15,9 +15,9 @@ use super::{Attempt, LocalEcho};
 use crate::induction::encoding::{EncodedFacts, equal, insert_copy, truth};
 use crate::induction::system::{SymbolicSystem, Version};
 use crate::induction::{AfterUpdate, Obligation, ShownFacts};
-use crate::smt::terms::{AxiomSource, SmtTerm};
 use crate::translate::rules::{ClauseAtom, ClauseLiteral};
 use dedalus::program::cube::Aspect;
+use smt::terms::{AxiomSource, SmtTerm};
 
 /// An update for the actor, whose columns the solver chooses.
 pub(super) struct SingleUpdate {

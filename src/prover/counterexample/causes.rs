@@ -11,9 +11,9 @@
 
 use super::printer::ModelPrinter;
 use super::{CandidateCounterexample, CounterexampleLine, MAX_LINES, symbol_and_predicate};
-use crate::smt::instantiation::{ModelFact, PartialModel};
 use crate::translate::rules::{ClausalProgram, PredicateKind};
 use dedalus::program::Program;
+use smt::instantiation::{ModelFact, PartialModel};
 
 const MORE_CAUSES: &str = " ← …";
 

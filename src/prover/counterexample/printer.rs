@@ -6,14 +6,14 @@
 
 use super::user_relation;
 use crate::induction::cubes::{self, NumericFacts};
-use crate::smt::instantiation::{ModelFact, PartialModel};
-use crate::smt::terms::{Sort, TermHead};
 use crate::translate::rules::{
     AggregateKind, ClausalProgram, PredicateIndex, PredicateKind, STAMP, predicate_of,
 };
 use crate::translate::sorts::{ClassIndex, InnerClasses, ValuePart};
 use dedalus::program::cube::RelationAspect;
 use dedalus::program::{Feature, Program, Spelling};
+use smt::instantiation::{ModelFact, PartialModel};
+use smt::terms::{Sort, TermHead};
 use std::collections::BTreeMap;
 
 /// The value of a true atom in a model.

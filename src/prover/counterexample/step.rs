@@ -9,12 +9,12 @@ use super::trace;
 use super::{CandidateCounterexample, CounterexampleLine, MAX_LINES, symbol_and_predicate};
 use crate::induction::cubes::{self, NumericFacts};
 use crate::induction::{Induction, Obligation, ShownFacts};
-use crate::smt::instantiation::{ModelFact, PartialModel};
-use crate::smt::terms::Sort;
 use crate::translate::rules::{ClausalProgram, PredicateKind};
 use crate::translate::sorts::ClassIndex;
 use dedalus::program::Comparator;
 use dedalus::program::cube::{Aspect, Cube, Operand, RelationAspect};
+use smt::instantiation::{ModelFact, PartialModel};
+use smt::terms::Sort;
 use std::cmp::Ordering;
 use std::collections::BTreeSet;
 

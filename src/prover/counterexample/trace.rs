@@ -17,11 +17,11 @@ use crate::induction::cubes::NumericFacts;
 use crate::induction::encoding::EncodedFacts;
 use crate::induction::system::Version;
 use crate::induction::{Induction, Obligation};
-use crate::smt::instantiation::PartialModel;
 use crate::translate::rules::{AggregateKind, ArrivalKind, ClausalProgram, PredicateKind};
 use dedalus::program::cube::{Aspect, RelationAspect};
 use dedalus::program::{Program, RelationId};
 use itertools::Itertools as _;
+use smt::instantiation::PartialModel;
 use std::collections::BTreeMap;
 
 /// The facts of a node are wrapped after this many characters.

@@ -13,7 +13,6 @@ pub use print::{is_writable, show, show_atom};
 pub use terms::{CubeTerms, destructuring, variable_columns};
 
 use crate::claims::Lemma;
-use crate::smt::terms::Sort;
 use crate::translate::rules::{
     ClausalProgram, ClauseAtom, ClauseLiteral, NormalClause, PredicateKind, TimeDomain,
     with_location,
@@ -22,6 +21,7 @@ use dedalus::program::cube::Operand::Variable;
 use dedalus::program::cube::{Aspect, Cube, Destructor, Operand, RelationAspect};
 use dedalus::program::{Comparator, Program, RuleKind};
 use itertools::Itertools as _;
+use smt::terms::Sort;
 use std::collections::BTreeMap;
 
 /// A comparison of a cube, with its left and its right side.

@@ -22,12 +22,12 @@ mod step;
 
 pub use step::EncodedStep;
 
-use crate::smt::terms::{AxiomSource, SmtTerm, Sort, TermHead};
 use crate::translate::rules::{
     ClausalProgram, ClauseAtom, ClauseLiteral, NormalClause, PredicateKind, PredicateStructure,
     TimeDomain,
 };
 use dedalus::program::RuleKind;
+use smt::terms::{AxiomSource, SmtTerm, Sort, TermHead};
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 

@@ -8,9 +8,9 @@ use super::{Induction, Obligation, ProofPart};
 use crate::counterexample::{self, CandidateCounterexample};
 use crate::instances::samples::SampleSet;
 use crate::schedule::{SIDE_TASK, STEP_QUERY, Scheduled as _};
-use crate::smt::instantiation::{PartialModel, QueryResult};
-use crate::smt::terms::AxiomSource;
 use dedalus::program::cube::{Aspect, Cube};
+use smt::instantiation::{PartialModel, QueryResult};
+use smt::terms::AxiomSource;
 use std::collections::BTreeSet;
 
 /// A counterexample to an obligation.

@@ -6,12 +6,12 @@
 
 use super::cubes;
 use super::routine::{Templates, with_test};
-use crate::smt::terms::Sort;
 use crate::translate::rules::ArrivalKind;
 use dedalus::program::Comparator::{Le, Lt};
 use dedalus::program::cube::Operand::Variable;
 use dedalus::program::cube::{Aspect, Cube, RelationAspect};
 use itertools::Itertools as _;
+use smt::terms::Sort;
 use std::collections::BTreeSet;
 
 /// An ordered column of a table.

@@ -13,10 +13,10 @@ use super::system::Version;
 use super::{AfterUpdate, Induction, Obligation, ProofPart, ShownFacts, cubes};
 use crate::axioms::SymbolicRun;
 use crate::claims::{predicates_in_assumptions, with_background_axioms};
-use crate::smt::terms::{Axiom, AxiomSource, SmtTerm, TermHead};
 use crate::translate::rules::{AggregateKind, ClauseLiteral, PredicateKind, PredicateStructure};
 use dedalus::plant_bug;
 use dedalus::program::cube::{Aspect, Cube, RelationAspect};
+use smt::terms::{Axiom, AxiomSource, SmtTerm, TermHead};
 use std::collections::BTreeMap;
 use std::collections::BTreeSet;
 

@@ -9,7 +9,6 @@ use super::cubes::{self, CubeMatcher, NumericFacts};
 use crate::claims::Prover;
 use crate::commutativity::is_role;
 use crate::instances::samples::SampleSet;
-use crate::smt::terms::{SmtOperator, SmtTerm, TermHead};
 use crate::translate::rules::{
     AggregateKind, ArrivalKind, ClausalProgram, ClauseAtom, ClauseLiteral, NormalClause,
     PredicateKind, STAMP, TimeDomain,
@@ -20,6 +19,7 @@ use dedalus::program::cube::Operand::{Constant, Variable};
 use dedalus::program::cube::{Aspect, Cube, Destructor, Operand, RelationAspect};
 use dedalus::program::{Comparator, RuleKind, Value};
 use semantics::mechanism::Mechanism;
+use smt::terms::{SmtOperator, SmtTerm, TermHead};
 use std::collections::BTreeSet;
 use std::rc::Rc;
 

@@ -14,11 +14,11 @@ use super::system::Version;
 use super::{Induction, Obligation, PartProof, ProofPart};
 use crate::instances::samples::SampleSet;
 use crate::schedule::STEP_QUERY;
-use crate::smt::instantiation::{PartialModel, PortfolioEntry, QueryLimits, QueryResult};
-use crate::smt::terms::{Axiom, AxiomSource, SmtTerm};
 use crate::translate::rules::PredicateKind;
 use crate::translate::rules::{ClausalProgram, ClauseLiteral, STAMP};
 use dedalus::program::cube::{Aspect, Cube, RelationAspect};
+use smt::instantiation::{PartialModel, PortfolioEntry, QueryLimits, QueryResult};
+use smt::terms::{Axiom, AxiomSource, SmtTerm};
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 

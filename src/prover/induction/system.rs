@@ -21,7 +21,6 @@ use super::encoding::{
     EncodedFacts, EncodedStep, PredicateCopy, StepEncoding, anywhere, equal, insert_copy,
 };
 use crate::commutativity::{Views, basis, is_role};
-use crate::smt::terms::{AxiomSource, SmtOperator, SmtTerm};
 use crate::translate::rules::{
     AggregateKind, ArrivalKind, ClausalProgram, ClauseAtom, ClauseLiteral, PredicateKind,
     PredicateStructure, TimeDomain,
@@ -29,6 +28,7 @@ use crate::translate::rules::{
 use crate::translate::sorts::overloaded;
 use dedalus::program::Program;
 use dedalus::program::cube::{Aspect, Cube, RelationAspect};
+use smt::terms::{AxiomSource, SmtOperator, SmtTerm};
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::{Index, IndexMut};
 

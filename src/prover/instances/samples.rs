@@ -15,11 +15,11 @@ pub use reachable::{
 
 use super::InstanceGenerator;
 use super::generate::ORIGINAL_SEED;
-use super::random_steps::{STEPS_PER_NODE, Scheduler};
 use crate::induction::cubes::NumericFacts;
 use crate::translate::rules::ClausalProgram;
 use dedalus::program::cube::Aspect;
 use dedalus::program::{Fact, NodeId, Program, PropertyKind};
+use runs::sampling::{STEPS_PER_NODE, Scheduler};
 use semantics::Simulation;
 use semantics::budget::Budget;
 use semantics::snapshot::VisibleNodes;

@@ -4,12 +4,11 @@
 //! messages. If two rounds start in the same state, the run is a lasso: the steps between them can
 //! repeat forever, and doing so is fair.
 
-use super::random_steps::{deliverable, random_step};
 use dedalus::program::{Fact, Fault, Feature, NodeId, Program, RelationId, Value};
 use dedalus::schedule::{Delivered, ScheduledStep};
 use itertools::Itertools as _;
-use rand::RngExt as _;
 use rand::rngs::ChaCha8Rng;
+use runs::sampling::{deliverable, random_node, random_step};
 use semantics::budget::Budget;
 use semantics::facts::SortedFacts as _;
 use semantics::snapshot::VisibleNodes;
@@ -270,10 +269,6 @@ impl RandomRun {
         };
         Some(located(repeated, relation).filter(stays).collect())
     }
-}
-
-fn random_node(program: &Program, random: &mut ChaCha8Rng) -> NodeId {
-    NodeId(random.random_range(..program.nodes.len() as u32))
 }
 
 /// Returns one copy of the message to deliver next. That is `message` itself, unless it is ordered,

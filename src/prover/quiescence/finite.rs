@@ -8,15 +8,16 @@
 
 use super::Quiescence;
 use crate::induction::cubes;
-use crate::smt::terms::{SmtOperator, SmtTerm, TermHead};
 use crate::translate::rules::{
     AggregateKind, ArrivalKind, ClauseLiteral, NormalClause, Predicate, PredicateKind, STAMP,
     TimeDomain,
 };
 use crate::translate::sorts::ClassIndex;
+use dedalus::graph::reachable;
 use dedalus::plant_bug;
 use dedalus::program::RuleKind;
 use dedalus::program::cube::{Cube, Operand};
+use smt::terms::{SmtOperator, SmtTerm, TermHead};
 use std::collections::BTreeSet;
 
 impl Quiescence<'_, '_, '_> {
@@ -63,22 +64,15 @@ impl Quiescence<'_, '_, '_> {
     /// Returns the predicates that change, and from which values can flow into `roots` in late
     /// steps.
     fn sources(&self, roots: impl IntoIterator<Item = usize>) -> BTreeSet<usize> {
-        let mut worklist = Vec::from_iter(roots);
-        let mut sources = BTreeSet::new();
-        while let Some(predicate) = worklist.pop() {
-            let is_fixed =
-                self.system.encoding.is_static(predicate) || self.late.ended.contains(&predicate);
-            if is_fixed || !sources.insert(predicate) {
-                continue;
-            }
+        let changes = |&predicate: &usize| {
+            !self.system.encoding.is_static(predicate) && !self.late.ended.contains(&predicate)
+        };
+        reachable(roots.into_iter().filter(changes), |predicate| {
+            let declaration = &self.rules.predicates[predicate];
             let literals = self.live_clauses(predicate).flat_map(|clause| &clause.body);
-            worklist.extend(
-                literals.filter_map(ClauseLiteral::positive_atom).map(|atom| atom.predicate),
-            );
-            worklist.extend(self.rules.predicates[predicate].members());
-            worklist.extend(self.rules.predicates[predicate].enabled);
-        }
-        sources
+            let read = literals.filter_map(ClauseLiteral::positive_atom).map(|atom| atom.predicate);
+            read.chain(declaration.members()).chain(declaration.enabled).filter(changes)
+        })
     }
 
     /// Whether no rule that may count forever contributes to a predicate in late steps. The

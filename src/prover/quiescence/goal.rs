@@ -12,11 +12,11 @@ use crate::induction::Obligation;
 use crate::induction::encoding::{EncodedFacts, StepEncoding, anywhere, equal, insert_copy};
 use crate::induction::system::Version;
 use crate::schedule::share;
-use crate::smt::terms::{AxiomSource, SmtTerm};
 use crate::translate::rules::{AggregateKind, ClauseLiteral, PredicateKind};
 use dedalus::plant_bug;
 use dedalus::program::cube::Aspect;
 use dedalus::program::{PropertyKind, RelationId, RuleKind};
+use smt::terms::{AxiomSource, SmtTerm};
 use std::collections::BTreeSet;
 
 impl Quiescence<'_, '_, '_> {

@@ -14,12 +14,12 @@ use crate::induction::encoding::{
 };
 use crate::induction::system::Version;
 use crate::induction::{Induction, Obligation};
-use crate::smt::terms::{AxiomSource, SmtTerm, Sort};
 use crate::translate::precedes;
 use crate::translate::rules::{ClauseLiteral, NormalClause, PredicateKind};
 use dedalus::plant_bug;
 use dedalus::program::RuleKind;
 use dedalus::program::cube::{Aspect, Cube};
+use smt::terms::{AxiomSource, SmtTerm, Sort};
 use std::collections::BTreeSet;
 
 pub struct LateSteps {

@@ -12,11 +12,11 @@
 
 use super::Quiescence;
 use crate::induction::cubes;
-use crate::smt::terms::Sort;
 use crate::translate::rules::{AggregateKind, ArrivalKind, PredicateKind, with_location};
 use dedalus::program::cube::{Aspect, Cube, Operand, RankRule};
 use dedalus::program::{Comparator, Value};
 use itertools::Itertools as _;
+use smt::terms::Sort;
 use std::rc::Rc;
 
 /// A set of rows that is computed from a state.

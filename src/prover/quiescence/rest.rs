@@ -19,11 +19,11 @@ use crate::induction::encoding::{
     EncodedFacts, EncodedStep, StepEncoding, anywhere, guarded, insert_copy, parameters,
 };
 use crate::induction::system::Version;
-use crate::smt::terms::{AxiomSource, SmtTerm};
 use crate::translate::rules::{ArrivalKind, ClauseAtom, ClauseLiteral, PredicateKind};
 use dedalus::plant_bug;
 use dedalus::program::cube::Aspect;
 use dedalus::program::{Feature, RuleKind};
+use smt::terms::{AxiomSource, SmtTerm};
 use std::collections::BTreeSet;
 
 /// The faithful effects of a step.

@@ -6,9 +6,9 @@ use crate::axioms::confluence::Agreement;
 use crate::claims::{ClaimIndex, ProofClaim, Prover};
 use crate::commutativity::brief_predicates;
 use crate::covers_fair_runs;
-use crate::smt::instantiation::QueryLimits;
 use crate::translate::rules::{PredicateIndex, TimeDomain};
 use dedalus::program::RuleKind;
+use smt::instantiation::QueryLimits;
 
 /// The maximum cost of an axiom instance in [`Pass::Quick`].
 const MAX_QUICK_COST: u32 = 36;

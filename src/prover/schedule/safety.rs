@@ -8,11 +8,11 @@ use crate::claims::strengthen::Strengthening;
 use crate::claims::{ClaimIndex, ProofClaim, Prover};
 use crate::induction::cubes;
 use crate::instances::samples::SampledRuns;
-use crate::smt::instantiation::QueryLimits;
 use crate::translate::rules::PredicateIndex;
 use dedalus::program::cube::Cube;
 use itertools::Itertools as _;
 use semantics::mechanism::Mechanism;
+use smt::instantiation::QueryLimits;
 use std::collections::BTreeSet;
 
 /// The maximum cost of an axiom instance in a query about a guess.

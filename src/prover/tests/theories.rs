@@ -2,8 +2,8 @@
 //! from it.
 #![cfg(feature = "z3")]
 
-use prover::smt::script::{DEFAULT_WORK_LIMIT, ScriptAnswer, satisfiable};
 use semantics::budget::Budget;
+use smt::script::{DEFAULT_WORK_LIMIT, ScriptAnswer, satisfiable};
 
 const SEMILATTICE: &str = include_str!("../../../theories/semilattice.smt2");
 

@@ -14,11 +14,11 @@ use super::Translator;
 use super::rules::{ClauseAtom, ClauseLiteral, PredicateIndex, TimeDomain, predicate_of};
 use super::sorts::{ClassIndex, Classes, NODES};
 use crate::obstacle::TranslationError;
-use crate::smt::terms::SmtTerm;
 use dedalus::program::{
     self as source, NegatedAtom, NegatedTerm, RelationId, Rule, RuleKind, VariableId, Visibility,
 };
 use projection::Argument;
+use smt::terms::SmtTerm;
 use std::collections::BTreeSet;
 
 /// Who evaluates a rule, which decides how its atoms give their locations.

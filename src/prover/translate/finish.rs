@@ -5,8 +5,8 @@ use super::rules::{ClausalProgram, ClauseLiteral, PredicateKind, Statement};
 use super::sorts::{ClassIndex, Classes, NODES};
 use super::{Translator, shared};
 use super::{UninterpretedFunction, joins};
-use crate::smt::terms::SmtTerm;
 use dedalus::function::Function;
+use smt::terms::SmtTerm;
 use std::collections::BTreeSet;
 
 impl Translator<'_> {

@@ -4,10 +4,10 @@
 
 use super::rules::{AggregateKind, ClausalProgram, PredicateIndex, PredicateKind};
 use super::sorts::{ClassIndex, ValuePart};
-use crate::smt::terms::Sort;
 use dedalus::lattice::Lattice;
 use dedalus::program::Program;
 use dedalus::program::cube::Destructor;
+use smt::terms::Sort;
 use std::collections::BTreeSet;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

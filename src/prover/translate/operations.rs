@@ -1,9 +1,9 @@
 //! The operators of the language, as terms for the solver.
 
-use crate::smt::terms::{SmtOperator, SmtTerm, Sort, TermHead};
 use crate::translate::rules::ClauseLiteral;
 use dedalus::program::Comparator;
 use dedalus::program::rule::BinaryOperator;
+use smt::terms::{SmtOperator, SmtTerm, Sort, TermHead};
 
 /// Returns the term for `{}`, the least value of a lattice.
 pub fn bottom(sort: Sort) -> SmtTerm {

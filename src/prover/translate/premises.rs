@@ -20,9 +20,9 @@ use super::sorts::NODES;
 use super::{Translator, translate_items};
 use crate::instances::named_nodes;
 use crate::obstacle::{TranslationError, UntranslatedItem};
-use crate::smt::terms::SmtTerm;
 use dedalus::program::{Feature, Premise, Program, RelationId, RelationKind, Rule, Value};
 use semantics::assumptions::why_not_shared;
+use smt::terms::SmtTerm;
 use std::collections::BTreeSet;
 
 /// Returns each role, such as `acceptor` in `nodes acceptor[3]`, with its nodes.

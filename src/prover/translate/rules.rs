@@ -13,11 +13,11 @@ pub use super::structure::PredicateStructure;
 use super::joins::JoinLeaf;
 use super::sorts::{ClassIndex, InnerClasses, ValuePart};
 use crate::obstacle::UntranslatedItem;
-use crate::smt::terms::{SmtTerm, Sort};
 use dedalus::function::Function;
 use dedalus::program::cube::{Aspect, Cube, RankRule, RelationAspect};
 use dedalus::program::{RelationId, RuleKind, Value};
 use dedalus::source::Span;
+use smt::terms::{SmtTerm, Sort};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// An index into [`ClausalProgram::predicates`].

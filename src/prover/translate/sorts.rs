@@ -10,9 +10,10 @@
 //! their order. Such a model of arithmetic satisfies the same formulas as the integers. Arithmetic
 //! on these values is a runtime error, and proofs say nothing about instances with such errors.
 
-use crate::smt::terms::{FunctionSymbol, SmtTerm, Sort, TermHead};
+use analysis::sorts::{SortFacts, Unifier};
+use dedalus::graph::reachable;
 use dedalus::program::cube::Destructor;
-use petgraph::unionfind::UnionFind;
+use smt::terms::{FunctionSymbol, SmtTerm, Sort, TermHead};
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
@@ -58,86 +59,62 @@ impl ValuePart {
 struct Class {
     is_ordered: bool,
     is_number: bool,
-    inner: InnerClasses,
+}
+
+impl SortFacts for Class {
+    fn absorb(&mut self, other: Class) {
+        self.is_ordered |= other.is_ordered;
+        self.is_number |= other.is_number;
+    }
 }
 
 /// The classes so far. Until they are complete, terms have [placeholders](Self::placeholder) as
 /// their sorts.
 #[derive(Debug)]
 pub struct Classes {
-    sets: UnionFind<ClassIndex>,
-    /// For each representative in `sets`, the least member of its set. We use that as the *root*,
-    /// so that [`NODES`] is always a root.
-    least: Vec<ClassIndex>,
-    /// The properties of each root.
-    classes: Vec<Class>,
+    unifier: Unifier<ValuePart, Class>,
 }
 
 impl Classes {
     pub fn new() -> Self {
-        Classes { sets: UnionFind::new(1), least: vec![NODES], classes: vec![Class::default()] }
+        Classes { unifier: Unifier::with_slots(NODES + 1) }
     }
 
     /// Adds a class about which nothing is known yet.
     pub fn fresh(&mut self) -> ClassIndex {
-        self.least.push(self.classes.len());
-        self.classes.push(Class::default());
-        self.sets.new_set()
+        self.unifier.new_slot()
     }
 
     /// Returns the least class that was unified with this one.
     pub fn root(&self, class: ClassIndex) -> ClassIndex {
-        self.least[self.sets.find(class)]
+        self.unifier.sort(class)
     }
 
     /// Merges two classes, and also the classes of their corresponding fields and elements.
     pub fn unify(&mut self, left: ClassIndex, right: ClassIndex) {
-        let mut worklist = vec![(left, right)];
-        while let Some((left, right)) = worklist.pop() {
-            let root = self.root(left).min(self.root(right));
-            let child = self.root(left).max(self.root(right));
-            if root == child {
-                continue;
-            }
-            self.sets.union(root, child);
-            self.least[self.sets.find(root)] = root;
-
-            let absorbed = std::mem::take(&mut self.classes[child]);
-            let merged = &mut self.classes[root];
-            merged.is_ordered |= absorbed.is_ordered;
-            merged.is_number |= absorbed.is_number;
-            for (part, inner) in absorbed.inner {
-                let counterpart = *merged.inner.entry(part).or_insert(inner);
-                worklist.push((counterpart, inner));
-            }
-        }
+        self.unifier.unify(left, right);
     }
 
     /// Notes that a rule uses the order of the values of a class, as `<` and `max` do.
     pub fn mark_ordered(&mut self, class: ClassIndex) {
-        let root = self.root(class);
-        self.classes[root].is_ordered = true;
+        self.unifier.facts_mut(class).is_ordered = true;
     }
 
     /// Notes that a class contains numbers, which also makes it ordered.
     pub fn mark_numeric(&mut self, class: ClassIndex) {
-        let root = self.root(class);
-        self.classes[root].is_ordered = true;
-        self.classes[root].is_number = true;
+        *self.unifier.facts_mut(class) = Class { is_ordered: true, is_number: true };
     }
 
     /// Marks the fields of ordered tuples as ordered. The classes must be complete.
     pub fn order_fields(&mut self) {
-        let mut worklist: Vec<ClassIndex> =
-            (0..self.classes.len()).filter(|&class| self.classes[class].is_ordered).collect();
-        while let Some(class) = worklist.pop() {
-            self.classes[class].is_ordered = true;
-            for (&part, &inner) in &self.classes[class].inner {
-                let inner = self.root(inner);
-                if matches!(part, ValuePart::TupleField { .. }) && !self.classes[inner].is_ordered {
-                    worklist.push(inner);
-                }
-            }
+        let ordered = self.unifier.sorts().filter(|&class| self.unifier.facts(class).is_ordered);
+        let with_fields = reachable(ordered, |class| {
+            let parts = self.unifier.parts(class).iter();
+            let fields = parts.filter(|(part, _)| matches!(part, ValuePart::TupleField { .. }));
+            fields.map(|(_, &inner)| inner)
+        });
+        for class in with_fields {
+            self.mark_ordered(class);
         }
     }
 
@@ -153,18 +130,17 @@ impl Classes {
 
     /// Returns the class of a place inside the values of a class.
     pub fn find_or_add_inner(&mut self, class: ClassIndex, part: ValuePart) -> ClassIndex {
-        let root = self.root(class);
         let fresh = self.fresh();
-        *self.classes[root].inner.entry(part).or_insert(fresh)
+        self.unifier.part_or(class, part, fresh)
     }
 
     pub fn is_number(&self, class: ClassIndex) -> bool {
-        self.classes[self.root(class)].is_number
+        self.unifier.facts(class).is_number
     }
 
     /// Returns the classes inside the values of a class, if it has tuples or sets.
     pub fn inner_classes(&self, class: ClassIndex) -> Option<InnerClasses> {
-        let inner = &self.classes[self.root(class)].inner;
+        let inner = self.unifier.parts(class);
         if inner.is_empty() {
             return None;
         }
@@ -183,12 +159,12 @@ impl Classes {
 
     fn nested_sort(&self, class: ClassIndex, depth: usize) -> Sort {
         let root = self.root(class);
-        if self.classes[root].is_ordered {
+        if self.unifier.facts(root).is_ordered {
             Sort::Int
         } else if root == NODES {
             Sort::Named("Node".into())
         } else if depth < MAX_DEPTH
-            && let Some(&elements) = self.classes[root].inner.get(&ValuePart::SetElement)
+            && let Some(&elements) = self.unifier.parts(root).get(&ValuePart::SetElement)
         {
             set_of(&[self.nested_sort(elements, depth + 1)])
         } else {

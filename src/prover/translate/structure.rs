@@ -7,6 +7,7 @@ use super::rules::{
     ClausalProgram, ClauseLiteral, NormalClause, Predicate, PredicateIndex, PredicateKind,
     TimeDomain,
 };
+use dedalus::graph::reachable;
 use dedalus::program::RuleKind::{self, Async, Deductive, Inductive};
 use petgraph::algo::tarjan_scc;
 use petgraph::graphmap::DiGraphMap;
@@ -82,17 +83,8 @@ impl PredicateStructure {
         roots: impl IntoIterator<Item = PredicateIndex>,
         avoided: &BTreeSet<PredicateIndex>,
     ) -> BTreeSet<PredicateIndex> {
-        let mut worklist = Vec::from_iter(roots);
-        let mut cone = BTreeSet::new();
-        while let Some(predicate) = worklist.pop() {
-            if avoided.contains(&predicate) {
-                continue;
-            }
-            if cone.insert(predicate) {
-                worklist.extend(&self.reads[predicate]);
-            }
-        }
-        cone
+        let roots = roots.into_iter().filter(|root| !avoided.contains(root));
+        reachable(roots, |predicate| self.reads[predicate].difference(avoided).copied())
     }
 
     /// Returns the predicates on which this one depends directly.

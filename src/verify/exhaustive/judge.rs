@@ -111,7 +111,7 @@ impl<'p> Judge<'p> {
             Some(StopReason::Dismissed) => {
                 !evidence.properties.is_empty() && self.statistics.frontier > 0
             }
-            Some(StopReason::Bound(_)) => false,
+            Some(StopReason::Bound(_) | StopReason::NeedsFallback(_)) => false,
         }
     }
 

@@ -7,7 +7,6 @@ use analysis::faultless::is_faultless;
 use dedalus::program::{Program, RelationId};
 use explorer::driver::{Driver, ResumableSearch as _, SearchEnd, Storage};
 use explorer::liveness::{ComparedOutcomes, FAILURE, FairFindings, FairSearch, FairSearchOptions};
-use semantics::budget::Bound;
 use semantics::mechanism::Mechanism;
 
 /// Starts the search for a task, or returns `None` if it is switched off or does not support the

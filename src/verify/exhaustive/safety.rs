@@ -8,7 +8,6 @@ use dedalus::schedule::Schedule;
 use explorer::driver::{Driver, ResumableSearch as _, SearchEnd, Storage};
 use explorer::safety::SafetySearch;
 use search::system::SearchStop;
-use search::system::TransitionError;
 use semantics::budget::{Bound, Budget};
 use semantics::violation::violating_part;
 use witness::unblock::deliver_blocking_messages;

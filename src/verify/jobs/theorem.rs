@@ -12,11 +12,11 @@ use crate::problem::InputDomain;
 use analysis::Theorem;
 use analysis::faultless::is_faultless;
 use dedalus::program::Program;
+use runs::{SchedulingPolicy, SimulationEnd, run};
 use semantics::budget::{Bound, Budget};
 use semantics::eval::EvalError;
 use semantics::mechanism::Mechanism;
 use tracing::info;
-use witness::run::{SchedulingPolicy, SimulationEnd, run};
 
 pub const THEOREM: JobKind = JobKind {
     name: "theorem",

@@ -20,7 +20,7 @@ use dedalus::syntax::parser;
 use dedalus::syntax::unknowns::{Unknowns, Valuation};
 use dedalus::syntax::visit::change::Visitor;
 use dedalus::syntax::visit::read;
-use prover::path_conditions::domain::Domain;
+use path_conditions::domain::Domain;
 use std::collections::BTreeSet;
 
 /// A program with unknown inputs.

@@ -10,9 +10,9 @@
 use super::facts::FactChoices;
 use super::instance::{Sample, TracedInstance};
 use crate::read::open::OpenProgram;
-use prover::path_conditions::condition::PathCondition;
-use prover::path_conditions::domain::Point;
-use prover::path_conditions::solver::{CaseSolver, radius};
+use path_conditions::condition::PathCondition;
+use path_conditions::domain::Point;
+use path_conditions::solver::{CaseSolver, radius};
 use semantics::budget::{Bound, Budget};
 use std::collections::{BTreeMap, VecDeque};
 use tracing::info;

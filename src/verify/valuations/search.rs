@@ -16,7 +16,7 @@ use crate::parallel::WorkQueue;
 use crate::read::open::OpenProgram;
 use dedalus::diagnostic::Diagnostic;
 use dedalus::program::Program;
-use prover::path_conditions::condition::PathCondition;
+use path_conditions::condition::PathCondition;
 use semantics::budget::{Bound, Budget};
 use tracing::info;
 

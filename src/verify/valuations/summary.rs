@@ -7,10 +7,10 @@ use super::{CaseGroup, DecidedCase};
 use crate::answer::{ProblemAnswer, Verdict, replay_violation};
 use crate::problem::Goal;
 use crate::read::open::OpenProgram;
-use prover::path_conditions::condition::PathCondition;
-use prover::path_conditions::domain::Point;
-use prover::path_conditions::solver::{CaseSolver, radius};
-use prover::path_conditions::widening::Borders;
+use path_conditions::condition::PathCondition;
+use path_conditions::domain::Point;
+use path_conditions::solver::{CaseSolver, radius};
+use path_conditions::widening::Borders;
 use semantics::budget::Budget;
 use std::collections::BTreeMap;
 

@@ -13,7 +13,7 @@ use crate::problem::{Goals, Problem};
 use crate::read::open::OpenProgram;
 use crate::statistics::SearchStatistics;
 use dedalus::program::Program;
-use prover::path_conditions::condition::PathCondition;
+use path_conditions::condition::PathCondition;
 use semantics::budget::{Bound, Budget};
 use semantics::threads::Threads;
 use serde::{Deserialize, Serialize};

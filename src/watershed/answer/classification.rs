@@ -1,10 +1,10 @@
 //! The answer of [`Checker::classify`].
 
 use super::{Warning, render_warnings, render_without_commands};
-use crate::view::classification::document;
 use crate::{Checker, Error};
 use analysis::outputs::confluent_outputs;
 use analysis::{Class, Exclusion};
+use questions::view::classification::document;
 use std::fmt;
 use verify::read::Model;
 
@@ -63,7 +63,7 @@ impl Checker {
     /// # Errors
     /// Returns an error if the program or a setting is invalid.
     pub fn classify(&self) -> Result<Classification, Error> {
-        let subject = self.load()?;
+        let subject = self.settings.load()?;
         let model = &subject.model;
         let Model { sources, program, analysis } = model;
 

@@ -1,11 +1,12 @@
 //! The answer of [`Checker::equiv`] and [`Checker::refines`].
 
 use super::{Run, Warning, render_warnings, render_without_commands, unknown_peak};
-use crate::equiv::question::{EquivRequirement, OutcomeComparison};
-use crate::equiv::{self, EquivCase};
-use crate::keywords::EquivVerdict;
-use crate::{Checker, Error, machine};
+use crate::{Checker, Error};
 use dedalus::diagnostic::{Diagnostic, codes};
+use questions::equiv::question::{EquivRequirement, OutcomeComparison};
+use questions::equiv::{self, EquivCase};
+use questions::keywords::EquivVerdict;
+use questions::machine;
 use report::words::show_facts;
 use std::fmt;
 use std::time::Instant;
@@ -81,22 +82,22 @@ impl Checker {
         other: &Checker,
         requirement: EquivRequirement,
     ) -> Result<Comparison, Error> {
-        for checker in [self, other] {
-            if checker.options.faults.crashes > 0 || !checker.properties.is_empty() {
+        for settings in [&self.settings, &other.settings] {
+            if settings.options.faults.crashes > 0 || !settings.properties.is_empty() {
                 let message = "`equiv` does not accept the settings `crashes` and `property`";
                 return Err(Diagnostic::new(codes::USAGE, message).into());
             }
         }
 
         let start = Instant::now();
-        let subjects = equiv::load([self, other])?;
+        let subjects = equiv::load([&self.settings, &other.settings])?;
         let mut warnings = Vec::new();
         for subject in &subjects {
             warnings.extend(render_warnings(&subject.model.sources, &subject.warnings));
         }
 
-        let budget = self.limits.budget_from(start);
-        let case = EquivCase::decide(self, subjects, requirement, &budget, &mut |_| ())?;
+        let budget = self.settings.limits.budget_from(start);
+        let case = EquivCase::decide(&self.settings, subjects, requirement, &budget, &mut |_| ())?;
         let statistics = machine::statistics(&case.compared.search, start, unknown_peak);
         Ok(Comparison {
             verdict: case.compared.verdict(),

@@ -1,16 +1,17 @@
 //! The question and the answer of [`Checker::drive`].
 
 use super::{Warning, render_warnings, render_without_commands, unknown_peak};
-use crate::drive::Adapter;
-use crate::drive::json::{DriveObject, RealRunObject, witness_file};
-use crate::drive::question::{DriveQuestion, RunSource, drive, load};
-use crate::drive::view::{DriveCase, document};
-use crate::keywords::DriveVerdict;
-use crate::replay::read_schedule;
-use crate::{Answer, Checker, Error, Verdict, machine};
+use crate::{Answer, Checker, Error, Verdict};
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::program::Program;
 use dedalus::schedule::parse::parse_fact;
+use questions::drive::Adapter;
+use questions::drive::json::{DriveObject, RealRunObject, witness_file};
+use questions::drive::question::{DriveQuestion, RunSource, drive, load};
+use questions::drive::view::{DriveCase, document};
+use questions::keywords::DriveVerdict;
+use questions::machine;
+use questions::replay::read_schedule;
 use std::collections::BTreeMap;
 use std::fmt;
 use std::time::Instant;
@@ -158,12 +159,18 @@ impl Checker {
     /// (E1906), if real code cannot take a run (E1907), or if there is nothing to check (E1908).
     pub fn drive(&self, adapter: &mut impl Adapter, runs: &Runs) -> Result<DriveAnswer, Error> {
         let start = Instant::now();
-        let subject = load(self)?;
+        let subject = load(&self.settings)?;
         let mut warnings = subject.warnings.clone();
         let model = subject.into_runnable_model()?;
         let question = runs.question(&model.program)?;
-        let result =
-            drive(self, model, question, adapter, &self.limits.budget_from(start), &mut |_| ())?;
+        let result = drive(
+            &self.settings,
+            model,
+            question,
+            adapter,
+            &self.settings.limits.budget_from(start),
+            &mut |_| (),
+        )?;
         warnings.extend(result.warnings());
 
         let case =
@@ -176,7 +183,7 @@ impl Checker {
             verdict,
             model_violates: result.model_fails,
             runs: shown,
-            witness: witness_file(self, &result).map(|file| file.to_json()),
+            witness: witness_file(&self.settings, &result).map(|file| file.to_json()),
             skipped,
             unseen,
             uncovered,

@@ -1,13 +1,14 @@
 //! The answer of [`Checker::faults`].
 
 use super::{Warning, render_warnings, render_without_commands, unknown_peak};
-use crate::keywords::{Survival, ToleranceVerdict};
-use crate::series::Counterexample;
-use crate::tolerance::view::{ToleranceCase, document};
-use crate::tolerance::{FaultTable, tabulate};
-use crate::view::goal_name;
-use crate::{Checker, Error, machine};
+use crate::{Checker, Error};
 use dedalus::program::FaultKind;
+use questions::keywords::{Survival, ToleranceVerdict};
+use questions::machine;
+use questions::series::Counterexample;
+use questions::tolerance::view::{ToleranceCase, document};
+use questions::tolerance::{FaultTable, tabulate};
+use questions::view::goal_name;
 use std::fmt;
 use std::time::Instant;
 
@@ -64,7 +65,7 @@ impl Checker {
     /// Returns the same errors as [`Self::check`], and an error if all goals are `reachable`.
     pub fn faults(&self) -> Result<FaultTolerance, Error> {
         let start = Instant::now();
-        let faults = &self.options.faults;
+        let faults = &self.settings.options.faults;
         let checker = self
             .clone()
             .omissions(faults.omissions.max(1))
@@ -72,9 +73,14 @@ impl Checker {
             .restarts(faults.restarts.max(1))
             .duplications(faults.duplications.max(1));
 
-        let subject = checker.load()?;
+        let subject = checker.settings.load()?;
         let mut warnings = subject.warnings.clone();
-        let table = tabulate(&checker, subject, &self.limits.budget_from(start), &mut |_| ())?;
+        let table = tabulate(
+            &checker.settings,
+            subject,
+            &self.settings.limits.budget_from(start),
+            &mut |_| (),
+        )?;
         warnings.extend_from_slice(&table.warnings);
 
         let case =

@@ -1,12 +1,12 @@
 //! Tests the race that `check` names in a diffluent answer.
 
+use questions::check::race::first_race;
+use questions::check::view::race::describe;
 use semantics::budget::Budget;
 use support::load::Source;
 use support::repository::root;
 use verify::read::Model;
 use verify::{Plan, Problem, Verdict, decide};
-use watershed::check::race::first_race;
-use watershed::check::view::race::describe;
 
 /// Returns the literal and the messages of the race in a diffluent program.
 fn race(source: Source) -> Option<String> {

@@ -5,9 +5,9 @@
 //! Only *busy* steps, which receive a message or take an input, are worth moving.
 
 use super::{HappensBefore, Variation, VariationChooser, VariationEnding, received_by_step};
-use crate::run::run_with_chooser;
 use dedalus::program::{NodeId, Program};
 use dedalus::schedule::{Schedule, ScheduledStep};
+use runs::run_with_chooser;
 use semantics::budget::Budget;
 use semantics::{LassoRun, StepRecord};
 

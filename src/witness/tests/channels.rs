@@ -3,11 +3,11 @@
 
 use crate::{budget, schedule};
 use dedalus::program::{DeliveryOrder, Program};
+use runs::{SchedulingPolicy, SimulationEnd, run};
 use semantics::replay::{check_lasso, replay};
 use semantics::{LassoError, StepError};
 use support::load::program;
 use support::seeds;
-use witness::run::{SchedulingPolicy, SimulationEnd, run};
 
 fn ordered(text: &str) -> Program {
     Program { order: DeliveryOrder::Fifo, ..program(text) }

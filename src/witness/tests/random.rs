@@ -6,6 +6,7 @@ use dedalus::program::{LocatedFact, Program};
 use dedalus::schedule::{Delivered, Schedule};
 use rand::rngs::ChaCha8Rng;
 use rand::{RngExt, SeedableRng};
+use runs::{SchedulingPolicy, SimulationEnd, run};
 use semantics::replay::replay;
 use semantics::simulate::StepRecord;
 use semantics::{LassoError, check_lasso};
@@ -13,7 +14,6 @@ use std::collections::{BTreeMap, VecDeque};
 use support::load::program;
 use support::seeds;
 use witness::file::{WitnessFile, WitnessObject, read};
-use witness::run::{SchedulingPolicy, SimulationEnd, run};
 use witness::shrink::{ScheduleClaim, shrink_schedule};
 
 /// Rules that can be combined in any way. They have messages that are sent once, in each step or in

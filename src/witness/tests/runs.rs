@@ -2,14 +2,14 @@
 
 use crate::{MARRIAGE, ORDER, budget, schedule};
 use dedalus::program::Program;
+use runs::{
+    Chooser, NodeChoices, SchedulingChoice, SchedulingPolicy, SimulatedRun, SimulationEnd, run,
+    run_with_chooser,
+};
 use semantics::budget::{Bound, Budget};
 use semantics::check_lasso;
 use std::collections::BTreeSet;
 use support::load::program;
-use witness::run::{
-    Chooser, NodeChoices, SchedulingChoice, SchedulingPolicy, SimulatedRun, SimulationEnd, run,
-    run_with_chooser,
-};
 
 fn model(p: &Program, run: &SimulatedRun) -> Vec<String> {
     let SimulationEnd::Closed(lasso) = &run.end else { panic!("{:?}", run.end) };

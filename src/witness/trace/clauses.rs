@@ -14,6 +14,7 @@ mod literal;
 use super::facts::{Facts, Relations};
 use crate::provenance::FactPattern;
 use clause::is_once;
+use dedalus::graph::reachable;
 use dedalus::program::{Fact, Program, RelationId, RelationKind, Rule, RuleKind, Value};
 use dedalus::source::SourceMap;
 use semantics::eval::naive::{Binding, of_relation};
@@ -155,16 +156,8 @@ impl<'a> Clauses<'a> {
     }
 
     /// Extends `relations` by all relations from which deductive rules derive them.
-    pub fn with_sources(&self, mut relations: Relations) -> Relations {
-        let mut pending = Vec::from_iter(relations.clone());
-        while let Some(relation) = pending.pop() {
-            for read in self.with_action(relation, Action::Derive).flat_map(Clause::reads) {
-                if relations.insert(read) {
-                    pending.push(read);
-                }
-            }
-        }
-        relations
+    pub fn with_sources(&self, relations: Relations) -> Relations {
+        reachable(relations, |view| self.with_action(view, Action::Derive).flat_map(Clause::reads))
     }
 
     /// Adds the target of each deductive clause that `depends_on` the set, up to a fixpoint or the

@@ -6,6 +6,7 @@ use dedalus::program::{Fact, LocatedFact, NodeId, Program, When};
 use rand::rngs::ChaCha8Rng;
 use rand::seq::IndexedRandom;
 use rand::{RngExt, SeedableRng};
+use runs::{SchedulingPolicy, run};
 use semantics::budget::Budget;
 use semantics::eval::naive::Naive;
 use semantics::eval::{EvalError, LocalStep, StepResult};
@@ -13,7 +14,6 @@ use std::collections::BTreeSet;
 use std::path::Path;
 use support::load::Source;
 use support::seeds;
-use witness::run::{SchedulingPolicy, run};
 
 /// The incremental evaluator of a node.
 pub struct Stepper<'p> {

@@ -4,6 +4,8 @@
 use super::answers::Named;
 use super::{Facts, answers, random};
 use dedalus::program::Program;
+use questions::equiv::question::{EquivRequirement, OutcomeComparison, compare};
+use questions::equiv::signature::align;
 use rand::rngs::ChaCha8Rng;
 use rand::{RngExt, SeedableRng};
 use std::collections::BTreeSet;
@@ -14,8 +16,6 @@ use support::load::try_program;
 use support::oracles::brute_force::{self, Excess, Limits};
 use support::seeds;
 use verify::ultimate_models::ExhaustiveOptions;
-use watershed::equiv::question::{EquivRequirement, OutcomeComparison, compare};
-use watershed::equiv::signature::align;
 
 /// Returns a model without one of its rules, or without one literal of a rule. The same model gives
 /// the same variant.

@@ -2,12 +2,12 @@
 
 use super::{answers, random};
 use analysis::analyze;
+use questions::check::race::first_race;
+use questions::check::view::race::describe;
 use support::campaign::{Tally, campaign};
 use support::generators::model::Model;
 use support::load::try_program;
 use verify::{Plan, Problem, decide};
-use watershed::check::race::first_race;
-use watershed::check::view::race::describe;
 
 /// Each message of a race must be sent to the node of the race, by the sender that it names, in a
 /// run of the answer.

@@ -9,6 +9,7 @@ use edelweiss::question::{
     MessageFaults, ReclaimAnswer, ReclaimOptions, recheck, reclaim_without_panic,
 };
 use edelweiss::uses::EntryUse;
+use questions::equiv::question::OutcomeComparison;
 use rand::SeedableRng;
 use rand::rngs::ChaCha8Rng;
 use rayon::iter::{IntoParallelIterator, ParallelIterator};
@@ -18,7 +19,6 @@ use support::campaign::Tally;
 use support::generators::event_logs::Generator;
 use support::load::Source;
 use support::seeds;
-use watershed::equiv::question::OutcomeComparison;
 
 fn options() -> ReclaimOptions {
     ReclaimOptions {

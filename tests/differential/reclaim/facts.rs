@@ -4,9 +4,9 @@
 use super::reclaimed;
 use dedalus::program::Program;
 use edelweiss::question::{MessageFaults, ReclaimOptions, recheck};
+use questions::equiv::question::OutcomeComparison;
 use semantics::budget::Budget;
 use support::load::Source;
-use watershed::equiv::question::OutcomeComparison;
 
 /// What is special about each program, its rules and declarations, its own facts, and other facts.
 const PROGRAMS: [(&str, &str, &str, &str); 19] = [

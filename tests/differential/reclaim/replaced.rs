@@ -6,6 +6,7 @@ use edelweiss::question::MessageFaults;
 use edelweiss::relations::RelationTable;
 use edelweiss::storage::measure_storage;
 use edelweiss::uses::ReclaimMutation;
+use questions::equiv::question::OutcomeComparison;
 use rand::SeedableRng;
 use rand::rngs::ChaCha8Rng;
 use rayon::prelude::*;
@@ -13,7 +14,6 @@ use semantics::budget::Budget;
 use support::generators::stores::{EXTRAS, READERS, TRANSPORTS, events, rules};
 use support::load::Source;
 use support::seeds;
-use watershed::equiv::question::OutcomeComparison;
 
 /// Returns the number of writes that are stored after this many writes of one key.
 fn stored_after(text: &str, writes: u64) -> usize {

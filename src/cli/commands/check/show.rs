@@ -10,6 +10,15 @@ use crate::session::format::Format;
 use crate::session::options::ProgramOptions;
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::source::SourceMap;
+use questions::check::environment::needs_timely;
+use questions::check::race::first_race;
+use questions::check::vacuous::{examine, possibly_vacuous, unreached};
+use questions::check::warnings::warnings;
+use questions::check::{CheckCase, view};
+use questions::decide::DecidedInstance;
+use questions::json::{CheckObject, DiagnosticObject, Statistics};
+use questions::view::runs;
+use questions::{Error, json, sarif};
 use report::document::{Document, Headline};
 use report::formats::DrawableRuns;
 use serde::Serialize;
@@ -17,15 +26,6 @@ use verify::probe::SMALL_SEARCH;
 use verify::scheduler::SUDDEN_LIMITS;
 use verify::statistics::SearchStatistics;
 use verify::{Basis, Verdict, valuations};
-use watershed::check::environment::needs_timely;
-use watershed::check::race::first_race;
-use watershed::check::vacuous::{examine, possibly_vacuous, unreached};
-use watershed::check::warnings::warnings;
-use watershed::check::{CheckCase, view};
-use watershed::decide::DecidedInstance;
-use watershed::json::{CheckObject, DiagnosticObject, Statistics};
-use watershed::view::runs;
-use watershed::{Error, json, sarif};
 use witness::file::WitnessFile;
 
 /// Returns the options that name the instance of the answer.
@@ -76,7 +76,7 @@ pub fn show(
         None
     };
     let vacuity = if checks_vacuity {
-        Some(examine(&case, request.checker.limits.reductions, is_verbose, budget))
+        Some(examine(&case, request.settings.limits.reductions, is_verbose, budget))
     } else {
         None
     };

@@ -11,14 +11,14 @@ use crate::session::cluster::{ProcessRole, SearchBackend};
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::source::SourceMap;
 use dedalus::syntax::load::{SourceInput, pin_sources};
+use questions::check::sizes::{ConstantRange, SizeSweep, describe};
+use questions::decide::DecidedInstance;
+use questions::json::SpanObject;
+use questions::load::LoadedProgram;
+use questions::{Error, Settings};
 use std::borrow::Cow;
 use verify::parallel::{WorkQueue, with_queue};
 use verify::{Scope, restriction, valuations};
-use watershed::check::sizes::{ConstantRange, SizeSweep, describe};
-use watershed::decide::DecidedInstance;
-use watershed::json::SpanObject;
-use watershed::load::LoadedProgram;
-use watershed::{Checker, Error};
 
 /// The maximum number of sizes on which others may work ahead.
 const MAX_AHEAD: usize = 64;
@@ -76,7 +76,7 @@ pub fn run(
     }
 
     let fixed = request.program.reading.constants.clone();
-    let mut base = request.checker.clone();
+    let mut base = request.settings.clone();
     base.inputs.retain(|input| match input {
         SourceInput::Constant(text) => fixed.contains(text),
         _ => true,
@@ -92,7 +92,7 @@ pub fn run(
         ProcessRole::Finished(exit) => return Ok(exit),
     };
 
-    let work = SizeWork { checker: sweep.base.clone(), plan: sweep.request.plan };
+    let work = SizeWork { settings: sweep.base.clone(), plan: sweep.request.plan };
     let budget = sweep.request.budget.clone();
     let workers = backend.storage().remote_workers();
     let result = with_queue(&work, &budget, &workers, |queue| sweep.run(first, queue, session));
@@ -104,8 +104,8 @@ pub fn run(
 struct SweepCommand<'a> {
     /// The command, with the constants of the current size.
     request: CheckRequest<'a>,
-    /// The checker without these constants.
-    base: Checker,
+    /// The settings without these constants.
+    base: Settings,
     /// The arguments of `--const` that are no ranges.
     fixed: Vec<String>,
     sizes: SizeSweep,
@@ -121,7 +121,7 @@ impl SweepCommand<'_> {
     ) -> Result<Exit, Error> {
         loop {
             offer_later_sizes(self.sizes.clone(), queue);
-            if let Ok(problem) = self.request.checker.problem(&subject.model) {
+            if let Ok(problem) = self.request.settings.problem(&subject.model) {
                 session.set_open_goals(&problem.program, problem.goals.iter());
             }
 
@@ -150,7 +150,7 @@ impl SweepCommand<'_> {
         let SweepCommand { request, base, fixed, sizes } = self;
         tracing::info!("checking with {}", describe(&sizes.current()));
         let constants = Size::current(sizes).constants;
-        request.checker = with_constants(base, &constants);
+        request.settings = with_constants(base, &constants);
         request.program.reading.constants = [fixed.clone(), constants].concat();
         request.sizes = Some(sizes.clone());
 
@@ -160,7 +160,7 @@ impl SweepCommand<'_> {
         session.output().partial_fallbacks.clear();
 
         let mut subject =
-            request.checker.load().map_err(|error| mention_size(error, sizes, session))?;
+            request.settings.load().map_err(|error| mention_size(error, sizes, session))?;
         retain_new_warnings(&mut subject.warnings, &subject.model.sources, sizes, session);
         session.accept(subject)
     }

@@ -3,6 +3,11 @@
 
 use dedalus::diagnostic::Diagnostic;
 use dedalus::syntax::load::SourceInput;
+use questions::check::CheckCommand;
+use questions::check::sizes::SizeSweep;
+use questions::check::warnings::warnings;
+use questions::decide::{DecidedInstance, Host};
+use questions::{Error, Settings};
 use search::explore::SearchProgress;
 use semantics::budget::Budget;
 use verify::family::CaseWatcher;
@@ -15,11 +20,6 @@ use verify::read::{Model, ReadResult};
 use verify::scheduler::{SchedulerContext, Storage, decide_in};
 use verify::valuations::{CaseUnit, SearchedCases};
 use verify::{Plan, Problem, ProblemAnswer};
-use watershed::check::CheckCommand;
-use watershed::check::sizes::SizeSweep;
-use watershed::check::warnings::warnings;
-use watershed::decide::{DecidedInstance, Host};
-use watershed::{Checker, Error};
 
 /// One value for each constant that has a range.
 #[derive(Clone, PartialEq)]
@@ -54,8 +54,8 @@ pub struct SizeAnswer {
 
 /// Checks single sizes. Each attempt reads the program anew, so it shares nothing with others.
 pub struct SizeWork {
-    /// The checker with pinned sources, and without values for the ranges.
-    pub checker: Checker,
+    /// The settings with pinned sources, and without values for the ranges.
+    pub settings: Settings,
     pub plan: Plan,
 }
 
@@ -65,9 +65,9 @@ impl Work for SizeWork {
 
     fn run(&self, size: &Size, budget: &Budget, watcher: &mut UnitWatcher) -> Self::Output {
         let _span = tracing::info_span!("size", constants = size.constants.join(", ")).entered();
-        let checker = with_constants(&self.checker, &size.constants);
-        let subject = checker.load()?;
-        let decided = checker.decide(&subject, self.plan, budget, &mut UnitHost(watcher))?;
+        let settings = with_constants(&self.settings, &size.constants);
+        let subject = settings.load()?;
+        let decided = settings.decide(&subject, self.plan, budget, &mut UnitHost(watcher))?;
 
         // This case is never printed, so it needs neither file names nor arguments for commands.
         let case = decided.case(CheckCommand::Check, &[], &[]);
@@ -92,11 +92,11 @@ impl Work for SizeWork {
     }
 }
 
-/// Returns a checker with further arguments of `--const`.
-pub fn with_constants(checker: &Checker, constants: &[String]) -> Checker {
-    let mut checker = checker.clone();
-    checker.inputs.extend(constants.iter().cloned().map(SourceInput::Constant));
-    checker
+/// Returns the settings with further arguments of `--const`.
+pub fn with_constants(settings: &Settings, constants: &[String]) -> Settings {
+    let mut settings = settings.clone();
+    settings.inputs.extend(constants.iter().cloned().map(SourceInput::Constant));
+    settings
 }
 
 /// Searches in the memory of this process, and passes all news to the watcher of a unit.
@@ -138,9 +138,9 @@ impl Host for UnitHost<'_> {
 
 /// Replies to the requests of process 0.
 pub struct UnitServer {
-    /// The checker of the command. If `--const` has a range, this is [`SizeWork::checker`].
-    pub checker: Checker,
-    /// The plan of the command, before the settings of the checker apply.
+    /// The settings of the command. If `--const` has a range, this is [`SizeWork::settings`].
+    pub settings: Settings,
+    /// The plan of the command, before the settings apply.
     pub plan: Plan,
     /// The program, if it has unknown inputs.
     pub open: Option<Box<OpenProgram>>,
@@ -153,7 +153,7 @@ impl UnitServer {
     pub fn settings(&self) -> String {
         // A new field must be considered here. The plan has the settings that we skip, except for
         // the limits that come with each request.
-        let Checker {
+        let Settings {
             guesses: _,
             inputs,
             options,
@@ -163,8 +163,8 @@ impl UnitServer {
             theorems: _,
             keep_going: _,
             limits: _,
-        } = &self.checker;
-        let plan = self.checker.plan(self.plan);
+        } = &self.settings;
+        let plan = self.settings.plan(self.plan);
 
         // The paths of files may differ between machines.
         let constants: Vec<&SourceInput> =
@@ -179,7 +179,7 @@ impl UnitServer {
             UnitKind::Size => self.reply_for_size(decode(&unit)?, &budget),
             UnitKind::Case => {
                 let case: CaseUnit = decode(&unit)?;
-                let plan = self.checker.plan(self.plan);
+                let plan = self.settings.plan(self.plan);
                 case.reply(self.open.as_ref()?, self.goals.clone(), plan, &budget)
             }
             UnitKind::Part => decode::<PartRequest>(&unit)?.reply(&budget),
@@ -188,7 +188,7 @@ impl UnitServer {
     }
 
     fn reply_for_size(&self, constants: Vec<String>, budget: &Budget) -> Option<Vec<u8>> {
-        let work = SizeWork { checker: self.checker.clone(), plan: self.plan };
+        let work = SizeWork { settings: self.settings.clone(), plan: self.plan };
         let size = Size { constants, is_last: false };
         match work.run(&size, budget, &mut UnitWatcher::default()).ok()? {
             SizeResult::Verified(warnings) => encode(&warnings),

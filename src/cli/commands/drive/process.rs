@@ -6,6 +6,8 @@
 //! SIGKILL, so there is no path on which we have to remember it.
 
 use super::pipes::{MAX_LINE, Pipes};
+use questions::drive::AdapterError;
+use questions::drive::question::excerpt;
 #[cfg(unix)]
 use rustix::process::{Pid, Signal, kill_process_group};
 use semantics::budget::Budget;
@@ -16,8 +18,6 @@ use std::process::{Child, Command, ExitStatus, Stdio};
 use std::sync::mpsc::{self, Receiver};
 use std::thread;
 use std::time::{Duration, Instant};
-use watershed::drive::AdapterError;
-use watershed::drive::question::excerpt;
 
 /// How much of standard error is kept: this many lines, of at most this many bytes.
 const LOG_LINES: usize = 12;

@@ -2,6 +2,8 @@
 //! comments of the types with `JsonSchema` are the descriptions in `docs/schema.json`.
 
 use super::process::AdapterProcess;
+use questions::drive::question::excerpt;
+use questions::drive::{Adapter, AdapterError, Event, Message, Reply, Setup};
 use schemars::JsonSchema;
 use semantics::budget::Budget;
 use serde::{Deserialize, Serialize};
@@ -10,8 +12,6 @@ use serde_json::value::RawValue;
 use std::collections::BTreeMap;
 use std::ffi::OsString;
 use std::time::Duration;
-use watershed::drive::question::excerpt;
-use watershed::drive::{Adapter, AdapterError, Event, Message, Reply, Setup};
 
 const VERSION: u32 = 1;
 

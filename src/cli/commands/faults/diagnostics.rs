@@ -4,9 +4,9 @@ use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::program::{Destination, Expr, HeadTerm, NegatedTerm, Program, Spelling, Term, Value};
 use ldfi::judge::Tuple;
 use ldfi::{FailedRun, FaultsAnswer, FaultsQuestion, LdfiVerdict, VerdictRule, view};
+use questions::error::rule_failure;
 use semantics::eval::EvalError;
 use std::collections::BTreeSet;
-use watershed::error::rule_failure;
 
 /// Returns an error if `pre` or `post` is missing, or else a warning if the program has properties,
 /// which this command ignores.

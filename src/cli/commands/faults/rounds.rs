@@ -24,15 +24,15 @@ use ldfi::{
     CrashMode, FaultSet, FaultsAnswer, FaultsQuestion, LdfiVerdict, MAX_LINEAGE_RUNS,
     Specification, Sweep, VerdictRule, investigate, sweep, view,
 };
+use questions::error::no_nodes;
+use questions::json::{DiagnosticObject, Statistics};
+use questions::load::LoadedProgram;
+use questions::{Error, Settings};
 use report::document::Document;
 use report::formats::DrawableRuns;
 use semantics::budget::Budget;
 use serde::Serialize;
 use verify::read::Model;
-use watershed::error::no_nodes;
-use watershed::json::{DiagnosticObject, Statistics};
-use watershed::load::LoadedProgram;
-use watershed::{Checker, Error};
 
 const DEFAULT_EOT: u64 = 3;
 const DEFAULT_EFF: u64 = 2;
@@ -88,20 +88,20 @@ pub enum VerdictOption {
     Baseline,
 }
 
-/// Injects faults into the rounds of the program that `checker` reads.
+/// Injects faults into the rounds of the program that `settings` name.
 pub fn run(
     arguments: &FaultsArguments,
-    checker: Checker,
+    settings: Settings,
     budget: &Budget,
     session: &mut Session,
 ) -> Result<Exit, Error> {
     let names = arguments.program.names();
-    let limits = checker.limits.clone();
-    let mut errors = inapplicable_options(arguments, &checker);
+    let limits = settings.limits.clone();
+    let mut errors = inapplicable_options(arguments, &settings);
     let specification = parse_specification(arguments, &mut errors);
     Error::if_any(errors)?;
 
-    let Model { sources, program, .. } = load(checker, session)?;
+    let Model { sources, program, .. } = load(settings, session)?;
     let mut fact_to_explain = match &arguments.rounds.why {
         Some(text) => Some(parse_global_fact(&program, "--why", text)?),
         None => None,
@@ -146,9 +146,9 @@ pub fn run(
 }
 
 /// Returns an error for each option that has a meaning only without rounds.
-fn inapplicable_options(arguments: &FaultsArguments, checker: &Checker) -> Vec<Diagnostic> {
+fn inapplicable_options(arguments: &FaultsArguments, settings: &Settings) -> Vec<Diagnostic> {
     let FaultsArguments { faults, property, program, .. } = arguments;
-    let limits = &checker.limits;
+    let limits = &settings.limits;
     let options = [
         ("--omissions", faults.omissions.is_some()),
         ("--restarts", faults.restarts.is_some()),
@@ -170,9 +170,9 @@ fn inapplicable_options(arguments: &FaultsArguments, checker: &Checker) -> Vec<D
 }
 
 /// Loads the program for synchronous rounds.
-fn load(mut checker: Checker, session: &mut Session) -> Result<Model, Error> {
-    checker.options.synchronous = true;
-    let model = session.accept(LoadedProgram::closed(checker.read()?)?)?.model;
+fn load(mut settings: Settings, session: &mut Session) -> Result<Model, Error> {
+    settings.options.synchronous = true;
+    let model = session.accept(LoadedProgram::closed(settings.read()?)?)?.model;
 
     let program = &model.program;
     let mut problems = Vec::new();
@@ -180,7 +180,7 @@ fn load(mut checker: Checker, session: &mut Session) -> Result<Model, Error> {
         problems.push(no_nodes());
     }
     problems.extend(diagnostics::check_specification(program));
-    if checker.options.nodes.is_some() && program.spelling == Spelling::FirstColumn {
+    if settings.options.nodes.is_some() && program.spelling == Spelling::FirstColumn {
         problems.extend(diagnostics::unmentioned_nodes(program));
     }
 

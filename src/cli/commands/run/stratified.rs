@@ -12,6 +12,12 @@ use analysis::{Class, Exclusion, ExclusionKind};
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::program::unsupported;
 use dedalus::source::SourceMap;
+use questions::error::rule_failure;
+use questions::json::{DiagnosticObject, RunObject, Statistics};
+use questions::keywords::RunVerdict;
+use questions::view::advice;
+use questions::view::runs::{RequestedRuns, document};
+use questions::{Error, view};
 use report::document::{Document, Headline, LabeledRow};
 use report::style::Tone;
 use report::words::show_facts;
@@ -20,12 +26,6 @@ use semantics::eval::EvalError;
 use serde::Serialize;
 use verify::datalog_model::stratified_model;
 use verify::read::Model;
-use watershed::error::rule_failure;
-use watershed::json::{DiagnosticObject, RunObject, Statistics};
-use watershed::keywords::RunVerdict;
-use watershed::view::advice;
-use watershed::view::runs::{RequestedRuns, document};
-use watershed::{Error, view};
 
 /// Adds an error for the options and the formats that make sense only for a run.
 pub fn reject_schedule_options(

@@ -9,6 +9,9 @@ use dedalus::escape;
 use dedalus::program::PropertyKind;
 use dedalus::schedule::Schedule;
 use dedalus::syntax::load::SourceInput;
+use questions::Error;
+use questions::check::{CheckCase, view};
+use questions::json::Statistics;
 use report::document::Document;
 use report::style::Tone;
 use semantics::budget::Budget;
@@ -16,9 +19,6 @@ use serde::Deserialize;
 use serde_json::json;
 use std::collections::BTreeMap;
 use verify::valuations::SearchedCases;
-use watershed::Error;
-use watershed::check::{CheckCase, view};
-use watershed::json::Statistics;
 use web::walk::{WalkRequest, walk};
 use witness::trace::{ShownSteps, Trace};
 
@@ -129,7 +129,7 @@ pub fn verdict_response(
     report: &str,
     session: &Session,
 ) -> String {
-    let trace = watershed::view::runs::case_traces(case)
+    let trace = questions::view::runs::case_traces(case)
         .first()
         .map(|subject| subject.trace(ShownSteps::Relevant));
     let runs = loadable_runs(case, trace.as_ref());

@@ -5,16 +5,16 @@ use crate::commands::test::examine::{TestFailure, TestReport};
 use crate::session::Session;
 use crate::session::answer::CommandAnswer;
 use dedalus::escape;
+use questions::json::{
+    DiagnosticObject, FailureObject, SpanObject, Statistics, TestObject, TestedProgram,
+};
+use questions::keywords::{ProgramVerdict, TestResult, TestVerdict};
+use questions::sarif;
 use report::document::{Document, Headline};
 use report::style::{Style, Tone};
 use serde::Serialize;
 use std::fmt::Write as _;
 use verify::statistics::SearchStatistics;
-use watershed::json::{
-    DiagnosticObject, FailureObject, SpanObject, Statistics, TestObject, TestedProgram,
-};
-use watershed::keywords::{ProgramVerdict, TestResult, TestVerdict};
-use watershed::sarif;
 
 const COLUMNS: [&str; 6] = ["program", "result", "class", "verdict", "states", "transitions"];
 

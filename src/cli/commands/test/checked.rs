@@ -9,18 +9,18 @@ use dedalus::diagnostic::Diagnostic;
 use dedalus::program::Program;
 use dedalus::schedule::parse::parse_fact;
 use dedalus::source::SourceMap;
+use questions::check::vacuous::failed_properties;
+use questions::check::warnings::warnings;
+use questions::check::{CheckCase, CheckCommand, vacuous};
+use questions::decide::DecidedInstance;
+use questions::error::no_nodes;
+use questions::load::LoadedProgram;
+use questions::{Error, Settings};
 use report::words::{listed, show_facts};
 use semantics::budget::{Bound, Budget};
 use verify::plan::StopCondition;
 use verify::statistics::SearchStatistics;
 use verify::{Basis, Goal, GoalStatus, Plan, ProblemAnswer, Verdict};
-use watershed::check::vacuous::failed_properties;
-use watershed::check::warnings::warnings;
-use watershed::check::{CheckCase, CheckCommand, vacuous};
-use watershed::decide::DecidedInstance;
-use watershed::error::no_nodes;
-use watershed::load::LoadedProgram;
-use watershed::{Checker, Error};
 
 /// The plan of `check`, without the search for a more general proof, which no expectation needs.
 const PLAN: Plan = Plan { generalizes: false, ..Plan::CHECK };
@@ -48,7 +48,7 @@ impl PropertyResult {
 
 /// A program with the answer of `check`.
 pub struct CheckedProgram<'b> {
-    checker: Checker,
+    settings: Settings,
     /// `None` if the program cannot be read.
     subject: Option<LoadedProgram>,
     pub sources: SourceMap,
@@ -64,15 +64,15 @@ pub struct CheckedProgram<'b> {
 }
 
 impl<'b> CheckedProgram<'b> {
-    /// Reads the program of `checker`, but does not check it yet.
-    pub fn load(checker: Checker, budget: &'b Budget) -> Self {
-        let subject = checker.load();
+    /// Reads the program of `settings`, but does not check it yet.
+    pub fn load(settings: Settings, budget: &'b Budget) -> Self {
+        let subject = settings.load();
         let (sources, diagnostics) = match &subject {
             Ok(subject) => (subject.model.sources.clone(), subject.warnings.clone()),
             Err(error) => error.reports[0].clone(),
         };
         CheckedProgram {
-            checker,
+            settings,
             subject: subject.ok(),
             sources,
             diagnostics,
@@ -95,7 +95,7 @@ impl<'b> CheckedProgram<'b> {
         let result = if program.nodes.is_empty() {
             Err(Error::from(no_nodes()))
         } else {
-            self.checker.decide(subject, plan, self.budget, &mut |_| ())
+            self.settings.decide(subject, plan, self.budget, &mut |_| ())
         };
         let decided = match result {
             Ok(decided) => decided,
@@ -110,7 +110,7 @@ impl<'b> CheckedProgram<'b> {
         let case = decided.case(CheckCommand::Test, &[], &[]);
         let is_verbose = false;
         let vacuity =
-            vacuous::examine(&case, self.checker.limits.reductions, is_verbose, self.budget);
+            vacuous::examine(&case, self.settings.limits.reductions, is_verbose, self.budget);
         let case = CheckCase { vacuity: Some(&vacuity), ..case };
         let already_reported = &[];
         self.diagnostics.extend(warnings(&case, already_reported));
@@ -212,7 +212,7 @@ impl<'b> CheckedProgram<'b> {
         if result.is_err()
             && stopped_early
             && let Some(complete) =
-                self.decide_again(&self.checker, PLAN.until(StopCondition::AllContested))
+                self.decide_again(&self.settings, PLAN.until(StopCondition::AllContested))
         {
             return check_contested(facts, &complete.model.program, &complete.answer);
         }
@@ -267,9 +267,9 @@ impl<'b> CheckedProgram<'b> {
     }
 
     fn prove(&self) -> Result<Verdict, Error> {
-        let mut checker = self.checker.clone().theorems(true);
-        let subject = checker.load_for_proof(self.budget)?;
-        let found = checker.find_proof(&subject, self.budget, &mut |_| (), &mut |_| ())?;
+        let mut settings = self.settings.clone().theorems(true);
+        let subject = settings.load_for_proof(self.budget)?;
+        let found = settings.find_proof(&subject, self.budget, &mut |_| (), &mut |_| ())?;
         Ok(found.answer().verdict)
     }
 
@@ -337,8 +337,8 @@ impl<'b> CheckedProgram<'b> {
 
         // A counterexample to another goal ended the check, so check this property on its own.
         let name = program.show_property(&program.properties[index]);
-        let checker = self.checker.clone().property(name).keep_going(true);
-        match self.decide_again(&checker, PLAN) {
+        let settings = self.settings.clone().property(name).keep_going(true);
+        match self.decide_again(&settings, PLAN) {
             Some(decided) => PropertyResult::of(&decided.answer, index),
             None => PropertyResult::Undecided,
         }
@@ -350,18 +350,18 @@ impl<'b> CheckedProgram<'b> {
             let plan = Plan { until: StopCondition::AllContested, ..PLAN.searches_only() };
             // `theorems(true)` only leaves the choice of methods to the plan, which allows nothing
             // but searches.
-            let checker = self.checker.clone().theorems(true).reductions(false);
+            let settings = self.settings.clone().theorems(true).reductions(false);
             self.unreduced =
-                self.decide_again(&checker, plan).map(|decided| decided.answer.known.statistics);
+                self.decide_again(&settings, plan).map(|decided| decided.answer.known.statistics);
         }
         self.unreduced
     }
 
     /// Checks the program with other settings. Returns `None` if that ends with an error.
-    fn decide_again(&self, checker: &Checker, plan: Plan) -> Option<DecidedInstance<'_>> {
+    fn decide_again(&self, settings: &Settings, plan: Plan) -> Option<DecidedInstance<'_>> {
         let subject = self.subject.as_ref()?;
         tracing::info!("checking again, because the first answer does not settle an expectation");
-        checker.decide(subject, plan, self.budget, &mut |_| ()).ok()
+        settings.decide(subject, plan, self.budget, &mut |_| ()).ok()
     }
 }
 

@@ -8,14 +8,14 @@ use dedalus::diagnostic::{Diagnostic, Severity};
 use dedalus::program::{Program, resolve};
 use dedalus::source::{SourceMap, Span};
 use dedalus::syntax::load::{SourceInput, pin_sources};
+use questions::Settings;
+use questions::limits::QuestionLimits;
 use semantics::budget::{Bound, Budget};
 use std::collections::BTreeMap;
 use std::path::Path;
 use verify::Verdict;
 use verify::statistics::SearchStatistics;
 use verify::ultimate_models::ExhaustiveOptions;
-use watershed::Checker;
-use watershed::limits::CheckerLimits;
 
 /// The result of a test: a program, its answer, and the expectations that failed.
 #[derive(Debug, Clone)]
@@ -80,10 +80,10 @@ pub fn test_program(
 ) -> TestReport {
     let mut loader = ProgramLoader {
         inputs: [&[SourceInput::from_argument(path)], includes].concat(),
-        limits: CheckerLimits {
+        limits: QuestionLimits {
             max_models: Some(options.max_models),
             reductions: options.reductions,
-            ..CheckerLimits::default()
+            ..QuestionLimits::default()
         },
         theorems,
         budget,
@@ -175,7 +175,7 @@ impl NeededCommands {
 /// Loads the program under test, which happens once for each set of options.
 struct ProgramLoader<'b> {
     inputs: Vec<SourceInput>,
-    limits: CheckerLimits,
+    limits: QuestionLimits,
     theorems: bool,
     budget: &'b Budget,
 }
@@ -187,8 +187,8 @@ impl<'b> ProgramLoader<'b> {
         options: resolve::ResolveOptions,
     ) -> CheckedProgram<'b> {
         let inputs = [&self.inputs, constants].concat();
-        let checker = Checker::new(inputs, options).theorems(self.theorems);
-        CheckedProgram::load(Checker { limits: self.limits.clone(), ..checker }, self.budget)
+        let settings = Settings { theorems: self.theorems, ..Settings::new(inputs, options) };
+        CheckedProgram::load(Settings { limits: self.limits.clone(), ..settings }, self.budget)
     }
 
     /// Loads the program for synchronous rounds, as `watershed faults` does.

@@ -9,11 +9,11 @@ use cluster::{EarlyExit, Layout, Workers};
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::escape;
 use itertools::Itertools as _;
+use questions::Error;
 use semantics::budget::{Bound, Budget};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use verify::read::Model;
-use watershed::Error;
 
 /// The maximum number of notes that a process prints while it connects.
 const MAX_NOTES: usize = 10;

@@ -13,7 +13,7 @@
 //! `cargo test -p dedalus examples_show` checks that only the wrong one gets the warning. Further
 //! cases go into `src/dedalus/tests/resolve/`. `watershed explain` and `// allow:` need no change.
 //!
-//! A warning that depends on the result of a search belongs in `src/watershed/check/warnings.rs`.
+//! A warning that depends on the result of a search belongs in `src/questions/check/warnings.rs`.
 
 // Run by `check_program`.
 mod constants;

@@ -26,6 +26,7 @@
 //! ```
 
 use crate::diagnostic::{Diagnostic, codes};
+use crate::graph::reachable;
 use crate::program::rule::Comparator;
 use crate::program::{
     Atom, Condition, Destination, Expr, Head, HeadTerm, NegatedTerm, Program, Promise, Relation,
@@ -76,23 +77,18 @@ pub fn align(program: &mut Program, diagnostics: &mut Vec<Diagnostic>) {
     }
 }
 
-/// Returns the relations in `worklist`, and those on which they depend through deductive rules. The
+/// Returns the relations in `roots`, and those on which they depend through deductive rules. The
 /// search enters only the relations that `follows` accepts.
 fn dependencies(
     rules: &[Rule],
-    mut worklist: Vec<RelationId>,
+    roots: Vec<RelationId>,
     follows: impl Fn(&RelationId) -> bool,
 ) -> BTreeSet<RelationId> {
     let mut reads: BTreeMap<RelationId, Vec<RelationId>> = BTreeMap::new();
     for rule in rules.iter().filter(|rule| rule.kind == RuleKind::Deductive) {
         reads.entry(rule.head.relation).or_default().extend(rule.reads().filter(&follows));
     }
-    let mut reached = BTreeSet::new();
-    while let Some(relation) = worklist.pop() {
-        reached.insert(relation);
-        worklist.extend(reads.remove(&relation).into_iter().flatten());
-    }
-    reached
+    reachable(roots, |relation| reads.remove(&relation).unwrap_or_default())
 }
 
 /// What an atom of an observer rule reads, and where.

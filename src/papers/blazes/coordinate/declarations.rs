@@ -26,6 +26,7 @@ pub(super) mod text;
 
 use dedalus::diagnostic::Diagnostic;
 use dedalus::program::guarantee::{Guarantee, Guarantees};
+use questions::series::Counterexample;
 pub(super) use search::{DeclarationQuestion, find_declarations};
 use semantics::budget::Bound;
 use serde::Deserialize;
@@ -33,7 +34,6 @@ use std::num::NonZeroU16;
 use std::sync::Arc;
 use verify::Verdict;
 use verify::statistics::SearchStatistics;
-use watershed::series::Counterexample;
 
 /// The price of each kind of guarantee. None is free, so a narrower declaration always costs less.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]

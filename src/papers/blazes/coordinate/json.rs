@@ -9,15 +9,15 @@ use crate::coordinate::answer::{CoordinateCase, loss_warning, plan_name};
 use crate::coordinate::{Aim, Coordinated, MeasuredRun, PlanAttempt, Price};
 use crate::keywords::CoordinateVerdict;
 use itertools::Itertools;
+use questions::json::{
+    DiagnosticObject, SpanObject, Statistics, instance_assumptions, nodes, outputs,
+};
+use questions::series::view::RefutationObject;
 use schemars::JsonSchema;
 use serde::Serialize;
 use std::sync::Arc;
 use verify::read::Model;
 use verify::{Basis, Verdict};
-use watershed::json::{
-    DiagnosticObject, SpanObject, Statistics, instance_assumptions, nodes, outputs,
-};
-use watershed::series::view::RefutationObject;
 
 /// The answer of `coordinate`.
 #[derive(Debug, Clone, Serialize, JsonSchema)]

@@ -3,13 +3,13 @@
 
 use crate::coordinate::trial::{PlanCheck, read_like};
 use dedalus::program::{FaultLimits, Program, PropertyKind};
+use questions::view::scope;
 use semantics::budget::Budget;
 use verify::plan::{StopCondition, WorkClock};
 use verify::restriction::Restriction;
 use verify::scheduler::decide_by_rules;
 use verify::ultimate_models::ExhaustiveOptions;
 use verify::{Goal, GoalStatus, Plan, Problem, ProblemAnswer, decide};
-use watershed::view::scope;
 
 /// A search with a lost message may have this many states, plus [`STATE_GROWTH`] for each state in
 /// the check of the plan.

@@ -10,11 +10,11 @@ use crate::coordinate::rewrite::{
     ChannelGraph, CoordinationPlan, QueueSite, RuleChannel, SealMethod, Sealing,
 };
 use dedalus::program::{FaultLimits, LocatedFact, NodeId, Program, RelationId};
+use runs::{SchedulingPolicy, SimulationEnd, run};
 use semantics::StepRecord;
 use semantics::budget::Budget;
 use serde::Deserialize;
 use std::collections::{BTreeMap, BTreeSet};
-use witness::run::{SchedulingPolicy, SimulationEnd, run};
 
 /// The prices of one message, one round and one wait. The user chooses the unit.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]

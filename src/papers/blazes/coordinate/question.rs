@@ -18,15 +18,15 @@ use dedalus::program::Feature;
 use dedalus::schedule::parse::parse_fact;
 use dedalus::syntax::load::pin_sources;
 use itertools::Itertools;
+use questions::load::LoadedProgram;
+use questions::series::{SeriesUpdate, SeriesWatcher};
+use questions::{Error, Settings};
 use semantics::budget::{Bound, Budget};
 use std::sync::Arc;
 use std::time::Instant;
 use verify::read::compound_node_error;
 use verify::read::{Model, read_trees};
 use verify::statistics::SearchStatistics;
-use watershed::load::LoadedProgram;
-use watershed::series::{SeriesUpdate, SeriesWatcher};
-use watershed::{Checker, Error};
 
 /// The default limit on the transitions of each check for the second kind of plan. That kind suits
 /// the program less, and often gives it infinitely many states.
@@ -149,12 +149,12 @@ impl Coordination {
 }
 
 /// Finds the cheapest plan with which all goals of a program hold, under the faults and within the
-/// limits of its checker.
+/// limits of its settings.
 ///
 /// ```
 /// use blazes::coordinate::{CoordinateOptions, coordinate};
 ///
-/// let backup = watershed::Checker::from_text(
+/// let backup = questions::Settings::from_text(
 ///     "nodes a, b; serial; output copy; table copy(-> value);
 ///      may 2 put(#a, V) :- V in {red, blue};
 ///      ship(#b, V)@async :- put(V);
@@ -162,20 +162,23 @@ impl Coordination {
 /// );
 /// let answer = coordinate(&backup, CoordinateOptions::default())?;
 /// assert_eq!(answer.plan().unwrap().name(), "fifo ship;");
-/// # Ok::<(), watershed::Error>(())
+/// # Ok::<(), questions::Error>(())
 /// ```
 ///
 /// # Errors
-/// Fails as `check` does, if the checker replaces facts or selects a property, if an aim is no fact
+/// Fails as `check` does, if the settings replace facts or select a property, if an aim is no fact
 /// of the program, or if the requested kind of plan does not exist for it.
-pub fn coordinate(checker: &Checker, options: CoordinateOptions) -> Result<Coordination, Error> {
-    if checker.instance.is_some() || checker.valuation.is_some() || !checker.properties.is_empty() {
+pub fn coordinate(settings: &Settings, options: CoordinateOptions) -> Result<Coordination, Error> {
+    if settings.instance.is_some()
+        || settings.valuation.is_some()
+        || !settings.properties.is_empty()
+    {
         let message =
             "`coordinate` does not accept the settings `instance`, `valuation` and `property`";
         return Err(Diagnostic::new(codes::USAGE, message).into());
     }
-    let budget = checker.limits.budget_from(Instant::now());
-    coordinate_loaded(checker, checker.load()?, options, &budget, &mut |_| ())
+    let budget = settings.limits.budget_from(Instant::now());
+    coordinate_loaded(settings, settings.load()?, options, &budget, &mut |_| ())
 }
 
 /// Like [`coordinate`], for a caller that has loaded the program and watches the search.
@@ -183,20 +186,20 @@ pub fn coordinate(checker: &Checker, options: CoordinateOptions) -> Result<Coord
 /// # Errors
 /// Returns the same errors as [`coordinate`].
 pub fn coordinate_loaded(
-    checker: &Checker,
+    settings: &Settings,
     mut subject: LoadedProgram,
     mut options: CoordinateOptions,
     budget: &Budget,
     watch: SeriesWatcher<'_, Coordination>,
 ) -> Result<Coordination, Error> {
-    let mut checker = checker.clone().keep_going(false);
-    pin_sources(&mut checker.inputs, &subject.model.sources);
+    let mut settings = Settings { keep_going: false, ..settings.clone() };
+    pin_sources(&mut settings.inputs, &subject.model.sources);
 
     // An aim is about the outcome, so it asks for confluence even if the program does not.
     let aimed_relations = normalize_aims(&mut options.aims, &subject.model)?;
     if !aimed_relations.is_empty() && !subject.model.program.asks_for_confluence() {
-        checker.options.outputs = Some(aimed_relations);
-        subject = checker.load()?;
+        settings.options.outputs = Some(aimed_relations);
+        subject = settings.load()?;
     }
 
     if let Some(error) =
@@ -220,9 +223,9 @@ pub fn coordinate_loaded(
     let mut budget = budget.clone();
     for kind in kinds {
         match kind {
-            PlanKind::Declarations => answer.try_declarations(&checker, &budget, watch)?,
+            PlanKind::Declarations => answer.try_declarations(&settings, &budget, watch)?,
             PlanKind::Rewrite | PlanKind::FullRewrite => {
-                answer.try_rewrites(&checker, &budget, watch)?
+                answer.try_rewrites(&settings, &budget, watch)?
             }
         }
 
@@ -230,7 +233,7 @@ pub fn coordinate_loaded(
         if answer.text.is_some() || is_out_of_resources {
             break;
         }
-        budget.max_transitions = checker.limits.max_transitions.unwrap_or(SECOND_KIND_TRANSITIONS);
+        budget.max_transitions = settings.limits.max_transitions.unwrap_or(SECOND_KIND_TRANSITIONS);
     }
     Ok(answer)
 }
@@ -299,13 +302,13 @@ fn prefers_rewrites(model: &Model, budget: &Budget) -> bool {
 impl Coordination {
     fn try_declarations(
         &mut self,
-        checker: &Checker,
+        settings: &Settings,
         budget: &Budget,
         watch: SeriesWatcher<'_, Coordination>,
     ) -> Result<(), Error> {
         let CoordinateOptions { prices, aims, .. } = &self.options;
         let question = DeclarationQuestion {
-            checker,
+            settings,
             model: &self.model,
             prices: prices.guarantees,
             wanted: aims,
@@ -320,7 +323,7 @@ impl Coordination {
 
         match &answer.result {
             DeclarationResult::Works(plan) => {
-                self.text = Some(text::with_plan(checker, &self.model.program, plan))
+                self.text = Some(text::with_plan(settings, &self.model.program, plan))
             }
             DeclarationResult::Open(_, bound) => self.bound = Some(*bound),
             DeclarationResult::Impossible(_) => {}
@@ -331,15 +334,15 @@ impl Coordination {
 
     fn try_rewrites(
         &mut self,
-        checker: &Checker,
+        settings: &Settings,
         budget: &Budget,
         watch: SeriesWatcher<'_, Coordination>,
     ) -> Result<(), Error> {
         watch(SeriesUpdate::Started("rewrites", self));
-        let rewrites = self.search_rewrites(checker, budget, watch)?;
+        let rewrites = self.search_rewrites(settings, budget, watch)?;
 
         // If no declarations help, the rules have to change, whether or not we find out how.
-        let is_optional = self.declarations.is_some() && checker.limits.max_transitions.is_none();
+        let is_optional = self.declarations.is_some() && settings.limits.max_transitions.is_none();
         let bound = match (&rewrites.answered.outcome, &rewrites.full) {
             (PlanResult::NotFound(Some(Bound::Transitions | Bound::Copies)), _) if is_optional => {
                 None
@@ -357,20 +360,20 @@ impl Coordination {
         self.text = chosen.map(|chosen| chosen.trial.text.clone());
         if self.verdict() == CoordinateVerdict::Unneeded {
             self.text =
-                Some(text::with_plan(checker, &self.model.program, &DeclarationPlan::default()));
+                Some(text::with_plan(settings, &self.model.program, &DeclarationPlan::default()));
         }
         Ok(())
     }
 
     fn search_rewrites(
         &self,
-        checker: &Checker,
+        settings: &Settings,
         budget: &Budget,
         watch: SeriesWatcher<'_, Coordination>,
     ) -> Result<Rewrites, Error> {
         let Model { sources, program, analysis } = &*self.model;
-        let (_, trees) = read_trees(&checker.inputs, &checker.options);
-        let options = checker.limits.search_options();
+        let (_, trees) = read_trees(&settings.inputs, &settings.options);
+        let options = settings.limits.search_options();
         let watch = &mut |progress| watch(SeriesUpdate::Progress(progress));
 
         let wants_full = self.options.only == Some(PlanKind::FullRewrite);

@@ -33,9 +33,9 @@ use dedalus::program::{Program, RelationId, RuleKind};
 use dedalus::syntax::ast::{Ast, Declaration, ItemKind};
 use dedalus::syntax::print::print;
 use editor::RuleEditor;
+use questions::rewrite::names::UsedNames;
+use questions::rewrite::{drop_stale_sorting, format_rewritten, merged_items, restore_roles};
 use std::collections::BTreeSet;
-use watershed::rewrite::names::UsedNames;
-use watershed::rewrite::{drop_stale_sorting, format_rewritten, merged_items, restore_roles};
 use writer::{CoordinationWriter, column_variables};
 
 /// A rewritten program.

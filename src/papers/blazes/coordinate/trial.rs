@@ -5,9 +5,12 @@ use crate::coordinate::price::{MeasuredRun, measure, silenced};
 use crate::coordinate::rewrite::specification::is_weakened_by_permanence;
 use crate::coordinate::rewrite::{ChannelGraph, CoordinationPlan, Rewritten, rewrite};
 use analysis::{Analysis, Class};
+use dedalus::graph::reachable;
 use dedalus::program::{Program, Property, RelationId, Rule, RuleKind};
 use dedalus::syntax::ast::Ast;
 use dedalus::syntax::load::SourceInput;
+use questions::check::vacuous::disabled::ProgramChange;
+use questions::check::{CheckCase, CheckCommand};
 use search::explore::SearchProgress;
 use semantics::budget::{Bound, Budget};
 use std::collections::BTreeSet;
@@ -16,8 +19,6 @@ use verify::read::{ReadResult, read};
 use verify::statistics::SearchStatistics;
 use verify::ultimate_models::ExhaustiveOptions;
 use verify::{Basis, Problem, ProblemAnswer, RuntimeFailure, Scope, Verdict, decide};
-use watershed::check::vacuous::disabled::ProgramChange;
-use watershed::check::{CheckCase, CheckCommand};
 
 /// Why a plan was rejected.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -116,7 +117,7 @@ pub struct CoordinationProblem<'a> {
 /// Reads the text of a program with a plan. It has the restrictions and the faults of `original`.
 pub fn read_like(text: &str, original: &Program) -> ReadResult {
     let input = SourceInput::Text { name: "<coordinated>".to_string(), text: text.to_string() };
-    let mut options = watershed::rewrite::options_like(original);
+    let mut options = questions::rewrite::options_like(original);
     // The resolver needs to know of crashes, with which some lemmas are no goals.
     options.faults.crashes = original.faults.crashes;
 
@@ -237,7 +238,7 @@ pub(super) fn changed_property(
     text: &str,
 ) -> Option<PlanFailure> {
     let (rewritten, _) = read_like(text, program).program?;
-    if let Some(relation) = watershed::rewrite::relocated_relation(program, &rewritten) {
+    if let Some(relation) = questions::rewrite::relocated_relation(program, &rewritten) {
         return Some(PlanFailure::ChangesProperty(relation.to_string()));
     }
 
@@ -263,18 +264,15 @@ pub(super) fn changed_property(
 /// are persisted.
 fn transient_sources(
     program: &Program,
-    mut worklist: Vec<RelationId>,
+    roots: Vec<RelationId>,
     follows: fn(&Rule) -> bool,
 ) -> BTreeSet<RelationId> {
     let is_persisted = analysis::persistence::guarded(program);
-    let mut sources = BTreeSet::new();
-    while let Some(relation) = worklist.pop() {
-        if !is_persisted[relation] && sources.insert(relation) {
-            let derives_it = |rule: &&Rule| rule.head.relation == relation && follows(rule);
-            worklist.extend(program.rules_and_observers().filter(derives_it).flat_map(Rule::reads));
-        }
-    }
-    sources
+    let is_transient = |relation: &RelationId| !is_persisted[*relation];
+    reachable(roots.into_iter().filter(is_transient), |relation| {
+        let rules = program.rules_deriving(relation).filter(|rule| follows(rule));
+        rules.flat_map(Rule::reads).filter(is_transient)
+    })
 }
 
 /// Whether a property sees an event in snapshots that is no event in the rewritten program. It

@@ -5,11 +5,11 @@ mod rewrites;
 
 use super::Coordination;
 use crate::keywords::CoordinateVerdict;
+use questions::rewrite::new_lines;
 use report::document::{Block, Document, DocumentPart, PartVisibility};
 use report::style::Style;
 use report::terminal;
 use std::fmt::Write as _;
-use watershed::rewrite::new_lines;
 
 /// Returns the program that the answer recommends, with the answer as comments above it.
 pub fn program(answer: &Coordination, shell_words: &[String], is_verbose: bool) -> String {

@@ -9,10 +9,10 @@ use crate::flow::strategy::{RaceMeasure, RaceStrategy};
 use crate::flow::{FlowAnalysis, FlowGraph, PathId, StreamLabel};
 use crate::keywords::{FlowVerdict, MeasureKind};
 use dedalus::source::SourceMap;
+use questions::json::{DiagnosticObject, SpanObject, Statistics};
 use schemars::JsonSchema;
 use serde::Serialize;
 use std::collections::BTreeMap;
-use watershed::json::{DiagnosticObject, SpanObject, Statistics};
 
 /// The answer of `flow`.
 #[derive(Debug, Clone, Serialize, JsonSchema)]

@@ -10,12 +10,12 @@ use crate::flow::strategy::{FlowPlan, RaceMeasure, RaceStrategy};
 use crate::flow::{FlowAnalysis, FlowGraph, StreamLabel};
 use crate::keywords::FlowVerdict;
 use dedalus::source::SourceMap;
+use questions::json::SpanObject;
+use questions::view;
+use questions::view::advice;
 use report::document::{Block, Document, DocumentPart, Headline, Text};
 use report::style::Tone;
 use report::words::{counted, listed};
-use watershed::json::SpanObject;
-use watershed::view;
-use watershed::view::advice;
 
 /// The maximum number of streams in a sentence.
 const MAX_STREAMS: usize = 4;

@@ -14,6 +14,7 @@ use super::layout::{Layout, Stamp, VersionComparison};
 use super::{Logs, VersionedLogs};
 use crate::clause::{Column, TextAtom, TextClause, TextLiteral};
 use crate::uses::ReclaimMutation;
+use dedalus::graph::reachable;
 use dedalus::plant_bug;
 use dedalus::program::RuleKind;
 use itertools::Itertools;
@@ -252,19 +253,11 @@ impl<'a> VersionedLogs<'a> {
     /// Returns the relations whose facts are all copied to `target` by rules of these kinds, and
     /// the target itself.
     fn sources(&self, target: &'a str, kinds: &[RuleKind]) -> BTreeSet<&'a str> {
-        let mut sources = BTreeSet::new();
-        let mut stack = vec![target];
-        while let Some(relation) = stack.pop() {
-            if !sources.insert(relation) {
-                continue;
-            }
-            for rule in self.definitions(relation) {
-                if kinds.contains(&rule.kind) && self.is_copy(rule) {
-                    stack.extend(rule.positive().map(|atom| atom.relation.as_str()));
-                }
-            }
-        }
-        sources
+        reachable([target], |relation| {
+            let rules = self.definitions(relation).filter(|rule| kinds.contains(&rule.kind));
+            let copies = rules.filter(|rule| self.is_copy(rule));
+            copies.flat_map(TextClause::positive).map(|atom| atom.relation.as_str())
+        })
     }
 
     /// Returns the logs whose entries are all in the relation of an atom, within the same step.

@@ -5,9 +5,9 @@ use crate::view::reasons::{is_about_helper, sentence, without_helpers};
 use crate::why::{LineageCause, LineageClaim, LineageReason, RoundsExplanation, RunPoint};
 use dedalus::program::Program;
 use dedalus::source::SourceMap;
+use questions::json::SpanObject;
 use schemars::JsonSchema;
 use serde::Serialize;
-use watershed::json::SpanObject;
 
 /// Why a fact is in the outcome of a run, or why it is not.
 #[derive(Debug, Clone, Serialize, JsonSchema)]

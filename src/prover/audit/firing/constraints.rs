@@ -7,7 +7,6 @@
 //! A method returns `None` for what it cannot describe, which is then left unconstrained.
 
 use crate::audit::evaluate::ClauseEvaluator;
-use crate::smt::terms::{SmtOperator, SmtTerm, Sort};
 use crate::translate::sorts::ValuePart;
 use dedalus::function::Function;
 use dedalus::lattice::Lattice;
@@ -17,6 +16,7 @@ use dedalus::program::{
     RelationId, Rule, RuleKind, Value,
 };
 use dedalus::value::CompoundShape;
+use smt::terms::{SmtOperator, SmtTerm, Sort};
 use std::collections::BTreeMap;
 
 /// The solver sees symbols as the integers from this one on, which keeps the order of values.

@@ -5,12 +5,12 @@
 //! guesses and explanations, so no proof depends on that mapping.
 
 use super::CubeComparison;
-use crate::smt::instantiation::PartialModel;
-use crate::smt::terms::TermHead;
 use crate::translate::rules::ClausalProgram;
 use dedalus::program::cube::{Aspect, Cube, Destructor, Operand, RelationAspect};
 use dedalus::program::{Comparator, Value};
 use dedalus::value::CompoundShape;
+use smt::instantiation::PartialModel;
+use smt::terms::TermHead;
 use std::cmp::Ordering;
 use std::collections::BTreeMap;
 use std::collections::BTreeSet;

@@ -5,13 +5,13 @@
 
 use super::{Column, CubeComparison, only_compares};
 use crate::induction::encoding::{PredicateCopy, StepEncoding};
-use crate::smt::terms::{SmtTerm, Sort};
 use crate::translate::compare;
 use crate::translate::rules::{ClausalProgram, ClauseLiteral};
 use crate::translate::sorts::{ValuePart, overloaded};
 use dedalus::program::cube::Operand::{Constant, Plus, Remainder, Variable};
 use dedalus::program::cube::{Cube, Destructor, Operand, RelationAspect};
 use dedalus::program::{Comparator, Value};
+use smt::terms::{SmtTerm, Sort};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Returns for each variable the first column, or part of a value, in which it occurs. Returns

@@ -7,9 +7,9 @@ use super::{
     CopyClause, EncodedFacts, PredicateCopy, StepEncoding, equal, guarded, insert_copy,
     simplified_clauses,
 };
-use crate::smt::terms::SmtTerm;
 use crate::translate::rules::{ClauseAtom, ClauseLiteral, NormalClause, PredicateKind};
 use dedalus::program::RuleKind;
+use smt::terms::SmtTerm;
 use std::collections::BTreeSet;
 
 /// What a step derives. The copies in `facts` and `carried` may also have facts at other nodes than

@@ -7,7 +7,6 @@ use super::{BadState, MEMBER_COST, NEGATION_COST, ROLE_COST};
 use crate::commutativity::is_role;
 use crate::induction::Vocabulary;
 use crate::induction::cubes::{self, Column, CubeComparison};
-use crate::smt::terms::{SmtTerm, Sort, TermHead};
 use crate::translate::rules::{ClausalProgram, STAMP};
 use crate::translate::sorts::ValuePart;
 use dedalus::program::Comparator::{Eq, Gt, Le, Lt, Ne};
@@ -16,6 +15,7 @@ use dedalus::program::cube::Aspect;
 use dedalus::program::cube::Operand::{Constant, Plus, Remainder, Variable};
 use dedalus::program::cube::{Cube, Destructor, Operand, RelationAspect};
 use itertools::Itertools as _;
+use smt::terms::{SmtTerm, Sort, TermHead};
 use std::collections::BTreeSet;
 
 /// The costs of comparing two columns: `X != Y`, and `X != Y + 1`.

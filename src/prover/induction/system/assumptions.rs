@@ -4,10 +4,10 @@
 
 use super::{SymbolicSystem, Version};
 use crate::induction::encoding::{equal, truth};
-use crate::smt::terms::{AxiomSource, SmtTerm};
 use crate::translate::rules::{ClauseLiteral, Statement};
 use dedalus::program::cube::{Aspect, RelationAspect};
 use dedalus::program::{Program, RelationId};
+use smt::terms::{AxiomSource, SmtTerm};
 
 impl SymbolicSystem {
     pub(super) fn add_assumptions(&mut self, program: &Program) {

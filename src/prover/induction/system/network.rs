@@ -12,12 +12,12 @@ use crate::axioms::now;
 use crate::induction::encoding::{
     CopyClause, EncodedFacts, PredicateCopy, anywhere, equal, insert_copy,
 };
-use crate::smt::terms::{AxiomSource, SmtTerm, Sort};
 use crate::translate::rules::{
     ArrivalKind, ClauseLiteral, NormalClause, PredicateKind, TimeDomain,
 };
 use dedalus::program::cube::Aspect;
 use dedalus::program::{Feature, Program, RelationId, RuleKind};
+use smt::terms::{AxiomSource, SmtTerm, Sort};
 
 /// Returns the literal that the step takes a `may` or `must` input, and so receives no message.
 fn takes_input() -> ClauseLiteral {

@@ -3,11 +3,11 @@
 
 use super::encode_fact;
 use crate::induction::cubes::{NumericFacts, NumericRow};
-use crate::instances::random_steps::Scheduler;
 use crate::translate::rules::{AggregateKind, ClausalProgram, PredicateKind, TimeDomain};
 use dedalus::program::cube::Aspect;
 use dedalus::program::{Fact, NodeId, Program, When};
 use dedalus::schedule::ScheduledStep;
+use runs::sampling::Scheduler;
 use semantics::{Simulation, StepRecord};
 
 /// Where the steps of a run come from.

@@ -5,7 +5,6 @@
 
 use super::{ClauseBuilder, TypedTerm};
 use crate::obstacle::TranslationError;
-use crate::smt::terms::{SmtTerm, Sort};
 use crate::translate::operations::{arithmetic, bottom, compare, if_then_else, membership, minus};
 use crate::translate::rules::{ClauseConstant, ClauseLiteral, MapFunction, escaped};
 use crate::translate::sorts::{ClassIndex, Classes, ValuePart};
@@ -15,6 +14,7 @@ use dedalus::lattice::Lattice;
 use dedalus::program::rule::BinaryOperator;
 use dedalus::program::{self as source, Comparator, Condition, Expr, Pattern, Value, VariableId};
 use dedalus::value::CompoundShape;
+use smt::terms::{SmtTerm, Sort};
 
 impl ClauseBuilder<'_, '_> {
     pub(super) fn expression(

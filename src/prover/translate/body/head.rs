@@ -11,7 +11,6 @@
 
 use super::{ClauseBuilder, TypedTerm, Viewpoint, split_terms_and_classes};
 use crate::obstacle::TranslationError;
-use crate::smt::terms::{SmtTerm, Sort};
 use crate::translate::Translator;
 use crate::translate::operations::{arguments_of, bottom, membership};
 use crate::translate::rules::{
@@ -21,6 +20,7 @@ use crate::translate::rules::{
 use crate::translate::sorts::{ClassIndex, NODES};
 use dedalus::program::rule::AggregateFunction;
 use dedalus::program::{Aggregate, Destination, Expr, HeadTerm, RuleKind};
+use smt::terms::{SmtTerm, Sort};
 
 /// An aggregate in a head.
 struct AggregateColumn<'r> {

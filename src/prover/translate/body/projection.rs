@@ -4,10 +4,10 @@
 //! `vote.some(B) :- vote(B, V)`. So no body needs a quantifier under a negation.
 
 use super::{ClauseBuilder, TypedTerm, Viewpoint, split_terms_and_classes};
-use crate::smt::terms::SmtTerm;
 use crate::translate::rules::{ClauseAtom, ClauseLiteral, NormalClause, PredicateKind, TimeDomain};
 use crate::translate::sorts::{ClassIndex, NODES};
 use dedalus::program::RelationId;
+use smt::terms::SmtTerm;
 
 /// An argument of an atom that is to be projected.
 #[derive(PartialEq)]

@@ -7,11 +7,11 @@
 use crate::knowledge::{DivergentRuns, Evidence, KnownStatus, StopReason};
 use dedalus::program::{Program, Property};
 use dedalus::schedule::Schedule;
+use runs::{ScriptedChooser, SimulationEnd, run_with_chooser};
 use semantics::budget::Budget;
 use semantics::divergence::check_divergence;
 use semantics::replay::LassoRun;
 use semantics::violation::violating_part;
-use witness::run::{ScriptedChooser, SimulationEnd, run_with_chooser};
 use witness::unblock::deliver_blocking_messages;
 
 /// We give up on a run that has no fair loop after this many steps.

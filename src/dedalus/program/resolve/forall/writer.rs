@@ -21,6 +21,7 @@ use super::{
     spelling_of, variables,
 };
 use crate::diagnostic::{Diagnostic, codes};
+use crate::graph::reachable;
 use crate::program::resolve::drafts::location_arguments;
 use crate::program::{Program, RelationId, RelationKind, RuleKind};
 use crate::source::Span;
@@ -383,18 +384,12 @@ impl<'p> ForallWriter<'p> {
         if !is_deductive(rule) {
             return BTreeSet::new();
         }
-        let mut dependents = BTreeSet::new();
-        let mut worklist = Vec::from_iter(self.id(&rule.head));
-        while let Some(relation) = worklist.pop() {
-            if !dependents.insert(relation) {
-                continue;
-            }
-            for reader in self.outline.rules.iter().chain(&self.outline.observers) {
-                if reader.kind == RuleKind::Deductive && reader.reads().contains(&relation) {
-                    worklist.push(reader.head.relation);
-                }
-            }
-        }
+        let dependents = reachable(self.id(&rule.head), |relation| {
+            let views =
+                self.outline.rules_and_observers().filter(|view| view.kind == RuleKind::Deductive);
+            let readers = views.filter(move |view| view.reads().contains(&relation));
+            readers.map(|reader| reader.head.relation)
+        });
         dependents.into_iter().map(|id| self.outline.relation(id).name.clone()).collect()
     }
 

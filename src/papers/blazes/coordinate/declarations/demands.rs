@@ -20,12 +20,12 @@ use dedalus::program::{Fact, Fault, LocatedFact, NodeId, Program, RelationId};
 use dedalus::schedule::{Delivered, Schedule, ScheduledStep};
 use explorer::eval::fast_simulator;
 use itertools::Itertools;
+use questions::series::Counterexample;
 use semantics::budget::Budget;
 use semantics::replay::check_lasso_in;
 use semantics::simulate::{Simulation, Simulator};
 use std::collections::{BTreeMap, BTreeSet};
 use verify::Goal;
-use watershed::series::Counterexample;
 
 /// We replay all combinations of at most this many durable relations.
 const MAX_COMBINED: usize = 6;

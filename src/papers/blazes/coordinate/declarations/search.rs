@@ -14,6 +14,12 @@ use dedalus::source::Span;
 use dedalus::syntax::expand::ConstDefinitions;
 use dedalus::syntax::load::load;
 use itertools::Itertools;
+use questions::check::CheckCommand;
+use questions::check::vacuous::disabled::ProgramChange;
+use questions::decide::DecidedInstance;
+use questions::series::{Counterexample, FULL_CHECK, SHORT_CHECK, SeriesUpdate, SeriesWatcher};
+use questions::view::quoted_goal;
+use questions::{Error, Settings};
 use semantics::budget::{Bound, Budget};
 use semantics::simulate::Simulation;
 use std::collections::BTreeSet;
@@ -22,12 +28,6 @@ use verify::problem::Goals;
 use verify::read::Model;
 use verify::statistics::SearchStatistics;
 use verify::{Basis, Goal, Verdict};
-use watershed::check::CheckCommand;
-use watershed::check::vacuous::disabled::ProgramChange;
-use watershed::decide::DecidedInstance;
-use watershed::series::{Counterexample, FULL_CHECK, SHORT_CHECK, SeriesUpdate, SeriesWatcher};
-use watershed::view::quoted_goal;
-use watershed::{Checker, Error};
 
 /// A look ahead may take this many transitions, or a few times those of the check before it.
 const LOOK_AHEAD: usize = 1 << 15;
@@ -40,7 +40,7 @@ const MAX_TIES: usize = 4;
 #[derive(Clone, Copy)]
 pub struct DeclarationQuestion<'a> {
     /// Reads the program, and has its faults and goals.
-    pub checker: &'a Checker,
+    pub settings: &'a Settings,
     pub model: &'a Model,
     pub prices: GuaranteePrices,
     /// The facts that the outcome must have.
@@ -54,7 +54,7 @@ pub fn find_declarations(
     watch: SeriesWatcher<'_, DeclarationAnswer>,
 ) -> Result<DeclarationAnswer, Error> {
     let program = &question.model.program;
-    let goals = question.checker.problem(question.model)?.goals;
+    let goals = question.settings.problem(question.model)?.goals;
     let is_written = |goal: &Goal| {
         goal.property().is_none_or(|index| !program.is_implicit_key(&program.properties[index]))
     };
@@ -70,7 +70,7 @@ pub fn find_declarations(
         statistics: SearchStatistics::default(),
     };
 
-    let roles = ConstDefinitions::of(&load(&question.checker.inputs).trees).roles;
+    let roles = ConstDefinitions::of(&load(&question.settings.inputs).trees).roles;
     let mut search = DeclarationSearch {
         question,
         goals,
@@ -163,12 +163,12 @@ impl DeclarationSearch<'_, '_> {
         (self.watch)(SeriesUpdate::Started(&description, &self.answer));
     }
 
-    fn checker_with(&self, selection: &Guarantees) -> Checker {
-        let mut checker = self.question.checker.clone();
+    fn checker_with(&self, selection: &Guarantees) -> Settings {
+        let mut settings = self.question.settings.clone();
         if *selection != self.candidates.declared {
-            checker.options.guarantees = Some(selection.clone());
+            settings.options.guarantees = Some(selection.clone());
         }
-        checker
+        settings
     }
 
     fn check(&mut self, selection: &Guarantees) -> Result<Trial, Error> {
@@ -177,10 +177,10 @@ impl DeclarationSearch<'_, '_> {
         }
 
         let added = selection - &self.candidates.declared;
-        let checker = self.checker_with(selection);
-        let subject = checker.load()?;
+        let settings = self.checker_with(selection);
+        let subject = settings.load()?;
         let mut host = |progress| (self.watch)(SeriesUpdate::Progress(progress));
-        let decided = match checker.decide(&subject, FULL_CHECK, self.budget, &mut host) {
+        let decided = match settings.decide(&subject, FULL_CHECK, self.budget, &mut host) {
             Ok(decided) => decided,
             // The run that fails is one of the user's program, too.
             Err(error) if added.iter().all(Guarantee::is_restriction) => return Err(error),
@@ -204,19 +204,19 @@ impl DeclarationSearch<'_, '_> {
 
     /// Accepts a selection under which all goals hold, unless they do for the wrong reason.
     fn accept(&mut self, decided: &DecidedInstance<'_>, selection: &Guarantees) -> Trial {
-        let checker = self.question.checker;
+        let settings = self.question.settings;
         if let Some(objection) = self.missed_aim(decided) {
             return Trial::Fails(vec![objection]);
         }
 
         if *selection == self.candidates.declared {
-            self.answer.warnings = decided.warnings(checker, self.budget);
+            self.answer.warnings = decided.warnings(settings, self.budget);
         } else {
             let change = ProgramChange {
                 case: &decided.case(CheckCommand::Check, &[], &[]),
                 before: &self.instances(decided, &self.candidates.declared),
                 after: &self.instances(decided, selection),
-                reductions: checker.limits.reductions,
+                reductions: settings.limits.reductions,
                 budget: self.budget,
             };
             match change.silenced_subject(self.goals.iter()) {
@@ -352,12 +352,12 @@ impl DeclarationSearch<'_, '_> {
             }
 
             tracing::info!(is_causal, "looking for a counterexample on ordered channels");
-            let checker = self.checker_with(&selection);
-            let subject = checker.load()?;
+            let settings = self.checker_with(&selection);
+            let subject = settings.load()?;
             let budget = Budget { max_transitions, ..self.budget.with_half_the_time() };
             let mut host = |progress| (self.watch)(SeriesUpdate::Progress(progress));
             let result =
-                checker.decide_goals(&subject, goals.clone(), SHORT_CHECK, &budget, &mut host);
+                settings.decide_goals(&subject, goals.clone(), SHORT_CHECK, &budget, &mut host);
             let Ok(decided) = result else { break };
 
             self.answer.statistics.add(&decided.answer.known.statistics);

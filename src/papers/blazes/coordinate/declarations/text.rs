@@ -15,14 +15,14 @@ use dedalus::syntax::load::load;
 use dedalus::syntax::{parser, ready_made};
 use dedalus::value::Constant;
 use itertools::Itertools;
+use questions::Settings;
 use std::collections::BTreeSet;
-use watershed::Checker;
 
-/// Returns the text of the program that `checker` reads, with the declarations of a plan.
+/// Returns the text of the program that `settings` name, with the declarations of a plan.
 ///
 /// # Panics
 /// Panics if that text has other guarantees than were checked, which is an internal error.
-pub fn with_plan(checker: &Checker, program: &Program, plan: &DeclarationPlan) -> String {
+pub fn with_plan(settings: &Settings, program: &Program, plan: &DeclarationPlan) -> String {
     let mut checked = program.clone();
     if !plan.declarations.is_empty() {
         checked.set_guarantees(&plan.selection);
@@ -30,9 +30,9 @@ pub fn with_plan(checker: &Checker, program: &Program, plan: &DeclarationPlan) -
 
     // Unlike `--compare`, an `output` is a declared goal, which can be an error (E0310). The option
     // must then stay an option.
-    let mut text = write(checker, program, plan);
+    let mut text = write(settings, program, plan);
     if !is_faithful(&text, &checked) {
-        let mut as_declared = checker.clone();
+        let mut as_declared = settings.clone();
         let outputs = as_declared.options.outputs.take().unwrap_or_default().join(",");
         text = write(&as_declared, program, plan);
         assert!(
@@ -51,17 +51,19 @@ fn is_faithful(text: &str, program: &Program) -> bool {
         let written = heads.filter(|&id| !program.is_helper(id));
         BTreeSet::from_iter(written.map(|id| program.relation(id).name.clone()))
     };
-    let Ok(subject) = Checker::from_text(text).crashes(program.faults.crashes).load() else {
+    let mut settings = Settings::from_text(text);
+    settings.options.faults.crashes = program.faults.crashes;
+    let Ok(subject) = settings.load() else {
         return false;
     };
     let written = &subject.model.program;
     written.guarantees() == program.guarantees() && observers(written) == observers(program)
 }
 
-fn write(checker: &Checker, program: &Program, plan: &DeclarationPlan) -> String {
-    let loaded = load(&checker.inputs);
+fn write(settings: &Settings, program: &Program, plan: &DeclarationPlan) -> String {
+    let loaded = load(&settings.inputs);
     let mut editor = SourceEditor {
-        options: &checker.options,
+        options: &settings.options,
         constants: ConstDefinitions::of(&loaded.trees),
         defined: BTreeSet::new(),
         reconnected: reconnected_messages(plan),
@@ -69,7 +71,7 @@ fn write(checker: &Checker, program: &Program, plan: &DeclarationPlan) -> String
 
     let files = loaded.sources.files().filter(|(_, file)| !ready_made::is_ready_made(&file.name));
     let mut text = files.map(|(file, _)| editor.edit(&loaded.sources, file)).join("\n");
-    append(&mut text, "From the command line.", &declarations_for(&checker.options, program));
+    append(&mut text, "From the command line.", &declarations_for(&settings.options, program));
 
     if !plan.declarations.is_empty() {
         // The expectations for `watershed test` describe the original program.
@@ -95,7 +97,7 @@ fn reconnected_messages(plan: &DeclarationPlan) -> BTreeSet<&str> {
 fn declarations_for(options: &ResolveOptions, program: &Program) -> Vec<String> {
     let mut lines = Vec::new();
     if options.nodes.is_some() {
-        let nodes = watershed::json::nodes(program);
+        let nodes = questions::json::nodes(program);
         lines.push(format!("nodes {};", nodes.join(", ")));
     }
     if let Some(outputs) = &options.outputs {

@@ -9,8 +9,8 @@ use crate::coordinate::rewrite::writer::{CoordinationWriter, NodeOrder, column_v
 use dedalus::program::{Program, Relation, RelationId, Spelling};
 use dedalus::syntax::ast::{self, Ast, Declaration, ItemKind};
 use itertools::Itertools;
+use questions::rewrite::names::UsedNames;
 use std::collections::{BTreeMap, BTreeSet};
-use watershed::rewrite::names::UsedNames;
 
 /// The program and its channels, with the names of generated relations.
 pub(super) struct RewriteContext<'p> {

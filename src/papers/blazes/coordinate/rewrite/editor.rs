@@ -6,8 +6,8 @@ use dedalus::source::{FileId, Span};
 use dedalus::syntax::ast::{
     Argument, Atom, Comparator, Expr, ExprKind, Literal, LiteralKind, Name, Rule, Term, TermKind,
 };
+use questions::rewrite::names::UsedNames;
 use std::collections::BTreeMap;
-use watershed::rewrite::names::UsedNames;
 
 /// The position of generated syntax. Nobody sees it, because the syntax is printed and the text is
 /// parsed again.

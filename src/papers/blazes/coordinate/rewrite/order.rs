@@ -32,6 +32,7 @@ use crate::coordinate::rewrite::context::RewriteContext;
 use crate::coordinate::rewrite::editor::RuleEditor;
 use crate::coordinate::rewrite::plan::{QueueSite, QueuedCopies};
 use crate::coordinate::rewrite::writer::CoordinationWriter;
+use dedalus::graph::reachable;
 use dedalus::program::{Program, RelationId, Rule, RuleKind};
 use dedalus::syntax::ast::{Item, ItemKind};
 use std::collections::BTreeSet;
@@ -44,20 +45,10 @@ use std::collections::BTreeSet;
 /// rejected.
 pub fn supports_sequencer(program: &Program, channels: &ChannelGraph, channel: usize) -> bool {
     let sending_rule = &program.rules[channels.channels[channel].rule];
-    let mut stack: Vec<_> = sending_rule.reads().collect();
-    let mut seen = BTreeSet::new();
-    while let Some(relation) = stack.pop() {
-        if !seen.insert(relation) {
-            continue;
-        }
-        for rule in program.rules.iter().filter(|rule| rule.head.relation == relation) {
-            if rule.kind != RuleKind::Deductive {
-                return false;
-            }
-            stack.extend(rule.reads());
-        }
-    }
-    true
+    let rules_of =
+        |relation| program.rules.iter().filter(move |rule| rule.head.relation == relation);
+    let cone = reachable(sending_rule.reads(), |id| rules_of(id).flat_map(|rule| rule.reads()));
+    cone.into_iter().flat_map(rules_of).all(|rule| rule.kind == RuleKind::Deductive)
 }
 
 /// Changes the async rules of the chosen channels, so that they fill an outbox instead of sending.

@@ -17,10 +17,10 @@ use dedalus::syntax::ast::{Ast, Declaration, Item, ItemKind};
 use dedalus::syntax::print::print;
 use dedalus::syntax::visit::read::{Part, parts};
 use itertools::Itertools;
+use questions::rewrite::names::UsedNames;
+use questions::rewrite::wrap_as_comments;
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
-use watershed::rewrite::names::UsedNames;
-use watershed::rewrite::wrap_as_comments;
 
 /// Returns a variable for each column, such as `, X1, X2`.
 pub fn column_variables(arity: usize) -> String {

@@ -8,11 +8,11 @@ use crate::coordinate::declarations::{
 use dedalus::escape;
 use dedalus::program::guarantee::Guarantee;
 use itertools::Itertools;
+use questions::view::{self, advice};
 use report::document::{Block, Document, DocumentPart, Headline, LabeledRow, PartVisibility, Text};
 use report::style::Tone;
 use report::words::{conjoined, counted};
 use std::sync::Arc;
-use watershed::view::{self, advice};
 
 /// The maximum number of goals that a row names.
 const MAX_GOALS: usize = 8;

@@ -8,11 +8,11 @@ use crate::coordinate::{Coordinated, PlanResult};
 use crate::keywords::CoordinateVerdict;
 use dedalus::schedule::Schedule;
 use itertools::Itertools;
+use questions::view;
+use questions::view::{advice, runs};
 use report::document::{Block, Document, DocumentPart, Headline, LabeledRow, PartVisibility, Text};
 use report::style::Tone;
 use report::words::show_facts;
-use watershed::view;
-use watershed::view::{advice, runs};
 
 /// Returns the first line of the answer.
 fn headline(case: &CoordinateCase<'_>) -> Headline {

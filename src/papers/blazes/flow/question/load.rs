@@ -50,7 +50,7 @@ impl DescribedGraph {
         match self {
             DescribedGraph::Annotated(_) => Vec::new(),
             DescribedGraph::Derived(white_box) => {
-                watershed::json::instance_assumptions(&white_box.program, sources)
+                questions::json::instance_assumptions(&white_box.program, sources)
             }
         }
     }

@@ -9,12 +9,12 @@ use dedalus::escape;
 use dedalus::program::Program;
 use dedalus::source::SourceMap;
 use itertools::Itertools;
+use questions::view;
+use questions::view::advice;
 use report::document::{DocumentPart, LabeledRow};
 use semantics::budget::Bound;
 use std::path::PathBuf;
 use verify::Basis;
-use watershed::view;
-use watershed::view::advice;
 use witness::trace::{RecordedRun, TraceSubject};
 
 const SYNTACTIC_ONLY: &str = "the label rests on syntactic analysis alone";

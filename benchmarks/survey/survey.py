@@ -1,0 +1,179 @@
+#!/usr/bin/env python3
+"""Runs the searches and proofs in baseline.tsv, and fails if one loses its answer or takes twice the work."""
+
+import argparse
+import csv
+import json
+import os
+import re
+import shlex
+import subprocess
+import sys
+import tempfile
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import astuple, dataclass, fields, replace
+from pathlib import Path
+
+BASELINE = Path(__file__).resolve().with_name("baseline.tsv")
+ROOT = BASELINE.parents[2]
+
+# Up to these amounts, which take a few milliseconds, a row may grow by any factor.
+SMALL = {"states": 100, "search_work": 10_000, "proof_work": 100_000}
+
+# CI runs the rows within these amounts, each of which takes about half a second.
+QUICK = {"search_work": 400_000, "proof_work": 1_000_000}
+
+# Only a guard against hangs: limits on work end a row that has regressed.
+TIMEOUT_SECONDS = 300
+
+
+@dataclass
+class Row:
+    """A command, which runs in the root of the repository, with its answer and its counted work."""
+
+    command: str
+    verdict: str
+    needs: str = ""
+    states: int = 0
+    search_work: int = 0
+    proof_work: int = 0
+
+    def is_quick(self):
+        return all(getattr(self, measure) <= limit for measure, limit in QUICK.items())
+
+    def allowed(self, measure):
+        return max(2 * getattr(self, measure), SMALL[measure])
+
+
+def read_baseline():
+    with BASELINE.open() as file:
+        lines = list(csv.reader(file, delimiter="\t", quoting=csv.QUOTE_NONE))
+    return [Row(*cells[:3], *map(int, cells[3:])) for cells in lines[1:]]
+
+
+def write_baseline(rows):
+    lines = [[field.name for field in fields(Row)], *map(astuple, rows)]
+    BASELINE.write_text("".join("\t".join(map(str, cells)) + "\n" for cells in lines))
+
+
+def ask(binary, words):
+    """Returns the JSON answer of a command. It finds cvc5 in the Python of `.venv`."""
+    environment = {**os.environ, "PATH": f"{ROOT}/.venv/bin:{os.environ['PATH']}"}
+    command = [binary, *words, "--format=json", f"--timeout={TIMEOUT_SECONDS}"]
+    process = subprocess.run(command, cwd=ROOT, env=environment, capture_output=True, text=True)
+    if process.returncode not in (0, 1, 3):
+        sys.exit(f"`{shlex.join(command)}` has failed:\n{process.stdout}{process.stderr}")
+    return json.loads(process.stdout)
+
+
+def measure(binary, row, options):
+    """Returns a row as it is today."""
+    answer = ask(binary, [*shlex.split(row.command), "--threads=1", *options])
+    verdict = answer["verdict"]
+    if answer["scope"] == "all-instances":
+        verdict += " everywhere"
+    return replace(row, verdict=verdict, **{name: answer["statistics"][name] for name in SMALL})
+
+
+def limits(row):
+    """Returns the options that end a search once it has clearly lost. `prove` has limits of its own."""
+    if row.command.startswith("prove") or "--max-transitions" in row.command:
+        return []
+    return [f"--max-transitions={4 * row.allowed('search_work')}"]
+
+
+def loss(recorded, found):
+    """Returns what a row has lost, or None."""
+    if found.verdict != recorded.verdict:
+        return f"{found.verdict} instead of {recorded.verdict}"
+    for name in SMALL:
+        if getattr(found, name) >= recorded.allowed(name):
+            return f"{name} {getattr(found, name):,} instead of {getattr(recorded, name):,}"
+    return None
+
+
+def recheck(binary, row, certificate):
+    """Returns a complaint unless the certificate is accepted exactly if the row is proved."""
+    words = [word for word in shlex.split(row.command) if word != "--no-guess"]
+    answer = ask(binary, [*words, "--recheck", certificate])
+    if (answer["verdict"] == "accepted") != row.verdict.endswith("everywhere"):
+        return f"its certificate is {answer['verdict']}"
+    if "WATERSHED_REQUIRE_CVC5" in os.environ and answer["queries"] and "cvc5" not in answer["solvers"]:
+        return "cvc5 was not asked"
+    return None
+
+
+def survey(row, arguments):
+    """Returns a row as it is today, and the complaints about it."""
+    binary = arguments.binary
+    options = [] if arguments.record else limits(row)
+    if arguments.without:
+        options.append(f"--without={arguments.without}")
+
+    complaints = []
+    if arguments.recheck and row.command.startswith("prove"):
+        with tempfile.TemporaryDirectory() as folder:
+            certificate = f"{folder}/proof.smt2"
+            found = measure(binary, row, [*options, "--certificate", certificate])
+            complaints.append(recheck(binary, found, certificate))
+    else:
+        found = measure(binary, row, options)
+
+    # Recording accepts other amounts of work, but never another verdict.
+    expected = replace(found, verdict=row.verdict) if arguments.record else row
+    complaints.append(loss(expected, found))
+
+    if arguments.needs:
+        for name in row.needs.split():
+            without = measure(binary, row, [*limits(expected), f"--without={name}"])
+            difference = loss(expected, without)
+            if difference:
+                print(f"without {name}: {row.command}: {difference}", flush=True)
+            else:
+                complaints.append(f"it no longer needs {name}")
+
+    complaints = [complaint for complaint in complaints if complaint]
+    for complaint in complaints:
+        print(f"FAILED: {row.command}: {complaint}", flush=True)
+    return found, complaints
+
+
+def parse_arguments():
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("binary", type=os.path.abspath)
+    parser.add_argument("pattern", nargs="?", default="", help="only the commands that match this regular expression")
+    parser.add_argument("--quick", action="store_true", help="only the small rows, and those that need a mechanism")
+    parser.add_argument("--recheck", action="store_true", help="also check the certificate of each proof")
+    mode = parser.add_mutually_exclusive_group()
+    mode.add_argument("--needs", action="store_true", help="check that each mechanism is needed by its row")
+    mode.add_argument("--without", metavar="NAMES", help="switch these mechanisms off in every row")
+    mode.add_argument("--record", action="store_true", help="write today's work into the baseline")
+    return parser.parse_args()
+
+
+def main():
+    arguments = parse_arguments()
+    baseline = read_baseline()
+    rows = [row for row in baseline if re.search(arguments.pattern, row.command)]
+    if arguments.quick:
+        rows = [row for row in rows if row.needs or row.is_quick()]
+    if arguments.needs:
+        rows = [row for row in rows if row.needs]
+    if not rows:
+        sys.exit("no row matches")
+
+    with ThreadPoolExecutor(os.cpu_count()) as pool:
+        results = list(pool.map(lambda row: survey(row, arguments), rows))
+    passed = {found.command: found for found, complaints in results if not complaints}
+    if arguments.record:
+        write_baseline([passed.get(row.command, row) for row in baseline])
+
+    failed = sum(1 for _, complaints in results if complaints)
+    changed = sum(1 for row, (found, _) in zip(rows, results) if row != found)
+    seconds = os.times().children_user + os.times().children_system
+    print(f"{len(rows)} rows, {failed} failed, {changed} changed, {seconds:.0f} processor seconds")
+    return 1 if failed else 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())

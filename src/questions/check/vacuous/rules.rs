@@ -1,0 +1,240 @@
+//! Selects the rules that vacuity detection examines, and isolates their atoms for *probing*, which
+//! asks whether a body is true in some reachable step.
+//!
+//! A relation is *forbidden* if it is meant to be empty. `never bad` and `finally never bad` forbid
+//! `bad`, and a rule such as `bad() :- conflict(_, _)` then forbids `conflict` too.
+
+use dedalus::graph::reachable;
+use dedalus::program::{Atom, Program, Property, PropertyKind, RelationId, Rule, RuleKind, Term};
+use dedalus::syntax::ready_made::is_ready_made;
+use std::collections::{BTreeSet, VecDeque};
+
+/// Returns the written rules that nodes evaluate and that are meant to fire. That excludes the
+/// rules of ready-made properties, rules that derive or need a forbidden relation, and rules that a
+/// `const` has switched off.
+pub fn protocol_rules(program: &Program) -> Vec<&Rule> {
+    rules_not_forbidden_by(program, &program.properties)
+}
+
+/// Like [`protocol_rules`], but only these properties forbid relations.
+pub fn rules_not_forbidden_by<'p>(
+    program: &'p Program,
+    properties: impl IntoIterator<Item = &'p Property>,
+) -> Vec<&'p Rule> {
+    let forbidden = forbidden_relations(program, properties);
+    let switched_off = switched_off_relations(program);
+    let meant_to_fire = program.visible_rules().filter(|rule| {
+        is_in_user_file(program, rule)
+            && !forbidden.contains(&rule.head.relation)
+            && !needs_any(program, rule, &forbidden)
+            && !is_switched_off(program, rule)
+            && !needs_any(program, rule, &switched_off)
+    });
+    written_rules(program, meant_to_fire)
+}
+
+/// Returns the written rules with several positive atoms that can violate these properties, each
+/// with its property. A rule that needs a forbidden relation is left out, because that atom is
+/// meant to be false.
+pub fn violating_joins<'p>(
+    program: &'p Program,
+    properties: &[&'p Property],
+) -> Vec<(&'p Property, &'p Rule)> {
+    let mut exempt = forbidden_relations(program, &program.properties);
+    if program.faults.crashes > 0 && properties.iter().any(|property| property.kind.is_eventual()) {
+        // Liveness is judged without the facts of crashed nodes. Observers may then derive facts
+        // that no probe ever sees.
+        let deductive = program.observers.iter().filter(|rule| rule.kind == RuleKind::Deductive);
+        exempt.extend(deductive.map(|rule| rule.head.relation));
+    }
+    let joins = program.rules_and_observers().filter(|rule| {
+        rule.positive.len() > 1
+            && is_in_user_file(program, rule)
+            && !needs_any(program, rule, &exempt)
+    });
+
+    let forbidden_by: Vec<_> =
+        properties.iter().map(|&property| forbidden_relations(program, [property])).collect();
+    let mut violating = Vec::new();
+    for rule in written_rules(program, joins) {
+        let head = rule.head.relation;
+        if let Some(index) = forbidden_by.iter().position(|forbidden| forbidden.contains(&head)) {
+            violating.push((properties[index], rule));
+        }
+    }
+    violating
+}
+
+/// Keeps the rules whose body the user wrote, except for those that only persist facts. A rule that
+/// changes several columns of a table counts once.
+pub fn written_rules<'p>(
+    program: &Program,
+    rules: impl IntoIterator<Item = &'p Rule>,
+) -> Vec<&'p Rule> {
+    let mut spans = BTreeSet::new();
+    let mut written = Vec::new();
+    for rule in rules {
+        if is_generated(program, rule) || rule.is_exact_persistence() {
+            continue;
+        }
+        if spans.insert(rule.span) {
+            written.push(rule);
+        }
+    }
+    written
+}
+
+/// All parts of a generated rule have the span of its shorthand, so we recognize it by a body that
+/// does not follow its head in the text. Atoms that read a comprehension do not count, because the
+/// user may have written that in the head.
+fn is_generated(program: &Program, rule: &Rule) -> bool {
+    if evaluates_nested_body(program, rule) {
+        return true;
+    }
+
+    let head = rule.head.span;
+    let is_written = |atom: &&Atom| !program.is_comprehension_value(atom.relation);
+    let positive = rule.positive.iter().filter(is_written).map(|atom| atom.span);
+    let negative = rule.negative.iter().map(|atom| atom.span);
+    positive.chain(negative).any(|atom| atom.start <= head.start || atom.end <= head.end)
+}
+
+/// Returns whether a rule is a helper of a comprehension or a `forall`. The head of the latter has
+/// the same span as the negated atom that replaces the `forall`.
+fn evaluates_nested_body(program: &Program, rule: &Rule) -> bool {
+    let head = &rule.head;
+    if !program.helpers.contains(&head.relation) {
+        return false;
+    }
+
+    let mut negated = program.rules_and_observers().flat_map(|reader| &reader.negative);
+    program.collects_elements(head.relation)
+        || program.is_comprehension_value(head.relation)
+        || negated.any(|atom| atom.span == head.span)
+}
+
+fn is_in_user_file(program: &Program, rule: &Rule) -> bool {
+    !is_ready_made(&program.files[rule.span.file])
+}
+
+fn needs_any(program: &Program, rule: &Rule, relations: &BTreeSet<RelationId>) -> bool {
+    rule.positive.iter().any(|atom| relations.contains(&program.original(atom.relation)))
+}
+
+fn is_switched_off(program: &Program, rule: &Rule) -> bool {
+    rule.conditions.iter().any(|condition| program.switched_off.contains(&condition.span()))
+}
+
+/// Returns the relations that stay empty because a `const` has switched off their rules, or those
+/// of relations that they need.
+fn switched_off_relations(program: &Program) -> BTreeSet<RelationId> {
+    if program.switched_off.is_empty() {
+        return BTreeSet::new();
+    }
+    let rules: Vec<&Rule> = program.rules_and_observers().collect();
+    let mut enabled = rules.clone();
+    enabled.retain(|rule| !is_switched_off(program, rule));
+    &empty_relations(program, &enabled) - &empty_relations(program, &rules)
+}
+
+/// Returns the derived relations to which no chain of these rules leads from an input or a fact.
+fn empty_relations(program: &Program, rules: &[&Rule]) -> BTreeSet<RelationId> {
+    let mut empty: BTreeSet<RelationId> =
+        program.rules_and_observers().map(|rule| rule.head.relation).collect();
+    for given in &program.facts {
+        empty.remove(&given.fact.relation);
+    }
+
+    loop {
+        let before = empty.len();
+        for rule in rules {
+            if !needs_any(program, rule, &empty) {
+                empty.remove(&rule.head.relation);
+            }
+        }
+        if empty.len() == before {
+            return empty;
+        }
+    }
+}
+
+fn forbidden_relations<'p>(
+    program: &Program,
+    properties: impl IntoIterator<Item = &'p Property>,
+) -> BTreeSet<RelationId> {
+    let mut roots = Vec::new();
+    for property in properties {
+        if matches!(property.kind, PropertyKind::Never | PropertyKind::FinallyNever) {
+            roots.push(property.relation);
+        }
+    }
+
+    reachable(roots, |relation| {
+        program.rules_deriving(relation).filter_map(|rule| sole_trigger(program, rule))
+    })
+}
+
+/// Returns the relation that a rule reads, if any fact of it is enough to fire the rule.
+fn sole_trigger(program: &Program, rule: &Rule) -> Option<RelationId> {
+    let [atom] = &rule.positive[..] else { return None };
+    if !rule.conditions.is_empty() || !rule.negative.is_empty() {
+        return None;
+    }
+
+    // In an observer rule, the location comes before the columns.
+    let first_column = atom.terms.len().saturating_sub(program.relation(atom.relation).arity);
+    let columns = &atom.terms[first_column..];
+    let matches_any_fact = columns.iter().enumerate().all(|(index, term)| match term {
+        Term::Anonymous => true,
+        Term::Variable(_) => !columns[..index].contains(term),
+        Term::Constant(_) => false,
+    });
+    if matches_any_fact { Some(atom.relation) } else { None }
+}
+
+/// Returns the rules that can contribute to a fact of `goal` through positive atoms, in
+/// breadth-first order from `goal`.
+pub fn contributing_rules(program: &Program, goal: RelationId) -> Vec<&Rule> {
+    let mut queue = VecDeque::from([goal]);
+    let mut visited = BTreeSet::from([goal]);
+    let mut rules = Vec::new();
+    while let Some(relation) = queue.pop_front() {
+        for rule in program.rules_and_observers().filter(|rule| rule.head.relation == relation) {
+            rules.push(rule);
+            for atom in &rule.positive {
+                if visited.insert(atom.relation) {
+                    queue.push_back(atom.relation);
+                }
+            }
+        }
+    }
+    rules
+}
+
+/// Returns a rule to probe whose body is just one atom of `rule`.
+pub fn isolate_atom(program: &Program, rule: &Rule, atom: &Atom) -> Rule {
+    let relation = program.relation(atom.relation);
+    let is_merged = relation.lattice.is_some();
+    let mut atom =
+        Atom { relation: program.original(atom.relation), exact: is_merged, ..atom.clone() };
+    let mut probe = Rule {
+        kind: RuleKind::Deductive,
+        conditions: Vec::new(),
+        negative: Vec::new(),
+        ..rule.clone()
+    };
+
+    // Observer rules need snapshots, which make a search larger, so we turn them into rules of a
+    // node where we can. With a merged (lattice) column we cannot: before the first step of a node,
+    // observers may see a value that no step has.
+    if program.relation(rule.head.relation).observer {
+        if relation.observer || is_merged {
+            // A history rule is located at the node of its step, but no node evaluates this body.
+            probe.location = None;
+        } else {
+            probe.location = Some(atom.terms.remove(0));
+            probe.head.relation = atom.relation;
+        }
+    }
+    Rule { positive: vec![atom], can_err: false, ..probe }
+}

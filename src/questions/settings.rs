@@ -1,0 +1,51 @@
+//! What a question is about.
+
+use crate::limits::QuestionLimits;
+use dedalus::program::resolve;
+use dedalus::syntax::load::SourceInput;
+
+/// A program together with the constants, faults and limits under which to check it.
+#[derive(Debug, Clone)]
+pub struct Settings {
+    /// The source files and texts, the include permissions, and the values of constants.
+    pub inputs: Vec<SourceInput>,
+    /// The faults, and the settings that override declarations of the program.
+    pub options: resolve::ResolveOptions,
+    /// The text that replaces the network and the input facts.
+    pub instance: Option<String>,
+    /// The text that gives values to the unknown inputs.
+    pub valuation: Option<String>,
+    /// The names of the selected properties. If there are none, everything is checked.
+    pub properties: Vec<String>,
+    /// Whether a theorem or a proof may replace the search.
+    pub theorems: bool,
+    /// Whether `prove` may guess lemmas.
+    pub guesses: bool,
+    /// Whether a check goes on after the first violation.
+    pub keep_going: bool,
+    /// The limits that apply to each question.
+    pub limits: QuestionLimits,
+}
+
+impl Settings {
+    /// Returns the default settings for a program.
+    pub fn new(inputs: Vec<SourceInput>, options: resolve::ResolveOptions) -> Self {
+        Settings {
+            inputs,
+            options,
+            instance: None,
+            valuation: None,
+            properties: Vec::new(),
+            theorems: true,
+            guesses: true,
+            keep_going: false,
+            limits: QuestionLimits::default(),
+        }
+    }
+
+    /// Like [`Self::new`], for a program in a text, without faults.
+    pub fn from_text(text: impl Into<String>) -> Self {
+        let input = SourceInput::Text { name: "program.ded".to_string(), text: text.into() };
+        Settings::new(vec![input], resolve::ResolveOptions::default())
+    }
+}

@@ -1,0 +1,162 @@
+//! Finds out which goals survive which kinds of fault (`watershed faults` without `pre` and
+//! `post`).
+//!
+//! The answer is a [table](FaultTable) with a row for each goal. Its first column is a check
+//! without faults, and each other one a check with faults of one kind. A large column must not keep
+//! the others from being filled, so we go over the table in several [passes](Pass).
+
+mod table;
+pub mod view;
+
+use crate::load::LoadedProgram;
+use crate::series::{FULL_CHECK, SHORT_CHECK, SeriesUpdate, SeriesWatcher};
+use crate::{Error, Settings};
+use dedalus::diagnostic::{Diagnostic, codes};
+use dedalus::program::FaultKind;
+use dedalus::program::resolve::FaultOptions;
+use dedalus::syntax::load::pin_sources;
+use semantics::budget::{Bound, Budget};
+use std::time::Instant;
+pub use table::{FaultCell, FaultColumn, FaultTable};
+use verify::{Basis, Plan};
+
+/// The maximum number of transitions of a check in [`Pass::Short`].
+const SHORT_SEARCH: usize = 1 << 16;
+
+/// One attempt at each column that has open cells.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Pass {
+    /// Each gets a small search, which finds most counterexamples.
+    Short,
+    /// Each gets an equal part of the remaining time.
+    Fair,
+    /// Those that ran out of time get whatever the others have left.
+    Leftover,
+}
+
+/// Fills the table for a program loaded with `settings`. There is a column for each kind of
+/// fault that the settings allow, with their limit for that kind.
+///
+/// # Errors
+/// Fails as `check` does, and if the program has no goal besides `reachable`.
+pub fn tabulate(
+    settings: &Settings,
+    subject: LoadedProgram,
+    budget: &Budget,
+    watch: SeriesWatcher<'_, FaultTable>,
+) -> Result<FaultTable, Error> {
+    let mut settings = Settings { keep_going: false, ..settings.clone() };
+    pin_sources(&mut settings.inputs, &subject.model.sources);
+
+    // Some lemmas are no goals if nodes can crash, so the rows come from a program without faults.
+    let all_faults = subject.model.program.faults;
+    let mut subject = with_only(None, &settings).load()?;
+    subject.model.program.faults = all_faults;
+
+    // A fault only adds runs, so it cannot break `reachable`.
+    let mut goals = settings.problem(&subject.model)?.goals;
+    goals.retain(|goal| !goal.is_reachability(&subject.model.program));
+    if goals.is_empty() {
+        let message = "there is no goal that a fault could break";
+        let help = "declare an `output`, or a property such as `never` or `finally`";
+        return Err(Diagnostic::new(codes::NOTHING_PROMISED, message).help(help).into());
+    }
+
+    let mut search = TableSearch { settings, table: FaultTable::new(subject, goals), watch };
+    for pass in [Pass::Short, Pass::Fair, Pass::Leftover] {
+        search.run_pass(pass, budget)?;
+    }
+    Ok(search.table)
+}
+
+struct TableSearch<'w> {
+    settings: Settings,
+    table: FaultTable,
+    watch: SeriesWatcher<'w, FaultTable>,
+}
+
+impl TableSearch<'_> {
+    fn run_pass(&mut self, pass: Pass, budget: &Budget) -> Result<(), Error> {
+        let count = self.table.columns.len();
+        for column in 0..count {
+            if !self.is_due(column, pass) {
+                continue;
+            }
+            if let Err(bound @ (Bound::Time | Bound::Interrupt)) = budget.check() {
+                self.table.columns[column].bound = Some(bound);
+                continue;
+            }
+
+            let mut share = budget.clone();
+            if pass != Pass::Leftover {
+                let waiting = (column..count).filter(|&later| self.is_due(later, pass)).count();
+                let now = Instant::now();
+                let divide =
+                    |end: Instant| now + end.saturating_duration_since(now) / waiting as u32;
+                share.deadline = budget.deadline.map(divide);
+            }
+
+            if pass == Pass::Short {
+                share.max_transitions = budget.max_transitions.min(SHORT_SEARCH);
+                self.fill(column, SHORT_CHECK, &share, budget)?;
+            } else {
+                self.fill(column, FULL_CHECK, &share, budget)?;
+            }
+        }
+        Ok(())
+    }
+
+    fn is_due(&self, column: usize, pass: Pass) -> bool {
+        let lacked_time = self.table.columns[column].bound == Some(Bound::Time);
+        self.table.needs_check(column) && (pass != Pass::Leftover || lacked_time)
+    }
+
+    /// Checks the open goals of a column, until all are decided or `share` runs out.
+    fn fill(
+        &mut self,
+        column: usize,
+        plan: Plan,
+        share: &Budget,
+        budget: &Budget,
+    ) -> Result<(), Error> {
+        let TableSearch { table, watch, .. } = self;
+        let settings = with_only(table.columns[column].kind, &self.settings);
+        let subject = settings.load()?;
+        table.prepare(column, &subject.model.program);
+
+        while table.needs_check(column) {
+            watch(SeriesUpdate::Started(&table.columns[column].heading(), table));
+            let goals = table.open_goals(column);
+            let mut host = |progress| watch(SeriesUpdate::Progress(progress));
+            let asked = table.goals_in(&subject.model.program, &goals);
+            let decided = settings.decide_goals(&subject, asked, plan, share, &mut host)?;
+            table.record(column, &decided);
+
+            if column == 0 && decided.answer.verdict.is_positive() {
+                table.warnings = decided.warnings(&settings, &budget.with_half_the_time());
+            }
+            if let Basis::Bound(bound) = decided.answer.basis {
+                table.columns[column].bound = Some(bound);
+                break;
+            }
+            assert!(table.open_goals(column) != goals, "internal error: a verdict on no goal");
+        }
+        Ok(())
+    }
+}
+
+/// Keeps only the faults of one kind, or none at all.
+fn with_only(kind: Option<FaultKind>, settings: &Settings) -> Settings {
+    let all = &settings.options.faults;
+    let none = FaultOptions { nodes: all.nodes.clone(), ..FaultOptions::default() };
+
+    let mut settings = settings.clone();
+    settings.options.faults = match kind {
+        None => FaultOptions::default(),
+        Some(FaultKind::Omission) => FaultOptions { omissions: all.omissions, ..none },
+        Some(FaultKind::Crash) => FaultOptions { crashes: all.crashes, ..none },
+        Some(FaultKind::Restart) => FaultOptions { restarts: all.restarts, ..none },
+        Some(FaultKind::Duplication) => FaultOptions { duplications: all.duplications, ..none },
+    };
+    settings
+}

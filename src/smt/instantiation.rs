@@ -1,0 +1,252 @@
+//! Quantifier instantiation: refutes axioms by finding instances of them that contradict each
+//! other.
+//!
+//! The strategy is our own. It is closest to E-matching (de Moura and Bjørner, *Efficient
+//! E-Matching for SMT Solvers*, CADE 2007, <https://doi.org/10.1007/978-3-540-73595-3_13>), but
+//! matches triggers against a model, outside the solver. An *instance* of an axiom has ground terms
+//! in place of its variables, and the solver sees nothing else. Whenever it finds a model of the
+//! instances so far, a [`round`] reads this model as a part of a run, and adds the instances that
+//! the run needs or violates.
+//!
+//! # Example
+//!
+//! ```text
+//! ping(#b, 1)@async :- start();
+//! bad() :- ping(2);
+//! ```
+//!
+//! To prove `never bad`, we assert that `bad()` holds at some node, and
+//! [ask](super::terms::SmtOperator::Ask) for its causes. The solver finds a model in which b has
+//! `bad()` for no reason. This triggers the axiom that each fact has a cause, whose instance says
+//! that b has received `ping(2)`. That in turn triggers the axiom that each message was sent: some
+//! node a has applied the first rule, and therefore 1 = 2. These instances have no model.
+//!
+//! Following causes can go on forever, so each instance has a *cost*. It is 0 for the goal, and
+//! grows with each cause that is asked for and with each [`Axiom::cost`] on the way from there.
+//! Cheaper instances are tried first.
+//!
+//! # Soundness
+//!
+//! Each instance follows from its Skolemized axiom, and Skolemization preserves satisfiability. So
+//! if the instances have no model, the axioms have none. Everything else in this module only
+//! selects instances, and cannot make a proof wrong. Work is counted and not timed, so the same
+//! axioms always give the same instances.
+
+pub mod arena;
+mod compile;
+mod refutation;
+mod round;
+mod table;
+
+pub use refutation::{Refutation, axiom_definitions};
+pub use round::{ModelFact, PartialModel};
+
+use crate::answer::Satisfiability;
+use crate::ground::GroundSolver;
+use crate::terms::Axiom;
+use itertools::Itertools as _;
+use round::InstantiationRound;
+use semantics::budget::Budget;
+use table::{InstanceIndex, InstanceTable};
+
+/// A query works in turns on a *portfolio* of subsets of its axioms. Each entry starts this far
+/// ahead of the next, in [`Contender::virtual_time`].
+const HEAD_START: u64 = 8_000;
+
+/// The limits of one query.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct QueryLimits {
+    /// The maximum work. About two million units take a second.
+    pub work: u64,
+    /// The maximum [cost](self) of an instance, if there is a limit.
+    pub max_cost: Option<u32>,
+}
+
+impl QueryLimits {
+    /// Whether instances of any cost are allowed. Such a query is about a few steps only, and its
+    /// last model should be a real counterexample, so rounds take fewer shortcuts.
+    fn wants_exact_model(self) -> bool {
+        self.max_cost.is_none()
+    }
+}
+
+/// A subset of the axioms of a query.
+pub struct PortfolioEntry {
+    /// The axioms to refute.
+    pub axioms: Vec<Axiom>,
+    /// Its share of the work, relative to the other entries.
+    pub share: u64,
+    /// Whether each round tries all instances, whatever they cost. That keeps an endless
+    /// supply of cheap ones from starving the others, but can swamp the solver.
+    pub is_breadth_first: bool,
+}
+
+impl PortfolioEntry {
+    /// Returns the entry for a portfolio that has no others.
+    pub fn only(axioms: Vec<Axiom>) -> Self {
+        PortfolioEntry { axioms, share: 1, is_breadth_first: false }
+    }
+}
+
+/// The result of [`refute`].
+#[derive(Debug)]
+pub enum QueryResult {
+    /// The axioms have no model.
+    Unsatisfiable(Refutation),
+    /// This model triggers no further instance up to the maximum cost.
+    Saturated(PartialModel),
+    /// A limit was reached. This is the last model, if there was one.
+    Exhausted(Option<PartialModel>),
+}
+
+/// Tries to refute some axioms, and returns the result together with the work that it took.
+///
+/// A subset of the axioms is often quicker to refute, so `portfolio` has several subsets, of which
+/// the last must contain all axioms. They take turns.
+pub fn refute(
+    portfolio: Vec<PortfolioEntry>,
+    limits: QueryLimits,
+    budget: &Budget,
+) -> (QueryResult, u64) {
+    let mut contenders = Vec::new();
+    for (rank, PortfolioEntry { axioms, share, is_breadth_first }) in (0..).zip(portfolio) {
+        contenders.push(Contender {
+            axioms,
+            share,
+            is_breadth_first,
+            start_time: rank * HEAD_START,
+            attempt: None,
+        });
+    }
+
+    let mut work = 0;
+    let mut best_model = None;
+    while let Some(index) = contenders.iter().position_min_by_key(|entry| entry.virtual_time()) {
+        if work >= limits.work || budget.check().is_err() {
+            break;
+        }
+
+        let has_all_axioms =
+            contenders[index].axioms.len() == contenders[contenders.len() - 1].axioms.len();
+        let contender = contenders.remove(index);
+        let work_before = contender.work();
+        let mut attempt = contender.attempt.unwrap_or_else(|| Attempt::new(&contender.axioms));
+        let result = attempt.run_round(
+            QueryLimits { work: limits.work - work, ..limits },
+            contender.is_breadth_first,
+            budget,
+        );
+        work += attempt.work() - work_before;
+
+        match result {
+            RoundResult::Unsatisfiable => {
+                let refutation = Refutation::new(contender.axioms, attempt.table);
+                return (QueryResult::Unsatisfiable(refutation), work);
+            }
+            RoundResult::Saturated(model) if has_all_axioms => {
+                return (QueryResult::Saturated(model), work);
+            }
+            // This subset is too weak, so it leaves the portfolio.
+            RoundResult::Saturated(_) => {}
+            RoundResult::Unfinished(model) => {
+                if has_all_axioms || best_model.is_none() {
+                    best_model = Some(model);
+                }
+                contenders.insert(index, Contender { attempt: Some(attempt), ..contender });
+            }
+            RoundResult::SolverGaveUp => break,
+        }
+    }
+    (QueryResult::Exhausted(best_model), work)
+}
+
+/// A [`PortfolioEntry`] with its progress.
+struct Contender {
+    axioms: Vec<Axiom>,
+    share: u64,
+    is_breadth_first: bool,
+    start_time: u64,
+    /// `None` until its first turn, because compiling the axioms takes work.
+    attempt: Option<Attempt>,
+}
+
+impl Contender {
+    fn work(&self) -> u64 {
+        self.attempt.as_ref().map_or(0, Attempt::work)
+    }
+
+    /// As in weighted fair queueing, the contender with the least virtual time has the next turn.
+    fn virtual_time(&self) -> u64 {
+        self.start_time + self.work() / self.share
+    }
+}
+
+enum RoundResult {
+    Unsatisfiable,
+    /// The model needs no further instance.
+    Saturated(PartialModel),
+    /// The round has found new instances, or has run out of work while reading the model.
+    Unfinished(PartialModel),
+    SolverGaveUp,
+}
+
+/// The search for a refutation of one list of axioms.
+struct Attempt {
+    table: InstanceTable,
+    solver: GroundSolver,
+    /// The instances that need no trigger, such as the goal. Each round starts from them.
+    roots: Vec<InstanceIndex>,
+    /// How many of [`InstanceTable::selected`] the solver has received.
+    asserted_count: usize,
+    round_count: u32,
+}
+
+impl Attempt {
+    fn new(axioms: &[Axiom]) -> Self {
+        let mut table = InstanceTable::new(axioms);
+        let mut roots = Vec::new();
+        for axiom in 0..axioms.len() {
+            if table.axioms[axiom].needs_no_trigger() {
+                // Such an axiom has no variables, so its only instance needs no terms.
+                let root = table.instantiate(axiom, &[]);
+                table.select(root);
+                roots.push(root);
+            }
+        }
+        Attempt { table, solver: GroundSolver::new(), roots, asserted_count: 0, round_count: 0 }
+    }
+
+    fn work(&self) -> u64 {
+        self.table.work + self.solver.work()
+    }
+
+    /// Gives the solver the newly selected instances, and selects further ones from its model.
+    fn run_round(
+        &mut self,
+        limits: QueryLimits,
+        is_breadth_first: bool,
+        budget: &Budget,
+    ) -> RoundResult {
+        let Attempt { table, solver, .. } = self;
+        for &instance in &table.selected[self.asserted_count..] {
+            solver.assert(&table.arena, table.instances[instance].formula);
+        }
+        self.asserted_count = table.selected.len();
+        self.round_count += 1;
+
+        match solver.check(limits.work, budget) {
+            Satisfiability::Unsat => return RoundResult::Unsatisfiable,
+            Satisfiability::Unknown => return RoundResult::SolverGaveUp,
+            Satisfiability::Sat => {}
+        }
+
+        let cumulative_limits = QueryLimits { work: table.work + limits.work, ..limits };
+        let mut round = InstantiationRound::new(table, solver, self.round_count, cumulative_limits);
+        round.run(&self.roots, is_breadth_first);
+        if round.is_saturated() {
+            RoundResult::Saturated(round.into_model())
+        } else {
+            RoundResult::Unfinished(round.into_model())
+        }
+    }
+}
