@@ -44,7 +44,7 @@ pub(crate) mod snapshots;
 mod values;
 
 use crate::translate::rules::{
-    ClausalProgram, ClauseAtom, ClauseLiteral, PredicateIndex, PredicateKind, PredicateStructure,
+    ClausalProgram, ClauseAtom, ClauseLiteral, PredicateId, PredicateKind, PredicateStructure,
     TimeDomain,
 };
 use smt::terms::{Axiom, SmtTerm, Sort, TermHead, Theory, Trigger};
@@ -75,10 +75,10 @@ pub struct SymbolicRun<'s> {
     /// What is appended to symbols: nothing for the first run, and `@2` for the second.
     suffix: &'static str,
     /// The predicates that were passed to [`Self::ever`], and so need the axioms about it.
-    used_in_ever: RefCell<BTreeSet<PredicateIndex>>,
+    used_in_ever: RefCell<BTreeSet<PredicateId>>,
     /// The predicates that were passed to [`Self::snapshot_shows`], and so need the axioms about
     /// snapshots.
-    used_in_snapshot: RefCell<BTreeSet<PredicateIndex>>,
+    used_in_snapshot: RefCell<BTreeSet<PredicateId>>,
 }
 
 /// Returns a variable of the sort `Int`.
@@ -188,7 +188,7 @@ impl<'s> SymbolicRun<'s> {
 
     /// Whether this is the second run and a predicate is the same in all runs. The axioms of the
     /// first run then define the predicate for both.
-    fn inherits(&self, predicate: PredicateIndex) -> bool {
+    fn inherits(&self, predicate: PredicateId) -> bool {
         !self.is_first_run() && self.setting.structure.is_deterministic[predicate]
     }
 
@@ -196,7 +196,7 @@ impl<'s> SymbolicRun<'s> {
     fn predicate_function(
         &self,
         symbol: &str,
-        predicate: PredicateIndex,
+        predicate: PredicateId,
         arguments: Vec<SmtTerm>,
         result: Sort,
     ) -> SmtTerm {
@@ -246,7 +246,7 @@ impl<'s> SymbolicRun<'s> {
     /// Makes [`Self::axioms`] define [`Self::ever`] for all relations, even where no formula uses
     /// it.
     pub fn request_all_ever_axioms(&self) {
-        for (index, predicate) in self.setting.rules.predicates.iter().enumerate() {
+        for (index, predicate) in PredicateId::enumerate(&self.setting.rules.predicates) {
             if predicate.relation.is_some() && predicate.time != TimeDomain::Static {
                 self.used_in_ever.borrow_mut().insert(index);
             }
@@ -297,7 +297,7 @@ impl<'s> SymbolicRun<'s> {
         body: &mut BodyFormula,
         literals: &[ClauseLiteral],
         time: BodyTime<'_>,
-        cause_cost: impl Fn(PredicateIndex) -> u8,
+        cause_cost: impl Fn(PredicateId) -> u8,
     ) {
         for literal in literals {
             match literal {

@@ -18,9 +18,9 @@ mod parse;
 pub use check::read;
 
 use crate::claims::strengthen::{StrengthenedFrom, Strengthening};
-use crate::claims::{ClaimEntry, ClaimEvidence, ClaimIndex, Lemma, ProofClaim, Prover};
+use crate::claims::{ClaimEntry, ClaimEvidence, ClaimId, Lemma, ProofClaim, Prover};
 use crate::induction::Outline;
-use crate::translate::rules::{PredicateIndex, ProofAssumption};
+use crate::translate::rules::{PredicateId, ProofAssumption};
 use dedalus::program::cube::Cube;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
@@ -84,7 +84,7 @@ enum Header {
     Attempt { confluence: bool },
     /// The start of a claim: what it states, and by which method it is proved.
     Claim {
-        number: ClaimIndex,
+        number: ClaimId,
         #[serde(rename = "states")]
         origin: Origin,
         #[serde(rename = "by")]
@@ -106,15 +106,15 @@ enum Origin {
     /// The property or hint to which [`Prover::new`] gives the number of the claim.
     Property,
     /// A [strengthened goal](StrengthenedFrom): the goal, whether the mode is exact, and the index.
-    Stronger(ClaimIndex, bool, usize),
+    Stronger(ClaimId, bool, usize),
     /// The lemma that forbids this body.
     Guess(Cube),
     /// The predicate and the role of a [`Spreading`](crate::claims::Spreading).
-    Spreads(PredicateIndex, Option<PredicateIndex>),
-    Ever(PredicateIndex),
-    Late(PredicateIndex),
-    Stays(PredicateIndex),
-    Complete(PredicateIndex),
+    Spreads(PredicateId, Option<PredicateId>),
+    Ever(PredicateId),
+    Late(PredicateId),
+    Stays(PredicateId),
+    Complete(PredicateId),
     SameAtRest,
 }
 
@@ -147,7 +147,7 @@ enum Method {
     /// By one query about whole runs.
     Query,
     /// By an argument from these claims, without a query.
-    Argument(Vec<ClaimIndex>),
+    Argument(Vec<ClaimId>),
     /// By obligations about steps, whose queries follow from this outline.
     Steps(Box<Outline>),
 }
@@ -164,7 +164,7 @@ impl Method {
 
 impl Prover<'_> {
     /// Returns the certificate for some proved claims, which must include all that they use.
-    pub fn certificate(&self, claims: &BTreeSet<ClaimIndex>) -> String {
+    pub fn certificate(&self, claims: &BTreeSet<ClaimId>) -> String {
         let attempt = Header::Attempt { confluence: self.task.outcome };
         let mut text = format!("\n{}", attempt.to_line());
         for &number in claims {

@@ -20,7 +20,7 @@ use crate::induction::{Outline, cubes};
 use crate::instances::samples::{self, RefutedClaims, SampleSet};
 use crate::schedule::{Allowance, share};
 use crate::translate::rules::{
-    ClausalProgram, ClauseAtom, ClauseLiteral, PredicateIndex, PredicateStructure, TimeDomain,
+    ClausalProgram, ClauseAtom, ClauseLiteral, PredicateId, PredicateStructure, TimeDomain,
     predicate_of,
 };
 use crate::translate::translate;
@@ -38,8 +38,16 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 use strengthen::StrengthenedFrom;
 
-/// An index into [`Prover::entries`].
-pub type ClaimIndex = usize;
+dedalus::define_id! {
+    /// An index into [`Prover::entries`].
+    pub struct ClaimId;
+}
+
+impl std::fmt::Display for ClaimId {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        self.0.fmt(f)
+    }
+}
 
 /// The statement that a body has no match in any run.
 #[derive(Debug, Clone)]
@@ -61,9 +69,9 @@ pub struct Lemma {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Spreading {
     /// The local predicate whose facts spread.
-    pub predicate: PredicateIndex,
+    pub predicate: PredicateId,
     /// The role of the replicas, or `None` for all nodes.
-    pub among: Option<PredicateIndex>,
+    pub among: Option<PredicateId>,
 }
 
 impl Lemma {
@@ -108,18 +116,18 @@ pub enum ProofClaim {
     /// A body has no match.
     Never(Lemma),
     /// A property that reads this predicate in global snapshots holds.
-    Snapshots(PropertyKind, PredicateIndex),
+    Snapshots(PropertyKind, PredicateId),
     /// A fact that holds at some time in one fair run holds at some time in each.
-    Ever(PredicateIndex),
+    Ever(PredicateId),
     /// From some step on, two fair runs have the same facts in the same steps.
-    Late(PredicateIndex),
+    Late(PredicateId),
     /// A fact that holds at some time in a fair run holds from some step on.
-    Stays(PredicateIndex),
+    Stays(PredicateId),
     /// Whenever a group of this aggregate has one member, it has all members that it has in late
     /// steps.
-    Complete(PredicateIndex),
+    Complete(PredicateId),
     /// Fair runs with the same inputs come to rest with the same facts of these predicates.
-    SameAtRest(Vec<PredicateIndex>),
+    SameAtRest(Vec<PredicateId>),
 }
 
 impl ProofClaim {
@@ -142,7 +150,7 @@ impl ProofClaim {
     }
 
     /// Returns the predicates that the claim mentions. The subject of a lemma comes first.
-    pub fn predicates(&self) -> Vec<PredicateIndex> {
+    pub fn predicates(&self) -> Vec<PredicateId> {
         match self {
             ProofClaim::Never(Lemma { subject, earlier, body, .. }) => subject
                 .iter()
@@ -184,16 +192,16 @@ pub enum ClaimEvidence {
     /// The axioms about runs contradict a violation of it.
     Query(Box<Refutation>),
     /// It follows from other claims without a query.
-    Argument { reason: &'static str, premises: Vec<ClaimIndex> },
+    Argument { reason: &'static str, premises: Vec<ClaimId> },
     /// A proof from obligations about a few steps, with a title and a refuted query for each of
     /// them.
     Steps(Outline, Vec<(String, Rc<Refutation>)>),
 }
 
 /// Iterates over the claims that a refutation uses, in full or as induction hypotheses.
-pub fn used_claims(refutation: &Refutation) -> impl Iterator<Item = ClaimIndex> + use<> {
+pub fn used_claims(refutation: &Refutation) -> impl Iterator<Item = ClaimId> + use<> {
     refutation.sources().into_iter().filter_map(|source| match source {
-        AxiomSource::Claim(claim) => Some(claim),
+        AxiomSource::Claim(claim) => Some(ClaimId::new(claim)),
         _ => None,
     })
 }
@@ -217,7 +225,7 @@ pub struct ClaimEntry {
 
     /// Lemmas that are roughly equivalent to the claim, but easier to prove. The claim is tried
     /// only once they are proved.
-    pub prerequisites: Vec<ClaimIndex>,
+    pub prerequisites: Vec<ClaimId>,
     pub last_query: LastQuery,
     /// Whether a proof from updates that commute might still succeed.
     pub should_try_commuting: bool,
@@ -347,7 +355,7 @@ impl<'p> Prover<'p> {
     }
 
     /// Adds a claim that is not proved yet.
-    pub fn add_claim(&mut self, claim: ProofClaim) -> ClaimIndex {
+    pub fn add_claim(&mut self, claim: ProofClaim) -> ClaimId {
         self.entries.push(ClaimEntry {
             claim,
             evidence: None,
@@ -363,61 +371,66 @@ impl<'p> Prover<'p> {
             reason: None,
             counterexample: None,
         });
-        self.entries.len() - 1
+        ClaimId::new(self.entries.len() - 1)
+    }
+
+    /// Returns the first claim whose entry passes a test.
+    pub fn claim_where(&self, test: impl FnMut(&ClaimEntry) -> bool) -> Option<ClaimId> {
+        self.entries.iter().position(test).map(ClaimId::new)
     }
 
     /// Returns the claim for the property with this index. `reachable` has none.
-    pub fn claim_of(&self, property: usize) -> Option<ClaimIndex> {
-        self.entries.iter().position(|entry| entry.property == Some(property))
+    pub fn claim_of(&self, property: usize) -> Option<ClaimId> {
+        self.claim_where(|entry| entry.property == Some(property))
     }
 
-    pub fn property_of(&self, claim: ClaimIndex) -> Option<&'p Property> {
+    pub fn property_of(&self, claim: ClaimId) -> Option<&'p Property> {
         self.entries[claim].property.map(|index| &self.task.program.properties[index])
     }
 
     /// Iterates over the claims for the properties that the task asks for.
-    pub fn property_claims(&self) -> impl Iterator<Item = ClaimIndex> {
+    pub fn property_claims(&self) -> impl Iterator<Item = ClaimId> {
         self.task.properties.iter().filter_map(|&property| self.claim_of(property))
     }
 
-    pub fn hint_claims(&self) -> impl Iterator<Item = ClaimIndex> {
-        (0..self.entries.len()).filter(|&claim| self.entries[claim].hint.is_some())
+    pub fn hint_claims(&self) -> impl Iterator<Item = ClaimId> {
+        ClaimId::range(self.entries.len()).filter(|&claim| self.entries[claim].hint.is_some())
     }
 
-    pub fn proved_claims(&self) -> impl Iterator<Item = ClaimIndex> {
-        (0..self.entries.len()).filter(|&claim| self.is_proved(claim))
+    pub fn proved_claims(&self) -> impl Iterator<Item = ClaimId> {
+        ClaimId::range(self.entries.len()).filter(|&claim| self.is_proved(claim))
     }
 
     /// Returns the predicates on which confluence compares runs. A race may decide a `choice`, but
     /// a fault may not, so with faults these include the choices (semantics §5).
-    pub fn output_predicates(&self) -> Vec<PredicateIndex> {
+    pub fn output_predicates(&self) -> Vec<PredicateId> {
         let program = self.task.program;
         let choices = if program.faults.allow_any() { &program.choices[..] } else { &[] };
         program.outputs.iter().chain(choices).copied().map(predicate_of).unique().collect()
     }
 
-    pub fn is_proved(&self, claim: ClaimIndex) -> bool {
+    pub fn is_proved(&self, claim: ClaimId) -> bool {
         self.entries[claim].evidence.is_some()
     }
 
-    pub fn is_about_fair_runs(&self, claim: ClaimIndex) -> bool {
+    pub fn is_about_fair_runs(&self, claim: ClaimId) -> bool {
         self.entries[claim].claim.is_about_fair_runs()
     }
 
     /// Whether a claim comes from a `lemma` declaration.
-    pub fn is_lemma(&self, claim: ClaimIndex) -> bool {
+    pub fn is_lemma(&self, claim: ClaimId) -> bool {
         let promise = self.property_of(claim).and_then(|property| property.promise);
         self.entries[claim].hint.is_some() || promise == Some(Promise::Lemma)
     }
 
     /// Whether a claim depends on a count, a sum or a set of facts that change.
-    pub fn depends_on_counting(&self, claim: ClaimIndex) -> bool {
+    pub fn depends_on_counting(&self, claim: ClaimId) -> bool {
         let cone = self.structure.cone(self.entries[claim].claim.predicates());
         cone.iter().any(|&predicate| self.rules.is_counting(predicate))
     }
 
     /// Whether a claim depends on state that is updated in place, as opposed to only growing.
-    pub fn depends_on_mutable_state(&self, claim: ClaimIndex) -> bool {
+    pub fn depends_on_mutable_state(&self, claim: ClaimId) -> bool {
         let cone = self.structure.cone(self.entries[claim].claim.predicates());
         cone.iter().any(|&predicate| self.structure.is_carried[predicate])
     }
@@ -467,8 +480,8 @@ impl<'p> Prover<'p> {
     /// The caller decides whether that amounts to a proof.
     pub fn refute_violation(
         &mut self,
-        claim: ClaimIndex,
-        hypotheses: &[ClaimIndex],
+        claim: ClaimId,
+        hypotheses: &[ClaimId],
         effort: QueryLimits,
     ) -> Option<Refutation> {
         if self.is_out_of_budget() {
@@ -494,7 +507,7 @@ impl<'p> Prover<'p> {
     }
 
     /// Whether a claim is open, and a query would have more work or more lemmas than its last one.
-    pub fn is_worth_trying(&self, claim: ClaimIndex, effort: QueryLimits) -> bool {
+    pub fn is_worth_trying(&self, claim: ClaimId, effort: QueryLimits) -> bool {
         let last = &self.entries[claim].last_query;
         !self.is_proved(claim)
             && (last.work_limit < effort.work || last.proved_count < self.proved_claims().count())

@@ -64,13 +64,13 @@ pub use slices::{
     Views, basis, brief_predicates, is_role, is_view, propagate_emptiness, unfold_views,
 };
 
-use crate::claims::Prover;
+use crate::claims::{ClaimId, Prover};
 use crate::counterexample::{self, CandidateCounterexample};
 use crate::induction::encoding::{EncodedFacts, anywhere};
 use crate::induction::system::SymbolicSystem;
 use crate::induction::{Induction, Obligation, ShownFacts};
 use crate::schedule::{Allowance, Scheduled as _, share};
-use crate::translate::rules::{ClausalProgram, ClauseAtom};
+use crate::translate::rules::{ClausalProgram, ClauseAtom, PredicateId};
 use dedalus::plant_bug;
 use dedalus::program::Program;
 use dedalus::program::cube::Aspect;
@@ -82,7 +82,7 @@ use std::collections::BTreeSet;
 impl Prover<'_> {
     /// Tries to prove `finally`, `finally never` or the claim `Late` from commuting updates. Each
     /// obligation may spend `work_for_guesses` units of work on guessing invariants.
-    pub fn prove_commuting(&mut self, claim: usize, work_for_guesses: u64) {
+    pub fn prove_commuting(&mut self, claim: ClaimId, work_for_guesses: u64) {
         if !self.entries[claim].should_try_commuting
             || self.is_proved(claim)
             || self.is_out_of_budget()
@@ -114,7 +114,7 @@ impl Prover<'_> {
             let share = if is_favorite { share::ALL } else { share::UNLIKELY_PLAN };
             induction.work_for_guesses = share.of(work_for_guesses);
 
-            tracing::debug!(claim, ?plan.dissemination, plan.lag, "trying commuting updates");
+            tracing::debug!(%claim, ?plan.dissemination, plan.lag, "trying commuting updates");
             induction.switch_to_plan(index);
             if let Some(reason) = induction.within(allowance, |proof| proof.follow_plan(claim)) {
                 self.entries[claim].evidence = Some(induction.into_evidence(Vec::new()));
@@ -140,7 +140,7 @@ impl Prover<'_> {
 
     /// Like [`Self::prove_commuting`], but tries only the plan for [`growth`], briefly and without
     /// guesses.
-    pub fn try_growth(&mut self, claim: usize) {
+    pub fn try_growth(&mut self, claim: ClaimId) {
         if self.is_proved(claim) || !self.uses(Mechanism::CommutingUpdates) {
             return;
         }
@@ -163,7 +163,7 @@ impl Prover<'_> {
 impl Induction<'_, '_> {
     /// Requires all obligations of the plan in the outline. If they hold, returns why the claim
     /// does, in words.
-    pub fn follow_plan(&mut self, claim: usize) -> Option<String> {
+    pub fn follow_plan(&mut self, claim: ClaimId) -> Option<String> {
         let plan = plans::for_claim(self, claim).into_iter().nth(self.outline.plan)?;
         self.stage = Stage::Started;
         // Ignoring a filter relies on there being no duplicates in flight.
@@ -283,7 +283,7 @@ impl Attempt<'_, '_, '_> {
         title: &str,
         query: Obligation,
         [left, right]: [Side; 2],
-        predicates: &BTreeSet<usize>,
+        predicates: &BTreeSet<PredicateId>,
     ) -> Result<(), Unproved> {
         // Many small queries are much faster than one for all differences.
         for (side, opposite) in [(&left, &right), (&right, &left)] {
@@ -323,7 +323,7 @@ impl Attempt<'_, '_, '_> {
         mut query: Obligation,
         actor_state: &EncodedFacts,
         peer_state: &EncodedFacts,
-        predicates: &BTreeSet<usize>,
+        predicates: &BTreeSet<PredicateId>,
     ) -> Result<(), Unproved> {
         let moved = query.encoding.relocate(peer_state, &self.peer, &self.system.actor, predicates);
         let sides = [
@@ -363,7 +363,7 @@ impl Attempt<'_, '_, '_> {
     }
 
     /// Lists the relations behind some predicates for the user, without generated ones.
-    fn names(&self, predicates: impl IntoIterator<Item = usize>) -> String {
+    fn names(&self, predicates: impl IntoIterator<Item = PredicateId>) -> String {
         counterexample::relation_names(self.program, self.rules, predicates)
     }
 }

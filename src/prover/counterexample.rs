@@ -14,7 +14,7 @@ mod trace;
 pub(crate) use causes::from_run;
 pub(crate) use step::from_obligation;
 
-use crate::translate::rules::{ClausalProgram, PredicateIndex, predicate_of};
+use crate::translate::rules::{ClausalProgram, PredicateId, predicate_of};
 use dedalus::program::{Program, RelationId};
 use itertools::Itertools as _;
 use smt::instantiation::ModelFact;
@@ -102,7 +102,7 @@ impl CandidateCounterexample {
 pub fn user_relation(
     program: &Program,
     rules: &ClausalProgram,
-    predicate: PredicateIndex,
+    predicate: PredicateId,
 ) -> Option<RelationId> {
     let mut inputs = program.environment.inputs.iter();
     if let Some(input) = inputs.find(|input| predicate_of(input.offer) == predicate) {
@@ -119,9 +119,9 @@ pub fn user_relation(
 fn symbol_and_predicate<'f>(
     rules: &ClausalProgram,
     fact: &'f ModelFact,
-) -> Option<(&'f str, PredicateIndex)> {
+) -> Option<(&'f str, PredicateId)> {
     let (symbol, name) = fact.function.name.split_once('.')?;
-    let predicate = rules.predicates.iter().position(|predicate| predicate.name == name)?;
+    let predicate = rules.predicates_where(|predicate| predicate.name == name).next()?;
     Some((symbol, predicate))
 }
 
@@ -129,7 +129,7 @@ fn symbol_and_predicate<'f>(
 pub fn relation_names(
     program: &Program,
     rules: &ClausalProgram,
-    predicates: impl IntoIterator<Item = PredicateIndex>,
+    predicates: impl IntoIterator<Item = PredicateId>,
 ) -> String {
     let relations: BTreeSet<_> = predicates
         .into_iter()
@@ -146,8 +146,8 @@ pub fn relation_names(
 
 /// If a helper has the members of an aggregate, returns the relation of the rule with that
 /// aggregate.
-fn aggregating_relation(rules: &ClausalProgram, members: PredicateIndex) -> Option<RelationId> {
-    let reads_result = |read: PredicateIndex| rules.predicates[read].members() == Some(members);
+fn aggregating_relation(rules: &ClausalProgram, members: PredicateId) -> Option<RelationId> {
+    let reads_result = |read: PredicateId| rules.predicates[read].members() == Some(members);
     let clause = rules.clauses.iter().find(|clause| clause.body_predicates().any(reads_result))?;
     rules.predicates[clause.head.predicate].relation
 }

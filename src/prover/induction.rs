@@ -62,10 +62,12 @@ pub use lemmas::HintStatus;
 pub use provenance::missing_effect;
 
 use crate::ProofAssumption;
-use crate::claims::{ClaimEvidence, ProofClaim, Prover};
+use crate::claims::{ClaimEvidence, ClaimId, ProofClaim, Prover};
 use crate::commutativity::{Stage, Views, is_view};
 use crate::counterexample::CandidateCounterexample;
-use crate::translate::rules::{ClausalProgram, ClauseLiteral, TimeDomain};
+use crate::translate::rules::{
+    ClausalProgram, ClauseLiteral, PredicateId, TimeDomain, predicate_of,
+};
 use cubes::NumericFacts;
 use dedalus::program::PropertyKind;
 use dedalus::program::cube::{Aspect, Cube, RelationAspect};
@@ -120,14 +122,14 @@ pub struct Outline {
     /// For the rule of quiescence, the indices of the measures by which the state settles.
     pub measures: Option<Vec<usize>>,
     /// The cubes that need no queries because they restate a proved claim, with that claim.
-    pub restated: BTreeMap<usize, usize>,
+    pub restated: BTreeMap<usize, ClaimId>,
     /// The cubes, by their numbers.
     pub cubes: BTreeMap<usize, Cube>,
     /// The parts of the proof. During the search, this includes the guesses that queries may assume
     /// although they are not proved yet.
     pub parts: BTreeSet<ProofPart>,
     /// The claims that the proof rests on.
-    pub needs: Vec<usize>,
+    pub needs: Vec<ClaimId>,
 }
 
 impl Outline {
@@ -227,7 +229,7 @@ pub struct Progress {
     cubes: BTreeMap<usize, Cube>,
     /// The cubes that are proved, along with all that they assume.
     proofs: BTreeMap<ProofPart, PartProof>,
-    restated: BTreeMap<usize, usize>,
+    restated: BTreeMap<usize, ClaimId>,
     suspended: BTreeSet<ProofPart>,
 }
 
@@ -261,7 +263,7 @@ pub struct Induction<'i, 'p> {
     /// runs have the same updates.
     pub is_retry_worthwhile: bool,
     /// The predicates, apart from input events, that guesses may read with `ever`.
-    pub ghosts: BTreeSet<usize>,
+    pub ghosts: BTreeSet<PredicateId>,
     vocabulary: Vocabulary,
     /// Whether the next counterexample should bring in the [`routine`] invariants.
     pub wants_routine: bool,
@@ -284,7 +286,7 @@ pub struct Induction<'i, 'p> {
 
 impl<'p> Prover<'p> {
     /// Returns the cube that a claim forbids in all states, if the claim is such an invariant.
-    pub fn forbidden_cube(&self, claim: usize) -> Option<Cube> {
+    pub fn forbidden_cube(&self, claim: ClaimId) -> Option<Cube> {
         let entry = &self.entries[claim];
         if let Some(hint) = entry.implied_by {
             return Some(self.rules.hints[hint].clone());
@@ -298,7 +300,7 @@ impl<'p> Prover<'p> {
             ProofClaim::Never(lemma) => {
                 let predicate = lemma.subject.as_ref()?.predicate;
                 let property = &self.task.program.properties[entry.property?];
-                if predicate != property.relation.index() {
+                if predicate != predicate_of(property.relation) {
                     return None;
                 }
                 match self.rules.predicates[predicate].time {
@@ -312,7 +314,7 @@ impl<'p> Prover<'p> {
     }
 
     /// If a claim is a lemma about runs, returns the equivalent cube with `ever`.
-    fn restated_cube(&self, claim: usize) -> Option<&Cube> {
+    fn restated_cube(&self, claim: ClaimId) -> Option<&Cube> {
         let relation = self.property_of(claim)?.relation;
         self.rules.restated_lemmas.get(&relation)
     }
@@ -324,7 +326,7 @@ impl<'p> Prover<'p> {
             Vec::from_iter(self.rules.hints.iter().filter(|cube| cube.is_about_states()).cloned());
         let is_invariant =
             |claim| self.property_of(claim).is_some_and(|property| property.promise.is_none());
-        let claims = (0..self.entries.len())
+        let claims = ClaimId::range(self.entries.len())
             .filter(|&claim| self.is_lemma(claim) || (is_invariant(claim) && !hints.is_empty()));
         let mut cubes = Vec::from_iter(claims.filter_map(|claim| self.forbidden_cube(claim)));
         cubes.extend(hints);
@@ -333,8 +335,8 @@ impl<'p> Prover<'p> {
 
     /// Returns the tables that the transition system for a claim must have. With lemmas about
     /// states, all properties get the same system, so that each lemma is proved only once.
-    fn tables_for(&self, claim: Option<usize>) -> Vec<RelationAspect> {
-        let tables_of = |claim: usize| match self.forbidden_cube(claim) {
+    fn tables_for(&self, claim: Option<ClaimId>) -> Vec<RelationAspect> {
+        let tables_of = |claim: ClaimId| match self.forbidden_cube(claim) {
             Some(cube) => Vec::from_iter(cubes::tables(&cube)),
             None => Vec::from_iter(
                 self.entries[claim]
@@ -348,8 +350,8 @@ impl<'p> Prover<'p> {
         let mut tables = BTreeSet::from_iter(self.stated_cubes().iter().flat_map(cubes::tables));
         tables.extend(self.rules.ranks.iter().flat_map(|rule| cubes::tables(&rule.body)));
         if self.rules.hints.iter().any(Cube::is_about_states) {
-            let properties =
-                (0..self.entries.len()).filter(|&claim| self.property_of(claim).is_some());
+            let properties = ClaimId::range(self.entries.len())
+                .filter(|&claim| self.property_of(claim).is_some());
             tables.extend(properties.flat_map(tables_of));
         }
         tables.retain(|&(_, predicate)| {
@@ -363,7 +365,7 @@ impl<'p> Prover<'p> {
     /// transition system describes it. The invariant starts with the claim, the lemmas of the
     /// program, the keys of its tables, the guess that what observers see outlasts its step, and
     /// all that earlier proofs have found.
-    pub fn start_induction(&mut self, claim: Option<usize>) -> Option<Induction<'_, 'p>> {
+    pub fn start_induction(&mut self, claim: Option<ClaimId>) -> Option<Induction<'_, 'p>> {
         let tables = self.tables_for(claim);
         let progress = match self.progress.get(&tables) {
             Some(progress) => progress.clone(),
@@ -395,7 +397,7 @@ impl<'p> Prover<'p> {
 
     /// Looks for an inductive invariant that includes a claim, unless the claim is already proved.
     /// It stops guessing after `work_for_guesses` units of work.
-    pub fn find_invariant(&mut self, claim: usize, work_for_guesses: u64) {
+    pub fn find_invariant(&mut self, claim: ClaimId, work_for_guesses: u64) {
         if self.is_proved(claim) || self.is_out_of_budget() || !self.uses(Mechanism::Induction) {
             return;
         }
@@ -413,7 +415,7 @@ impl<'p> Prover<'p> {
         let is_proved = induction.establish(goal);
         let cubes = induction.outline.cubes.len();
         tracing::debug!(
-            claim,
+            %claim,
             is_proved,
             cubes,
             work = induction.prover.work_spent,
@@ -428,8 +430,12 @@ impl<'p> Prover<'p> {
 
     /// Returns the queries that prove a claim with this outline, or `None` if it cannot have such a
     /// proof. The outline comes from a certificate, so it is not trusted.
-    pub fn outlined_queries(&mut self, claim: usize, outline: &Outline) -> Option<Vec<Vec<Axiom>>> {
-        let is_restated = |(number, &lemma): (&usize, &usize)| {
+    pub fn outlined_queries(
+        &mut self,
+        claim: ClaimId,
+        outline: &Outline,
+    ) -> Option<Vec<Vec<Axiom>>> {
+        let is_restated = |(number, &lemma): (&usize, &ClaimId)| {
             outline.needs.contains(&lemma)
                 && self
                     .restated_cube(lemma)
@@ -546,7 +552,7 @@ impl<'i, 'p> Induction<'i, 'p> {
 
     /// Adds the lemmas that were proved from the axioms about runs.
     fn restate_proved_lemmas(&mut self) {
-        for claim in 0..self.prover.entries.len() {
+        for claim in ClaimId::range(self.prover.entries.len()) {
             if let Some(ClaimEvidence::Query(_)) = self.prover.entries[claim].evidence
                 && let Some(cube) = self.prover.restated_cube(claim)
                 && let Some(number) = self.assume(cube.clone())
@@ -560,14 +566,18 @@ impl<'i, 'p> Induction<'i, 'p> {
     }
 
     /// Switches to [`Vocabulary::History`], in which guesses read `events` with `ever`.
-    pub fn guess_about_history(&mut self, aspects: &'static [Aspect], events: BTreeSet<usize>) {
+    pub fn guess_about_history(
+        &mut self,
+        aspects: &'static [Aspect],
+        events: BTreeSet<PredicateId>,
+    ) {
         self.vocabulary = Vocabulary::History;
         self.aspects = aspects;
         self.ghosts = events;
     }
 
     /// Returns the events that guesses or lemmas read with `ever`.
-    fn ghost_events(&self) -> BTreeSet<usize> {
+    fn ghost_events(&self) -> BTreeSet<PredicateId> {
         let named = self.tables.iter().filter(|(aspect, _)| *aspect == Aspect::Ever);
         let mut events = self.ghosts.clone();
         events.extend(named.map(|&(_, predicate)| predicate));

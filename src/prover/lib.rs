@@ -110,7 +110,7 @@ pub use translate::rules::ProofAssumption;
 
 use analysis::theorem::TheoremGround;
 use analysis::{Analysis, Theorem};
-use claims::{ClaimIndex, Prover};
+use claims::{ClaimId, Prover};
 use dedalus::program::{Feature, Program};
 use semantics::budget::Budget;
 use smt::ground::{IS_AVAILABLE, with_fresh_context};
@@ -210,7 +210,7 @@ pub fn explain(task: ProofTask<'_>, budget: &Budget) -> Option<CandidateCountere
         let limits = ProofLimits { work: EXPLANATION_WORK, ..ProofLimits::FIRST };
         let mut prover = Prover::new(task, &theory, limits, budget);
 
-        let mut claims: Vec<ClaimIndex> = prover.property_claims().collect();
+        let mut claims: Vec<ClaimId> = prover.property_claims().collect();
         if task.outcome {
             claims.extend(prover.output_claims());
         }

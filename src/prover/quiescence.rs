@@ -50,12 +50,14 @@ mod measures;
 mod rest;
 mod settle;
 
-use crate::claims::{ProofClaim, Prover};
+use crate::claims::{ClaimId, ProofClaim, Prover};
 use crate::counterexample::{CandidateCounterexample, relation_names};
 use crate::induction::system::SymbolicSystem;
 use crate::induction::{Induction, missing_effect};
 use crate::schedule::share::Share;
-use crate::translate::rules::{ArrivalKind, ClausalProgram, Predicate, PredicateKind};
+use crate::translate::rules::{
+    ArrivalKind, ClausalProgram, Predicate, PredicateId, PredicateKind, predicate_of,
+};
 use dedalus::plant_bug;
 use dedalus::program::cube::Aspect;
 use dedalus::program::{Feature, Program, PropertyKind, RuleKind};
@@ -84,10 +86,10 @@ fn supports(feature: Feature) -> bool {
 impl Prover<'_> {
     /// Returns all events and messages, if each message just passes an event on, as in an
     /// operation-based CRDT. The state of a node then depends on what it has ever received.
-    pub fn operation_events(&self) -> Option<BTreeSet<usize>> {
+    pub fn operation_events(&self) -> Option<BTreeSet<PredicateId>> {
         let rules = &self.rules;
         let is_event = |predicate: &Predicate| predicate.is_event && predicate.relation.is_some();
-        let events = rules.predicates.iter().positions(is_event).collect();
+        let events = rules.predicates_where(is_event).collect();
         let mut sends = rules.clauses.iter().filter(|clause| {
             clause.kind == RuleKind::Async
                 && rules.predicates[clause.head.predicate].is_message_or_timer()
@@ -98,7 +100,7 @@ impl Prover<'_> {
 
     /// Tries to prove `finally`, `finally never` or [`ProofClaim::SameAtRest`]. With `events`, the
     /// guesses are about the history of these.
-    pub fn prove_by_quiescence(&mut self, claim: usize, events: Option<BTreeSet<usize>>) {
+    pub fn prove_by_quiescence(&mut self, claim: ClaimId, events: Option<BTreeSet<PredicateId>>) {
         if self.is_proved(claim) || !self.uses(Mechanism::Quiescence) {
             return;
         }
@@ -114,7 +116,7 @@ impl Prover<'_> {
             }
         }
         tracing::debug!(
-            claim,
+            %claim,
             is_proved = self.is_proved(claim),
             work = self.work_spent,
             "tried quiescence"
@@ -125,7 +127,7 @@ impl Prover<'_> {
 impl Induction<'_, '_> {
     /// Requires all obligations of the rule, with the measures of the outline if it has any. If
     /// they hold, returns why the claim does, in words.
-    pub fn follow_quiescence(&mut self, claim: usize) -> Option<String> {
+    pub fn follow_quiescence(&mut self, claim: ClaimId) -> Option<String> {
         let program = self.prover.task.program;
         let omitted = self.prover.limits.skipped_obligation;
         let claim = self.prover.entries[claim].claim.clone();
@@ -142,7 +144,7 @@ impl Induction<'_, '_> {
             & &system.local;
         self.aspects = ASPECTS;
         self.wants_routine = true;
-        self.ghosts.extend(program.may_rules().map(|rule| rule.relation.index()));
+        self.ghosts.extend(program.may_rules().map(|rule| predicate_of(rule.relation)));
 
         let late = LateSteps::new(self);
         let mut proof =
@@ -175,7 +177,7 @@ struct Quiescence<'a, 'i, 'p> {
     rules: &'a ClausalProgram,
     system: &'a SymbolicSystem,
     /// The predicates of nodes on which the claim depends, also through the guards of `must` rules.
-    cone: BTreeSet<usize>,
+    cone: BTreeSet<PredicateId>,
     late: LateSteps,
     /// The name of the side condition that a test leaves out.
     omitted: Option<&'static str>,
@@ -185,7 +187,7 @@ impl Quiescence<'_, '_, '_> {
     /// Requires that a late step is a function of the node's state and of what arrives.
     fn require_known_rules(&mut self) -> Option<()> {
         plant_bug!(self.omitted, "known rules", return Some(()));
-        let is_unknown = |&predicate: &usize| {
+        let is_unknown = |&predicate: &PredicateId| {
             let declaration = &self.rules.predicates[predicate];
             let lacks_guard =
                 declaration.arrival == Some(ArrivalKind::Offer) && declaration.enabled.is_none();
@@ -208,11 +210,11 @@ impl Quiescence<'_, '_, '_> {
     }
 
     /// Returns the predicates of the cone that nodes store.
-    fn stored(&self) -> BTreeSet<usize> {
+    fn stored(&self) -> BTreeSet<PredicateId> {
         self.cone.iter().copied().filter(|&predicate| self.rules.has_state(predicate)).collect()
     }
 
-    fn names(&self, predicates: impl IntoIterator<Item = usize>) -> String {
+    fn names(&self, predicates: impl IntoIterator<Item = PredicateId>) -> String {
         relation_names(self.program, self.rules, predicates)
     }
 }

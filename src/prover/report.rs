@@ -5,12 +5,12 @@
 //! follow from the *support* of the proof: the claims and axioms that it uses, directly or not.
 
 use crate::axioms::confluence::Agreement;
-use crate::claims::{ClaimEvidence, ClaimIndex, Lemma, ProofClaim, Prover, used_claims};
+use crate::claims::{ClaimEvidence, ClaimId, Lemma, ProofClaim, Prover, used_claims};
 use crate::counterexample::{self, CandidateCounterexample};
 use crate::induction::HintStatus;
 use crate::induction::{Outline, cubes};
 use crate::translate::rules::{
-    ClauseLiteral, PredicateIndex, ProofAssumption, Statement, predicate_of,
+    ClauseLiteral, PredicateId, ProofAssumption, Statement, predicate_of,
 };
 use dedalus::program::cube::Cube;
 use dedalus::program::{Feature, RelationId};
@@ -137,21 +137,21 @@ pub struct ProofBasis {
 /// What a [`ProofBasis`] is for.
 #[derive(Clone, Copy)]
 enum ProvedGoal<'c> {
-    Property(ClaimIndex),
+    Property(ClaimId),
     /// Confluence, which follows from these claims.
-    Confluence(&'c [ClaimIndex]),
+    Confluence(&'c [ClaimId]),
     /// A hint, which needs these claims.
-    Hint(&'c [ClaimIndex]),
+    Hint(&'c [ClaimId]),
 }
 
 /// Everything that a proof uses.
 struct Support {
     /// This includes the claims of the goal itself.
-    claims: BTreeSet<ClaimIndex>,
+    claims: BTreeSet<ClaimId>,
     /// The sources of the axioms in the refutations for these claims.
     sources: BTreeSet<AxiomSource>,
     /// The predicates on which the goal and these claims depend.
-    cone: BTreeSet<PredicateIndex>,
+    cone: BTreeSet<PredicateId>,
 }
 
 impl Prover<'_> {
@@ -207,7 +207,7 @@ impl Prover<'_> {
     }
 
     /// Returns how an open claim might fail, as far as the solver could tell.
-    fn candidate_counterexample(&self, claim: ClaimIndex) -> Option<CandidateCounterexample> {
+    fn candidate_counterexample(&self, claim: ClaimId) -> Option<CandidateCounterexample> {
         let entry = &self.entries[claim];
         if let Some(candidate) = &entry.counterexample {
             return Some(candidate.clone());
@@ -224,7 +224,7 @@ impl Prover<'_> {
     fn summarize_proof(
         &mut self,
         goal: ProvedGoal<'_>,
-        used: &mut BTreeSet<ClaimIndex>,
+        used: &mut BTreeSet<ClaimId>,
     ) -> ProofBasis {
         let support = self.collect_support(goal);
         used.extend(&support.claims);
@@ -286,7 +286,7 @@ impl Prover<'_> {
             }
         }
 
-        let mut roots: Vec<PredicateIndex> =
+        let mut roots: Vec<PredicateId> =
             claims.iter().flat_map(|&claim| self.entries[claim].claim.predicates()).collect();
         if let ProvedGoal::Confluence(_) = goal {
             roots.extend(self.output_predicates());
@@ -298,14 +298,14 @@ impl Prover<'_> {
     /// sources.
     pub(crate) fn assumptions_of_hint(
         &mut self,
-        claims: &[ClaimIndex],
+        claims: &[ClaimId],
         sources: BTreeSet<AxiomSource>,
     ) -> BTreeSet<ProofAssumption> {
         let goal = ProvedGoal::Hint(claims);
         let mut support = self.collect_support(goal);
         support.sources.extend(sources);
         // The steps of the transition system can read any predicate.
-        support.cone.extend(0..self.rules.predicates.len());
+        support.cone.extend(PredicateId::range(self.rules.predicates.len()));
         self.used_assumptions(goal, &support)
     }
 
@@ -345,7 +345,7 @@ impl Prover<'_> {
     }
 
     /// Returns the predicates on which a proof's claims, assumptions and invariants depend.
-    fn predicates_read_by(&self, support: &Support) -> BTreeSet<PredicateIndex> {
+    fn predicates_read_by(&self, support: &Support) -> BTreeSet<PredicateId> {
         let mut read = support.cone.clone();
         for (index, (_, statement)) in self.rules.assumptions.iter().enumerate() {
             if let Statement::Never(body) = statement
@@ -418,7 +418,9 @@ impl Prover<'_> {
     fn describe_guessed_invariants(&self, outline: &Outline) -> Vec<String> {
         let mut stated = cubes::key_violations(self.task.program, &self.rules);
 
-        stated.extend((0..self.entries.len()).filter_map(|claim| self.forbidden_cube(claim)));
+        stated.extend(
+            ClaimId::range(self.entries.len()).filter_map(|claim| self.forbidden_cube(claim)),
+        );
         stated.extend(self.rules.restated_lemmas.values().cloned());
         stated.extend_from_slice(self.routine.as_deref().unwrap_or_default());
         stated.extend_from_slice(&self.rules.hints);
@@ -435,7 +437,7 @@ impl Prover<'_> {
     }
 
     /// Returns a claim in words.
-    pub fn describe(&self, claim: ClaimIndex) -> String {
+    pub fn describe(&self, claim: ClaimId) -> String {
         let entry = &self.entries[claim];
         if let Some(property) = self.property_of(claim) {
             return self.task.program.show_property(property);
@@ -447,7 +449,7 @@ impl Prover<'_> {
             return self.describe_forbidden(&self.rules.hints[hint]);
         }
 
-        let name = |predicate: PredicateIndex| &self.rules.predicates[predicate].name;
+        let name = |predicate: PredicateId| &self.rules.predicates[predicate].name;
         match entry.claim {
             ProofClaim::Ever(predicate) => {
                 format!("all runs have the same facts of `{}` at some time", name(predicate))

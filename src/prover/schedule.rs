@@ -19,7 +19,7 @@ mod safety;
 pub(crate) mod share;
 
 use crate::axioms::confluence::Agreement;
-use crate::claims::{ClaimIndex, Prover};
+use crate::claims::{ClaimId, Prover};
 use crate::induction::Induction;
 use semantics::mechanism::{Mechanism, Mechanisms};
 use share::Share;
@@ -157,15 +157,14 @@ impl<'p> Scheduled<'p> for Induction<'_, 'p> {
 impl Prover<'_> {
     /// Tries all goals. Returns the result for confluence, if the task asks for it.
     pub fn follow_schedule(&mut self) -> Option<Agreement> {
-        let goals: Vec<ClaimIndex> = self.property_claims().chain(self.hint_claims()).collect();
+        let goals: Vec<ClaimId> = self.property_claims().chain(self.hint_claims()).collect();
 
         self.prove_safety(&goals);
         let mut agreement = self.prove_fair(&goals);
 
         let is_confluence_open = matches!(agreement, Some(Agreement::Open(_)));
-        let needs_lemmas = |&goal: &ClaimIndex| {
-            !self.is_proved(goal) && !self.is_convergence_of_mutable_state(goal)
-        };
+        let needs_lemmas =
+            |&goal: &ClaimId| !self.is_proved(goal) && !self.is_convergence_of_mutable_state(goal);
         if self.limits.guesses && (goals.iter().any(needs_lemmas) || is_confluence_open) {
             tracing::info!(
                 work = self.work_spent,

@@ -55,8 +55,8 @@ use dedalus::program::{
 };
 use dedalus::source::Span;
 use rules::{
-    ArrivalKind, ClausalProgram, ClauseAtom, ClauseLiteral, PredicateIndex, PredicateKind,
-    TimeDomain, predicate_of,
+    ArrivalKind, ClausalProgram, ClauseAtom, ClauseLiteral, PredicateId, PredicateKind, TimeDomain,
+    predicate_of,
 };
 use sorts::{ClassIndex, Classes};
 use std::collections::{BTreeMap, BTreeSet};
@@ -180,7 +180,7 @@ struct Translator<'p> {
     rules: ClausalProgram,
     classes: Classes,
     /// The helpers that leave out columns, so that similar atoms can share one.
-    projections: BTreeMap<ProjectionKey, PredicateIndex>,
+    projections: BTreeMap<ProjectionKey, PredicateId>,
     functions: Vec<UninterpretedFunction>,
     /// The classes in which the program writes `{}`.
     empty_sets: Vec<ClassIndex>,
@@ -195,13 +195,13 @@ impl Translator<'_> {
         is_located: bool,
         kind: PredicateKind,
         classes: Vec<ClassIndex>,
-    ) -> PredicateIndex {
+    ) -> PredicateId {
         let sorts = classes.iter().copied().map(Classes::placeholder).collect();
         self.rules.add_predicate(name, time, is_located, kind, (classes, sorts))
     }
 
     /// Returns the predicate that the rules and facts of a relation derive.
-    fn head_predicate(&self, relation: RelationId) -> PredicateIndex {
+    fn head_predicate(&self, relation: RelationId) -> PredicateId {
         self.rules.head_predicate(predicate_of(relation))
     }
 

@@ -4,6 +4,7 @@
 //! example, `lemma never kept leader(#A), kept leader(#B), A != B;` is a cube with two atoms and a
 //! comparison.
 
+use super::RelationId;
 use super::{Comparator, Value};
 pub use crate::syntax::aspect::Aspect;
 use itertools::Itertools as _;
@@ -39,15 +40,32 @@ impl Operand {
     }
 }
 
+crate::define_id! {
+    /// Identifies a predicate of the prover. The relations of the program come first, in their
+    /// order, and then those that the prover adds.
+    pub struct PredicateId;
+}
+
+impl std::fmt::Display for PredicateId {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        self.0.fmt(f)
+    }
+}
+
+/// Returns the predicate that stands for a relation.
+pub fn predicate_of(relation: RelationId) -> PredicateId {
+    PredicateId(relation.0)
+}
+
 /// What an atom reads, such as `kept leader`: an *aspect* (the keyword before the atom, here
-/// `kept`), and the index of a relation.
-pub type RelationAspect = (Aspect, usize);
+/// `kept`), and a predicate.
+pub type RelationAspect = (Aspect, PredicateId);
 
 /// Stands for the built-in `node(N)` in a [`RelationAspect`], whether or not a rule reads it.
-pub const NODE: usize = usize::MAX;
+pub const NODE: PredicateId = PredicateId(u32::MAX);
 
 /// Stands for `restarted(#N)` in a [`RelationAspect`], if no rule reads it.
-pub const RESTARTED: usize = usize::MAX - 1;
+pub const RESTARTED: PredicateId = PredicateId(u32::MAX - 1);
 
 /// A way to take a value apart. Its row starts with the whole value.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]

@@ -114,7 +114,7 @@ impl Premises {
         for cube in self.hints.iter().map(|(cube, _)| cube).chain(ranks) {
             for &((_aspect, relation), _) in cube.atoms() {
                 if !matches!(relation, NODE | RESTARTED) {
-                    relations.push(RelationId::new(relation));
+                    relations.push(RelationId(relation.0));
                 }
             }
         }

@@ -14,8 +14,8 @@ use super::evaluate::{ClauseEvaluator, Rows, TermValues};
 use crate::axioms::snapshots::SnapshotStep;
 use crate::instances::trace::{RandomRun, facts_of};
 use crate::translate::rules::{
-    ArrivalKind, ClausalProgram, ClauseAtom, ClauseLiteral, NormalClause, PredicateKind,
-    PredicateStructure, Statement, TimeDomain,
+    ArrivalKind, ClausalProgram, ClauseAtom, ClauseLiteral, NormalClause, PredicateId,
+    PredicateKind, PredicateStructure, Statement, TimeDomain, predicate_of,
 };
 use dedalus::program::{Fact, Fault, NodeId, Program, RelationId, RuleKind, Value};
 use itertools::Itertools as _;
@@ -39,7 +39,7 @@ pub fn find_mistranslation(
 ) -> Option<String> {
     let mut model = RunModel { program, rules, structure, trace, cache: BTreeMap::new() };
     for index in 0..model.compared_steps().len() {
-        for (predicate, relation) in program.relations.iter().enumerate() {
+        for (predicate, relation) in PredicateId::enumerate(&program.relations) {
             if model.derives_right_facts(predicate, index) == Some(false)
                 || model.sends_right_facts(predicate, index) == Some(false)
                 || model.has_right_snapshot(predicate, index) == Some(false)
@@ -67,7 +67,7 @@ pub fn unstable_offer(
     structure: &PredicateStructure,
 ) -> Option<RelationId> {
     let is_offer =
-        |predicate: usize| rules.predicates[predicate].arrival == Some(ArrivalKind::Offer);
+        |predicate: PredicateId| rules.predicates[predicate].arrival == Some(ArrivalKind::Offer);
     let is_late = false;
     let depends_on_input = |atom: &ClauseAtom| {
         structure.disturbances(rules, atom.predicate, is_late).into_iter().any(is_offer)
@@ -76,7 +76,7 @@ pub fn unstable_offer(
     for clause in &rules.clauses {
         let mut atoms = clause.body.iter().filter_map(ClauseLiteral::atom);
         if is_offer(clause.head.predicate) && atoms.any(depends_on_input) {
-            return Some(RelationId(clause.head.predicate as u32));
+            return Some(RelationId(clause.head.predicate.0));
         }
     }
     None
@@ -89,12 +89,12 @@ struct RunModel<'m> {
     structure: &'m PredicateStructure,
     trace: &'m RandomRun,
     /// The results of [`Self::rows`], by the predicate and the index of the step.
-    cache: BTreeMap<(usize, usize), Option<Rc<Rows>>>,
+    cache: BTreeMap<(PredicateId, usize), Option<Rc<Rows>>>,
 }
 
 /// The comparisons. Each returns `None` if it does not apply or cannot be evaluated.
 impl RunModel<'_> {
-    fn derives_right_facts(&mut self, predicate: usize, index: usize) -> Option<bool> {
+    fn derives_right_facts(&mut self, predicate: PredicateId, index: usize) -> Option<bool> {
         if !self.is_recorded(predicate) {
             return None;
         }
@@ -110,7 +110,7 @@ impl RunModel<'_> {
         Some(recorded == defined)
     }
 
-    fn sends_right_facts(&mut self, relation: usize, index: usize) -> Option<bool> {
+    fn sends_right_facts(&mut self, relation: PredicateId, index: usize) -> Option<bool> {
         let written = self.rules.head_predicate(relation);
         let arrival = self.rules.predicates[written].arrival?;
 
@@ -129,7 +129,7 @@ impl RunModel<'_> {
         let input = record.input.iter().map(|fact| (record.node, fact));
         let recorded: Rows = messages
             .chain(input)
-            .filter(|(_, fact)| fact.relation.index() == relation)
+            .filter(|(_, fact)| predicate_of(fact.relation) == relation)
             .map(|(node, fact)| self.row(node, fact))
             .collect();
 
@@ -143,7 +143,7 @@ impl RunModel<'_> {
     /// Checks the snapshot just before a step. The [axioms](crate::axioms::snapshots) describe what
     /// a snapshot shows of a node in terms of two steps: the node's latest step, and an idle step
     /// after that.
-    fn has_right_snapshot(&self, predicate: usize, index: usize) -> Option<bool> {
+    fn has_right_snapshot(&self, predicate: PredicateId, index: usize) -> Option<bool> {
         let RunModel { rules, structure, trace, .. } = *self;
         if !self.is_recorded(predicate) || rules.predicates[predicate].time != TimeDomain::Local {
             return None;
@@ -200,7 +200,7 @@ impl RunModel<'_> {
             Statement::Key(predicate, columns) => self.has_unique_key(*predicate, columns),
             Statement::OneInput(offer) => {
                 let inputs = steps.iter().filter_map(|record| record.input.as_ref());
-                Some(inputs.filter(|input| input.relation.index() == *offer).count() <= 1)
+                Some(inputs.filter(|input| predicate_of(input.relation) == *offer).count() <= 1)
             }
             Statement::AllSerial => Some(steps.iter().all(|record| record.delivered.len() <= 1)),
             Statement::Serial { roles, nodes } => self.are_serial(roles, nodes),
@@ -216,7 +216,7 @@ impl RunModel<'_> {
     }
 
     /// Whether rows are equal if they have the same step number and agree in the key `columns`.
-    fn has_unique_key(&self, predicate: usize, columns: &[usize]) -> Option<bool> {
+    fn has_unique_key(&self, predicate: PredicateId, columns: &[usize]) -> Option<bool> {
         let mut rows_by_key = BTreeMap::new();
         for (index, record) in self.compared_steps().iter().enumerate() {
             for row in self.recorded_rows(predicate, index)? {
@@ -231,7 +231,7 @@ impl RunModel<'_> {
     }
 
     /// Whether these nodes, and those with these roles, receive at most one message in each step.
-    fn are_serial(&mut self, roles: &[usize], nodes: &[SmtTerm]) -> Option<bool> {
+    fn are_serial(&mut self, roles: &[PredicateId], nodes: &[SmtTerm]) -> Option<bool> {
         let mut serial_nodes = self.evaluator().values(nodes, &TermValues::new())?;
         for &role in roles {
             serial_nodes.extend(self.rows(role, ANY_STEP)?.iter().flatten());
@@ -255,9 +255,9 @@ impl<'m> RunModel<'m> {
     }
 
     /// Whether runs record the facts of a predicate.
-    fn is_recorded(&self, predicate: usize) -> bool {
-        let Some(relation) = self.program.relations.get(predicate) else { return false };
-        let id = RelationId(predicate as u32);
+    fn is_recorded(&self, predicate: PredicateId) -> bool {
+        let Some(relation) = self.program.relations.get(predicate.index()) else { return false };
+        let id = RelationId(predicate.0);
         let is_built_in = relation.builtin
             || matches!(self.rules.predicates[predicate].kind, PredicateKind::BuiltIn(_));
         let cancels_timer = self.program.cancellation(id).is_some();
@@ -266,17 +266,17 @@ impl<'m> RunModel<'m> {
     }
 
     /// Returns the rows of a relation in a step, or for an observer in the snapshot after it.
-    fn recorded_rows(&self, predicate: usize, index: usize) -> Option<Rows> {
+    fn recorded_rows(&self, predicate: PredicateId, index: usize) -> Option<Rows> {
         if self.rules.predicates[predicate].time == TimeDomain::Global {
             return self.snapshot_rows(predicate, index + 1);
         }
         let record = &self.trace.steps[index];
-        let facts = facts_of(record, RelationId(predicate as u32));
+        let facts = facts_of(record, RelationId(predicate.0));
         Some(facts.map(|fact| self.row(record.node, fact)).collect())
     }
 
     /// Returns the rows of a static relation at all nodes, provided that each has taken a step.
-    fn recorded_static_rows(&self, predicate: usize) -> Option<Rows> {
+    fn recorded_static_rows(&self, predicate: PredicateId) -> Option<Rows> {
         let mut rows = Rows::new();
         for node in self.program.node_ids() {
             let last_step = self.trace.latest_step_of(node, self.trace.steps.len())?;
@@ -286,14 +286,14 @@ impl<'m> RunModel<'m> {
     }
 
     /// Returns the rows of a relation in the snapshot after `step_count` steps.
-    fn snapshot_rows(&self, predicate: usize, step_count: usize) -> Option<Rows> {
+    fn snapshot_rows(&self, predicate: PredicateId, step_count: usize) -> Option<Rows> {
         let snapshot = self.trace.snapshots[step_count].as_ref()?;
-        let facts = snapshot.iter().filter(|fact| fact.relation.index() == predicate);
+        let facts = snapshot.iter().filter(|fact| predicate_of(fact.relation) == predicate);
         Some(facts.map(|fact| self.evaluator().row(predicate, &fact.values)).collect())
     }
 
     /// Returns the rows that a step receives as messages, timers or its input.
-    fn arriving_rows(&self, predicate: usize, index: usize) -> Option<Rows> {
+    fn arriving_rows(&self, predicate: PredicateId, index: usize) -> Option<Rows> {
         let relation = self.evaluator().relation(predicate)?;
         let record = &self.trace.steps[index];
         let arriving = record.delivered.iter().map(|message| &message.fact).chain(&record.input);
@@ -306,7 +306,7 @@ impl<'m> RunModel<'m> {
 
     fn row(&self, node: NodeId, fact: &Fact) -> Vec<Value> {
         let located_values = [&[self.program.node_value(node)], &fact.values[..]].concat();
-        self.evaluator().row(fact.relation.index(), &located_values)
+        self.evaluator().row(predicate_of(fact.relation), &located_values)
     }
 }
 
@@ -317,7 +317,7 @@ impl<'m> RunModel<'m> {
     }
 
     /// Returns the recorded rows of a relation, or the defined rows of a helper.
-    fn rows(&mut self, predicate: usize, index: usize) -> Option<Rc<Rows>> {
+    fn rows(&mut self, predicate: PredicateId, index: usize) -> Option<Rc<Rows>> {
         let is_static = self.rules.predicates[predicate].time == TimeDomain::Static;
         let key = if is_static { (predicate, ANY_STEP) } else { (predicate, index) };
         if let Some(rows) = self.cache.get(&key) {
@@ -340,7 +340,7 @@ impl<'m> RunModel<'m> {
     }
 
     /// Returns the rows that the axioms give a predicate in a step.
-    fn defined_rows(&mut self, predicate: usize, index: usize) -> Option<Rows> {
+    fn defined_rows(&mut self, predicate: PredicateId, index: usize) -> Option<Rows> {
         let evaluator = self.evaluator();
         let declaration = &self.rules.predicates[predicate];
         let actor_row = vec![self.actor(index)];
@@ -356,7 +356,7 @@ impl<'m> RunModel<'m> {
             // The parts of a lattice relation are the values that it merges.
             PredicateKind::Input if declaration.is_part => {
                 let relation = evaluator.relation(predicate)?;
-                let merged = self.rows(relation.index(), index)?;
+                let merged = self.rows(predicate_of(relation), index)?;
                 evaluator.split_into_parts(predicate, Rows::clone(&merged))
             }
             PredicateKind::Input if declaration.time == TimeDomain::Static => {
@@ -375,7 +375,7 @@ impl<'m> RunModel<'m> {
     }
 
     /// Returns the rows of a derived predicate that arrive, are kept, or follow from a clause.
-    fn derived_rows(&mut self, predicate: usize, index: usize) -> Option<Rows> {
+    fn derived_rows(&mut self, predicate: PredicateId, index: usize) -> Option<Rows> {
         let declaration = &self.rules.predicates[predicate];
         let record = &self.trace.steps[index];
         let previous = match declaration.time {
@@ -446,7 +446,7 @@ impl<'m> RunModel<'m> {
     /// Returns the rows that an atom of a predicate reads.
     fn rows_in_body(
         &mut self,
-        predicate: usize,
+        predicate: PredicateId,
         body_time: TimeDomain,
         index: usize,
     ) -> Option<Rc<Rows>> {

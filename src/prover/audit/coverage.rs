@@ -20,6 +20,7 @@ use super::firing::{CandidateStates, StateFinder};
 use super::model::{EncodingModel, IndexedEncoding};
 use super::states::TestState;
 use crate::induction::system::SymbolicSystem;
+use crate::translate::rules::{PredicateId, predicate_of};
 use dedalus::program::{Fact, Program, RelationId, Rule};
 use dedalus::source::Span;
 use encoder::SubjectEncoder;
@@ -129,7 +130,7 @@ enum Effect {
 type Effects = BTreeMap<Effect, BTreeSet<Fact>>;
 
 /// For each effect, the predicate of the encoding that has its rows, or `None` if it has no rows.
-type EffectCopies = BTreeMap<Effect, Option<usize>>;
+type EffectCopies = BTreeMap<Effect, Option<PredicateId>>;
 
 /// The unit of comparison: all items with the same head, and their translation.
 struct Subject {
@@ -141,7 +142,7 @@ struct Subject {
 enum Translation {
     Relation(EffectCopies),
     /// For a lemma or an assumption: a predicate that has a row if the body has a match.
-    Body(Option<usize>),
+    Body(Option<PredicateId>),
 }
 
 /// The result of comparing a subject in one state. A difference is an error instead.
@@ -157,7 +158,7 @@ struct Examiner<'e> {
     system: &'e SymbolicSystem,
     definitions: IndexedEncoding,
     /// The predicate of each copy in [`SubjectEncoder::given`].
-    originals: BTreeMap<usize, usize>,
+    originals: BTreeMap<PredicateId, PredicateId>,
     reference: ReferenceRunner<'e>,
     /// The results of [`Self::compare`] for the current subject, whose items often share states.
     compared: BTreeMap<TestState, Comparison>,
@@ -266,7 +267,7 @@ impl Examiner<'_> {
         };
 
         let relation = subject.relation;
-        let predicate = relation.index();
+        let predicate = predicate_of(relation);
         let is_located = evaluator.rules.predicates[predicate].is_located;
         let has_addressee =
             self.instance().is_message(relation) || self.instance().is_timer(relation);
@@ -291,11 +292,11 @@ impl Examiner<'_> {
 
     /// Returns the rows that a state gives to a predicate of the encoding, or `None` if they have
     /// to be computed.
-    fn given_rows(&self, copy: usize, subject: &Subject, state: &TestState) -> Option<Rows> {
+    fn given_rows(&self, copy: PredicateId, subject: &Subject, state: &TestState) -> Option<Rows> {
         let evaluator = self.evaluator;
         let Some(&original) = self.originals.get(&copy) else {
             // Static clauses read other relations directly, and not through a copy.
-            let is_original = copy < evaluator.rules.predicates.len();
+            let is_original = copy.index() < evaluator.rules.predicates.len();
             if is_original && evaluator.relation(copy)? != subject.relation {
                 return evaluator.rows_among(copy, &state.facts);
             }

@@ -8,7 +8,9 @@
 //! Whatever cannot be evaluated is `None`, such as a variable that nothing binds or a function that
 //! fails. The audit does not compare anything that depends on it.
 
-use crate::translate::rules::{AggregateKind, ClausalProgram, ClauseLiteral, PredicateKind};
+use crate::translate::rules::{
+    AggregateKind, ClausalProgram, ClauseLiteral, PredicateId, PredicateKind,
+};
 use dedalus::function::members;
 use dedalus::program::{Fact, Program, RelationId, Value};
 use semantics::eval::naive::of_relation;
@@ -40,21 +42,21 @@ pub struct ClauseEvaluator<'e> {
 impl ClauseEvaluator<'_> {
     /// Returns the relation that a predicate stands for. For a predicate of parts, this is the
     /// lattice relation that merges them. Helpers of the translation have none.
-    pub fn relation(self, predicate: usize) -> Option<RelationId> {
-        let mut relations = 0..self.program.relations.len();
+    pub fn relation(self, predicate: PredicateId) -> Option<RelationId> {
+        let mut relations = PredicateId::range(self.program.relations.len());
         let index = if self.rules.predicates[predicate].is_part {
             relations.find(|&relation| self.rules.head_predicate(relation) == predicate)?
-        } else if relations.contains(&predicate) {
+        } else if predicate.index() < self.program.relations.len() {
             predicate
         } else {
             return None;
         };
-        Some(RelationId(index as u32))
+        Some(RelationId(index.0))
     }
 
     /// Returns the rows of a predicate among some facts, whose first value is their location. A
     /// helper has `None`.
-    pub fn rows_among(self, predicate: usize, facts: &BTreeSet<Fact>) -> Option<Rows> {
+    pub fn rows_among(self, predicate: PredicateId, facts: &BTreeSet<Fact>) -> Option<Rows> {
         let facts = of_relation(facts, self.relation(predicate)?);
         let rows = facts.map(|fact| self.row(predicate, &fact.values)).collect();
         self.split_into_parts(predicate, rows)
@@ -62,14 +64,14 @@ impl ClauseEvaluator<'_> {
 
     /// Turns the location and the columns of a fact into a row of a predicate. This drops the
     /// location if the predicate has none, as for a relation that all nodes share.
-    pub fn row(self, predicate: usize, located_values: &[Value]) -> Vec<Value> {
+    pub fn row(self, predicate: PredicateId, located_values: &[Value]) -> Vec<Value> {
         let width = self.rules.predicates[predicate].sorts.len();
         located_values[located_values.len() - width..].to_vec()
     }
 
     /// Turns rows of a [relation](Self::relation) into rows of the predicate. They differ only for
     /// the parts of a set column, where `(k, {1, 2})` becomes `(k, 1)` and `(k, 2)`.
-    pub fn split_into_parts(self, predicate: usize, rows: Rows) -> Option<Rows> {
+    pub fn split_into_parts(self, predicate: PredicateId, rows: Rows) -> Option<Rows> {
         let whole = self.relation(predicate)?.index();
         if self.rules.predicates[whole].kind
             != PredicateKind::Aggregate(AggregateKind::Collection, predicate)
@@ -87,7 +89,7 @@ impl ClauseEvaluator<'_> {
 
     /// Groups and aggregates `members` as a predicate does. If it is not an aggregate, they are
     /// returned unchanged.
-    pub fn aggregate(self, predicate: usize, members: &Rows) -> Option<Rows> {
+    pub fn aggregate(self, predicate: PredicateId, members: &Rows) -> Option<Rows> {
         let declaration = &self.rules.predicates[predicate];
         let PredicateKind::Aggregate(function, _) = declaration.kind else {
             return Some(members.clone());
@@ -140,7 +142,7 @@ impl ClauseEvaluator<'_> {
         self,
         body: &[ClauseLiteral],
         start: TermValues,
-        read: &mut dyn FnMut(usize) -> Option<Rc<Rows>>,
+        read: &mut dyn FnMut(PredicateId) -> Option<Rc<Rows>>,
     ) -> Option<Vec<TermValues>> {
         // Positive atoms come first, because they bind the variables that the others read.
         let is_positive = |literal: &&ClauseLiteral| matches!(literal, ClauseLiteral::Positive(_));

@@ -5,7 +5,9 @@
 
 use super::evaluate::{ClauseEvaluator, Rows, TermValues};
 use crate::induction::encoding::CopyClause;
-use crate::translate::rules::{ClausalProgram, ClauseAtom, ClauseLiteral, PredicateKind};
+use crate::translate::rules::{
+    ClausalProgram, ClauseAtom, ClauseLiteral, PredicateId, PredicateKind,
+};
 use dedalus::program::Program;
 use petgraph::algo::tarjan_scc;
 use petgraph::graphmap::DiGraphMap;
@@ -26,12 +28,12 @@ pub struct IndexedEncoding {
     /// The clauses of each predicate.
     clauses: Vec<Vec<CopyClause>>,
     /// For each recursive predicate, its strongly connected component.
-    recursions: BTreeMap<usize, Vec<usize>>,
+    recursions: BTreeMap<PredicateId, Vec<PredicateId>>,
 }
 
 impl IndexedEncoding {
     pub fn new(mut rules: ClausalProgram) -> Self {
-        let mut graph = DiGraphMap::<usize, ()>::new();
+        let mut graph = DiGraphMap::<PredicateId, ()>::new();
         let mut clauses = vec![Vec::new(); rules.predicates.len()];
         for mut clause in std::mem::take(&mut rules.clauses) {
             // A clause applies only at nodes, and this atom also binds its location.
@@ -44,7 +46,7 @@ impl IndexedEncoding {
             }
             clauses[clause.head.predicate].push((clause.head.arguments, clause.body));
         }
-        for (predicate, declaration) in rules.predicates.iter().enumerate() {
+        for (predicate, declaration) in PredicateId::enumerate(&rules.predicates) {
             if let PredicateKind::Aggregate(_, members) = declaration.kind {
                 graph.add_edge(predicate, members, ());
             }
@@ -68,8 +70,8 @@ pub struct EncodingModel<'m> {
     /// The values of the constants of the encoding, such as the node that takes the step.
     constants: TermValues,
     /// Looks up the rows that the caller supplies, which override the definition of a predicate.
-    given: &'m dyn Fn(usize) -> Option<Rows>,
-    cache: BTreeMap<usize, Result<Rc<Rows>, Unevaluable>>,
+    given: &'m dyn Fn(PredicateId) -> Option<Rows>,
+    cache: BTreeMap<PredicateId, Result<Rc<Rows>, Unevaluable>>,
 }
 
 impl<'m> EncodingModel<'m> {
@@ -77,13 +79,13 @@ impl<'m> EncodingModel<'m> {
         definitions: &'m IndexedEncoding,
         program: &'m Program,
         constants: TermValues,
-        given: &'m dyn Fn(usize) -> Option<Rows>,
+        given: &'m dyn Fn(PredicateId) -> Option<Rows>,
     ) -> Self {
         EncodingModel { definitions, program, constants, given, cache: BTreeMap::new() }
     }
 
     /// Returns the rows of a copy. As everywhere in an encoding, `None` is the empty copy.
-    pub fn rows_of_copy(&mut self, copy: Option<usize>) -> Result<Rows, Unevaluable> {
+    pub fn rows_of_copy(&mut self, copy: Option<PredicateId>) -> Result<Rows, Unevaluable> {
         let Some(copy) = copy else { return Ok(Rows::new()) };
         self.rows(copy).map(Rc::unwrap_or_clone)
     }
@@ -104,7 +106,7 @@ impl<'m> EncodingModel<'m> {
         evaluator.matches(body, constants, &mut read).ok_or(Unevaluable)
     }
 
-    fn rows(&mut self, predicate: usize) -> Result<Rc<Rows>, Unevaluable> {
+    fn rows(&mut self, predicate: PredicateId) -> Result<Rc<Rows>, Unevaluable> {
         if let Some(rows) = self.cache.get(&predicate) {
             return rows.clone();
         }
@@ -122,8 +124,8 @@ impl<'m> EncodingModel<'m> {
 
     /// Evaluates the predicates of a recursion in turn, starting without rows, until none of them
     /// changes.
-    fn find_fixpoint(&mut self, recursion: &[usize]) {
-        let members: Vec<usize> =
+    fn find_fixpoint(&mut self, recursion: &[PredicateId]) {
+        let members: Vec<PredicateId> =
             recursion.iter().copied().filter(|&member| (self.given)(member).is_none()).collect();
         self.cache.extend(members.iter().map(|&member| (member, Ok(Rc::default()))));
 
@@ -143,7 +145,7 @@ impl<'m> EncodingModel<'m> {
         self.cache.extend(members.iter().map(|&member| (member, Err(Unevaluable))));
     }
 
-    fn apply_definition(&mut self, predicate: usize) -> Result<Rows, Unevaluable> {
+    fn apply_definition(&mut self, predicate: PredicateId) -> Result<Rows, Unevaluable> {
         let IndexedEncoding { rules, clauses, .. } = self.definitions;
         let evaluator = self.evaluator();
         match rules.predicates[predicate].kind {

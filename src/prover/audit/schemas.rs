@@ -8,7 +8,9 @@ use super::MAX_RUN_WORK;
 use crate::axioms::{RunSetting, SymbolicRun, integer_variable, late, now};
 use crate::claims::{Prover, with_background_axioms};
 use crate::instances::trace::{RANDOM_STEPS, RandomRun};
-use crate::translate::rules::{ClausalProgram, ClauseAtom, PredicateKind, TimeDomain};
+use crate::translate::rules::{
+    ClausalProgram, ClauseAtom, PredicateId, PredicateKind, TimeDomain, predicate_of,
+};
 use crate::translate::sorts::overloaded;
 use crate::{ProofLimits, ProofTask, covers_fair_runs};
 use dedalus::program::{DeliveryOrder, Fact, Feature, NodeId, Program, Promise, RelationId, Value};
@@ -93,7 +95,8 @@ fn axioms_with_trace(prover: &Prover<'_>, trace: &RandomRun) -> Vec<Axiom> {
     run.request_all_ever_axioms();
 
     let description = TraceEncoder::new(prover.task.program, rules, &run, trace).into_axioms();
-    let all_predicates: BTreeSet<usize> = (0..rules.predicates.len()).collect();
+    let all_predicates: BTreeSet<PredicateId> =
+        PredicateId::range(rules.predicates.len()).collect();
     with_background_axioms(description, &[run], &all_predicates)
 }
 
@@ -214,7 +217,7 @@ impl<'e> TraceEncoder<'e> {
     fn describe_relation(&mut self, relation: RelationId) -> Axiom {
         let declaration = &self.rules.predicates[relation];
         let is_global = declaration.time == TimeDomain::Global;
-        let any_fact = self.rules.generic_atom(relation.index(), "X_");
+        let any_fact = self.rules.generic_atom(predicate_of(relation), "X_");
 
         // Two disjunctions: that the trace covers `any_fact`, and that it contains it.
         let mut covered = BTreeSet::new();
@@ -295,7 +298,7 @@ impl<'e> TraceEncoder<'e> {
     /// Asserts the facts of a relation in the snapshot at `now`, and returns the axiom that there
     /// are no others.
     fn describe_snapshot(&mut self, relation: RelationId, snapshot: &BTreeSet<Fact>) -> Axiom {
-        let any_fact = self.rules.generic_atom(relation.index(), "X_");
+        let any_fact = self.rules.generic_atom(predicate_of(relation), "X_");
         let mut alternatives = Vec::new();
         for fact in snapshot.iter().filter(|fact| fact.relation == relation) {
             let atom = self.atom(fact);
@@ -370,7 +373,7 @@ impl<'e> TraceEncoder<'e> {
 
     /// Returns the atom for a fact whose first value is its location.
     fn atom(&mut self, fact: &Fact) -> ClauseAtom {
-        let predicate = fact.relation.index();
+        let predicate = predicate_of(fact.relation);
         let sorts = &self.rules.predicates[predicate].sorts;
         // Some predicates have no column for the location, so the columns are aligned at the end.
         let columns = fact.values.iter().rev().zip(sorts.iter().rev());

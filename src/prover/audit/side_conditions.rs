@@ -6,6 +6,7 @@ use crate::axioms::confluence::trusts_polarity;
 use crate::claims::Prover;
 use crate::commutativity::brief_predicates;
 use crate::instances::trace::{MAX_ROUNDS, RandomRun, agree, facts_of};
+use crate::translate::rules::PredicateId;
 use analysis::polarity::Settling;
 use dedalus::program::{Program, RelationId};
 use semantics::StepRecord;
@@ -86,7 +87,7 @@ fn add_from_analysis(
 /// Adds the conditions that decide which axiom schemas apply to each relation.
 fn add_from_translation(prover: &Prover<'_>, conditions: &mut SideConditions) {
     let brief = brief_predicates(&prover.rules);
-    for predicate in 0..prover.task.program.relations.len() {
+    for predicate in PredicateId::range(prover.task.program.relations.len()) {
         for (condition, is_claimed) in [
             (SideCondition::Grows, prover.structure.grows[predicate]),
             (SideCondition::SameAtEachStep, prover.structure.is_deterministic[predicate]),
@@ -94,7 +95,7 @@ fn add_from_translation(prover: &Prover<'_>, conditions: &mut SideConditions) {
             (SideCondition::Finite, prover.structure.is_finite[predicate]),
         ] {
             if is_claimed {
-                conditions.insert((RelationId(predicate as u32), condition));
+                conditions.insert((RelationId(predicate.0), condition));
             }
         }
     }

@@ -14,7 +14,9 @@ use super::model::{EncodingModel, IndexedEncoding};
 use crate::axioms::now;
 use crate::induction::system::{SymbolicSystem, Version};
 use crate::instances::trace::RandomRun;
-use crate::translate::rules::{ArrivalKind, ClausalProgram, PredicateKind, TimeDomain};
+use crate::translate::rules::{
+    ArrivalKind, ClausalProgram, PredicateId, PredicateKind, TimeDomain, predicate_of,
+};
 use dedalus::program::cube::{Aspect, RelationAspect};
 use dedalus::program::{Fact, Fault, NodeId, Program, RelationId, Value, When};
 use semantics::StepRecord;
@@ -22,7 +24,7 @@ use semantics::snapshot::located;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The rows that a run gives to the copies that the system leaves open, by the number of the copy.
-type GivenRows = BTreeMap<usize, Rows>;
+type GivenRows = BTreeMap<PredicateId, Rows>;
 
 /// The transition system for all relations that can have one.
 pub struct TransitionChecker {
@@ -32,8 +34,9 @@ pub struct TransitionChecker {
 
 impl TransitionChecker {
     pub fn new(program: &Program, rules: &ClausalProgram) -> Self {
-        let mut tables: Vec<RelationAspect> =
-            (0..program.relations.len()).map(|relation| (Aspect::Plain, relation)).collect();
+        let mut tables: Vec<RelationAspect> = PredicateId::range(program.relations.len())
+            .map(|relation| (Aspect::Plain, relation))
+            .collect();
         let system = SymbolicSystem::new(program, rules, &tables).or_else(|| {
             // Some observers have no transition system, such as one that reads `crashed`. No proof
             // can have used a system for them, so try again without them.
@@ -72,7 +75,7 @@ impl TransitionChecker {
     }
 
     /// Returns `None` if the table is empty in this version, or the system lacks it.
-    fn copy(&self, table: RelationAspect, version: Version) -> Option<usize> {
+    fn copy(&self, table: RelationAspect, version: Version) -> Option<PredicateId> {
         self.system.tables.get(&table)?[version]
     }
 
@@ -82,7 +85,7 @@ impl TransitionChecker {
         ClauseEvaluator { program, rules }: ClauseEvaluator<'_>,
     ) -> impl Iterator<Item = RelationId> {
         (0..program.relations.len() as u32).map(RelationId).filter(move |&relation| {
-            let head_predicate = rules.head_predicate(relation.index());
+            let head_predicate = rules.head_predicate(predicate_of(relation));
             let declaration = &rules.predicates[head_predicate];
             let is_described = declaration.time == TimeDomain::Local
                 || self.system.tables.contains_key(&(Aspect::Plain, head_predicate));
@@ -115,7 +118,7 @@ impl TransitionChecker {
         let mut model = EncodingModel::new(&self.definitions, program, Vec::new(), &given);
 
         self.compared_relations(evaluator).find(|&relation| {
-            let predicate = relation.index();
+            let predicate = predicate_of(relation);
             let is_local = rules.predicates[predicate].time == TimeDomain::Local;
             let table = if is_local {
                 self.system.idle_table(predicate)
@@ -142,8 +145,9 @@ impl TransitionChecker {
         self.add_restarts(evaluator, trace, index, &mut given);
         self.add_messages(&inbox, &mut given);
         // All other choices of the system, such as which messages are lost, are empty.
-        let is_choice =
-            |copy: usize| self.system.encoding.rules.predicates[copy].kind == PredicateKind::Subset;
+        let is_choice = |copy: PredicateId| {
+            self.system.encoding.rules.predicates[copy].kind == PredicateKind::Subset
+        };
         let given_or_empty = |copy| match given.get(&copy) {
             None if is_choice(copy) => Some(Rows::new()),
             rows => rows.cloned(),
@@ -174,7 +178,7 @@ impl TransitionChecker {
         expected: &StateAfter,
     ) -> bool {
         let ClauseEvaluator { program, rules } = evaluator;
-        let predicate = relation.index();
+        let predicate = predicate_of(relation);
         let head_predicate = rules.head_predicate(predicate);
         let width = rules.predicates[head_predicate].sorts.len();
         let mut differs_from = |aspect: Aspect, facts: &BTreeSet<Fact>| {
@@ -232,8 +236,8 @@ impl TransitionChecker {
         let history = history_after(program, &trace.steps[..index]);
 
         let mut given = static_rows(evaluator, derived);
-        for (predicate, declaration) in rules.predicates.iter().enumerate() {
-            let mut give = |copy: Option<usize>, facts: &BTreeSet<Fact>| {
+        for (predicate, declaration) in PredicateId::enumerate(&rules.predicates) {
+            let mut give = |copy: Option<PredicateId>, facts: &BTreeSet<Fact>| {
                 if let Some(copy) = copy
                     && let Some(rows) = evaluator.rows_among(predicate, facts)
                 {
@@ -348,8 +352,8 @@ struct StampedMessage {
 }
 
 impl StampedMessage {
-    fn predicate(&self) -> usize {
-        self.fact.relation.index()
+    fn predicate(&self) -> PredicateId {
+        predicate_of(self.fact.relation)
     }
 
     fn row(&self) -> Vec<Value> {
@@ -442,7 +446,7 @@ fn history_after(program: &Program, steps: &[StepRecord]) -> BTreeSet<Fact> {
 /// Returns the rows of the static relations among some facts, by their predicates.
 fn static_rows(evaluator: ClauseEvaluator<'_>, facts: &BTreeSet<Fact>) -> GivenRows {
     let mut given = GivenRows::new();
-    for (predicate, declaration) in evaluator.rules.predicates.iter().enumerate() {
+    for (predicate, declaration) in PredicateId::enumerate(&evaluator.rules.predicates) {
         if declaration.time == TimeDomain::Static
             && let Some(rows) = evaluator.rows_among(predicate, facts)
         {

@@ -6,7 +6,7 @@
 
 use super::{BodyFormula, BodyTime, RunSetting, SymbolicRun, integer_variable};
 use crate::translate::rules::{
-    ClauseLiteral, NormalClause, PredicateIndex, PredicateKind, TimeDomain,
+    ClauseLiteral, NormalClause, PredicateId, PredicateKind, TimeDomain,
 };
 use dedalus::program::RuleKind;
 use itertools::Itertools;
@@ -89,7 +89,7 @@ impl SymbolicRun<'_> {
     }
 
     /// Whether each fact of a predicate that is sent to a node also arrives.
-    pub(super) fn is_always_delivered(&self, predicate: PredicateIndex) -> bool {
+    pub(super) fn is_always_delivered(&self, predicate: PredicateId) -> bool {
         let predicate = &self.setting.rules.predicates[predicate];
         self.setting.is_fair
             && predicate.is_message_or_timer()
@@ -190,7 +190,7 @@ impl SymbolicRun<'_> {
 
     /// Returns the cost of going back from the head of a clause to the causes of `read`. A cycle
     /// over several steps is charged only at the clauses that lead to an earlier time.
-    fn cause_cost(&self, clause: &NormalClause, read: PredicateIndex) -> u8 {
+    fn cause_cost(&self, clause: &NormalClause, read: PredicateId) -> u8 {
         let structure = self.setting.structure;
         let reads_past = clause.kind != RuleKind::Deductive || self.derives_history(clause);
         let component =

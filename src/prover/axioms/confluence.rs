@@ -33,12 +33,12 @@ mod arguments;
 
 pub use arguments::trusts_polarity;
 
-use crate::claims::{ClaimIndex, Lemma, ProofClaim, Prover, Spreading};
+use crate::claims::{ClaimId, Lemma, ProofClaim, Prover, Spreading};
 use crate::commutativity::{Views, basis};
 use crate::covers_fair_runs;
 use crate::instances::samples::RefutedClaims;
 use crate::schedule::share;
-use crate::translate::rules::{ClauseLiteral, PredicateIndex, PredicateKind};
+use crate::translate::rules::{ClauseLiteral, PredicateId, PredicateKind};
 use smt::instantiation::QueryLimits;
 use std::collections::BTreeSet;
 use std::mem::discriminant;
@@ -46,17 +46,17 @@ use std::mem::discriminant;
 /// The result of trying to prove that all fair runs agree on the outputs.
 pub enum Agreement {
     /// It follows from these proved claims.
-    Proved(Vec<ClaimIndex>),
+    Proved(Vec<ClaimId>),
     /// This is the first predicate on which runs may differ.
-    Open(PredicateIndex),
+    Open(PredicateId),
 }
 
 /// A variant of [`ProofClaim`] that is about one predicate, such as [`ProofClaim::Ever`].
-type ClaimKind = fn(PredicateIndex) -> ProofClaim;
+type ClaimKind = fn(PredicateId) -> ProofClaim;
 
 impl Prover<'_> {
-    pub fn same_at_rest_claim(&self) -> Option<ClaimIndex> {
-        self.entries.iter().position(|entry| matches!(entry.claim, ProofClaim::SameAtRest(_)))
+    pub fn same_at_rest_claim(&self) -> Option<ClaimId> {
+        self.claim_where(|entry| matches!(entry.claim, ProofClaim::SameAtRest(_)))
     }
 
     /// Tries to prove that all fair runs agree on the outputs, relation by relation.
@@ -95,7 +95,7 @@ impl Prover<'_> {
     }
 
     /// Returns unproved `Late` claims from which the remaining outputs would follow.
-    pub fn output_claims(&mut self) -> Vec<ClaimIndex> {
+    pub fn output_claims(&mut self) -> Vec<ClaimId> {
         let outputs = self.output_predicates().into_iter();
         let open = outputs.filter(|&output| self.outcome_agreement(output).is_none()).collect();
         // The claims compare a node with itself, so a view need not be the same at all nodes.
@@ -106,7 +106,7 @@ impl Prover<'_> {
     }
 
     /// Tries `Stays`, `Ever` and `Late` for the predicates of a strongly connected component.
-    pub fn prove_component(&mut self, component: &[PredicateIndex], effort: QueryLimits) {
+    pub fn prove_component(&mut self, component: &[PredicateId], effort: QueryLimits) {
         self.draw_conclusions(component);
         if self.is_confluent()
             || self.rules.predicates[component[0]].kind == PredicateKind::Arbitrary
@@ -148,11 +148,11 @@ impl Prover<'_> {
     }
 
     /// Whether the facts of a predicate are the members of some aggregate.
-    fn is_aggregated(&self, predicate: PredicateIndex) -> bool {
+    fn is_aggregated(&self, predicate: PredicateId) -> bool {
         self.rules.predicates.iter().any(|aggregate| aggregate.members() == Some(predicate))
     }
 
-    fn is_ever_claim_promising(&mut self, predicate: PredicateIndex) -> bool {
+    fn is_ever_claim_promising(&mut self, predicate: PredicateId) -> bool {
         if self.output_predicates().contains(&predicate) {
             return true;
         }
@@ -167,7 +167,7 @@ impl Prover<'_> {
 
     /// Tries to prove that the facts of a predicate stay. For an aggregate, it is enough that its
     /// groups never change.
-    fn try_stays(&mut self, predicate: PredicateIndex, effort: QueryLimits) {
+    fn try_stays(&mut self, predicate: PredicateId, effort: QueryLimits) {
         if let Some(members) = self.rules.predicates[predicate].members()
             && !self.simulation_refutes(ProofClaim::Stays, predicate)
         {
@@ -180,7 +180,7 @@ impl Prover<'_> {
         self.try_claim(ProofClaim::Stays, predicate, effort);
     }
 
-    fn try_claim(&mut self, kind: ClaimKind, predicate: PredicateIndex, effort: QueryLimits) {
+    fn try_claim(&mut self, kind: ClaimKind, predicate: PredicateId, effort: QueryLimits) {
         let claim = self.find_or_add_claim(kind, predicate);
         if self.is_worth_trying(claim, effort) && !self.simulation_refutes(kind, predicate) {
             self.prove_together(&[claim], effort);
@@ -188,7 +188,7 @@ impl Prover<'_> {
     }
 
     /// Tries to prove `Ever` for some predicates together.
-    pub fn try_ever(&mut self, predicates: &[PredicateIndex]) {
+    pub fn try_ever(&mut self, predicates: &[PredicateId]) {
         let is_hopeless = predicates.iter().any(|&predicate| {
             self.proved_claim(ProofClaim::Ever, predicate).is_none()
                 && self.simulation_refutes(ProofClaim::Ever, predicate)
@@ -200,16 +200,12 @@ impl Prover<'_> {
     }
 
     /// Returns the `Ever` claims for some predicates, if all of them are proved.
-    pub fn proved_ever_claims(&self, predicates: &[PredicateIndex]) -> Option<Vec<ClaimIndex>> {
+    pub fn proved_ever_claims(&self, predicates: &[PredicateId]) -> Option<Vec<ClaimId>> {
         predicates.iter().map(|&predicate| self.proved_claim(ProofClaim::Ever, predicate)).collect()
     }
 
     /// Tries to prove [`Spreading`] for some predicates together.
-    pub fn try_spreading(
-        &mut self,
-        predicates: &BTreeSet<PredicateIndex>,
-        role: Option<PredicateIndex>,
-    ) {
+    pub fn try_spreading(&mut self, predicates: &BTreeSet<PredicateId>, role: Option<PredicateId>) {
         let claims = self.find_or_add_spreading_claims(predicates, role);
         self.prove_together(&claims, self.effort(share::SPREADING));
     }
@@ -217,23 +213,22 @@ impl Prover<'_> {
     /// Returns the [`Spreading`] claims for some predicates, if all of them are proved.
     pub fn proved_spreading_claims(
         &mut self,
-        predicates: &BTreeSet<PredicateIndex>,
-        role: Option<PredicateIndex>,
-    ) -> Option<Vec<ClaimIndex>> {
+        predicates: &BTreeSet<PredicateId>,
+        role: Option<PredicateId>,
+    ) -> Option<Vec<ClaimId>> {
         let claims = self.find_or_add_spreading_claims(predicates, role);
         if claims.iter().all(|&claim| self.is_proved(claim)) { Some(claims) } else { None }
     }
 
     fn find_or_add_spreading_claims(
         &mut self,
-        predicates: &BTreeSet<PredicateIndex>,
-        role: Option<PredicateIndex>,
-    ) -> Vec<ClaimIndex> {
+        predicates: &BTreeSet<PredicateId>,
+        role: Option<PredicateId>,
+    ) -> Vec<ClaimId> {
         let mut claims = Vec::new();
         for &predicate in predicates {
             let spreading = Spreading { predicate, among: role };
-            let existing =
-                self.entries.iter().position(|entry| entry.claim.spreading() == Some(spreading));
+            let existing = self.claim_where(|entry| entry.claim.spreading() == Some(spreading));
             claims.push(match existing {
                 Some(claim) => claim,
                 None => {
@@ -245,7 +240,7 @@ impl Prover<'_> {
     }
 
     /// Whether simulated runs suggest that a claim is false. The first call simulates them.
-    fn simulation_refutes(&mut self, kind: ClaimKind, predicate: PredicateIndex) -> bool {
+    fn simulation_refutes(&mut self, kind: ClaimKind, predicate: PredicateId) -> bool {
         if self.refuted_by_simulation.is_none() && self.limits.simulates {
             let refuted = RefutedClaims::simulate(self.task.program, &self.rules, self.budget);
             self.work_spent += refuted.work;
@@ -263,12 +258,12 @@ impl Prover<'_> {
 
     /// If a predicate is the helper for the result of an aggregate, returns a view that reads it.
     /// Simulations do not compute the helper, so we look at their facts of the view instead.
-    fn view_of_aggregate(&self, predicate: PredicateIndex) -> Option<PredicateIndex> {
-        let is_helper = predicate >= self.task.program.relations.len();
+    fn view_of_aggregate(&self, predicate: PredicateId) -> Option<PredicateId> {
+        let is_helper = predicate.index() >= self.task.program.relations.len();
         if !is_helper || self.rules.predicates[predicate].members().is_none() {
             return None;
         }
-        (0..self.rules.predicates.len()).find(|&reader| {
+        PredicateId::range(self.rules.predicates.len()).find(|&reader| {
             self.structure.reads(reader).contains(&predicate)
                 && self.rules.has_only_deductive_clauses(reader)
                 && !self.rules.predicates[reader].is_kept
@@ -276,14 +271,14 @@ impl Prover<'_> {
     }
 
     /// Returns the failed claim that best explains how runs may differ on a predicate.
-    pub fn claim_explaining_difference(&self, predicate: PredicateIndex) -> Option<ClaimIndex> {
+    pub fn claim_explaining_difference(&self, predicate: PredicateId) -> Option<ClaimId> {
         if !covers_fair_runs(self.task.program) || !self.rules.hints.is_empty() {
             return self.same_at_rest_claim();
         }
         let cone = self.structure.cone([predicate]);
         if cone.iter().any(|&read| self.structure.is_carried[read]) {
             // For mutable state, updates that do not commute say more than a tree of causes.
-            let failed_to_commute = self.entries.iter().position(|entry| {
+            let failed_to_commute = self.claim_where(|entry| {
                 matches!(entry.claim, ProofClaim::Late(_))
                     && entry.evidence.is_none()
                     && entry.counterexample.is_some()
@@ -297,26 +292,26 @@ impl Prover<'_> {
         self.find_claim(kind, predicate)
     }
 
-    fn find_claim(&self, kind: ClaimKind, predicate: PredicateIndex) -> Option<ClaimIndex> {
+    fn find_claim(&self, kind: ClaimKind, predicate: PredicateId) -> Option<ClaimId> {
         let variant = discriminant(&kind(predicate));
-        self.entries.iter().position(|entry| {
+        self.claim_where(|entry| {
             discriminant(&entry.claim) == variant && entry.claim.predicates() == [predicate]
         })
     }
 
-    fn proved_claim(&self, kind: ClaimKind, predicate: PredicateIndex) -> Option<ClaimIndex> {
+    fn proved_claim(&self, kind: ClaimKind, predicate: PredicateId) -> Option<ClaimId> {
         self.find_claim(kind, predicate).filter(|&claim| self.is_proved(claim))
     }
 
-    fn find_or_add_claim(&mut self, kind: ClaimKind, predicate: PredicateIndex) -> ClaimIndex {
+    fn find_or_add_claim(&mut self, kind: ClaimKind, predicate: PredicateId) -> ClaimId {
         self.find_claim(kind, predicate).unwrap_or_else(|| self.add_claim(kind(predicate)))
     }
 
     fn find_or_add_claims(
         &mut self,
         kind: ClaimKind,
-        predicates: impl IntoIterator<Item = PredicateIndex>,
-    ) -> Vec<ClaimIndex> {
+        predicates: impl IntoIterator<Item = PredicateId>,
+    ) -> Vec<ClaimId> {
         predicates.into_iter().map(|predicate| self.find_or_add_claim(kind, predicate)).collect()
     }
 }

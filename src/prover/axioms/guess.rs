@@ -21,7 +21,7 @@
 use crate::induction::cubes::{self, CubeComparison, CubeMatcher};
 use crate::instances::samples::SampledRuns;
 use crate::translate::rules::{
-    ClausalProgram, PredicateIndex, PredicateKind, PredicateStructure, TimeDomain, predicate_of,
+    ClausalProgram, PredicateId, PredicateKind, PredicateStructure, TimeDomain, predicate_of,
     with_location,
 };
 use crate::translate::sorts::ClassIndex;
@@ -52,7 +52,7 @@ pub fn guess_lemmas(
     program: &Program,
     rules: &ClausalProgram,
     structure: &PredicateStructure,
-    cone: &BTreeSet<PredicateIndex>,
+    cone: &BTreeSet<PredicateId>,
     samples: &SampledRuns,
     budget: &Budget,
 ) -> Vec<Cube> {
@@ -78,14 +78,14 @@ pub fn guess_lemmas(
 
 /// A functional dependency: across all steps of all nodes, the columns `key` determine `value`.
 struct Dependency {
-    predicate: PredicateIndex,
+    predicate: PredicateId,
     key: Vec<usize>,
     value: usize,
 }
 
 /// A way to read the columns of a predicate as in Paxos: in each slot, a ballot has one value.
 struct BallotColumns {
-    predicate: PredicateIndex,
+    predicate: PredicateId,
     /// Empty if there is only one decision.
     slot: Vec<usize>,
     ballot: usize,
@@ -101,7 +101,7 @@ struct Guesser<'g> {
 
 impl Guesser<'_> {
     /// Whether a predicate is a derived relation of nodes, or history, and has no lattice.
-    fn is_worth_guessing(&self, predicate: PredicateIndex) -> bool {
+    fn is_worth_guessing(&self, predicate: PredicateId) -> bool {
         let predicate = &self.rules.predicates[predicate];
         predicate.relation.is_some_and(|id| self.program.relation(id).lattice.is_none())
             && predicate.kind == PredicateKind::Derived
@@ -119,21 +119,21 @@ impl Guesser<'_> {
         self.budget.check().is_ok() && !has_match(&guess.tests) && has_match(all_but_last)
     }
 
-    fn width(&self, predicate: PredicateIndex) -> usize {
+    fn width(&self, predicate: PredicateId) -> usize {
         self.rules.predicates[predicate].classes.len()
     }
 
-    fn class(&self, predicate: PredicateIndex, column: usize) -> ClassIndex {
+    fn class(&self, predicate: PredicateId, column: usize) -> ClassIndex {
         self.rules.predicates[predicate].classes[column]
     }
 
-    fn is_number(&self, predicate: PredicateIndex, column: usize) -> bool {
+    fn is_number(&self, predicate: PredicateId, column: usize) -> bool {
         self.rules.numbers.contains(&self.class(predicate, column))
     }
 
     /// Iterates over the constants that the program uses in the *class* of a column, which consists
     /// of the columns that rules connect with it.
-    fn constants(&self, predicate: PredicateIndex, column: usize) -> impl Iterator<Item = Value> {
+    fn constants(&self, predicate: PredicateId, column: usize) -> impl Iterator<Item = Value> {
         let class = self.class(predicate, column);
         let constants = self.rules.constants.iter();
         constants.filter(move |constant| constant.class == class).map(|constant| constant.value)
@@ -141,7 +141,7 @@ impl Guesser<'_> {
 
     /// Guesses `X > least` for each column X, where `least` is the least integer constant of its
     /// class. If that does not survive the samples, tries the weaker `X >= least`.
-    fn lower_bounds(&self, predicate: PredicateIndex) -> Vec<Cube> {
+    fn lower_bounds(&self, predicate: PredicateId) -> Vec<Cube> {
         let mut guesses = Vec::new();
         for column in 0..self.width(predicate) {
             if column == 0 && self.rules.predicates[predicate].is_located {
@@ -163,7 +163,7 @@ impl Guesser<'_> {
 
     /// Guesses which columns of a table never decrease, like Raft's term. Each other column may be
     /// stable, either forever or while such a column stays the same, like Raft's vote in a term.
-    fn monotonic_columns(&self, predicate: PredicateIndex) -> Vec<Cube> {
+    fn monotonic_columns(&self, predicate: PredicateId) -> Vec<Cube> {
         let declared = self.program.keys.iter().find(|key| predicate_of(key.relation) == predicate);
         let key = with_location(declared.map_or(&[], |key| &key.columns));
         let width = self.width(predicate);
@@ -196,7 +196,7 @@ impl Guesser<'_> {
     /// Returns a body with a fact and an earlier one, which agree in the columns `joined`.
     fn with_earlier_fact(
         &self,
-        predicate: PredicateIndex,
+        predicate: PredicateId,
         joined: &[usize],
         tests: Vec<CubeComparison>,
     ) -> Cube {
@@ -205,11 +205,7 @@ impl Guesser<'_> {
 
     /// Returns what a stable column might never do: change at all, change once it has left an
     /// initial value such as `none`, or decrease.
-    fn forbidden_changes(
-        &self,
-        predicate: PredicateIndex,
-        column: usize,
-    ) -> Vec<Vec<CubeComparison>> {
+    fn forbidden_changes(&self, predicate: PredicateId, column: usize) -> Vec<Vec<CubeComparison>> {
         let current = Variable(column);
         let earlier = Variable(self.width(predicate) + column);
         let differs = (Comparator::Ne, current, earlier);
@@ -225,7 +221,7 @@ impl Guesser<'_> {
     }
 
     /// Returns the functional dependencies with minimal keys that survive the samples.
-    fn dependencies(&self, predicate: PredicateIndex) -> Vec<Dependency> {
+    fn dependencies(&self, predicate: PredicateId) -> Vec<Dependency> {
         let width = self.width(predicate);
         let mut dependencies: Vec<Dependency> = Vec::new();
         for key in candidate_keys(width) {
@@ -330,8 +326,8 @@ fn candidate_keys(width: usize) -> Vec<Vec<usize>> {
 /// `p(…), q(…)`, the same with one `!=` between their columns, and `p(…), notin q(…)`.
 pub fn two_atom_cubes(
     rules: &ClausalProgram,
-    first: PredicateIndex,
-    second: PredicateIndex,
+    first: PredicateId,
+    second: PredicateId,
 ) -> Vec<Cube> {
     let first_classes = &rules.predicates[first].classes;
     let second_classes = &rules.predicates[second].classes;

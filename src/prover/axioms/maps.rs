@@ -8,7 +8,7 @@ use super::values::apply_to_variables;
 use super::{BodyFormula, SymbolicRun, integer_variable};
 use crate::induction::cubes::destructuring;
 use crate::translate::joins::{JoinLeaf, LeafKind};
-use crate::translate::rules::{AggregateKind, ClausalProgram, PredicateIndex, PredicateKind};
+use crate::translate::rules::{AggregateKind, ClausalProgram, PredicateId, PredicateKind};
 use crate::translate::sorts::{ValuePart, overloaded};
 use dedalus::function::Function;
 use dedalus::program::cube::Destructor;
@@ -111,7 +111,7 @@ struct LeafFormula {
 impl SymbolicRun<'_> {
     /// If a predicate joins records or maps, states that the result has, at each leaf, the union or
     /// the best of what its parts have there.
-    pub(super) fn join_axioms(&self, index: PredicateIndex) -> Vec<Axiom> {
+    pub(super) fn join_axioms(&self, index: PredicateId) -> Vec<Axiom> {
         let rules = self.setting.rules;
         let predicate = &rules.predicates[index];
         let PredicateKind::Aggregate(AggregateKind::Join(lattice), parts) = predicate.kind else {

@@ -25,7 +25,7 @@
 //! [`Prover::prove_together`] applies this rule, and `open_hypotheses` decides whether its result
 //! still depends on other claims.
 
-use crate::claims::{ClaimEvidence, ClaimIndex, Prover, used_claims};
+use crate::claims::{ClaimEvidence, ClaimId, Prover, used_claims};
 use semantics::mechanism::Mechanism;
 use smt::instantiation::{QueryLimits, Refutation};
 use std::collections::{BTreeMap, BTreeSet};
@@ -33,17 +33,17 @@ use std::collections::{BTreeMap, BTreeSet};
 /// A refutation that counts only if the claims whose hypotheses it uses are proved too.
 struct ConditionalProof {
     refutation: Refutation,
-    needs: BTreeSet<ClaimIndex>,
+    needs: BTreeSet<ClaimId>,
 }
 
 impl Prover<'_> {
     /// Proves as many claims as possible, each under the induction hypotheses for all of them.
-    pub fn prove_together(&mut self, claims: &[ClaimIndex], effort: QueryLimits) {
+    pub fn prove_together(&mut self, claims: &[ClaimId], effort: QueryLimits) {
         if !self.uses(Mechanism::RunAxioms) {
             return;
         }
         let mut candidates = self.unproved_among(claims);
-        let mut conditional: BTreeMap<ClaimIndex, ConditionalProof> = BTreeMap::new();
+        let mut conditional: BTreeMap<ClaimId, ConditionalProof> = BTreeMap::new();
         while let Some(&claim) = candidates.iter().find(|claim| !conditional.contains_key(claim)) {
             let Some(mut refutation) = self.refute_violation(claim, &candidates, effort) else {
                 // The proofs that used its hypothesis must be tried again without it.
@@ -72,11 +72,11 @@ impl Prover<'_> {
     }
 
     /// Returns the unproved claims that the refutation for `claim` uses, apart from itself.
-    fn open_hypotheses(&self, claim: ClaimIndex, refutation: &Refutation) -> BTreeSet<ClaimIndex> {
+    fn open_hypotheses(&self, claim: ClaimId, refutation: &Refutation) -> BTreeSet<ClaimId> {
         used_claims(refutation).filter(|&used| used != claim && !self.is_proved(used)).collect()
     }
 
-    pub fn unproved_among(&self, claims: &[ClaimIndex]) -> Vec<ClaimIndex> {
+    pub fn unproved_among(&self, claims: &[ClaimId]) -> Vec<ClaimId> {
         claims.iter().copied().filter(|&claim| !self.is_proved(claim)).collect()
     }
 }

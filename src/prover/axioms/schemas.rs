@@ -13,7 +13,7 @@ use super::scope::PredicateScope;
 use super::snapshots::SnapshotStep;
 use super::{BodyFormula, RunSetting, SymbolicRun, integer_variable};
 use crate::translate::rules::{
-    AggregateKind, ArrivalKind, PredicateIndex, PredicateKind, Statement, TimeDomain,
+    AggregateKind, ArrivalKind, PredicateId, PredicateKind, Statement, TimeDomain,
 };
 use dedalus::program::RuleKind;
 use smt::terms::{Axiom, AxiomSource, SmtTerm};
@@ -31,7 +31,7 @@ impl SymbolicRun<'_> {
     ///
     /// Call this last, because it covers only the uses of [`Self::ever`] and
     /// [`Self::snapshot_shows`] so far.
-    pub fn axioms(&self, cone: &BTreeSet<PredicateIndex>) -> Vec<Axiom> {
+    pub fn axioms(&self, cone: &BTreeSet<PredicateId>) -> Vec<Axiom> {
         let rules = self.setting.rules;
         // Building these axioms adds to `used_in_snapshot` if a clause reads a snapshot, so it must
         // come before that set is tested.
@@ -58,7 +58,7 @@ impl SymbolicRun<'_> {
     }
 
     /// Instantiates schemas for a predicate, and names the axioms after it.
-    fn instantiate_for(&self, predicate: PredicateIndex, schemas: &[&str]) -> Vec<Axiom> {
+    fn instantiate_for(&self, predicate: PredicateId, schemas: &[&str]) -> Vec<Axiom> {
         let suffix = format!(".{}", self.setting.rules.predicates[predicate].name);
         PredicateScope::new(self, predicate).instantiate(schemas, &suffix)
     }
@@ -66,7 +66,7 @@ impl SymbolicRun<'_> {
     /// Returns the schemas about steps and positions.
     fn time_schemas(
         &self,
-        cone: &BTreeSet<PredicateIndex>,
+        cone: &BTreeSet<PredicateId>,
         reads_snapshot: bool,
     ) -> Vec<&'static str> {
         let RunSetting { rules, is_fair, .. } = self.setting;
@@ -100,7 +100,7 @@ impl SymbolicRun<'_> {
         schemas
     }
 
-    fn predicate_axioms(&self, index: PredicateIndex) -> Vec<Axiom> {
+    fn predicate_axioms(&self, index: PredicateId) -> Vec<Axiom> {
         let rules = self.setting.rules;
         let predicate = &rules.predicates[index];
         let schemas = match predicate.kind {
@@ -133,7 +133,7 @@ impl SymbolicRun<'_> {
 
     /// Handles the few schemas whose cost depends on the predicate, or that a proof must report
     /// because they are not true of every run.
-    fn adjust_cost_and_source(&self, axiom: &mut Axiom, schema: &str, index: PredicateIndex) {
+    fn adjust_cost_and_source(&self, axiom: &mut Axiom, schema: &str, index: PredicateId) {
         let predicate = &self.setting.rules.predicates[index];
         match schema {
             "facts-have-causes" if self.setting.structure.is_carried[index] => {
@@ -153,7 +153,7 @@ impl SymbolicRun<'_> {
     }
 
     /// Returns the index of the assumption that a run takes at most one input of a predicate.
-    fn single_input_assumption(&self, predicate: PredicateIndex) -> Option<usize> {
+    fn single_input_assumption(&self, predicate: PredicateId) -> Option<usize> {
         let mut assumptions = self.setting.rules.assumptions.iter();
         assumptions.position(
             |(_, statement)| matches!(statement, Statement::OneInput(offer) if *offer == predicate),
@@ -161,7 +161,7 @@ impl SymbolicRun<'_> {
     }
 
     /// Returns the schemas about how the facts of a predicate begin, last and end.
-    fn fact_schemas(&self, index: PredicateIndex) -> Vec<&'static str> {
+    fn fact_schemas(&self, index: PredicateId) -> Vec<&'static str> {
         let RunSetting { rules, structure, is_fair, .. } = self.setting;
         let predicate = &rules.predicates[index];
         let grows = structure.grows[index];
@@ -199,7 +199,7 @@ impl SymbolicRun<'_> {
     }
 
     /// Returns the further schemas for a message, a timer or an offered input.
-    fn arrival_schemas(&self, index: PredicateIndex) -> Vec<&'static str> {
+    fn arrival_schemas(&self, index: PredicateId) -> Vec<&'static str> {
         let RunSetting { rules, structure, is_fair, has_duplicates, .. } = self.setting;
         let Some(arrival) = rules.predicates[index].arrival else { return Vec::new() };
         let mut schemas = vec!["arrivals-hold"];
@@ -234,11 +234,7 @@ impl SymbolicRun<'_> {
         schemas
     }
 
-    fn aggregate_schemas(
-        &self,
-        index: PredicateIndex,
-        function: AggregateKind,
-    ) -> Vec<&'static str> {
+    fn aggregate_schemas(&self, index: PredicateId, function: AggregateKind) -> Vec<&'static str> {
         match function {
             AggregateKind::Join(_) => vec![
                 "groups-have-values",
@@ -258,7 +254,7 @@ impl SymbolicRun<'_> {
     }
 
     /// Returns the schemas for an aggregate whose groups the solver sees as finite sets.
-    fn group_schemas(&self, index: PredicateIndex, function: AggregateKind) -> Vec<&'static str> {
+    fn group_schemas(&self, index: PredicateId, function: AggregateKind) -> Vec<&'static str> {
         let mut schemas = vec![
             "results-come-from-groups",
             "causes-matter",
@@ -286,7 +282,7 @@ impl SymbolicRun<'_> {
     }
 
     /// Returns the axioms about the snapshot at [`now`](super::now).
-    fn snapshot_axioms(&self, cone: &BTreeSet<PredicateIndex>) -> Vec<Axiom> {
+    fn snapshot_axioms(&self, cone: &BTreeSet<PredicateId>) -> Vec<Axiom> {
         let RunSetting { rules, structure, is_fair, is_cut_off, .. } = self.setting;
         let observed = self.used_in_snapshot.take();
 
@@ -314,7 +310,7 @@ impl SymbolicRun<'_> {
     }
 
     /// Returns the axioms that give [`Self::ever`] and [`Self::first_time`] their meaning.
-    fn ever_axioms(&self, index: PredicateIndex) -> Vec<Axiom> {
+    fn ever_axioms(&self, index: PredicateId) -> Vec<Axiom> {
         let RunSetting { rules, structure, is_fair, .. } = self.setting;
         let predicate = &rules.predicates[index];
 
@@ -331,7 +327,7 @@ impl SymbolicRun<'_> {
         axioms.into_iter().map(|axiom| axiom.because(AxiomSource::Runs, &comment)).collect()
     }
 
-    fn assumption_axioms(&self, index: usize, cone: &BTreeSet<PredicateIndex>) -> Vec<Axiom> {
+    fn assumption_axioms(&self, index: usize, cone: &BTreeSet<PredicateId>) -> Vec<Axiom> {
         let (_, statement) = &self.setting.rules.assumptions[index];
         let name = format!("assumption{}.{index}", self.suffix);
         let instantiate = |predicate, schemas: &[&str]| {
@@ -363,7 +359,7 @@ impl SymbolicRun<'_> {
         }
     }
 
-    fn serial_axioms(&self, cone: &BTreeSet<PredicateIndex>) -> Vec<Axiom> {
+    fn serial_axioms(&self, cone: &BTreeSet<PredicateId>) -> Vec<Axiom> {
         let rules = self.setting.rules;
         let sees_restarts = rules.restarted.is_some_and(|restarted| cone.contains(&restarted));
 
@@ -399,7 +395,7 @@ impl SymbolicRun<'_> {
     }
 
     /// Returns the axiom that two facts of one step are equal if they agree in the columns `key`.
-    fn key_axiom(&self, name: String, predicate: PredicateIndex, key: &[usize]) -> Option<Axiom> {
+    fn key_axiom(&self, name: String, predicate: PredicateId, key: &[usize]) -> Option<Axiom> {
         let first = self.setting.rules.generic_atom(predicate, "X_");
         let mut second = self.setting.rules.generic_atom(predicate, "Y_");
         for &column in key {

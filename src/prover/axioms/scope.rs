@@ -6,7 +6,7 @@
 
 use super::{RunSetting, SymbolicRun, late, now};
 use crate::translate::rules::{
-    AggregateKind, ClauseAtom, Predicate, PredicateIndex, PredicateKind, Statement, TimeDomain,
+    AggregateKind, ClauseAtom, Predicate, PredicateId, PredicateKind, Statement, TimeDomain,
 };
 use crate::translate::sorts::{overloaded, set_of};
 use dedalus::program::RuleKind;
@@ -16,7 +16,7 @@ use smt::terms::{Axiom, SchemaScope, SmtTerm, Sort};
 pub struct PredicateScope<'a, 's> {
     run: &'a SymbolicRun<'s>,
     /// The predicate for which `r` stands.
-    index: PredicateIndex,
+    index: PredicateId,
     /// For a timer, the index of the `delete` rule for which `cancels` stands.
     cancellation: usize,
     /// What `Set` and `Element` stand for. With `None`, they describe the predicate's groups.
@@ -30,7 +30,7 @@ struct SetSorts<'a> {
 }
 
 impl<'a, 's> PredicateScope<'a, 's> {
-    pub fn new(run: &'a SymbolicRun<'s>, predicate: PredicateIndex) -> Self {
+    pub fn new(run: &'a SymbolicRun<'s>, predicate: PredicateId) -> Self {
         Self { run, index: predicate, cancellation: 0, sets: None }
     }
 
@@ -41,7 +41,7 @@ impl<'a, 's> PredicateScope<'a, 's> {
 
     pub fn for_cancellation(
         run: &'a SymbolicRun<'s>,
-        timer: PredicateIndex,
+        timer: PredicateId,
         cancellation: usize,
     ) -> Self {
         Self { cancellation, ..Self::new(run, timer) }
@@ -94,7 +94,7 @@ impl<'a, 's> PredicateScope<'a, 's> {
     }
 
     /// Returns the formula that a predicate has a row at a time.
-    fn holds(&self, predicate: PredicateIndex, row_and_time: &[SmtTerm]) -> SmtTerm {
+    fn holds(&self, predicate: PredicateId, row_and_time: &[SmtTerm]) -> SmtTerm {
         let width = self.run.setting.rules.predicates[predicate].sorts.len();
         let (row, time) = row_and_time.split_at(width);
         // A static predicate has no time, and ignores the one that it is given.
@@ -143,7 +143,7 @@ impl<'a, 's> PredicateScope<'a, 's> {
         SmtTerm::any(arrivals.into_iter().chain(derivations))
     }
 
-    fn received(&self, predicate: PredicateIndex, row_and_step: Vec<SmtTerm>) -> SmtTerm {
+    fn received(&self, predicate: PredicateId, row_and_step: Vec<SmtTerm>) -> SmtTerm {
         self.run.predicate_function("received", predicate, row_and_step, Sort::Bool).asked(0)
     }
 
@@ -187,7 +187,7 @@ impl<'a, 's> PredicateScope<'a, 's> {
             return SmtTerm::truth(false);
         }
 
-        let may_arrive = |source: PredicateIndex| {
+        let may_arrive = |source: PredicateId| {
             if rules.predicates[source].kind == PredicateKind::Arbitrary {
                 return SmtTerm::truth(true);
             }
@@ -268,7 +268,7 @@ impl SchemaScope for PredicateScope<'_, '_> {
             "is-serial" => self.is_serial(&arguments[0]),
 
             // The predicate and its facts.
-            "number" => SmtTerm::integer(index as i64),
+            "number" => SmtTerm::integer(index.0.into()),
             "r" | "successor" => self.holds(index, &arguments),
             "ever" => run.ever(&ClauseAtom { predicate: index, arguments }),
             "at" | "as-element" => arguments[0].clone(),

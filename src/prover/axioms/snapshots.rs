@@ -22,7 +22,7 @@
 //! snapshots is never used as a lemma or a hypothesis.
 
 use crate::translate::rules::{
-    AggregateKind, ClausalProgram, PredicateIndex, PredicateKind, PredicateStructure, TimeDomain,
+    AggregateKind, ClausalProgram, PredicateId, PredicateKind, PredicateStructure, TimeDomain,
 };
 use dedalus::program::RuleKind;
 use std::collections::BTreeSet;
@@ -44,7 +44,7 @@ impl PredicateStructure {
     pub fn snapshot_step(
         &self,
         rules: &ClausalProgram,
-        predicate: PredicateIndex,
+        predicate: PredicateId,
         is_fair: bool,
     ) -> SnapshotStep {
         if rules.predicates[predicate].is_event {
@@ -61,7 +61,7 @@ impl PredicateStructure {
 
     /// Whether *before* ≤ *during* ≤ *after*, so that a snapshot shows *after*. The order is that
     /// of sets of facts, or of the lattice if the relation has one.
-    fn accumulates(&self, rules: &ClausalProgram, predicate: PredicateIndex) -> bool {
+    fn accumulates(&self, rules: &ClausalProgram, predicate: PredicateId) -> bool {
         let derived = match rules.predicates[predicate].members() {
             Some(parts) if rules.predicates[parts].is_part => parts,
             _ => predicate,
@@ -78,9 +78,9 @@ impl PredicateStructure {
     pub fn disturbances(
         &self,
         rules: &ClausalProgram,
-        predicate: PredicateIndex,
+        predicate: PredicateId,
         is_late: bool,
-    ) -> BTreeSet<PredicateIndex> {
+    ) -> BTreeSet<PredicateId> {
         let mut worklist = vec![predicate];
         let mut sources = BTreeSet::new();
         while let Some(source) = worklist.pop() {
@@ -108,7 +108,7 @@ impl PredicateStructure {
 
     /// Whether a snapshot may show a lattice value that no step has, as when it joins `{1}` from
     /// *during* with `{2}` from *after*.
-    pub fn shows_joins(&self, rules: &ClausalProgram, predicate: PredicateIndex) -> bool {
+    pub fn shows_joins(&self, rules: &ClausalProgram, predicate: PredicateId) -> bool {
         match rules.predicates[predicate].kind {
             PredicateKind::Aggregate(AggregateKind::Collection | AggregateKind::Join(_), parts) => {
                 !self.grows[parts]

@@ -4,10 +4,10 @@
 use super::parse::{Command, Section, parse_sections};
 use super::{CertificateContents, CertificateFlaw, CertificateQuery, Header, Method, Origin};
 use crate::claims::strengthen::Strengthening;
-use crate::claims::{ClaimEvidence, ClaimIndex, Lemma, ProofClaim, Prover, QueryExtent, Spreading};
+use crate::claims::{ClaimEvidence, ClaimId, Lemma, ProofClaim, Prover, QueryExtent, Spreading};
 use crate::commutativity::is_role;
 use crate::induction::cubes;
-use crate::translate::rules::{PredicateIndex, TimeDomain};
+use crate::translate::rules::{PredicateId, TimeDomain};
 use crate::{ProofLimits, ProofTask, covers_fair_runs, is_provable};
 use petgraph::algo::has_path_connecting;
 use petgraph::graphmap::DiGraphMap;
@@ -64,8 +64,8 @@ pub fn read(
 
 /// A place where the proof of one claim uses another.
 struct ClaimUse {
-    user: ClaimIndex,
-    used: ClaimIndex,
+    user: ClaimId,
+    used: ClaimId,
     /// Whether it uses only the induction hypothesis.
     is_hypothesis: bool,
     line: usize,
@@ -78,7 +78,7 @@ struct AttemptChecker<'c> {
     stated_count: usize,
     contents: &'c mut CertificateContents,
     /// The claims of the attempt, in ascending order.
-    claims: Vec<ClaimIndex>,
+    claims: Vec<ClaimId>,
     uses: Vec<ClaimUse>,
 }
 
@@ -103,20 +103,20 @@ impl AttemptChecker<'_> {
     /// Gives the prover a claim under its number in the certificate.
     fn declare_claim(
         &mut self,
-        number: ClaimIndex,
+        number: ClaimId,
         origin: &Origin,
         line: usize,
     ) -> Result<(), CertificateFlaw> {
         let no_such_claim = || CertificateFlaw::in_line(line, "the program has no such claim");
         let is_ascending = self.claims.last().is_none_or(|&previous| previous < number);
-        if !is_ascending || number >= MAX_CLAIMS {
+        if !is_ascending || number.index() >= MAX_CLAIMS {
             return Err(no_such_claim());
         }
         let claim = self.derive_claim(number, origin).ok_or_else(no_such_claim)?;
 
         // The numbers that the certificate skips get a placeholder. Nothing can use it, because it
         // is never assumed.
-        while self.prover.entries.len() <= number {
+        while self.prover.entries.len() <= number.index() {
             self.prover.add_claim(ProofClaim::Never(Lemma::new(&self.prover.rules, Vec::new())));
         }
         self.prover.entries[number].claim = claim;
@@ -126,12 +126,15 @@ impl AttemptChecker<'_> {
 
     /// Returns the claim with this origin. Returns `None` if the prover would never make such a
     /// claim, because the queries for it might not mean what they should.
-    fn derive_claim(&self, number: ClaimIndex, origin: &Origin) -> Option<ProofClaim> {
+    fn derive_claim(&self, number: ClaimId, origin: &Origin) -> Option<ProofClaim> {
         let rules = &self.prover.rules;
-        let is_local = |index: PredicateIndex| {
-            rules.predicates.get(index).is_some_and(|predicate| predicate.time == TimeDomain::Local)
+        let is_local = |index: PredicateId| {
+            rules
+                .predicates
+                .get(index.index())
+                .is_some_and(|predicate| predicate.time == TimeDomain::Local)
         };
-        let is_stated = |claim: ClaimIndex| claim < self.stated_count;
+        let is_stated = |claim: ClaimId| claim.index() < self.stated_count;
 
         match *origin {
             Origin::Property if is_stated(number) => {
@@ -166,7 +169,7 @@ impl AttemptChecker<'_> {
 
     fn check_proof(
         &mut self,
-        claim: ClaimIndex,
+        claim: ClaimId,
         method: &Method,
         section: &Section<'_>,
     ) -> Result<(), CertificateFlaw> {
@@ -207,7 +210,7 @@ impl AttemptChecker<'_> {
     /// here. An error continues the sentence "claim 3 …".
     fn derive_queries(
         &mut self,
-        claim: ClaimIndex,
+        claim: ClaimId,
         method: &Method,
     ) -> Result<Vec<Vec<Axiom>>, &'static str> {
         let prover = &mut self.prover;
@@ -234,7 +237,7 @@ impl AttemptChecker<'_> {
     /// Records the query, and the claims that it uses.
     fn check_query(
         &mut self,
-        claim: ClaimIndex,
+        claim: ClaimId,
         axioms: &[Axiom],
         commands: &[Command<'_>],
         header_line: usize,
@@ -258,6 +261,7 @@ impl AttemptChecker<'_> {
                 ["assert", name] if sources.contains_key(name) && command.is_simple() => {
                     query.assertions += 1;
                     if let AxiomSource::Claim(used) = sources[name] {
+                        let used = ClaimId::new(used);
                         let is_hypothesis = name.starts_with("hypothesis.");
                         self.uses.push(ClaimUse { user: claim, used, is_hypothesis, line });
                     }
@@ -272,7 +276,7 @@ impl AttemptChecker<'_> {
 
     /// Checks that each cycle of uses consists of induction hypotheses only.
     fn check_for_cycles(&self) -> Result<(), CertificateFlaw> {
-        let graph: DiGraphMap<ClaimIndex, ()> =
+        let graph: DiGraphMap<ClaimId, ()> =
             self.uses.iter().map(|edge| (edge.user, edge.used)).collect();
         for &ClaimUse { user, used, is_hypothesis, line } in &self.uses {
             if !is_hypothesis && has_path_connecting(&graph, used, user, None) {
@@ -308,8 +312,8 @@ impl AttemptChecker<'_> {
 }
 
 /// Makes the prover treat these claims as proved, and all others as open.
-fn assume_only(prover: &mut Prover<'_>, claims: &[ClaimIndex]) {
-    for (claim, entry) in prover.entries.iter_mut().enumerate() {
+fn assume_only(prover: &mut Prover<'_>, claims: &[ClaimId]) {
+    for (claim, entry) in ClaimId::enumerate(&mut prover.entries) {
         entry.evidence = if claims.contains(&claim) {
             Some(ClaimEvidence::Argument { reason: "assumed", premises: Vec::new() })
         } else {

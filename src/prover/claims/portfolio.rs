@@ -5,8 +5,8 @@
 //! Most proofs follow only a few messages back, need one kind of law about sets, and need no
 //! history of a table about which a lemma says enough. Each [`Strategy`] is a bet of this kind.
 
-use super::{ClaimIndex, ProofClaim, Prover};
-use crate::translate::rules::{ClausalProgram, PredicateIndex};
+use super::{ClaimId, ProofClaim, Prover};
+use crate::translate::rules::{ClausalProgram, PredicateId};
 use itertools::Itertools;
 use smt::instantiation::PortfolioEntry;
 use smt::terms::Axiom;
@@ -83,7 +83,7 @@ const BUFFER_BOOST: u64 = 8;
 impl Prover<'_> {
     /// Returns subsets of the axioms for a claim, each with its share of the work. The last one has
     /// all axioms.
-    pub fn portfolio(&self, claim: ClaimIndex, axioms: &[Axiom]) -> Vec<PortfolioEntry> {
+    pub fn portfolio(&self, claim: ClaimId, axioms: &[Axiom]) -> Vec<PortfolioEntry> {
         let selector = Selector::new(self, &self.entries[claim].claim);
         let predicates: Vec<_> =
             axioms.iter().map(|axiom| schema_predicate(axiom, &self.rules)).collect();
@@ -115,20 +115,20 @@ impl Prover<'_> {
 }
 
 /// Returns the predicate in a name such as `facts-have-causes.vote`.
-fn schema_predicate(axiom: &Axiom, rules: &ClausalProgram) -> Option<PredicateIndex> {
+fn schema_predicate(axiom: &Axiom, rules: &ClausalProgram) -> Option<PredicateId> {
     let (_schema, name) = axiom.name.split_once('.')?;
-    rules.predicates.iter().position(|predicate| predicate.name == name)
+    rules.predicates_where(|predicate| predicate.name == name).next()
 }
 
 /// Applies strategies to the query for one claim.
 struct Selector<'a, 'p> {
     prover: &'a Prover<'p>,
     /// The predicates that the claim mentions.
-    in_claim: Vec<PredicateIndex>,
+    in_claim: Vec<PredicateId>,
     /// The predicates that proved lemmas mention.
-    in_lemmas: Vec<PredicateIndex>,
+    in_lemmas: Vec<PredicateId>,
     /// The subjects of the program's proved lemmas and properties.
-    subjects: Vec<PredicateIndex>,
+    subjects: Vec<PredicateId>,
     /// For each predicate, the number of messages between it and the claim.
     distances: Vec<usize>,
     /// Whether the claim says that facts reach all replicas, and the same is already proved of some
@@ -177,7 +177,7 @@ impl<'a, 'p> Selector<'a, 'p> {
         &self,
         strategy: &Strategy,
         axiom: &Axiom,
-        predicate: Option<PredicateIndex>,
+        predicate: Option<PredicateId>,
     ) -> bool {
         let is_in = |family: Family| family.iter().any(|prefix| axiom.name.starts_with(prefix));
         if strategy.omits.iter().copied().any(is_in) {
@@ -194,7 +194,7 @@ impl<'a, 'p> Selector<'a, 'p> {
         (is_in(CAUSES) || is_in(PERSISTENCE)) && self.is_opaque(strategy.opaque, predicate)
     }
 
-    fn is_opaque(&self, opaque: Opaque, predicate: PredicateIndex) -> bool {
+    fn is_opaque(&self, opaque: Opaque, predicate: PredicateId) -> bool {
         if self.in_claim.contains(&predicate) {
             return false;
         }

@@ -10,13 +10,13 @@
 //! | [hypothesis](hypothesis_axiom) | `bad` has no fact before `now`. |
 //! | [proved claim](proved_axioms) | `bad` has no fact at any time. |
 
-use super::{ClaimIndex, Lemma, ProofClaim, Prover};
+use super::{ClaimId, Lemma, ProofClaim, Prover};
 use crate::axioms::{
     BodyFormula, BodyTime, NEGATION_COST, RunSetting, SymbolicRun, existential_closure,
     integer_variable, late, now,
 };
 use crate::translate::rules::{
-    ClausalProgram, ClauseAtom, ClauseLiteral, PredicateIndex, Statement, TimeDomain,
+    ClausalProgram, ClauseAtom, ClauseLiteral, PredicateId, Statement, TimeDomain,
 };
 use dedalus::program::PropertyKind;
 use smt::terms::{Axiom, AxiomSource, SmtTerm, Trigger};
@@ -42,12 +42,7 @@ pub enum QueryExtent {
 impl Prover<'_> {
     /// Returns axioms that have a model if a claim is violated, and `hypotheses` are not violated
     /// earlier in the run.
-    pub fn query(
-        &self,
-        claim: ClaimIndex,
-        hypotheses: &[ClaimIndex],
-        extent: QueryExtent,
-    ) -> Vec<Axiom> {
+    pub fn query(&self, claim: ClaimId, hypotheses: &[ClaimId], extent: QueryExtent) -> Vec<Axiom> {
         let goal = &self.entries[claim].claim;
         let runs = self.runs_for(goal);
         let cone = self.structure.cone(goal.predicates());
@@ -55,10 +50,10 @@ impl Prover<'_> {
         let mut predicates = cone.clone();
         predicates.extend(predicates_in_assumptions(&self.rules));
 
-        let is_usable = |&index: &ClaimIndex| self.is_usable_for(goal, &cone, index);
-        let mut assume = |index: ClaimIndex, axiom: Axiom| {
+        let is_usable = |&index: &ClaimId| self.is_usable_for(goal, &cone, index);
+        let mut assume = |index: ClaimId, axiom: Axiom| {
             predicates.extend(self.entries[index].claim.predicates());
-            axioms.push(axiom.because(AxiomSource::Claim(index), self.describe(index)));
+            axioms.push(axiom.because(AxiomSource::Claim(index.index()), self.describe(index)));
         };
         for index in self.proved_claims().filter(is_usable) {
             for axiom in proved_axioms(&self.entries[index].claim, index, &runs) {
@@ -72,7 +67,7 @@ impl Prover<'_> {
         }
 
         if extent == QueryExtent::All {
-            predicates.extend(0..self.rules.predicates.len());
+            predicates.extend(PredicateId::range(self.rules.predicates.len()));
             for run in &runs {
                 run.request_all_ever_axioms();
             }
@@ -98,8 +93,8 @@ impl Prover<'_> {
     fn is_usable_for(
         &self,
         goal: &ProofClaim,
-        cone: &BTreeSet<PredicateIndex>,
-        claim: ClaimIndex,
+        cone: &BTreeSet<PredicateId>,
+        claim: ClaimId,
     ) -> bool {
         // Soundness needs this test, because the run of a safety query need not be fair.
         if self.is_about_fair_runs(claim) && !goal.is_about_fair_runs() {
@@ -113,14 +108,14 @@ impl Prover<'_> {
     }
 
     /// Whether a predicate depends on no `@next` or `@async` clause outside of `cone`.
-    fn is_deduced_from(&self, cone: &BTreeSet<PredicateIndex>, predicate: PredicateIndex) -> bool {
+    fn is_deduced_from(&self, cone: &BTreeSet<PredicateId>, predicate: PredicateId) -> bool {
         let dependencies = self.structure.cone([predicate]);
         dependencies.difference(cone).all(|&read| self.rules.has_only_deductive_clauses(read))
     }
 }
 
 /// Iterates over the predicates in the bodies of assumptions, and those of rings.
-pub fn predicates_in_assumptions(rules: &ClausalProgram) -> impl Iterator<Item = PredicateIndex> {
+pub fn predicates_in_assumptions(rules: &ClausalProgram) -> impl Iterator<Item = PredicateId> {
     rules.assumptions.iter().flat_map(|(_, statement)| match statement {
         Statement::Never(body) | Statement::Exists(body) => {
             body.iter().filter_map(ClauseLiteral::predicate).collect()
@@ -135,7 +130,7 @@ pub fn predicates_in_assumptions(rules: &ClausalProgram) -> impl Iterator<Item =
 pub fn with_background_axioms(
     mut axioms: Vec<Axiom>,
     runs: &[SymbolicRun<'_>],
-    cone: &BTreeSet<PredicateIndex>,
+    cone: &BTreeSet<PredicateId>,
 ) -> Vec<Axiom> {
     for run in runs {
         axioms.extend(run.axioms(cone));
@@ -266,7 +261,7 @@ fn spreading_axiom(
 }
 
 /// States a proved claim for each run. One that compares runs is stated in both directions.
-fn proved_axioms(claim: &ProofClaim, index: ClaimIndex, runs: &[SymbolicRun<'_>]) -> Vec<Axiom> {
+fn proved_axioms(claim: &ProofClaim, index: ClaimId, runs: &[SymbolicRun<'_>]) -> Vec<Axiom> {
     let mut axioms = Vec::new();
     for (run_index, run) in runs.iter().enumerate() {
         let other_run = if run_index == 0 { runs.get(1) } else { runs.first() };
@@ -313,11 +308,7 @@ fn proved_axiom(
 
 /// States that a claim has no counterexample before `now`, if it can take part in an induction over
 /// these runs.
-fn hypothesis_axiom(
-    claim: &ProofClaim,
-    index: ClaimIndex,
-    runs: &[SymbolicRun<'_>],
-) -> Option<Axiom> {
+fn hypothesis_axiom(claim: &ProofClaim, index: ClaimId, runs: &[SymbolicRun<'_>]) -> Option<Axiom> {
     let name = format!("hypothesis.{index}");
     match (claim, runs) {
         (ProofClaim::Never(lemma), [run]) if lemma.spreading.is_some() => {
@@ -393,7 +384,7 @@ fn counterexample_axioms(claim: &ProofClaim, runs: &[SymbolicRun<'_>]) -> Vec<Ax
 
 /// Returns conjuncts which say that a group has one member, but lacks another that it has in late
 /// steps. Returns `None` if the predicate is not an aggregate.
-fn incomplete_group(run: &SymbolicRun<'_>, aggregate: PredicateIndex) -> Option<Vec<SmtTerm>> {
+fn incomplete_group(run: &SymbolicRun<'_>, aggregate: PredicateId) -> Option<Vec<SmtTerm>> {
     let rules = run.setting.rules;
     let members = rules.predicates[aggregate].members()?;
     let key_width = rules.predicates[aggregate].sorts.len() - 1;
@@ -413,7 +404,7 @@ fn incomplete_group(run: &SymbolicRun<'_>, aggregate: PredicateIndex) -> Option<
 fn violating_snapshot(
     run: &SymbolicRun<'_>,
     kind: PropertyKind,
-    predicate: PredicateIndex,
+    predicate: PredicateId,
     axioms: &mut Vec<Axiom>,
 ) -> Vec<SmtTerm> {
     let rules = run.setting.rules;

@@ -11,7 +11,7 @@
 //! Soundness does not depend on these heuristics, because the property still needs a query of its
 //! own, which may use the lemmas once they are proved.
 
-use super::{ClaimIndex, Lemma, ProofClaim, Prover};
+use super::{ClaimId, Lemma, ProofClaim, Prover};
 use crate::translate::rules::{ClauseLiteral, TimeDomain};
 use dedalus::program::PropertyKind;
 
@@ -29,7 +29,7 @@ pub enum Strengthening {
 /// Identifies a lemma of [`Prover::strengthen`], so that a certificate can name it.
 #[derive(Debug, Clone, Copy)]
 pub struct StrengthenedFrom {
-    pub goal: ClaimIndex,
+    pub goal: ClaimId,
     pub mode: Strengthening,
     /// The index of the lemma in the result.
     pub index: usize,
@@ -37,7 +37,7 @@ pub struct StrengthenedFrom {
 
 impl Prover<'_> {
     /// Adds the lemmas of [`Self::strengthen`] as claims, unless the goal already has some.
-    pub fn add_strengthened(&mut self, goal: ClaimIndex, mode: Strengthening) {
+    pub fn add_strengthened(&mut self, goal: ClaimId, mode: Strengthening) {
         let mut origins = self.entries.iter().filter_map(|entry| entry.strengthened_from);
         if origins.any(|origin| origin.goal == goal) {
             return;
@@ -56,7 +56,7 @@ impl Prover<'_> {
 
     /// Returns a lemma for each suitable rule of a `never` property about snapshots. If the goal is
     /// a lemma with `notin`, its exact strengthening is the version that looks back.
-    pub fn strengthen(&self, goal: ClaimIndex, mode: Strengthening) -> Vec<Lemma> {
+    pub fn strengthen(&self, goal: ClaimId, mode: Strengthening) -> Vec<Lemma> {
         let is_exact = mode == Strengthening::Exact;
         match &self.entries[goal].claim {
             ProofClaim::Snapshots(PropertyKind::Never, predicate) => {

@@ -16,6 +16,7 @@
 use super::{Attempt, Unproved};
 use crate::ProofAssumption;
 use crate::induction::system::Version;
+use crate::translate::rules::PredicateId;
 use dedalus::plant_bug;
 use dedalus::program::RelationId;
 use dedalus::program::cube::Aspect;
@@ -31,7 +32,7 @@ enum Rival {
 impl Attempt<'_, '_, '_> {
     pub(super) fn are_updates_causal(&self) -> bool {
         plant_bug!(self.omitted, "causal", return true);
-        self.plan.updates.iter().all(|&update| self.program.is_causal(RelationId::new(update)))
+        self.plan.updates.iter().all(|&update| self.program.is_causal(RelationId(update.0)))
     }
 
     /// Requires that each update commutes with those that are concurrent with it.
@@ -62,14 +63,19 @@ impl Attempt<'_, '_, '_> {
         Ok(())
     }
 
-    fn require_swap_with(&mut self, new: usize, old: usize, rival: Rival) -> Result<(), Unproved> {
+    fn require_swap_with(
+        &mut self,
+        new: PredicateId,
+        old: PredicateId,
+        rival: Rival,
+    ) -> Result<(), Unproved> {
         let mut query = self.real_step_query();
         let state = self.add_reordered_state(&mut query);
         let earlier = self.add_any_update(&mut query, old, "update 1");
         let later = self.add_any_update(&mut query, new, "update 2");
 
         let encoding = &query.encoding;
-        let issues = |update: usize, row: &[_]| {
+        let issues = |update: PredicateId, row: &[_]| {
             let to_peer = [std::slice::from_ref(&self.peer), &row[1..]].concat();
             encoding.has(self.system.step.sent.get(&update), &to_peer)
         };

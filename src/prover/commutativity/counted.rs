@@ -20,7 +20,7 @@ use super::lemma::Pairs;
 use super::operations::Broadcasts;
 use super::{Attempt, LocalEcho, Unproved};
 use crate::ProofAssumption;
-use crate::translate::rules::{ArrivalKind, ClauseLiteral};
+use crate::translate::rules::{ArrivalKind, ClauseLiteral, PredicateId};
 use dedalus::plant_bug;
 use dedalus::program::{Feature, RelationId};
 use itertools::Itertools as _;
@@ -127,7 +127,7 @@ impl Attempt<'_, '_, '_> {
     /// Whether all updates travel on the same ordered connection.
     fn share_fifo_connection(&self) -> bool {
         plant_bug!(self.omitted, "fifo", return true);
-        let connection = |&update: &usize| self.program.connection(RelationId(update as u32));
+        let connection = |&update: &PredicateId| self.program.connection(RelationId(update.0));
         let shared = self.plan.updates.iter().map(connection).all_equal_value();
         shared.is_ok_and(|connection| connection.is_some())
     }

@@ -23,7 +23,7 @@
 
 use super::slices::{Views, are_finite, is_view, local_cone, unfold_views};
 use super::{Attempt, Unproved};
-use crate::translate::rules::{ArrivalKind, Predicate};
+use crate::translate::rules::{ArrivalKind, Predicate, PredicateId};
 use dedalus::plant_bug;
 use dedalus::program::RuleKind;
 use itertools::Itertools as _;
@@ -63,9 +63,9 @@ impl Attempt<'_, '_, '_> {
     /// Returns the located predicates that the goal reads, with each uniform view replaced by what
     /// it reads in turn. A *uniform view* is computed afresh in each step, in the same way at all
     /// nodes.
-    fn stored_behind_goal(&self) -> BTreeSet<usize> {
+    fn stored_behind_goal(&self) -> BTreeSet<PredicateId> {
         let structure = &self.system.encoding.structure;
-        let non_views = (0..self.rules.predicates.len())
+        let non_views = PredicateId::range(self.rules.predicates.len())
             .filter(|&predicate| !is_view(self.rules, predicate, Views::Uniform))
             .collect();
         let views = structure.cone_avoiding(self.plan.observed.clone(), &non_views);
@@ -74,21 +74,21 @@ impl Attempt<'_, '_, '_> {
 
     /// Whether one of the predicates is a lattice, and a timer fires forever. The axioms about runs
     /// are slow to fail on such gossip, so we leave it to [`crate::quiescence`].
-    fn gossips_lattice(&self, stored: &BTreeSet<usize>) -> bool {
+    fn gossips_lattice(&self, stored: &BTreeSet<PredicateId>) -> bool {
         let has_lattice = stored.iter().any(|&predicate| self.rules.predicates[predicate].is_part);
         let is_timer = |predicate: &Predicate| predicate.arrival == Some(ArrivalKind::Timer);
-        let mut timers = self.rules.predicates.iter().positions(is_timer);
+        let mut timers = self.rules.predicates_where(is_timer);
         has_lattice && timers.any(|timer| !self.plan.brief.contains(&timer))
     }
 
     /// Whether the facts of a predicate stay, and an arrival can only add to them.
-    fn only_grows(&self, predicate: usize) -> bool {
+    fn only_grows(&self, predicate: PredicateId) -> bool {
         self.rules.predicates[predicate].is_kept
             && self.system.encoding.structure.is_monotonic[predicate]
     }
 
     /// Whether facts of a predicate arrive or are deduced, and are then carried for a while.
-    fn is_buffer(&self, predicate: usize) -> bool {
+    fn is_buffer(&self, predicate: PredicateId) -> bool {
         let mut clauses = self.rules.clauses_of(predicate);
         self.system.encoding.structure.is_carried[predicate]
             && clauses.any(|clause| clause.kind != RuleKind::Inductive && clause.step.is_none())

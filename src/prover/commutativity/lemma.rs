@@ -40,7 +40,7 @@ use crate::induction::encoding::{EncodedFacts, insert_copy};
 use crate::induction::system::Version;
 use crate::induction::{AfterUpdate, Obligation, ShownFacts};
 use crate::schedule::share;
-use crate::translate::rules::ClauseLiteral;
+use crate::translate::rules::{ClauseLiteral, PredicateId};
 use smt::terms::AxiomSource;
 use std::collections::BTreeSet;
 
@@ -147,8 +147,8 @@ impl Attempt<'_, '_, '_> {
 
     fn require_swap_of(
         &mut self,
-        first: usize,
-        second: usize,
+        first: PredicateId,
+        second: PredicateId,
         pairs: Pairs,
     ) -> Result<(), Unproved> {
         let (mut query, state) = self.reordered_query();
@@ -221,7 +221,7 @@ impl Attempt<'_, '_, '_> {
     }
 
     /// Requires F(s, B ∪ {a}) ≈ F(F(s, a), B) for the updates a of the predicate `peeled`.
-    fn require_peel(&mut self, peeled: usize, echo: LocalEcho) -> Result<(), Unproved> {
+    fn require_peel(&mut self, peeled: PredicateId, echo: LocalEcho) -> Result<(), Unproved> {
         let (mut query, applied) = self.applying_step_query(echo);
         query.shown.clear();
         let state = self.add_reordered_state(&mut query);
@@ -297,7 +297,10 @@ impl Attempt<'_, '_, '_> {
 
     /// Requires that a late step which leaves the slice unchanged has the same facts of some
     /// predicates as the idle step of F.
-    pub(super) fn require_view(&mut self, predicates: &BTreeSet<usize>) -> Result<(), Unproved> {
+    pub(super) fn require_view(
+        &mut self,
+        predicates: &BTreeSet<PredicateId>,
+    ) -> Result<(), Unproved> {
         let mut query = self.late_step_query();
         let before = self.slice_of(&self.system.kept(Version::Before));
         let idle = query.encoding.idle_step(&self.at_actor, &before, &self.plan.cone);
@@ -328,7 +331,7 @@ impl Attempt<'_, '_, '_> {
         name: &str,
         query: Obligation,
         idle_facts: EncodedFacts,
-        predicates: &BTreeSet<usize>,
+        predicates: &BTreeSet<PredicateId>,
     ) -> Result<(), Unproved> {
         let names = self.names(predicates.clone());
         let title = format!("in the end, {names} depends on the stored state alone");

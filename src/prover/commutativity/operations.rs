@@ -26,7 +26,7 @@ use super::{Attempt, LocalEcho, Unproved};
 use crate::induction::ShownFacts;
 use crate::induction::encoding::{StepEncoding, equal, truth};
 use crate::induction::system::Version;
-use crate::translate::rules::ClauseLiteral;
+use crate::translate::rules::{ClauseLiteral, PredicateId};
 use dedalus::plant_bug;
 use dedalus::program::cube::Aspect;
 use smt::terms::SmtTerm;
@@ -107,7 +107,11 @@ impl Attempt<'_, '_, '_> {
     }
 
     /// Returns the literal that an earlier step has sent the same payload to some replica.
-    fn is_retransmission(&self, encoding: &mut StepEncoding, predicate: usize) -> ClauseLiteral {
+    fn is_retransmission(
+        &self,
+        encoding: &mut StepEncoding,
+        predicate: PredicateId,
+    ) -> ClauseLiteral {
         let row = encoding.row(predicate);
         let payload = &row[1..];
         let sent = self.system.state(Aspect::Sent, Version::Before);
@@ -127,7 +131,7 @@ impl Attempt<'_, '_, '_> {
     }
 
     /// Requires that F(s, a) is the same at the actor and at the peer.
-    fn require_alike_in_update(&mut self, predicate: usize) -> Result<(), Unproved> {
+    fn require_alike_in_update(&mut self, predicate: PredicateId) -> Result<(), Unproved> {
         let actor = &self.system.actor;
         let (mut query, state) = self.reordered_query();
         let update = self.add_update_of_run(&mut query, predicate, "update");

@@ -7,11 +7,11 @@ use super::slices::{
     Views, basis_of, brief_predicates, empty_without_other_arrivals, is_role, local_cone,
     propagate_emptiness,
 };
-use crate::claims::ProofClaim;
+use crate::claims::{ClaimId, ProofClaim};
 use crate::covers_fair_runs;
 use crate::induction::Induction;
 use crate::induction::system::SymbolicSystem;
-use crate::translate::rules::{ArrivalKind, ClausalProgram, PredicateKind};
+use crate::translate::rules::{ArrivalKind, ClausalProgram, PredicateId, PredicateKind};
 use dedalus::plant_bug;
 use dedalus::program::{Feature, PropertyKind, RuleKind};
 use std::collections::BTreeSet;
@@ -51,25 +51,25 @@ fn supports(feature: Feature) -> bool {
 pub(super) struct UpdatePlan {
     pub dissemination: Dissemination,
     /// The predicate of the claim.
-    pub goal: usize,
+    pub goal: PredicateId,
     /// Whether `goal` must end up with a fact (`finally`) instead of none (`finally never`).
     pub goal_needs_fact: bool,
     /// The static predicate of the replicas, or `None` if all nodes are replicas.
-    pub role: Option<usize>,
+    pub role: Option<PredicateId>,
     /// The local predicates that the claim reads.
-    pub observed: BTreeSet<usize>,
+    pub observed: BTreeSet<PredicateId>,
     /// The [basis](super::basis) of `observed`.
-    pub basis: BTreeSet<usize>,
-    pub updates: BTreeSet<usize>,
+    pub basis: BTreeSet<PredicateId>,
+    pub updates: BTreeSet<PredicateId>,
     /// The predicates that are evaluated by F, the step in which only updates arrive.
-    pub cone: BTreeSet<usize>,
+    pub cone: BTreeSet<PredicateId>,
     /// The carried predicates in `cone`, apart from the private ones.
-    pub slice: BTreeSet<usize>,
+    pub slice: BTreeSet<PredicateId>,
     /// The carried predicates that only local operations change, such as a counter for fresh names.
     /// Replicas differ in these, so F reads their initial facts instead.
-    pub private: BTreeSet<usize>,
+    pub private: BTreeSet<PredicateId>,
     /// The predicates that have facts in finitely many steps only.
-    pub brief: BTreeSet<usize>,
+    pub brief: BTreeSet<PredicateId>,
     /// The number of idle steps that it may take until the result of an update is stored.
     pub lag: usize,
     /// Whether F leaves out a [filter](is_filter) for duplicates.
@@ -78,7 +78,7 @@ pub(super) struct UpdatePlan {
 
 /// Returns the plans for a claim, the most promising first. Those that differ only in their lag are
 /// adjacent, in ascending order.
-pub(super) fn for_claim(induction: &Induction<'_, '_>, claim: usize) -> Vec<UpdatePlan> {
+pub(super) fn for_claim(induction: &Induction<'_, '_>, claim: ClaimId) -> Vec<UpdatePlan> {
     use Dissemination::*;
     let program = induction.prover.task.program;
     let claim = &induction.prover.entries[claim].claim;
@@ -112,20 +112,20 @@ pub(super) fn for_claim(induction: &Induction<'_, '_>, claim: usize) -> Vec<Upda
 struct Planner<'s> {
     system: &'s SymbolicSystem,
     rules: &'s ClausalProgram,
-    goal: usize,
+    goal: PredicateId,
     goal_needs_fact: bool,
-    role: Option<usize>,
-    observed: BTreeSet<usize>,
-    brief: BTreeSet<usize>,
+    role: Option<PredicateId>,
+    observed: BTreeSet<PredicateId>,
+    brief: BTreeSet<PredicateId>,
     /// The messages, timers, inputs and events that a node reads to compute `observed`.
-    arrivals: BTreeSet<usize>,
+    arrivals: BTreeSet<PredicateId>,
     /// The [filters](is_filter) that it reads to do so.
-    filters: BTreeSet<usize>,
+    filters: BTreeSet<PredicateId>,
 }
 
 impl<'s> Planner<'s> {
     /// Returns `None` if the goal depends on history, about which the lemma says nothing.
-    fn new(system: &'s SymbolicSystem, goal: usize, goal_needs_fact: bool) -> Option<Self> {
+    fn new(system: &'s SymbolicSystem, goal: PredicateId, goal_needs_fact: bool) -> Option<Self> {
         let rules = &*system.encoding.program;
         let structure = &system.encoding.structure;
         let goal_cone = structure.cone([goal]);
@@ -188,12 +188,12 @@ impl<'s> Planner<'s> {
     fn plan(
         &self,
         dissemination: Dissemination,
-        updates: &BTreeSet<usize>,
-        empty: &BTreeSet<usize>,
+        updates: &BTreeSet<PredicateId>,
+        empty: &BTreeSet<PredicateId>,
     ) -> UpdatePlan {
         let cone = local_cone(self.rules, &self.observed, empty);
-        let is_private = |&predicate: &usize| {
-            let writers = |empty: &BTreeSet<usize>| {
+        let is_private = |&predicate: &PredicateId| {
+            let writers = |empty: &BTreeSet<PredicateId>| {
                 arrivals_among(self.system, &local_cone(self.rules, &[predicate].into(), empty))
             };
             writers(empty).is_empty() && !writers(&BTreeSet::new()).is_empty()
@@ -228,8 +228,11 @@ impl<'s> Planner<'s> {
 }
 
 /// Returns the messages, timers, inputs and events among some predicates.
-fn arrivals_among(system: &SymbolicSystem, predicates: &BTreeSet<usize>) -> BTreeSet<usize> {
-    let arrives = |&predicate: &usize| {
+fn arrivals_among(
+    system: &SymbolicSystem,
+    predicates: &BTreeSet<PredicateId>,
+) -> BTreeSet<PredicateId> {
+    let arrives = |&predicate: &PredicateId| {
         let predicate = &system.encoding.program.predicates[predicate];
         predicate.arrival.is_some() || predicate.kind == PredicateKind::Input
     };
@@ -238,7 +241,10 @@ fn arrivals_among(system: &SymbolicSystem, predicates: &BTreeSet<usize>) -> BTre
 
 /// Returns the sets of messages among `arrivals` that may be the updates of replicas, the most
 /// likely first.
-fn likely_operations(rules: &ClausalProgram, arrivals: &BTreeSet<usize>) -> Vec<BTreeSet<usize>> {
+fn likely_operations(
+    rules: &ClausalProgram,
+    arrivals: &BTreeSet<PredicateId>,
+) -> Vec<BTreeSet<PredicateId>> {
     let mut messages = arrivals.clone();
     messages.retain(|&arrival| rules.predicates[arrival].arrival == Some(ArrivalKind::Message));
 
@@ -254,7 +260,11 @@ fn likely_operations(rules: &ClausalProgram, arrivals: &BTreeSet<usize>) -> Vec<
 }
 
 /// Whether some rule sends another one of the `messages` only in response to `request`.
-fn triggers_another(rules: &ClausalProgram, request: usize, messages: &BTreeSet<usize>) -> bool {
+fn triggers_another(
+    rules: &ClausalProgram,
+    request: PredicateId,
+    messages: &BTreeSet<PredicateId>,
+) -> bool {
     let mut transient = BTreeSet::new();
     if !rules.has_state(request) {
         transient.insert(request);
@@ -268,7 +278,7 @@ fn triggers_another(rules: &ClausalProgram, request: usize, messages: &BTreeSet<
 
 /// Whether a predicate is a growing set that no rule reads positively, like `seen` in
 /// `fresh(Id) :- op(Id), notin seen(Id);`.
-fn is_filter(rules: &ClausalProgram, predicate: usize) -> bool {
+fn is_filter(rules: &ClausalProgram, predicate: PredicateId) -> bool {
     rules.predicates[predicate].is_kept
         && !rules.predicates[predicate].is_part
         && !rules.clauses.iter().any(|clause| clause.needs_any(&[predicate].into()))

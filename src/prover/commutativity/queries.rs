@@ -15,7 +15,7 @@ use super::{Attempt, LocalEcho};
 use crate::induction::encoding::{EncodedFacts, equal, insert_copy, truth};
 use crate::induction::system::{SymbolicSystem, Version};
 use crate::induction::{AfterUpdate, Obligation, ShownFacts};
-use crate::translate::rules::{ClauseAtom, ClauseLiteral};
+use crate::translate::rules::{ClauseAtom, ClauseLiteral, PredicateId};
 use dedalus::program::cube::Aspect;
 use smt::terms::{AxiomSource, SmtTerm};
 
@@ -84,7 +84,7 @@ impl Attempt<'_, '_, '_> {
     pub(super) fn add_any_update(
         &self,
         query: &mut Obligation,
-        predicate: usize,
+        predicate: PredicateId,
         label: &'static str,
     ) -> SingleUpdate {
         let encoding = &mut query.encoding;
@@ -104,7 +104,7 @@ impl Attempt<'_, '_, '_> {
     pub(super) fn add_update_of_run(
         &self,
         query: &mut Obligation,
-        predicate: usize,
+        predicate: PredicateId,
         label: &'static str,
     ) -> SingleUpdate {
         let update = self.add_any_update(query, predicate, label);
@@ -125,7 +125,7 @@ impl Attempt<'_, '_, '_> {
     }
 
     /// Returns F(s, a) for a reordered state s and an update a of a predicate.
-    pub(super) fn after_update(&self, predicate: usize) -> AfterUpdate {
+    pub(super) fn after_update(&self, predicate: PredicateId) -> AfterUpdate {
         let (mut query, before) = self.reordered_query();
         query.title = format!("no update of {} leads to", self.names([predicate]));
         let update = self.add_update_of_run(&mut query, predicate, "update");
@@ -197,13 +197,13 @@ impl Attempt<'_, '_, '_> {
 
     /// Returns the literal that the real step sends an update to a node. Its payload has the same
     /// variables in each call, so two such literals are about the same update.
-    pub(super) fn sends(&self, predicate: usize, addressee: &SmtTerm) -> ClauseLiteral {
+    pub(super) fn sends(&self, predicate: PredicateId, addressee: &SmtTerm) -> ClauseLiteral {
         let SymbolicSystem { encoding, step, .. } = self.system;
         encoding.has(step.sent.get(&predicate), &encoding.row_at(predicate, addressee))
     }
 
     /// Returns the literals that the real step applies an update because it sends it.
-    pub(super) fn is_echoed(&self, predicate: usize, echo: LocalEcho) -> Vec<ClauseLiteral> {
+    pub(super) fn is_echoed(&self, predicate: PredicateId, echo: LocalEcho) -> Vec<ClauseLiteral> {
         match echo {
             LocalEcho::None => vec![truth(false)],
             LocalEcho::UnlessSentToSelf => {

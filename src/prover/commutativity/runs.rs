@@ -21,7 +21,7 @@
 
 use super::counted::Repetitions;
 use super::{Attempt, LocalEcho, Unproved};
-use crate::translate::rules::{ArrivalKind, ClauseLiteral};
+use crate::translate::rules::{ArrivalKind, ClauseLiteral, PredicateId};
 use dedalus::plant_bug;
 use dedalus::program::RuleKind;
 
@@ -29,7 +29,7 @@ impl Attempt<'_, '_, '_> {
     /// Requires all obligations of this argument, and returns it in words.
     pub(super) fn prove_by_runs(&mut self) -> Result<String, Unproved> {
         let updates = self.plan.updates.iter().copied();
-        let varying: Vec<usize> =
+        let varying: Vec<PredicateId> =
             updates.filter(|&update| !self.is_predetermined(update)).collect();
         let repetitions =
             if varying.is_empty() { Repetitions::Agree } else { Repetitions::MayDiffer };
@@ -47,7 +47,7 @@ impl Attempt<'_, '_, '_> {
 
     /// Whether an update is an event of the instance, or a message whose rules read only facts that
     /// hold in the same steps of every run.
-    fn is_predetermined(&self, update: usize) -> bool {
+    fn is_predetermined(&self, update: PredicateId) -> bool {
         if matches!(
             self.rules.predicates[update].arrival,
             Some(ArrivalKind::Timer | ArrivalKind::Offer)
@@ -60,7 +60,7 @@ impl Attempt<'_, '_, '_> {
     }
 
     /// Requires that a node gets the same facts of some updates in all fair runs.
-    fn require_agree(&mut self, updates: &[usize]) -> Result<(), Unproved> {
+    fn require_agree(&mut self, updates: &[PredicateId]) -> Result<(), Unproved> {
         // `Ever` is about the facts that hold, so it says which ones arrive only if nothing else
         // derives them.
         let only_arrive = updates.iter().all(|&update| {

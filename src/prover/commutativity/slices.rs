@@ -4,8 +4,8 @@
 
 use crate::induction::encoding::StepEncoding;
 use crate::translate::rules::{
-    AggregateKind, ArrivalKind, ClausalProgram, ClauseLiteral, NormalClause, PredicateKind,
-    PredicateStructure, TimeDomain,
+    AggregateKind, ArrivalKind, ClausalProgram, ClauseLiteral, NormalClause, PredicateId,
+    PredicateKind, PredicateStructure, TimeDomain,
 };
 use dedalus::program::RuleKind;
 use std::collections::BTreeSet;
@@ -14,9 +14,9 @@ use std::collections::BTreeSet;
 /// facts. It stops at what arrives.
 pub fn local_cone(
     rules: &ClausalProgram,
-    roots: &BTreeSet<usize>,
-    empty: &BTreeSet<usize>,
-) -> BTreeSet<usize> {
+    roots: &BTreeSet<PredicateId>,
+    empty: &BTreeSet<PredicateId>,
+) -> BTreeSet<PredicateId> {
     let follows_arrivals = false;
     rules.dependencies(roots.clone(), empty, follows_arrivals)
 }
@@ -25,9 +25,9 @@ pub fn local_cone(
 /// offered.
 pub fn global_cone(
     rules: &ClausalProgram,
-    roots: &BTreeSet<usize>,
-    empty: &BTreeSet<usize>,
-) -> BTreeSet<usize> {
+    roots: &BTreeSet<PredicateId>,
+    empty: &BTreeSet<PredicateId>,
+) -> BTreeSet<PredicateId> {
     let follows_arrivals = true;
     rules.dependencies(roots.clone(), empty, follows_arrivals)
 }
@@ -36,12 +36,12 @@ pub fn global_cone(
 /// each of their clauses needs an empty predicate or `is_disabled`.
 pub fn propagate_emptiness(
     rules: &ClausalProgram,
-    mut empty: BTreeSet<usize>,
+    mut empty: BTreeSet<PredicateId>,
     is_disabled: &dyn Fn(&NormalClause) -> bool,
-) -> BTreeSet<usize> {
+) -> BTreeSet<PredicateId> {
     loop {
         let count_before = empty.len();
-        for (predicate, declaration) in rules.predicates.iter().enumerate() {
+        for (predicate, declaration) in PredicateId::enumerate(&rules.predicates) {
             if declaration.time != TimeDomain::Local || empty.contains(&predicate) {
                 continue;
             }
@@ -66,10 +66,10 @@ pub fn propagate_emptiness(
 /// Returns the predicates that have no facts if only `updates` arrive, and no node restarts.
 pub fn empty_without_other_arrivals(
     rules: &ClausalProgram,
-    updates: &BTreeSet<usize>,
-) -> BTreeSet<usize> {
+    updates: &BTreeSet<PredicateId>,
+) -> BTreeSet<PredicateId> {
     let mut empty = BTreeSet::from_iter(rules.restarts);
-    for (predicate, declaration) in rules.predicates.iter().enumerate() {
+    for (predicate, declaration) in PredicateId::enumerate(&rules.predicates) {
         let is_event =
             declaration.time == TimeDomain::Local && declaration.kind == PredicateKind::Input;
         if is_event && !updates.contains(&predicate) {
@@ -87,8 +87,9 @@ pub fn empty_without_other_arrivals(
 
 /// Returns the predicates that have facts in finitely many steps only, such as input events and the
 /// messages that only these trigger.
-pub fn brief_predicates(rules: &ClausalProgram) -> BTreeSet<usize> {
-    let ending = (0..rules.predicates.len()).filter(|&predicate| rules.predicates[predicate].ends);
+pub fn brief_predicates(rules: &ClausalProgram) -> BTreeSet<PredicateId> {
+    let ending = PredicateId::range(rules.predicates.len())
+        .filter(|&predicate| rules.predicates[predicate].ends);
     let eventually_empty = ending.chain(rules.restarts).collect();
     propagate_emptiness(rules, eventually_empty, &|clause| clause.step.is_some())
 }
@@ -97,8 +98,8 @@ pub fn brief_predicates(rules: &ClausalProgram) -> BTreeSet<usize> {
 /// atom is no obstacle, because it passes on only finitely many of the values that it reads.
 pub fn are_finite(
     rules: &ClausalProgram,
-    predicates: &BTreeSet<usize>,
-    brief: &BTreeSet<usize>,
+    predicates: &BTreeSet<PredicateId>,
+    brief: &BTreeSet<PredicateId>,
 ) -> bool {
     global_cone(rules, predicates, brief).into_iter().all(|source| {
         let source = &rules.predicates[source];
@@ -111,8 +112,8 @@ pub fn are_finite(
 
 /// Whether a predicate exists and is a static input whose only column is a node, like `replica`
 /// after `nodes replica[3];`.
-pub fn is_role(rules: &ClausalProgram, predicate: usize) -> bool {
-    rules.predicates.get(predicate).is_some_and(|predicate| {
+pub fn is_role(rules: &ClausalProgram, predicate: PredicateId) -> bool {
+    rules.predicates.get(predicate.index()).is_some_and(|predicate| {
         predicate.time == TimeDomain::Static
             && predicate.kind == PredicateKind::Input
             && predicate.classes == [rules.node_class]
@@ -128,7 +129,7 @@ pub enum Views {
 }
 
 /// Whether a predicate is a *view*: each step computes it afresh, with deductive rules alone.
-pub fn is_view(rules: &ClausalProgram, predicate: usize, views: Views) -> bool {
+pub fn is_view(rules: &ClausalProgram, predicate: PredicateId, views: Views) -> bool {
     let declaration = &rules.predicates[predicate];
     let is_computed = declaration.time == TimeDomain::Local
         && !declaration.is_kept
@@ -167,14 +168,15 @@ fn is_uniform(rules: &ClausalProgram, clause: &NormalClause) -> bool {
 pub fn basis(
     rules: &ClausalProgram,
     structure: &PredicateStructure,
-    wanted: &BTreeSet<usize>,
-    known: &BTreeSet<usize>,
+    wanted: &BTreeSet<PredicateId>,
+    known: &BTreeSet<PredicateId>,
     kind: Views,
-) -> BTreeSet<usize> {
+) -> BTreeSet<PredicateId> {
     let mut views = structure.cone(wanted.clone());
     views.retain(|&predicate| is_view(rules, predicate, kind) && !known.contains(&predicate));
-    let non_views =
-        (0..rules.predicates.len()).filter(|predicate| !views.contains(predicate)).collect();
+    let non_views = PredicateId::range(rules.predicates.len())
+        .filter(|predicate| !views.contains(predicate))
+        .collect();
 
     let mut replaced = structure.cone_avoiding(wanted.clone(), &non_views);
     replaced.retain(|&view| {
@@ -187,15 +189,19 @@ pub fn basis(
 /// Returns the [`basis`] in the program of an encoding.
 pub(super) fn basis_of(
     encoding: &StepEncoding,
-    wanted: &BTreeSet<usize>,
-    known: &BTreeSet<usize>,
+    wanted: &BTreeSet<PredicateId>,
+    known: &BTreeSet<PredicateId>,
     views: Views,
-) -> BTreeSet<usize> {
+) -> BTreeSet<PredicateId> {
     basis(&encoding.program, &encoding.structure, wanted, known, views)
 }
 
 /// Whether the solver may fail to see that equal inputs give a predicate equal facts.
-fn is_opaque(rules: &ClausalProgram, structure: &PredicateStructure, predicate: usize) -> bool {
+fn is_opaque(
+    rules: &ClausalProgram,
+    structure: &PredicateStructure,
+    predicate: PredicateId,
+) -> bool {
     let is_opaque_aggregate = matches!(
         rules.predicates[predicate].kind,
         PredicateKind::Aggregate(
@@ -214,9 +220,9 @@ fn is_opaque(rules: &ClausalProgram, structure: &PredicateStructure, predicate: 
 pub fn unfold_views(
     rules: &ClausalProgram,
     structure: &PredicateStructure,
-    wanted: &BTreeSet<usize>,
-    views: &BTreeSet<usize>,
-) -> BTreeSet<usize> {
+    wanted: &BTreeSet<PredicateId>,
+    views: &BTreeSet<PredicateId>,
+) -> BTreeSet<PredicateId> {
     let mut read = wanted.clone();
     for &view in views {
         read.extend(structure.reads(view));

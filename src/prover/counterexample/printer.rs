@@ -7,7 +7,7 @@
 use super::user_relation;
 use crate::induction::cubes::{self, NumericFacts};
 use crate::translate::rules::{
-    AggregateKind, ClausalProgram, PredicateIndex, PredicateKind, STAMP, predicate_of,
+    AggregateKind, ClausalProgram, PredicateId, PredicateKind, STAMP, predicate_of,
 };
 use crate::translate::sorts::{ClassIndex, InnerClasses, ValuePart};
 use dedalus::program::cube::RelationAspect;
@@ -63,7 +63,7 @@ impl<'m> ModelPrinter<'m> {
     }
 
     /// Prints a fact of a run without its time, or returns `None` if its predicate is a helper.
-    pub fn show_fact(&mut self, predicate: PredicateIndex, arguments: &[i64]) -> Option<String> {
+    pub fn show_fact(&mut self, predicate: PredicateId, arguments: &[i64]) -> Option<String> {
         let predicate = &self.rules.predicates[predicate];
         let columns = predicate.classes.iter().zip(arguments);
         let mut names: Vec<String> =

@@ -9,7 +9,7 @@ use super::trace;
 use super::{CandidateCounterexample, CounterexampleLine, MAX_LINES, symbol_and_predicate};
 use crate::induction::cubes::{self, NumericFacts};
 use crate::induction::{Induction, Obligation, ShownFacts};
-use crate::translate::rules::{ClausalProgram, PredicateKind};
+use crate::translate::rules::{ClausalProgram, PredicateId, PredicateKind};
 use crate::translate::sorts::ClassIndex;
 use dedalus::program::Comparator;
 use dedalus::program::cube::{Aspect, Cube, Operand, RelationAspect};
@@ -113,8 +113,10 @@ fn read_sections(
     // Tables are ordered by their aspect, and the aspects from `Kept` on describe a state.
     let tables = induction.visible_tables(obligation.aspects, obligation.reordered.as_ref());
     let mut given = NumericFacts::in_model(&encoding.rules, &tables, &model);
-    let state =
-        NumericFacts { rows: given.rows.split_off(&(Aspect::Kept, 0)), ..NumericFacts::default() };
+    let state = NumericFacts {
+        rows: given.rows.split_off(&(Aspect::Kept, PredicateId(0))),
+        ..NumericFacts::default()
+    };
 
     let mut sections = vec![
         Section { label: "given", facts: given, lists_updates: false },

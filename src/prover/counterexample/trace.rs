@@ -17,7 +17,9 @@ use crate::induction::cubes::NumericFacts;
 use crate::induction::encoding::EncodedFacts;
 use crate::induction::system::Version;
 use crate::induction::{Induction, Obligation};
-use crate::translate::rules::{AggregateKind, ArrivalKind, ClausalProgram, PredicateKind};
+use crate::translate::rules::{
+    AggregateKind, ArrivalKind, ClausalProgram, PredicateId, PredicateKind, predicate_of,
+};
 use dedalus::program::cube::{Aspect, RelationAspect};
 use dedalus::program::{Program, RelationId};
 use itertools::Itertools as _;
@@ -45,7 +47,7 @@ pub(super) fn lines(
     let mut writer = TraceWriter { program, rules, obligation, model, printer, lines: Vec::new() };
 
     let is_static = |&(_, predicate): &RelationAspect| obligation.encoding.is_static(predicate);
-    let changing = |mut tables: BTreeMap<RelationAspect, usize>| {
+    let changing = |mut tables: BTreeMap<RelationAspect, PredicateId>| {
         tables.retain(|table, _| !is_static(table));
         tables
     };
@@ -113,7 +115,7 @@ impl TraceWriter<'_, '_> {
         }
     }
 
-    fn state(&mut self, tables: &BTreeMap<RelationAspect, usize>) -> TextsByNode {
+    fn state(&mut self, tables: &BTreeMap<RelationAspect, PredicateId>) -> TextsByNode {
         let facts = NumericFacts::in_model(&self.obligation.encoding.rules, tables, self.model);
         let mut texts = TextsByNode::new();
         for (&(aspect, predicate), rows) in &facts.rows {
@@ -143,8 +145,12 @@ impl TraceWriter<'_, '_> {
         let mut texts = Vec::new();
         for (predicate, row) in self.rows(&arrivals).into_iter().filter(|(_, row)| row[0] == actor)
         {
-            let input =
-                self.program.environment.inputs.iter().find(|rule| rule.offer.index() == predicate);
+            let input = self
+                .program
+                .environment
+                .inputs
+                .iter()
+                .find(|rule| predicate_of(rule.offer) == predicate);
             let prefix = match (input, self.rules.predicates[predicate].arrival) {
                 (Some(rule), _) if rule.is_fair => "must ",
                 (_, Some(ArrivalKind::Message)) => "",
@@ -190,7 +196,7 @@ impl TraceWriter<'_, '_> {
     }
 
     /// Returns the rows that the model gives to some copies, each with its predicate.
-    fn rows(&self, copies: &EncodedFacts) -> Vec<(usize, Vec<i64>)> {
+    fn rows(&self, copies: &EncodedFacts) -> Vec<(PredicateId, Vec<i64>)> {
         let tables =
             copies.iter().map(|(&predicate, &copy)| ((Aspect::Plain, predicate), copy)).collect();
         let facts = NumericFacts::in_model(&self.obligation.encoding.rules, &tables, self.model);
@@ -208,7 +214,7 @@ impl TraceWriter<'_, '_> {
     }
 
     /// Prints a row without its location, or returns `None` if users do not know its predicate.
-    fn fact(&mut self, predicate: usize, row: &[i64]) -> Option<String> {
+    fn fact(&mut self, predicate: PredicateId, row: &[i64]) -> Option<String> {
         if Some(predicate) == self.rules.restarted {
             return Some("restarted".to_string());
         }

@@ -6,7 +6,9 @@
 
 use super::cubes;
 use super::routine::{Templates, with_test};
-use crate::translate::rules::{AggregateKind, ArrivalKind, ClausalProgram, PredicateKind};
+use crate::translate::rules::{
+    AggregateKind, ArrivalKind, ClausalProgram, PredicateId, PredicateKind,
+};
 use crate::translate::sorts::{ClassIndex, ValuePart};
 use dedalus::program::Comparator::{Eq, Le, Lt};
 use dedalus::program::cube::Operand::Variable;
@@ -19,9 +21,9 @@ const MAX_DEPTH: usize = 3;
 impl Templates<'_> {
     /// Bounds the stamps in all tables and messages by those of the `tables` that look like a
     /// clock.
-    pub(super) fn add_clock_bounds(&mut self, tables: &[usize]) {
+    pub(super) fn add_clock_bounds(&mut self, tables: &[PredicateId]) {
         let rules = self.rules;
-        let is_clock = |&table: &usize| {
+        let is_clock = |&table: &PredicateId| {
             let Some((last, key)) = rules.predicates[table].classes.split_last() else {
                 return false;
             };
@@ -40,7 +42,7 @@ impl Templates<'_> {
     pub(super) fn add_owner_bounds(&mut self) {
         let rules = self.rules;
         let copies = self.tables_and_messages();
-        for (lattice, declaration) in rules.predicates.iter().enumerate() {
+        for (lattice, declaration) in PredicateId::enumerate(&rules.predicates) {
             let is_stored = declaration.members().is_some_and(|parts| rules.has_state(parts));
             let is_max =
                 matches!(declaration.kind, PredicateKind::Aggregate(AggregateKind::Greatest, _));
@@ -90,7 +92,7 @@ impl Templates<'_> {
 
     fn tables_and_messages(&self) -> Vec<RelationAspect> {
         let mut tables = Vec::new();
-        for (predicate, declaration) in self.rules.predicates.iter().enumerate() {
+        for (predicate, declaration) in PredicateId::enumerate(&self.rules.predicates) {
             let is_message = declaration.arrival == Some(ArrivalKind::Message);
             if declaration.is_located && (is_message || self.rules.has_state(predicate)) {
                 tables.push((if is_message { Aspect::Sent } else { Aspect::Kept }, predicate));
@@ -102,7 +104,12 @@ impl Templates<'_> {
 
     /// `siblings` are the variables of one row, tuple or entry of the `context`, with their
     /// classes.
-    fn bound_stamps(&mut self, context: &Cube, siblings: &[(usize, ClassIndex)], clocks: &[usize]) {
+    fn bound_stamps(
+        &mut self,
+        context: &Cube,
+        siblings: &[(usize, ClassIndex)],
+        clocks: &[PredicateId],
+    ) {
         let rules = self.rules;
         if !self.is_sampled(context) {
             return;

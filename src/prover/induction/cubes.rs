@@ -14,8 +14,8 @@ pub use terms::{CubeTerms, destructuring, variable_columns};
 
 use crate::claims::Lemma;
 use crate::translate::rules::{
-    ClausalProgram, ClauseAtom, ClauseLiteral, NormalClause, PredicateKind, TimeDomain,
-    with_location,
+    ClausalProgram, ClauseAtom, ClauseLiteral, NormalClause, PredicateId, PredicateKind,
+    TimeDomain, predicate_of, with_location,
 };
 use dedalus::program::cube::Operand::Variable;
 use dedalus::program::cube::{Aspect, Cube, Destructor, Operand, RelationAspect};
@@ -106,7 +106,7 @@ pub fn pair(
 pub fn key_violations(program: &Program, rules: &ClausalProgram) -> Vec<Cube> {
     let mut cubes = Vec::new();
     for key in &program.keys {
-        let predicate = key.relation.index();
+        let predicate = predicate_of(key.relation);
         if !rules.has_state(predicate) {
             continue;
         }
@@ -129,7 +129,7 @@ pub fn lemma(cube: &Cube, rules: &ClausalProgram) -> Option<Lemma> {
         return None;
     }
     for (_, predicate) in tables(cube) {
-        if !rules.predicates.get(predicate)?.has_first_step() {
+        if !rules.predicates.get(predicate.index())?.has_first_step() {
             return None;
         }
     }
@@ -165,7 +165,7 @@ fn only_compares(cube: &Cube) -> bool {
 /// they can only have arrived. A fact that only `@next` rules derive was `kept` before its step,
 /// but it need not stay, so it can be combined only with static facts.
 pub fn implied_lemma(invariant: &Cube, rules: &ClausalProgram) -> Option<Lemma> {
-    let is_static = |predicate: usize| rules.predicates[predicate].time == TimeDomain::Static;
+    let is_static = |predicate: PredicateId| rules.predicates[predicate].time == TimeDomain::Static;
     let changing_count = tables(invariant).filter(|&(_, predicate)| !is_static(predicate)).count();
     let occurrences = invariant.variables().into_iter().counts();
 

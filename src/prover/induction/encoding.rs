@@ -23,8 +23,8 @@ mod step;
 pub use step::EncodedStep;
 
 use crate::translate::rules::{
-    ClausalProgram, ClauseAtom, ClauseLiteral, NormalClause, PredicateKind, PredicateStructure,
-    TimeDomain,
+    ClausalProgram, ClauseAtom, ClauseLiteral, NormalClause, PredicateId, PredicateKind,
+    PredicateStructure, TimeDomain,
 };
 use dedalus::program::RuleKind;
 use smt::terms::{AxiomSource, SmtTerm, Sort, TermHead};
@@ -33,11 +33,11 @@ use std::rc::Rc;
 
 /// The facts of a predicate in one step or state: the number of the query's predicate that has
 /// them, or `None` if there are known to be none.
-pub type PredicateCopy = Option<usize>;
+pub type PredicateCopy = Option<PredicateId>;
 
 /// A symbolic set of facts, such as a state or a batch of messages. It maps predicates of the
 /// program to their copies, and the other predicates that change are empty.
-pub type EncodedFacts = BTreeMap<usize, usize>;
+pub type EncodedFacts = BTreeMap<PredicateId, PredicateId>;
 
 /// A clause for a copy: the arguments of its head, and its body.
 pub type CopyClause = (Vec<SmtTerm>, Vec<ClauseLiteral>);
@@ -57,13 +57,13 @@ pub struct StepEncoding {
     /// A body that has a match.
     pub given: Vec<ClauseLiteral>,
     /// Predicates that a counterexample should describe, even if the query does not read them.
-    pub also_reported: Vec<usize>,
-    copies_by_definition: BTreeMap<(PredicateKind, Vec<CopyClause>), usize>,
+    pub also_reported: Vec<PredicateId>,
+    copies_by_definition: BTreeMap<(PredicateKind, Vec<CopyClause>), PredicateId>,
     constant_count: usize,
 }
 
 /// Gives a predicate a copy in a state, unless that copy is empty.
-pub fn insert_copy(state: &mut EncodedFacts, predicate: usize, copy: PredicateCopy) {
+pub fn insert_copy(state: &mut EncodedFacts, predicate: PredicateId, copy: PredicateCopy) {
     if let Some(copy) = copy {
         state.insert(predicate, copy);
     }
@@ -115,7 +115,8 @@ impl StepEncoding {
     /// an event now means "at some time", which is how assumptions read it.
     pub fn new(program: ClausalProgram) -> StepEncoding {
         let mut rules = program.clone();
-        let is_static = |predicate: usize| program.predicates[predicate].time == TimeDomain::Static;
+        let is_static =
+            |predicate: PredicateId| program.predicates[predicate].time == TimeDomain::Static;
         rules.clauses.retain(|clause| is_static(clause.head.predicate));
         for predicate in &mut rules.predicates {
             if predicate.time != TimeDomain::Static {
@@ -140,24 +141,24 @@ impl StepEncoding {
     }
 
     /// Whether a predicate of the program never changes, so that it needs no copies.
-    pub fn is_static(&self, predicate: usize) -> bool {
+    pub fn is_static(&self, predicate: PredicateId) -> bool {
         self.program.predicates[predicate].time == TimeDomain::Static
     }
 
     /// Whether a predicate of the program records history.
-    pub fn is_history(&self, predicate: usize) -> bool {
+    pub fn is_history(&self, predicate: PredicateId) -> bool {
         let predicate = &self.program.predicates[predicate];
         predicate.time == TimeDomain::Global && predicate.is_kept
     }
 
     /// Returns the variables `X.0`, `X.1`, … for the columns of a predicate. They are the same in
     /// each call, so two literals with such rows are about the same values.
-    pub fn row(&self, predicate: usize) -> Vec<SmtTerm> {
+    pub fn row(&self, predicate: PredicateId) -> Vec<SmtTerm> {
         self.rules.generic_atom(predicate, "X.").arguments
     }
 
     /// Like [`Self::row`], with a given location.
-    pub fn row_at(&self, predicate: usize, node: &SmtTerm) -> Vec<SmtTerm> {
+    pub fn row_at(&self, predicate: PredicateId, node: &SmtTerm) -> Vec<SmtTerm> {
         let mut row = self.row(predicate);
         row[0] = node.clone();
         row
@@ -176,7 +177,7 @@ impl StepEncoding {
 
     /// Returns the literal that a copy has a row, which is `false` for an empty copy. The
     /// parameters of the copy are filled in if the row lacks them.
-    pub fn has(&self, copy: Option<&usize>, row: &[SmtTerm]) -> ClauseLiteral {
+    pub fn has(&self, copy: Option<&PredicateId>, row: &[SmtTerm]) -> ClauseLiteral {
         let Some(&predicate) = copy else { return truth(false) };
         let arguments = [&self.parameters_of(predicate, row.len()), row].concat();
         ClauseLiteral::Positive(ClauseAtom { predicate, arguments })
@@ -187,7 +188,7 @@ impl StepEncoding {
     pub fn holds_in(
         &self,
         state: &EncodedFacts,
-        predicate: usize,
+        predicate: PredicateId,
         row: &[SmtTerm],
     ) -> ClauseLiteral {
         match state.get(&predicate) {
@@ -197,7 +198,7 @@ impl StepEncoding {
     }
 
     /// Returns the parameters of a copy whose original has `width` columns.
-    fn parameters_of(&self, copy: usize, width: usize) -> Vec<SmtTerm> {
+    fn parameters_of(&self, copy: PredicateId, width: usize) -> Vec<SmtTerm> {
         let sorts = &self.rules.predicates[copy].sorts;
         parameters(&sorts[..sorts.len() - width])
     }
@@ -220,12 +221,17 @@ impl StepEncoding {
     }
 
     /// Adds a predicate without clauses. It has the sorts of `row`, and is named after `original`.
-    pub fn declare(&mut self, original: usize, kind: PredicateKind, row: &[SmtTerm]) -> usize {
+    pub fn declare(
+        &mut self,
+        original: PredicateId,
+        kind: PredicateKind,
+        row: &[SmtTerm],
+    ) -> PredicateId {
         let program = self.program.clone();
         self.declare_named(&program.predicates[original].name, kind, row)
     }
 
-    fn declare_named(&mut self, name: &str, kind: PredicateKind, row: &[SmtTerm]) -> usize {
+    fn declare_named(&mut self, name: &str, kind: PredicateKind, row: &[SmtTerm]) -> PredicateId {
         let is_located = false;
         let classes = Vec::new();
         let sorts = row.iter().map(SmtTerm::sort).collect();
@@ -233,7 +239,7 @@ impl StepEncoding {
     }
 
     /// Adds a clause for a declared predicate.
-    pub fn add_clause(&mut self, predicate: usize, (arguments, body): CopyClause) {
+    pub fn add_clause(&mut self, predicate: PredicateId, (arguments, body): CopyClause) {
         let Some(body) = simplified(body) else { return };
         self.rules.clauses.push(NormalClause {
             head: ClauseAtom { predicate, arguments },
@@ -249,7 +255,7 @@ impl StepEncoding {
     /// aggregate is defined by `kind` alone, so its clause only gives the sorts.
     pub fn define(
         &mut self,
-        original: usize,
+        original: PredicateId,
         kind: PredicateKind,
         clauses: impl IntoIterator<Item = CopyClause>,
     ) -> PredicateCopy {
@@ -276,7 +282,7 @@ impl StepEncoding {
     /// Returns a copy with the rows that match one of the bodies.
     pub fn union<const N: usize>(
         &mut self,
-        original: usize,
+        original: PredicateId,
         row: &[SmtTerm],
         bodies: [Vec<ClauseLiteral>; N],
     ) -> PredicateCopy {
@@ -286,7 +292,7 @@ impl StepEncoding {
     /// Returns a copy with the rows that match a body.
     pub fn select(
         &mut self,
-        original: usize,
+        original: PredicateId,
         row: &[SmtTerm],
         body: Vec<ClauseLiteral>,
     ) -> PredicateCopy {
@@ -296,7 +302,7 @@ impl StepEncoding {
     /// Returns a copy with any subset of the rows that match a body. The solver chooses which.
     pub fn subset(
         &mut self,
-        original: usize,
+        original: PredicateId,
         row: &[SmtTerm],
         body: Vec<ClauseLiteral>,
     ) -> PredicateCopy {
@@ -324,7 +330,7 @@ impl StepEncoding {
         guard: &ClauseAtom,
         left: &EncodedFacts,
         right: &EncodedFacts,
-        predicates: &BTreeSet<usize>,
+        predicates: &BTreeSet<PredicateId>,
     ) -> EncodedFacts {
         let mut difference = EncodedFacts::new();
         for &predicate in predicates {
@@ -348,7 +354,7 @@ impl StepEncoding {
         state: &EncodedFacts,
         from: &SmtTerm,
         to: &SmtTerm,
-        predicates: &BTreeSet<usize>,
+        predicates: &BTreeSet<PredicateId>,
     ) -> EncodedFacts {
         let mut relocated = EncodedFacts::new();
         for &predicate in predicates {
@@ -374,8 +380,13 @@ impl StepEncoding {
     pub fn add_second_run(&mut self) -> usize {
         let first_copy = self.program.predicates.len();
         let offset = self.rules.predicates.len() - first_copy;
-        let shifted =
-            |predicate: usize| if predicate < first_copy { predicate } else { predicate + offset };
+        let shifted = |predicate: PredicateId| {
+            if predicate.index() < first_copy {
+                predicate
+            } else {
+                PredicateId::new(predicate.index() + offset)
+            }
+        };
         let in_second_run = |body: &[ClauseLiteral]| {
             let mut body = body.to_vec();
             for literal in &mut body {
@@ -390,7 +401,8 @@ impl StepEncoding {
         };
 
         let original = self.clone();
-        for (copy, predicate) in original.rules.predicates.iter().enumerate().skip(first_copy) {
+        for (copy, predicate) in PredicateId::enumerate(&original.rules.predicates).skip(first_copy)
+        {
             let kind = match predicate.kind {
                 PredicateKind::Aggregate(function, members) => {
                     PredicateKind::Aggregate(function, shifted(members))
@@ -410,7 +422,7 @@ impl StepEncoding {
     }
 
     /// Whether the goal of the query forbids all facts of a copy.
-    pub fn is_empty(&self, copy: usize) -> bool {
+    pub fn is_empty(&self, copy: PredicateId) -> bool {
         self.forbidden.iter().any(|(source, body)| match &body[..] {
             [ClauseLiteral::Positive(atom)] if atom.predicate == copy => {
                 *source == AxiomSource::Goal && atom.arguments == self.row(copy)
@@ -421,7 +433,7 @@ impl StepEncoding {
 
     /// Returns the predicates that the query reads with negative polarity, so that a further fact
     /// of them could invalidate a counterexample.
-    pub fn negatively_read(&self) -> BTreeSet<usize> {
+    pub fn negatively_read(&self) -> BTreeSet<PredicateId> {
         let of_goal = self.forbidden.iter().filter(|(source, _)| *source == AxiomSource::Goal);
         self.negatively_read_with(of_goal.map(|(_, body)| &body[..]), Vec::new())
     }
@@ -431,8 +443,8 @@ impl StepEncoding {
     pub fn negatively_read_with<'b>(
         &self,
         forbidden: impl Iterator<Item = &'b [ClauseLiteral]>,
-        exact: Vec<usize>,
-    ) -> BTreeSet<usize> {
+        exact: Vec<PredicateId>,
+    ) -> BTreeSet<PredicateId> {
         let mut stack = Vec::from_iter(occurrences(&self.given, Polarity::Positive));
         stack.extend(forbidden.flat_map(|body| occurrences(body, Polarity::Negative)));
         for predicate in exact {
@@ -474,7 +486,7 @@ enum Polarity {
 fn occurrences(
     body: &[ClauseLiteral],
     polarity: Polarity,
-) -> impl Iterator<Item = (usize, Polarity)> {
+) -> impl Iterator<Item = (PredicateId, Polarity)> {
     let opposite = match polarity {
         Polarity::Positive => Polarity::Negative,
         Polarity::Negative => Polarity::Positive,

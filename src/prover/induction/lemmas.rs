@@ -6,7 +6,7 @@
 use super::failure::Failure;
 use super::{Induction, ProofPart};
 use crate::ProofAssumption;
-use crate::claims::Prover;
+use crate::claims::{ClaimId, Prover};
 use crate::counterexample::CandidateCounterexample;
 use crate::instances::samples::{SimulatedViolation, find_violation};
 use crate::schedule::{SIDE_TASK, STEP_QUERY, Scheduled as _};
@@ -40,7 +40,7 @@ impl Prover<'_> {
             }
             induction.save_progress();
         }
-        for claim in 0..self.entries.len() {
+        for claim in ClaimId::range(self.entries.len()) {
             if self.entries[claim].implied_by.is_some() {
                 self.find_invariant(claim, 0);
             }

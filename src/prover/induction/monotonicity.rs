@@ -6,7 +6,7 @@
 
 use super::cubes;
 use super::routine::{Templates, with_test};
-use crate::translate::rules::ArrivalKind;
+use crate::translate::rules::{ArrivalKind, PredicateId};
 use dedalus::program::Comparator::{Le, Lt};
 use dedalus::program::cube::Operand::Variable;
 use dedalus::program::cube::{Aspect, Cube, RelationAspect};
@@ -26,7 +26,11 @@ struct OrderedColumn {
 
 impl Templates<'_> {
     /// Compares the values of `tables` with each other, and with those of messages and `events`.
-    pub(super) fn add_monotonicity(&mut self, tables: &[usize], events: &BTreeSet<usize>) {
+    pub(super) fn add_monotonicity(
+        &mut self,
+        tables: &[PredicateId],
+        events: &BTreeSet<PredicateId>,
+    ) {
         let stored = self.ordered_columns(tables.iter().map(|&table| (Aspect::Kept, table)));
         for (left, right) in stored.iter().cartesian_product(&stored) {
             if left.table == right.table && left.class == right.class && left.index != right.index {
@@ -37,9 +41,7 @@ impl Templates<'_> {
 
         let messages = self
             .rules
-            .predicates
-            .iter()
-            .positions(|predicate| predicate.arrival == Some(ArrivalKind::Message));
+            .predicates_where(|predicate| predicate.arrival == Some(ArrivalKind::Message));
         let sent = messages.map(|message| (Aspect::Sent, message));
         let mut bounded = Vec::new();
         for past in

@@ -10,7 +10,8 @@ use super::routine::{ClauseReader, Templates, with_test};
 use crate::claims::predicates_in_assumptions;
 use crate::commutativity::is_role;
 use crate::translate::rules::{
-    ArrivalKind, ClausalProgram, ClauseLiteral, NormalClause, PredicateKind, TimeDomain,
+    ArrivalKind, ClausalProgram, ClauseLiteral, NormalClause, PredicateId, PredicateKind,
+    TimeDomain,
 };
 use dedalus::program::Comparator::Ne;
 use dedalus::program::RuleKind;
@@ -23,16 +24,20 @@ use std::collections::BTreeSet;
 const MAX_VISITS: usize = 256;
 
 /// A predicate, and for each of its columns the column of the original table with the same value.
-type Flow = (usize, Vec<Option<usize>>);
+type Flow = (PredicateId, Vec<Option<usize>>);
 
 type CubeAtom = (RelationAspect, Vec<Operand>);
 
 impl Templates<'_> {
     /// Links the facts of a state to their causes, and events to their effects. `events` are the
     /// predicates that may be read with `ever`. A chain of causes ends at the `inputs`.
-    pub(super) fn add_provenance(&mut self, events: &BTreeSet<usize>, inputs: &BTreeSet<usize>) {
+    pub(super) fn add_provenance(
+        &mut self,
+        events: &BTreeSet<PredicateId>,
+        inputs: &BTreeSet<PredicateId>,
+    ) {
         let rules = self.rules;
-        for (predicate, declaration) in rules.predicates.iter().enumerate() {
+        for (predicate, declaration) in PredicateId::enumerate(&rules.predicates) {
             if events.contains(&predicate) && inputs.contains(&predicate) {
                 self.add_given_sources((Aspect::Ever, predicate));
             } else if events.contains(&predicate) {
@@ -54,7 +59,7 @@ impl Templates<'_> {
     fn add_given_sources(&mut self, table: RelationAspect) {
         let rules = self.rules;
         let assumed = BTreeSet::from_iter(predicates_in_assumptions(rules));
-        let is_given = |predicate: usize| {
+        let is_given = |predicate: PredicateId| {
             rules.predicates[predicate].time == TimeDomain::Static && assumed.contains(&predicate)
         };
         for source in
@@ -69,7 +74,7 @@ impl Templates<'_> {
     }
 
     /// Adds each source that all facts of a table have, and the most precise choice among events.
-    fn add_sources(&mut self, table: RelationAspect, events: &BTreeSet<usize>) {
+    fn add_sources(&mut self, table: RelationAspect, events: &BTreeSet<PredicateId>) {
         self.add_given_sources(table);
         let mut sources = sources(self.rules, table, |predicate| {
             let is_message = self.rules.predicates[predicate].arrival == Some(ArrivalKind::Message);
@@ -138,7 +143,7 @@ impl Templates<'_> {
 fn sources(
     rules: &ClausalProgram,
     table: RelationAspect,
-    aspect_of: impl Fn(usize) -> Option<Aspect>,
+    aspect_of: impl Fn(PredicateId) -> Option<Aspect>,
 ) -> Vec<CubeAtom> {
     let (_, start) = table;
     let identity = (0..rules.predicates[start].sorts.len()).map(Some).collect();
@@ -226,7 +231,7 @@ fn causes(rules: &ClausalProgram, (predicate, columns): &Flow) -> Vec<Flow> {
 pub fn missing_effect(
     rules: &ClausalProgram,
     clause: &NormalClause,
-    events: &BTreeSet<usize>,
+    events: &BTreeSet<PredicateId>,
 ) -> Option<Cube> {
     let trigger = rules.sole_trigger(clause)?;
     let head = &rules.predicates[clause.head.predicate];

@@ -13,7 +13,9 @@ use super::system::Version;
 use super::{AfterUpdate, Induction, Obligation, ProofPart, ShownFacts, cubes};
 use crate::axioms::SymbolicRun;
 use crate::claims::{predicates_in_assumptions, with_background_axioms};
-use crate::translate::rules::{AggregateKind, ClauseLiteral, PredicateKind, PredicateStructure};
+use crate::translate::rules::{
+    AggregateKind, ClauseLiteral, PredicateId, PredicateKind, PredicateStructure,
+};
 use dedalus::plant_bug;
 use dedalus::program::cube::{Aspect, Cube, RelationAspect};
 use smt::terms::{Axiom, AxiomSource, SmtTerm, TermHead};
@@ -193,7 +195,7 @@ impl Induction<'_, '_> {
         &self,
         aspects: &[Aspect],
         reordered: Option<&EncodedFacts>,
-    ) -> BTreeMap<RelationAspect, usize> {
+    ) -> BTreeMap<RelationAspect, PredicateId> {
         let tables = self.system.tables.keys().filter(|&&table| self.is_simulated(table));
         tables
             .filter_map(|&table| Some((table, self.visible_copy(table, aspects, reordered)?)))
@@ -201,13 +203,13 @@ impl Induction<'_, '_> {
     }
 
     /// Like [`Self::visible_tables`], for any version of the reachable state.
-    pub fn tables_in(&self, version: Version) -> BTreeMap<RelationAspect, usize> {
+    pub fn tables_in(&self, version: Version) -> BTreeMap<RelationAspect, PredicateId> {
         let tables = self.visible_tables(self.aspects, None).into_keys();
         tables.filter_map(|table| Some((table, self.system.copy_of(table, version)?))).collect()
     }
 
     /// Like [`Self::visible_tables`], for the second state of an obligation.
-    pub fn second_tables(&self, obligation: &Obligation) -> BTreeMap<RelationAspect, usize> {
+    pub fn second_tables(&self, obligation: &Obligation) -> BTreeMap<RelationAspect, PredicateId> {
         let Some(second) = &obligation.second else { return BTreeMap::new() };
         let tables = self.visible_tables(obligation.aspects, None).into_keys();
         tables.filter_map(|table| Some((table, (*second.get(&table)?)?))).collect()
@@ -218,7 +220,7 @@ impl Induction<'_, '_> {
         table: RelationAspect,
         aspects: &[Aspect],
         reordered: Option<&EncodedFacts>,
-    ) -> Option<usize> {
+    ) -> Option<PredicateId> {
         let system = &self.system;
         let (aspect, predicate) = table;
         if aspect == Aspect::Plain && system.encoding.is_static(predicate) {
@@ -259,7 +261,7 @@ impl Induction<'_, '_> {
         }
 
         let is_stored = aspect == Aspect::Kept && rules.has_state(predicate);
-        let is_generated_relation = predicate < self.prover.task.program.relations.len();
+        let is_generated_relation = predicate.index() < self.prover.task.program.relations.len();
         let collects_it = PredicateKind::Aggregate(AggregateKind::Collection, predicate);
         let has_set_elements = rules.predicates.iter().any(|set| set.kind == collects_it);
         let is_sent = matches!(aspect, Aspect::Flying | Aspect::Sent);
@@ -287,7 +289,7 @@ impl Induction<'_, '_> {
             vec![Axiom::fact("counterexample", has_match).because(AxiomSource::Goal, "")];
         let copies_in = |body: &[ClauseLiteral]| {
             let mut cone = structure.cone(body.iter().filter_map(ClauseLiteral::predicate));
-            cone.split_off(&encoding.program.predicates.len())
+            cone.split_off(&PredicateId::new(encoding.program.predicates.len()))
         };
         let of_goal = copies_in(&encoding.given);
         for Constraint { name, source, body } in &constraints {
@@ -358,11 +360,15 @@ impl Induction<'_, '_> {
 
     /// Returns the predicates of which a model must have all facts, because a counterexample shows
     /// them or an assumption reads them.
-    fn exact_predicates(&self, encoding: &StepEncoding, obligation: &Obligation) -> Vec<usize> {
+    fn exact_predicates(
+        &self,
+        encoding: &StepEncoding,
+        obligation: &Obligation,
+    ) -> Vec<PredicateId> {
         // The original query may have read further predicates, through cubes that the certificate
         // leaves out.
         if self.is_checking_certificate() {
-            return (0..encoding.rules.predicates.len()).collect();
+            return PredicateId::range(encoding.rules.predicates.len()).collect();
         }
 
         let mut predicates =
@@ -378,7 +384,11 @@ impl Induction<'_, '_> {
 
 /// Leaves out that bodies imply their heads, except for the predicates in `needed`. If nothing
 /// reads a predicate negatively, then further facts of it cannot lead to a contradiction.
-fn drop_unread_rules(axioms: &mut Vec<Axiom>, encoding: &StepEncoding, needed: &BTreeSet<usize>) {
+fn drop_unread_rules(
+    axioms: &mut Vec<Axiom>,
+    encoding: &StepEncoding,
+    needed: &BTreeSet<PredicateId>,
+) {
     let names = BTreeSet::from_iter(
         needed.iter().map(|&predicate| encoding.rules.predicates[predicate].name.as_str()),
     );

@@ -11,7 +11,7 @@ use crate::commutativity::is_role;
 use crate::instances::samples::SampleSet;
 use crate::translate::rules::{
     AggregateKind, ArrivalKind, ClausalProgram, ClauseAtom, ClauseLiteral, NormalClause,
-    PredicateKind, STAMP, TimeDomain,
+    PredicateId, PredicateKind, STAMP, TimeDomain, predicate_of,
 };
 use crate::translate::sorts::{ClassIndex, ValuePart};
 use dedalus::program::Comparator::{Eq, Lt, Ne};
@@ -55,7 +55,7 @@ impl Prover<'_> {
     /// proof with a prophecy also gets those about [monotonicity](super::monotonicity).
     pub fn history_invariants(
         &mut self,
-        events: &BTreeSet<usize>,
+        events: &BTreeSet<PredicateId>,
         has_prophecy: bool,
     ) -> Vec<Cube> {
         if !self.uses(Mechanism::HistoryTemplates) {
@@ -64,7 +64,7 @@ impl Prover<'_> {
         let states = self.sampled_states(SampleSet::Training);
         let mut templates = Templates::new(&self.rules, &states);
         let program = self.task.program;
-        let inputs = program.may_rules().map(|rule| rule.relation.index()).collect();
+        let inputs = program.may_rules().map(|rule| predicate_of(rule.relation)).collect();
         templates.add_provenance(events, &inputs);
         if has_prophecy {
             templates.add_monotonicity(&self.keyed_tables(), events);
@@ -72,8 +72,8 @@ impl Prover<'_> {
         templates.found
     }
 
-    fn keyed_tables(&self) -> Vec<usize> {
-        let keyed = self.task.program.keys.iter().map(|key| key.relation.index());
+    fn keyed_tables(&self) -> Vec<PredicateId> {
+        let keyed = self.task.program.keys.iter().map(|key| predicate_of(key.relation));
         keyed.filter(|&table| self.rules.has_state(table)).collect()
     }
 }
@@ -92,7 +92,7 @@ impl<'t> Templates<'t> {
 
     fn add_all(&mut self) {
         let rules = self.rules;
-        for (predicate, declaration) in rules.predicates.iter().enumerate() {
+        for (predicate, declaration) in PredicateId::enumerate(&rules.predicates) {
             if declaration.time == TimeDomain::Local && rules.has_state(predicate) {
                 self.add_types((Aspect::Kept, simulated(rules, predicate)));
             }
@@ -176,7 +176,8 @@ impl<'t> Templates<'t> {
     fn add_type(&mut self, context: &Cube, variable: usize, class: ClassIndex) {
         let rules = self.rules;
         if class == rules.node_class {
-            let roles = (0..rules.predicates.len()).filter(|&predicate| is_role(rules, predicate));
+            let roles = PredicateId::range(rules.predicates.len())
+                .filter(|&predicate| is_role(rules, predicate));
             let lacks = |role| Cube {
                 absent: vec![((Aspect::Plain, role), vec![Variable(variable)])],
                 ..context.clone()
@@ -217,7 +218,7 @@ impl<'t> Templates<'t> {
     }
 
     /// Says that a step sends a node only one message of a relation.
-    fn add_one_per_step(&mut self, message: usize) {
+    fn add_one_per_step(&mut self, message: PredicateId) {
         let table = (Aspect::Flying, message);
         let width = self.rules.predicates[message].sorts.len();
         let stamped_width = self.rules.columns(table).len();
@@ -243,8 +244,8 @@ impl<'t> Templates<'t> {
 
 /// Returns the predicate under which simulated states list a stored one. Of the parts of a `max` or
 /// `min` lattice, they only have the result.
-fn simulated(rules: &ClausalProgram, stored: usize) -> usize {
-    let is_extremum = |&merged: &usize| {
+fn simulated(rules: &ClausalProgram, stored: PredicateId) -> PredicateId {
+    let is_extremum = |&merged: &PredicateId| {
         matches!(
             rules.predicates[merged].kind,
             PredicateKind::Aggregate(AggregateKind::Least | AggregateKind::Greatest, _)

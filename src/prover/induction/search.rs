@@ -14,8 +14,8 @@ use super::system::Version;
 use super::{Induction, Obligation, PartProof, ProofPart};
 use crate::instances::samples::SampleSet;
 use crate::schedule::STEP_QUERY;
-use crate::translate::rules::PredicateKind;
 use crate::translate::rules::{ClausalProgram, ClauseLiteral, STAMP};
+use crate::translate::rules::{PredicateId, PredicateKind};
 use dedalus::program::cube::{Aspect, Cube, RelationAspect};
 use smt::instantiation::{PartialModel, PortfolioEntry, QueryLimits, QueryResult};
 use smt::terms::{Axiom, AxiomSource, SmtTerm};
@@ -360,7 +360,7 @@ impl Induction<'_, '_> {
             obligation.encoding.negatively_read()
         };
         let compares_stamps = self.vocabulary == Vocabulary::Free || self.prover.rules.has_fifo();
-        let read_state = |copies: BTreeMap<RelationAspect, usize>,
+        let read_state = |copies: BTreeMap<RelationAspect, PredicateId>,
                           reordered: Option<&'o EncodedFacts>| {
             let absence_matters = copies
                 .iter()

@@ -22,8 +22,8 @@ use super::encoding::{
 };
 use crate::commutativity::{Views, basis, is_role};
 use crate::translate::rules::{
-    AggregateKind, ArrivalKind, ClausalProgram, ClauseAtom, ClauseLiteral, PredicateKind,
-    PredicateStructure, TimeDomain,
+    AggregateKind, ArrivalKind, ClausalProgram, ClauseAtom, ClauseLiteral, PredicateId,
+    PredicateKind, PredicateStructure, TimeDomain, predicate_of,
 };
 use crate::translate::sorts::overloaded;
 use dedalus::program::Program;
@@ -83,12 +83,12 @@ pub struct SymbolicSystem {
     /// The node that takes the step.
     pub actor: SmtTerm,
     /// The predicates of nodes that the system describes.
-    pub local: BTreeSet<usize>,
+    pub local: BTreeSet<PredicateId>,
     /// The predicates of observers that it describes, without history.
-    pub observers: BTreeSet<usize>,
+    pub observers: BTreeSet<PredicateId>,
     /// The predicates that guesses may read as [`Aspect::Kept`]: the carried ones, and the views
     /// that are cheap to compute.
-    pub guessable: BTreeSet<usize>,
+    pub guessable: BTreeSet<PredicateId>,
     /// For each version of a table, its *copy*: the predicate of the encoding that has its facts,
     /// or `None` if it is empty.
     pub tables: BTreeMap<RelationAspect, Versions<PredicateCopy>>,
@@ -122,12 +122,13 @@ impl SymbolicSystem {
         tables: &[RelationAspect],
     ) -> Option<SymbolicSystem> {
         let encoding = StepEncoding::new(without_step_numbers(rules.clone()));
-        let wanted: BTreeSet<usize> = tables.iter().map(|&(_, predicate)| predicate).collect();
+        let wanted: BTreeSet<PredicateId> =
+            tables.iter().map(|&(_, predicate)| predicate).collect();
         let roles = program
             .premises
             .roles
             .iter()
-            .map(|role| role.index())
+            .map(|&role| predicate_of(role))
             .filter(|&role| is_role(rules, role));
         let roots = wanted.iter().copied().chain(rules.restarts).chain([rules.node]).chain(roles);
         let follows_arrivals = true;
@@ -138,7 +139,7 @@ impl SymbolicSystem {
         {
             return None;
         }
-        let history: BTreeSet<usize> =
+        let history: BTreeSet<PredicateId> =
             cone.iter().copied().filter(|&predicate| encoding.is_history(predicate)).collect();
 
         let mut system = SymbolicSystem::with_static_tables(encoding, &cone);
@@ -180,7 +181,7 @@ impl SymbolicSystem {
     /// Returns the table with the facts of a predicate in the next idle step. For a view, this is
     /// what `kept` means. A carried predicate needs that aspect for its stored facts, so it uses
     /// [`Aspect::Plain`].
-    pub fn idle_table(&self, predicate: usize) -> RelationAspect {
+    pub fn idle_table(&self, predicate: PredicateId) -> RelationAspect {
         if self.encoding.program.is_stored(predicate) {
             (Aspect::Plain, predicate)
         } else {
@@ -190,7 +191,7 @@ impl SymbolicSystem {
 
     /// Assumes that no node has or receives facts of some predicates, and that none is in flight.
     /// If they are input events, these have all happened.
-    pub fn assume_ended(&self, encoding: &mut StepEncoding, ended: &BTreeSet<usize>) {
+    pub fn assume_ended(&self, encoding: &mut StepEncoding, ended: &BTreeSet<PredicateId>) {
         let kept = self.state(Aspect::Kept, Version::Before);
         let flying = self.state(Aspect::Flying, Version::Before);
         for (predicate, copy) in kept.iter().chain(&flying).chain(&self.batch) {
@@ -243,7 +244,10 @@ impl SymbolicSystem {
     }
 
     /// Starts a system for the predicates in `cone`.
-    fn with_static_tables(mut encoding: StepEncoding, cone: &BTreeSet<usize>) -> SymbolicSystem {
+    fn with_static_tables(
+        mut encoding: StepEncoding,
+        cone: &BTreeSet<PredicateId>,
+    ) -> SymbolicSystem {
         let rules = encoding.program.clone();
         let actor = SmtTerm::apply("actor", Vec::new(), rules.node_sort());
         encoding.given.push(encoding.is_node(&actor));
@@ -315,7 +319,7 @@ impl SymbolicSystem {
     }
 
     /// Whether a predicate is a fixed input that has facts in the first step only.
-    fn is_initial_event(&self, predicate: usize) -> bool {
+    fn is_initial_event(&self, predicate: PredicateId) -> bool {
         let rules = &self.encoding.program;
         let declaration = &rules.predicates[predicate];
         declaration.is_fixed
@@ -324,7 +328,7 @@ impl SymbolicSystem {
     }
 
     /// States that a copy has exactly the facts that an event has at some time.
-    fn equate_with_all_events(&mut self, event: usize, copy: PredicateCopy) {
+    fn equate_with_all_events(&mut self, event: PredicateId, copy: PredicateCopy) {
         let row = self.encoding.row(event);
         let happens = self.encoding.has(Some(&event), &row);
         let is_in_copy = self.encoding.has(copy.as_ref(), &row);
@@ -333,7 +337,7 @@ impl SymbolicSystem {
     }
 
     /// Returns a copy with the `@1` facts of a predicate.
-    fn initial_facts(&mut self, predicate: usize) -> PredicateCopy {
+    fn initial_facts(&mut self, predicate: PredicateId) -> PredicateCopy {
         let rules = &self.encoding.program;
         let clauses: Vec<_> = rules
             .clauses_of(predicate)
@@ -378,7 +382,7 @@ impl SymbolicSystem {
     }
 
     /// Adds the tables `latest` and `kept` of a predicate after the step.
-    fn update_node_state(&mut self, predicate: usize) {
+    fn update_node_state(&mut self, predicate: PredicateId) {
         let latest = (Aspect::Latest, predicate);
         let before = self.arbitrary_facts(predicate);
         self.set_copy(latest, Version::Before, before);
@@ -400,7 +404,7 @@ impl SymbolicSystem {
     /// Returns a copy with the facts of `new` at the actor, and those of `old` elsewhere.
     fn except_at_actor(
         &mut self,
-        predicate: usize,
+        predicate: PredicateId,
         old: PredicateCopy,
         new: PredicateCopy,
     ) -> PredicateCopy {
@@ -412,7 +416,7 @@ impl SymbolicSystem {
     }
 
     /// Returns the versions of arbitrary facts, which the step changes only at the actor.
-    fn arbitrary_versions(&mut self, predicate: usize) -> Versions<PredicateCopy> {
+    fn arbitrary_versions(&mut self, predicate: PredicateId) -> Versions<PredicateCopy> {
         let before = self.arbitrary_facts(predicate);
         let new = self.arbitrary_facts(predicate);
         let start = self.arbitrary_facts(predicate);
@@ -422,7 +426,7 @@ impl SymbolicSystem {
 
     /// Returns a copy with any facts at nodes. Those of an event are among the ones that the
     /// instance gives at some time.
-    fn arbitrary_facts(&mut self, predicate: usize) -> PredicateCopy {
+    fn arbitrary_facts(&mut self, predicate: PredicateId) -> PredicateCopy {
         let row = self.encoding.row(predicate);
         let is_event = self.encoding.program.predicates[predicate].kind == PredicateKind::Input
             || self.is_initial_event(predicate);
@@ -445,7 +449,7 @@ impl SymbolicSystem {
 /// Like [`insert_copy`], for each version.
 fn insert_versions(
     states: &mut Versions<EncodedFacts>,
-    predicate: usize,
+    predicate: PredicateId,
     copies: Versions<PredicateCopy>,
 ) {
     insert_copy(&mut states.before, predicate, copies.before);
@@ -482,7 +486,11 @@ fn without_step_numbers(mut rules: ClausalProgram) -> ClausalProgram {
 
 /// Whether a system can describe a predicate and all that it depends on. It has no arbitrary global
 /// facts, such as `crashed`, and a local predicate cannot read a global one.
-pub fn can_describe(rules: &ClausalProgram, structure: &PredicateStructure, root: usize) -> bool {
+pub fn can_describe(
+    rules: &ClausalProgram,
+    structure: &PredicateStructure,
+    root: PredicateId,
+) -> bool {
     let predicates = &rules.predicates;
     let follows_arrivals = true;
     let cone = rules.dependencies([root], &BTreeSet::new(), follows_arrivals);
@@ -498,9 +506,12 @@ pub fn can_describe(rules: &ClausalProgram, structure: &PredicateStructure, root
 
 /// Returns [`SymbolicSystem::guessable`]. A view is cheap if it is in its own [`basis`], which
 /// means that it needs no sum, join or recursion.
-fn guessable_predicates(encoding: &StepEncoding, local: &BTreeSet<usize>) -> BTreeSet<usize> {
+fn guessable_predicates(
+    encoding: &StepEncoding,
+    local: &BTreeSet<PredicateId>,
+) -> BTreeSet<PredicateId> {
     let StepEncoding { program: rules, structure, .. } = encoding;
-    let carried: BTreeSet<usize> =
+    let carried: BTreeSet<PredicateId> =
         local.iter().copied().filter(|&predicate| rules.has_state(predicate)).collect();
 
     let mut guessable = carried.clone();
@@ -513,7 +524,7 @@ fn guessable_predicates(encoding: &StepEncoding, local: &BTreeSet<usize>) -> BTr
 }
 
 /// Whether a predicate has the values that rules merge into a `max` or `min` column.
-fn is_merged_by_max_or_min(rules: &ClausalProgram, predicate: usize) -> bool {
+fn is_merged_by_max_or_min(rules: &ClausalProgram, predicate: PredicateId) -> bool {
     let merging_kinds = [
         PredicateKind::Aggregate(AggregateKind::Least, predicate),
         PredicateKind::Aggregate(AggregateKind::Greatest, predicate),

@@ -5,6 +5,7 @@ use super::samples::encode_fact;
 use super::{GeneratedInstance, InstanceGenerator};
 use crate::axioms::guess::two_atom_cubes;
 use crate::induction::cubes::{self, CubeMatcher, NumericFacts};
+use crate::translate::rules::predicate_of;
 use dedalus::program::cube::{Aspect, Cube};
 use dedalus::program::{Program, RelationId, RelationKind, Spelling};
 use itertools::Itertools as _;
@@ -78,7 +79,7 @@ impl InstanceGenerator {
     /// does not.
     fn separating_cube(&self, unwanted: &Program) -> Option<Cube> {
         let rules = &self.rules;
-        let predicates = || self.relations.iter().map(|relation| relation.id.index());
+        let predicates = || self.relations.iter().map(|relation| predicate_of(relation.id));
         let with_one_atom =
             predicates().map(|predicate| cubes::any_fact(rules, (Aspect::Plain, predicate)));
         let with_two_atoms = predicates()

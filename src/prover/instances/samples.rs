@@ -16,7 +16,7 @@ pub use reachable::{
 use super::InstanceGenerator;
 use super::generate::ORIGINAL_SEED;
 use crate::induction::cubes::NumericFacts;
-use crate::translate::rules::ClausalProgram;
+use crate::translate::rules::{ClausalProgram, PredicateId, predicate_of};
 use dedalus::program::cube::Aspect;
 use dedalus::program::{Fact, NodeId, Program, PropertyKind};
 use runs::sampling::{STEPS_PER_NODE, Scheduler};
@@ -104,7 +104,8 @@ impl SampledRuns {
         let snapshot =
             simulation.whole_snapshot(VisibleNodes::All).ok().flatten().unwrap_or_default();
         for (index, property) in program.properties.iter().enumerate() {
-            let is_derived = !facts.rows_of((Aspect::Plain, property.relation.index())).is_empty();
+            let is_derived =
+                !facts.rows_of((Aspect::Plain, predicate_of(property.relation))).is_empty();
             let is_observed = snapshot.iter().any(|fact| fact.relation == property.relation);
             if property.kind == PropertyKind::Never && (is_derived || is_observed) {
                 self.violated.insert(index);
@@ -121,13 +122,13 @@ pub(super) fn encode_fact(
     rules: &ClausalProgram,
     node: Option<NodeId>,
     fact: &Fact,
-) -> (usize, Vec<i64>) {
+) -> (PredicateId, Vec<i64>) {
     let location = node.map(|node| program.node_value(node));
     let mut values: Vec<i64> =
         location.iter().chain(&fact.values).copied().map(NumericFacts::encode).collect();
 
     // Drop the location if the predicate has none.
-    let predicate = fact.relation.index();
+    let predicate = predicate_of(fact.relation);
     let width = rules.predicates[predicate].classes.len();
     values.drain(..values.len() - width);
     (predicate, values)

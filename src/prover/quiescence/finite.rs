@@ -9,8 +9,8 @@
 use super::Quiescence;
 use crate::induction::cubes;
 use crate::translate::rules::{
-    AggregateKind, ArrivalKind, ClauseLiteral, NormalClause, Predicate, PredicateKind, STAMP,
-    TimeDomain,
+    AggregateKind, ArrivalKind, ClauseLiteral, NormalClause, Predicate, PredicateId, PredicateKind,
+    STAMP, TimeDomain,
 };
 use crate::translate::sorts::ClassIndex;
 use dedalus::graph::reachable;
@@ -23,7 +23,7 @@ use std::collections::BTreeSet;
 impl Quiescence<'_, '_, '_> {
     /// Whether a variable of a cube has finitely many values in its matches in all states of a run.
     pub(super) fn has_finitely_many_values(&self, cube: &Cube, variable: usize) -> bool {
-        let binds_it = |predicate: usize, row: &[Operand]| {
+        let binds_it = |predicate: PredicateId, row: &[Operand]| {
             row[..self.rules.predicates[predicate].sorts.len()]
                 .contains(&Operand::Variable(variable))
         };
@@ -54,7 +54,7 @@ impl Quiescence<'_, '_, '_> {
     }
 
     /// Iterates over the clauses that can give a predicate new facts in late steps.
-    fn live_clauses(&self, predicate: usize) -> impl Iterator<Item = &NormalClause> {
+    fn live_clauses(&self, predicate: PredicateId) -> impl Iterator<Item = &NormalClause> {
         let has_settled = self.late.settled.contains(&predicate);
         self.rules.clauses_of(predicate).filter(move |clause| {
             self.late.can_fire(clause) && !(has_settled && clause.kind == RuleKind::Inductive)
@@ -63,8 +63,8 @@ impl Quiescence<'_, '_, '_> {
 
     /// Returns the predicates that change, and from which values can flow into `roots` in late
     /// steps.
-    fn sources(&self, roots: impl IntoIterator<Item = usize>) -> BTreeSet<usize> {
-        let changes = |&predicate: &usize| {
+    fn sources(&self, roots: impl IntoIterator<Item = PredicateId>) -> BTreeSet<PredicateId> {
+        let changes = |&predicate: &PredicateId| {
             !self.system.encoding.is_static(predicate) && !self.late.ended.contains(&predicate)
         };
         reachable(roots.into_iter().filter(changes), |predicate| {
@@ -77,7 +77,7 @@ impl Quiescence<'_, '_, '_> {
 
     /// Whether no rule that may count forever contributes to a predicate in late steps. The
     /// analysis of counters does not read history rules.
-    fn reads_no_counter(&self, predicate: usize) -> bool {
+    fn reads_no_counter(&self, predicate: PredicateId) -> bool {
         let counters = &self.induction.prover.task.analysis.counters;
         let counts = |clause: &NormalClause| {
             counters
@@ -94,7 +94,7 @@ impl Quiescence<'_, '_, '_> {
 
     /// Returns the classes of the columns in which a predicate can get a value that is not just
     /// assembled from those that it reads.
-    fn computed_classes(&self, predicate: usize) -> Vec<ClassIndex> {
+    fn computed_classes(&self, predicate: PredicateId) -> Vec<ClassIndex> {
         let declaration = &self.rules.predicates[predicate];
         let classes = &declaration.classes;
         if let PredicateKind::Aggregate(

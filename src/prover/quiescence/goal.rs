@@ -12,7 +12,9 @@ use crate::induction::Obligation;
 use crate::induction::encoding::{EncodedFacts, StepEncoding, anywhere, equal, insert_copy};
 use crate::induction::system::Version;
 use crate::schedule::share;
-use crate::translate::rules::{AggregateKind, ClauseLiteral, PredicateKind};
+use crate::translate::rules::{
+    AggregateKind, ClauseLiteral, PredicateId, PredicateKind, predicate_of,
+};
 use dedalus::plant_bug;
 use dedalus::program::cube::Aspect;
 use dedalus::program::{PropertyKind, RelationId, RuleKind};
@@ -21,7 +23,7 @@ use std::collections::BTreeSet;
 
 impl Quiescence<'_, '_, '_> {
     /// Requires that `finally goal` or `finally never goal` holds at rest.
-    pub(super) fn require_property(&mut self, kind: PropertyKind, goal: usize) -> Option<()> {
+    pub(super) fn require_property(&mut self, kind: PropertyKind, goal: PredicateId) -> Option<()> {
         let structure = &self.system.encoding.structure;
         let observers = &structure.cone([goal]) & &self.system.observers;
         let mut read = BTreeSet::from([goal]);
@@ -31,7 +33,7 @@ impl Quiescence<'_, '_, '_> {
 
         let mut query = self.query_at_rest();
         let role = read.into_iter().find(|&predicate| is_role(self.rules, predicate));
-        let is_convergence = self.program.convergence(RelationId::new(goal)).is_some();
+        let is_convergence = self.program.convergence(RelationId(goal.0)).is_some();
         self.allow_guesses(if is_convergence { share::ALL } else { share::AGREEMENT_GUESSES });
         let disagreement = self.assume_views_agree(&mut query, &observed, role);
 
@@ -49,7 +51,7 @@ impl Quiescence<'_, '_, '_> {
         }
 
         // A controller at rest has counted enough pods, which the goal counts elsewhere.
-        let is_count = |&predicate: &usize| {
+        let is_count = |&predicate: &PredicateId| {
             matches!(
                 self.rules.predicates[predicate].kind,
                 PredicateKind::Aggregate(AggregateKind::Count, _)
@@ -72,14 +74,19 @@ impl Quiescence<'_, '_, '_> {
     }
 
     /// Requires that two runs with the same inputs have the same facts of `outputs` at rest.
-    pub(super) fn require_same_outputs(&mut self, outputs: &[usize]) -> Option<()> {
+    pub(super) fn require_same_outputs(&mut self, outputs: &[PredicateId]) -> Option<()> {
         let outputs = &BTreeSet::from_iter(outputs.iter().copied()) & &self.system.local;
         self.require_steady(&outputs)?;
 
         let mut query = self.query_at_rest();
         let offset = query.encoding.add_second_run();
-        let twin =
-            |copy: usize| if copy < self.rules.predicates.len() { copy } else { copy + offset };
+        let twin = |copy: PredicateId| {
+            if copy.index() < self.rules.predicates.len() {
+                copy
+            } else {
+                PredicateId::new(copy.index() + offset)
+            }
+        };
         let in_second_run = |facts: &EncodedFacts| {
             facts
                 .iter()
@@ -128,15 +135,15 @@ impl Quiescence<'_, '_, '_> {
 
     /// Returns the relations that have only the facts of `may` rules with a limit. Runs that
     /// confluence compares have the same such facts.
-    fn compared_inputs(&self) -> BTreeSet<usize> {
+    fn compared_inputs(&self) -> BTreeSet<PredicateId> {
         let inputs = &self.program.environment.inputs;
         let offers = BTreeSet::from_iter(
             self.program
                 .may_rules()
                 .filter(|rule| rule.limit.is_some())
-                .map(|rule| rule.offer.index()),
+                .map(|rule| predicate_of(rule.offer)),
         );
-        let is_compared = |&input: &usize| {
+        let is_compared = |&input: &PredicateId| {
             plant_bug!(self.omitted, "only inputs", return true);
             let mut clauses = self.rules.clauses_of(input);
             clauses.all(|clause| {
@@ -146,7 +153,7 @@ impl Quiescence<'_, '_, '_> {
             })
         };
 
-        let relations = inputs.iter().map(|rule| rule.relation.index());
+        let relations = inputs.iter().map(|rule| predicate_of(rule.relation));
         relations
             .filter(|input| self.rules.predicates[*input].kind == PredicateKind::Derived)
             .filter(is_compared)
@@ -154,7 +161,7 @@ impl Quiescence<'_, '_, '_> {
     }
 
     /// Requires that each late step has the same facts of some predicates as the idle step.
-    fn require_steady(&mut self, predicates: &BTreeSet<usize>) -> Option<()> {
+    fn require_steady(&mut self, predicates: &BTreeSet<PredicateId>) -> Option<()> {
         plant_bug!(self.omitted, "steady", return Some(()));
         self.allow_guesses(share::STEADY_GUESSES);
         for predicate in self.basis(predicates, Views::All) {
@@ -180,7 +187,7 @@ impl Quiescence<'_, '_, '_> {
         Some(())
     }
 
-    fn basis(&self, wanted: &BTreeSet<usize>, views: Views) -> BTreeSet<usize> {
+    fn basis(&self, wanted: &BTreeSet<PredicateId>, views: Views) -> BTreeSet<PredicateId> {
         basis(self.rules, &self.system.encoding.structure, wanted, &BTreeSet::new(), views)
     }
 
@@ -190,8 +197,8 @@ impl Quiescence<'_, '_, '_> {
     fn assume_views_agree(
         &mut self,
         query: &mut Obligation,
-        observed: &BTreeSet<usize>,
-        role: Option<usize>,
+        observed: &BTreeSet<PredicateId>,
+        role: Option<PredicateId>,
     ) -> Option<CandidateCounterexample> {
         let views = observed - &self.basis(observed, Views::Uniform);
 
@@ -205,7 +212,7 @@ impl Quiescence<'_, '_, '_> {
         }));
 
         // They are the better bet if replicas keep sending their whole state.
-        let still_arrives = |&predicate: &usize| {
+        let still_arrives = |&predicate: &PredicateId| {
             self.rules.predicates[predicate].is_message_or_timer()
                 && self.late.may_arrive(predicate)
         };
@@ -236,7 +243,7 @@ impl Quiescence<'_, '_, '_> {
     }
 
     /// Whether replicas that have the same facts of `agreed` also have the same facts of `views`.
-    fn follow_from(&self, views: &BTreeSet<usize>, agreed: &BTreeSet<usize>) -> bool {
+    fn follow_from(&self, views: &BTreeSet<PredicateId>, agreed: &BTreeSet<PredicateId>) -> bool {
         let structure = &self.system.encoding.structure;
         let mut leaves = structure.cone(views.clone());
         leaves.retain(|&predicate| {
@@ -251,8 +258,8 @@ impl Quiescence<'_, '_, '_> {
         &self,
         encoding: &StepEncoding,
         facts: &EncodedFacts,
-        predicate: usize,
-        role: Option<usize>,
+        predicate: PredicateId,
+        role: Option<PredicateId>,
     ) -> Vec<ClauseLiteral> {
         let here = encoding.row(predicate);
         let there = encoding.row_at(predicate, &anywhere(self.rules));
@@ -273,7 +280,7 @@ impl Quiescence<'_, '_, '_> {
     ///
     /// Replicas often start their own entry at 0, and send it only once it changes. One may then
     /// have {a: 0, b: 2} and the other just {b: 2}, which are equal only after padding.
-    fn padded_with_zeros(&self, encoding: &mut StepEncoding, members: usize) -> EncodedFacts {
+    fn padded_with_zeros(&self, encoding: &mut StepEncoding, members: PredicateId) -> EncodedFacts {
         let mut facts = self.system.idle.facts.clone();
         let sums_them = PredicateKind::Aggregate(AggregateKind::Sum, members);
         let Some(sum) = self.rules.predicates.iter().find(|sum| sum.kind == sums_them) else {

@@ -15,7 +15,9 @@ use crate::induction::encoding::{
 use crate::induction::system::Version;
 use crate::induction::{Induction, Obligation};
 use crate::translate::precedes;
-use crate::translate::rules::{ClauseLiteral, NormalClause, PredicateKind};
+use crate::translate::rules::{
+    ClauseLiteral, NormalClause, PredicateId, PredicateKind, predicate_of,
+};
 use dedalus::plant_bug;
 use dedalus::program::RuleKind;
 use dedalus::program::cube::{Aspect, Cube};
@@ -29,11 +31,11 @@ pub struct LateSteps {
     pub excluded: Vec<Activity>,
     /// The predicates that have no facts in late steps, in the idle steps from late states, or in
     /// flight.
-    pub ended: BTreeSet<usize>,
+    pub ended: BTreeSet<PredicateId>,
     /// The predicates of which nothing is sent or arrives, although nodes may still have facts.
-    pub drained: BTreeSet<usize>,
+    pub drained: BTreeSet<PredicateId>,
     /// The stored predicates that no late step changes.
-    pub settled: BTreeSet<usize>,
+    pub settled: BTreeSet<PredicateId>,
 }
 
 impl LateSteps {
@@ -45,7 +47,7 @@ impl LateSteps {
         plant_bug!(
             induction.prover.limits.skipped_obligation,
             "inputs end",
-            ended.extend(inputs.map(|rule| rule.offer.index()))
+            ended.extend(inputs.map(|rule| predicate_of(rule.offer)))
         );
 
         let mut query = induction.step_query("");
@@ -71,7 +73,7 @@ impl LateSteps {
     }
 
     /// Whether facts of a predicate may arrive in a late step, given that they can arrive at all.
-    pub fn may_arrive(&self, predicate: usize) -> bool {
+    pub fn may_arrive(&self, predicate: PredicateId) -> bool {
         !self.ended.contains(&predicate) && !self.drained.contains(&predicate)
     }
 }
@@ -79,7 +81,7 @@ impl LateSteps {
 impl Quiescence<'_, '_, '_> {
     /// Returns the predicates that have no facts in a late step unless something arrives. If no
     /// real late step has one, then neither does an idle step that the run does not take.
-    pub(super) fn triggered_predicates(&self) -> Vec<usize> {
+    pub(super) fn triggered_predicates(&self) -> Vec<PredicateId> {
         let mut encoding = self.system.encoding.clone();
         let everywhere = encoding.guard_at(&anywhere(self.rules));
         let idle = encoding.idle_step(&everywhere, &self.system.kept(Version::Before), &self.cone);
@@ -207,12 +209,12 @@ impl Quiescence<'_, '_, '_> {
         }
     }
 
-    pub(super) fn unsettled(&self) -> BTreeSet<usize> {
+    pub(super) fn unsettled(&self) -> BTreeSet<PredicateId> {
         &self.stored() - &self.late.settled
     }
 
     /// Returns the stored predicates for which the only rule that can still apply keeps each fact.
-    fn plainly_unchanged(&self) -> BTreeSet<usize> {
+    fn plainly_unchanged(&self) -> BTreeSet<PredicateId> {
         let mut encoding = self.system.encoding.clone();
         let live = &self.cone - &self.late.ended;
         let mut state = self.system.kept(Version::Before);
@@ -229,7 +231,7 @@ impl Quiescence<'_, '_, '_> {
     }
 
     /// Whether each late step computes what it stores of a predicate from settled state alone.
-    fn follows_settled(&self, predicate: usize) -> bool {
+    fn follows_settled(&self, predicate: PredicateId) -> bool {
         let storing = self
             .rules
             .clauses_of(predicate)
@@ -245,8 +247,8 @@ impl Quiescence<'_, '_, '_> {
     /// without anything that still arrives.
     pub(super) fn are_steady(
         &self,
-        predicates: impl IntoIterator<Item = usize>,
-        constant: BTreeSet<usize>,
+        predicates: impl IntoIterator<Item = PredicateId>,
+        constant: BTreeSet<PredicateId>,
     ) -> bool {
         let mut worklist = Vec::from_iter(predicates);
         let mut visited = &self.late.ended | &constant;
@@ -406,7 +408,7 @@ pub fn differences(
     encoding: &StepEncoding,
     left: &EncodedFacts,
     right: &EncodedFacts,
-    predicate: usize,
+    predicate: PredicateId,
     row: &[SmtTerm],
 ) -> Vec<Vec<ClauseLiteral>> {
     if left.get(&predicate) == right.get(&predicate) {

@@ -12,7 +12,9 @@
 
 use super::Quiescence;
 use crate::induction::cubes;
-use crate::translate::rules::{AggregateKind, ArrivalKind, PredicateKind, with_location};
+use crate::translate::rules::{
+    AggregateKind, ArrivalKind, PredicateId, PredicateKind, predicate_of, with_location,
+};
 use dedalus::program::cube::{Aspect, Cube, Operand, RankRule};
 use dedalus::program::{Comparator, Value};
 use itertools::Itertools as _;
@@ -31,7 +33,7 @@ pub struct MeasuredSet {
     /// Whether a row stands for those with a greater value, instead of a smaller one.
     pub is_descending: bool,
     /// The stored predicate that the set is about, unless it is a view.
-    pub table: Option<usize>,
+    pub table: Option<PredicateId>,
     /// Whether it has exactly the facts of that predicate.
     pub is_whole: bool,
 }
@@ -39,7 +41,7 @@ pub struct MeasuredSet {
 /// The messages or timers of a predicate, perhaps only those with a symbol in some column.
 #[derive(Clone, Copy)]
 pub struct Traffic {
-    pub predicate: usize,
+    pub predicate: PredicateId,
     pub filter: Option<(usize, Value)>,
 }
 
@@ -47,9 +49,9 @@ pub struct Traffic {
 #[derive(Clone)]
 pub enum Activity {
     /// The step has a fact of this event.
-    Occurs(usize),
+    Occurs(PredicateId),
     /// It cancels a timer of this predicate that would otherwise be set afterwards.
-    Cancels(usize),
+    Cancels(PredicateId),
     Sends(Traffic),
     /// Such a message is in flight before the step.
     Pending(Traffic),
@@ -90,7 +92,7 @@ impl Quiescence<'_, '_, '_> {
                 .environment
                 .inputs
                 .iter()
-                .any(|rule| rule.relation.index() == predicate);
+                .any(|rule| predicate_of(rule.relation) == predicate);
             let is_derived_event =
                 declaration.relation.is_some() && declaration.arrival.is_none() && !is_input;
             if is_derived_event || declaration.arrival == Some(ArrivalKind::Offer) {
@@ -119,7 +121,7 @@ impl Quiescence<'_, '_, '_> {
 
     /// Returns each column of a predicate with each symbol that it may have, except for the
     /// location.
-    fn filters(&self, predicate: usize) -> Vec<(usize, Value)> {
+    fn filters(&self, predicate: PredicateId) -> Vec<(usize, Value)> {
         let mut filters = Vec::new();
         for (column, &class) in self.rules.predicates[predicate].classes.iter().enumerate().skip(1)
         {
@@ -161,10 +163,11 @@ impl Quiescence<'_, '_, '_> {
         sets
     }
 
-    fn sets_of_table(&self, predicate: usize) -> Vec<MeasuredSet> {
+    fn sets_of_table(&self, predicate: PredicateId) -> Vec<MeasuredSet> {
         let sorts = &self.rules.predicates[predicate].sorts;
         let all_columns = Vec::from_iter(0..sorts.len());
-        let declared_key = self.program.keys.iter().find(|key| key.relation.index() == predicate);
+        let declared_key =
+            self.program.keys.iter().find(|key| predicate_of(key.relation) == predicate);
         let key = declared_key.map_or(all_columns.clone(), |key| with_location(&key.columns));
         let name = self.names([predicate]);
 
@@ -207,7 +210,7 @@ impl Quiescence<'_, '_, '_> {
 
     /// Returns the views whose last column is a count, with that as their value.
     fn counts(&self) -> Vec<MeasuredSet> {
-        let is_count = |&read: &usize| {
+        let is_count = |&read: &PredicateId| {
             matches!(
                 self.rules.predicates[read].kind,
                 PredicateKind::Aggregate(AggregateKind::Count, _)
@@ -226,7 +229,7 @@ impl Quiescence<'_, '_, '_> {
         sets
     }
 
-    fn projection(&self, predicate: usize, key: &[usize], value: &[usize]) -> MeasuredSet {
+    fn projection(&self, predicate: PredicateId, key: &[usize], value: &[usize]) -> MeasuredSet {
         let name = self.names([predicate]);
         let body = cubes::any_fact(self.rules, (Aspect::Kept, predicate));
         let rules = vec![RankRule { name: name.clone(), columns: [key, value].concat(), body }];

@@ -19,7 +19,9 @@ use crate::induction::encoding::{
     EncodedFacts, EncodedStep, StepEncoding, anywhere, guarded, insert_copy, parameters,
 };
 use crate::induction::system::Version;
-use crate::translate::rules::{ArrivalKind, ClauseAtom, ClauseLiteral, PredicateKind};
+use crate::translate::rules::{
+    ArrivalKind, ClauseAtom, ClauseLiteral, PredicateId, PredicateKind, predicate_of,
+};
 use dedalus::plant_bug;
 use dedalus::program::cube::Aspect;
 use dedalus::program::{Feature, RuleKind};
@@ -30,9 +32,9 @@ use std::collections::BTreeSet;
 #[derive(Clone, PartialEq)]
 struct Effects {
     /// The stored predicates that it does not change.
-    kept: BTreeSet<usize>,
+    kept: BTreeSet<PredicateId>,
     /// The messages and timers of which all that it sends is due.
-    sent: BTreeSet<usize>,
+    sent: BTreeSet<PredicateId>,
 }
 
 impl Quiescence<'_, '_, '_> {
@@ -97,7 +99,7 @@ impl Quiescence<'_, '_, '_> {
     }
 
     /// Returns the facts of a message that were sent and are no longer in flight.
-    fn received(&self, encoding: &mut StepEncoding, message: usize) -> EncodedFacts {
+    fn received(&self, encoding: &mut StepEncoding, message: PredicateId) -> EncodedFacts {
         let stamped = self.system.stamped_row(message, "X");
         let [was_sent, is_flying] = [Aspect::Sent, Aspect::Flying].map(|aspect| {
             encoding.has(self.system.copy_of((aspect, message), Version::Before).as_ref(), &stamped)
@@ -127,7 +129,7 @@ impl Quiescence<'_, '_, '_> {
 
     /// Whether fairness forces a pending fact of a predicate to arrive. A timer that has drained
     /// counts, since none is pending or set again.
-    fn is_treated_fairly(&self, predicate: usize) -> bool {
+    fn is_treated_fairly(&self, predicate: PredicateId) -> bool {
         let declaration = &self.rules.predicates[predicate];
         match declaration.arrival {
             None => false,
@@ -135,7 +137,7 @@ impl Quiescence<'_, '_, '_> {
                 plant_bug!(self.omitted, "must", return true);
                 let mut inputs = self.program.environment.inputs.iter();
                 declaration.enabled.is_some()
-                    && inputs.any(|rule| rule.offer.index() == predicate && rule.is_fair)
+                    && inputs.any(|rule| predicate_of(rule.offer) == predicate && rule.is_fair)
             }
             Some(ArrivalKind::Message | ArrivalKind::Timer) => {
                 plant_bug!(self.omitted, "cancelled", return true);
@@ -163,8 +165,8 @@ impl Quiescence<'_, '_, '_> {
     fn step_for_each(
         &self,
         encoding: &mut StepEncoding,
-        predicate: usize,
-        due: usize,
+        predicate: PredicateId,
+        due: PredicateId,
     ) -> (ClauseAtom, EncodedStep) {
         let mut row = parameters(&self.rules.predicates[predicate].sorts);
         let head = [&row[..1], &row].concat();
@@ -219,8 +221,8 @@ impl Quiescence<'_, '_, '_> {
     }
 
     /// Finds the faithful effects of an arrival of a predicate, or with `None` of the idle step.
-    fn faithful_effects(&mut self, trigger: Option<usize>) -> Effects {
-        let is_sent = |&predicate: &usize| {
+    fn faithful_effects(&mut self, trigger: Option<PredicateId>) -> Effects {
+        let is_sent = |&predicate: &PredicateId| {
             self.rules.predicates[predicate].is_message_or_timer()
                 && self.is_treated_fairly(predicate)
         };
@@ -286,7 +288,7 @@ impl Quiescence<'_, '_, '_> {
 
     /// Returns a query about a late step that receives a fact of `trigger`, and a batch with that
     /// fact alone.
-    fn step_with(&self, trigger: Option<usize>) -> (Obligation, EncodedFacts) {
+    fn step_with(&self, trigger: Option<PredicateId>) -> (Obligation, EncodedFacts) {
         let mut query = self.late.query.clone();
         let mut batch = EncodedFacts::new();
         if let Some(predicate) = trigger {

@@ -12,6 +12,7 @@ use crate::induction::cubes::{CubeMatcher, NumericFacts};
 use crate::induction::system::Version;
 use crate::instances::samples::{SampledStep, sample_steps};
 use crate::schedule::share;
+use crate::translate::rules::{PredicateId, predicate_of};
 use dedalus::plant_bug;
 use dedalus::program::cube::Aspect;
 use itertools::Itertools as _;
@@ -220,16 +221,20 @@ impl Quiescence<'_, '_, '_> {
 
     /// Whether a simulated step has nothing that has ended, and changes nothing that has settled.
     fn is_late(&self, step: &SampledStep) -> bool {
-        let has_facts = |&predicate: &usize| {
+        let has_facts = |&predicate: &PredicateId| {
             [Aspect::Kept, Aspect::Flying]
                 .iter()
                 .any(|&aspect| !step.before.rows_of((aspect, predicate)).is_empty())
         };
-        let changes = |&predicate: &usize| {
+        let changes = |&predicate: &PredicateId| {
             step.before.rows_of((Aspect::Kept, predicate))
                 != step.after.rows_of((Aspect::Kept, predicate))
         };
-        !step.record.derived.iter().any(|fact| self.late.ended.contains(&fact.relation.index()))
+        !step
+            .record
+            .derived
+            .iter()
+            .any(|fact| self.late.ended.contains(&predicate_of(fact.relation)))
             && !self.late.ended.iter().any(has_facts)
             && !self.late.settled.iter().any(changes)
     }
@@ -245,13 +250,13 @@ impl Quiescence<'_, '_, '_> {
     ) -> bool {
         match activity {
             Activity::Occurs(predicate) => {
-                record.derived.iter().any(|fact| fact.relation.index() == *predicate)
+                record.derived.iter().any(|fact| predicate_of(fact.relation) == *predicate)
             }
             Activity::Cancels(timer) => {
-                record.cancelled.iter().any(|fact| fact.relation.index() == *timer)
+                record.cancelled.iter().any(|fact| predicate_of(fact.relation) == *timer)
             }
             Activity::Sends(traffic) => record.sent.iter().any(|message| {
-                self.rules.head_predicate(message.fact.relation.index()) == traffic.predicate
+                self.rules.head_predicate(predicate_of(message.fact.relation)) == traffic.predicate
                     && traffic
                         .filter
                         .is_none_or(|(column, symbol)| message.fact.values[column - 1] == symbol)

@@ -3,10 +3,10 @@
 use super::share::{self, Share};
 use super::{Allowance, Scheduled as _};
 use crate::axioms::confluence::Agreement;
-use crate::claims::{ClaimIndex, ProofClaim, Prover};
+use crate::claims::{ClaimId, ProofClaim, Prover};
 use crate::commutativity::brief_predicates;
 use crate::covers_fair_runs;
-use crate::translate::rules::{PredicateIndex, TimeDomain};
+use crate::translate::rules::{PredicateId, TimeDomain};
 use dedalus::program::RuleKind;
 use smt::instantiation::QueryLimits;
 
@@ -24,7 +24,7 @@ enum Pass {
 impl Prover<'_> {
     /// Tries to prove the goals about fair runs. Returns the result for confluence, if the task
     /// asks for it.
-    pub(super) fn prove_fair(&mut self, goals: &[ClaimIndex]) -> Option<Agreement> {
+    pub(super) fn prove_fair(&mut self, goals: &[ClaimId]) -> Option<Agreement> {
         for &goal in goals {
             if self.is_about_fair_runs(goal) {
                 // Each goal gets the full limits.
@@ -53,7 +53,7 @@ impl Prover<'_> {
     }
 
     /// Tries each proof rule on a `finally` or `converge` goal.
-    fn prove_liveness(&mut self, goal: ClaimIndex) {
+    fn prove_liveness(&mut self, goal: ClaimId) {
         // Guessing for the wrong rule is slow, so these two rules get a short turn first.
         if self.limits.guesses && self.works_in_background() {
             let allowance = self.allow(share::GROWTH_FIRST.of(self.commuting_work));
@@ -71,7 +71,7 @@ impl Prover<'_> {
 
     /// Tries commuting updates and then quiescence. Lemmas could complete either proof of an
     /// operation-based type, so its counterexample explains both failures.
-    fn try_both_rules(&mut self, goal: ClaimIndex) {
+    fn try_both_rules(&mut self, goal: ClaimId) {
         let earlier = self.entries[goal].counterexample.take();
         self.try_commuting(goal);
         let of_commuting = self.entries[goal].counterexample.take();
@@ -91,7 +91,7 @@ impl Prover<'_> {
     fn works_in_background(&self) -> bool {
         let rules = &self.rules;
         let brief = brief_predicates(rules);
-        let lasts = |read: &usize| {
+        let lasts = |read: &PredicateId| {
             rules.predicates[*read].time == TimeDomain::Local && !brief.contains(read)
         };
         let mut live = rules.clauses.iter().filter(|clause| !clause.needs_any(&brief));
@@ -103,7 +103,7 @@ impl Prover<'_> {
     }
 
     /// Tries a proof from updates that commute, and charges it to [`Prover::commuting_work`].
-    fn try_commuting(&mut self, claim: ClaimIndex) {
+    fn try_commuting(&mut self, claim: ClaimId) {
         // For outputs that depend on counting, the axioms about runs are more promising.
         let is_for_output = self.entries[claim].property.is_none();
         let counts = is_for_output && self.depends_on_counting(claim);
@@ -118,7 +118,7 @@ impl Prover<'_> {
     }
 
     /// Tries quiescence with a share of its limit, unless the claim has had as much before.
-    fn try_quiescence(&mut self, claim: ClaimIndex, share: Share) {
+    fn try_quiescence(&mut self, claim: ClaimId, share: Share) {
         let work = share.of(self.limits.quiescence);
         let earlier_work = self.entries[claim].quiescence_work;
         if work <= earlier_work || self.is_proved(claim) {
@@ -142,14 +142,14 @@ impl Prover<'_> {
 
     /// Whether a claim is a `converge` declaration about state that is updated in place, which the
     /// axioms about runs hardly ever prove.
-    pub fn is_convergence_of_mutable_state(&self, claim: ClaimIndex) -> bool {
+    pub fn is_convergence_of_mutable_state(&self, claim: ClaimId) -> bool {
         let Some(property) = self.property_of(claim) else { return false };
         self.task.program.convergence(property.relation).is_some()
             && self.depends_on_mutable_state(claim)
     }
 
     /// Tries the claims about two runs, for components in the order of their dependencies.
-    pub fn try_components(&mut self, components: &[Vec<PredicateIndex>]) {
+    pub fn try_components(&mut self, components: &[Vec<PredicateId>]) {
         for pass in [Pass::Quick, Pass::Thorough] {
             self.try_commuting_outputs(components, pass);
             for component in components {
@@ -178,7 +178,7 @@ impl Prover<'_> {
 
     /// Tries to prove the open outputs from updates that commute. Before and after each try, it
     /// adds the claims that follow without a query.
-    fn try_commuting_outputs(&mut self, components: &[Vec<PredicateIndex>], pass: Pass) {
+    fn try_commuting_outputs(&mut self, components: &[Vec<PredicateId>], pass: Pass) {
         for component in components {
             self.draw_conclusions(component);
         }

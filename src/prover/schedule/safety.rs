@@ -5,10 +5,10 @@ use super::share::{self, Share};
 use super::{SIDE_TASK, Scheduled as _};
 use crate::axioms::guess::guess_lemmas;
 use crate::claims::strengthen::Strengthening;
-use crate::claims::{ClaimIndex, ProofClaim, Prover};
+use crate::claims::{ClaimId, ProofClaim, Prover};
 use crate::induction::cubes;
 use crate::instances::samples::SampledRuns;
-use crate::translate::rules::PredicateIndex;
+use crate::translate::rules::PredicateId;
 use dedalus::program::cube::Cube;
 use itertools::Itertools as _;
 use semantics::mechanism::Mechanism;
@@ -22,7 +22,7 @@ const MAX_COST_FOR_GUESS: u32 = 60;
 #[derive(Clone, Copy)]
 enum Until<'g> {
     /// As soon as the safety claims among these goals are proved.
-    Proved(&'g [ClaimIndex]),
+    Proved(&'g [ClaimId]),
     /// Only when nothing is left to try, because any lemma may help a goal about fair runs.
     Exhausted,
 }
@@ -40,7 +40,7 @@ enum Priority {
 
 impl Prover<'_> {
     /// Tries to prove the safety properties and the lemmas of the program, without guessing.
-    pub(super) fn prove_safety(&mut self, goals: &[ClaimIndex]) {
+    pub(super) fn prove_safety(&mut self, goals: &[ClaimId]) {
         let for_hints = self.rules.hints.len() as u64 * self.work_left().min(SIDE_TASK);
         if self.rules.hints.iter().any(Cube::is_about_states) {
             self.within(self.allow(for_hints), Prover::prove_hints);
@@ -48,7 +48,7 @@ impl Prover<'_> {
 
         // The task lacks the lemmas that an earlier attempt has proved, but its goals may need
         // them.
-        let lemmas = (0..self.entries.len()).filter(|&claim| self.is_lemma(claim));
+        let lemmas = ClaimId::range(self.entries.len()).filter(|&claim| self.is_lemma(claim));
         let wanted = Vec::from_iter(goals.iter().copied().chain(lemmas).unique());
 
         // Together with the keys of tables and the hints, many goals are inductive invariants as
@@ -97,7 +97,7 @@ impl Prover<'_> {
 
     /// Guesses invariants for the lemmas about runs that depend on state which is overwritten. The
     /// axioms about runs are weak there.
-    fn prove_lemmas_from_history(&mut self, goals: &[ClaimIndex]) {
+    fn prove_lemmas_from_history(&mut self, goals: &[ClaimId]) {
         for &lemma in goals {
             if self.is_lemma(lemma) && self.depends_on_mutable_state(lemma) {
                 let work_for_guesses = share::GUESSES_FOR_LEMMA.of(self.work_left());
@@ -143,15 +143,15 @@ impl Prover<'_> {
         }
     }
 
-    fn are_safety_goals_proved(&self, goals: &[ClaimIndex]) -> bool {
+    fn are_safety_goals_proved(&self, goals: &[ClaimId]) -> bool {
         goals.iter().all(|&goal| self.is_proved(goal) || self.is_about_fair_runs(goal))
     }
 
     /// Returns the safety claims that are ready to be tried, by priority. *Stated* claims come from
     /// the program, as opposed to guesses.
-    fn open_stated_claims(&self) -> Vec<ClaimIndex> {
+    fn open_stated_claims(&self) -> Vec<ClaimId> {
         let mut claims = Vec::new();
-        for (claim, entry) in self.entries.iter().enumerate() {
+        for (claim, entry) in ClaimId::enumerate(&self.entries) {
             let is_stated = entry.guess.is_none() && entry.implied_by.is_none();
             let is_ready = entry.prerequisites.iter().all(|&lemma| self.is_proved(lemma));
             if is_stated && is_ready && !self.is_about_fair_runs(claim) && !self.is_proved(claim) {
@@ -162,7 +162,7 @@ impl Prover<'_> {
         claims
     }
 
-    fn priority(&self, claim: ClaimIndex) -> Priority {
+    fn priority(&self, claim: ClaimId) -> Priority {
         match self.property_of(claim) {
             Some(property) if property.promise.is_some() => Priority::Supporting,
             Some(_) => Priority::Main,
@@ -172,11 +172,11 @@ impl Prover<'_> {
 
     /// Guesses invariants and lemmas for the open goals, and tries the safety goals again. If
     /// `is_confluence_open`, it also guesses lemmas about what the outputs depend on.
-    pub(super) fn prove_with_guesses(&mut self, goals: &[ClaimIndex], is_confluence_open: bool) {
+    pub(super) fn prove_with_guesses(&mut self, goals: &[ClaimId], is_confluence_open: bool) {
         let open = self.unproved_among(goals);
         let Some(samples) = self.sample_runs_unless_violated(&open) else { return };
 
-        let mut roots: Vec<PredicateIndex> =
+        let mut roots: Vec<PredicateId> =
             open.iter().flat_map(|&goal| self.entries[goal].claim.predicates()).collect();
         if is_confluence_open {
             roots.extend(self.output_predicates());
@@ -222,7 +222,7 @@ impl Prover<'_> {
 
     /// Simulates runs against which to test guesses. Returns `None` if they show that a goal is
     /// false, unless [`crate::ProofLimits::simulates`] is off.
-    fn sample_runs_unless_violated(&mut self, goals: &[ClaimIndex]) -> Option<SampledRuns> {
+    fn sample_runs_unless_violated(&mut self, goals: &[ClaimId]) -> Option<SampledRuns> {
         let samples = SampledRuns::simulate(
             self.task.program,
             &self.rules,
@@ -242,11 +242,7 @@ impl Prover<'_> {
     }
 
     /// Adds a claim for each guess about the predicates in `cone`, and returns these claims.
-    fn add_guesses(
-        &mut self,
-        cone: &BTreeSet<PredicateIndex>,
-        samples: &SampledRuns,
-    ) -> Vec<ClaimIndex> {
+    fn add_guesses(&mut self, cone: &BTreeSet<PredicateId>, samples: &SampledRuns) -> Vec<ClaimId> {
         let program = self.task.program;
         let guesses =
             guess_lemmas(program, &self.rules, &self.structure, cone, samples, self.budget);
@@ -267,7 +263,7 @@ impl Prover<'_> {
     }
 
     /// Proves the easy guesses, and then tries the stated claims with their help.
-    fn try_all_guesses_briefly(&mut self, guesses: &[ClaimIndex], until: Until<'_>) {
+    fn try_all_guesses_briefly(&mut self, guesses: &[ClaimId], until: Until<'_>) {
         let mut stated_lemmas = self.open_stated_claims();
         stated_lemmas.retain(|&claim| self.is_lemma(claim));
 
@@ -297,11 +293,11 @@ impl Prover<'_> {
     /// claims after each success.
     fn try_promising_guesses(
         &mut self,
-        guesses: &[ClaimIndex],
+        guesses: &[ClaimId],
         until: Until<'_>,
         effort: QueryLimits,
     ) {
-        let subject = |guess: ClaimIndex| self.entries[guess].claim.predicates()[0];
+        let subject = |guess: ClaimId| self.entries[guess].claim.predicates()[0];
         let mut promising = guesses.to_vec();
         // With a rule such as `log(V) :- commit(V)`, a guess about the copy `log` follows easily
         // from the guess about `commit`.

@@ -2,7 +2,7 @@
 //! variables in TLA+, they do not change the facts of any other predicate.
 
 use super::rules::{
-    ClausalProgram, ClauseLiteral, NormalClause, PredicateIndex, PredicateKind, PredicateStructure,
+    ClausalProgram, ClauseLiteral, NormalClause, PredicateId, PredicateKind, PredicateStructure,
     TimeDomain,
 };
 
@@ -21,14 +21,14 @@ impl ClausalProgram {
     /// on. That helps to prove confluence, and is a claim about only one run.
     pub fn separate_latches(&mut self) {
         let structure = PredicateStructure::new(self);
-        for predicate in 0..self.predicates.len() {
+        for predicate in PredicateId::range(self.predicates.len()) {
             if self.is_latch(predicate, &structure) {
                 self.separate_latch(predicate);
             }
         }
     }
 
-    fn is_latch(&self, predicate: PredicateIndex, structure: &PredicateStructure) -> bool {
+    fn is_latch(&self, predicate: PredicateId, structure: &PredicateStructure) -> bool {
         if !self.predicates[predicate].is_kept
             || self.predicates[predicate].time != TimeDomain::Local
         {
@@ -54,7 +54,7 @@ impl ClausalProgram {
         can_become_false && !needs_event
     }
 
-    fn separate_latch(&mut self, latch: PredicateIndex) {
+    fn separate_latch(&mut self, latch: PredicateId) {
         let original = self.predicates[latch].clone();
         let name = format!("{}.now", original.name);
         let columns = (original.classes, original.sorts);

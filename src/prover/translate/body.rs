@@ -11,7 +11,7 @@ mod projection;
 pub use projection::ProjectionKey;
 
 use super::Translator;
-use super::rules::{ClauseAtom, ClauseLiteral, PredicateIndex, TimeDomain, predicate_of};
+use super::rules::{ClauseAtom, ClauseLiteral, PredicateId, TimeDomain, predicate_of};
 use super::sorts::{ClassIndex, Classes, NODES};
 use crate::obstacle::TranslationError;
 use dedalus::program::{
@@ -240,7 +240,7 @@ impl<'b, 'p> ClauseBuilder<'b, 'p> {
     /// Returns the predicate that an atom reads. So that searches can check a lemma, its atoms were
     /// redirected to helpers that remember all past facts of a relation. In the prover, these atoms
     /// mean "at some time" anyway, so they read the original relations.
-    fn predicate_to_read(&self, relation: RelationId) -> PredicateIndex {
+    fn predicate_to_read(&self, relation: RelationId) -> PredicateId {
         let remembered = &self.translator.program.premises.seen;
         match remembered.iter().find(|(helper, _)| *helper == relation) {
             Some(&(_, original)) if self.time == TimeDomain::Static => predicate_of(original),

@@ -3,7 +3,7 @@
 
 use super::Translator;
 use super::rules::{
-    AggregateKind, ClauseLiteral, NormalClause, PredicateIndex, PredicateKind, TimeDomain,
+    AggregateKind, ClauseLiteral, NormalClause, PredicateId, PredicateKind, TimeDomain,
     TimerCancellation, escaped, predicate_of, with_location,
 };
 use super::sorts::{ClassIndex, NODES};
@@ -88,7 +88,7 @@ impl Translator<'_> {
     }
 
     /// Adds a local predicate whose only column is its location.
-    pub fn declare_step_flag(&mut self, name: &str, kind: PredicateKind) -> PredicateIndex {
+    pub fn declare_step_flag(&mut self, name: &str, kind: PredicateKind) -> PredicateId {
         let is_located = true;
         self.add_predicate(name, TimeDomain::Local, is_located, kind, vec![NODES])
     }
@@ -107,7 +107,9 @@ impl Translator<'_> {
                 let mut relations = self.program.relations.iter();
                 let first_user = relations.position(|user| user.lattice.as_ref() == Some(lattice));
                 AggregateKind::Join(
-                    first_user.expect("internal error: a lattice without a relation"),
+                    first_user
+                        .map(PredicateId::new)
+                        .expect("internal error: a lattice without a relation"),
                 )
             }
             _ => {

@@ -5,6 +5,7 @@
 use super::Translator;
 use super::rules::{AggregateKind, PredicateKind};
 use super::sorts::{ClassIndex, NODES, ValuePart};
+use crate::translate::rules::{PredicateId, predicate_of};
 use dedalus::program::cube::{Aspect, Cube, Destructor, NODE, Operand, RESTARTED, RankRule};
 use dedalus::program::{Comparator, RelationId};
 use itertools::Itertools as _;
@@ -41,7 +42,7 @@ impl Translator<'_> {
     /// It cannot if it ignores the value, or reads single members of a set. A maximum or minimum is
     /// one of its parts, so a hint that forbids certain parts also forbids such a value.
     pub(super) fn needs_whole_values(&self, message: RelationId) -> bool {
-        let merged = &self.rules.predicates[message.index()];
+        let merged = &self.rules.predicates[predicate_of(message)];
         let is_extremum = match merged.kind {
             PredicateKind::Aggregate(AggregateKind::Least | AggregateKind::Greatest, _) => true,
             PredicateKind::Aggregate(AggregateKind::Join(_), _) => false,
@@ -55,7 +56,7 @@ impl Translator<'_> {
             let harmless = if is_extremum { hint.present.len() } else { 0 };
             hint.atoms().skip(harmless).any(|&((aspect, relation), ref row)| {
                 matches!(aspect, Aspect::Flying | Aspect::Sent)
-                    && relation == message.index()
+                    && relation == predicate_of(message)
                     && !is_ignored(row[merged.classes.len() - 1])
             })
         })
@@ -78,7 +79,7 @@ impl Translator<'_> {
         cube
     }
 
-    fn restarted_or_empty(&mut self) -> usize {
+    fn restarted_or_empty(&mut self) -> PredicateId {
         self.rules
             .restarted
             .unwrap_or_else(|| self.declare_step_flag("restarted", PredicateKind::Derived))

@@ -2,7 +2,7 @@
 //! merge sets or take a maximum or a minimum. For `(Dots: set, Vector: map<max>)`, these are the
 //! members of the first field, and the values in the second.
 
-use super::rules::{AggregateKind, ClausalProgram, PredicateIndex, PredicateKind};
+use super::rules::{AggregateKind, ClausalProgram, PredicateId, PredicateKind};
 use super::sorts::{ClassIndex, ValuePart};
 use dedalus::lattice::Lattice;
 use dedalus::program::Program;
@@ -30,7 +30,7 @@ pub struct PathStep {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct JoinLeaf {
     /// The lattice, as [`AggregateKind::Join`] identifies it.
-    pub lattice: PredicateIndex,
+    pub lattice: PredicateId,
     /// The sort of its values.
     pub sort: Sort,
     pub path: Vec<PathStep>,

@@ -20,13 +20,7 @@ use dedalus::source::Span;
 use smt::terms::{SmtTerm, Sort};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// An index into [`ClausalProgram::predicates`].
-pub type PredicateIndex = usize;
-
-/// Returns the predicate that stands for a relation.
-pub fn predicate_of(relation: RelationId) -> PredicateIndex {
-    relation.index()
-}
+pub use dedalus::program::cube::{PredicateId, predicate_of};
 
 /// Converts columns of a relation to those of its predicate, and adds the location, which is the
 /// predicate's column 0. So `[0, 2]` becomes `[0, 1, 3]`.
@@ -59,7 +53,7 @@ pub enum AggregateKind {
     /// The set of the members.
     Collection,
     /// Their join in a lattice, which is identified by the first relation that uses it.
-    Join(PredicateIndex),
+    Join(PredicateId),
 }
 
 /// Where the facts of a predicate come from.
@@ -75,7 +69,7 @@ pub enum PredicateKind {
     Arbitrary,
     /// There is one for each group of facts of another predicate, the *members*. The last column is
     /// the result. The others are the key of the group, with which its members also begin.
-    Aggregate(AggregateKind, PredicateIndex),
+    Aggregate(AggregateKind, PredicateId),
     /// The predicate is the function of `theories/runs.smt2` with this name.
     BuiltIn(&'static str),
 }
@@ -95,7 +89,7 @@ pub enum ArrivalKind {
 #[derive(Debug, Clone)]
 pub struct TimerCancellation {
     /// The predicate that the rule derives.
-    pub head: PredicateIndex,
+    pub head: PredicateId,
     /// For each column of `head`, the column of the timer that it must match.
     pub columns: Vec<usize>,
 }
@@ -121,7 +115,7 @@ pub struct Predicate {
     /// For an offered input: the helper with the whole body of its rule, which says when the node
     /// may take the input. The body must hold in the step that the node would take instead, from
     /// the same state, if it received nothing (its *idle step*).
-    pub enabled: Option<PredicateIndex>,
+    pub enabled: Option<PredicateId>,
     /// For a timer: its `delete` rules.
     pub cancellations: Vec<TimerCancellation>,
     /// Whether its facts stay forever, as with `keep` and `history`. No clause says so, because
@@ -153,7 +147,7 @@ impl Predicate {
     }
 
     /// If this is an aggregate, returns the predicate that it aggregates.
-    pub fn members(&self) -> Option<PredicateIndex> {
+    pub fn members(&self) -> Option<PredicateId> {
         if let PredicateKind::Aggregate(_, members) = self.kind { Some(members) } else { None }
     }
 
@@ -171,7 +165,7 @@ impl Predicate {
 /// A predicate with a term for each column, including the location but not the time.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct ClauseAtom {
-    pub predicate: PredicateIndex,
+    pub predicate: PredicateId,
     pub arguments: Vec<SmtTerm>,
 }
 
@@ -227,7 +221,7 @@ impl ClauseLiteral {
     }
 
     /// Returns the predicate of its atom, whether or not that is negated.
-    pub fn predicate(&self) -> Option<PredicateIndex> {
+    pub fn predicate(&self) -> Option<PredicateId> {
         self.atom().map(|atom| atom.predicate)
     }
 
@@ -289,12 +283,12 @@ impl NormalClause {
     }
 
     /// Iterates over the predicates of the body, including the negated ones.
-    pub fn body_predicates(&self) -> impl Iterator<Item = PredicateIndex> {
+    pub fn body_predicates(&self) -> impl Iterator<Item = PredicateId> {
         self.body.iter().filter_map(ClauseLiteral::predicate)
     }
 
     /// Whether the body has a positive atom of one of these predicates.
-    pub fn needs_any(&self, predicates: &BTreeSet<PredicateIndex>) -> bool {
+    pub fn needs_any(&self, predicates: &BTreeSet<PredicateId>) -> bool {
         let mut atoms = self.body.iter().filter_map(ClauseLiteral::positive_atom);
         atoms.any(|atom| predicates.contains(&atom.predicate))
     }
@@ -338,17 +332,17 @@ pub enum Statement {
     /// The body has no match. Its atoms mean "at some time".
     Never(Vec<ClauseLiteral>),
     /// All nodes have the same facts of the predicate, so it needs no location.
-    Shared(PredicateIndex),
+    Shared(PredicateId),
     /// Each fact of the predicate holds in at most one step.
-    Once(PredicateIndex),
+    Once(PredicateId),
     /// The predicate gives each node its successor in a ring of all nodes.
-    Ring(PredicateIndex),
+    Ring(PredicateId),
     /// Facts of the predicate in one step are equal if they agree in these columns.
-    Key(PredicateIndex, Vec<usize>),
+    Key(PredicateId, Vec<usize>),
     /// The body has a match.
     Exists(Vec<ClauseLiteral>),
     /// The members of these roles, and these further nodes, receive one message at a time.
-    Serial { roles: Vec<PredicateIndex>, nodes: Vec<SmtTerm> },
+    Serial { roles: Vec<PredicateId>, nodes: Vec<SmtTerm> },
     /// All nodes receive one message at a time.
     AllSerial,
     /// Messages arrive in order.
@@ -356,9 +350,9 @@ pub enum Statement {
     /// Messages arrive in causal order.
     Causal,
     /// Only the members of these roles, and these further nodes, have faults.
-    Faulty { roles: Vec<PredicateIndex>, nodes: Vec<SmtTerm> },
+    Faulty { roles: Vec<PredicateId>, nodes: Vec<SmtTerm> },
     /// A run takes at most one of the inputs that this predicate offers.
-    OneInput(PredicateIndex),
+    OneInput(PredicateId),
 }
 
 /// A constant that the program uses in some class of columns, with the term that stands for it.
@@ -394,9 +388,9 @@ pub struct ClausalProgram {
     pub restated_lemmas: BTreeMap<RelationId, Cube>,
     pub ranks: Vec<RankRule>,
     /// Maps projections to their history predicates (see [`Self::add_histories`]).
-    pub histories: BTreeMap<PredicateIndex, PredicateIndex>,
+    pub histories: BTreeMap<PredicateId, PredicateId>,
     /// The predicates of `choice` declarations, if confluence is a goal.
-    pub choices: Vec<PredicateIndex>,
+    pub choices: Vec<PredicateId>,
     pub constants: Vec<ClauseConstant>,
     /// For each expression such as `X % 3`, the class of `X` and the positive divisor.
     pub divisors: Vec<(ClassIndex, i64)>,
@@ -410,13 +404,13 @@ pub struct ClausalProgram {
     /// The classes that contain tuples or sets, each with the classes inside these.
     pub compounds: BTreeMap<ClassIndex, InnerClasses>,
     /// The built-in predicate that holds for the nodes of the network.
-    pub node: PredicateIndex,
+    pub node: PredicateId,
     /// The built-in predicate that holds in every step of a node.
-    pub step: PredicateIndex,
+    pub step: PredicateId,
     /// If nodes can restart: the arbitrary predicate that holds in the last step before a restart.
-    pub restarts: Option<PredicateIndex>,
+    pub restarts: Option<PredicateId>,
     /// If nodes can restart: the predicate that holds in the first step after a restart.
-    pub restarted: Option<PredicateIndex>,
+    pub restarted: Option<PredicateId>,
     /// The uninterpreted functions, which the solver knows as `function!0`, `function!1`, etc.
     pub functions: Vec<Function>,
     /// Those of them that build maps or take them apart.
@@ -440,22 +434,30 @@ pub fn escaped(text: &str) -> String {
 }
 
 impl ClausalProgram {
+    /// Iterates over the predicates whose declarations pass a test.
+    pub fn predicates_where(
+        &self,
+        test: impl Fn(&Predicate) -> bool,
+    ) -> impl Iterator<Item = PredicateId> {
+        PredicateId::range(self.predicates.len()).filter(move |&id| test(&self.predicates[id]))
+    }
+
     pub fn node_sort(&self) -> Sort {
         self.node_sort.clone().unwrap_or(Sort::Int)
     }
 
     /// Returns the predicate in the heads of the clauses for a relation. That is its own, except
     /// for a lattice relation, whose clauses derive its *parts*, the values that it then merges.
-    pub fn head_predicate(&self, relation: PredicateIndex) -> PredicateIndex {
+    pub fn head_predicate(&self, relation: PredicateId) -> PredicateId {
         self.predicates[relation].members().unwrap_or(relation)
     }
 
     /// Iterates over the clauses with this predicate in their head.
-    pub fn clauses_of(&self, predicate: PredicateIndex) -> impl Iterator<Item = &NormalClause> {
+    pub fn clauses_of(&self, predicate: PredicateId) -> impl Iterator<Item = &NormalClause> {
         self.clauses.iter().filter(move |clause| clause.head.predicate == predicate)
     }
 
-    pub fn has_only_deductive_clauses(&self, predicate: PredicateIndex) -> bool {
+    pub fn has_only_deductive_clauses(&self, predicate: PredicateId) -> bool {
         self.clauses_of(predicate).all(|clause| clause.kind == RuleKind::Deductive)
     }
 
@@ -500,22 +502,22 @@ impl ClausalProgram {
     }
 
     /// If a predicate has the parts of a lattice relation, returns that relation's predicate.
-    pub fn merged_from(&self, parts: PredicateIndex) -> Option<PredicateIndex> {
+    pub fn merged_from(&self, parts: PredicateId) -> Option<PredicateId> {
         if !self.predicates[parts].is_part {
             return None;
         }
-        self.predicates.iter().position(|merged| merged.members() == Some(parts))
+        self.predicates_where(|merged| merged.members() == Some(parts)).next()
     }
 
     /// Whether a node may have facts of a predicate between two steps, or before its first one.
-    pub fn has_state(&self, predicate: PredicateIndex) -> bool {
+    pub fn has_state(&self, predicate: PredicateId) -> bool {
         let stores_facts =
             |clause: &NormalClause| clause.kind == RuleKind::Inductive || clause.step == Some(1);
         self.predicates[predicate].is_kept || self.clauses_of(predicate).any(stores_facts)
     }
 
     /// Whether a predicate [has state](Self::has_state), or is a lattice relation whose parts do.
-    pub fn is_stored(&self, predicate: PredicateIndex) -> bool {
+    pub fn is_stored(&self, predicate: PredicateId) -> bool {
         let parts = self.head_predicate(predicate);
         self.has_state(if self.predicates[parts].is_part { parts } else { predicate })
     }
@@ -538,10 +540,10 @@ impl ClausalProgram {
     /// canceled or offered.
     pub fn dependencies(
         &self,
-        roots: impl IntoIterator<Item = PredicateIndex>,
-        empty: &BTreeSet<PredicateIndex>,
+        roots: impl IntoIterator<Item = PredicateId>,
+        empty: &BTreeSet<PredicateId>,
         follows_arrivals: bool,
-    ) -> BTreeSet<PredicateIndex> {
+    ) -> BTreeSet<PredicateId> {
         let mut worklist = Vec::from_iter(roots);
         let mut reached = BTreeSet::new();
         while let Some(index) = worklist.pop() {
@@ -568,7 +570,7 @@ impl ClausalProgram {
     }
 
     /// Whether a predicate counts, sums or collects facts that change, as a quorum of votes does.
-    pub fn is_counting(&self, predicate: PredicateIndex) -> bool {
+    pub fn is_counting(&self, predicate: PredicateId) -> bool {
         let predicate = &self.predicates[predicate];
         let PredicateKind::Aggregate(function, _) = predicate.kind else { return false };
         predicate.time != TimeDomain::Static
@@ -580,7 +582,7 @@ impl ClausalProgram {
 
     /// Whether each clause of a predicate reads at most one atom that changes, and does not negate
     /// it, as in `log(V) :- commit(V)`.
-    pub fn is_copy(&self, predicate: PredicateIndex) -> bool {
+    pub fn is_copy(&self, predicate: PredicateId) -> bool {
         self.clauses_of(predicate).all(|clause| {
             let changes = |literal: &&ClauseLiteral| self.time_of(literal) != TimeDomain::Static;
             let changing: Vec<&ClauseLiteral> = clause.body.iter().filter(changes).collect();
@@ -612,7 +614,7 @@ impl ClausalProgram {
         is_located: bool,
         kind: PredicateKind,
         (classes, sorts): (Vec<ClassIndex>, Vec<Sort>),
-    ) -> PredicateIndex {
+    ) -> PredicateId {
         let index = self.predicates.len();
         let is_taken = self.predicates.iter().any(|predicate| predicate.name == name);
         self.predicates.push(Predicate {
@@ -634,11 +636,11 @@ impl ClausalProgram {
             is_part: false,
             is_event: false,
         });
-        index
+        PredicateId::new(index)
     }
 
     /// Returns an atom whose arguments are the variables `{prefix}0`, `{prefix}1`, and so on.
-    pub fn generic_atom(&self, predicate: PredicateIndex, prefix: &str) -> ClauseAtom {
+    pub fn generic_atom(&self, predicate: PredicateId, prefix: &str) -> ClauseAtom {
         let sorts = self.predicates[predicate].sorts.iter().enumerate();
         let variables = sorts
             .map(|(column, sort)| SmtTerm::variable(format!("{prefix}{column}"), sort.clone()));

@@ -9,8 +9,7 @@
 //! because each atom whose location might not be a node already has a `node` literal beside it.
 
 use super::rules::{
-    ClausalProgram, ClauseLiteral, NormalClause, PredicateIndex, PredicateKind, Statement,
-    TimeDomain,
+    ClausalProgram, ClauseLiteral, NormalClause, PredicateId, PredicateKind, Statement, TimeDomain,
 };
 use dedalus::program::cube::{Aspect, Cube, Operand, RelationAspect};
 use std::collections::BTreeSet;
@@ -55,10 +54,10 @@ pub fn drop_locations(rules: &mut ClausalProgram) {
 }
 
 /// Returns the greatest set of candidates that are derived in the same way at each node.
-fn shared_predicates(rules: &ClausalProgram) -> BTreeSet<PredicateIndex> {
+fn shared_predicates(rules: &ClausalProgram) -> BTreeSet<PredicateId> {
     let mut shared = candidates(rules);
     loop {
-        let stays_shared = |&index: &PredicateIndex| match rules.predicates[index].members() {
+        let stays_shared = |&index: &PredicateId| match rules.predicates[index].members() {
             Some(members) => shared.contains(&members),
             None => rules.clauses_of(index).all(|clause| ignores_location(clause, &shared)),
         };
@@ -71,9 +70,9 @@ fn shared_predicates(rules: &ClausalProgram) -> BTreeSet<PredicateIndex> {
 }
 
 /// Returns the predicates that are static and derived, or assumed to be shared.
-fn candidates(rules: &ClausalProgram) -> BTreeSet<PredicateIndex> {
+fn candidates(rules: &ClausalProgram) -> BTreeSet<PredicateId> {
     let mut candidates = BTreeSet::new();
-    for (index, predicate) in rules.predicates.iter().enumerate() {
+    for (index, predicate) in PredicateId::enumerate(&rules.predicates) {
         let is_derived = !matches!(predicate.kind, PredicateKind::Input | PredicateKind::Arbitrary);
         if predicate.time == TimeDomain::Static && predicate.is_located && is_derived {
             candidates.insert(index);
@@ -96,7 +95,7 @@ fn candidates(rules: &ClausalProgram) -> BTreeSet<PredicateIndex> {
 
 /// Whether the node of a clause is a variable that occurs only as the location of the head and of
 /// shared atoms.
-fn ignores_location(clause: &NormalClause, shared: &BTreeSet<PredicateIndex>) -> bool {
+fn ignores_location(clause: &NormalClause, shared: &BTreeSet<PredicateId>) -> bool {
     let mut terms = Vec::from_iter(&clause.head.arguments[1..]);
     for literal in &clause.body {
         match literal.atom() {
@@ -119,8 +118,8 @@ fn ignores_location(clause: &NormalClause, shared: &BTreeSet<PredicateIndex>) ->
 fn drop_locations_in_cube(
     cube: &mut Cube,
     exported: &[usize],
-    shared: &BTreeSet<PredicateIndex>,
-    node: PredicateIndex,
+    shared: &BTreeSet<PredicateId>,
+    node: PredicateId,
 ) {
     let occurrences = [&cube.variables(), exported].concat();
     let translate = |(table @ (_, predicate), mut row): (RelationAspect, Vec<Operand>)| {

@@ -4,8 +4,7 @@
 //! only for a predicate that [grows](PredicateStructure::grows).
 
 use super::rules::{
-    ClausalProgram, ClauseLiteral, NormalClause, Predicate, PredicateIndex, PredicateKind,
-    TimeDomain,
+    ClausalProgram, ClauseLiteral, NormalClause, Predicate, PredicateId, PredicateKind, TimeDomain,
 };
 use dedalus::graph::reachable;
 use dedalus::program::RuleKind::{self, Async, Deductive, Inductive};
@@ -16,9 +15,9 @@ use std::collections::BTreeSet;
 /// How the predicates depend on each other. All vectors but `components` are indexed by predicate.
 #[derive(Debug, Clone)]
 pub struct PredicateStructure {
-    reads: Vec<BTreeSet<PredicateIndex>>,
+    reads: Vec<BTreeSet<PredicateId>>,
     /// The strongly connected components. Each reads only itself and earlier ones.
-    pub components: Vec<Vec<PredicateIndex>>,
+    pub components: Vec<Vec<PredicateId>>,
     /// The index of the predicate's entry in `components`.
     pub component: Vec<usize>,
     /// The index of its component if only deductive clauses count.
@@ -70,25 +69,22 @@ impl PredicateStructure {
     }
 
     /// Returns the cone of influence: `roots`, and all predicates that they depend on.
-    pub fn cone(
-        &self,
-        roots: impl IntoIterator<Item = PredicateIndex>,
-    ) -> BTreeSet<PredicateIndex> {
+    pub fn cone(&self, roots: impl IntoIterator<Item = PredicateId>) -> BTreeSet<PredicateId> {
         self.cone_avoiding(roots, &BTreeSet::new())
     }
 
     /// Like [`Self::cone`], but without `avoided` and whatever is read only through them.
     pub fn cone_avoiding(
         &self,
-        roots: impl IntoIterator<Item = PredicateIndex>,
-        avoided: &BTreeSet<PredicateIndex>,
-    ) -> BTreeSet<PredicateIndex> {
+        roots: impl IntoIterator<Item = PredicateId>,
+        avoided: &BTreeSet<PredicateId>,
+    ) -> BTreeSet<PredicateId> {
         let roots = roots.into_iter().filter(|root| !avoided.contains(root));
         reachable(roots, |predicate| self.reads[predicate].difference(avoided).copied())
     }
 
     /// Returns the predicates on which this one depends directly.
-    pub fn reads(&self, predicate: PredicateIndex) -> &BTreeSet<PredicateIndex> {
+    pub fn reads(&self, predicate: PredicateId) -> &BTreeSet<PredicateId> {
         &self.reads[predicate]
     }
 }
@@ -96,7 +92,7 @@ impl PredicateStructure {
 impl ClausalProgram {
     /// Returns, for each predicate, the fewest `@async` hops by which it influences one of
     /// `targets`. A predicate that influences none gets the number of predicates, as infinity.
-    pub fn message_distances(&self, targets: &[PredicateIndex]) -> Vec<usize> {
+    pub fn message_distances(&self, targets: &[PredicateId]) -> Vec<usize> {
         let infinity = self.predicates.len();
         let mut distances = vec![infinity; self.predicates.len()];
         for &target in targets {
@@ -115,8 +111,8 @@ impl ClausalProgram {
 
 /// A direct dependency of `head` on `read`.
 struct Edge {
-    head: PredicateIndex,
-    read: PredicateIndex,
+    head: PredicateId,
+    read: PredicateId,
     kind: RuleKind,
     /// False for negation, aggregation, and the cancellation of a timer.
     is_positive: bool,
@@ -133,7 +129,7 @@ impl Edge {
 
 /// Strongly connected components, each of which reads only itself and earlier ones.
 struct Components {
-    members: Vec<Vec<PredicateIndex>>,
+    members: Vec<Vec<PredicateId>>,
     /// For each predicate, the index of its component.
     index_of: Vec<usize>,
 }
@@ -162,7 +158,7 @@ impl<'r> Graph<'r> {
             }
         }
 
-        for (head, predicate) in rules.predicates.iter().enumerate() {
+        for (head, predicate) in PredicateId::enumerate(&rules.predicates) {
             if let Some(members) = predicate.members() {
                 edges.push(Edge { head, read: members, kind: Deductive, is_positive: false });
             }
@@ -175,8 +171,8 @@ impl<'r> Graph<'r> {
 
     /// Returns the components that the edges of these kinds form.
     fn components(&self, kinds: &[RuleKind]) -> Components {
-        let mut graph = DiGraphMap::<PredicateIndex, ()>::new();
-        for predicate in 0..self.rules.predicates.len() {
+        let mut graph = DiGraphMap::<PredicateId, ()>::new();
+        for predicate in PredicateId::range(self.rules.predicates.len()) {
             graph.add_node(predicate);
         }
         for edge in self.edges.iter().filter(|edge| kinds.contains(&edge.kind)) {
@@ -214,13 +210,13 @@ impl<'r> Graph<'r> {
     /// that grow.
     fn growing(&self) -> Vec<bool> {
         let predicates = &self.rules.predicates;
-        let is_view = |index: PredicateIndex| {
+        let is_view = |index: PredicateId| {
             predicates[index].kind == PredicateKind::Derived
                 && predicates[index].time == TimeDomain::Local
                 && self.rules.clauses_of(index).all(NormalClause::is_deductive_in_every_step)
         };
-        let candidates =
-            (0..predicates.len()).map(|index| predicates[index].is_kept || is_view(index));
+        let candidates = PredicateId::range(predicates.len())
+            .map(|index| predicates[index].is_kept || is_view(index));
         self.greatest_fixpoint(candidates, |edge, grows| {
             predicates[edge.head].is_kept
                 || predicates[edge.read].time == TimeDomain::Static

@@ -7,7 +7,9 @@
 
 use crate::diagnostic::{Diagnostic, codes};
 use crate::lattice::Lattice;
-use crate::program::cube::{Aspect, Cube, Destructor, NODE, Operand, RESTARTED, RankRule};
+use crate::program::cube::{
+    Aspect, Cube, Destructor, NODE, Operand, PredicateId, RESTARTED, RankRule, predicate_of,
+};
 use crate::program::rule::BinaryOperator;
 use crate::program::{Comparator, Program, Promise, RelationId, RuleKind, Spelling, Value};
 use crate::source::Span;
@@ -251,12 +253,12 @@ impl<'r> HintReader<'r> {
                 "`from` and `at` are for messages that are `flying` or `sent`",
             );
         }
-        cube.present.push(((aspect, relation.index()), row));
+        cube.present.push(((aspect, predicate_of(relation)), row));
         Ok(())
     }
 
     /// Recognizes the built-in relations, which the program need not have.
-    fn built_in(&self, aspect: Aspect, atom: &Atom) -> Option<usize> {
+    fn built_in(&self, aspect: Aspect, atom: &Atom) -> Option<PredicateId> {
         if self.program.relation_named(&atom.name.text).is_some() {
             return None;
         }

@@ -11,7 +11,7 @@ use crate::induction::encoding::{EncodedFacts, StepEncoding, anywhere};
 use crate::induction::system::{SymbolicSystem, Version};
 use crate::translate::fact_as_rule;
 use crate::translate::rules::{
-    ClauseLiteral, PredicateKind, ProofAssumption, Statement, TimeDomain,
+    ClauseLiteral, PredicateId, PredicateKind, ProofAssumption, Statement, TimeDomain, predicate_of,
 };
 use dedalus::program::{Premise, Program, RelationId, Rule, RuleKind, When};
 use std::collections::{BTreeMap, BTreeSet};
@@ -30,7 +30,7 @@ impl<'e> SubjectEncoder<'e> {
         let rules = evaluator.rules;
         let mut encoding = system.encoding.clone();
         let mut given = EncodedFacts::new();
-        for predicate in 0..rules.predicates.len() {
+        for predicate in PredicateId::range(rules.predicates.len()) {
             let is_about_restarts = [rules.restarts, rules.restarted].contains(&Some(predicate));
             if evaluator.relation(predicate).is_some() || is_about_restarts {
                 let copy =
@@ -46,7 +46,7 @@ impl<'e> SubjectEncoder<'e> {
         let ClauseEvaluator { program, rules } = self.evaluator;
         let mut subjects = Vec::new();
         for (relation, items) in items_by_head(program) {
-            let kind = rules.predicates[rules.head_predicate(relation.index())].kind;
+            let kind = rules.predicates[rules.head_predicate(predicate_of(relation))].kind;
             // An arbitrary relation has no clauses, and `between` has the axioms about rings
             // instead.
             if kind == PredicateKind::Arbitrary || program.premises.between == Some(relation) {
@@ -89,7 +89,7 @@ impl<'e> SubjectEncoder<'e> {
 
         let relation = rule.head.relation;
         let no_columns = &[];
-        let has_match = self.encoding.union(relation.index(), no_columns, [body.to_vec()]);
+        let has_match = self.encoding.union(predicate_of(relation), no_columns, [body.to_vec()]);
         Subject {
             relation,
             items: vec![Item { rule, usage: Usage::Observer }],
@@ -99,7 +99,7 @@ impl<'e> SubjectEncoder<'e> {
 
     fn encode_relation(&mut self, relation: RelationId, items: &[Item]) -> Translation {
         let ClauseEvaluator { program, rules } = self.evaluator;
-        let written = rules.head_predicate(relation.index());
+        let written = rules.head_predicate(predicate_of(relation));
         let mut copies = match rules.predicates[written].time {
             TimeDomain::Static => {
                 self.include_given(written, written);
@@ -126,7 +126,7 @@ impl<'e> SubjectEncoder<'e> {
     }
 
     /// Returns a copy with the facts that are given to a later step, such as `r(1)@3`.
-    fn encode_scheduled_facts(&mut self, written: usize, step: u64) -> Option<usize> {
+    fn encode_scheduled_facts(&mut self, written: PredicateId, step: u64) -> Option<PredicateId> {
         let mut definitions = Vec::new();
         for clause in self.evaluator.rules.clauses_of(written) {
             if clause.step == Some(step) {
@@ -143,12 +143,12 @@ impl<'e> SubjectEncoder<'e> {
     /// Encodes a step of the actor in which only the clauses of this relation apply.
     fn encode_step(&mut self, relation: RelationId, items: &[Item]) -> EffectCopies {
         let ClauseEvaluator { program, rules } = self.evaluator;
-        let written = rules.head_predicate(relation.index());
+        let written = rules.head_predicate(predicate_of(relation));
         // For an offer (an input of a `may` or `must` rule), this helper has the body of its rule.
         let input_guard = rules.predicates[written].enabled;
 
         // The cone is the set of predicates whose clauses the step evaluates.
-        let mut cone = BTreeSet::from([relation.index(), written]);
+        let mut cone = BTreeSet::from([predicate_of(relation), written]);
         cone.extend(input_guard);
         cone.extend(self.helpers_read_by(&cone));
 
@@ -179,9 +179,9 @@ impl<'e> SubjectEncoder<'e> {
         }
     }
 
-    fn encode_observer(&mut self, relation: RelationId) -> Option<usize> {
-        let written = self.evaluator.rules.head_predicate(relation.index());
-        let mut cone = BTreeSet::from([relation.index(), written]);
+    fn encode_observer(&mut self, relation: RelationId) -> Option<PredicateId> {
+        let written = self.evaluator.rules.head_predicate(predicate_of(relation));
+        let mut cone = BTreeSet::from([predicate_of(relation), written]);
         cone.extend(self.helpers_read_by(&cone));
 
         let mut others = self.given.clone();
@@ -193,21 +193,25 @@ impl<'e> SubjectEncoder<'e> {
         Some(copy)
     }
 
-    fn encode_history(&mut self, written: usize) -> Option<usize> {
+    fn encode_history(&mut self, written: PredicateId) -> Option<PredicateId> {
         let helpers = self.helpers_read_by(&BTreeSet::from([written]));
         let facts = self.encode_everywhere(&self.given.clone(), &helpers);
         self.encoding.history_after(written, &self.system.actor, &facts)
     }
 
     /// Evaluates the predicates in `cone` at all nodes, and returns them together with the state.
-    fn encode_everywhere(&mut self, state: &EncodedFacts, cone: &BTreeSet<usize>) -> EncodedFacts {
+    fn encode_everywhere(
+        &mut self,
+        state: &EncodedFacts,
+        cone: &BTreeSet<PredicateId>,
+    ) -> EncodedFacts {
         let guard = self.encoding.guard_at(&anywhere(self.evaluator.rules));
         self.encoding.step(&guard, state, &EncodedFacts::new(), cone).facts
     }
 
     /// Returns the helpers through which some predicates read relations, such as the groups of
     /// their aggregates.
-    fn helpers_read_by(&self, predicates: &BTreeSet<usize>) -> BTreeSet<usize> {
+    fn helpers_read_by(&self, predicates: &BTreeSet<PredicateId>) -> BTreeSet<PredicateId> {
         let structure = &self.encoding.structure;
         let read = predicates.iter().flat_map(|&predicate| structure.reads(predicate)).copied();
         structure.cone_avoiding(read, &self.given.keys().copied().collect())
@@ -215,7 +219,7 @@ impl<'e> SubjectEncoder<'e> {
 
     /// Lets a copy start with the facts that a state has of its predicate, so that recursive rules
     /// can read them.
-    fn include_given(&mut self, predicate: usize, copy: usize) {
+    fn include_given(&mut self, predicate: PredicateId, copy: PredicateId) {
         let row = self.encoding.row(predicate);
         let is_given = self.encoding.has(self.given.get(&predicate), &row);
         self.encoding.add_clause(copy, (row, vec![is_given]));

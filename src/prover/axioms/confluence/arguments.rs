@@ -17,8 +17,8 @@
 //! on, and `Complete` that a group with one member already has all its eventual members.
 
 use super::ClaimKind;
-use crate::claims::{ClaimEvidence, ClaimIndex, ProofClaim, Prover};
-use crate::translate::rules::{PredicateIndex, PredicateKind, TimeDomain, predicate_of};
+use crate::claims::{ClaimEvidence, ClaimId, ProofClaim, Prover};
+use crate::translate::rules::{PredicateId, PredicateKind, TimeDomain, predicate_of};
 use analysis::Polarity;
 use dedalus::program::{Feature, Program, RelationId};
 
@@ -34,9 +34,9 @@ impl Prover<'_> {
     fn argue(
         &mut self,
         kind: ClaimKind,
-        predicate: PredicateIndex,
+        predicate: PredicateId,
         reason: &'static str,
-        premises: &[ClaimIndex],
+        premises: &[ClaimId],
     ) {
         let claim = self.find_or_add_claim(kind, predicate);
         if !self.is_proved(claim) {
@@ -109,7 +109,7 @@ impl Prover<'_> {
     }
 
     /// Adds the `Late` and `Ever` claims about a component that follow from proved claims.
-    pub fn draw_conclusions(&mut self, component: &[PredicateIndex]) {
+    pub fn draw_conclusions(&mut self, component: &[PredicateId]) {
         if let Some(premises) = self.late_agreement_on_reads(component)
             && component.iter().all(|&predicate| self.is_computed_in_each_step(predicate))
         {
@@ -123,7 +123,7 @@ impl Prover<'_> {
         }
     }
 
-    fn is_computed_in_each_step(&self, index: PredicateIndex) -> bool {
+    fn is_computed_in_each_step(&self, index: PredicateId) -> bool {
         let predicate = &self.rules.predicates[index];
         matches!(predicate.kind, PredicateKind::Derived | PredicateKind::Aggregate(..))
             && !predicate.is_kept
@@ -131,7 +131,7 @@ impl Prover<'_> {
     }
 
     /// Like [`Self::late_agreement`], for all that a component reads outside of itself.
-    fn late_agreement_on_reads(&self, component: &[PredicateIndex]) -> Option<Vec<ClaimIndex>> {
+    fn late_agreement_on_reads(&self, component: &[PredicateId]) -> Option<Vec<ClaimId>> {
         let mut claims = Vec::new();
         for &read in component.iter().flat_map(|&predicate| self.structure.reads(predicate)) {
             if !component.contains(&read) {
@@ -141,7 +141,7 @@ impl Prover<'_> {
         Some(claims)
     }
 
-    fn convert_between_ever_and_late(&mut self, predicate: PredicateIndex) {
+    fn convert_between_ever_and_late(&mut self, predicate: PredicateId) {
         let ever = self.proved_claim(ProofClaim::Ever, predicate);
         let late = self.proved_claim(ProofClaim::Late, predicate);
         let stays = self.proved_claim(ProofClaim::Stays, predicate);
@@ -166,7 +166,7 @@ impl Prover<'_> {
     }
 
     /// Adds `Stays` for an aggregate if it is proved that its groups never change.
-    pub(super) fn conclude_aggregate_stays(&mut self, predicate: PredicateIndex) {
+    pub(super) fn conclude_aggregate_stays(&mut self, predicate: PredicateId) {
         if let Some(members) = self.rules.predicates[predicate].members()
             && let Some(stays) = self.proved_claim(ProofClaim::Stays, members)
             && let Some(complete) = self.proved_claim(ProofClaim::Complete, predicate)
@@ -177,7 +177,7 @@ impl Prover<'_> {
 
     /// Checks, for a certificate, that a claim follows from the proved ones without a query.
     /// Returns the reason if it does.
-    pub fn recheck_argument(&mut self, claim: ClaimIndex) -> Option<&'static str> {
+    pub fn recheck_argument(&mut self, claim: ClaimId) -> Option<&'static str> {
         let predicate = match self.entries[claim].claim {
             ProofClaim::Ever(predicate)
             | ProofClaim::Late(predicate)
@@ -197,7 +197,7 @@ impl Prover<'_> {
 
     /// Returns the claims which show that all runs agree on a predicate in late steps, or `None` if
     /// that is not proved. A deterministic predicate needs no claim.
-    pub(super) fn late_agreement(&self, predicate: PredicateIndex) -> Option<Vec<ClaimIndex>> {
+    pub(super) fn late_agreement(&self, predicate: PredicateId) -> Option<Vec<ClaimId>> {
         if self.structure.is_deterministic[predicate] {
             Some(Vec::new())
         } else {
@@ -207,10 +207,10 @@ impl Prover<'_> {
 
     /// Returns the claims which show that all runs have the same ultimate facts of a predicate, or
     /// `None` if that is not proved.
-    pub(super) fn outcome_agreement(&self, predicate: PredicateIndex) -> Option<Vec<ClaimIndex>> {
+    pub(super) fn outcome_agreement(&self, predicate: PredicateId) -> Option<Vec<ClaimId>> {
         // A lattice cell that grows forever has no ultimate value (lattices §3), even if all runs
         // agree on it.
-        let relation = self.task.program.relations.get(predicate);
+        let relation = self.task.program.relations.get(predicate.index());
         let has_lattice = relation.is_some_and(|relation| relation.lattice.is_some());
         if has_lattice && !self.structure.is_finite[predicate] {
             return None;

@@ -5,7 +5,7 @@
 //! guesses and explanations, so no proof depends on that mapping.
 
 use super::CubeComparison;
-use crate::translate::rules::ClausalProgram;
+use crate::translate::rules::{ClausalProgram, PredicateId};
 use dedalus::program::cube::{Aspect, Cube, Destructor, Operand, RelationAspect};
 use dedalus::program::{Comparator, Value};
 use dedalus::value::CompoundShape;
@@ -48,7 +48,7 @@ impl NumericFacts {
     /// the predicate that stands for it in the query.
     pub fn in_model(
         rules: &ClausalProgram,
-        copies: &BTreeMap<RelationAspect, usize>,
+        copies: &BTreeMap<RelationAspect, PredicateId>,
         model: &PartialModel,
     ) -> NumericFacts {
         let rows = copies.keys().map(|&table| (table, Vec::new())).collect();

@@ -1,7 +1,7 @@
 //! Prints cubes in the syntax of lemmas, so that users can paste them into their programs.
 
 use super::tables;
-use crate::translate::rules::{AggregateKind, ClausalProgram, PredicateKind};
+use crate::translate::rules::{AggregateKind, ClausalProgram, PredicateId, PredicateKind};
 use dedalus::program::cube::{Cube, Destructor, Operand, RelationAspect};
 use dedalus::program::{Expr, HeadTerm, Program, RelationId, Rule, Spelling, Term, VariableId};
 use itertools::Itertools as _;
@@ -14,7 +14,7 @@ const STAMP_VARIABLES: [&str; 2] = ["From", "At"];
 
 /// Whether a cube is about states and names no generated relation, so that a lemma can state it.
 pub fn is_writable(cube: &Cube, rules: &ClausalProgram) -> bool {
-    let has_name = |predicate: usize| {
+    let has_name = |predicate: PredicateId| {
         let whole = rules.merged_from(predicate).unwrap_or(predicate);
         let is_built_in = predicate == rules.node || Some(predicate) == rules.restarted;
         is_built_in || rules.predicates[whole].relation.is_some()
@@ -116,9 +116,9 @@ pub fn show_atom(
         .map(|(keyword, text)| format!(" {keyword} {text}"))
         .collect();
 
-    let relation = program.relations.get(predicate);
+    let relation = program.relations.get(predicate.index());
     let has_location = predicate != rules.node
-        && !program.environment.unlocated.contains(&RelationId(predicate as u32));
+        && !program.environment.unlocated.contains(&RelationId(predicate.0));
     if has_location {
         // The translation drops the location of a relation that all nodes share.
         if relation.is_some_and(|relation| relation.arity == width) {
@@ -183,7 +183,7 @@ fn unused_name(stem: &str, names: &BTreeMap<usize, String>) -> String {
 fn column_name<'p>(
     program: &'p Program,
     rules: &ClausalProgram,
-    predicate: usize,
+    predicate: PredicateId,
     column: usize,
 ) -> &'p str {
     let width = rules.predicates[predicate].sorts.len();

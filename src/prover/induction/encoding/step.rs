@@ -7,7 +7,9 @@ use super::{
     CopyClause, EncodedFacts, PredicateCopy, StepEncoding, equal, guarded, insert_copy,
     simplified_clauses,
 };
-use crate::translate::rules::{ClauseAtom, ClauseLiteral, NormalClause, PredicateKind};
+use crate::translate::rules::{
+    ClauseAtom, ClauseLiteral, NormalClause, PredicateId, PredicateKind,
+};
 use dedalus::program::RuleKind;
 use smt::terms::SmtTerm;
 use std::collections::BTreeSet;
@@ -35,10 +37,10 @@ impl StepEncoding {
         guard: &ClauseAtom,
         state: &EncodedFacts,
         batch: &EncodedFacts,
-        cone: &BTreeSet<usize>,
+        cone: &BTreeSet<PredicateId>,
     ) -> EncodedStep {
         let structure = self.structure.clone();
-        let mut order: Vec<usize> =
+        let mut order: Vec<PredicateId> =
             cone.iter().copied().filter(|&predicate| !self.is_static(predicate)).collect();
         order.sort_by_key(|&predicate| structure.deductive_component[predicate]);
 
@@ -72,7 +74,7 @@ impl StepEncoding {
         &mut self,
         guard: &ClauseAtom,
         state: &EncodedFacts,
-        cone: &BTreeSet<usize>,
+        cone: &BTreeSet<PredicateId>,
     ) -> EncodedStep {
         self.step(guard, state, &EncodedFacts::new(), cone)
     }
@@ -81,7 +83,7 @@ impl StepEncoding {
     /// this step, and the history before it.
     pub fn history_after(
         &mut self,
-        history: usize,
+        history: PredicateId,
         actor: &SmtTerm,
         facts: &EncodedFacts,
     ) -> PredicateCopy {
@@ -144,14 +146,14 @@ struct StepEncoder<'e> {
 }
 
 impl StepEncoder<'_> {
-    fn declare_recursive(&mut self, predicate: usize) {
+    fn declare_recursive(&mut self, predicate: PredicateId) {
         let parameters = &self.guard.arguments[1..];
         let row = [parameters, &self.encoding.row(predicate)].concat();
         self.facts
             .insert(predicate, self.encoding.declare(predicate, PredicateKind::Derived, &row));
     }
 
-    fn define_recursive(&mut self, predicate: usize) {
+    fn define_recursive(&mut self, predicate: PredicateId) {
         let copy = self.facts[&predicate];
         let kind = self.encoding.program.predicates[predicate].kind;
         if let PredicateKind::Aggregate(function, members) = kind {
@@ -168,7 +170,7 @@ impl StepEncoder<'_> {
     }
 
     /// Defines the facts during the step, for a predicate that is not recursive.
-    fn define_deduced(&mut self, predicate: usize) -> PredicateCopy {
+    fn define_deduced(&mut self, predicate: PredicateId) -> PredicateCopy {
         let predicates = &self.encoding.program.predicates;
         let PredicateKind::Aggregate(function, members) = predicates[predicate].kind else {
             return self.define_at_node(predicate, self.deductive_clauses(predicate));
@@ -184,7 +186,7 @@ impl StepEncoder<'_> {
         )
     }
 
-    fn define_carried(&mut self, predicate: usize) -> PredicateCopy {
+    fn define_carried(&mut self, predicate: PredicateId) -> PredicateCopy {
         let mut clauses = Vec::new();
         if self.encoding.program.predicates[predicate].is_kept {
             clauses.extend(self.import_clause(predicate, &self.facts));
@@ -193,7 +195,7 @@ impl StepEncoder<'_> {
         self.define_at_node(predicate, clauses)
     }
 
-    fn define_sent(&mut self, predicate: usize) -> PredicateCopy {
+    fn define_sent(&mut self, predicate: PredicateId) -> PredicateCopy {
         let mut clauses = self.rule_clauses(predicate, RuleKind::Async);
         for (row, body) in &mut clauses {
             let addressee = &row[0];
@@ -203,7 +205,7 @@ impl StepEncoder<'_> {
     }
 
     /// Returns the clauses by which a fact holds if it was carried, has arrived or is deduced.
-    fn deductive_clauses(&self, predicate: usize) -> Vec<CopyClause> {
+    fn deductive_clauses(&self, predicate: PredicateId) -> Vec<CopyClause> {
         let mut clauses = Vec::new();
         clauses.extend(self.import_clause(predicate, self.state));
         clauses.extend(self.import_clause(predicate, self.batch));
@@ -212,14 +214,14 @@ impl StepEncoder<'_> {
     }
 
     /// Returns a clause that derives the node's facts in `source`, unless there are none.
-    fn import_clause(&self, predicate: usize, source: &EncodedFacts) -> Option<CopyClause> {
+    fn import_clause(&self, predicate: PredicateId, source: &EncodedFacts) -> Option<CopyClause> {
         let copy = source.get(&predicate)?;
         let row = self.encoding.row_at(predicate, self.node);
         let body = vec![self.encoding.is_node(self.node), self.encoding.has(Some(copy), &row)];
         Some((row, body))
     }
 
-    fn rule_clauses(&self, predicate: usize, kind: RuleKind) -> Vec<CopyClause> {
+    fn rule_clauses(&self, predicate: PredicateId, kind: RuleKind) -> Vec<CopyClause> {
         let clauses = self.encoding.program.clauses_of(predicate);
         clauses
             .filter(|clause| clause.kind == kind && clause.step.is_none())
@@ -229,7 +231,11 @@ impl StepEncoder<'_> {
 
     /// Defines a copy of which only the facts at the node matter. If it would merely repeat another
     /// predicate there, that predicate serves as the copy.
-    fn define_at_node(&mut self, predicate: usize, clauses: Vec<CopyClause>) -> PredicateCopy {
+    fn define_at_node(
+        &mut self,
+        predicate: PredicateId,
+        clauses: Vec<CopyClause>,
+    ) -> PredicateCopy {
         let clauses = simplified_clauses(clauses);
         if let [only_clause] = &clauses[..]
             && let Some(repeated) = self.repeated_predicate(only_clause)
@@ -240,7 +246,7 @@ impl StepEncoder<'_> {
     }
 
     /// Returns q if a clause has the form `p(n, X, Y) :- node(n), q(n, X, Y)` for the node n.
-    fn repeated_predicate(&self, (row, body): &CopyClause) -> Option<usize> {
+    fn repeated_predicate(&self, (row, body): &CopyClause) -> Option<PredicateId> {
         let [location, ClauseLiteral::Positive(atom)] = &body[..] else { return None };
         let has_form = *location == self.encoding.is_node(self.node)
             && atom.arguments == *row
@@ -250,7 +256,7 @@ impl StepEncoder<'_> {
         }
 
         // The first column of a predicate that all nodes share need not be a node.
-        let original = self.encoding.program.predicates.get(atom.predicate);
+        let original = self.encoding.program.predicates.get(atom.predicate.index());
         let is_shared = original.is_some_and(|original| !original.is_located);
         let has_distinct_variables = (1..row.len())
             .all(|column| row[column].is_variable() && !row[..column].contains(&row[column]));
@@ -260,7 +266,7 @@ impl StepEncoder<'_> {
     /// Defines a copy, which gets the parameters of the guard only if its clauses depend on them.
     fn define_with_parameters(
         &mut self,
-        predicate: usize,
+        predicate: PredicateId,
         mut clauses: Vec<CopyClause>,
     ) -> PredicateCopy {
         // A copy has all parameters or none, so it is enough to look for the first one.

@@ -7,7 +7,7 @@ use super::{BadState, MEMBER_COST, NEGATION_COST, ROLE_COST};
 use crate::commutativity::is_role;
 use crate::induction::Vocabulary;
 use crate::induction::cubes::{self, Column, CubeComparison};
-use crate::translate::rules::{ClausalProgram, STAMP};
+use crate::translate::rules::{ClausalProgram, PredicateId, STAMP};
 use crate::translate::sorts::ValuePart;
 use dedalus::program::Comparator::{Eq, Gt, Le, Lt, Ne};
 use dedalus::program::Value;
@@ -279,7 +279,7 @@ impl<'b> Builder<'b> {
     }
 
     /// Counts the wildcards of a row in whose place a bound variable could stand.
-    fn count_avoidable_wildcards(&self, predicate: usize, row: &[Operand]) -> usize {
+    fn count_avoidable_wildcards(&self, predicate: PredicateId, row: &[Operand]) -> usize {
         let is_wildcard =
             |operand| matches!(operand, Variable(number) if number >= self.columns.len());
         let has_variables = |class| self.variables_of(class).next().is_some();

@@ -4,7 +4,7 @@
 
 use super::{SymbolicSystem, Version};
 use crate::induction::encoding::{equal, truth};
-use crate::translate::rules::{ClauseLiteral, Statement};
+use crate::translate::rules::{ClauseLiteral, PredicateId, Statement};
 use dedalus::program::cube::{Aspect, RelationAspect};
 use dedalus::program::{Program, RelationId};
 use smt::terms::{AxiomSource, SmtTerm};
@@ -51,7 +51,7 @@ impl SymbolicSystem {
 
     /// Returns the body in which a node's next step has an event that has already happened.
     /// For an event, the aspect `Kept` has the facts of that next step.
-    fn happens_again(&self, event: usize, version: Version) -> Vec<ClauseLiteral> {
+    fn happens_again(&self, event: PredicateId, version: Version) -> Vec<ClauseLiteral> {
         let row = self.encoding.row(event);
         vec![
             self.has_row((Aspect::Kept, event), version, &row),
@@ -60,7 +60,7 @@ impl SymbolicSystem {
     }
 
     /// Returns the body in which a node's next step has two different events with the same key.
-    fn violates_key(&self, event: usize, key: &[usize]) -> Vec<ClauseLiteral> {
+    fn violates_key(&self, event: PredicateId, key: &[usize]) -> Vec<ClauseLiteral> {
         let first = self.encoding.row(event);
         let mut second = self.stamped_row(event, "Y");
         for &column in key {
@@ -75,14 +75,19 @@ impl SymbolicSystem {
 
     /// Returns literals of which one is true if a node has one of the roles or is one of the
     /// nodes.
-    fn is_among(&self, node: &SmtTerm, roles: &[usize], nodes: &[SmtTerm]) -> Vec<ClauseLiteral> {
+    fn is_among(
+        &self,
+        node: &SmtTerm,
+        roles: &[PredicateId],
+        nodes: &[SmtTerm],
+    ) -> Vec<ClauseLiteral> {
         let has_role =
             roles.iter().map(|role| self.encoding.has(Some(role), std::slice::from_ref(node)));
         has_role.chain(nodes.iter().map(|named| equal(named, node))).collect()
     }
 
     /// Returns the bodies in which a node has a fault, although it is none of these.
-    fn faults_outside(&self, roles: &[usize], nodes: &[SmtTerm]) -> Vec<Vec<ClauseLiteral>> {
+    fn faults_outside(&self, roles: &[PredicateId], nodes: &[SmtTerm]) -> Vec<Vec<ClauseLiteral>> {
         let mut faults = self.message_faults.clone();
         if let Some(restarts) = self.encoding.program.restarts {
             let actor = std::slice::from_ref(&self.actor);
@@ -100,7 +105,7 @@ impl SymbolicSystem {
     /// Returns the messages and timers of which each delivery is one row. A message with a lattice
     /// column can have several rows, such as one for each element of a set, so it is not
     /// constrained.
-    fn single_row_deliveries(&self) -> Vec<usize> {
+    fn single_row_deliveries(&self) -> Vec<PredicateId> {
         let predicates = &self.encoding.program.predicates;
         self.delivered.keys().copied().filter(|&predicate| !predicates[predicate].is_part).collect()
     }
@@ -147,7 +152,7 @@ impl SymbolicSystem {
     }
 
     fn fifo_violations(&self, program: &Program) -> Vec<Vec<ClauseLiteral>> {
-        let connection = |message: usize| program.connection(RelationId(message as u32));
+        let connection = |message: PredicateId| program.connection(RelationId(message.0));
         let messages = self.single_row_deliveries();
         let mut violations = Vec::new();
         for &older in &messages {
@@ -162,7 +167,7 @@ impl SymbolicSystem {
 
     /// Returns the body in which a message arrives, and an older one on the same channel is still
     /// in flight afterwards.
-    fn overtakes(&self, newer: usize, older: usize) -> Vec<ClauseLiteral> {
+    fn overtakes(&self, newer: PredicateId, older: PredicateId) -> Vec<ClauseLiteral> {
         let newer_row = self.stamped_row(newer, "X");
         let older_row = self.stamped_row(older, "Y");
         let newer_envelope = Envelope::new(&newer_row);

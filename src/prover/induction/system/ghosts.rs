@@ -17,7 +17,7 @@
 use super::{SymbolicSystem, Version};
 use crate::commutativity::{Views, is_view};
 use crate::induction::encoding::{EncodedFacts, PredicateCopy, anywhere, equal, insert_copy};
-use crate::translate::rules::PredicateKind;
+use crate::translate::rules::{PredicateId, PredicateKind};
 use dedalus::program::cube::{Aspect, RelationAspect};
 
 impl SymbolicSystem {
@@ -44,7 +44,7 @@ impl SymbolicSystem {
         }
     }
 
-    fn add_ever(&mut self, predicate: usize) {
+    fn add_ever(&mut self, predicate: PredicateId) {
         let table = (Aspect::Ever, predicate);
         let row = self.encoding.row(predicate);
 
@@ -66,8 +66,9 @@ impl SymbolicSystem {
         }
         self.set_copy(table, Version::Before, before);
 
-        let at_actor =
-            |copy: Option<&usize>| vec![self.encoding.has(copy, &row), equal(&row[0], &self.actor)];
+        let at_actor = |copy: Option<&PredicateId>| {
+            vec![self.encoding.has(copy, &row), equal(&row[0], &self.actor)]
+        };
         let bodies = [
             vec![self.had(table, &row)],
             at_actor(self.step.facts.get(&predicate)),
@@ -102,7 +103,7 @@ impl SymbolicSystem {
     }
 
     /// Computes a view from any facts that the later state has in its history.
-    fn view_in_some_step(&mut self, view: usize) -> PredicateCopy {
+    fn view_in_some_step(&mut self, view: PredicateId) -> PredicateCopy {
         let rules = self.encoding.program.clone();
         let mut sources = self.local.clone();
         sources.retain(|&predicate| !is_view(&rules, predicate, Views::All));

@@ -13,7 +13,7 @@ use crate::induction::encoding::{
     CopyClause, EncodedFacts, PredicateCopy, anywhere, equal, insert_copy,
 };
 use crate::translate::rules::{
-    ArrivalKind, ClauseLiteral, NormalClause, PredicateKind, TimeDomain,
+    ArrivalKind, ClauseLiteral, NormalClause, PredicateId, PredicateKind, TimeDomain,
 };
 use dedalus::program::cube::Aspect;
 use dedalus::program::{Feature, Program, RelationId, RuleKind};
@@ -27,7 +27,7 @@ fn takes_input() -> ClauseLiteral {
 impl SymbolicSystem {
     /// Returns the variables `{letter}.0`, `{letter}.1`, … for the columns of a predicate, and for
     /// its stamp if it is a message. With the letter `X`, this extends the row of the encoding.
-    pub fn stamped_row(&self, predicate: usize, letter: &str) -> Vec<SmtTerm> {
+    pub fn stamped_row(&self, predicate: PredicateId, letter: &str) -> Vec<SmtTerm> {
         let columns = self.encoding.program.columns((Aspect::Flying, predicate));
         columns
             .into_iter()
@@ -46,7 +46,7 @@ impl SymbolicSystem {
 
     /// Adds the facts that rules of one kind have derived so far: any subset of those that could
     /// have had a [cause](Self::past_cause).
-    fn add_past_facts(&mut self, predicate: usize, kind: RuleKind) {
+    fn add_past_facts(&mut self, predicate: PredicateId, kind: RuleKind) {
         let rules = self.encoding.program.clone();
         let mut causes = Vec::new();
         // `past_cause` looks up events in `self.past`, so the recursion first adds the derived
@@ -101,7 +101,7 @@ impl SymbolicSystem {
     }
 
     /// Whether a predicate is an event that only deductive rules derive, without recursion.
-    fn is_derived_event(&self, predicate: usize) -> bool {
+    fn is_derived_event(&self, predicate: PredicateId) -> bool {
         let rules = &self.encoding.program;
         let declaration = &rules.predicates[predicate];
         declaration.is_event
@@ -130,7 +130,7 @@ impl SymbolicSystem {
     }
 
     /// Returns a copy with at most one input, which the actor's idle step enables.
-    fn choose_input(&mut self, predicate: usize) -> PredicateCopy {
+    fn choose_input(&mut self, predicate: PredicateId) -> PredicateCopy {
         let row = self.encoding.row(predicate);
         let mut body =
             vec![equal(&row[0], &self.actor), takes_input(), self.is_only_arrival(predicate, &row)];
@@ -142,7 +142,7 @@ impl SymbolicSystem {
 
     /// Lets any past messages or timers be in flight, and any of those arrive at the actor. Returns
     /// a copy with the latter, without their stamps.
-    fn choose_deliveries(&mut self, predicate: usize) -> PredicateCopy {
+    fn choose_deliveries(&mut self, predicate: PredicateId) -> PredicateCopy {
         let row = self.encoding.row(predicate);
         let stamped = self.stamped_row(predicate, "X");
 
@@ -159,23 +159,27 @@ impl SymbolicSystem {
     }
 
     /// Returns the literal that a timer, or a message with its stamp, arrives in the step.
-    pub fn is_delivered(&self, predicate: usize, stamped: &[SmtTerm]) -> ClauseLiteral {
+    pub fn is_delivered(&self, predicate: PredicateId, stamped: &[SmtTerm]) -> ClauseLiteral {
         self.encoding.has(self.delivered.get(&predicate), stamped)
     }
 
     /// Returns a test that only one row of one predicate can pass, because it compares the row and
     /// the number of the predicate with constants that the solver chooses.
-    pub(super) fn is_only_arrival(&mut self, predicate: usize, row: &[SmtTerm]) -> ClauseLiteral {
+    pub(super) fn is_only_arrival(
+        &mut self,
+        predicate: PredicateId,
+        row: &[SmtTerm],
+    ) -> ClauseLiteral {
         let only_predicate = SmtTerm::apply("only-arrival", Vec::new(), Sort::Int);
         let only_row = self.encoding.fresh_constants(row);
         ClauseLiteral::Test(SmtTerm::all([
-            only_predicate.equals(SmtTerm::integer(predicate as i64)),
+            only_predicate.equals(SmtTerm::integer(predicate.0.into())),
             SmtTerm::equal_rows(row, &only_row),
         ]))
     }
 
     /// Adds the tables `flying` and `sent` of a message after the step.
-    pub(super) fn update_messages(&mut self, program: &Program, message: usize) {
+    pub(super) fn update_messages(&mut self, program: &Program, message: PredicateId) {
         let row = self.encoding.row(message);
         let stamped = self.stamped_row(message, "X");
         let was_sent = self.had((Aspect::Sent, message), &stamped);
@@ -219,7 +223,7 @@ impl SymbolicSystem {
     }
 
     /// Adds the table `flying` of a timer after the step.
-    pub(super) fn update_timers(&mut self, program: &Program, timer: usize) {
+    pub(super) fn update_timers(&mut self, program: &Program, timer: PredicateId) {
         let encoding = &self.encoding;
         let row = encoding.row(timer);
 
@@ -231,7 +235,7 @@ impl SymbolicSystem {
             survives.push(!encoding.has(self.step.facts.get(&rule.head), &key));
         }
         if let Some(restarts) = encoding.program.restarts
-            && !program.is_durable(RelationId(timer as u32))
+            && !program.is_durable(RelationId(timer.0))
         {
             survives.push(!encoding.has(self.step.facts.get(&restarts), &row[..1]));
         }

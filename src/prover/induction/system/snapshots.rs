@@ -12,23 +12,28 @@
 use super::{SymbolicSystem, Version, Versions, insert_versions};
 use crate::axioms::snapshots::SnapshotStep;
 use crate::induction::encoding::{EncodedFacts, PredicateCopy, insert_copy};
+use crate::translate::rules::PredicateId;
 use dedalus::program::cube::Aspect;
 use std::collections::BTreeSet;
 
 impl SymbolicSystem {
     /// Whether a snapshot may show facts of a predicate from the latest step.
-    pub fn shows_latest(&self, predicate: usize) -> bool {
+    pub fn shows_latest(&self, predicate: PredicateId) -> bool {
         self.snapshot.contains_key(&predicate)
             && self.snapshot_step(predicate) != SnapshotStep::Next
     }
 
-    fn snapshot_step(&self, predicate: usize) -> SnapshotStep {
+    fn snapshot_step(&self, predicate: PredicateId) -> SnapshotStep {
         let is_fair = false;
         self.encoding.structure.snapshot_step(&self.encoding.program, predicate, is_fair)
     }
 
     /// Adds the history and the facts of the observers, as [`Aspect::Plain`].
-    pub(super) fn add_snapshots(&mut self, wanted: &BTreeSet<usize>, history: &BTreeSet<usize>) {
+    pub(super) fn add_snapshots(
+        &mut self,
+        wanted: &BTreeSet<PredicateId>,
+        history: &BTreeSet<PredicateId>,
+    ) {
         let Versions { mut before, mut after, start } = self.local_snapshots(wanted);
 
         for &predicate in history {
@@ -58,7 +63,7 @@ impl SymbolicSystem {
         &mut self,
         version: Version,
         snapshot: &EncodedFacts,
-        history: &BTreeSet<usize>,
+        history: &BTreeSet<PredicateId>,
     ) {
         let guard = self.encoding.guard_at(&self.actor);
         let facts = self.encoding.idle_step(&guard, snapshot, &self.observers).facts;
@@ -68,7 +73,7 @@ impl SymbolicSystem {
     }
 
     /// Returns what snapshots show of the local predicates that are wanted or that observers read.
-    fn local_snapshots(&mut self, wanted: &BTreeSet<usize>) -> Versions<EncodedFacts> {
+    fn local_snapshots(&mut self, wanted: &BTreeSet<PredicateId>) -> Versions<EncodedFacts> {
         let mut read = wanted.clone();
         for &observer in &self.observers {
             read.extend(self.encoding.structure.reads(observer));
@@ -101,7 +106,7 @@ impl SymbolicSystem {
     /// in `selector`, and otherwise in the latest step. The first state has only the idle step.
     fn idle_or_latest(
         &mut self,
-        predicate: usize,
+        predicate: PredicateId,
         selector: Versions<PredicateCopy>,
         key_width: usize,
     ) -> Versions<PredicateCopy> {

@@ -3,7 +3,7 @@
 use super::WORK_PER_FACT;
 use crate::instances::InstanceGenerator;
 use crate::instances::trace::{RandomRun, agree};
-use crate::translate::rules::ClausalProgram;
+use crate::translate::rules::{ClausalProgram, PredicateId, predicate_of};
 use dedalus::program::{Program, RelationId};
 use rand::SeedableRng as _;
 use rand::rngs::ChaCha8Rng;
@@ -26,11 +26,11 @@ const MAX_RUN_WORK: usize = 1 << 13;
 #[derive(Debug, Default)]
 pub struct RefutedClaims {
     /// Two runs differ in the facts that hold at some time.
-    pub ever: BTreeSet<usize>,
+    pub ever: BTreeSet<PredicateId>,
     /// Two runs differ in the facts that become permanently true.
-    pub late: BTreeSet<usize>,
+    pub late: BTreeSet<PredicateId>,
     /// A run has a fact that does not become permanently true.
-    pub stays: BTreeSet<usize>,
+    pub stays: BTreeSet<PredicateId>,
     /// The work that the runs took.
     pub work: u64,
 }
@@ -62,16 +62,15 @@ impl RefutedClaims {
     fn compare(&mut self, instance: &Program, runs: &[RandomRun]) {
         // Runs with other inputs or choices may differ.
         let are_comparable = instance.choices.is_empty() && !instance.compares_inputs();
-        for number in 0..instance.relations.len() {
-            let relation = RelationId(number as u32);
+        for relation in RelationId::range(instance.relations.len()) {
             if runs.iter().any(|run| run.occurring(relation) != run.ultimate(relation)) {
-                self.stays.insert(number);
+                self.stays.insert(predicate_of(relation));
             }
             if are_comparable && !agree(runs, relation, RandomRun::occurring) {
-                self.ever.insert(number);
+                self.ever.insert(predicate_of(relation));
             }
             if are_comparable && !agree(runs, relation, RandomRun::ultimate) {
-                self.late.insert(number);
+                self.late.insert(predicate_of(relation));
             }
         }
     }

@@ -3,7 +3,9 @@
 
 use super::encode_fact;
 use crate::induction::cubes::{NumericFacts, NumericRow};
-use crate::translate::rules::{AggregateKind, ClausalProgram, PredicateKind, TimeDomain};
+use crate::translate::rules::{
+    AggregateKind, ClausalProgram, PredicateId, PredicateKind, TimeDomain, predicate_of,
+};
 use dedalus::program::cube::Aspect;
 use dedalus::program::{Fact, NodeId, Program, When};
 use dedalus::schedule::ScheduledStep;
@@ -46,8 +48,9 @@ impl<'r> Recorder<'r> {
 
     fn start(simulation: Simulation<'r>, steps: Steps, rules: &'r ClausalProgram) -> Self {
         let program = simulation.program();
-        let is_stored =
-            (0..rules.predicates.len()).map(|predicate| rules.is_stored(predicate)).collect();
+        let is_stored = PredicateId::range(rules.predicates.len())
+            .map(|predicate| rules.is_stored(predicate))
+            .collect();
         let encoder = Encoder { program, rules, is_stored };
         let mut past = NumericFacts::default();
         for node in program.node_ids() {
@@ -189,8 +192,9 @@ impl Encoder<'_> {
 
     /// Adds a fact and its parts, as far as their predicates have this kind of storage.
     fn add_kept(&self, state: &mut NumericFacts, node: NodeId, fact: &Fact, storage: Storage) {
-        let fits = |predicate: usize| self.is_stored[predicate] == (storage == Storage::Stored);
-        if fits(fact.relation.index()) {
+        let fits =
+            |predicate: PredicateId| self.is_stored[predicate] == (storage == Storage::Stored);
+        if fits(predicate_of(fact.relation)) {
             self.add(state, Aspect::Kept, node, fact);
         }
         if let PredicateKind::Aggregate(AggregateKind::Collection, elements) =
@@ -205,7 +209,7 @@ impl Encoder<'_> {
 
     /// Returns the predicate that the clauses for a fact derive, with its rows. If the last column
     /// merges as a set, there is one for each element.
-    fn parts(&self, node: NodeId, fact: &Fact) -> (usize, Vec<Vec<i64>>) {
+    fn parts(&self, node: NodeId, fact: &Fact) -> (PredicateId, Vec<Vec<i64>>) {
         let (predicate, values) = encode_fact(self.program, self.rules, Some(node), fact);
         if let PredicateKind::Aggregate(AggregateKind::Collection, elements) =
             self.rules.predicates[predicate].kind

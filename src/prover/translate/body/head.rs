@@ -14,8 +14,8 @@ use crate::obstacle::TranslationError;
 use crate::translate::Translator;
 use crate::translate::operations::{arguments_of, bottom, membership};
 use crate::translate::rules::{
-    AggregateKind, ClauseAtom, ClauseLiteral, NormalClause, PredicateIndex, PredicateKind,
-    TimeDomain, escaped, predicate_of,
+    AggregateKind, ClauseAtom, ClauseLiteral, NormalClause, PredicateId, PredicateKind, TimeDomain,
+    escaped, predicate_of,
 };
 use crate::translate::sorts::{ClassIndex, NODES};
 use dedalus::program::rule::AggregateFunction;
@@ -276,7 +276,7 @@ impl ClauseBuilder<'_, '_> {
         column: &AggregateColumn<'_>,
         key: &[TypedTerm],
         body: &[ClauseLiteral],
-    ) -> PredicateIndex {
+    ) -> PredicateId {
         let aggregate = column.aggregate;
         let function = match aggregate.function {
             AggregateFunction::Count => AggregateKind::Count,
