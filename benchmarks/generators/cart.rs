@@ -4,7 +4,7 @@
 use super::lines;
 
 /// The manifest of the checkout says how many operations to wait for.
-pub fn manifest(additions: usize) -> String {
+pub(crate) fn manifest(additions: usize) -> String {
     let operations = additions + 1;
     format!(
         "\
@@ -34,7 +34,7 @@ ordered(I, N)@next :- ordered(I, N);
 }
 
 /// The order is what is logged when the checkout comes.
-pub fn latched(additions: usize) -> String {
+pub(crate) fn latched(additions: usize) -> String {
     format!(
         "\
 // A shopping cart kept as two logs, one of additions and one of removals: {additions} pens are

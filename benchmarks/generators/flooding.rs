@@ -3,7 +3,7 @@
 use super::{lines, list};
 
 /// The values start at nodes as far from each other as the ring allows.
-pub fn program(nodes: usize, values: usize) -> String {
+pub(crate) fn program(nodes: usize, values: usize) -> String {
     format!(
         "\
 // Flooding on a ring of {nodes} nodes: whoever holds a value sends it to its successor at every

@@ -2,7 +2,7 @@
 
 use super::lines;
 
-pub fn program(messages: usize) -> String {
+pub(crate) fn program(messages: usize) -> String {
     format!(
         "\
 // {messages} messages go from node c, once, to node s, which keeps what it has seen. Whatever the

@@ -10,7 +10,7 @@ const RULES: usize = 12;
 const LAYERS: usize = 8;
 
 /// A program with `rules` rules, rounded up to whole services.
-pub fn program(rules: usize) -> String {
+pub(crate) fn program(rules: usize) -> String {
     let services = rules.div_ceil(RULES).max(1);
     let mut text =
         format!("// {} rules: {services} services in {LAYERS} layers.\n\n", services * RULES);

@@ -3,7 +3,7 @@
 
 use super::lines;
 
-pub fn program(messages: usize) -> String {
+pub(crate) fn program(messages: usize) -> String {
     format!(
         "\
 // {messages} messages go from node c, once, to node s, which records for each pair which was seen

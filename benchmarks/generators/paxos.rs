@@ -3,7 +3,7 @@
 
 use super::{lines, list};
 
-pub fn program(acceptors: usize, proposers: usize) -> String {
+pub(crate) fn program(acceptors: usize, proposers: usize) -> String {
     let majority = acceptors / 2 + 1;
     format!(
         "\

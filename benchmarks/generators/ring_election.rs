@@ -3,7 +3,7 @@
 use super::lines;
 
 /// The first node has the highest number, the others count up from 1.
-pub fn program(nodes: usize) -> String {
+pub(crate) fn program(nodes: usize) -> String {
     format!(
         "\
 // Leader election on a one-way ring of {nodes} nodes: each sends its number on; a node passes on

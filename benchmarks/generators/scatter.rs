@@ -2,7 +2,7 @@
 
 use super::{Receiver, lines, list};
 
-pub fn program(nodes: usize, receiver: Receiver) -> String {
+pub(crate) fn program(nodes: usize, receiver: Receiver) -> String {
     let (what, output, rules) = match receiver {
         Receiver::Keep => (
             "which keep it. Whatever the order, each ends with its message.",

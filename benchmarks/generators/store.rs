@@ -2,7 +2,7 @@
 
 use super::{lines, list};
 
-pub fn highest_stamp(writers: usize) -> String {
+pub(crate) fn highest_stamp(writers: usize) -> String {
     format!(
         "\
 // A last-writer-wins register whose stamps are unique: every put is kept, and the value is the one
@@ -27,7 +27,7 @@ value(V) :- newest(S), put(S, V);
     )
 }
 
-pub fn last_to_come(writers: usize) -> String {
+pub(crate) fn last_to_come(writers: usize) -> String {
     format!(
         "\
 // A replicated register without any order: {writers} clients each put a value at both replicas, and

@@ -2,7 +2,7 @@
 
 use super::{lines, list};
 
-pub fn program(agents: usize) -> String {
+pub(crate) fn program(agents: usize) -> String {
     format!(
         "\
 // Three-phase commit without failures, a coordinator c and {agents} participants that vote yes:

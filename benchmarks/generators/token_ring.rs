@@ -2,7 +2,7 @@
 
 use super::{lines, list};
 
-pub fn program(nodes: usize) -> String {
+pub(crate) fn program(nodes: usize) -> String {
     format!(
         "\
 // Mutual exclusion by a token that goes round a ring of {nodes} nodes for ever: a node is in its

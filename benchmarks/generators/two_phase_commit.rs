@@ -46,7 +46,7 @@ and {agents} participants that all vote yes. The coordinator decides
     }
 }
 
-pub fn once(agents: usize, votes: Votes) -> String {
+pub(crate) fn once(agents: usize, votes: Votes) -> String {
     let what = description(agents, votes);
     let verdict = match votes {
         Votes::Yes | Votes::OneNo | Votes::Either => {
@@ -122,7 +122,7 @@ split(#A) :- decided(#A, commit), decided(#B, abort);
     )
 }
 
-pub fn resend(agents: usize) -> String {
+pub(crate) fn resend(agents: usize) -> String {
     format!(
         "\
 // Two-phase commit with {agents} participants and retries for ever: every message is sent again at

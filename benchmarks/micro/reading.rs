@@ -10,7 +10,7 @@ use std::time::Duration;
 
 /// The processor time of each stage.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Stages {
+pub(crate) struct Stages {
     /// The sum of all stages.
     pub total: Duration,
     /// The time of the lexer and the parser.
@@ -25,7 +25,7 @@ pub struct Stages {
 ///
 /// # Panics
 /// Panics if the text is not a valid program.
-pub fn classify(text: &str) -> (Program, Analysis, Stages) {
+pub(crate) fn classify(text: &str) -> (Program, Analysis, Stages) {
     let mut sources = SourceMap::new();
     let file = sources.add("generated.ded", text);
     let start = ThreadTime::now();

@@ -19,7 +19,7 @@ pub struct FeedingRules {
 
 impl FeedingRules {
     /// Maximum number of rules in a set.
-    pub const SHOWN: usize = 8;
+    pub(crate) const SHOWN: usize = 8;
 
     /// Returns whether there are no such rules.
     pub fn is_empty(&self) -> bool {

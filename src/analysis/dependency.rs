@@ -43,7 +43,7 @@ pub struct Dependency {
 
 impl Dependency {
     /// Returns whether the rule is inductive or async.
-    pub fn is_temporal(&self) -> bool {
+    pub(crate) fn is_temporal(&self) -> bool {
         self.kind != RuleKind::Deductive
     }
 }
@@ -100,7 +100,10 @@ impl Dependencies {
 
     /// Iterates over the edges into `head`, with the relation that each reads. The order is
     /// deterministic but otherwise unspecified.
-    pub fn edges_into(&self, head: RelationId) -> impl Iterator<Item = (RelationId, &Dependency)> {
+    pub(crate) fn edges_into(
+        &self,
+        head: RelationId,
+    ) -> impl Iterator<Item = (RelationId, &Dependency)> {
         self.graph
             .edges_directed(node(head), Direction::Incoming)
             .map(|edge| (relation(edge.source()), edge.weight()))
@@ -120,7 +123,7 @@ impl Dependencies {
     /// Returns the strongly connected components of a part of the graph: only the edges for which
     /// `keep` returns true. `keep` receives the relation that the edge derives. The order is that
     /// of [`Self::components`].
-    pub fn components_where(
+    pub(crate) fn components_where(
         &self,
         keep: impl Fn(RelationId, &Dependency) -> bool,
     ) -> Vec<Vec<RelationId>> {

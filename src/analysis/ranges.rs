@@ -16,7 +16,7 @@ use dedalus::program::{Condition, Expr, Program, Rule, Term, Value, VariableId};
 
 /// An expression of the form "variable plus constant".
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Linear {
+pub(crate) struct Linear {
     /// The variable. It gets its value from a positive atom, from the location, or from an
     /// expression that is not of this form.
     pub root: VariableId,
@@ -26,7 +26,7 @@ pub struct Linear {
 
 /// The known bounds of the variables of a rule.
 #[derive(Debug, Clone)]
-pub struct Ranges {
+pub(crate) struct Ranges {
     /// Each variable in terms of its root. After `M = N + 1`, the root of M is N.
     linear: Vec<Linear>,
     /// Whether a root has an upper bound.
@@ -39,7 +39,7 @@ pub struct Ranges {
 
 impl Ranges {
     /// Analyzes a rule, in time linear in its size.
-    pub fn of(program: &Program, rule: &Rule) -> Self {
+    pub(crate) fn of(program: &Program, rule: &Rule) -> Self {
         let count = rule.variables.len();
         let linear = VariableId::range(count).map(|root| Linear { root, offset: 0 }).collect();
         let mut ranges = Ranges {
@@ -83,7 +83,7 @@ impl Ranges {
 
     /// Returns `expr` as variable plus constant, or `None` if it does not have this form. A
     /// constant alone does not have it.
-    pub fn linear(&self, expr: &Expr) -> Option<Linear> {
+    pub(crate) fn linear(&self, expr: &Expr) -> Option<Linear> {
         // Sums associate to the left, so only left operands can be sums.
         let mut offset: i128 = 0;
         let mut remaining = expr;
@@ -117,28 +117,28 @@ impl Ranges {
     }
 
     /// Returns whether the variable has an upper bound that the rules cannot change.
-    pub fn has_upper(&self, variable: VariableId) -> bool {
+    pub(crate) fn has_upper(&self, variable: VariableId) -> bool {
         self.upper[self.linear[variable].root]
     }
 
     /// Returns whether the variable has a lower bound that the rules cannot change.
-    pub fn has_lower(&self, variable: VariableId) -> bool {
+    pub(crate) fn has_lower(&self, variable: VariableId) -> bool {
         self.lower[self.linear[variable].root]
     }
 
     /// Returns whether the variable has finitely many values.
-    pub fn is_finite(&self, variable: VariableId) -> bool {
+    pub(crate) fn is_finite(&self, variable: VariableId) -> bool {
         self.has_upper(variable) && self.has_lower(variable)
     }
 
     /// Returns whether the expression has finitely many values because each of its variables has.
-    pub fn is_finite_expr(&self, expr: &Expr) -> bool {
+    pub(crate) fn is_finite_expr(&self, expr: &Expr) -> bool {
         unbounded_variables(expr).into_iter().all(|variable| self.is_finite(variable))
     }
 
     /// Returns whether the expression is an integer whenever the rule derives a fact without a
     /// runtime error.
-    pub fn is_integer(&self, expr: &Expr) -> bool {
+    pub(crate) fn is_integer(&self, expr: &Expr) -> bool {
         match expr {
             Expr::Constant(value) => value.integer().is_some(),
             Expr::Variable(variable) => self.integer[*variable],
@@ -234,7 +234,7 @@ pub(crate) fn mirrored(comparator: Comparator) -> Comparator {
 
 /// Returns the variables through which an expression may have infinitely many values, perhaps with
 /// repetitions. Variables inside `… % c` with a constant c are omitted.
-pub fn unbounded_variables(expr: &Expr) -> Vec<VariableId> {
+pub(crate) fn unbounded_variables(expr: &Expr) -> Vec<VariableId> {
     let mut variables = Vec::new();
     let mut stack = vec![expr];
     while let Some(expr) = stack.pop() {

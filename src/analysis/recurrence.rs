@@ -31,7 +31,7 @@ impl Recurrence {
     }
 
     /// Returns whether the rule may fire at infinitely many steps of a node.
-    pub fn is_recurrent_rule(&self, rule: RuleId) -> bool {
+    pub(crate) fn is_recurrent_rule(&self, rule: RuleId) -> bool {
         self.rules[rule]
     }
 
@@ -67,7 +67,7 @@ impl Recurrence {
 
 /// Returns for each component whether it contains an inductive or async edge. Indexed like
 /// [`Dependencies::components`].
-pub fn temporal_components(dependencies: &Dependencies) -> Vec<bool> {
+pub(crate) fn temporal_components(dependencies: &Dependencies) -> Vec<bool> {
     let mut temporal = vec![false; dependencies.components().len()];
     for (read, head, dependency) in dependencies.edges() {
         if dependency.is_temporal() && dependencies.on_cycle(read, head) {

@@ -104,7 +104,7 @@ pub const DEDALUS_PLUS: Theorem = Theorem {
 };
 
 /// The theorem of [`crate::polarity`].
-pub const TEMPORAL_POLARITY: Theorem = Theorem {
+pub(crate) const TEMPORAL_POLARITY: Theorem = Theorem {
     name: "temporal-polarity",
     ground: TheoremGround::Syntax,
     source: "see the book's chapter on methods",

@@ -79,7 +79,7 @@ pub struct Cli {
 
 impl Cli {
     /// Returns how much to print.
-    pub fn verbosity(&self) -> Verbosity {
+    pub(crate) fn verbosity(&self) -> Verbosity {
         if self.quiet {
             Verbosity::Quiet
         } else if self.verbose {
@@ -194,7 +194,7 @@ pub enum Exit {
 
 impl Exit {
     /// Returns how a command ends that reached a limit before it had an answer.
-    pub fn at_limit(bound: Bound) -> Exit {
+    pub(crate) fn at_limit(bound: Bound) -> Exit {
         if bound == Bound::Interrupt { Exit::Interrupted } else { Exit::Inconclusive }
     }
 
@@ -210,7 +210,7 @@ impl Exit {
     }
 
     /// Returns the exit that has this code, or [`Exit::Invalid`] if none has it.
-    pub fn from_code(code: u8) -> Exit {
+    pub(crate) fn from_code(code: u8) -> Exit {
         match code {
             0 => Exit::Yes,
             1 => Exit::No,

@@ -98,7 +98,7 @@ impl Session {
 
     /// Starts to handle signals and limits. The first signal sets [`Session::interrupted`], and the
     /// watchdog ends a command that does not stop by itself.
-    pub fn start_watchdog(&self) {
+    pub(crate) fn start_watchdog(&self) {
         let ending = Arc::default();
         signals::listen(&self.interrupted, &ending);
         let watchdog = Watchdog {
@@ -175,7 +175,7 @@ impl Session {
     }
 
     /// Reports diagnostics without a place in a file.
-    pub fn report_without_span(&mut self, diagnostics: &[Diagnostic]) {
+    pub(crate) fn report_without_span(&mut self, diagnostics: &[Diagnostic]) {
         self.report(&SourceMap::new(), diagnostics);
     }
 
@@ -195,14 +195,14 @@ impl Session {
 
     /// Makes the progress name these goals, instead of the command. If there are none, it keeps
     /// the previous ones, since `explore` goes on after its verdict.
-    pub fn set_open_goals(&self, program: &Program, goals: impl Iterator<Item = Goal>) {
+    pub(crate) fn set_open_goals(&self, program: &Program, goals: impl Iterator<Item = Goal>) {
         if let Some(text) = progress::describe_goals(program, goals) {
             self.output().open_goals = Some(text);
         }
     }
 
     /// Returns the options for the resolver, which rejects the [`Self::unsupported`] features.
-    pub fn resolve_options(&self, options: &ProgramOptions) -> resolve::ResolveOptions {
+    pub(crate) fn resolve_options(&self, options: &ProgramOptions) -> resolve::ResolveOptions {
         resolve::ResolveOptions { gap: self.unsupported, ..options.resolve_options() }
     }
 
@@ -223,13 +223,13 @@ impl Session {
     }
 
     /// Loads a program that is to run. Unknown inputs and a network without nodes are errors.
-    pub fn load_instance(&mut self, options: &ProgramOptions) -> Result<Model, Error> {
+    pub(crate) fn load_instance(&mut self, options: &ProgramOptions) -> Result<Model, Error> {
         let subject = LoadedProgram::closed(self.settings(options).read()?)?;
         self.accept(subject)?.into_runnable_model()
     }
 
     /// Reports the diagnostics of an error.
-    pub fn report_error(&mut self, error: &Error) {
+    pub(crate) fn report_error(&mut self, error: &Error) {
         for (sources, diagnostics) in &error.reports {
             self.report(sources, diagnostics);
         }
@@ -248,7 +248,7 @@ impl Session {
 
     /// Prints text for other programs, such as a program or a picture, without changes. On a
     /// terminal, hidden characters are escaped.
-    pub fn print_verbatim(&mut self, text: &str, exit: Exit) -> Exit {
+    pub(crate) fn print_verbatim(&mut self, text: &str, exit: Exit) -> Exit {
         let mut output = self.output();
         match write_stdout(text) {
             Ok(()) => {
@@ -265,20 +265,20 @@ impl Session {
     }
 
     /// Prints a note on standard error, except with `--quiet`.
-    pub fn print_note(&self, text: &str) {
+    pub(crate) fn print_note(&self, text: &str) {
         if self.verbosity > Verbosity::Quiet {
             write_stderr(text);
         }
     }
 
     /// Prints a JSON object on standard output.
-    pub fn print_json(&mut self, object: &impl Serialize, exit: Exit) -> Exit {
+    pub(crate) fn print_json(&mut self, object: &impl Serialize, exit: Exit) -> Exit {
         self.print_verbatim(&json_text(object), exit)
     }
 
     /// Replaces a file as a whole. If that fails, leaves the old file, reports the error and
     /// returns `false`.
-    pub fn write_file(&mut self, path: &Path, text: &str) -> bool {
+    pub(crate) fn write_file(&mut self, path: &Path, text: &str) -> bool {
         // The lock keeps the watchdog from ending the process in the middle of the write.
         let output = self.output();
         let written = files::replace(path, |file| file.write_all(text.as_bytes()));
@@ -305,7 +305,7 @@ fn denied_warning_error(Code(code): Code) -> Diagnostic {
 }
 
 /// Pretty-prints a JSON object, with hidden characters escaped and a final newline.
-pub fn json_text(object: &impl Serialize) -> String {
+pub(crate) fn json_text(object: &impl Serialize) -> String {
     let text =
         serde_json::to_string_pretty(object).expect("strings, numbers and lists are always JSON");
     escape::json(&text) + "\n"

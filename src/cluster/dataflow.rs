@@ -17,18 +17,18 @@ use timely::dataflow::operators::generic::Operator as _;
 
 /// A serialized message between workers, whose type the receiver must know.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
-pub struct Letter {
+pub(crate) struct Letter {
     value: ByteBuf,
 }
 
 impl Letter {
-    pub fn new(value: &impl Serialize) -> Self {
+    pub(crate) fn new(value: &impl Serialize) -> Self {
         let value =
             postcard::to_stdvec(value).expect("internal error: a value that cannot be sent");
         Letter { value: value.into() }
     }
 
-    pub fn value<T: DeserializeOwned>(&self) -> T {
+    pub(crate) fn value<T: DeserializeOwned>(&self) -> T {
         postcard::from_bytes(&self.value).expect("internal error: workers are out of step")
     }
 }
@@ -40,7 +40,7 @@ type Envelope = (usize, usize, Letter);
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// The access of one worker to the dataflow.
-pub struct Mailbox<'w> {
+pub(crate) struct Mailbox<'w> {
     worker: &'w mut timely::worker::Worker,
     input: InputHandle<u64, CapacityContainerBuilder<Vec<Envelope>>>,
     /// The unread letters of each worker.
@@ -49,7 +49,7 @@ pub struct Mailbox<'w> {
 
 impl<'w> Mailbox<'w> {
     /// Builds the dataflow. All workers must do this.
-    pub fn new(worker: &'w mut timely::worker::Worker) -> Self {
+    pub(crate) fn new(worker: &'w mut timely::worker::Worker) -> Self {
         let unread = Rc::new(RefCell::new(vec![VecDeque::new(); worker.peers()]));
         let arrived = Rc::clone(&unread);
         let mut input = InputHandle::new();
@@ -68,17 +68,17 @@ impl<'w> Mailbox<'w> {
     }
 
     /// The number of this worker.
-    pub fn me(&self) -> usize {
+    pub(crate) fn me(&self) -> usize {
         self.worker.index()
     }
 
     /// The number of workers in all processes.
-    pub fn workers(&self) -> usize {
+    pub(crate) fn workers(&self) -> usize {
         self.worker.peers()
     }
 
     /// Sends each letter to the worker whose number it is paired with.
-    pub fn send(&mut self, letters: impl IntoIterator<Item = (usize, Letter)>) {
+    pub(crate) fn send(&mut self, letters: impl IntoIterator<Item = (usize, Letter)>) {
         let me = self.me();
         for (to, letter) in letters {
             if to == me {
@@ -93,7 +93,7 @@ impl<'w> Mailbox<'w> {
     }
 
     /// Waits for the next letter of a worker.
-    pub fn receive(&mut self, from: usize) -> Letter {
+    pub(crate) fn receive(&mut self, from: usize) -> Letter {
         let mut wait = Duration::ZERO;
         while self.unread.borrow()[from].is_empty() {
             self.worker.step_or_park(Some(wait));

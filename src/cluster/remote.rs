@@ -76,7 +76,7 @@ pub(crate) struct CallServer {
 
 impl CallServer {
     /// Carries out a request, and returns the status of the call.
-    pub fn handle(
+    pub(crate) fn handle(
         &mut self,
         request: CallRequest,
         handler: &RequestHandler,

@@ -22,7 +22,7 @@ use serde::{Deserialize, Serialize};
 
 /// What process 0 asks of the stores of all workers.
 #[derive(Debug, Serialize, Deserialize)]
-pub enum StoreRequest {
+pub(crate) enum StoreRequest {
     /// Start with an empty store, for states with these kinds of words. The workers before
     /// `first_storing` store nothing.
     Open { kinds: Vec<WordOrder>, first_storing: usize },
@@ -34,11 +34,11 @@ pub enum StoreRequest {
 
 /// The store of one worker, with its copy of the covering order. `None` if it stores nothing.
 #[derive(Default)]
-pub struct WorkerStore(Option<(ShardedStore, CoverOrder)>);
+pub(crate) struct WorkerStore(Option<(ShardedStore, CoverOrder)>);
 
 impl WorkerStore {
     /// Carries out a request, and returns the reply.
-    pub fn handle(
+    pub(crate) fn handle(
         &mut self,
         request: StoreRequest,
         mailbox: &Mailbox<'_>,

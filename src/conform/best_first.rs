@@ -17,19 +17,19 @@ use std::hash::Hash;
 const CHECK_INTERVAL: usize = 256;
 
 /// States are numbered in the order in which they are found.
-pub type StateNumber = u32;
+pub(crate) type StateNumber = u32;
 
-pub const INITIAL_STATE: StateNumber = 0;
+pub(crate) const INITIAL_STATE: StateNumber = 0;
 
 /// Whether a state has further stages.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Expanded {
+pub(crate) enum Expanded {
     Partly,
     Fully,
 }
 
 /// Generates the successors of states, and assigns their costs.
-pub trait Guide: Sized {
+pub(crate) trait Guide: Sized {
     /// A state. Equal states are expanded once.
     type State: Hash + Eq;
     /// What leads from one state to another.
@@ -54,7 +54,7 @@ pub trait Guide: Sized {
 
 /// All states found so far, with a queue of those that are not fully expanded.
 #[derive(Debug)]
-pub struct Frontier<G: Guide> {
+pub(crate) struct Frontier<G: Guide> {
     states: IndexSet<G::State, FxBuildHasher>,
     /// How each state was first reached, starting with state 1.
     edges: Vec<Edge<G::Step>>,
@@ -77,7 +77,7 @@ struct Queued {
 
 impl<G: Guide> Frontier<G> {
     /// Creates a frontier with the initial state, which has this cost.
-    pub fn new(initial: G::State, cost: u32) -> Self {
+    pub(crate) fn new(initial: G::State, cost: u32) -> Self {
         Frontier {
             states: IndexSet::from_iter([initial]),
             edges: Vec::new(),
@@ -86,7 +86,7 @@ impl<G: Guide> Frontier<G> {
     }
 
     /// Adds the state to which a step leads from `parent`. Returns its number if it is new.
-    pub fn add(
+    pub(crate) fn add(
         &mut self,
         parent: StateNumber,
         step: G::Step,
@@ -104,16 +104,16 @@ impl<G: Guide> Frontier<G> {
     }
 
     /// Iterates over all states in the order of their numbers.
-    pub fn states(&self) -> impl ExactSizeIterator<Item = &G::State> {
+    pub(crate) fn states(&self) -> impl ExactSizeIterator<Item = &G::State> {
         self.states.iter()
     }
 
-    pub fn state(&self, number: StateNumber) -> &G::State {
+    pub(crate) fn state(&self, number: StateNumber) -> &G::State {
         &self.states[number as usize]
     }
 
     /// Iterates over the steps that led to a state, from the last one to the first one.
-    pub fn steps_back(&self, state: StateNumber) -> impl Iterator<Item = &G::Step> {
+    pub(crate) fn steps_back(&self, state: StateNumber) -> impl Iterator<Item = &G::Step> {
         std::iter::successors(self.edge_to(state), |edge| self.edge_to(edge.parent))
             .map(|edge| &edge.step)
     }
@@ -127,7 +127,7 @@ impl<G: Guide> Frontier<G> {
     ///
     /// # Errors
     /// Returns an error if a limit is reached.
-    pub fn search(
+    pub(crate) fn search(
         &mut self,
         guide: &mut G,
         budget: &Budget,

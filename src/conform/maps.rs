@@ -89,7 +89,7 @@ impl MapTable {
     }
 
     /// Returns `set` with `key` added to it.
-    pub fn with_member(&mut self, set: MapId, key: u32) -> MapId {
+    pub(crate) fn with_member(&mut self, set: MapId, key: u32) -> MapId {
         self.with(set, key, 1)
     }
 

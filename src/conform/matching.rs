@@ -19,7 +19,7 @@ mod lines;
 mod network;
 mod system;
 
-pub use guide::DeliveryStrategy;
+pub(crate) use guide::DeliveryStrategy;
 
 use crate::best_first::{Frontier, StateNumber};
 use dedalus::program::{Fact, InitialFact, LocatedFact, Program};
@@ -34,7 +34,7 @@ use verify::statistics::SearchStatistics;
 
 /// What varies between the searches for one log.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct MatchSettings {
+pub(crate) struct MatchSettings {
     /// How many copies of an unordered message in flight are counted exactly. If an unlogged step
     /// sends one more, the count becomes "any number". Without this, resending would create states
     /// forever.
@@ -46,7 +46,7 @@ pub struct MatchSettings {
 
 /// A step of a [`MatchedRun`].
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct MatchedStep {
+pub(crate) struct MatchedStep {
     /// The step, with the faults that the run needs.
     pub step: ScheduledStep,
     /// The index of the logged step that this step explains.
@@ -58,7 +58,7 @@ pub struct MatchedStep {
 /// A run that a search has found. It must be replayed, because it may receive more copies of a
 /// message than were sent.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct MatchedRun {
+pub(crate) struct MatchedRun {
     /// The steps that the search has taken.
     pub steps: Vec<MatchedStep>,
     /// A further step that the search rejected, because it fails, violates a property or
@@ -73,14 +73,14 @@ pub struct MatchedRun {
 
 impl MatchedRun {
     /// Iterates over all steps, including the rejected one.
-    pub fn all_steps(&self) -> impl Iterator<Item = &MatchedStep> {
+    pub(crate) fn all_steps(&self) -> impl Iterator<Item = &MatchedStep> {
         self.steps.iter().chain(&self.rejected)
     }
 }
 
 /// How a search ended.
 #[derive(Debug)]
-pub enum SearchEnd {
+pub(crate) enum SearchEnd {
     /// This run explains the log.
     Found(MatchedRun),
     /// All states were expanded, and none explains the log.
@@ -92,7 +92,7 @@ pub enum SearchEnd {
 /// One search. Call [`LogSearch::run`] once. If it finds nothing, the other methods say how far it
 /// got.
 #[derive(Debug)]
-pub struct LogSearch<'a> {
+pub(crate) struct LogSearch<'a> {
     guide: LogGuide<'a>,
     frontier: Frontier<LogGuide<'a>>,
     budget: &'a Budget,
@@ -101,7 +101,7 @@ pub struct LogSearch<'a> {
 impl<'a> LogSearch<'a> {
     /// Creates a search. If the log has inputs, the program must have no events, and
     /// `initial_events` has those that the snapshot of the initial state shows.
-    pub fn new(
+    pub(crate) fn new(
         program: &'a Program,
         log: &[LoggedStep],
         initial_events: &[InitialFact],
@@ -119,7 +119,7 @@ impl<'a> LogSearch<'a> {
     }
 
     /// Searches for a run that explains the log.
-    pub fn run(&mut self, report_progress: &mut dyn FnMut(SearchProgress)) -> SearchEnd {
+    pub(crate) fn run(&mut self, report_progress: &mut dyn FnMut(SearchProgress)) -> SearchEnd {
         let goal = match self.frontier.search(&mut self.guide, self.budget, report_progress) {
             Ok(Some(goal)) => goal,
             Ok(None) => return SearchEnd::Exhausted,
@@ -131,7 +131,7 @@ impl<'a> LogSearch<'a> {
         }
     }
 
-    pub fn add_costs_to(&self, statistics: &mut SearchStatistics) {
+    pub(crate) fn add_costs_to(&self, statistics: &mut SearchStatistics) {
         statistics.states += self.frontier.states().len();
         statistics.transitions += self.guide.transitions;
         statistics.local_steps += self.guide.system.evaluated_steps();
@@ -139,12 +139,12 @@ impl<'a> LogSearch<'a> {
     }
 
     /// Returns the index of the line after the longest prefix of the log that a state explains.
-    pub fn first_unexplained(&self) -> usize {
+    pub(crate) fn first_unexplained(&self) -> usize {
         self.guide.longest_prefix
     }
 
     /// Returns the first line of each node that no state explains, in ascending order.
-    pub fn first_unexplained_of_each_node(&self) -> Vec<usize> {
+    pub(crate) fn first_unexplained_of_each_node(&self) -> Vec<usize> {
         let system = &self.guide.system;
         let mut unexplained = BTreeSet::new();
         for node in system.program.node_ids() {
@@ -162,7 +162,7 @@ impl<'a> LogSearch<'a> {
     ///
     /// # Errors
     /// Returns the limit that a step reached.
-    pub fn near_miss_runs(&mut self, max_states: usize) -> Result<Vec<MatchedRun>, Bound> {
+    pub(crate) fn near_miss_runs(&mut self, max_states: usize) -> Result<Vec<MatchedRun>, Bound> {
         let attempts = self.guide.best_attempts(&self.frontier, max_states)?;
         attempts
             .into_iter()
@@ -171,7 +171,7 @@ impl<'a> LogSearch<'a> {
     }
 
     /// Returns the run that gets furthest in the log before a rule fails with a runtime error.
-    pub fn failing_run(&mut self) -> Option<MatchedRun> {
+    pub(crate) fn failing_run(&mut self) -> Option<MatchedRun> {
         let failure = self.guide.failure.clone()?;
         self.run_to(failure.state, RunEnd::Rejected(&failure.step)).ok()
     }
@@ -180,7 +180,7 @@ impl<'a> LogSearch<'a> {
     ///
     /// # Errors
     /// Returns the limit that a step reached.
-    pub fn violating_run(&mut self) -> Result<Option<MatchedRun>, Bound> {
+    pub(crate) fn violating_run(&mut self) -> Result<Option<MatchedRun>, Bound> {
         let Some(violation) = self.guide.violation.clone() else { return Ok(None) };
         self.run_to(violation.state, RunEnd::Rejected(&violation.step)).map(Some)
     }

@@ -51,7 +51,7 @@ impl ConformCase<'_> {
     }
 
     /// Returns the number of the last line of a logged step, or 0 if the log is empty.
-    pub fn line_number(&self, step_index: usize) -> usize {
+    pub(crate) fn line_number(&self, step_index: usize) -> usize {
         self.steps.get(step_index).map_or(0, |step| step.last_line())
     }
 

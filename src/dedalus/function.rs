@@ -277,7 +277,7 @@ impl Function {
 
     /// Specializes `|` or `versions` to an argument of type `lattice`. Returns `None` for functions
     /// that need no type, or do not accept this one.
-    pub fn specialize(&self, lattice: &Lattice) -> Option<Function> {
+    pub(crate) fn specialize(&self, lattice: &Lattice) -> Option<Function> {
         match (self, lattice) {
             (Function::Merge, _) => Some(Function::Join(lattice.clone())),
             (Function::Versions(None), Lattice::Dom(types)) => {
@@ -291,7 +291,7 @@ impl Function {
     /// Returns the lattice in which the result grows, and how, if the argument with index
     /// `argument` grows in `lattice` while the others stay fixed. For example, `size` is monotone
     /// from `set` to `max`. Returns `None` if the result is not known to grow.
-    pub fn monotonicity_in(
+    pub(crate) fn monotonicity_in(
         &self,
         argument: usize,
         lattice: &Lattice,

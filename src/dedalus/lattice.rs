@@ -265,7 +265,7 @@ impl Lattice {
     ///
     /// `dom` has none: if v1 and v2 are concurrent versions above v0, then `{v0: X}` is below both
     /// `{v1: a}` and `{v2: b}` for every X, so no lower bound need be the greatest.
-    pub fn has_meets(&self) -> bool {
+    pub(crate) fn has_meets(&self) -> bool {
         match self {
             Lattice::UserDefined(_) | Lattice::Dom(_) => false,
             Lattice::Map(values) => values.has_meets(),

@@ -401,7 +401,7 @@ pub fn quote(symbol: &str) -> String {
 }
 
 /// Returns a text in quotes, with escapes.
-pub fn in_quotes(value: &str) -> String {
+pub(crate) fn in_quotes(value: &str) -> String {
     let mut text = String::from("\"");
     for c in value.chars() {
         match c {

@@ -26,7 +26,7 @@ const EXIT_INCONCLUSIVE: i32 = 3;
 
 /// The answer of a check.
 #[derive(Debug, Clone)]
-pub struct CheckPage {
+pub(crate) struct CheckPage {
     /// The verdict in one line.
     pub verdict: String,
     /// The web page with the whole answer.
@@ -38,7 +38,7 @@ pub struct CheckPage {
 ///
 /// # Errors
 /// Returns a message if there is no answer.
-pub fn check(
+pub(crate) fn check(
     executable: &Path,
     files: &[Arc<TextDocument>],
     canceled: &AtomicBool,

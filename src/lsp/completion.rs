@@ -34,7 +34,7 @@ enum CursorContext {
 
 /// Returns the suggestions at a byte offset of a file. The editor filters them by what the user has
 /// typed.
-pub fn items(
+pub(crate) fn items(
     files: &[Arc<TextDocument>],
     document: &TextDocument,
     offset: usize,

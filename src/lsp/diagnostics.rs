@@ -16,7 +16,7 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 
 /// Returns the diagnostics of a program by URI, also for files without any.
-pub fn by_file(
+pub(crate) fn by_file(
     program: &AnalyzedProgram,
     encoding: PositionEncoding,
 ) -> BTreeMap<String, Vec<lsp_types::Diagnostic>> {
@@ -98,7 +98,7 @@ const CHANGES: [(&str, Change); 6] = [
 ];
 
 /// Returns the changes that the help of the diagnostics in a range suggests.
-pub fn actions(
+pub(crate) fn actions(
     program: &AnalyzedProgram,
     document: &TextDocument,
     encoding: PositionEncoding,

@@ -12,11 +12,11 @@ use std::sync::OnceLock;
 
 /// The maximum size of a text that the server parses itself. A larger file has diagnostics, but no
 /// names.
-pub const MAX_PARSED_BYTES: usize = 4 << 20;
+pub(crate) const MAX_PARSED_BYTES: usize = 4 << 20;
 
 /// A file with its text.
 #[derive(Debug)]
-pub struct TextDocument {
+pub(crate) struct TextDocument {
     /// The URI by which the client names the file.
     pub uri: String,
     /// How many changes the server had seen when it got this text. `None` if the file is not open.
@@ -27,7 +27,7 @@ pub struct TextDocument {
 
 /// What the server keeps from the syntax tree of a file.
 #[derive(Debug, Default)]
-pub struct SyntaxIndex {
+pub(crate) struct SyntaxIndex {
     /// The names in source order.
     pub names: Vec<NameOccurrence>,
     /// The byte range of each item: a rule, fact, declaration or `include`.
@@ -40,25 +40,25 @@ pub struct SyntaxIndex {
 
 impl TextDocument {
     /// Creates a document for a file that is not open. `name` is the name of the file in messages.
-    pub fn new(name: &str, uri: String, text: String) -> Self {
+    pub(crate) fn new(name: &str, uri: String, text: String) -> Self {
         let mut sources = SourceMap::new();
         sources.add(name, text);
         TextDocument { uri, revision: None, sources, syntax: OnceLock::new() }
     }
 
     /// Creates a document for a file that is open in the editor.
-    pub fn opened(name: &str, uri: String, revision: u64, text: String) -> Self {
+    pub(crate) fn opened(name: &str, uri: String, revision: u64, text: String) -> Self {
         TextDocument { revision: Some(revision), ..TextDocument::new(name, uri, text) }
     }
 
     /// Returns the name of the file and its text.
-    pub fn file(&self) -> &SourceFile {
+    pub(crate) fn file(&self) -> &SourceFile {
         self.sources.file(FileId(0))
     }
 
     /// Returns the document after some changes. Each change refers to the text after the change
     /// before it.
-    pub fn changed(
+    pub(crate) fn changed(
         &self,
         encoding: PositionEncoding,
         changes: Vec<TextDocumentContentChangeEvent>,
@@ -84,7 +84,7 @@ impl TextDocument {
     }
 
     /// Returns the names and items of the text, which is parsed on first use.
-    pub fn syntax(&self) -> &SyntaxIndex {
+    pub(crate) fn syntax(&self) -> &SyntaxIndex {
         self.syntax.get_or_init(|| self.parse())
     }
 
@@ -108,7 +108,7 @@ impl TextDocument {
     }
 
     /// Returns the name under the cursor, which may also be directly behind its last character.
-    pub fn name_at(
+    pub(crate) fn name_at(
         &self,
         encoding: PositionEncoding,
         position: Position,
@@ -120,7 +120,7 @@ impl TextDocument {
     }
 
     /// Returns the byte range of the item that contains an offset.
-    pub fn item_range(&self, offset: usize) -> Option<&Range<usize>> {
+    pub(crate) fn item_range(&self, offset: usize) -> Option<&Range<usize>> {
         let items = &self.syntax().items;
         items
             .get(items.partition_point(|item| item.end <= offset))
@@ -128,17 +128,17 @@ impl TextDocument {
     }
 
     /// Returns the text of the item that contains an offset.
-    pub fn item(&self, offset: usize) -> Option<&str> {
+    pub(crate) fn item(&self, offset: usize) -> Option<&str> {
         self.item_range(offset).map(|item| &self.file().text[item.clone()])
     }
 
     /// Returns the location of a byte range.
-    pub fn location(&self, encoding: PositionEncoding, bytes: Range<usize>) -> Location {
+    pub(crate) fn location(&self, encoding: PositionEncoding, bytes: Range<usize>) -> Location {
         Location::new(self.uri.as_str().into(), encoding.range(self.file(), bytes))
     }
 
     /// Returns the name of a relation with the parentheses that follow it, such as `log(N, X)`.
-    pub fn signature(&self, name: &NameOccurrence) -> Option<&str> {
+    pub(crate) fn signature(&self, name: &NameOccurrence) -> Option<&str> {
         if name.kind != NameKind::Relation {
             return None;
         }

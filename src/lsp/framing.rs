@@ -17,7 +17,7 @@ const MAX_LINE: usize = 4 << 10;
 ///
 /// # Errors
 /// Returns an error if reading fails, or if the stream ends before the next body.
-pub fn read_body(input: &mut impl BufRead) -> io::Result<Vec<u8>> {
+pub(crate) fn read_body(input: &mut impl BufRead) -> io::Result<Vec<u8>> {
     let mut length = None;
     loop {
         let line = read_line_end(input)?.to_ascii_lowercase();

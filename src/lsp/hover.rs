@@ -53,7 +53,7 @@ const KEYWORDS: [(&str, &str); 7] = [
 ];
 
 /// Returns the byte range and the meaning of the word that starts an item, if `offset` is in it.
-pub fn keyword(document: &TextDocument, offset: usize) -> Option<(Range<usize>, String)> {
+pub(crate) fn keyword(document: &TextDocument, offset: usize) -> Option<(Range<usize>, String)> {
     let start = document.item_range(offset)?.start;
     let item = document.item(offset)?;
     let first_word = item.split(|c: char| !c.is_ascii_alphanumeric()).next()?;
@@ -64,7 +64,7 @@ pub fn keyword(document: &TextDocument, offset: usize) -> Option<(Range<usize>, 
 
 /// Returns a relation with its columns, such as `log(N, X)`. The text comes from the first of these
 /// that shows columns: a declaration, the head of a rule, another use, or a fact.
-pub fn signature<'a>(references: &[Reference<'a>]) -> Option<&'a str> {
+pub(crate) fn signature<'a>(references: &[Reference<'a>]) -> Option<&'a str> {
     let signature_in = |role| {
         let mut of_role = references.iter().filter(move |reference| reference.role() == role);
         of_role.find_map(|reference| reference.document.signature(reference.occurrence))
@@ -76,7 +76,7 @@ pub fn signature<'a>(references: &[Reference<'a>]) -> Option<&'a str> {
 
 /// Returns what is known about a name, in Markdown. `program` is the last version of the program
 /// that was analyzed.
-pub fn text(name: &SelectedName<'_>, program: &AnalyzedProgram) -> Option<String> {
+pub(crate) fn text(name: &SelectedName<'_>, program: &AnalyzedProgram) -> Option<String> {
     if matches!(name.occurrence.kind, NameKind::Variable(_)) {
         return None;
     }
@@ -98,7 +98,7 @@ pub fn text(name: &SelectedName<'_>, program: &AnalyzedProgram) -> Option<String
 }
 
 /// Returns what the analysis says about each relation of a program, in Markdown.
-pub fn relations(
+pub(crate) fn relations(
     program: &Program,
     sources: &SourceMap,
     analysis: &Analysis,

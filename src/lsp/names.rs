@@ -16,7 +16,7 @@ use std::ops::Range;
 
 /// What a name stands for. Names of different kinds are different, even if they are spelled alike.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum NameKind {
+pub(crate) enum NameKind {
     /// A relation.
     Relation,
     /// A variable of the item with this index.
@@ -33,7 +33,7 @@ pub enum NameKind {
 
 /// How a name occurs. "Go to definition" prefers the variants in this order.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum NameRole {
+pub(crate) enum NameRole {
     /// A declaration, or the atom that binds a variable.
     Declared,
     /// The head of a rule.
@@ -46,7 +46,7 @@ pub enum NameRole {
 
 /// A name in one place.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct NameOccurrence {
+pub(crate) struct NameOccurrence {
     /// What the name stands for.
     pub kind: NameKind,
     /// What the program says about it here.
@@ -57,7 +57,7 @@ pub struct NameOccurrence {
 
 impl NameOccurrence {
     /// Returns the name, without quotes.
-    pub fn name<'a>(&self, text: &'a str) -> Cow<'a, str> {
+    pub(crate) fn name<'a>(&self, text: &'a str) -> Cow<'a, str> {
         let written = &text[self.bytes.clone()];
         if written.starts_with('"') {
             Cow::Owned(unescape(written))
@@ -68,7 +68,7 @@ impl NameOccurrence {
 }
 
 /// Returns all names of a file in source order. `text` is the text of the tree.
-pub fn names(tree: &Ast, text: &str) -> Vec<NameOccurrence> {
+pub(crate) fn names(tree: &Ast, text: &str) -> Vec<NameOccurrence> {
     let mut collector = NameCollector { text, item: 0, occurrences: Vec::new() };
     for (index, item) in tree.items.iter().enumerate() {
         collector.item = index;

@@ -11,28 +11,28 @@ use std::sync::Arc;
 
 /// An occurrence of a name, with the file that contains it.
 #[derive(Debug, Clone, Copy)]
-pub struct Reference<'a> {
+pub(crate) struct Reference<'a> {
     pub document: &'a TextDocument,
     pub occurrence: &'a NameOccurrence,
 }
 
 impl Reference<'_> {
-    pub fn role(&self) -> NameRole {
+    pub(crate) fn role(&self) -> NameRole {
         self.occurrence.role
     }
 
-    pub fn is_in(&self, document: &TextDocument) -> bool {
+    pub(crate) fn is_in(&self, document: &TextDocument) -> bool {
         std::ptr::eq(self.document, document)
     }
 
-    pub fn location(&self, encoding: PositionEncoding) -> Location {
+    pub(crate) fn location(&self, encoding: PositionEncoding) -> Location {
         self.document.location(encoding, self.occurrence.bytes.clone())
     }
 }
 
 /// The name under the cursor, in the context of its program.
 #[derive(Debug, Clone, Copy)]
-pub struct SelectedName<'a> {
+pub(crate) struct SelectedName<'a> {
     /// All files of the program.
     pub files: &'a [Arc<TextDocument>],
     /// The file that contains the name.
@@ -43,12 +43,12 @@ pub struct SelectedName<'a> {
 
 impl<'a> SelectedName<'a> {
     /// Returns the name as the program writes it, without quotes.
-    pub fn text(&self) -> Cow<'a, str> {
+    pub(crate) fn text(&self) -> Cow<'a, str> {
         self.occurrence.name(&self.document.file().text)
     }
 
     /// Returns all references to the name in the program, by file.
-    pub fn references(&self) -> Vec<Reference<'a>> {
+    pub(crate) fn references(&self) -> Vec<Reference<'a>> {
         self.references_to(&self.text())
     }
 
@@ -75,7 +75,7 @@ impl<'a> SelectedName<'a> {
     /// derive it, or else its first fact or use. For a symbol, all declarations or else all uses
     /// count. Recursive rules, such as `p(X)@next :- p(X)`, are returned only if no other rule
     /// derives the relation.
-    pub fn definitions(&self) -> Vec<Reference<'a>> {
+    pub(crate) fn definitions(&self) -> Vec<Reference<'a>> {
         let references = self.references();
         let Some(role) = references.iter().map(Reference::role).min() else {
             return Vec::new();
@@ -99,7 +99,7 @@ impl<'a> SelectedName<'a> {
     ///
     /// # Errors
     /// Returns a message if the program would mean something else afterwards.
-    pub fn rename(
+    pub(crate) fn rename(
         &self,
         encoding: PositionEncoding,
         new: &str,

@@ -17,11 +17,11 @@ use std::sync::Arc;
 use std::sync::mpsc::Receiver;
 
 /// The open files, by name.
-pub type Documents = BTreeMap<String, Arc<TextDocument>>;
+pub(crate) type Documents = BTreeMap<String, Arc<TextDocument>>;
 
 /// A program with its files.
 #[derive(Debug, Default)]
-pub struct AnalyzedProgram {
+pub(crate) struct AnalyzedProgram {
     /// The files, indexed by [`FileId`]. The program starts with the first.
     pub files: Vec<Arc<TextDocument>>,
     /// What the analysis says about each relation, in Markdown. `None` if there are errors.
@@ -61,7 +61,7 @@ impl AnalyzedProgram {
     }
 
     /// Returns the file with this identifier.
-    pub fn file(&self, id: FileId) -> &Arc<TextDocument> {
+    pub(crate) fn file(&self, id: FileId) -> &Arc<TextDocument> {
         &self.files[id]
     }
 
@@ -73,7 +73,7 @@ impl AnalyzedProgram {
 }
 
 /// Returns a path without `.` and `..`, as the editor names it.
-pub fn normalize(path: &Path) -> String {
+pub(crate) fn normalize(path: &Path) -> String {
     let mut normalized = PathBuf::new();
     for component in path.components() {
         match component {
@@ -89,7 +89,7 @@ pub fn normalize(path: &Path) -> String {
 
 /// What is known about the open files.
 #[derive(Debug, Clone, Default)]
-pub struct WorkspaceAnalysis {
+pub(crate) struct WorkspaceAnalysis {
     /// How many changes were taken into account.
     pub revision: u64,
     /// The first file of the program to which each open file belongs.
@@ -129,14 +129,14 @@ impl WorkspaceAnalysis {
     }
 
     /// Returns the program to which an open file belongs.
-    pub fn program(&self, name: &str) -> Option<&Arc<AnalyzedProgram>> {
+    pub(crate) fn program(&self, name: &str) -> Option<&Arc<AnalyzedProgram>> {
         self.programs.get(self.roots.get(name)?)
     }
 }
 
 /// Open files to analyze.
 #[derive(Debug)]
-pub struct AnalysisJob {
+pub(crate) struct AnalysisJob {
     /// How many changes led to these texts.
     pub revision: u64,
     /// The open files.
@@ -149,7 +149,7 @@ pub struct AnalysisJob {
 /// analyzed next.
 ///
 /// `folders` are the folders that are open in the editor. `finish` gets the result of each job.
-pub fn analyze(
+pub(crate) fn analyze(
     jobs: &Receiver<AnalysisJob>,
     folders: &[String],
     worker: &AnalysisWorker,

@@ -22,16 +22,16 @@ use std::path::Path;
 use std::sync::Arc;
 
 /// The command of the code lens and of the source action.
-pub const CHECK: &str = "watershed.check";
+pub(crate) const CHECK: &str = "watershed.check";
 
 /// An error code of the protocol, with a message for the user.
-pub type RequestError = (ErrorCode, String);
+pub(crate) type RequestError = (ErrorCode, String);
 
 /// The response to a request, already serialized as JSON.
-pub type RequestResult = Result<String, RequestError>;
+pub(crate) type RequestResult = Result<String, RequestError>;
 
 /// The file that a request asks about.
-pub struct RequestContext<'a> {
+pub(crate) struct RequestContext<'a> {
     pub document: &'a TextDocument,
     /// The current texts of all files of its program.
     pub files: &'a [Arc<TextDocument>],
@@ -45,7 +45,7 @@ impl RequestContext<'_> {
     ///
     /// # Errors
     /// Fails if the method is unknown, the parameters are invalid, or a renaming is refused.
-    pub fn answer(&self, method: &str, params: &Value) -> RequestResult {
+    pub(crate) fn answer(&self, method: &str, params: &Value) -> RequestResult {
         let position =
             || parse_params::<TextDocumentPositionParams>(params).map(|cursor| cursor.position);
         Ok(match method {
@@ -164,7 +164,7 @@ impl RequestContext<'_> {
 }
 
 /// Returns the error for a method that the server does not know.
-pub fn unsupported(method: &str) -> RequestError {
+pub(crate) fn unsupported(method: &str) -> RequestError {
     (ErrorCode::MethodNotFound, format!("`{method}` is not supported"))
 }
 
@@ -173,7 +173,7 @@ fn check_command(document: &TextDocument) -> Value {
     json!({ "title": "Check", "command": CHECK, "arguments": [document.uri] })
 }
 
-pub fn to_json(value: &impl Serialize) -> String {
+pub(crate) fn to_json(value: &impl Serialize) -> String {
     serde_json::to_string(value).expect("strings, numbers and lists are always JSON")
 }
 

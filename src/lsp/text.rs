@@ -9,7 +9,7 @@ use percent_encoding::percent_decode_str;
 
 /// What a column counts.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum PositionEncoding {
+pub(crate) enum PositionEncoding {
     /// Bytes.
     Utf8,
     /// UTF-16 code units. Every client supports them.
@@ -18,7 +18,7 @@ pub enum PositionEncoding {
 
 impl PositionEncoding {
     /// Returns the name in the protocol.
-    pub fn name(self) -> &'static str {
+    pub(crate) fn name(self) -> &'static str {
         match self {
             PositionEncoding::Utf8 => "utf-8",
             PositionEncoding::Utf16 => "utf-16",
@@ -33,7 +33,7 @@ impl PositionEncoding {
     }
 
     /// Returns the position of a byte offset. Offsets after the end of the text count as its end.
-    pub fn position(self, file: &SourceFile, offset: usize) -> Position {
+    pub(crate) fn position(self, file: &SourceFile, offset: usize) -> Position {
         let offset = offset.min(file.text.len());
         let line = file.line_of(offset);
         let text = file.text.get(file.line(line).start..offset).unwrap_or("");
@@ -43,7 +43,7 @@ impl PositionEncoding {
 
     /// Returns the byte offset of a position. A column after the end of its line counts as the end
     /// of that line, and a line after the end of the text as the end of the text.
-    pub fn offset(self, file: &SourceFile, position: Position) -> usize {
+    pub(crate) fn offset(self, file: &SourceFile, position: Position) -> usize {
         if position.line as usize > file.line_of(file.text.len()) {
             return file.text.len();
         }
@@ -60,13 +60,13 @@ impl PositionEncoding {
     }
 
     /// Returns the range between two byte offsets.
-    pub fn range(self, file: &SourceFile, bytes: std::ops::Range<usize>) -> Range {
+    pub(crate) fn range(self, file: &SourceFile, bytes: std::ops::Range<usize>) -> Range {
         Range::new(self.position(file, bytes.start), self.position(file, bytes.end))
     }
 }
 
 /// Returns the byte range of a span in its file.
-pub fn byte_range(span: Span) -> std::ops::Range<usize> {
+pub(crate) fn byte_range(span: Span) -> std::ops::Range<usize> {
     span.start as usize..span.end as usize
 }
 
@@ -76,7 +76,7 @@ fn saturating_u32(value: usize) -> u32 {
 
 /// Returns the name of the file that a URI names: the path of a `file` URI, and any other URI as it
 /// is.
-pub fn file_name(uri: &str) -> String {
+pub(crate) fn file_name(uri: &str) -> String {
     let Some(path) = uri.strip_prefix("file://") else { return uri.to_string() };
     // The host is empty or `localhost`.
     let path = &path[path.find('/').unwrap_or(0)..];

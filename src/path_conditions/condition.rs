@@ -32,7 +32,7 @@ pub(super) struct Constraint {
 
 impl Constraint {
     /// Returns the constraints that say `left comparator right`, which must be satisfiable.
-    pub fn comparing(left: &Term, comparator: Comparator, right: &Term) -> Vec<Constraint> {
+    pub(crate) fn comparing(left: &Term, comparator: Comparator, right: &Term) -> Vec<Constraint> {
         let Term { sum, offset } = Term::apply(BinaryOperator::Subtract, left, right);
         let bounds: &[_] = match comparator {
             Comparator::Eq => &[(AtLeast, -offset), (AtMost, -offset)],
@@ -69,12 +69,12 @@ impl Constraint {
     }
 
     /// Says that the unknown with this number is an integer.
-    pub fn integer(unknown: usize) -> Constraint {
+    pub(crate) fn integer(unknown: usize) -> Constraint {
         Constraint { sum: Term::unknown(unknown).sum, kind: AtMost, bound: FIRST_SYMBOL_PLACE - 1 }
     }
 
     /// Returns the constraints that together say the opposite.
-    pub fn negated(&self) -> Vec<Constraint> {
+    pub(crate) fn negated(&self) -> Vec<Constraint> {
         let with = |kind, bound| Constraint { sum: self.sum.clone(), kind, bound };
         match self.kind {
             AtLeast => vec![with(AtMost, self.bound - 1)],
@@ -83,7 +83,7 @@ impl Constraint {
         }
     }
 
-    pub fn holds_at(&self, point: &[i128]) -> bool {
+    pub(crate) fn holds_at(&self, point: &[i128]) -> bool {
         self.sum.evaluate(point).is_some_and(|value| match self.kind {
             AtLeast => value >= self.bound,
             AtMost => value <= self.bound,
@@ -105,7 +105,7 @@ impl Constraint {
 
     /// Returns what must be true for the text of the constraint to have a value: it computes only
     /// with integers, and does not divide by zero.
-    pub fn guards(&self, domain: &Domain) -> Vec<Constraint> {
+    pub(crate) fn guards(&self, domain: &Domain) -> Vec<Constraint> {
         let mut guards = Vec::new();
         if self.is_free_of_arithmetic() {
             return guards;
@@ -124,7 +124,7 @@ impl Constraint {
         guards
     }
 
-    pub fn encode(&self) -> String {
+    pub(crate) fn encode(&self) -> String {
         let operator = match self.kind {
             AtLeast => ">=",
             AtMost => "<=",
@@ -170,7 +170,7 @@ impl Range {
 pub(super) struct ConditionBuilder(BTreeMap<LinearSum, Range>);
 
 impl ConditionBuilder {
-    pub fn extend(&mut self, constraints: impl IntoIterator<Item = Constraint>) {
+    pub(crate) fn extend(&mut self, constraints: impl IntoIterator<Item = Constraint>) {
         for Constraint { sum, kind, bound } in constraints {
             let range = self.0.entry(sum).or_default();
             match kind {
@@ -183,7 +183,7 @@ impl ConditionBuilder {
         }
     }
 
-    pub fn build(self) -> PathCondition {
+    pub(crate) fn build(self) -> PathCondition {
         let mut constraints = Vec::new();
         for (sum, range) in self.0 {
             for (kind, bound) in range.into_bounds() {

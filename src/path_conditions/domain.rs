@@ -17,7 +17,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::num::NonZeroU64;
 
 /// The place of the first symbol: the greatest integer plus 1.
-pub const FIRST_SYMBOL_PLACE: i128 = 1 << 63;
+pub(crate) const FIRST_SYMBOL_PLACE: i128 = 1 << 63;
 
 /// A place for each unknown constant.
 pub type Point = Vec<i128>;

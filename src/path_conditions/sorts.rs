@@ -27,7 +27,7 @@ pub(super) enum Part {
 
 impl Part {
     /// Returns the position of the entry with this index in [`dedalus::value::Compound::parts`].
-    pub fn at(shape: dedalus::value::CompoundShape, index: usize) -> Part {
+    pub(crate) fn at(shape: dedalus::value::CompoundShape, index: usize) -> Part {
         use dedalus::value::CompoundShape::{Map, Set, Tuple};
         match shape {
             Tuple => Part::Field(index),
@@ -53,23 +53,23 @@ impl Default for Sorts {
 }
 
 impl Sorts {
-    pub fn new_slot(&mut self) -> Slot {
+    pub(crate) fn new_slot(&mut self) -> Slot {
         self.targets.push(Vec::new());
         self.sources.push(Vec::new());
         Slot(self.classes.new_slot())
     }
 
-    pub fn sort(&self, slot: Slot) -> Slot {
+    pub(crate) fn sort(&self, slot: Slot) -> Slot {
         Slot(self.classes.sort(slot.0))
     }
 
     /// Returns the slot for a part of the values in `slot`, or `None` if none can have that part.
-    pub fn existing_part(&self, slot: Slot, part: Part) -> Option<Slot> {
+    pub(crate) fn existing_part(&self, slot: Slot, part: Part) -> Option<Slot> {
         self.classes.parts(slot.0).get(&part).copied().map(Slot)
     }
 
     /// Returns the slot for a part of the values in `slot`, which is created on first use.
-    pub fn part(&mut self, slot: Slot, part: Part) -> Slot {
+    pub(crate) fn part(&mut self, slot: Slot, part: Part) -> Slot {
         self.existing_part(slot, part).unwrap_or_else(|| {
             let inner = self.new_slot();
             Slot(self.classes.part_or(slot.0, part, inner.0))
@@ -77,7 +77,7 @@ impl Sorts {
     }
 
     /// Records that values are copied from one slot to another.
-    pub fn flow(&mut self, from: Slot, to: Slot) {
+    pub(crate) fn flow(&mut self, from: Slot, to: Slot) {
         self.add_edge(from, to);
         self.unite(from, to);
     }
@@ -88,7 +88,7 @@ impl Sorts {
     }
 
     /// Records that the values of two slots can be tested for equality, and so can their parts.
-    pub fn unite(&mut self, left: Slot, right: Slot) {
+    pub(crate) fn unite(&mut self, left: Slot, right: Slot) {
         for (inner, other) in self.classes.unify(left.0, right.0) {
             // Inside compound values, we do not track the direction.
             self.add_edge(Slot(inner), Slot(other));
@@ -97,19 +97,19 @@ impl Sorts {
     }
 
     /// Returns the sort of a slot, and those of its parts at any depth.
-    pub fn with_inner_sorts(&self, slot: Slot) -> BTreeSet<Slot> {
+    pub(crate) fn with_inner_sorts(&self, slot: Slot) -> BTreeSet<Slot> {
         reachable([self.sort(slot)], |sort| {
             self.classes.parts(sort.0).values().map(|&inner| self.sort(Slot(inner)))
         })
     }
 
     /// Returns the slots from which values are copied directly into this one.
-    pub fn sources(&self, slot: Slot) -> &[Slot] {
+    pub(crate) fn sources(&self, slot: Slot) -> &[Slot] {
         &self.sources[slot.0]
     }
 
     /// Returns these slots, and all into which their values can flow.
-    pub fn downstream(&self, slots: impl IntoIterator<Item = Slot>) -> BTreeSet<Slot> {
+    pub(crate) fn downstream(&self, slots: impl IntoIterator<Item = Slot>) -> BTreeSet<Slot> {
         reachable(slots, |slot| self.targets[slot.0].iter().copied())
     }
 }

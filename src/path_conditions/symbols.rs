@@ -23,7 +23,11 @@ pub(super) struct SymbolPlaces {
 }
 
 impl SymbolPlaces {
-    pub fn new(symbols: &BTreeSet<&str>, unknown_count: usize, reserved: Vec<String>) -> Self {
+    pub(crate) fn new(
+        symbols: &BTreeSet<&str>,
+        unknown_count: usize,
+        reserved: Vec<String>,
+    ) -> Self {
         let mut mentioned = Vec::new();
         let mut next_place = FIRST_SYMBOL_PLACE;
         let mut previous = None;
@@ -37,7 +41,7 @@ impl SymbolPlaces {
     }
 
     /// Returns the place of an integer, or of a symbol that the program mentions.
-    pub fn place(&self, value: &Constant) -> Option<i128> {
+    pub(crate) fn place(&self, value: &Constant) -> Option<i128> {
         if let Some(integer) = value.integer() {
             return Some(integer.into());
         }
@@ -56,12 +60,12 @@ impl SymbolPlaces {
     }
 
     /// Returns the text of the symbol at a place, if the program mentions it.
-    pub fn show(&self, place: i128) -> Option<String> {
+    pub(crate) fn show(&self, place: i128) -> Option<String> {
         self.name(self.find(place).ok()?).map(quote)
     }
 
     /// Returns the value at each place, with new symbols for the places in gaps.
-    pub fn values_at(&self, places: &[i128]) -> Vec<Constant> {
+    pub(crate) fn values_at(&self, places: &[i128]) -> Vec<Constant> {
         let of_symbols = places.iter().copied().filter(|&place| place >= FIRST_SYMBOL_PLACE);
         let of_symbols: Vec<i128> = of_symbols.sorted().dedup().collect();
 

@@ -44,7 +44,7 @@ pub(super) mod shared {
     use serde::{Deserialize, Deserializer, Serialize, Serializer};
     use std::sync::Arc;
 
-    pub fn serialize<T, S>(value: &Arc<T>, serializer: S) -> Result<S::Ok, S::Error>
+    pub(crate) fn serialize<T, S>(value: &Arc<T>, serializer: S) -> Result<S::Ok, S::Error>
     where
         T: Serialize + ?Sized,
         S: Serializer,
@@ -52,7 +52,7 @@ pub(super) mod shared {
         T::serialize(value, serializer)
     }
 
-    pub fn deserialize<'de, T, D>(deserializer: D) -> Result<Arc<T>, D::Error>
+    pub(crate) fn deserialize<'de, T, D>(deserializer: D) -> Result<Arc<T>, D::Error>
     where
         T: ?Sized,
         Box<T>: Deserialize<'de>,
@@ -76,11 +76,11 @@ pub(super) fn compute(operator: BinaryOperator, left: i128, right: i128) -> Opti
 }
 
 impl Term {
-    pub fn constant(place: i128) -> Term {
+    pub(crate) fn constant(place: i128) -> Term {
         Term { sum: LinearSum::default(), offset: place }
     }
 
-    pub fn unknown(number: usize) -> Term {
+    pub(crate) fn unknown(number: usize) -> Term {
         Term::factor(Factor::Unknown(number))
     }
 
@@ -88,20 +88,20 @@ impl Term {
         Term { sum: LinearSum([(factor, 1)].into()), offset: 0 }
     }
 
-    pub fn as_constant(&self) -> Option<i128> {
+    pub(crate) fn as_constant(&self) -> Option<i128> {
         if self.sum.0.is_empty() { Some(self.offset) } else { None }
     }
 
-    pub fn as_unknown(&self) -> Option<usize> {
+    pub(crate) fn as_unknown(&self) -> Option<usize> {
         if self.offset == 0 { self.sum.as_unknown() } else { None }
     }
 
     /// Returns whether this is more than a constant or an unknown, and so certainly an integer.
-    pub fn is_computed(&self) -> bool {
+    pub(crate) fn is_computed(&self) -> bool {
         self.as_constant().is_none() && self.as_unknown().is_none()
     }
 
-    pub fn apply(operator: BinaryOperator, left: &Term, right: &Term) -> Term {
+    pub(crate) fn apply(operator: BinaryOperator, left: &Term, right: &Term) -> Term {
         let zero = Term::constant(0);
         let linear = match (operator, left.as_constant(), right.as_constant()) {
             (_, Some(left), Some(right)) => compute(operator, left, right).map(Term::constant),
@@ -144,7 +144,7 @@ impl Term {
     }
 
     /// Returns the term in the syntax of the language. `names` has the names of the unknowns.
-    pub fn show(&self, names: &[String]) -> String {
+    pub(crate) fn show(&self, names: &[String]) -> String {
         let (mut added, mut subtracted) = self.sum.show_summands(names);
         if self.offset > 0 || (self.offset == 0 && self.sum.0.is_empty()) {
             added.push(self.offset.to_string());
@@ -165,7 +165,7 @@ impl Term {
 }
 
 impl LinearSum {
-    pub fn as_unknown(&self) -> Option<usize> {
+    pub(crate) fn as_unknown(&self) -> Option<usize> {
         match self.0.iter().exactly_one() {
             Ok((Factor::Unknown(number), 1)) => Some(*number),
             _ => None,
@@ -173,7 +173,7 @@ impl LinearSum {
     }
 
     /// Returns the factors of the sum, and those inside them, with repetitions.
-    pub fn all_factors(&self) -> Vec<&Factor> {
+    pub(crate) fn all_factors(&self) -> Vec<&Factor> {
         let mut factors = Vec::new();
         for factor in self.0.keys() {
             factors.push(factor);
@@ -186,7 +186,7 @@ impl LinearSum {
     }
 
     /// Returns the value for these places of the unknowns, or `None` if it exceeds 128 bits.
-    pub fn evaluate(&self, point: &[i128]) -> Option<i128> {
+    pub(crate) fn evaluate(&self, point: &[i128]) -> Option<i128> {
         let mut total: i128 = 0;
         for (factor, coefficient) in &self.0 {
             let value = match factor {
@@ -201,7 +201,7 @@ impl LinearSum {
     }
 
     /// Translates a sum with at least one factor to SMT-LIB.
-    pub fn encode(&self) -> String {
+    pub(crate) fn encode(&self) -> String {
         let mut summands = Vec::new();
         for (factor, &coefficient) in &self.0 {
             let factor = match factor {
@@ -216,7 +216,7 @@ impl LinearSum {
     }
 
     /// Returns the texts of the positive summands and of the negative ones, without their signs.
-    pub fn show_summands(&self, names: &[String]) -> (Vec<String>, Vec<String>) {
+    pub(crate) fn show_summands(&self, names: &[String]) -> (Vec<String>, Vec<String>) {
         let mut positive = Vec::new();
         let mut negative = Vec::new();
         for (factor, &coefficient) in &self.0 {

@@ -76,7 +76,7 @@ pub(super) struct ValueFlow {
 
 impl ValueFlow {
     /// Adds the facts of a program in which the symbols `stand_ins` take the place of the unknowns.
-    pub fn add_facts(&mut self, template: &Program, stand_ins: &[Constant]) {
+    pub(crate) fn add_facts(&mut self, template: &Program, stand_ins: &[Constant]) {
         let columns = self.columns_of(template);
         for given in &template.facts {
             for (&slot, &value) in columns[given.fact.relation][1..].iter().zip(&given.fact.values)
@@ -94,7 +94,7 @@ impl ValueFlow {
     /// Adds everything in a program but its facts. Each site whose index in [`Self::sites`] is in
     /// `logged` gets a log, which changes `program`, and the declared functions that it shares with
     /// its clones.
-    pub fn add_rules(&mut self, program: &mut Program, logged: &BTreeSet<usize>) {
+    pub(crate) fn add_rules(&mut self, program: &mut Program, logged: &BTreeSet<usize>) {
         let mut walker = Walker {
             columns: self.columns_of(program),
             flow: self,

@@ -53,11 +53,11 @@ use std::cell::RefCell;
 use std::collections::BTreeSet;
 
 /// The extra cost of looking at the causes of an atom that a body negates.
-pub const NEGATION_COST: u8 = 4;
+pub(crate) const NEGATION_COST: u8 = 4;
 
 /// What all runs of a query have in common.
 #[derive(Debug, Clone, Copy)]
-pub struct RunSetting<'s> {
+pub(crate) struct RunSetting<'s> {
     pub rules: &'s ClausalProgram,
     pub structure: &'s PredicateStructure,
     pub theory: &'s Theory,
@@ -70,7 +70,7 @@ pub struct RunSetting<'s> {
 }
 
 /// Builds formulas about an unknown run, and then the [axioms](Self::axioms) that these need.
-pub struct SymbolicRun<'s> {
+pub(crate) struct SymbolicRun<'s> {
     pub setting: RunSetting<'s>,
     /// What is appended to symbols: nothing for the first run, and `@2` for the second.
     suffix: &'static str,
@@ -82,25 +82,25 @@ pub struct SymbolicRun<'s> {
 }
 
 /// Returns a variable of the sort `Int`.
-pub fn integer_variable(name: &str) -> SmtTerm {
+pub(crate) fn integer_variable(name: &str) -> SmtTerm {
     SmtTerm::variable(name, Sort::Int)
 }
 
 /// Returns the constant for a *late* step. The axioms about fair runs are true if it is any large
 /// enough number, so what follows for this step is true from some step on.
-pub fn late() -> SmtTerm {
+pub(crate) fn late() -> SmtTerm {
     SmtTerm::apply("late", Vec::new(), Sort::Int)
 }
 
 /// Returns the constant for the position of the counterexample. In an induction, this is the
 /// earliest counterexample of the run.
-pub fn now() -> SmtTerm {
+pub(crate) fn now() -> SmtTerm {
     SmtTerm::apply("now", Vec::new(), Sort::Int)
 }
 
 /// When the atoms of a body must hold.
 #[derive(Clone, Copy)]
-pub enum BodyTime<'t> {
+pub(crate) enum BodyTime<'t> {
     /// Each at some time of its own.
     Ever,
     /// In a step of their node. Global atoms, such as history, hold at the position just before it.
@@ -111,21 +111,21 @@ pub enum BodyTime<'t> {
 
 /// A body as a conjunction, with the triggers that bind its variables.
 #[derive(Default, Clone)]
-pub struct BodyFormula {
+pub(crate) struct BodyFormula {
     pub conjuncts: Vec<SmtTerm>,
     pub triggers: Vec<Trigger>,
 }
 
 impl BodyFormula {
     /// Adds an atom that must be true, and makes it a trigger.
-    pub fn require(&mut self, atom: SmtTerm) {
+    pub(crate) fn require(&mut self, atom: SmtTerm) {
         self.triggers.push(Trigger::Present(atom.clone()));
         self.conjuncts.push(atom);
     }
 
     /// Returns the axiom that the body implies a conclusion. Returns `None` if it could not be
     /// instantiated, because one of its variables is in no trigger.
-    pub fn implying(mut self, name: String, conclusion: SmtTerm) -> Option<Axiom> {
+    pub(crate) fn implying(mut self, name: String, conclusion: SmtTerm) -> Option<Axiom> {
         // Matching cannot invert an operator, as a trigger such as `r(X + 1)` would require.
         self.triggers.retain(|trigger| !contains_operator(trigger.term()));
         let mut bound = Vec::new();
@@ -150,13 +150,13 @@ impl BodyFormula {
     }
 
     /// Returns the formula that the body has a match.
-    pub fn into_existential(self) -> SmtTerm {
+    pub(crate) fn into_existential(self) -> SmtTerm {
         existential_closure(SmtTerm::all(self.conjuncts))
     }
 }
 
 /// Returns the formula that `formula` is true for some values of its free variables.
-pub fn existential_closure(formula: SmtTerm) -> SmtTerm {
+pub(crate) fn existential_closure(formula: SmtTerm) -> SmtTerm {
     let mut variables = Vec::new();
     formula.collect_free_variables(&mut variables);
     formula.for_some(variables)
@@ -168,7 +168,7 @@ fn contains_operator(term: &SmtTerm) -> bool {
 
 impl<'s> SymbolicRun<'s> {
     /// Creates the first or only run of a query.
-    pub fn first(setting: RunSetting<'s>) -> Self {
+    pub(crate) fn first(setting: RunSetting<'s>) -> Self {
         SymbolicRun {
             setting,
             suffix: "",
@@ -178,7 +178,7 @@ impl<'s> SymbolicRun<'s> {
     }
 
     /// Creates the run that a query compares with the first.
-    pub fn second(setting: RunSetting<'s>) -> Self {
+    pub(crate) fn second(setting: RunSetting<'s>) -> Self {
         SymbolicRun { suffix: "@2", ..Self::first(setting) }
     }
 
@@ -207,7 +207,7 @@ impl<'s> SymbolicRun<'s> {
 
     /// Applies `step`, `clock`, `cut` or another function that belongs to no predicate.
     /// `theories/runs.smt2` says what they mean.
-    pub fn global(&self, symbol: &str, arguments: impl Into<Vec<SmtTerm>>) -> SmtTerm {
+    pub(crate) fn global(&self, symbol: &str, arguments: impl Into<Vec<SmtTerm>>) -> SmtTerm {
         let result = match symbol {
             "clock" | "cut" | "next" | "during" | "only-relation" => Sort::Int,
             _ => Sort::Bool,
@@ -219,7 +219,7 @@ impl<'s> SymbolicRun<'s> {
 
     /// Returns the formula that a fact holds at a time, which is a step for a local fact and a
     /// position for a global one. Static facts ignore the time.
-    pub fn holds(&self, atom: &ClauseAtom, time: &SmtTerm) -> SmtTerm {
+    pub(crate) fn holds(&self, atom: &ClauseAtom, time: &SmtTerm) -> SmtTerm {
         let predicate = &self.setting.rules.predicates[atom.predicate];
         let arguments: Vec<SmtTerm> = match predicate.time {
             TimeDomain::Static => atom.arguments.clone(),
@@ -234,7 +234,7 @@ impl<'s> SymbolicRun<'s> {
     }
 
     /// Returns the formula that a fact holds at some time.
-    pub fn ever(&self, atom: &ClauseAtom) -> SmtTerm {
+    pub(crate) fn ever(&self, atom: &ClauseAtom) -> SmtTerm {
         if self.setting.rules.predicates[atom.predicate].time == TimeDomain::Static {
             let any_time = late();
             return self.holds(atom, &any_time);
@@ -245,7 +245,7 @@ impl<'s> SymbolicRun<'s> {
 
     /// Makes [`Self::axioms`] define [`Self::ever`] for all relations, even where no formula uses
     /// it.
-    pub fn request_all_ever_axioms(&self) {
+    pub(crate) fn request_all_ever_axioms(&self) {
         for (index, predicate) in PredicateId::enumerate(&self.setting.rules.predicates) {
             if predicate.relation.is_some() && predicate.time != TimeDomain::Static {
                 self.used_in_ever.borrow_mut().insert(index);
@@ -254,12 +254,12 @@ impl<'s> SymbolicRun<'s> {
     }
 
     /// Returns the first time at which a fact holds, if it ever does.
-    pub fn first_time(&self, atom: &ClauseAtom) -> SmtTerm {
+    pub(crate) fn first_time(&self, atom: &ClauseAtom) -> SmtTerm {
         self.predicate_function("first", atom.predicate, atom.arguments.clone(), Sort::Int)
     }
 
     /// Converts the time of a fact to a position in the run.
-    pub fn position(&self, atom: &ClauseAtom, time: &SmtTerm) -> SmtTerm {
+    pub(crate) fn position(&self, atom: &ClauseAtom, time: &SmtTerm) -> SmtTerm {
         match self.setting.rules.predicates[atom.predicate].time {
             TimeDomain::Local => self.global("clock", [atom.location().clone(), time.clone()]),
             TimeDomain::Static | TimeDomain::Global => time.clone(),
@@ -267,7 +267,7 @@ impl<'s> SymbolicRun<'s> {
     }
 
     /// Returns the formula that the snapshot at a position shows a local fact.
-    pub fn snapshot_shows(&self, atom: &ClauseAtom, position: &SmtTerm) -> SmtTerm {
+    pub(crate) fn snapshot_shows(&self, atom: &ClauseAtom, position: &SmtTerm) -> SmtTerm {
         let RunSetting { rules, structure, is_fair, .. } = self.setting;
         self.used_in_snapshot.borrow_mut().insert(atom.predicate);
 
@@ -283,7 +283,7 @@ impl<'s> SymbolicRun<'s> {
     }
 
     /// Returns the formula that a node exists, and takes a step with this number.
-    pub fn is_step(&self, node: &SmtTerm, step: &SmtTerm) -> SmtTerm {
+    pub(crate) fn is_step(&self, node: &SmtTerm, step: &SmtTerm) -> SmtTerm {
         SmtTerm::all([
             self.global("step", [node.clone(), step.clone()]),
             self.global("node", [node.clone()]),
@@ -292,7 +292,7 @@ impl<'s> SymbolicRun<'s> {
     }
 
     /// Adds literals to `body`. `cause_cost` gives the cost of looking at the causes of an atom.
-    pub fn add_literals(
+    pub(crate) fn add_literals(
         &self,
         body: &mut BodyFormula,
         literals: &[ClauseLiteral],
@@ -334,7 +334,7 @@ impl<'s> SymbolicRun<'s> {
     }
 
     /// Returns a body whose atoms mean "at some time".
-    pub fn untimed_body(&self, literals: &[ClauseLiteral]) -> BodyFormula {
+    pub(crate) fn untimed_body(&self, literals: &[ClauseLiteral]) -> BodyFormula {
         let mut body = BodyFormula::default();
         self.add_literals(&mut body, literals, BodyTime::Ever, |_| 0);
         body

@@ -164,7 +164,7 @@ impl Method {
 
 impl Prover<'_> {
     /// Returns the certificate for some proved claims, which must include all that they use.
-    pub fn certificate(&self, claims: &BTreeSet<ClaimId>) -> String {
+    pub(crate) fn certificate(&self, claims: &BTreeSet<ClaimId>) -> String {
         let attempt = Header::Attempt { confluence: self.task.outcome };
         let mut text = format!("\n{}", attempt.to_line());
         for &number in claims {

@@ -11,7 +11,7 @@ mod portfolio;
 mod query;
 pub(crate) mod strengthen;
 
-pub use query::{QueryExtent, predicates_in_assumptions, with_background_axioms};
+pub(crate) use query::{QueryExtent, predicates_in_assumptions, with_background_axioms};
 
 use crate::axioms::RunSetting;
 use crate::induction::Progress;
@@ -51,7 +51,7 @@ impl std::fmt::Display for ClaimId {
 
 /// The statement that a body has no match in any run.
 #[derive(Debug, Clone)]
-pub struct Lemma {
+pub(crate) struct Lemma {
     /// The atom whose position in the run orders the violations, for an induction.
     pub subject: Option<ClauseAtom>,
     /// Atoms at the node of the subject that hold in its step or before.
@@ -67,7 +67,7 @@ pub struct Lemma {
 
 /// The statement that, in a fair run, a fact at one replica holds at each other one at some time.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Spreading {
+pub(crate) struct Spreading {
     /// The local predicate whose facts spread.
     pub predicate: PredicateId,
     /// The role of the replicas, or `None` for all nodes.
@@ -77,7 +77,7 @@ pub struct Spreading {
 impl Lemma {
     /// Returns the lemma that forbids a body. The subject is its first positive atom that can
     /// change.
-    pub fn new(rules: &ClausalProgram, mut body: Vec<ClauseLiteral>) -> Lemma {
+    pub(crate) fn new(rules: &ClausalProgram, mut body: Vec<ClauseLiteral>) -> Lemma {
         let subject_index = body.iter().position(|literal| {
             matches!(literal, ClauseLiteral::Positive(_))
                 && rules.time_of(literal) != TimeDomain::Static
@@ -91,7 +91,7 @@ impl Lemma {
 
     /// Returns `never replica(N), replica(M), r(#N, X), notin r(#M, X)`. Queries rely on the
     /// negation being last.
-    pub fn from_spreading(rules: &ClausalProgram, spreading: Spreading) -> Lemma {
+    pub(crate) fn from_spreading(rules: &ClausalProgram, spreading: Spreading) -> Lemma {
         let here = rules.generic_atom(spreading.predicate, "X_");
         let mut elsewhere = here.clone();
         elsewhere.arguments[0] = SmtTerm::variable("Other_", rules.node_sort());
@@ -112,7 +112,7 @@ impl Lemma {
 
 /// A statement about all runs of all instances.
 #[derive(Debug, Clone)]
-pub enum ProofClaim {
+pub(crate) enum ProofClaim {
     /// A body has no match.
     Never(Lemma),
     /// A property that reads this predicate in global snapshots holds.
@@ -150,7 +150,7 @@ impl ProofClaim {
     }
 
     /// Returns the predicates that the claim mentions. The subject of a lemma comes first.
-    pub fn predicates(&self) -> Vec<PredicateId> {
+    pub(crate) fn predicates(&self) -> Vec<PredicateId> {
         match self {
             ProofClaim::Never(Lemma { subject, earlier, body, .. }) => subject
                 .iter()
@@ -168,12 +168,12 @@ impl ProofClaim {
     }
 
     /// If this is a lemma of [`Lemma::from_spreading`], returns what it says.
-    pub fn spreading(&self) -> Option<Spreading> {
+    pub(crate) fn spreading(&self) -> Option<Spreading> {
         if let ProofClaim::Never(lemma) = self { lemma.spreading } else { None }
     }
 
     /// Whether the claim is only about fair runs. All others are *safety claims*.
-    pub fn is_about_fair_runs(&self) -> bool {
+    pub(crate) fn is_about_fair_runs(&self) -> bool {
         match self {
             ProofClaim::Never(lemma) => lemma.spreading.is_some(),
             ProofClaim::Snapshots(kind, _) => *kind != PropertyKind::Never,
@@ -188,7 +188,7 @@ impl ProofClaim {
 
 /// Why a claim is true.
 #[derive(Debug)]
-pub enum ClaimEvidence {
+pub(crate) enum ClaimEvidence {
     /// The axioms about runs contradict a violation of it.
     Query(Box<Refutation>),
     /// It follows from other claims without a query.
@@ -199,7 +199,7 @@ pub enum ClaimEvidence {
 }
 
 /// Iterates over the claims that a refutation uses, in full or as induction hypotheses.
-pub fn used_claims(refutation: &Refutation) -> impl Iterator<Item = ClaimId> + use<> {
+pub(crate) fn used_claims(refutation: &Refutation) -> impl Iterator<Item = ClaimId> + use<> {
     refutation.sources().into_iter().filter_map(|source| match source {
         AxiomSource::Claim(claim) => Some(ClaimId::new(claim)),
         _ => None,
@@ -208,7 +208,7 @@ pub fn used_claims(refutation: &Refutation) -> impl Iterator<Item = ClaimId> + u
 
 /// A claim, where it comes from, and how far its proof has got.
 #[derive(Debug)]
-pub struct ClaimEntry {
+pub(crate) struct ClaimEntry {
     pub claim: ProofClaim,
     /// `None` while the claim is open.
     pub evidence: Option<ClaimEvidence>,
@@ -239,7 +239,7 @@ pub struct ClaimEntry {
 
 /// The latest query that tried to prove a claim from the axioms about runs.
 #[derive(Debug, Default)]
-pub struct LastQuery {
+pub(crate) struct LastQuery {
     /// The work that it was allowed.
     pub work_limit: u64,
     /// The number of claims that were proved at that time.
@@ -249,7 +249,7 @@ pub struct LastQuery {
 }
 
 /// One attempt at a task. Each proof method adds its own `impl` block.
-pub struct Prover<'p> {
+pub(crate) struct Prover<'p> {
     pub task: ProofTask<'p>,
     pub theory: &'p Theory,
     pub limits: ProofLimits,
@@ -283,7 +283,7 @@ pub struct Prover<'p> {
 
 impl<'p> Prover<'p> {
     /// Translates the program, and adds open claims for its properties and its hints about runs.
-    pub fn new(
+    pub(crate) fn new(
         task: ProofTask<'p>,
         theory: &'p Theory,
         limits: ProofLimits,
@@ -355,7 +355,7 @@ impl<'p> Prover<'p> {
     }
 
     /// Adds a claim that is not proved yet.
-    pub fn add_claim(&mut self, claim: ProofClaim) -> ClaimId {
+    pub(crate) fn add_claim(&mut self, claim: ProofClaim) -> ClaimId {
         self.entries.push(ClaimEntry {
             claim,
             evidence: None,
@@ -375,68 +375,68 @@ impl<'p> Prover<'p> {
     }
 
     /// Returns the first claim whose entry passes a test.
-    pub fn claim_where(&self, test: impl FnMut(&ClaimEntry) -> bool) -> Option<ClaimId> {
+    pub(crate) fn claim_where(&self, test: impl FnMut(&ClaimEntry) -> bool) -> Option<ClaimId> {
         self.entries.iter().position(test).map(ClaimId::new)
     }
 
     /// Returns the claim for the property with this index. `reachable` has none.
-    pub fn claim_of(&self, property: usize) -> Option<ClaimId> {
+    pub(crate) fn claim_of(&self, property: usize) -> Option<ClaimId> {
         self.claim_where(|entry| entry.property == Some(property))
     }
 
-    pub fn property_of(&self, claim: ClaimId) -> Option<&'p Property> {
+    pub(crate) fn property_of(&self, claim: ClaimId) -> Option<&'p Property> {
         self.entries[claim].property.map(|index| &self.task.program.properties[index])
     }
 
     /// Iterates over the claims for the properties that the task asks for.
-    pub fn property_claims(&self) -> impl Iterator<Item = ClaimId> {
+    pub(crate) fn property_claims(&self) -> impl Iterator<Item = ClaimId> {
         self.task.properties.iter().filter_map(|&property| self.claim_of(property))
     }
 
-    pub fn hint_claims(&self) -> impl Iterator<Item = ClaimId> {
+    pub(crate) fn hint_claims(&self) -> impl Iterator<Item = ClaimId> {
         ClaimId::range(self.entries.len()).filter(|&claim| self.entries[claim].hint.is_some())
     }
 
-    pub fn proved_claims(&self) -> impl Iterator<Item = ClaimId> {
+    pub(crate) fn proved_claims(&self) -> impl Iterator<Item = ClaimId> {
         ClaimId::range(self.entries.len()).filter(|&claim| self.is_proved(claim))
     }
 
     /// Returns the predicates on which confluence compares runs. A race may decide a `choice`, but
     /// a fault may not, so with faults these include the choices (semantics §5).
-    pub fn output_predicates(&self) -> Vec<PredicateId> {
+    pub(crate) fn output_predicates(&self) -> Vec<PredicateId> {
         let program = self.task.program;
         let choices = if program.faults.allow_any() { &program.choices[..] } else { &[] };
         program.outputs.iter().chain(choices).copied().map(predicate_of).unique().collect()
     }
 
-    pub fn is_proved(&self, claim: ClaimId) -> bool {
+    pub(crate) fn is_proved(&self, claim: ClaimId) -> bool {
         self.entries[claim].evidence.is_some()
     }
 
-    pub fn is_about_fair_runs(&self, claim: ClaimId) -> bool {
+    pub(crate) fn is_about_fair_runs(&self, claim: ClaimId) -> bool {
         self.entries[claim].claim.is_about_fair_runs()
     }
 
     /// Whether a claim comes from a `lemma` declaration.
-    pub fn is_lemma(&self, claim: ClaimId) -> bool {
+    pub(crate) fn is_lemma(&self, claim: ClaimId) -> bool {
         let promise = self.property_of(claim).and_then(|property| property.promise);
         self.entries[claim].hint.is_some() || promise == Some(Promise::Lemma)
     }
 
     /// Whether a claim depends on a count, a sum or a set of facts that change.
-    pub fn depends_on_counting(&self, claim: ClaimId) -> bool {
+    pub(crate) fn depends_on_counting(&self, claim: ClaimId) -> bool {
         let cone = self.structure.cone(self.entries[claim].claim.predicates());
         cone.iter().any(|&predicate| self.rules.is_counting(predicate))
     }
 
     /// Whether a claim depends on state that is updated in place, as opposed to only growing.
-    pub fn depends_on_mutable_state(&self, claim: ClaimId) -> bool {
+    pub(crate) fn depends_on_mutable_state(&self, claim: ClaimId) -> bool {
         let cone = self.structure.cone(self.entries[claim].claim.predicates());
         cone.iter().any(|&predicate| self.structure.is_carried[predicate])
     }
 
     /// Returns states of simulated runs. The first call for each set of samples simulates them.
-    pub fn sampled_states(&mut self, set: SampleSet) -> Rc<[NumericFacts]> {
+    pub(crate) fn sampled_states(&mut self, set: SampleSet) -> Rc<[NumericFacts]> {
         let cache = match set {
             SampleSet::Training => &mut self.training_states,
             SampleSet::HeldOut => &mut self.held_out_states,
@@ -452,7 +452,7 @@ impl<'p> Prover<'p> {
     }
 
     /// Returns the setting for any run, fair or not, of clauses that need not be the program's.
-    pub fn any_run_setting<'s>(
+    pub(crate) fn any_run_setting<'s>(
         &'s self,
         rules: &'s ClausalProgram,
         structure: &'s PredicateStructure,
@@ -468,7 +468,11 @@ impl<'p> Prover<'p> {
     }
 
     /// Tries to refute one entry of a portfolio. `effort` is cut down to the work that is left.
-    pub fn refute(&mut self, portfolio: Vec<PortfolioEntry>, effort: QueryLimits) -> QueryResult {
+    pub(crate) fn refute(
+        &mut self,
+        portfolio: Vec<PortfolioEntry>,
+        effort: QueryLimits,
+    ) -> QueryResult {
         let effort = QueryLimits { work: effort.work.min(self.work_left()), ..effort };
         let (result, work) = refute(portfolio, effort, self.budget);
         self.queries += 1;
@@ -478,7 +482,7 @@ impl<'p> Prover<'p> {
 
     /// Tries to show that a claim has no violation, given that `hypotheses` have no earlier one.
     /// The caller decides whether that amounts to a proof.
-    pub fn refute_violation(
+    pub(crate) fn refute_violation(
         &mut self,
         claim: ClaimId,
         hypotheses: &[ClaimId],
@@ -507,7 +511,7 @@ impl<'p> Prover<'p> {
     }
 
     /// Whether a claim is open, and a query would have more work or more lemmas than its last one.
-    pub fn is_worth_trying(&self, claim: ClaimId, effort: QueryLimits) -> bool {
+    pub(crate) fn is_worth_trying(&self, claim: ClaimId, effort: QueryLimits) -> bool {
         let last = &self.entries[claim].last_query;
         !self.is_proved(claim)
             && (last.work_limit < effort.work || last.proved_count < self.proved_claims().count())

@@ -60,7 +60,7 @@ mod queries;
 mod runs;
 mod slices;
 
-pub use slices::{
+pub(crate) use slices::{
     Views, basis, brief_predicates, is_role, is_view, propagate_emptiness, unfold_views,
 };
 
@@ -82,7 +82,7 @@ use std::collections::BTreeSet;
 impl Prover<'_> {
     /// Tries to prove `finally`, `finally never` or the claim `Late` from commuting updates. Each
     /// obligation may spend `work_for_guesses` units of work on guessing invariants.
-    pub fn prove_commuting(&mut self, claim: ClaimId, work_for_guesses: u64) {
+    pub(crate) fn prove_commuting(&mut self, claim: ClaimId, work_for_guesses: u64) {
         if !self.entries[claim].should_try_commuting
             || self.is_proved(claim)
             || self.is_out_of_budget()
@@ -140,7 +140,7 @@ impl Prover<'_> {
 
     /// Like [`Self::prove_commuting`], but tries only the plan for [`growth`], briefly and without
     /// guesses.
-    pub fn try_growth(&mut self, claim: ClaimId) {
+    pub(crate) fn try_growth(&mut self, claim: ClaimId) {
         if self.is_proved(claim) || !self.uses(Mechanism::CommutingUpdates) {
             return;
         }
@@ -163,7 +163,7 @@ impl Prover<'_> {
 impl Induction<'_, '_> {
     /// Requires all obligations of the plan in the outline. If they hold, returns why the claim
     /// does, in words.
-    pub fn follow_plan(&mut self, claim: ClaimId) -> Option<String> {
+    pub(crate) fn follow_plan(&mut self, claim: ClaimId) -> Option<String> {
         let plan = plans::for_claim(self, claim).into_iter().nth(self.outline.plan)?;
         self.stage = Stage::Started;
         // Ignoring a filter relies on there being no duplicates in flight.
@@ -199,7 +199,7 @@ impl Induction<'_, '_> {
 
 /// How far a plan has come through the obligations of the [`lemma`].
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Stage {
+pub(crate) enum Stage {
     Started,
     PassedIdle,
     PassedEcho,

@@ -99,7 +99,7 @@ impl CandidateCounterexample {
 /// Returns the relation by which users know a predicate. For the helper through which a `may` or
 /// `must` rule offers an input, that is the input's relation. For the values that are merged into a
 /// lattice relation, it is that relation.
-pub fn user_relation(
+pub(crate) fn user_relation(
     program: &Program,
     rules: &ClausalProgram,
     predicate: PredicateId,
@@ -126,7 +126,7 @@ fn symbol_and_predicate<'f>(
 }
 
 /// Lists the relations behind some predicates for the user, without generated ones.
-pub fn relation_names(
+pub(crate) fn relation_names(
     program: &Program,
     rules: &ClausalProgram,
     predicates: impl IntoIterator<Item = PredicateId>,

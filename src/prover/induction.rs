@@ -59,7 +59,7 @@ mod search;
 pub(crate) mod system;
 
 pub use lemmas::HintStatus;
-pub use provenance::missing_effect;
+pub(crate) use provenance::missing_effect;
 
 use crate::ProofAssumption;
 use crate::claims::{ClaimEvidence, ClaimId, ProofClaim, Prover};
@@ -83,7 +83,7 @@ use system::{StateCopies, SymbolicSystem};
 /// A statement within a proof that has queries of its own.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum ProofPart {
+pub(crate) enum ProofPart {
     /// The obligation with this number, in the order of [`Induction::require`], holds.
     Required(usize),
     /// No reachable state matches the cube with this number.
@@ -113,7 +113,7 @@ impl ProofPart {
 
 /// What a certificate must record, so that its check can derive the queries of a proof again.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
-pub struct Outline {
+pub(crate) struct Outline {
     /// For the rule of commuting updates, the index of the plan.
     pub plan: usize,
     /// The order of deliveries on which that rule relies.
@@ -144,7 +144,7 @@ impl Outline {
 
 /// A query that must have no model once the invariant is added to it.
 #[derive(Clone)]
-pub struct Obligation {
+pub(crate) struct Obligation {
     /// What it shows, as a sentence without a period.
     pub title: String,
     /// The description of a counterexample.
@@ -171,7 +171,7 @@ pub struct Obligation {
 
 /// Facts that a counterexample lists under a label such as "it sends".
 #[derive(Clone)]
-pub struct ShownFacts {
+pub(crate) struct ShownFacts {
     pub label: &'static str,
     pub copies: EncodedFacts,
     /// Whether they are updates that the query applies to its state.
@@ -179,23 +179,23 @@ pub struct ShownFacts {
 }
 
 impl ShownFacts {
-    pub fn new(label: &'static str, copies: EncodedFacts) -> Self {
+    pub(crate) fn new(label: &'static str, copies: EncodedFacts) -> Self {
         ShownFacts { label, copies, are_updates: false }
     }
 
-    pub fn updates(label: &'static str, copies: EncodedFacts) -> Self {
+    pub(crate) fn updates(label: &'static str, copies: EncodedFacts) -> Self {
         ShownFacts { label, copies, are_updates: true }
     }
 }
 
 impl Obligation {
     /// Marks it as being about the first state, so that it does not get to assume the invariant.
-    pub fn about_first_state(self) -> Obligation {
+    pub(crate) fn about_first_state(self) -> Obligation {
         Obligation { aspects: &[], ..self }
     }
 
     /// Adds literals to the description of a counterexample.
-    pub fn given(mut self, literals: impl IntoIterator<Item = ClauseLiteral>) -> Obligation {
+    pub(crate) fn given(mut self, literals: impl IntoIterator<Item = ClauseLiteral>) -> Obligation {
         self.encoding.given.extend(literals);
         self
     }
@@ -207,7 +207,7 @@ impl Obligation {
 
 /// A query that applies one update to a reordered state, and the resulting state.
 #[derive(Clone)]
-pub struct AfterUpdate {
+pub(crate) struct AfterUpdate {
     pub query: Obligation,
     pub state: EncodedFacts,
 }
@@ -224,7 +224,7 @@ struct PartProof {
 /// What the proofs about one transition system have found out, so that the next can go on from
 /// there.
 #[derive(Clone)]
-pub struct Progress {
+pub(crate) struct Progress {
     system: Rc<SymbolicSystem>,
     cubes: BTreeMap<usize, Cube>,
     /// The cubes that are proved, along with all that they assume.
@@ -244,7 +244,7 @@ enum Vocabulary {
 }
 
 /// A proof in progress, with the invariant so far.
-pub struct Induction<'i, 'p> {
+pub(crate) struct Induction<'i, 'p> {
     pub prover: &'i mut Prover<'p>,
     pub system: Rc<SymbolicSystem>,
     /// The cubes so far, and the parts that queries may assume.
@@ -286,7 +286,7 @@ pub struct Induction<'i, 'p> {
 
 impl<'p> Prover<'p> {
     /// Returns the cube that a claim forbids in all states, if the claim is such an invariant.
-    pub fn forbidden_cube(&self, claim: ClaimId) -> Option<Cube> {
+    pub(crate) fn forbidden_cube(&self, claim: ClaimId) -> Option<Cube> {
         let entry = &self.entries[claim];
         if let Some(hint) = entry.implied_by {
             return Some(self.rules.hints[hint].clone());
@@ -365,7 +365,7 @@ impl<'p> Prover<'p> {
     /// transition system describes it. The invariant starts with the claim, the lemmas of the
     /// program, the keys of its tables, the guess that what observers see outlasts its step, and
     /// all that earlier proofs have found.
-    pub fn start_induction(&mut self, claim: Option<ClaimId>) -> Option<Induction<'_, 'p>> {
+    pub(crate) fn start_induction(&mut self, claim: Option<ClaimId>) -> Option<Induction<'_, 'p>> {
         let tables = self.tables_for(claim);
         let progress = match self.progress.get(&tables) {
             Some(progress) => progress.clone(),
@@ -397,7 +397,7 @@ impl<'p> Prover<'p> {
 
     /// Looks for an inductive invariant that includes a claim, unless the claim is already proved.
     /// It stops guessing after `work_for_guesses` units of work.
-    pub fn find_invariant(&mut self, claim: ClaimId, work_for_guesses: u64) {
+    pub(crate) fn find_invariant(&mut self, claim: ClaimId, work_for_guesses: u64) {
         if self.is_proved(claim) || self.is_out_of_budget() || !self.uses(Mechanism::Induction) {
             return;
         }
@@ -430,7 +430,7 @@ impl<'p> Prover<'p> {
 
     /// Returns the queries that prove a claim with this outline, or `None` if it cannot have such a
     /// proof. The outline comes from a certificate, so it is not trusted.
-    pub fn outlined_queries(
+    pub(crate) fn outlined_queries(
         &mut self,
         claim: ClaimId,
         outline: &Outline,
@@ -566,7 +566,7 @@ impl<'i, 'p> Induction<'i, 'p> {
     }
 
     /// Switches to [`Vocabulary::History`], in which guesses read `events` with `ever`.
-    pub fn guess_about_history(
+    pub(crate) fn guess_about_history(
         &mut self,
         aspects: &'static [Aspect],
         events: BTreeSet<PredicateId>,
@@ -600,13 +600,13 @@ impl<'i, 'p> Induction<'i, 'p> {
     }
 
     /// Ends a proof that has failed, and returns its counterexample.
-    pub fn give_up(mut self) -> Option<CandidateCounterexample> {
+    pub(crate) fn give_up(mut self) -> Option<CandidateCounterexample> {
         self.save_progress();
         self.counterexample
     }
 
     /// Whether it only lists the queries of a certificate, and so must not call the solver.
-    pub fn is_checking_certificate(&self) -> bool {
+    pub(crate) fn is_checking_certificate(&self) -> bool {
         self.expected_queries.is_some()
     }
 
@@ -618,7 +618,7 @@ impl<'i, 'p> Induction<'i, 'p> {
 
     /// Forgets all that depends on the previous plan of commuting updates. The cubes about
     /// reachable states stay, and also become guesses about reordered ones.
-    pub fn switch_to_plan(&mut self, plan: usize) {
+    pub(crate) fn switch_to_plan(&mut self, plan: usize) {
         self.proofs.retain(|part, _| part.is_reached());
         self.dropped.retain(|part| part.is_reached());
         self.suspended.retain(|part| part.is_reached());
@@ -634,7 +634,7 @@ impl<'i, 'p> Induction<'i, 'p> {
     }
 
     /// Requires all obligations or none: after a failure, the certificate has no trace of them.
-    pub fn require_all(&mut self, obligations: Vec<Obligation>) -> bool {
+    pub(crate) fn require_all(&mut self, obligations: Vec<Obligation>) -> bool {
         let count = self.required.len();
         if obligations.into_iter().all(|obligation| self.require(obligation)) {
             return true;
@@ -651,7 +651,7 @@ impl<'i, 'p> Induction<'i, 'p> {
 
     /// Like [`Self::require`], for an optional obligation, which is worth no guess and no
     /// explanation.
-    pub fn probe(&mut self, obligation: Obligation) -> bool {
+    pub(crate) fn probe(&mut self, obligation: Obligation) -> bool {
         let work_for_guesses = std::mem::take(&mut self.work_for_guesses);
         let explains = std::mem::take(&mut self.explains);
         let holds = self.require(obligation);
@@ -662,7 +662,7 @@ impl<'i, 'p> Induction<'i, 'p> {
 
     /// Tries to prove an obligation, along with the invariant that it needs, and returns whether
     /// that succeeded. While a certificate is checked, the answer is the one in its outline.
-    pub fn require(&mut self, obligation: Obligation) -> bool {
+    pub(crate) fn require(&mut self, obligation: Obligation) -> bool {
         let is_trivial = obligation.encoding.given.contains(&truth(false));
         if is_trivial {
             return true;
@@ -701,7 +701,7 @@ impl<'i, 'p> Induction<'i, 'p> {
 
     /// Ends a successful proof of `roots` and of the required obligations. The evidence has only
     /// the cubes that these need.
-    pub fn into_evidence(mut self, mut roots: Vec<ProofPart>) -> ClaimEvidence {
+    pub(crate) fn into_evidence(mut self, mut roots: Vec<ProofPart>) -> ClaimEvidence {
         self.save_progress();
         roots.extend(self.outline.parts.iter().filter(|part| part.is_required()));
         let parts = BTreeSet::from_iter(self.with_dependencies(roots));

@@ -144,7 +144,7 @@ pub fn supports(feature: Feature) -> bool {
 }
 
 /// Returns whether the axioms about fair runs are true of a program, and say something about it.
-pub fn covers_fair_runs(program: &Program) -> bool {
+pub(crate) fn covers_fair_runs(program: &Program) -> bool {
     // This also excludes `must` rules, which have no limit.
     let inputs_end = program.environment.inputs.iter().all(|rule| rule.limit.is_some());
     // With infinitely many states, `timely` can remove all fair runs.

@@ -61,7 +61,6 @@ use crate::translate::rules::{
 use dedalus::plant_bug;
 use dedalus::program::cube::Aspect;
 use dedalus::program::{Feature, Program, PropertyKind, RuleKind};
-use itertools::Itertools as _;
 use late::LateSteps;
 use semantics::mechanism::Mechanism;
 use std::collections::BTreeSet;
@@ -86,7 +85,7 @@ fn supports(feature: Feature) -> bool {
 impl Prover<'_> {
     /// Returns all events and messages, if each message just passes an event on, as in an
     /// operation-based CRDT. The state of a node then depends on what it has ever received.
-    pub fn operation_events(&self) -> Option<BTreeSet<PredicateId>> {
+    pub(crate) fn operation_events(&self) -> Option<BTreeSet<PredicateId>> {
         let rules = &self.rules;
         let is_event = |predicate: &Predicate| predicate.is_event && predicate.relation.is_some();
         let events = rules.predicates_where(is_event).collect();
@@ -100,7 +99,11 @@ impl Prover<'_> {
 
     /// Tries to prove `finally`, `finally never` or [`ProofClaim::SameAtRest`]. With `events`, the
     /// guesses are about the history of these.
-    pub fn prove_by_quiescence(&mut self, claim: ClaimId, events: Option<BTreeSet<PredicateId>>) {
+    pub(crate) fn prove_by_quiescence(
+        &mut self,
+        claim: ClaimId,
+        events: Option<BTreeSet<PredicateId>>,
+    ) {
         if self.is_proved(claim) || !self.uses(Mechanism::Quiescence) {
             return;
         }
@@ -127,7 +130,7 @@ impl Prover<'_> {
 impl Induction<'_, '_> {
     /// Requires all obligations of the rule, with the measures of the outline if it has any. If
     /// they hold, returns why the claim does, in words.
-    pub fn follow_quiescence(&mut self, claim: ClaimId) -> Option<String> {
+    pub(crate) fn follow_quiescence(&mut self, claim: ClaimId) -> Option<String> {
         let program = self.prover.task.program;
         let omitted = self.prover.limits.skipped_obligation;
         let claim = self.prover.entries[claim].claim.clone();

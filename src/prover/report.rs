@@ -156,7 +156,7 @@ struct Support {
 
 impl Prover<'_> {
     /// Ends the attempt. `agreement` is its result for confluence, if it has tried that.
-    pub fn into_report(mut self, agreement: Option<Agreement>) -> ProverReport {
+    pub(crate) fn into_report(mut self, agreement: Option<Agreement>) -> ProverReport {
         let mut report = ProverReport::default();
         let mut used = BTreeSet::new();
         for &property in self.task.properties {
@@ -369,7 +369,7 @@ impl Prover<'_> {
 
     /// Returns what each claim about fair runs takes for granted: that the `may` rules with a limit
     /// stop at some time.
-    pub fn finite_inputs(&self) -> impl Iterator<Item = ProofAssumption> {
+    pub(crate) fn finite_inputs(&self) -> impl Iterator<Item = ProofAssumption> {
         let inputs = self.task.program.environment.inputs.iter().enumerate();
         inputs
             .filter(|(_, rule)| rule.limit.is_some())
@@ -437,7 +437,7 @@ impl Prover<'_> {
     }
 
     /// Returns a claim in words.
-    pub fn describe(&self, claim: ClaimId) -> String {
+    pub(crate) fn describe(&self, claim: ClaimId) -> String {
         let entry = &self.entries[claim];
         if let Some(property) = self.property_of(claim) {
             return self.task.program.show_property(property);

@@ -26,10 +26,10 @@ use share::Share;
 use smt::instantiation::QueryLimits;
 
 /// The work for an ordinary query about one step.
-pub const STEP_QUERY: u64 = 3_000_000;
+pub(crate) const STEP_QUERY: u64 = 3_000_000;
 
 /// The work for judging a lemma about states, or for shrinking a counterexample.
-pub const SIDE_TASK: u64 = 2 * STEP_QUERY;
+pub(crate) const SIDE_TASK: u64 = 2 * STEP_QUERY;
 
 /// The maximum cost of an axiom instance in a query about a goal.
 const MAX_COST_FOR_GOAL: u32 = 90;
@@ -107,7 +107,7 @@ impl ProofLimits {
 
 /// What the rule that is working may spend, in the units of [`ProofLimits`].
 #[derive(Debug, Clone, Copy)]
-pub struct Allowance {
+pub(crate) struct Allowance {
     /// The work that it was given.
     pub work: u64,
     /// The value of [`Prover::work_spent`] at which it must stop.
@@ -120,14 +120,14 @@ pub struct Allowance {
 
 impl Allowance {
     /// Returns the allowance with which an attempt starts.
-    pub fn initial(limits: ProofLimits) -> Allowance {
+    pub(crate) fn initial(limits: ProofLimits) -> Allowance {
         let ProofLimits { work, query, is_last, .. } = limits;
         Allowance { work, until: work, query, is_last }
     }
 }
 
 /// A prover, or a proof in progress that has borrowed it.
-pub trait Scheduled<'p>: Sized {
+pub(crate) trait Scheduled<'p>: Sized {
     fn prover(&mut self) -> &mut Prover<'p>;
 
     /// Runs an action within an allowance. Afterward, as much work is left as before.
@@ -156,7 +156,7 @@ impl<'p> Scheduled<'p> for Induction<'_, 'p> {
 
 impl Prover<'_> {
     /// Tries all goals. Returns the result for confluence, if the task asks for it.
-    pub fn follow_schedule(&mut self) -> Option<Agreement> {
+    pub(crate) fn follow_schedule(&mut self) -> Option<Agreement> {
         let goals: Vec<ClaimId> = self.property_claims().chain(self.hint_claims()).collect();
 
         self.prove_safety(&goals);
@@ -178,32 +178,32 @@ impl Prover<'_> {
     }
 
     /// Whether a proof rule or a kind of template is switched on.
-    pub fn uses(&self, mechanism: Mechanism) -> bool {
+    pub(crate) fn uses(&self, mechanism: Mechanism) -> bool {
         self.limits.mechanisms.contains(mechanism)
     }
 
     /// Returns an allowance of this much work from now on.
-    pub fn allow(&self, work: u64) -> Allowance {
+    pub(crate) fn allow(&self, work: u64) -> Allowance {
         Allowance { work, until: self.work_spent + work, ..self.allowance }
     }
 
     /// Whether the rule must stop, because its allowance or the caller's budget is used up.
-    pub fn is_out_of_budget(&self) -> bool {
+    pub(crate) fn is_out_of_budget(&self) -> bool {
         self.work_left() == 0 || self.budget.check().is_err()
     }
 
     /// Returns what is left of the allowance.
-    pub fn work_left(&self) -> u64 {
+    pub(crate) fn work_left(&self) -> u64 {
         self.allowance.until.saturating_sub(self.work_spent)
     }
 
     /// Returns the limits for a query that gets a share of [`Allowance::query`].
-    pub fn effort(&self, share: Share) -> QueryLimits {
+    pub(crate) fn effort(&self, share: Share) -> QueryLimits {
         QueryLimits { work: share.of(self.allowance.query), max_cost: Some(MAX_COST_FOR_GOAL) }
     }
 
     /// Returns a share of some work, or 0 if the attempt does not guess.
-    pub fn for_guesses(&self, share: Share, work: u64) -> u64 {
+    pub(crate) fn for_guesses(&self, share: Share, work: u64) -> u64 {
         if self.limits.guesses { share.of(work) } else { 0 }
     }
 

@@ -43,8 +43,9 @@ mod shared;
 pub(crate) mod sorts;
 mod structure;
 
-pub use operations::{arithmetic, compare, precedes};
-pub use premises::{faulty_nodes, roles, split_into_roles};
+pub(crate) use operations::{arithmetic, compare, precedes};
+pub use premises::roles;
+pub(crate) use premises::{faulty_nodes, split_into_roles};
 
 use crate::obstacle::{TranslationError, UntranslatedItem};
 use body::{ClauseBuilder, ProjectionKey, Viewpoint};
@@ -62,7 +63,7 @@ use sorts::{ClassIndex, Classes};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Translates a program. What has no translation is listed in [`ClausalProgram::untranslated`].
-pub fn translate(program: &Program) -> ClausalProgram {
+pub(crate) fn translate(program: &Program) -> ClausalProgram {
     let mut translator = translate_items(program, &vec![true; program.relations.len()]);
     translator.add_premises();
     for rule in &program.rules {
@@ -118,7 +119,7 @@ fn translate_items<'p>(program: &'p Program, is_wanted: &[bool]) -> Translator<'
 }
 
 /// Returns a fact as a rule without a body, at one node or at all.
-pub fn fact_as_rule(given: &WrittenFact) -> Rule {
+pub(crate) fn fact_as_rule(given: &WrittenFact) -> Rule {
     let terms =
         given.fact.values.iter().map(|&value| HeadTerm::Expr(Expr::Constant(value))).collect();
     Rule {

@@ -140,7 +140,7 @@ pub fn no_nodes() -> Diagnostic {
 }
 
 /// Returns the error for unknown inputs in a build without a solver.
-pub fn no_solver() -> Diagnostic {
+pub(crate) fn no_solver() -> Diagnostic {
     Diagnostic::new(
         codes::NO_SOLVER,
         "the program has unknown inputs, and this build of watershed has no solver",

@@ -442,7 +442,7 @@ pub fn facts(facts: Vec<String>, what: &str) -> Text {
 }
 
 /// Returns a next step if a run violates a lemma.
-pub fn advice_on_false_lemma(case: &CheckCase<'_>) -> Option<String> {
+pub(crate) fn advice_on_false_lemma(case: &CheckCase<'_>) -> Option<String> {
     let mut violated = case.answer.violations.iter().map(|run| &run.property);
     let lemma = violated.find(|property| property.promise == Some(Promise::Lemma))?;
     let name = case.program.show_property(lemma);

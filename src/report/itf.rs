@@ -39,7 +39,7 @@ struct State {
 }
 
 /// Returns the ITF file for an asynchronous run (semantics §2).
-pub fn asynchronous_trace(program: &Program, run: &RecordedRun<'_>) -> String {
+pub(crate) fn asynchronous_trace(program: &Program, run: &RecordedRun<'_>) -> String {
     let mut replay = Replay::new(program, run);
     let mut states = vec![State { step: None, variables: replay.variables(None) }];
     for record in run.records {
@@ -192,7 +192,7 @@ impl<'a> Replay<'a> {
 }
 
 /// Returns the ITF file for a synchronous run (semantics §5). State 0 is before the first round.
-pub fn synchronous_trace(program: &Program, recorded: &RecordedRounds<'_>) -> String {
+pub(crate) fn synchronous_trace(program: &Program, recorded: &RecordedRounds<'_>) -> String {
     let variables = object_of([
         ("round", integer(0)),
         ("crashed", set([])),

@@ -118,7 +118,7 @@ impl Checkpoints {
     }
 
     /// Starts the next search, and returns its number.
-    pub fn begin_search(&self) -> u64 {
+    pub(crate) fn begin_search(&self) -> u64 {
         let mut state = self.state();
         let search = state.next_search;
         state.next_search += 1;
@@ -151,7 +151,7 @@ impl Checkpoints {
     }
 
     /// Whether the latest search took long enough to be worth saving when it ends.
-    pub fn is_worth_saving(&self) -> bool {
+    pub(crate) fn is_worth_saving(&self) -> bool {
         self.state().search_began.elapsed() >= MIN_TIME_WORTH_SAVING
     }
 
@@ -197,7 +197,7 @@ impl Checkpoints {
     }
 
     /// Records that a search could not be resumed, so that there is no answer.
-    pub fn set_resume_error(&self, error: io::Error) {
+    pub(crate) fn set_resume_error(&self, error: io::Error) {
         self.state().resume_error = Some(error);
     }
 

@@ -47,7 +47,7 @@ pub type OutputNumber = u32;
 pub type OutputSet = u32;
 
 /// Stands for the output facts of a node that has stopped forever. They are not part of an outcome.
-pub const NO_OUTPUTS: OutputSet = OutputSet::MAX;
+pub(crate) const NO_OUTPUTS: OutputSet = OutputSet::MAX;
 
 /// The choice that determines a transition: which node takes a step, what is delivered, and what
 /// stays in flight to that node.

@@ -75,7 +75,7 @@ pub fn breach_diagnostic(program: &Program) -> Option<Diagnostic> {
 
 /// Returns the program that has only this observer rule, and the rules of the static relations on
 /// which it depends.
-pub fn program_for(program: &Program, rule: &Rule) -> Program {
+pub(crate) fn program_for(program: &Program, rule: &Rule) -> Program {
     let is_static = program.static_relations();
     let is_read = program.cone_of_influence(rule.reads());
     let is_needed = |rule: &&Rule| {

@@ -251,7 +251,7 @@ impl Channels {
     }
 
     /// Returns the pasts of the nodes and of the causal copies in flight.
-    pub fn causal_pasts(&self, program: &Program) -> CausalPasts {
+    pub(crate) fn causal_pasts(&self, program: &Program) -> CausalPasts {
         let mut sending_steps = vec![BTreeSet::new(); program.nodes.len()];
         for copy in self.copies.iter().filter(|copy| copy.clock.is_some()) {
             sending_steps[copy.from].insert(copy.position.step);

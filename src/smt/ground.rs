@@ -84,7 +84,7 @@ impl GroundSolver {
     }
 
     /// Returns whether this very formula was added.
-    pub fn is_asserted(&self, formula: TermRef) -> bool {
+    pub(crate) fn is_asserted(&self, formula: TermRef) -> bool {
         self.asserted.contains(&formula)
     }
 
@@ -142,7 +142,7 @@ impl GroundSolver {
 
     /// Finds an unsatisfiable subset of the formulas, and returns for each whether it belongs to
     /// that subset. Returns `None` if they are satisfiable or the solver gives up.
-    pub fn unsat_core(
+    pub(crate) fn unsat_core(
         &mut self,
         arena: &TermArena,
         formulas: &[TermRef],

@@ -25,7 +25,7 @@ impl GroundSolver {
 
     pub fn assert(&mut self, _: &TermArena, _: TermRef) {}
 
-    pub fn is_asserted(&self, _: TermRef) -> bool {
+    pub(crate) fn is_asserted(&self, _: TermRef) -> bool {
         false
     }
 
@@ -41,7 +41,7 @@ impl GroundSolver {
         0
     }
 
-    pub fn unsat_core(
+    pub(crate) fn unsat_core(
         &mut self,
         _: &TermArena,
         _: &[TermRef],

@@ -329,7 +329,7 @@ impl fmt::Display for Sort {
 }
 
 /// Formats variables as a quantifier or a definition binds them, such as `((n Node) (t Int))`.
-pub fn binders(variables: &[SmtTerm]) -> String {
+pub(crate) fn binders(variables: &[SmtTerm]) -> String {
     let mut pairs = variables.iter().map(|variable| format!("({variable} {})", variable.sort()));
     format!("({})", pairs.join(" "))
 }

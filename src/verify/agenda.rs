@@ -67,7 +67,7 @@ impl Purpose {
 }
 
 impl<'d> Agenda<'d> {
-    pub fn new(
+    pub(crate) fn new(
         problem: &'d Problem<'d>,
         plan: Plan,
         programs: &'d ProgramArena,
@@ -91,18 +91,18 @@ impl<'d> Agenda<'d> {
     }
 
     /// Makes this the only task, whose result is passed on as it is.
-    pub fn set_only_task(&mut self, task: Task<'d>) {
+    pub(crate) fn set_only_task(&mut self, task: Task<'d>) {
         self.task = Some(task);
         self.is_closed = true;
     }
 
-    pub fn task(&self) -> Option<&Task<'d>> {
+    pub(crate) fn task(&self) -> Option<&Task<'d>> {
         self.task.as_ref()
     }
 
     /// Returns why no more work is wanted or possible although goals may be open, in words for the
     /// log. Returns `None` if the work should go on.
-    pub fn reason_to_stop(&self, known: &Knowledge) -> Option<&'static str> {
+    pub(crate) fn reason_to_stop(&self, known: &Knowledge) -> Option<&'static str> {
         if known.has_runtime_error() {
             return Some("a rule fails with a runtime error");
         }
@@ -176,7 +176,7 @@ impl<'d> Agenda<'d> {
     }
 
     /// Returns why the current task no longer fits what is wanted, or `None` if it still does.
-    pub fn why_outdated(&self, known: &Knowledge, clock: WorkClock) -> Option<&'static str> {
+    pub(crate) fn why_outdated(&self, known: &Knowledge, clock: WorkClock) -> Option<&'static str> {
         let purpose = self.purpose.as_ref()?;
         match self.wanted_goals(known, clock) {
             Some(wanted) if wanted == purpose.wanted => None,
@@ -186,7 +186,7 @@ impl<'d> Agenda<'d> {
     }
 
     /// Sets the current task, unless no further search is needed or none would help.
-    pub fn start_next_task(&mut self, known: &Knowledge, clock: WorkClock) {
+    pub(crate) fn start_next_task(&mut self, known: &Knowledge, clock: WorkClock) {
         if self.is_closed {
             return;
         }
@@ -279,7 +279,7 @@ impl<'d> Agenda<'d> {
 
     /// Takes the result of the current task, and returns it as evidence about the problem. Returns
     /// `None` if that takes a further task, which then becomes current.
-    pub fn end_task(&mut self, mut evidence: Evidence, end: TaskEnd) -> Option<Evidence> {
+    pub(crate) fn end_task(&mut self, mut evidence: Evidence, end: TaskEnd) -> Option<Evidence> {
         let task = self.task.take()?;
         let Some(purpose) = &self.purpose else { return Some(evidence) };
         let goals = purpose.task_goals(&self.problem.program);

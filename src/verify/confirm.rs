@@ -24,7 +24,12 @@ impl Replays {
     /// Replays the runs for properties in `evidence`. Removes from it those that add nothing to the
     /// earlier ones, and those whose replay hits a limit or a runtime error. Returns whether a new
     /// violation was confirmed.
-    pub fn confirm(&mut self, evidence: &mut Evidence, program: &Program, budget: &Budget) -> bool {
+    pub(crate) fn confirm(
+        &mut self,
+        evidence: &mut Evidence,
+        program: &Program,
+        budget: &Budget,
+    ) -> bool {
         let mut has_new_violation = false;
         // Evidence that is only about the outcome may have no entries for the properties.
         let properties = program.properties.iter().take(evidence.properties.len());

@@ -87,7 +87,7 @@ impl Stage<'_> {
 }
 
 impl<'d> ExhaustiveSearch<'d> {
-    pub fn new(task: Task<'d>, programs: &'d ProgramArena) -> Self {
+    pub(crate) fn new(task: Task<'d>, programs: &'d ProgramArena) -> Self {
         ExhaustiveSearch {
             stage: Stage::Start(task.algorithm),
             task,
@@ -102,7 +102,7 @@ impl<'d> ExhaustiveSearch<'d> {
 
     /// Does a little work, and returns the result if the search has ended. With `dismiss`, it ends
     /// as soon as it can, which may take a few more calls.
-    pub fn step(&mut self, storage: &mut Storage<'_>, dismiss: bool) -> Option<Evidence> {
+    pub(crate) fn step(&mut self, storage: &mut Storage<'_>, dismiss: bool) -> Option<Evidence> {
         let placeholder = Stage::Start(self.task.algorithm);
         let stage = std::mem::replace(&mut self.stage, placeholder);
         let is_starting = stage.is_starting();
@@ -135,7 +135,7 @@ impl<'d> ExhaustiveSearch<'d> {
     }
 
     /// Ends the search as soon as possible, and returns what it has found.
-    pub fn dismiss(&mut self, storage: &mut Storage<'_>) -> Evidence {
+    pub(crate) fn dismiss(&mut self, storage: &mut Storage<'_>) -> Evidence {
         loop {
             let dismiss = true;
             if let Some(evidence) = self.step(storage, dismiss) {

@@ -90,7 +90,7 @@ pub(crate) struct Family<'f> {
 }
 
 impl<'f> Family<'f> {
-    pub fn new(problem: &'f Problem<'f>, plan: Plan, budget: &'f Budget) -> Self {
+    pub(crate) fn new(problem: &'f Problem<'f>, plan: Plan, budget: &'f Budget) -> Self {
         Family {
             problem,
             // A case needs an answer only for itself, and no proof for all instances.
@@ -109,7 +109,7 @@ impl<'f> Family<'f> {
 
     /// Decides one case within `budget`, without adding it yet. `text` is its instance or
     /// valuation, and `read` is the program combined with `text`.
-    pub fn decide_case(
+    pub(crate) fn decide_case(
         &self,
         text: &str,
         read: &ReadResult,
@@ -121,7 +121,7 @@ impl<'f> Family<'f> {
 
     /// Like [`Self::decide_case`], but evaluates `logging` if it is given, which is the same
     /// program with the logs for [`path_conditions`].
-    pub fn decide_logged_case(
+    pub(crate) fn decide_logged_case(
         &self,
         text: &str,
         read: &ReadResult,
@@ -174,7 +174,7 @@ impl<'f> Family<'f> {
     }
 
     /// Passes on an update about a case that is decided without knowledge of the earlier ones.
-    pub fn forward(&self, update: UnitUpdate, watcher: &mut dyn CaseWatcher) {
+    pub(crate) fn forward(&self, update: UnitUpdate, watcher: &mut dyn CaseWatcher) {
         match update {
             UnitUpdate::Progress(progress) => {
                 watcher
@@ -191,7 +191,7 @@ impl<'f> Family<'f> {
     }
 
     /// Returns the size of all searches so far.
-    pub fn progress(&self) -> SearchProgress {
+    pub(crate) fn progress(&self) -> SearchProgress {
         SearchProgress::default().after(self.statistics.states, self.statistics.transitions)
     }
 
@@ -205,13 +205,13 @@ impl<'f> Family<'f> {
     }
 
     /// Adds a case in which all goals hold.
-    pub fn add_verified_case(&mut self, statistics: &SearchStatistics) {
+    pub(crate) fn add_verified_case(&mut self, statistics: &SearchStatistics) {
         self.statistics.add(statistics);
         self.case_count += 1;
     }
 
     /// Adds the answer for one case.
-    pub fn add_case(&mut self, text: &str, read: ReadResult, answer: ProblemAnswer) {
+    pub(crate) fn add_case(&mut self, text: &str, read: ReadResult, answer: ProblemAnswer) {
         let verdict = answer.verdict;
         self.statistics.add(&answer.known.statistics);
         self.case_count += 1;
@@ -269,32 +269,32 @@ impl<'f> Family<'f> {
     }
 
     /// Records that no goal is known to hold in some case, because this limit was reached.
-    pub fn leave_open(&mut self, bound: Bound) {
+    pub(crate) fn leave_open(&mut self, bound: Bound) {
         self.bound.get_or_insert(bound);
         self.holding.clear();
     }
 
     /// Returns whether no further case is needed.
-    pub fn stops_early(&self) -> bool {
+    pub(crate) fn stops_early(&self) -> bool {
         self.stops_early
     }
 
     /// Returns the work so far, in transitions. Reading a case, and the runs after a search that
     /// gave up, count too.
-    pub fn work(&self) -> usize {
+    pub(crate) fn work(&self) -> usize {
         self.statistics.transitions
             + self.case_count * READING_WORK
             + self.inconclusive_count * SIMULATION_WORK
     }
 
     /// Returns the first limit that left a goal open in some case.
-    pub fn bound(&self) -> Option<Bound> {
+    pub(crate) fn bound(&self) -> Option<Bound> {
         self.bound
     }
 
     /// Returns the answer for the family, and the case whose runs it shows. `enumeration_limit` is
     /// the limit that kept the caller from adding all cases, if any.
-    pub fn finish(
+    pub(crate) fn finish(
         mut self,
         enumeration_limit: Option<Bound>,
     ) -> (ProblemAnswer, Option<RefutingCase>) {

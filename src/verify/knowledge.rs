@@ -59,7 +59,7 @@ impl Knowledge {
     }
 
     /// Adds calls of a solver to the statistics.
-    pub fn count_solver_calls(&mut self, calls: u64) {
+    pub(crate) fn count_solver_calls(&mut self, calls: u64) {
         self.0.statistics.solver_calls += calls;
     }
 
@@ -150,7 +150,7 @@ impl Evidence {
     }
 
     /// Returns whether some property is open.
-    pub fn has_open_property(&self) -> bool {
+    pub(crate) fn has_open_property(&self) -> bool {
         self.properties.iter().any(KnownStatus::is_open)
     }
 
@@ -321,7 +321,7 @@ impl Evidence {
     }
 
     /// Shortens the list of models to at most `max`.
-    pub fn limit_models(&mut self, max: usize) {
+    pub(crate) fn limit_models(&mut self, max: usize) {
         self.models.truncate(max);
         if self.models_found > max {
             self.models_complete = false;

@@ -134,7 +134,7 @@ pub struct WorkClock {
 impl WorkClock {
     /// The work at the first tick. A smaller search takes only a moment and finds shortest runs, so
     /// nothing interrupts it.
-    pub const FIRST_TICK: usize = 1 << 13;
+    pub(crate) const FIRST_TICK: usize = 1 << 13;
 
     const TICKS_PER_DOUBLING: usize = 4;
 

@@ -168,7 +168,7 @@ impl<'p> Problem<'p> {
 
     /// Returns whether the program comes with an instance whose runs can refute the goals. It must
     /// have nodes, and under [`InputDomain::Any`] it must also satisfy the assumptions.
-    pub fn has_instance(&self) -> bool {
+    pub(crate) fn has_instance(&self) -> bool {
         if self.program.nodes.is_empty() {
             return false;
         }

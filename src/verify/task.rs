@@ -34,7 +34,7 @@ pub struct ExhaustiveOptions {
 
 impl ExhaustiveOptions {
     /// Returns whether all ultimate models are wanted, even after the verdict is clear.
-    pub const fn lists_all_models(&self) -> bool {
+    pub(crate) const fn lists_all_models(&self) -> bool {
         matches!(self.detail, OutcomeDetail::Models)
     }
 
@@ -78,7 +78,7 @@ pub(crate) enum Algorithm {
 
 impl Algorithm {
     /// Returns the name that `-v` prints.
-    pub fn name(self) -> &'static str {
+    pub(crate) fn name(self) -> &'static str {
         match self {
             Algorithm::Safety => "safety on tables",
             Algorithm::Liveness | Algorithm::Repeating => "fair runs on tables",
@@ -126,7 +126,7 @@ pub(crate) struct Task<'d> {
 
 impl<'d> Task<'d> {
     /// Creates the task of finding the ultimate models and violations of a program as it is.
-    pub fn new(program: &'d Program, options: ExhaustiveOptions, budget: Budget) -> Self {
+    pub(crate) fn new(program: &'d Program, options: ExhaustiveOptions, budget: Budget) -> Self {
         Task {
             program,
             options,
@@ -140,12 +140,12 @@ impl<'d> Task<'d> {
     }
 
     /// Returns whether the task is for a verdict, as opposed to a list of models or a wanted run.
-    pub fn is_for_verdict(&self) -> bool {
+    pub(crate) fn is_for_verdict(&self) -> bool {
         matches!(self.aim, TaskAim::Verdict { .. })
     }
 
     /// Returns whether [`Algorithm::Safety`] can decide the task.
-    pub fn is_about_safety(&self) -> bool {
+    pub(crate) fn is_about_safety(&self) -> bool {
         let program = self.program;
         self.is_for_verdict()
             && !program.properties.is_empty()

@@ -1,10 +1,10 @@
 //! The answers of the library. They own their data, and spell facts as the program does, such as
 //! `value(#reg, red)`.
 
-pub mod classification;
-pub mod comparison;
-pub mod driven;
-pub mod tolerance;
+pub(crate) mod classification;
+pub(crate) mod comparison;
+pub(crate) mod driven;
+pub(crate) mod tolerance;
 
 use crate::{Basis, Bound, Scope, Statistics, Step, Verdict};
 use dedalus::diagnostic::render::render;

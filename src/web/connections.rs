@@ -10,7 +10,7 @@ use std::time::Duration;
 const MAX_CONNECTIONS: usize = 64;
 
 /// A connection to a client. Dropping it closes the socket, and makes room for another one.
-pub struct Connection {
+pub(crate) struct Connection {
     /// The socket.
     pub stream: TcpStream,
     /// Whether the server is only waiting for the client to send something, or to hang up.
@@ -19,7 +19,7 @@ pub struct Connection {
 
 impl Connection {
     /// Does some work for the client, during which the connection is not evicted.
-    pub fn while_busy<T>(&self, work: impl FnOnce() -> T) -> T {
+    pub(crate) fn while_busy<T>(&self, work: impl FnOnce() -> T) -> T {
         self.is_idle.store(false, Ordering::Relaxed);
         let result = work();
         self.is_idle.store(true, Ordering::Relaxed);
@@ -29,12 +29,12 @@ impl Connection {
 
 /// The open connections, the oldest first.
 #[derive(Default)]
-pub struct Connections(Vec<Weak<Connection>>);
+pub(crate) struct Connections(Vec<Weak<Connection>>);
 
 impl Connections {
     /// Adds a connection. If there is no room, it evicts the oldest idle one, or waits if all are
     /// busy.
-    pub fn admit(&mut self, stream: TcpStream) -> Arc<Connection> {
+    pub(crate) fn admit(&mut self, stream: TcpStream) -> Arc<Connection> {
         while !self.make_room() {
             thread::sleep(Duration::from_millis(10));
         }

@@ -15,13 +15,13 @@ const MAX_BODY: usize = 4 << 20;
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// How long to watch a waiting client, before looking again for a free worker or for its answer.
-pub const POLL_INTERVAL: Duration = Duration::from_millis(5);
+pub(crate) const POLL_INTERVAL: Duration = Duration::from_millis(5);
 
 /// The status of a request that is not valid HTTP.
 const BAD_REQUEST: &str = "400 Bad Request";
 
 /// A complete response, which is sent in one piece.
-pub struct HttpResponse {
+pub(crate) struct HttpResponse {
     /// The status code and its name.
     pub status: &'static str,
     /// The media type of the body.
@@ -31,17 +31,17 @@ pub struct HttpResponse {
 
 impl HttpResponse {
     /// Creates a successful response.
-    pub fn ok(media_type: &'static str, body: impl Into<Vec<u8>>) -> Self {
+    pub(crate) fn ok(media_type: &'static str, body: impl Into<Vec<u8>>) -> Self {
         HttpResponse { status: "200 OK", media_type, body: body.into() }
     }
 
     /// Creates a response that says in plain text why there is no answer.
-    pub fn refusal(status: &'static str, reason: &str) -> Self {
+    pub(crate) fn refusal(status: &'static str, reason: &str) -> Self {
         HttpResponse { status, media_type: "text/plain", body: reason.into() }
     }
 
     /// Sends the response, and ends the connection. `policy` is the content security policy.
-    pub fn send(&self, mut stream: &TcpStream, policy: &str) -> io::Result<()> {
+    pub(crate) fn send(&self, mut stream: &TcpStream, policy: &str) -> io::Result<()> {
         let HttpResponse { status, media_type, body } = self;
         let head = format!(
             "HTTP/1.1 {status}\r\nContent-Type: {media_type}; charset=utf-8\r\n\
@@ -63,7 +63,7 @@ impl HttpResponse {
 }
 
 /// A request whose body may still be on its way.
-pub struct HttpRequest {
+pub(crate) struct HttpRequest {
     /// The method, such as `GET`.
     pub method: String,
     /// The path, without a query.
@@ -77,7 +77,7 @@ pub struct HttpRequest {
 
 impl HttpRequest {
     /// Reads a request up to the end of its headers.
-    pub fn read(stream: &TcpStream) -> Result<Self, HttpResponse> {
+    pub(crate) fn read(stream: &TcpStream) -> Result<Self, HttpResponse> {
         let deadline = Instant::now() + REQUEST_TIMEOUT;
         let mut bytes = Vec::new();
         while bytes.len() < MAX_HEAD {
@@ -112,14 +112,14 @@ impl HttpRequest {
 
     /// Returns the value of a header, whose name is in lower case. Several values are joined by
     /// commas.
-    pub fn header(&self, name: &str) -> Option<String> {
+    pub(crate) fn header(&self, name: &str) -> Option<String> {
         let values: Vec<&str> =
             self.headers.iter().filter(|(key, _)| key == name).map(|(_, value)| &**value).collect();
         if values.is_empty() { None } else { Some(values.join(", ")) }
     }
 
     /// Reads the body.
-    pub fn body(mut self, stream: &TcpStream) -> Result<Vec<u8>, HttpResponse> {
+    pub(crate) fn body(mut self, stream: &TcpStream) -> Result<Vec<u8>, HttpResponse> {
         let length = self.header("content-length").and_then(|length| length.parse::<usize>().ok());
         let length = length
             .ok_or_else(|| HttpResponse::refusal(BAD_REQUEST, "the request has no valid length"))?;
@@ -160,7 +160,7 @@ fn receive(
 
 /// Blocks for up to `duration`, and returns whether the client has stopped waiting for its
 /// response.
-pub fn hangs_up_within(stream: &TcpStream, duration: Duration) -> bool {
+pub(crate) fn hangs_up_within(stream: &TcpStream, duration: Duration) -> bool {
     // A waiting client sends nothing, so the read times out. If it has hung up, the read returns at
     // once.
     let next = stream.set_read_timeout(Some(duration)).and_then(|()| stream.peek(&mut [0]));

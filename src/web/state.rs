@@ -17,7 +17,7 @@ use semantics::{Simulation, StepError, StepRecord};
 use witness::why::Explainer;
 
 /// The maximum number of facts or messages in a list.
-pub const MAX_LISTED: usize = 200;
+pub(crate) const MAX_LISTED: usize = 200;
 
 /// The maximum number of messages to one node whose effect is shown.
 const MAX_PREVIEWS: usize = 16;
@@ -29,7 +29,7 @@ const MAX_VIOLATIONS: usize = 8;
 const MAX_CHANGES: usize = 3;
 
 /// Returns the state of a simulation that has taken the steps in `records`.
-pub fn show(
+pub(crate) fn show(
     simulation: &mut Simulation<'_>,
     sources: &SourceMap,
     records: &[StepRecord],
@@ -200,7 +200,7 @@ fn fault_menu(program: &Program, faults: &[Fault]) -> Markup {
 }
 
 /// Returns why a step fails, without the internal number of a rule.
-pub fn describe_error(error: EvalError) -> String {
+pub(crate) fn describe_error(error: EvalError) -> String {
     if let EvalError::RuntimeError { error, .. } = error {
         format!("a rule {error}")
     } else {

@@ -20,7 +20,7 @@ const NORMAL_EXIT_CODES: RangeInclusive<i32> = 0..=3;
 
 /// Passes `request` to a command, and returns what it prints. Ends the command if the client stops
 /// waiting.
-pub fn answer(
+pub(crate) fn answer(
     mut command: Command,
     timeout: Duration,
     request: &[u8],

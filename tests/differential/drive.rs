@@ -3,9 +3,8 @@
 //! `drive` must never blame the mirror, and must see exactly those violations that the model has.
 //! The mirror shares nothing with `drive` but the reference evaluator.
 
-use dedalus::program::resolve::{FaultOptions, ResolveOptions};
+use dedalus::program::resolve::FaultOptions;
 use dedalus::program::{Fact, NodeId, Program, RelationId, RelationKind, RuleKind, Value, When};
-use dedalus::syntax::load::SourceInput;
 use semantics::eval::LocalStep as _;
 use semantics::eval::naive::Naive;
 use serde_json::{Value as Json, json};

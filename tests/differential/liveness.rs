@@ -7,6 +7,7 @@ use explorer::liveness::monotonicity::needs_every_snapshot;
 use explorer::reduction::{ReductionBug, Reductions};
 use rayon::prelude::*;
 use semantics::budget::Budget;
+use semantics::mechanism::Mechanism;
 use std::collections::{BTreeMap, BTreeSet};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::Path;

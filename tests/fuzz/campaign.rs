@@ -43,7 +43,7 @@ struct Campaign {
 
 /// Runs a campaign, or the single input of `--file`. Returns whether memory use stayed constant.
 /// Writes each input to `note` before it runs it.
-pub fn run(target: Target, arguments: &Arguments, note: &Path) -> bool {
+pub(crate) fn run(target: Target, arguments: &Arguments, note: &Path) -> bool {
     let mut campaign = Campaign {
         target,
         limits: seeds::limits(),

@@ -46,7 +46,7 @@ struct Used {
 
 /// Runs all commands on `inputs` programs: first those of the test corpus, then mutants. Returns
 /// whether no command failed. Writes programs for which a command failed to `crashes`.
-pub fn run(inputs: u64, seed: u64, crashes: &Path) -> bool {
+pub(crate) fn run(inputs: u64, seed: u64, crashes: &Path) -> bool {
     let example = std::env::current_exe().expect("this program has a path");
     let binary = example.ancestors().nth(2).expect("a directory of examples").join("watershed");
     assert!(binary.is_file(), "{} is missing: run `cargo build` first", binary.display());

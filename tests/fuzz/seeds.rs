@@ -13,7 +13,7 @@ use std::time::Duration;
 use verify::{Plan, Problem, decide};
 
 /// Returns the inputs in a directory of the corpus, sorted by file name.
-pub fn stored(directory: &Path) -> Vec<Vec<u8>> {
+pub(crate) fn stored(directory: &Path) -> Vec<Vec<u8>> {
     files(directory)
         .iter()
         .map(|path| fs::read(path).expect("a stored input can be read"))
@@ -21,7 +21,7 @@ pub fn stored(directory: &Path) -> Vec<Vec<u8>> {
 }
 
 /// Returns inputs for a target that are made from the programs of the test corpus.
-pub fn fresh(target: Target) -> Vec<Vec<u8>> {
+pub(crate) fn fresh(target: Target) -> Vec<Vec<u8>> {
     let mut programs = Vec::new();
     let mut pending = vec![home().join("../corpus")];
     while let Some(directory) = pending.pop() {
@@ -73,7 +73,7 @@ fn with_witness(text: &str) -> Vec<Vec<u8>> {
 }
 
 /// Returns the limits for the inputs of a campaign.
-pub fn limits() -> Limits {
+pub(crate) fn limits() -> Limits {
     Limits {
         max_states: 1000,
         timeout: Duration::from_secs(1),

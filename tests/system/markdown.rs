@@ -1,14 +1,14 @@
 //! Runs the commands in a Markdown page. Commands in `console` blocks run in the order of the page.
 //! Programs that the page shows become files for them.
 
-pub mod links;
+pub(crate) mod links;
 
 use std::fs;
 use std::path::Path;
 use support::command::shell;
 
 /// A fenced block of a page.
-pub struct Block {
+pub(crate) struct Block {
     /// The text after the opening fence: a language, and then words for these tests, separated by
     /// commas.
     pub info: String,
@@ -16,13 +16,13 @@ pub struct Block {
 }
 
 impl Block {
-    pub fn language(&self) -> &str {
+    pub(crate) fn language(&self) -> &str {
         self.info.split(',').next().expect("a split has a first part")
     }
 
     /// Returns the name of the file that this block contains, if its first line names one:
     /// `// marriage.ded` or `# prices.toml`.
-    pub fn file(&self) -> Option<&str> {
+    pub(crate) fn file(&self) -> Option<&str> {
         let (mark, ending) = match self.language() {
             "dedalus" => ("// ", ".ded"),
             "yaml" => ("# ", ".yaml"),
@@ -35,14 +35,14 @@ impl Block {
     }
 
     /// Returns the commands of a `console` block.
-    pub fn commands(&self) -> impl Iterator<Item = &str> {
+    pub(crate) fn commands(&self) -> impl Iterator<Item = &str> {
         let lines = if self.language() == "console" { &*self.text } else { "" };
         lines.lines().filter_map(|line| line.strip_prefix("$ "))
     }
 }
 
 /// A part of a page.
-pub enum Piece {
+pub(crate) enum Piece {
     /// A line outside of all blocks.
     Line(String),
     Block(Block),
@@ -52,7 +52,7 @@ pub enum Piece {
 ///
 /// # Panics
 /// Panics if a block has no closing fence.
-pub fn pieces(page: &str) -> Vec<Piece> {
+pub(crate) fn pieces(page: &str) -> Vec<Piece> {
     let (mut pieces, mut lines) = (Vec::new(), page.lines());
     while let Some(line) = lines.next() {
         let Some(info) = line.strip_prefix("```") else {
@@ -74,7 +74,7 @@ pub fn pieces(page: &str) -> Vec<Piece> {
 
 /// Runs all commands of a page, one after another, in this directory. The files that the page shows
 /// are created there first. Returns the page with the new output, and the number of commands.
-pub fn run_all(page: &str, directory: &Path) -> (String, usize) {
+pub(crate) fn run_all(page: &str, directory: &Path) -> (String, usize) {
     let (mut text, mut commands, mut exit) = (String::new(), 0, 0);
     for piece in pieces(page) {
         let block = match piece {

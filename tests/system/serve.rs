@@ -14,7 +14,7 @@ const ENDLESS: &str =
     "nodes a; never bad; n(#a, 0)@1; n(N + 2)@next :- n(N); bad() :- n(7000000000);";
 
 /// A running server. Dropping it ends the process.
-pub struct Served {
+pub(crate) struct Served {
     child: Child,
     /// The address and the port.
     pub host: String,
@@ -28,7 +28,7 @@ fn command(arguments: &[&str]) -> Command {
 
 impl Served {
     /// Starts a server on a free port.
-    pub fn new(arguments: &[&str]) -> Served {
+    pub(crate) fn new(arguments: &[&str]) -> Served {
         let mut child = command(arguments).args(["--port", "0"]).spawn().expect("watershed runs");
         let mut line = String::new();
         BufReader::new(child.stdout.take().expect("a pipe"))

@@ -8,7 +8,7 @@ use petgraph::algo::kosaraju_scc;
 use petgraph::graph::{EdgeReference, NodeIndex};
 use petgraph::visit::{EdgeFiltered, EdgeRef};
 
-pub struct FlowCycles<'g> {
+pub(super) struct FlowCycles<'g> {
     flows: &'g ValueFlowGraph,
     is_included: fn(&Flow) -> bool,
     components: Vec<Vec<NodeIndex>>,
@@ -18,7 +18,7 @@ pub struct FlowCycles<'g> {
 
 impl<'g> FlowCycles<'g> {
     /// Finds the components of the part of the graph whose edges `is_included` selects.
-    pub fn new(flows: &'g ValueFlowGraph, is_included: fn(&Flow) -> bool) -> Self {
+    pub(super) fn new(flows: &'g ValueFlowGraph, is_included: fn(&Flow) -> bool) -> Self {
         let part = EdgeFiltered::from_fn(&flows.graph, |edge| is_included(edge.weight()));
         let components = kosaraju_scc(&part);
         let mut component = vec![0; flows.graph.node_count()];
@@ -30,12 +30,12 @@ impl<'g> FlowCycles<'g> {
         FlowCycles { flows, is_included, components, component }
     }
 
-    pub fn component(&self, node: NodeIndex) -> usize {
+    pub(super) fn component(&self, node: NodeIndex) -> usize {
         self.component[node.index()]
     }
 
     /// Iterates over the edges that are on a cycle, as pairs of the component's index and the edge.
-    pub fn edges(&self) -> impl Iterator<Item = (usize, EdgeReference<'g, Flow>)> {
+    pub(super) fn edges(&self) -> impl Iterator<Item = (usize, EdgeReference<'g, Flow>)> {
         self.flows
             .graph
             .edge_references()
@@ -45,13 +45,13 @@ impl<'g> FlowCycles<'g> {
     }
 
     /// Returns the least column of each component.
-    pub fn least_columns(&self) -> Vec<Option<Column>> {
+    pub(crate) fn least_columns(&self) -> Vec<Option<Column>> {
         self.components.iter().map(|members| self.columns(members).min()).collect()
     }
 
     /// Returns for each component a column that one of its inductive rules writes, or else one that
     /// an async rule writes.
-    pub fn stored_columns(&self) -> Vec<Option<Column>> {
+    pub(crate) fn stored_columns(&self) -> Vec<Option<Column>> {
         let mut stored = vec![None; self.components.len()];
         for kind in [RuleKind::Inductive, RuleKind::Async] {
             for (component, edge) in self.edges() {
@@ -64,7 +64,7 @@ impl<'g> FlowCycles<'g> {
     }
 
     /// Returns for each component whether it has an edge of an inductive or async rule.
-    pub fn are_temporal(&self) -> Vec<bool> {
+    pub(crate) fn are_temporal(&self) -> Vec<bool> {
         let mut is_temporal = vec![false; self.components.len()];
         for (component, edge) in self.edges() {
             if edge.weight().kind != RuleKind::Deductive {
@@ -75,7 +75,7 @@ impl<'g> FlowCycles<'g> {
     }
 
     /// Returns for each component whether all its columns merge by `min`, or all by `max`.
-    pub fn merge_uniformly(&self, program: &Program) -> Vec<bool> {
+    pub(crate) fn merge_uniformly(&self, program: &Program) -> Vec<bool> {
         let all_merge_by = |members, lattice: Lattice| {
             self.columns(members).all(|(relation, column)| {
                 let relation = program.relation(relation);
@@ -93,7 +93,7 @@ impl<'g> FlowCycles<'g> {
     /// Returns for each component whether it has a cycle that adds more levels of nesting than it
     /// removes. This is the Bellman–Ford test: only such a cycle can still lengthen a path after as
     /// many rounds as the component has nodes.
-    pub fn nest_forever(&self) -> Vec<bool> {
+    pub(crate) fn nest_forever(&self) -> Vec<bool> {
         let mut nests_forever = vec![false; self.components.len()];
         let edges = Vec::from_iter(self.edges());
         if edges.iter().all(|(_, edge)| edge.weight().nesting <= 0) {

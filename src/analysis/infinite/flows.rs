@@ -13,11 +13,11 @@ use dedalus::program::{
 use petgraph::graph::{DiGraph, NodeIndex};
 
 /// A relation, and the index of one of its columns.
-pub type Column = (RelationId, usize);
+pub(super) type Column = (RelationId, usize);
 
 /// Whether an edge on a cycle may create infinitely many values.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Growth {
+pub(super) enum Growth {
     Never,
     /// Unless all columns on the cycle merge by `min`, or all by `max`.
     UnlessMerged,
@@ -26,7 +26,7 @@ pub enum Growth {
 
 /// An edge: a rule moves values from a column or variable to another.
 #[derive(Debug, Clone, Copy)]
-pub struct Flow {
+pub(super) struct Flow {
     pub rule: RuleId,
     pub kind: RuleKind,
     /// Its growth on a cycle of deductive rules.
@@ -46,14 +46,14 @@ impl Flow {
 }
 
 #[derive(Clone, Copy)]
-pub enum FlowNode {
+pub(super) enum FlowNode {
     Column(Column),
     /// A variable of a rule.
     Variable,
 }
 
 impl FlowNode {
-    pub fn column(self) -> Option<Column> {
+    pub(super) fn column(self) -> Option<Column> {
         match self {
             FlowNode::Column(column) => Some(column),
             FlowNode::Variable => None,
@@ -61,7 +61,7 @@ impl FlowNode {
     }
 }
 
-pub struct ValueFlowGraph {
+pub(super) struct ValueFlowGraph {
     pub graph: DiGraph<FlowNode, Flow>,
     /// For each relation, the index of the node of its first column. Its other columns follow.
     first_column: Vec<usize>,
@@ -71,7 +71,10 @@ pub struct ValueFlowGraph {
 
 impl ValueFlowGraph {
     /// Builds the graph of some rules over the relations of `program`.
-    pub fn new<'r>(program: &Program, rules: impl Iterator<Item = (RuleId, &'r Rule)>) -> Self {
+    pub(super) fn new<'r>(
+        program: &Program,
+        rules: impl Iterator<Item = (RuleId, &'r Rule)>,
+    ) -> Self {
         let mut graph = DiGraph::new();
         let mut first_column = Vec::with_capacity(program.relations.len());
         for (id, relation) in RelationId::enumerate(&program.relations) {
@@ -89,7 +92,7 @@ impl ValueFlowGraph {
         flows
     }
 
-    pub fn node(&self, relation: RelationId, column: usize) -> NodeIndex {
+    pub(super) fn node(&self, relation: RelationId, column: usize) -> NodeIndex {
         NodeIndex::new(self.first_column[relation] + column)
     }
 

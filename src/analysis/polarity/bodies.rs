@@ -11,7 +11,7 @@ use dedalus::source::Span;
 
 /// A literal that reads a relation.
 #[derive(Debug, Clone, Copy)]
-pub struct PolarLiteral {
+pub(super) struct PolarLiteral {
     pub relation: RelationId,
     pub negated: bool,
     /// The part of the relation that it reads.
@@ -28,7 +28,7 @@ pub struct PolarLiteral {
 
 /// Returns the literals of a rule. Positive ones come first. `late` says which negated ones are
 /// late.
-pub fn literals(
+pub(super) fn literals(
     program: &Program,
     columns: &[Option<ValueColumn>],
     rule: &Rule,
@@ -68,7 +68,7 @@ pub fn literals(
 
 /// Returns the flags of a literal. `rows` and `groups` are the flags of its relation for complete
 /// rows and for the groups of an aggregate ([`super::thresholds`]).
-pub fn of_literal(
+pub(crate) fn of_literal(
     literal: &PolarLiteral,
     rows: PolarityFlags,
     groups: PolarityFlags,
@@ -92,7 +92,7 @@ pub fn of_literal(
 }
 
 /// Returns the flags of a body, given those of its literals.
-pub fn of_body(
+pub(super) fn of_body(
     literals: impl Iterator<Item = PolarityFlags>,
     mutation: Option<PolarityBug>,
 ) -> PolarityFlags {
@@ -115,7 +115,7 @@ pub fn of_body(
 }
 
 /// Returns the flags of the facts that a rule derives, given those of its body.
-pub fn of_derived(
+pub(crate) fn of_derived(
     rule: &Rule,
     body: PolarityFlags,
     mutation: Option<PolarityBug>,

@@ -30,7 +30,7 @@ use dedalus::program::{
 
 /// Whether a rule reads a positive atom distributively. `index` is its position in
 /// [`Rule::positive`]. This is always true of relations that do not merge.
-pub fn reads_distributively(program: &Program, rule: &Rule, index: usize) -> bool {
+pub(crate) fn reads_distributively(program: &Program, rule: &Rule, index: usize) -> bool {
     let atom = &rule.positive[index];
     match (&program.relation(atom.relation).lattice, atom.terms.last()) {
         (Some(lattice), Some(Term::Variable(value))) => distributes(rule, *value, lattice),

@@ -12,7 +12,7 @@ use dedalus::program::{Program, RelationKind, RuleId, RuleKind, When};
 
 /// The flags of a program, with what was needed to compute them.
 #[derive(Debug)]
-pub struct InferredFlags {
+pub(super) struct InferredFlags {
     /// The flags of each relation.
     pub relations: Vec<PolarityFlags>,
     /// The flags of the facts that each rule derives.
@@ -44,7 +44,7 @@ struct RelationShape {
 }
 
 /// Computes the flags of all relations and rules of a program.
-pub fn infer_flags(
+pub(crate) fn infer_flags(
     program: &Program,
     dependencies: &Dependencies,
     granted: &Granted,
@@ -218,7 +218,7 @@ impl InferredFlags {
         }
     }
 
-    pub fn of_literal(
+    pub(crate) fn of_literal(
         &self,
         literal: &PolarLiteral,
         mutation: Option<PolarityBug>,

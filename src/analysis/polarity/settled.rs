@@ -77,7 +77,7 @@ impl ObstacleCause {
 }
 
 /// Determines whether each relation settles, in linear time.
-pub fn settling(
+pub(crate) fn settling(
     program: &Program,
     dependencies: &Dependencies,
     recurrence: &Recurrence,

@@ -38,7 +38,7 @@ use std::cmp::Ordering;
 
 /// The direction in which a column changes if the bodies of its rules are up.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Direction {
+pub(super) enum Direction {
     /// The values grow: counts and maximum values.
     Grows,
     /// The values shrink: minimum values.
@@ -49,7 +49,7 @@ pub enum Direction {
 
 /// The column of a relation that contains the values of its aggregates.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct ValueColumn {
+pub(super) struct ValueColumn {
     /// The index of the column.
     pub column: usize,
     /// The direction in which its values change.
@@ -58,7 +58,7 @@ pub struct ValueColumn {
 
 /// The part of a relation that a literal reads.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum ValueUse {
+pub(super) enum ValueUse {
     /// Complete rows.
     Rows,
     /// Only whether the group has a row.
@@ -71,7 +71,7 @@ pub enum ValueUse {
 }
 
 /// Returns the value column of each relation that has one. Indexed by [`RelationId`].
-pub fn value_columns(program: &Program) -> Vec<Option<ValueColumn>> {
+pub(crate) fn value_columns(program: &Program) -> Vec<Option<ValueColumn>> {
     let mut columns: Vec<Option<ValueColumn>> = vec![None; program.relations.len()];
     let mut is_excluded: Vec<bool> =
         program.relations.iter().map(|relation| relation.lattice.is_some()).collect();
@@ -122,7 +122,7 @@ fn value_column(rule: &Rule) -> Option<ValueColumn> {
 
 /// Returns how a positive atom reads its relation. `index` is the position of the atom in
 /// [`Rule::positive`].
-pub fn use_of_atom(columns: &[Option<ValueColumn>], rule: &Rule, index: usize) -> ValueUse {
+pub(crate) fn use_of_atom(columns: &[Option<ValueColumn>], rule: &Rule, index: usize) -> ValueUse {
     let atom = &rule.positive[index];
     let Some(value) = columns[atom.relation] else { return ValueUse::Rows };
     match atom.terms[value.column] {
@@ -133,7 +133,7 @@ pub fn use_of_atom(columns: &[Option<ValueColumn>], rule: &Rule, index: usize) -
 }
 
 /// Returns whether a negated atom only reads whether its group has a row.
-pub fn use_of_negated(
+pub(crate) fn use_of_negated(
     columns: &[Option<ValueColumn>],
     relation: RelationId,
     terms: &[NegatedTerm],
@@ -226,13 +226,13 @@ fn value_variables(columns: &[Option<ValueColumn>], rule: &Rule) -> Vec<Variable
     variables
 }
 
-pub fn mentions(expr: &Expr, variable: VariableId) -> bool {
+pub(super) fn mentions(expr: &Expr, variable: VariableId) -> bool {
     expr.variables().any(|used| used == variable)
 }
 
 /// Whether a condition reads a variable or assigns to it. A pattern that only binds it does not
 /// count.
-pub fn condition_mentions(condition: &Condition, variable: VariableId) -> bool {
+pub(crate) fn condition_mentions(condition: &Condition, variable: VariableId) -> bool {
     let is_in = |expr: &Expr| mentions(expr, variable);
     match condition {
         Condition::Compare { left, right, .. } => is_in(left) || is_in(right),

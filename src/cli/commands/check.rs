@@ -74,7 +74,7 @@ fn with_ranges(constants: clap::Arg) -> clap::Arg {
 
 /// The options that `check` and `explore` share.
 #[derive(Debug, clap::Args)]
-pub struct QuestionOptions {
+pub(super) struct QuestionOptions {
     #[command(flatten)]
     pub(super) page: PageOptions,
     #[command(flatten)]
@@ -97,7 +97,7 @@ pub struct QuestionOptions {
 }
 
 /// Runs `watershed check`.
-pub fn run(arguments: &CheckArguments, session: &mut Session) -> Result<Exit, Error> {
+pub(super) fn run(arguments: &CheckArguments, session: &mut Session) -> Result<Exit, Error> {
     let mut request = CheckRequest::new(
         CheckCommand::Check,
         &arguments.program,
@@ -105,10 +105,9 @@ pub fn run(arguments: &CheckArguments, session: &mut Session) -> Result<Exit, Er
         Plan::CHECK,
         session,
     )?;
-    for name in &arguments.property {
-        request.settings = request.settings.property(name);
-    }
-    request.settings = request.settings.theorems(!arguments.no_theorems).keep_going(arguments.all);
+    request.settings.properties.clone_from(&arguments.property);
+    request.settings.theorems = !arguments.no_theorems;
+    request.settings.keep_going = arguments.all;
 
     let ranges = sizes::take_ranges(&mut request.program.reading.constants)?;
     if ranges.is_empty() { request.run(session) } else { sizes::run(request, ranges, session) }
@@ -132,7 +131,7 @@ pub(super) struct CheckRequest<'a> {
 
 impl<'a> CheckRequest<'a> {
     /// Reads the options. Returns an error if one is invalid.
-    pub fn new(
+    pub(super) fn new(
         command: CheckCommand,
         program: &ProgramOptions,
         question: &'a QuestionOptions,
@@ -163,7 +162,7 @@ impl<'a> CheckRequest<'a> {
     }
 
     /// Answers for the program's own instance, or for all values of its unknown inputs.
-    pub fn run(&self, session: &mut Session) -> Result<Exit, Error> {
+    pub(super) fn run(&self, session: &mut Session) -> Result<Exit, Error> {
         let subject = session.accept(self.settings.load()?)?;
         let has_unknown_inputs = subject.open.is_some();
         if has_unknown_inputs && self.question.checkpoint.is_enabled() {

@@ -35,7 +35,7 @@ pub struct ClassifyArguments {
 }
 
 /// Runs `watershed classify`.
-pub fn run(arguments: &ClassifyArguments, session: &mut Session) -> Result<Exit, Error> {
+pub(super) fn run(arguments: &ClassifyArguments, session: &mut Session) -> Result<Exit, Error> {
     arguments.resources.enforce(session)?;
 
     // The class does not depend on the values of unknown inputs.

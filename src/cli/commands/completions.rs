@@ -16,7 +16,7 @@ pub struct CompletionsArguments {
 }
 
 /// Runs `watershed completions`.
-pub fn run(arguments: &CompletionsArguments, session: &mut Session) -> Exit {
+pub(super) fn run(arguments: &CompletionsArguments, session: &mut Session) -> Exit {
     let mut script = Vec::new();
     generate(arguments.shell, &mut super::command(), "watershed", &mut script);
     session.print_verbatim(&String::from_utf8_lossy(&script), Exit::Yes)

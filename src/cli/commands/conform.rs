@@ -67,7 +67,7 @@ pub struct ConformArguments {
 }
 
 /// Runs `watershed conform`.
-pub fn run(arguments: &ConformArguments, session: &mut Session) -> Result<Exit, Error> {
+pub(super) fn run(arguments: &ConformArguments, session: &mut Session) -> Result<Exit, Error> {
     let options = arguments.source.options();
     let names = options.names();
     if arguments.log == "-" && options.files.iter().any(|file| file == "-") {

@@ -74,7 +74,7 @@ enum OnlyOption {
 }
 
 /// Runs `watershed coordinate`.
-pub fn run(arguments: &CoordinateArguments, session: &mut Session) -> Result<Exit, Error> {
+pub(super) fn run(arguments: &CoordinateArguments, session: &mut Session) -> Result<Exit, Error> {
     let common = both(arguments.limits.limits(), arguments.faults.apply(&arguments.program));
     let own = collect_errors(|errors| parse_options(arguments, errors));
     let ((limits, program), options) = both(common, own)?;

@@ -58,7 +58,7 @@ pub fn command() -> clap::Command {
 }
 
 /// Returns [`command`], with an abridged help if the arguments are `check -h` or `explore -h`.
-pub fn command_for(arguments: &[OsString]) -> clap::Command {
+pub(crate) fn command_for(arguments: &[OsString]) -> clap::Command {
     if let [_, name, options @ ..] = arguments
         && let Some(name @ ("check" | "explore")) = name.to_str()
         && options.iter().any(|option| option == "-h")

@@ -5,7 +5,7 @@
 
 mod pipes;
 mod process;
-pub mod protocol;
+pub(crate) mod protocol;
 
 use crate::commands::Exit;
 use crate::session::answer::CommandAnswer;
@@ -97,7 +97,7 @@ pub struct DriveArguments {
 }
 
 /// Runs `watershed drive`.
-pub fn run(arguments: &DriveArguments, session: &mut Session) -> Result<Exit, Error> {
+pub(crate) fn run(arguments: &DriveArguments, session: &mut Session) -> Result<Exit, Error> {
     let mut errors = usage_errors(arguments);
     let limits = arguments.limits.parse(&mut errors);
     let count = parse_count("--runs", &arguments.runs, &mut errors).unwrap_or(DEFAULT_RUNS);

@@ -48,7 +48,7 @@ pub struct EquivArguments {
 }
 
 /// Runs `watershed equiv`.
-pub fn run(arguments: &EquivArguments, session: &mut Session) -> Result<Exit, Error> {
+pub(super) fn run(arguments: &EquivArguments, session: &mut Session) -> Result<Exit, Error> {
     Error::if_any(arguments.second.iter().filter_map(|word| misplaced_option(word)).collect())?;
 
     let mut programs = [&arguments.first, &arguments.second].map(|files| ProgramOptions {

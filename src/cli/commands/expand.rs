@@ -35,7 +35,7 @@ pub struct ExpandArguments {
 }
 
 /// Runs `watershed expand`. All files become one program without includes.
-pub fn run(arguments: &ExpandArguments, session: &mut Session) -> Result<Exit, Error> {
+pub(super) fn run(arguments: &ExpandArguments, session: &mut Session) -> Result<Exit, Error> {
     arguments.resources.enforce(session)?;
 
     let ExpandArguments { files, nodes, constants, include, .. } = arguments.clone();

@@ -22,7 +22,7 @@ pub struct ExplainArguments {
 }
 
 /// Runs `watershed explain`.
-pub fn run(arguments: &ExplainArguments, session: &mut Session) -> Result<Exit, Error> {
+pub(super) fn run(arguments: &ExplainArguments, session: &mut Session) -> Result<Exit, Error> {
     let codes = match &arguments.code {
         None => all_codes(),
         Some(text) => vec![lookup(text).ok_or_else(|| unknown_code(text))?],

@@ -18,7 +18,7 @@ pub struct ExploreArguments {
 }
 
 /// Runs `watershed explore`.
-pub fn run(arguments: &ExploreArguments, session: &mut Session) -> Result<Exit, Error> {
+pub(super) fn run(arguments: &ExploreArguments, session: &mut Session) -> Result<Exit, Error> {
     let ExploreArguments { program, question } = arguments;
     CheckRequest::new(CheckCommand::Explore, program, question, Plan::EXPLORE, session)?
         .run(session)

@@ -18,10 +18,11 @@ use dedalus::syntax::ast::{Ast, Declaration, ItemKind};
 use dedalus::syntax::expand::RelationCatalog;
 use dedalus::syntax::load::{load, pin_sources};
 use questions::json::{DiagnosticObject, Statistics, ToleranceObject};
+use questions::keywords::ToleranceVerdict;
 use questions::series::SeriesUpdate;
 use questions::tolerance::tabulate;
 use questions::tolerance::view::{self, ToleranceCase};
-use questions::{Error, Settings, ToleranceVerdict};
+use questions::{Error, Settings};
 use report::document::{Document, Headline};
 use report::formats::DrawableRuns;
 use rounds::RoundOptions;
@@ -68,7 +69,7 @@ fn describe(option: clap::Arg, faults: &str) -> clap::Arg {
 }
 
 /// Runs `watershed faults`.
-pub fn run(arguments: &FaultsArguments, session: &mut Session) -> Result<Exit, Error> {
+pub(super) fn run(arguments: &FaultsArguments, session: &mut Session) -> Result<Exit, Error> {
     let limits = arguments.limits.limits()?;
     let budget = session.budget(&limits);
     let mut settings = Settings { limits, ..session.settings(&arguments.program) };

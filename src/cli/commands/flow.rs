@@ -44,7 +44,7 @@ pub struct FlowArguments {
 const DEFAULT_MAX_TRANSITIONS: usize = 1 << 21;
 
 /// Runs `watershed flow`.
-pub fn run(arguments: &FlowArguments, session: &mut Session) -> Result<Exit, Error> {
+pub(super) fn run(arguments: &FlowArguments, session: &mut Session) -> Result<Exit, Error> {
     let input = SourceInput::from_argument(&arguments.file);
     let mut limits = arguments.limits.limits()?;
     limits.max_transitions.get_or_insert(DEFAULT_MAX_TRANSITIONS);

@@ -30,7 +30,7 @@ pub struct FmtArguments {
 
 /// Runs `watershed fmt`. A file with syntax errors is reported and not changed. The other files are
 /// still formatted.
-pub fn run(arguments: &FmtArguments, session: &mut Session) -> Result<Exit, Error> {
+pub(super) fn run(arguments: &FmtArguments, session: &mut Session) -> Result<Exit, Error> {
     arguments.resources.enforce(session)?;
 
     let mut output = String::new();

@@ -41,7 +41,7 @@ pub struct LspArguments {
 
 /// Runs `watershed lsp` until the editor ends the session.
 #[expect(clippy::disallowed_methods, reason = "the editor reads standard output")]
-pub fn run(arguments: &LspArguments, session: &mut Session) -> Result<Exit, Error> {
+pub(super) fn run(arguments: &LspArguments, session: &mut Session) -> Result<Exit, Error> {
     let LspArguments { max_memory, timeout, analyze, .. } = arguments.clone();
     let resources =
         ResourceOptions { max_memory: Some(max_memory.clone()), timeout: Some(timeout.clone()) };

@@ -18,7 +18,7 @@ pub struct ManArguments {
 }
 
 /// Runs `watershed man`.
-pub fn run(arguments: &ManArguments, session: &mut Session) -> Result<Exit, Error> {
+pub(super) fn run(arguments: &ManArguments, session: &mut Session) -> Result<Exit, Error> {
     let mut tool = super::command();
     tool.build();
     let command = match &arguments.command {

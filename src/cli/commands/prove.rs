@@ -73,7 +73,7 @@ pub struct ProveArguments {
 }
 
 /// Runs `watershed prove`.
-pub fn run(arguments: &ProveArguments, session: &mut Session) -> Result<Exit, Error> {
+pub(super) fn run(arguments: &ProveArguments, session: &mut Session) -> Result<Exit, Error> {
     let names = arguments.program.names();
     let limits = arguments.limits.limits()?;
     let mut options = arguments.faults.apply(&arguments.program)?;
@@ -81,9 +81,7 @@ pub fn run(arguments: &ProveArguments, session: &mut Session) -> Result<Exit, Er
 
     let mut settings =
         Settings { limits, guesses: !arguments.no_guess, ..session.settings(&options) };
-    for name in &arguments.property {
-        settings = settings.property(name);
-    }
+    settings.properties.clone_from(&arguments.property);
     let subject = session.accept(settings.load_for_proof(&budget)?)?;
     options.reading.valuation.clone_from(&settings.valuation);
     let model = &subject.model;

@@ -49,7 +49,7 @@ pub struct ReclaimArguments {
 }
 
 /// Runs `watershed reclaim`.
-pub fn run(arguments: &ReclaimArguments, session: &mut Session) -> Result<Exit, Error> {
+pub(super) fn run(arguments: &ReclaimArguments, session: &mut Session) -> Result<Exit, Error> {
     let names = arguments.program.names();
     let mut errors = Vec::new();
     let limits = arguments.limits.parse(&mut errors);

@@ -53,7 +53,7 @@ pub struct ReplayArguments {
 }
 
 /// Runs `watershed replay`.
-pub fn run(arguments: &ReplayArguments, session: &mut Session) -> Result<Exit, Error> {
+pub(super) fn run(arguments: &ReplayArguments, session: &mut Session) -> Result<Exit, Error> {
     let names = arguments.program.names();
     let limits = collect_errors(|errors| arguments.limits.parse(errors))?;
     let budget = session.budget(&limits);

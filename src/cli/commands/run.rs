@@ -97,7 +97,7 @@ impl Semantics {
 }
 
 /// Runs `watershed run`.
-pub fn run(arguments: &RunArguments, session: &mut Session) -> Result<Exit, Error> {
+pub(super) fn run(arguments: &RunArguments, session: &mut Session) -> Result<Exit, Error> {
     let mut errors = Vec::new();
     let seed = parse_count("--seed", &arguments.seed, &mut errors);
     let limits = arguments.limits.parse(&mut errors);

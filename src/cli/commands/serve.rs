@@ -61,7 +61,7 @@ pub struct ServeArguments {
 }
 
 /// Runs `watershed serve` until a signal ends it.
-pub fn run(arguments: &ServeArguments, session: &mut Session) -> Result<Exit, Error> {
+pub(super) fn run(arguments: &ServeArguments, session: &mut Session) -> Result<Exit, Error> {
     let ServeArguments { max_memory, timeout, port, .. } = arguments;
     let resources =
         ResourceOptions { max_memory: Some(max_memory.clone()), timeout: Some(timeout.clone()) };

@@ -73,7 +73,7 @@ pub trait CommandAnswer {
 
 impl Session {
     /// Prints an answer. With `-o`, writes it to the file, and prints the headline.
-    pub fn print_answer(&mut self, answer: &impl CommandAnswer) -> Exit {
+    pub(crate) fn print_answer(&mut self, answer: &impl CommandAnswer) -> Exit {
         let exit = if self.failed_to_write { Exit::Invalid } else { answer.exit() };
         self.keep_plain_answer(answer);
         let rendered = self.render(answer);
@@ -104,14 +104,14 @@ impl Session {
 
     /// Hands only the headline and the exit code to the watchdog, which is cheaper than
     /// [`Self::set_fallback`].
-    pub fn set_verdict(&self, answer: &impl CommandAnswer, exit: Exit) {
+    pub(crate) fn set_verdict(&self, answer: &impl CommandAnswer, exit: Exit) {
         let headline = self.render_headline(answer);
         self.output().verdict = Some(KnownVerdict { headline, exit });
     }
 
     /// Hands an answer with a verdict to the watchdog, which prints it if it has to end the
     /// command.
-    pub fn set_fallback(&self, answer: &impl CommandAnswer) {
+    pub(crate) fn set_fallback(&self, answer: &impl CommandAnswer) {
         self.keep_plain_answer(answer);
         let fallback = match self.request.format {
             // The watchdog writes neither files nor pictures.
@@ -132,7 +132,7 @@ impl Session {
 
     /// Hands the goals that are decided so far to the watchdog, which prints them if it has to end
     /// the command at `bound`.
-    pub fn set_partial_fallback(&self, answer: &impl CommandAnswer, bound: Bound) {
+    pub(crate) fn set_partial_fallback(&self, answer: &impl CommandAnswer, bound: Bound) {
         let statistics = self.statistics(&answer.search_statistics());
         let text = if self.verbosity == Verbosity::Quiet {
             self.render_headline(answer)
@@ -152,7 +152,7 @@ impl Session {
     }
 
     /// Returns the first line of an answer, for a terminal.
-    pub fn render_headline(&self, answer: &impl CommandAnswer) -> String {
+    pub(crate) fn render_headline(&self, answer: &impl CommandAnswer) -> String {
         terminal::headline(&answer.headline(), self.style())
     }
 

@@ -13,7 +13,7 @@ use verify::read::Model;
 /// Options that save a search.
 #[derive(Debug, Clone, clap::Args)]
 #[command(next_help_heading = "Search")]
-pub struct CheckpointOptions {
+pub(crate) struct CheckpointOptions {
     /// Save the search to this file. The same command resumes from it. The file is deleted when the
     /// search finishes
     #[arg(long, value_name = "FILE")]
@@ -29,7 +29,7 @@ const DEFAULT_INTERVAL: Duration = Duration::from_secs(30);
 
 impl CheckpointOptions {
     /// Returns whether the search is to be saved.
-    pub fn is_enabled(&self) -> bool {
+    pub(crate) fn is_enabled(&self) -> bool {
         self.checkpoint.is_some()
     }
 
@@ -39,7 +39,7 @@ impl CheckpointOptions {
     /// # Errors
     /// Returns an error if the search cannot resume from the file, or if `--checkpoint-every` is
     /// invalid.
-    pub fn open(
+    pub(crate) fn open(
         &self,
         question: &str,
         model: &Model,
@@ -67,7 +67,7 @@ impl CheckpointOptions {
     }
 
     /// Returns the error for a checkpoint from which a search cannot resume.
-    pub fn resume_error(&self, why: &str) -> Error {
+    pub(crate) fn resume_error(&self, why: &str) -> Error {
         let name = self.file_name();
         let message = format!("cannot resume from checkpoint `{name}`: {why}");
         let help = "use another file, or delete this one to start over";
@@ -79,7 +79,7 @@ impl CheckpointOptions {
     ///
     /// # Errors
     /// Returns an error if a search could not resume from the file.
-    pub fn close(&self, checkpoints: &Checkpoints) -> Result<Option<Diagnostic>, Error> {
+    pub(crate) fn close(&self, checkpoints: &Checkpoints) -> Result<Option<Diagnostic>, Error> {
         if let Some(why) = checkpoints.resume_error() {
             return Err(self.resume_error(&why));
         }
@@ -96,14 +96,14 @@ impl CheckpointOptions {
 static RESUMING: AtomicBool = AtomicBool::new(false);
 
 /// Returns whether [`try_resume`] is running, so that the panic hook must stay silent.
-pub fn is_resuming() -> bool {
+pub(crate) fn is_resuming() -> bool {
     RESUMING.load(Ordering::Relaxed)
 }
 
 /// Calls `search`, and returns `None` if it panics.
 ///
 /// A search that resumes from a damaged checkpoint may panic. This is not an internal error.
-pub fn try_resume<T>(search: impl FnOnce() -> T) -> Option<T> {
+pub(crate) fn try_resume<T>(search: impl FnOnce() -> T) -> Option<T> {
     RESUMING.store(true, Ordering::Relaxed);
     let answer = catch_unwind(AssertUnwindSafe(search)).ok();
     RESUMING.store(false, Ordering::Relaxed);

@@ -9,7 +9,7 @@
 mod join;
 
 #[cfg(feature = "timely")]
-pub use join::join;
+pub(crate) use join::join;
 
 use crate::commands::Exit;
 use crate::session::options::{parse_count, read_file_argument};
@@ -22,7 +22,7 @@ use verify::scheduler::Storage;
 /// Options that distribute a search among processes and machines.
 #[derive(Debug, Clone, Default, clap::Args)]
 #[command(next_help_heading = "Distributed search")]
-pub struct ClusterOptions {
+pub(crate) struct ClusterOptions {
     /// Number of workers in each process [default: 1]
     #[arg(long, value_name = "N", allow_hyphen_values = true)]
     workers: Option<String>,
@@ -46,7 +46,7 @@ pub struct ClusterOptions {
 /// The processes and workers that share a search.
 #[derive(Debug, Clone)]
 #[cfg_attr(not(feature = "timely"), expect(dead_code, reason = "this build cannot distribute"))]
-pub struct Topology {
+pub(crate) struct Topology {
     /// The number of workers in each process.
     pub workers: usize,
     /// The number of this process, counted from 0.
@@ -68,7 +68,7 @@ impl ClusterOptions {
     ///
     /// # Errors
     /// Returns one diagnostic for each mistake.
-    pub fn topology(&self) -> Result<Option<Topology>, Error> {
+    pub(crate) fn topology(&self) -> Result<Option<Topology>, Error> {
         if self.workers.is_none() && self.processes.is_none() && self.rank.is_none() {
             return Ok(None);
         }
@@ -153,7 +153,7 @@ fn read_secret(file: &Path) -> Result<String, Error> {
 
 /// Where the searches of this process run.
 #[derive(Debug)]
-pub enum SearchBackend {
+pub(crate) enum SearchBackend {
     /// This process searches alone, with checkpoints if they were requested.
     Local(Option<Checkpoints>),
     /// The workers of a timely computation share the search.
@@ -167,7 +167,7 @@ pub enum SearchBackend {
 
 /// What is left to do for a process after [`join()`].
 #[derive(Debug)]
-pub enum ProcessRole {
+pub(crate) enum ProcessRole {
     /// The process directs the search and prints the answer.
     Leader(SearchBackend),
     /// The process has done its work for the leader, or was interrupted.
@@ -180,7 +180,7 @@ pub enum ProcessRole {
 
 impl SearchBackend {
     /// Returns where the search keeps its states.
-    pub fn storage(&mut self) -> Storage<'_> {
+    pub(crate) fn storage(&mut self) -> Storage<'_> {
         match self {
             SearchBackend::Local(None) => Storage::Memory,
             SearchBackend::Local(Some(checkpoints)) => Storage::File(checkpoints.clone()),
@@ -190,7 +190,7 @@ impl SearchBackend {
     }
 
     /// Returns the diagnostics for lost processes, and for a search that could not be distributed.
-    pub fn diagnostics(&self) -> Vec<Diagnostic> {
+    pub(crate) fn diagnostics(&self) -> Vec<Diagnostic> {
         match self {
             SearchBackend::Local(_) => Vec::new(),
             #[cfg(feature = "timely")]
@@ -201,7 +201,7 @@ impl SearchBackend {
     }
 
     /// Ends the other processes with the exit code of this process.
-    pub fn finish(self, exit: Exit) -> Exit {
+    pub(crate) fn finish(self, exit: Exit) -> Exit {
         match self {
             SearchBackend::Local(_) => {}
             #[cfg(feature = "timely")]

@@ -33,12 +33,12 @@ pub enum Verbosity {
 
 impl Color {
     /// Returns whether to use color on standard output.
-    pub fn on_stdout(self) -> bool {
+    pub(crate) fn on_stdout(self) -> bool {
         self.resolve(|| anstream::AutoStream::choice(&std::io::stdout()))
     }
 
     /// Returns whether to use color on standard error.
-    pub fn on_stderr(self) -> bool {
+    pub(crate) fn on_stderr(self) -> bool {
         self.resolve(|| anstream::AutoStream::choice(&std::io::stderr()))
     }
 
@@ -58,7 +58,7 @@ const DEFAULT_WIDTH: usize = 120;
 ///
 /// If standard output is not a terminal, the number is fixed, so that the same input gives the same
 /// bytes.
-pub fn width() -> usize {
+pub(crate) fn width() -> usize {
     if std::io::stdout().is_terminal() {
         terminal_size::terminal_size().map_or(DEFAULT_WIDTH, |(width, _)| usize::from(width.0))
     } else {
@@ -71,7 +71,7 @@ pub fn width() -> usize {
 /// # Errors
 /// Returns an error if writing fails, for example because the disk is full. A closed pipe is not an
 /// error.
-pub fn write_stdout(text: &str) -> std::io::Result<()> {
+pub(crate) fn write_stdout(text: &str) -> std::io::Result<()> {
     let mut stdout = std::io::stdout().lock();
     let text =
         if stdout.is_terminal() { Cow::Owned(escape::terminal(text)) } else { Cow::Borrowed(text) };
@@ -83,6 +83,6 @@ pub fn write_stdout(text: &str) -> std::io::Result<()> {
 
 /// Writes to standard error, with hidden characters escaped. Errors are ignored, because they
 /// cannot be reported.
-pub fn write_stderr(text: &str) {
+pub(crate) fn write_stderr(text: &str) {
     let _ = std::io::stderr().lock().write_all(escape::terminal(text).as_bytes());
 }

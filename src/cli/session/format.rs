@@ -50,7 +50,7 @@ impl Format {
     }
 
     /// Returns whether the format holds a single run, which `--run` selects.
-    pub fn writes_one_run(self) -> bool {
+    pub(crate) fn writes_one_run(self) -> bool {
         matches!(self, Format::Runs(format) if matches!(FORMATS[format].write, RunWriter::One(_)))
     }
 
@@ -71,7 +71,7 @@ impl Format {
 
 /// The option `--format` of a command whose answer has no picture.
 #[derive(Debug, Clone, Args)]
-pub struct FormatOptions {
+pub(crate) struct FormatOptions {
     /// Output format
     #[arg(long, default_value = "text", value_parser = Format::parser([]))]
     pub format: Format,
@@ -79,7 +79,7 @@ pub struct FormatOptions {
 
 /// The option `--format` of a command whose answer is about a graph.
 #[derive(Debug, Clone, Args)]
-pub struct GraphOptions {
+pub(crate) struct GraphOptions {
     /// Output format
     #[arg(long, default_value = "text", value_parser = Format::parser([Format::Graph]))]
     pub format: Format,
@@ -88,7 +88,7 @@ pub struct GraphOptions {
 /// The output options of a command whose answer has runs.
 #[derive(Debug, Clone, Args)]
 #[command(next_help_heading = "Output")]
-pub struct PageOptions {
+pub(crate) struct PageOptions {
     /// Output format
     #[arg(long, default_value = "text", value_parser = Format::parser(Format::with_runs()))]
     pub format: Format,

@@ -16,7 +16,7 @@ use witness::file::{self, WitnessClaims};
 
 /// The text that the argument of `--schedule` stands for. It is read only once, because it may come
 /// from a pipe.
-pub struct GivenText {
+pub(crate) struct GivenText {
     name: String,
     text: String,
     is_witness: bool,
@@ -24,7 +24,7 @@ pub struct GivenText {
 
 impl GivenText {
     /// Reads a file if one with this name exists, or else takes the argument as a schedule.
-    pub fn read(argument: &OsString) -> Result<Self, Error> {
+    pub(crate) fn read(argument: &OsString) -> Result<Self, Error> {
         let name = argument.to_string_lossy().into_owned();
         if Path::new(argument).exists() || argument == "-" {
             let (_, text) = read_text(&SourceInput::from_argument(argument))?;
@@ -39,7 +39,7 @@ impl GivenText {
 }
 
 /// The runs in such a text.
-pub enum GivenRuns {
+pub(crate) enum GivenRuns {
     /// A witness file, which claims what each of its schedules shows.
     Claims(Box<WitnessClaims>),
     /// A bare schedule.
@@ -48,7 +48,7 @@ pub enum GivenRuns {
 
 /// Returns the program with the instance, the values and the constants from the witness file,
 /// unless options give them.
-pub fn program_options(options: &ProgramOptions, given: &GivenText) -> ProgramOptions {
+pub(crate) fn program_options(options: &ProgramOptions, given: &GivenText) -> ProgramOptions {
     let mut program = options.clone();
     if !given.is_witness {
         return program;
@@ -77,7 +77,7 @@ fn constant_name(assignment: &str) -> &str {
 }
 
 /// Parses the runs. A witness file also sets the network and the faults of `program`.
-pub fn parse(
+pub(crate) fn parse(
     options: &ProgramOptions,
     GivenText { name, text, is_witness }: &GivenText,
     program: &mut Program,

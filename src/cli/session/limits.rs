@@ -20,7 +20,7 @@ use std::time::Instant;
 /// Options that limit the memory and time of a command.
 #[derive(Debug, Clone, Args)]
 #[command(next_help_heading = "Limits")]
-pub struct ResourceOptions {
+pub(crate) struct ResourceOptions {
     /// Maximum memory, such as `3GiB` or `500M` [default: three quarters of the memory of the
     /// machine or container]
     #[arg(long, value_name = "BYTES", allow_hyphen_values = true)]
@@ -33,14 +33,14 @@ pub struct ResourceOptions {
 impl ResourceOptions {
     /// Hands these limits to the watchdog (the thread that ends a command which overruns them), for
     /// a command whose computations take no budget. Returns an error if one is invalid.
-    pub fn enforce(&self, session: &Session) -> Result<(), Error> {
+    pub(crate) fn enforce(&self, session: &Session) -> Result<(), Error> {
         // Creating a budget tells the watchdog its limits.
         self.budget(session)?;
         Ok(())
     }
 
     /// Returns a budget with these limits, or an error if one is invalid.
-    pub fn budget(&self, session: &Session) -> Result<Budget, Error> {
+    pub(crate) fn budget(&self, session: &Session) -> Result<Budget, Error> {
         let limits = collect_errors(|errors| self.parse(errors))?;
         Ok(session.budget(&limits))
     }
@@ -57,7 +57,7 @@ impl ResourceOptions {
 /// Options that limit a command that takes given steps.
 #[derive(Debug, Clone, Args)]
 #[command(next_help_heading = "Limits")]
-pub struct StepLimitOptions {
+pub(crate) struct StepLimitOptions {
     /// Maximum number of facts in one local step [default: 1000000]
     #[arg(long, value_name = "N", allow_hyphen_values = true)]
     pub max_facts: Option<String>,
@@ -68,7 +68,7 @@ pub struct StepLimitOptions {
 
 impl StepLimitOptions {
     /// Parses the options, and adds a diagnostic to `errors` for each invalid one.
-    pub fn parse(&self, errors: &mut Vec<Diagnostic>) -> QuestionLimits {
+    pub(crate) fn parse(&self, errors: &mut Vec<Diagnostic>) -> QuestionLimits {
         QuestionLimits {
             max_facts: parse_count("--max-facts", &self.max_facts, errors),
             ..self.resources.parse(errors)
@@ -79,7 +79,7 @@ impl StepLimitOptions {
 /// Options that limit a command that looks for a single run.
 #[derive(Debug, Clone, Args)]
 #[command(next_help_heading = "Limits")]
-pub struct RunLimitOptions {
+pub(crate) struct RunLimitOptions {
     /// Maximum number of states to explore [default: no limit]
     #[arg(long, value_name = "N", allow_hyphen_values = true)]
     pub max_states: Option<String>,
@@ -93,7 +93,7 @@ pub struct RunLimitOptions {
 
 impl RunLimitOptions {
     /// Parses the options, and adds a diagnostic to `errors` for each invalid one.
-    pub fn parse(&self, errors: &mut Vec<Diagnostic>) -> QuestionLimits {
+    pub(crate) fn parse(&self, errors: &mut Vec<Diagnostic>) -> QuestionLimits {
         QuestionLimits {
             max_states: parse_count("--max-states", &self.max_states, errors),
             max_transitions: parse_count("--max-transitions", &self.max_transitions, errors),
@@ -108,7 +108,7 @@ impl RunLimitOptions {
 /// an ordinary diagnostic.
 #[derive(Debug, Clone, Args)]
 #[command(next_help_heading = "Limits")]
-pub struct LimitOptions {
+pub(crate) struct LimitOptions {
     #[command(flatten)]
     /// Options that limit states, steps, memory and time.
     pub runs: RunLimitOptions,
@@ -130,7 +130,7 @@ pub struct LimitOptions {
 /// Options that limit the searches of a program, which may have unknown inputs.
 #[derive(Debug, Clone, Args)]
 #[command(next_help_heading = "Limits")]
-pub struct CaseLimitOptions {
+pub(crate) struct CaseLimitOptions {
     #[command(flatten)]
     searches: LimitOptions,
     /// Maximum number of cases of unknown constants [default: 1000 if they may never end]
@@ -143,7 +143,7 @@ impl CaseLimitOptions {
     ///
     /// # Errors
     /// Returns one diagnostic for each invalid option.
-    pub fn limits(&self) -> Result<QuestionLimits, Vec<Diagnostic>> {
+    pub(crate) fn limits(&self) -> Result<QuestionLimits, Vec<Diagnostic>> {
         collect_errors(|errors| QuestionLimits {
             max_cases: parse_count("--max-cases", &self.max_cases, errors),
             ..self.searches.parse(errors)
@@ -156,12 +156,12 @@ impl LimitOptions {
     ///
     /// # Errors
     /// Returns one diagnostic for each invalid option.
-    pub fn limits(&self) -> Result<QuestionLimits, Vec<Diagnostic>> {
+    pub(crate) fn limits(&self) -> Result<QuestionLimits, Vec<Diagnostic>> {
         collect_errors(|errors| self.parse(errors))
     }
 
     /// Parses the options, and adds a diagnostic to `errors` for each invalid one.
-    pub fn parse(&self, errors: &mut Vec<Diagnostic>) -> QuestionLimits {
+    pub(crate) fn parse(&self, errors: &mut Vec<Diagnostic>) -> QuestionLimits {
         QuestionLimits {
             max_models: parse_count("--max-models", &self.max_models, errors),
             reductions: self.reductions(errors),

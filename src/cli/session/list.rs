@@ -3,7 +3,7 @@
 
 /// Splits `text` at the commas outside of quotes and parentheses. The items are trimmed, and empty
 /// ones are left out.
-pub fn items(text: &str) -> Vec<String> {
+pub(crate) fn items(text: &str) -> Vec<String> {
     let mut items = Vec::new();
     let mut start = 0;
     let mut depth = 0usize;

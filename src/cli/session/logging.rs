@@ -41,7 +41,7 @@ const CRATES: &[&str] = &[
 ///
 /// # Errors
 /// Returns an error if the value of the variable is malformed.
-pub fn start() -> Result<(), Box<Diagnostic>> {
+pub(crate) fn start() -> Result<(), Box<Diagnostic>> {
     let value = std::env::var_os(VARIABLE).unwrap_or_default();
     if value.is_empty() {
         return Ok(());
@@ -56,7 +56,7 @@ pub fn start() -> Result<(), Box<Diagnostic>> {
 }
 
 /// Returns whether any events are logged.
-pub fn is_enabled() -> bool {
+pub(crate) fn is_enabled() -> bool {
     LevelFilter::current() != LevelFilter::OFF
 }
 

@@ -9,7 +9,7 @@ use std::cell::Cell;
 use std::time::{Duration, Instant};
 
 /// The smallest limit that we accept, in bytes. The executable and Z3 take up much of it.
-pub const MIN_LIMIT: usize = 64 << 20;
+pub(crate) const MIN_LIMIT: usize = 64 << 20;
 
 /// The least distance between two thresholds, in bytes, which a computation takes some milliseconds
 /// to fill.
@@ -43,12 +43,12 @@ pub fn used(allocated: fn() -> usize) -> usize {
 }
 
 /// Returns the number of bytes at which computations stop by themselves.
-pub fn computation_threshold(limit: usize) -> usize {
+pub(crate) fn computation_threshold(limit: usize) -> usize {
     limit.saturating_sub(2 * margin(limit))
 }
 
 /// Returns the number of bytes at which the watchdog ends the process.
-pub fn watchdog_threshold(limit: usize) -> usize {
+pub(crate) fn watchdog_threshold(limit: usize) -> usize {
     limit.saturating_sub(margin(limit))
 }
 

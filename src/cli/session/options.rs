@@ -32,7 +32,7 @@ pub struct ProgramOptions {
 
 /// [`ProgramOptions`] without `--compare`, for commands that do not compare outcomes.
 #[derive(Debug, Clone, Args)]
-pub struct SourceOptions {
+pub(crate) struct SourceOptions {
     /// Files that make up one program; `-` reads standard input
     #[arg(required = true, value_name = "FILE")]
     pub files: Vec<OsString>,
@@ -43,7 +43,7 @@ pub struct SourceOptions {
 
 impl SourceOptions {
     /// Returns the options in the form that a [`Session`](super::Session) loads.
-    pub fn options(&self) -> ProgramOptions {
+    pub(crate) fn options(&self) -> ProgramOptions {
         ProgramOptions { files: self.files.clone(), compare: None, reading: self.reading.clone() }
     }
 }
@@ -95,7 +95,7 @@ pub struct ReadingOptions {
 impl ReadingOptions {
     /// Adds an error if `--instance` or `--valuation` is given. `command` prints a rewritten copy
     /// of the files, which would lack the facts of these options.
-    pub fn reject_replaced_facts(&self, command: &str, errors: &mut Vec<Diagnostic>) {
+    pub(crate) fn reject_replaced_facts(&self, command: &str, errors: &mut Vec<Diagnostic>) {
         if self.instance.is_some() || self.valuation.is_some() {
             let message = format!(
                 "`{command}` does not accept `--instance` and `--valuation`, \
@@ -110,7 +110,7 @@ impl ReadingOptions {
 /// Options that limit the faults of a run.
 #[derive(Debug, Clone, Args)]
 #[command(next_help_heading = "Faults")]
-pub struct FaultArguments {
+pub(crate) struct FaultArguments {
     /// Maximum number of omissions, which lose messages [default: 0]
     ///
     /// An omission loses some of the messages that one node sends another in one step
@@ -136,7 +136,7 @@ pub struct FaultArguments {
 
 impl FaultArguments {
     /// Returns whether the command line has any of these options.
-    pub fn are_given(&self) -> bool {
+    pub(crate) fn are_given(&self) -> bool {
         [&self.omissions, &self.crashes, &self.restarts, &self.duplications, &self.faulty]
             .into_iter()
             .any(Option::is_some)
@@ -146,7 +146,10 @@ impl FaultArguments {
     ///
     /// # Errors
     /// Returns a diagnostic for each invalid number.
-    pub fn apply(&self, program: &ProgramOptions) -> Result<ProgramOptions, Vec<Diagnostic>> {
+    pub(crate) fn apply(
+        &self,
+        program: &ProgramOptions,
+    ) -> Result<ProgramOptions, Vec<Diagnostic>> {
         let reading = ReadingOptions { faults: self.limits()?, ..program.reading.clone() };
         Ok(ProgramOptions { reading, ..program.clone() })
     }
@@ -155,12 +158,15 @@ impl FaultArguments {
     ///
     /// # Errors
     /// Returns a diagnostic for each invalid number.
-    pub fn limits(&self) -> Result<resolve::FaultOptions, Vec<Diagnostic>> {
+    pub(crate) fn limits(&self) -> Result<resolve::FaultOptions, Vec<Diagnostic>> {
         self.limits_or(0)
     }
 
     /// Like [`Self::limits`], with this number for each kind of fault that no option names.
-    pub fn limits_or(&self, default: usize) -> Result<resolve::FaultOptions, Vec<Diagnostic>> {
+    pub(crate) fn limits_or(
+        &self,
+        default: usize,
+    ) -> Result<resolve::FaultOptions, Vec<Diagnostic>> {
         let mut errors = Vec::new();
         let mut limit = |option, text| {
             let number = parse_count(option, text, &mut errors).unwrap_or(default);
@@ -244,7 +250,7 @@ impl ProgramOptions {
     }
 
     /// Returns the options in the form that the resolver takes.
-    pub fn resolve_options(&self) -> resolve::ResolveOptions {
+    pub(crate) fn resolve_options(&self) -> resolve::ResolveOptions {
         let reading = &self.reading;
         resolve::ResolveOptions {
             nodes: reading.nodes.as_deref().map(list::items),
@@ -265,7 +271,7 @@ impl ProgramOptions {
 }
 
 /// Calls `parse` with an empty list of errors. Returns its value if the list stays empty.
-pub fn collect_errors<T>(
+pub(crate) fn collect_errors<T>(
     parse: impl FnOnce(&mut Vec<Diagnostic>) -> T,
 ) -> Result<T, Vec<Diagnostic>> {
     let mut errors = Vec::new();
@@ -274,7 +280,7 @@ pub fn collect_errors<T>(
 }
 
 /// Parses the whole number after `option`. If it is invalid, adds a diagnostic to `errors`.
-pub fn parse_count(
+pub(crate) fn parse_count(
     option: &str,
     text: &Option<String>,
     errors: &mut Vec<Diagnostic>,
@@ -285,7 +291,7 @@ pub fn parse_count(
 }
 
 /// Parses the number of seconds after `option`. If it is invalid, adds a diagnostic to `errors`.
-pub fn parse_seconds(
+pub(crate) fn parse_seconds(
     option: &str,
     text: &Option<String>,
     errors: &mut Vec<Diagnostic>,
@@ -295,7 +301,7 @@ pub fn parse_seconds(
 }
 
 /// Parses the number of bytes after `option`. If it is invalid, adds a diagnostic to `errors`.
-pub fn parse_size(
+pub(crate) fn parse_size(
     option: &str,
     text: &Option<String>,
     errors: &mut Vec<Diagnostic>,
@@ -320,7 +326,7 @@ fn parse_value<T>(
 }
 
 /// Returns the error for the invalid value `text` of an option.
-pub fn malformed(option: &str, text: &str, expected: &str) -> Diagnostic {
+pub(crate) fn malformed(option: &str, text: &str, expected: &str) -> Diagnostic {
     Diagnostic::new(
         codes::MALFORMED_LIMIT,
         format!("expected {expected} after `{option}`, found `{text}`"),
@@ -328,7 +334,7 @@ pub fn malformed(option: &str, text: &str, expected: &str) -> Diagnostic {
 }
 
 /// Reads the file of an option, and returns its name and its text.
-pub fn read_file_argument(file: &Path) -> Result<(String, String), Box<Diagnostic>> {
+pub(crate) fn read_file_argument(file: &Path) -> Result<(String, String), Box<Diagnostic>> {
     read_text(&SourceInput::Path(file.to_path_buf())).map_err(|mut error| {
         // The usual help is about the arguments that name a program.
         error.help = vec!["name a readable text file".to_string()];

@@ -33,7 +33,7 @@ pub const INPUTS: [&str; 11] = [
 
 /// Returns the command line with the output format that the name of the output file implies, such
 /// as `-o page.html`. Returns `None` if the name implies nothing, or if the format is given.
-pub fn with_implied_format(
+pub(crate) fn with_implied_format(
     command: &Command,
     matches: &ArgMatches,
     arguments: &[OsString],
@@ -110,7 +110,7 @@ pub struct OutputFile {
 /// # Errors
 /// Returns an error for each file that the command also reads, or that two options name, and for
 /// each option that would have no effect.
-pub fn output_files(
+pub(crate) fn output_files(
     command: &Command,
     matches: &ArgMatches,
     request: &OutputRequest,
@@ -181,7 +181,7 @@ impl OutputFile {
 
 impl Session {
     /// Returns an error for each output file that is one of the files of a program.
-    pub fn check_outputs_are_not_inputs(&self, sources: &SourceMap) -> Result<(), Error> {
+    pub(crate) fn check_outputs_are_not_inputs(&self, sources: &SourceMap) -> Result<(), Error> {
         let mut errors = Vec::new();
         for output in &self.outputs {
             let mut paths = sources.files().map(|(_, file)| Path::new(&file.name));

@@ -27,7 +27,7 @@ fn replace_pending(answer: Option<PlainAnswer>) -> Option<PlainAnswer> {
 
 impl Session {
     /// Notes the headline of an answer and the steps of its runs, before they are explained.
-    pub fn keep_plain_answer(&self, answer: &impl CommandAnswer) {
+    pub(crate) fn keep_plain_answer(&self, answer: &impl CommandAnswer) {
         let mut text = self.render_headline(answer);
         if let Some(DrawableRuns::Runs(subjects)) = answer.runs() {
             for subject in &subjects {
@@ -48,12 +48,12 @@ impl Session {
 }
 
 /// Drops the plain answer, because the full one is ready.
-pub fn discard() {
+pub(crate) fn discard() {
     replace_pending(None);
 }
 
 /// Prints the plain answer, if there is one.
-pub fn print() {
+pub(crate) fn print() {
     match replace_pending(None) {
         Some(PlainAnswer { text, fits_stdout: true }) => drop(write_stdout(&text)),
         Some(PlainAnswer { text, fits_stdout: false }) => write_stderr(&text),

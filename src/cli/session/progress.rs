@@ -16,7 +16,7 @@ use verify::statistics::SearchStatistics;
 
 /// A line that shows the progress of a search. Dropping it removes the line from a terminal.
 #[derive(Debug)]
-pub struct ProgressLine {
+pub(crate) struct ProgressLine {
     is_visible: bool,
     /// Hidden unless standard error is a terminal.
     bar: ProgressBar,
@@ -41,7 +41,7 @@ static LATEST_STATES: AtomicUsize = AtomicUsize::new(0);
 static LATEST_TRANSITIONS: AtomicUsize = AtomicUsize::new(0);
 
 /// Returns the numbers of states and transitions that a search of this process has last reported.
-pub fn latest_statistics() -> SearchStatistics {
+pub(crate) fn latest_statistics() -> SearchStatistics {
     let states = LATEST_STATES.load(Ordering::Relaxed);
     let transitions = LATEST_TRANSITIONS.load(Ordering::Relaxed);
     let searches = if states > 0 { 1 } else { 0 };
@@ -49,7 +49,10 @@ pub fn latest_statistics() -> SearchStatistics {
 }
 
 /// Names the first of some goals, and counts the others. Returns `None` if there are none.
-pub fn describe_goals(program: &Program, mut goals: impl Iterator<Item = Goal>) -> Option<String> {
+pub(crate) fn describe_goals(
+    program: &Program,
+    mut goals: impl Iterator<Item = Goal>,
+) -> Option<String> {
     let first = match goals.next()? {
         Goal::Outcome => "confluence".to_string(),
         Goal::Property(index) => {
@@ -64,7 +67,7 @@ pub fn describe_goals(program: &Program, mut goals: impl Iterator<Item = Goal>) 
 
 impl ProgressLine {
     /// Creates a progress line, which shows nothing unless `is_visible`.
-    pub fn new(is_visible: bool, session: &Session) -> Self {
+    pub(crate) fn new(is_visible: bool, session: &Session) -> Self {
         let target = if is_visible {
             ProgressDrawTarget::stderr_with_hz(5)
         } else {
@@ -83,7 +86,7 @@ impl ProgressLine {
     }
 
     /// Records the progress, and shows it if it is time to.
-    pub fn update(&mut self, progress: SearchProgress) {
+    pub(crate) fn update(&mut self, progress: SearchProgress) {
         LATEST_STATES.store(progress.states, Ordering::Relaxed);
         LATEST_TRANSITIONS.store(progress.transitions, Ordering::Relaxed);
         if let Some(text) = self.text_if_due(progress, self.bar.elapsed()) {
@@ -92,7 +95,7 @@ impl ProgressLine {
     }
 
     /// Like [`Self::update`], for a command that executes runs instead of searching.
-    pub fn update_runs(&mut self, runs: usize, steps: usize) {
+    pub(crate) fn update_runs(&mut self, runs: usize, steps: usize) {
         let now = self.bar.elapsed();
         if self.is_due(now) {
             self.shown_at = now;

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 /// Parses a whole number in decimal digits, such as `1000` or `1_000`. A number beyond 64 bits
 /// becomes [`u64::MAX`].
-pub fn number(text: &str) -> Option<u64> {
+pub(crate) fn number(text: &str) -> Option<u64> {
     let digits: String = text.trim().chars().filter(|&c| c != '_').collect();
     if digits.is_empty() || !digits.bytes().all(|b| b.is_ascii_digit()) {
         return None;
@@ -15,7 +15,7 @@ pub fn number(text: &str) -> Option<u64> {
 
 /// Parses a size in bytes, such as `500`, `3GiB`, `500M` or `1.5 GB`. The case of the unit does not
 /// matter.
-pub fn bytes(text: &str) -> Option<usize> {
+pub(crate) fn bytes(text: &str) -> Option<usize> {
     let text = text.trim();
     let end =
         text.find(|c: char| !c.is_ascii_digit() && c != '.' && c != '_').unwrap_or(text.len());
@@ -48,7 +48,7 @@ pub fn bytes(text: &str) -> Option<usize> {
 
 /// Parses a time in seconds, such as `90`, `0.5` or `90s`, or in minutes or hours, such as `5m` or
 /// `1h`.
-pub fn seconds(text: &str) -> Option<Duration> {
+pub(crate) fn seconds(text: &str) -> Option<Duration> {
     let text = text.trim();
     let (amount, seconds_per_unit) = if let Some(hours) = text.strip_suffix('h') {
         (hours, 3600.0)

@@ -15,7 +15,7 @@ use std::sync::atomic::AtomicBool;
 /// Sets `interrupted` at a signal. If `ending` is already true, a signal ends the process.
 ///
 /// If the system refuses a handler, signals end the process as usual.
-pub fn listen(interrupted: &Arc<AtomicBool>, ending: &Arc<AtomicBool>) {
+pub(super) fn listen(interrupted: &Arc<AtomicBool>, ending: &Arc<AtomicBool>) {
     #[cfg(unix)]
     const SIGNALS: [i32; 3] = [SIGINT, SIGTERM, signal_hook::consts::SIGHUP];
     #[cfg(not(unix))]

@@ -16,7 +16,7 @@ use std::path::Path;
 ///
 /// With `--format json` or `--format sarif`, a usage error is also printed as an object on standard
 /// output.
-pub fn print(error: &clap::Error, arguments: &[OsString], meter: MemoryMeter) -> Exit {
+pub(crate) fn print(error: &clap::Error, arguments: &[OsString], meter: MemoryMeter) -> Exit {
     if matches!(error.kind(), ErrorKind::DisplayHelp | ErrorKind::DisplayVersion) {
         let text = render(error, Color::Auto.on_stdout());
         return if write_stdout(&text).is_ok() { Exit::Yes } else { Exit::Invalid };

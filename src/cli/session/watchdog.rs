@@ -92,7 +92,7 @@ pub struct PartialAnswer {
 impl OutputState {
     /// Returns `exit`, or [`Exit::Invalid`] if a warning was denied and the command was not
     /// interrupted.
-    pub fn unless_denied(&self, exit: Exit) -> Exit {
+    pub(crate) fn unless_denied(&self, exit: Exit) -> Exit {
         let is_denied =
             self.diagnostics.iter().any(|diagnostic| diagnostic.code == codes::DENIED.0);
         if is_denied && exit != Exit::Interrupted { Exit::Invalid } else { exit }
@@ -101,7 +101,7 @@ impl OutputState {
 
 /// The thread that watches a command.
 #[derive(Debug)]
-pub struct Watchdog {
+pub(super) struct Watchdog {
     /// How to print the answer.
     pub request: OutputRequest,
     /// The output state, which the command shares.
@@ -121,13 +121,13 @@ pub struct Watchdog {
 }
 
 /// Locks the output of a command.
-pub fn lock(output: &Mutex<OutputState>) -> MutexGuard<'_, OutputState> {
+pub(super) fn lock(output: &Mutex<OutputState>) -> MutexGuard<'_, OutputState> {
     output.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 impl Watchdog {
     /// Starts the thread. If the system cannot create it, only the computations check the limits.
-    pub fn start(self) {
+    pub(super) fn start(self) {
         let _ = thread::Builder::new().name("watchdog".to_string()).spawn(move || self.watch());
     }
 

@@ -52,19 +52,19 @@ fn hash_columns(columns: &[usize], fact: &Fact) -> u64 {
 }
 
 impl IndexedFacts {
-    pub fn len(&self) -> usize {
+    pub(super) fn len(&self) -> usize {
         self.len
     }
 
-    pub fn count_of(&self, relation: RelationId) -> usize {
+    pub(crate) fn count_of(&self, relation: RelationId) -> usize {
         self.relations.get(&relation).map_or(0, |facts| facts.all.len())
     }
 
-    pub fn contains(&self, relation: RelationId, id: FactId) -> bool {
+    pub(super) fn contains(&self, relation: RelationId, id: FactId) -> bool {
         self.relations.get(&relation).is_some_and(|facts| facts.all.contains(&id))
     }
 
-    pub fn insert(&mut self, id: FactId, fact: &Fact) {
+    pub(super) fn insert(&mut self, id: FactId, fact: &Fact) {
         let facts = self.relations.entry(fact.relation).or_default();
         if facts.all.insert(id) {
             self.len += 1;
@@ -74,7 +74,7 @@ impl IndexedFacts {
         }
     }
 
-    pub fn remove(&mut self, id: FactId, fact: &Fact) {
+    pub(super) fn remove(&mut self, id: FactId, fact: &Fact) {
         let facts = self.relations.entry(fact.relation).or_default();
         if facts.all.remove(&id) {
             self.len -= 1;
@@ -100,7 +100,7 @@ impl IndexedFacts {
 
     /// Returns the matches of a rule that a change of the fact `id` can affect: those in which a
     /// positive atom reads it, or a negated atom might. All of them extend the binding `location`.
-    pub fn affected_matches(
+    pub(crate) fn affected_matches(
         &mut self,
         table: &FactTable,
         rule: &Rule,
@@ -202,7 +202,7 @@ impl IndexedFacts {
     }
 
     /// Returns whether a fact other than `hidden` matches a negated atom of a rule.
-    pub fn is_blocked_by_negation(
+    pub(crate) fn is_blocked_by_negation(
         &mut self,
         table: &FactTable,
         rule: &Rule,

@@ -36,7 +36,7 @@ fn aggregate_functions(rule: &Rule) -> impl Iterator<Item = AggregateFunction> {
 
 impl AggregateGroup {
     /// Adds or removes one binding, for which `members` has one tuple per aggregate.
-    pub fn count(&mut self, rule: &Rule, members: GroupMembers, change: Change) {
+    pub(super) fn count(&mut self, rule: &Rule, members: GroupMembers, change: Change) {
         self.aggregates.resize_with(members.len(), Tuples::default);
         let changed = members.into_iter().flatten();
         for (function, tuples, tuple) in
@@ -48,7 +48,11 @@ impl AggregateGroup {
 
     /// Returns the columns of the head, or `None` if the group is empty. `key` has the columns
     /// without an aggregate.
-    pub fn head_row(&self, rule: &Rule, key: &[Value]) -> Option<Result<Vec<Value>, RuntimeError>> {
+    pub(super) fn head_row(
+        &self,
+        rule: &Rule,
+        key: &[Value],
+    ) -> Option<Result<Vec<Value>, RuntimeError>> {
         if self.aggregates.first().is_none_or(|tuples| tuples.counts.is_empty()) {
             return None;
         }

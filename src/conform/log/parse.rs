@@ -38,7 +38,7 @@ pub(super) struct ParsedLine {
 
 impl ParsedLine {
     /// Iterates over the lists of facts that the line has, including empty ones.
-    pub fn fact_lists(&self) -> impl Iterator<Item = &Vec<LoggedString>> {
+    pub(crate) fn fact_lists(&self) -> impl Iterator<Item = &Vec<LoggedString>> {
         [&self.input, &self.received, &self.sent, &self.holds].into_iter().flatten()
     }
 }
@@ -56,7 +56,7 @@ pub(super) struct LoggedString {
 impl LoggedString {
     /// Translates a span in `text` to one in the log. Escapes shift the offsets, so if there are
     /// any, this is the whole string.
-    pub fn span_in_log(&self, inner: Span) -> Span {
+    pub(crate) fn span_in_log(&self, inner: Span) -> Span {
         if !self.is_verbatim {
             return self.span;
         }
@@ -99,7 +99,7 @@ pub(super) struct SourceLine<'a> {
 }
 
 impl SourceLine<'_> {
-    pub fn parse(&self) -> Result<ParsedLine, Box<Diagnostic>> {
+    pub(super) fn parse(&self) -> Result<ParsedLine, Box<Diagnostic>> {
         // Serde would read a list as the fields in their order.
         if self.text.trim_start().starts_with('[') {
             return Err(not_a_step(self.span, "this is a list"));
@@ -223,7 +223,7 @@ pub(super) struct SpellChecker {
 }
 
 impl SpellChecker {
-    pub fn check(&mut self, line: &SourceLine<'_>) -> Vec<Diagnostic> {
+    pub(super) fn check(&mut self, line: &SourceLine<'_>) -> Vec<Diagnostic> {
         let fields: BTreeMap<String, IgnoredAny> =
             serde_json::from_str(line.text).unwrap_or_default();
         let mut warnings = Vec::new();

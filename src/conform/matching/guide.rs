@@ -81,7 +81,7 @@ const BUDGET_INTERVAL: usize = 256;
 
 /// When to deliver messages that no line receives. This only changes which runs are tried first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum DeliveryStrategy {
+pub(crate) enum DeliveryStrategy {
     /// As soon as they are sent.
     Early,
     /// Only when following the log gets stuck.
@@ -226,7 +226,7 @@ impl Guide for LogGuide<'_> {
 }
 
 impl<'a> LogGuide<'a> {
-    pub fn new(system: LogSystem<'a>, settings: MatchSettings, budget: &'a Budget) -> Self {
+    pub(super) fn new(system: LogSystem<'a>, settings: MatchSettings, budget: &'a Budget) -> Self {
         LogGuide {
             system,
             settings,
@@ -240,7 +240,7 @@ impl<'a> LogGuide<'a> {
         }
     }
 
-    pub fn initial_frontier(&self) -> Frontier<Self> {
+    pub(crate) fn initial_frontier(&self) -> Frontier<Self> {
         let state = self.system.initial_state();
         let cost = self.lines_left(&state).saturating_mul(LINE_COST);
         Frontier::new(state, cost)

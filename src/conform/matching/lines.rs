@@ -115,7 +115,7 @@ struct Copies {
 }
 
 impl Lines {
-    pub fn new(program: &Program, log: &[LoggedStep], facts: &mut FactTable) -> Lines {
+    pub(super) fn new(program: &Program, log: &[LoggedStep], facts: &mut FactTable) -> Lines {
         let mut lines = Lines {
             all: Vec::new(),
             by_node: vec![Vec::new(); program.nodes.len()],
@@ -134,23 +134,23 @@ impl Lines {
         lines
     }
 
-    pub fn len(&self) -> usize {
+    pub(super) fn len(&self) -> usize {
         self.all.len()
     }
 
     /// Returns the line at this position among those of a node.
-    pub fn of_node(&self, node: NodeId, position: u32) -> Option<LineIndex> {
+    pub(super) fn of_node(&self, node: NodeId, position: u32) -> Option<LineIndex> {
         self.by_node[node].get(position as usize).copied()
     }
 
     /// Returns the restart or crash at this position, provided that its line says nothing else.
-    pub fn bare_ending(&self, node: NodeId, position: u32) -> Option<LoggedFault> {
+    pub(crate) fn bare_ending(&self, node: NodeId, position: u32) -> Option<LoggedFault> {
         let line = &self[self.of_node(node, position)?];
         if line.is_only_ending { line.ending } else { None }
     }
 
     /// Returns how many copies of a message a node receives after its first `explained` lines.
-    pub fn awaited_copies(&self, node: NodeId, explained: u32, fact: FactId) -> u32 {
+    pub(crate) fn awaited_copies(&self, node: NodeId, explained: u32, fact: FactId) -> u32 {
         let Some(positions) = self.receipts.get(&(node, fact)) else { return 0 };
         let received = positions.partition_point(|&position| position < explained);
         (positions.len() - received) as u32

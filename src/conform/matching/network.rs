@@ -56,7 +56,7 @@ pub(super) struct Packet {
 
 impl Packet {
     /// With causal messages, returns how many steps of the same sender come before its own.
-    pub fn causal_rank(&self) -> Option<u32> {
+    pub(crate) fn causal_rank(&self) -> Option<u32> {
         self.past.get(self.from.index()).copied()
     }
 
@@ -93,7 +93,7 @@ pub(super) struct Delivery {
 
 impl Delivery {
     /// The delivery of a timer, or of an unordered copy that is in flight.
-    pub fn direct(fact: FactId) -> Delivery {
+    pub(super) fn direct(fact: FactId) -> Delivery {
         Delivery { fact, slot: None }
     }
 
@@ -188,7 +188,12 @@ impl Network<'_> {
 
     /// Returns the messages that may be able to arrive in a step that receives `batch_size` of
     /// them. The duplicate of an unordered message is left out while a copy is in flight anyway.
-    pub fn deliverable(&self, inbox: &Inbox, left: FaultsLeft, batch_size: usize) -> Vec<Delivery> {
+    pub(super) fn deliverable(
+        &self,
+        inbox: &Inbox,
+        left: FaultsLeft,
+        batch_size: usize,
+    ) -> Vec<Delivery> {
         let direct = self.maps.keys(inbox.unordered).map(FactId).map(Delivery::direct);
         let mut in_packets = self.deliverable_from_packets(inbox, left, batch_size);
         in_packets.retain(|delivery| self.direct_copies(inbox, delivery.fact) == 0);
@@ -229,7 +234,7 @@ impl Network<'_> {
 
     /// Returns the ways to choose a copy in the inbox for each of `facts`, in which equal facts
     /// must be adjacent. Some of the ways may need too many faults.
-    pub fn ways_to_receive(
+    pub(crate) fn ways_to_receive(
         &self,
         inbox: &Inbox,
         left: FaultsLeft,
@@ -265,7 +270,7 @@ impl Network<'_> {
 
     /// Removes a batch of deliveries from an inbox, and returns the faults that this implies. If
     /// the batch cannot arrive, `inbox` and `left` stay half updated.
-    pub fn receive(
+    pub(super) fn receive(
         &mut self,
         inbox: &mut Inbox,
         left: &mut FaultsLeft,
@@ -416,7 +421,7 @@ impl Network<'_> {
 
     /// Adds a packet whose `originals` still include the unordered messages. These move to
     /// [`Inbox::unordered`], where more than `cap` copies count as [`UNBOUNDED`].
-    pub fn send(&mut self, inbox: &mut Inbox, mut packet: Packet, cap: u32) {
+    pub(super) fn send(&mut self, inbox: &mut Inbox, mut packet: Packet, cap: u32) {
         for fact in self.extract_unordered(&mut packet.originals) {
             let copies = self.maps.get(inbox.unordered, fact.0);
             if copies < (self.max_receipts)(fact) {
@@ -428,7 +433,7 @@ impl Network<'_> {
     }
 
     /// Drops what no step can receive, and sorts the packets, so that more inboxes are equal.
-    pub fn normalize(&self, inbox: &mut Inbox, left: FaultsLeft) {
+    pub(super) fn normalize(&self, inbox: &mut Inbox, left: FaultsLeft) {
         self.drop_unreceivable(inbox, left);
 
         // The sort is stable, so each channel keeps its order.

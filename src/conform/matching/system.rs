@@ -108,17 +108,17 @@ pub(super) struct Step {
 
 impl Step {
     /// An unlogged step in which nothing arrives.
-    pub fn idle(node: NodeId) -> Step {
+    pub(super) fn idle(node: NodeId) -> Step {
         Step { node, ..Step::default() }
     }
 
     /// Returns whether the step receives no message or timer, and takes no offer.
-    pub fn receives_nothing(&self) -> bool {
+    pub(crate) fn receives_nothing(&self) -> bool {
         self.deliveries.is_empty() && self.offer.is_none()
     }
 
     /// Returns this step with further deliveries.
-    pub fn also_receiving(&self, extra: &[Delivery]) -> Step {
+    pub(crate) fn also_receiving(&self, extra: &[Delivery]) -> Step {
         Step { deliveries: [self.deliveries.as_slice(), extra].concat(), ..*self }
     }
 }
@@ -218,7 +218,7 @@ pub(super) struct LogSystem<'a> {
 }
 
 impl<'a> LogSystem<'a> {
-    pub fn new(
+    pub(super) fn new(
         program: &'a Program,
         log: &[LoggedStep],
         guarantees: LogGuarantees,
@@ -257,7 +257,7 @@ impl<'a> LogSystem<'a> {
         }
     }
 
-    pub fn initial_state(&self) -> State {
+    pub(super) fn initial_state(&self) -> State {
         let FaultLimits { omissions, crashes, restarts, duplications, .. } = self.program.faults;
         let mut inbox = Inbox::default();
         if self.program.has(Feature::Causal) {
@@ -278,7 +278,7 @@ impl<'a> LogSystem<'a> {
     }
 
     /// Returns the number of distinct local steps that were evaluated.
-    pub fn evaluated_steps(&self) -> u64 {
+    pub(crate) fn evaluated_steps(&self) -> u64 {
         self.cache.len() as u64
     }
 
@@ -301,12 +301,12 @@ impl<'a> LogSystem<'a> {
     }
 
     /// Returns whether a `serial` node has just restarted, so that its next step receives nothing.
-    pub fn is_recovering(&self, state: &State, node: NodeId) -> bool {
+    pub(super) fn is_recovering(&self, state: &State, node: NodeId) -> bool {
         state.nodes[node].is_booting && self.program.is_serial(node)
     }
 
     /// Returns the timers that may fire although no line says so.
-    pub fn unlogged_timers(&self, state: &State, node: NodeId) -> Vec<Delivery> {
+    pub(crate) fn unlogged_timers(&self, state: &State, node: NodeId) -> Vec<Delivery> {
         if self.guarantees.has_timers {
             return Vec::new();
         }
@@ -316,7 +316,7 @@ impl<'a> LogSystem<'a> {
 
     /// Returns the messages that may arrive although no line says so, in a step that receives
     /// `batch_size` of them.
-    pub fn unlogged_messages(
+    pub(crate) fn unlogged_messages(
         &mut self,
         state: &State,
         node: NodeId,
@@ -332,7 +332,7 @@ impl<'a> LogSystem<'a> {
     }
 
     /// See [`Network::ways_to_receive`].
-    pub fn ways_to_receive(
+    pub(crate) fn ways_to_receive(
         &mut self,
         state: &State,
         node: NodeId,
@@ -345,7 +345,7 @@ impl<'a> LogSystem<'a> {
     }
 
     /// Returns the steps that receive the messages and take the input of a line, and nothing else.
-    pub fn steps_as_logged(&mut self, state: &State, index: LineIndex) -> Vec<Step> {
+    pub(crate) fn steps_as_logged(&mut self, state: &State, index: LineIndex) -> Vec<Step> {
         let node = self.lines[index].node;
         let received = self.lines[index].received.clone().unwrap_or_default();
         let ways = self.ways_to_receive(state, node, &received);
@@ -368,7 +368,7 @@ impl<'a> LogSystem<'a> {
     }
 
     /// Returns the offers of input rules that `step` could take without exceeding their limits.
-    pub fn available_offers(
+    pub(crate) fn available_offers(
         &mut self,
         state: &State,
         step: &Step,
@@ -392,7 +392,7 @@ impl<'a> LogSystem<'a> {
     }
 
     /// Evaluates the rules for a step, whether or not its messages are in flight.
-    pub fn evaluate(
+    pub(super) fn evaluate(
         &mut self,
         node: &NodeState,
         step: &Step,
@@ -453,7 +453,7 @@ impl<'a> LogSystem<'a> {
 
     /// Returns the number of facts and messages in which a step differs from its line. A timer that
     /// is among the `pending_timers` counts as sent.
-    pub fn count_mismatches(
+    pub(crate) fn count_mismatches(
         &self,
         step: &Step,
         local: &LocalResult,
@@ -488,7 +488,11 @@ impl<'a> LogSystem<'a> {
 
     /// Takes a step, or returns `None` if it is impossible or contradicts its line. Snapshots and
     /// history are left to [`Self::observe`].
-    pub fn take(&mut self, from: &State, step: &Step) -> Result<Option<Successor>, EvalError> {
+    pub(super) fn take(
+        &mut self,
+        from: &State,
+        step: &Step,
+    ) -> Result<Option<Successor>, EvalError> {
         // All packets of a search have the same sending step, so that it does not distinguish
         // states.
         self.take_numbered(from, step, 0)

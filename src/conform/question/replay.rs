@@ -41,7 +41,7 @@ pub(super) struct LogProblem<'a> {
 }
 
 impl<'a> LogProblem<'a> {
-    pub fn new(
+    pub(super) fn new(
         program: &Program,
         log: &'a [LoggedStep],
         guarantees: LogGuarantees,
@@ -59,7 +59,7 @@ impl<'a> LogProblem<'a> {
     }
 
     /// Replays a run that explains the whole log.
-    pub fn replay(&self, run: &MatchedRun) -> Result<ExplainingRun, StepError> {
+    pub(super) fn replay(&self, run: &MatchedRun) -> Result<ExplainingRun, StepError> {
         let program = self.program_with_events(run);
         self.replay_steps(run, &mut self.simulation(&program))
     }
@@ -67,7 +67,7 @@ impl<'a> LogProblem<'a> {
     /// Replays a run, and returns [`Conformance::Violated`] at `blamed_step` if a property is
     /// violated right before or after the run's *rejected step*: the final step, which the search
     /// tried but did not take.
-    pub fn replay_violation(
+    pub(super) fn replay_violation(
         &self,
         blamed_step: usize,
         run: &MatchedRun,
@@ -97,7 +97,7 @@ impl<'a> LogProblem<'a> {
     }
 
     /// Returns the runtime error of a run, if the reference evaluator confirms it.
-    pub fn replay_failure(&self, run: &MatchedRun) -> Option<Box<ConformFailure>> {
+    pub(crate) fn replay_failure(&self, run: &MatchedRun) -> Option<Box<ConformFailure>> {
         let program = self.program_with_events(run);
         let evaluated_steps = 0;
         let ExplainingRun { mut schedule, instance, logged, .. } =
@@ -127,7 +127,7 @@ impl<'a> LogProblem<'a> {
 
     /// Replays each run, and compares its rejected step with the log. Runs that are spurious or
     /// reach a limit are left out.
-    pub fn replay_near_misses(&self, runs: &[MatchedRun]) -> Vec<NearMiss> {
+    pub(crate) fn replay_near_misses(&self, runs: &[MatchedRun]) -> Vec<NearMiss> {
         runs.iter().filter_map(|run| self.replay_near_miss(run)).collect()
     }
 

@@ -39,7 +39,7 @@ pub fn nearest<'n>(name: &str, candidates: impl Iterator<Item = &'n str>) -> Opt
 }
 
 /// Returns whether a single edit turns one name into the other.
-pub fn is_one_typo_apart(name: &str, candidate: &str) -> bool {
+pub(crate) fn is_one_typo_apart(name: &str, candidate: &str) -> bool {
     name.len() <= MAX_NAME_BYTES
         && name.len().abs_diff(candidate.len()) <= 1
         && osa_distance(name, candidate) == 1

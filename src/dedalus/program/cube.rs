@@ -30,7 +30,7 @@ impl Operand {
     }
 
     /// Like [`Self::variable`], for renaming it.
-    pub fn variable_mut(&mut self) -> Option<&mut usize> {
+    pub(crate) fn variable_mut(&mut self) -> Option<&mut usize> {
         match self {
             Operand::Variable(variable)
             | Operand::Plus(variable, _)

@@ -61,14 +61,14 @@ pub(super) mod absent {
 
     type Log = Option<Arc<OperandLog>>;
 
-    pub fn serialize<S: Serializer>(log: &Log, serializer: S) -> Result<S::Ok, S::Error> {
+    pub(crate) fn serialize<S: Serializer>(log: &Log, serializer: S) -> Result<S::Ok, S::Error> {
         match log {
             Some(_) => Err(serde::ser::Error::custom("cannot serialize a log of operands")),
             None => serializer.serialize_unit(),
         }
     }
 
-    pub fn deserialize<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Log, D::Error> {
+    pub(crate) fn deserialize<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Log, D::Error> {
         <()>::deserialize(deserializer).map(|()| None)
     }
 }

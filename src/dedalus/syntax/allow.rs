@@ -6,7 +6,7 @@ use crate::source::SourceMap;
 
 /// Records in `sources` what the comments of a file allow. Returns a warning for each comment that
 /// cannot take effect.
-pub fn record(tree: &Ast, sources: &mut SourceMap) -> Vec<Diagnostic> {
+pub(super) fn record(tree: &Ast, sources: &mut SourceMap) -> Vec<Diagnostic> {
     let mut warnings = Vec::new();
     for item in &tree.items {
         for comment in comments(item) {

@@ -30,7 +30,7 @@ pub enum Aspect {
 
 impl Aspect {
     /// The aspects that are written as a word before an atom.
-    pub const WITH_KEYWORD: [Aspect; 6] =
+    pub(crate) const WITH_KEYWORD: [Aspect; 6] =
         [Aspect::Earlier, Aspect::Kept, Aspect::Latest, Aspect::Flying, Aspect::Sent, Aspect::Ever];
 
     /// Returns what is written before the atom, including the space.

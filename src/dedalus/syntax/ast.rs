@@ -483,7 +483,7 @@ pub struct Rule {
 
 impl Rule {
     /// Returns the atoms of the body, and then those of the comprehensions in the head.
-    pub fn atoms_read(&self) -> Vec<&Atom> {
+    pub(crate) fn atoms_read(&self) -> Vec<&Atom> {
         let mut atoms: Vec<&Atom> = self.body.iter().flat_map(Literal::atoms).collect();
         atoms.extend(self.head.arguments.iter().flat_map(Argument::atoms));
         if let Some(Shorthand::Change(changes)) = &self.shorthand {
@@ -729,7 +729,7 @@ pub struct Expr {
 impl Expr {
     /// Returns the position of the first part that is not a constant. Constants are integers,
     /// symbols, and the tuples, sets and maps of them.
-    pub fn first_non_constant(&self) -> Option<Span> {
+    pub(crate) fn first_non_constant(&self) -> Option<Span> {
         match &self.kind {
             ExprKind::Term(term) if term.is_constant() => None,
             ExprKind::Apply(Function::Tuple | Function::Set | Function::Map, parts) => {

@@ -411,7 +411,7 @@ fn invalid_character_help(rest: &str) -> &'static str {
 }
 
 /// Shortens a long text, so that a diagnostic can quote it.
-pub fn clip(text: &str) -> String {
+pub(crate) fn clip(text: &str) -> String {
     const MAX_CHARACTERS: usize = 40;
     match text.char_indices().nth(MAX_CHARACTERS) {
         Some((end, _)) => format!("{}…", &text[..end]),

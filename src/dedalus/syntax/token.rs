@@ -79,7 +79,7 @@ pub enum TokenKind {
 
 impl TokenKind {
     /// Returns whether this is an arithmetic or comparison operator.
-    pub fn is_operator(self) -> bool {
+    pub(crate) fn is_operator(self) -> bool {
         use TokenKind::*;
         let is_arithmetic = matches!(self, Plus | Minus | Star | Slash | Percent);
         let is_comparison = matches!(

@@ -399,7 +399,7 @@ impl Ast {
 
     /// Returns the same tree with all spans set to `span`.
     #[must_use]
-    pub fn with_span(mut self, span: Span) -> Ast {
+    pub(crate) fn with_span(mut self, span: Span) -> Ast {
         change::parts(&mut self.items, |part| {
             if let change::Part::Span(old_span) = part {
                 *old_span = span;

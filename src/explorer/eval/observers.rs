@@ -12,7 +12,7 @@ use semantics::eval::EvalError;
 /// A fast form of [`semantics::snapshot::Snapshot::facts`]. Add the facts of a snapshot, and then
 /// call [`Self::evaluate`].
 #[derive(Debug, Clone)]
-pub struct ObserverEvaluator {
+pub(crate) struct ObserverEvaluator {
     evaluator: SemiNaive,
     /// For each rule of the evaluator, its index in [`Program::observers`].
     rule_ids: Vec<RuleId>,
@@ -22,7 +22,7 @@ pub struct ObserverEvaluator {
 }
 
 impl ObserverEvaluator {
-    pub fn new(program: &Program, budget: &Budget) -> Self {
+    pub(crate) fn new(program: &Program, budget: &Budget) -> Self {
         let (rule_ids, rules) = RuleId::enumerate(program.observers.iter().cloned())
             .filter(|(_, rule)| rule.kind == RuleKind::Deductive)
             .unzip();
@@ -44,7 +44,7 @@ impl ObserverEvaluator {
     }
 
     /// Adds a fact that the node with this name shows.
-    pub fn add_shown(&mut self, node: Value, fact: &Fact) {
+    pub(crate) fn add_shown(&mut self, node: Value, fact: &Fact) {
         self.row.clear();
         self.row.push(node);
         self.row.extend_from_slice(&fact.values);
@@ -52,7 +52,7 @@ impl ObserverEvaluator {
     }
 
     /// Adds a fact of history or of `crashed`, whose first value is already its location.
-    pub fn add_global(&mut self, relation: RelationId, values: &[Value]) {
+    pub(crate) fn add_global(&mut self, relation: RelationId, values: &[Value]) {
         self.input.push(self.evaluator.facts_mut().intern_row(relation, values));
     }
 
@@ -60,7 +60,7 @@ impl ObserverEvaluator {
     ///
     /// # Errors
     /// Fails like a local step. The rule in the error is an index into [`Program::observers`].
-    pub fn evaluate(&mut self) -> Result<(), EvalError> {
+    pub(crate) fn evaluate(&mut self) -> Result<(), EvalError> {
         let mut result = self.evaluator.step_into(NodeId(0), &self.input, &mut self.result);
         self.input.clear();
         if let Err(EvalError::RuntimeError { rule, .. }) = &mut result {
@@ -70,7 +70,7 @@ impl ObserverEvaluator {
     }
 
     /// Returns whether a relation has a fact in the snapshot that was evaluated last.
-    pub fn has_fact(&self, relation: RelationId) -> bool {
+    pub(crate) fn has_fact(&self, relation: RelationId) -> bool {
         let facts = self.evaluator.facts();
         self.result.derived.iter().any(|&id| facts.get(id).relation == relation)
     }

@@ -29,7 +29,7 @@ use order::JoinPlanner;
 
 /// A rule with its join plans.
 #[derive(Debug, Clone)]
-pub struct PlannedRule {
+pub(super) struct PlannedRule {
     pub id: RuleId,
     pub kind: RuleKind,
     pub location: RuleLocation,
@@ -56,7 +56,7 @@ impl PlannedRule {
     /// the rule has a positive atom that can never match.
     ///
     /// `is_recursive` says which relations may grow while the rule is evaluated.
-    pub fn new(
+    pub(super) fn new(
         program: &Program,
         id: RuleId,
         rule: &Rule,
@@ -107,7 +107,7 @@ fn can_match(program: &Program, relation: RelationId, arity: usize, round: Optio
 
 /// The nodes at which a rule is evaluated.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum RuleLocation {
+pub(super) enum RuleLocation {
     /// All nodes.
     Any,
     /// All nodes, with the name of the node in this register.
@@ -118,7 +118,7 @@ pub enum RuleLocation {
 
 impl RuleLocation {
     #[inline]
-    pub fn includes(self, node: NodeId) -> bool {
+    pub(super) fn includes(self, node: NodeId) -> bool {
         match self {
             RuleLocation::Any | RuleLocation::Variable(_) => true,
             RuleLocation::Constant(only) => only == Some(node),
@@ -128,7 +128,7 @@ impl RuleLocation {
 
 /// A way to enumerate the bindings of a body: those that pass all instructions satisfy it.
 #[derive(Debug, Clone)]
-pub struct JoinPlan {
+pub(super) struct JoinPlan {
     pub instructions: Vec<JoinInstruction>,
     /// The position of the loop that continues after a binding has passed, or `None` to stop.
     ///
@@ -139,7 +139,7 @@ pub struct JoinPlan {
 
 impl JoinPlan {
     /// The number of columns whose values are known when the outermost scan starts.
-    pub fn first_key_len(&self) -> usize {
+    pub(crate) fn first_key_len(&self) -> usize {
         for instruction in &self.instructions {
             if let JoinOperation::Scan { probe, .. } = &instruction.operation {
                 return probe.key.len();
@@ -151,7 +151,7 @@ impl JoinPlan {
 
 /// An operation at its place in a plan.
 #[derive(Debug, Clone)]
-pub struct JoinInstruction {
+pub(super) struct JoinInstruction {
     pub operation: JoinOperation,
     /// The position of the enclosing loop, which continues if the operation fails or is exhausted.
     pub backtrack_to: Option<usize>,
@@ -159,7 +159,7 @@ pub struct JoinInstruction {
 
 /// A loop, test or assignment.
 #[derive(Debug, Clone)]
-pub enum JoinOperation {
+pub(super) enum JoinOperation {
     /// Loops over the facts that match a positive atom.
     Scan {
         atom: usize,
@@ -233,7 +233,7 @@ impl JoinOperation {
 
 /// The facts of a relation that a scan reads, for semi-naive evaluation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum ScanRange {
+pub(super) enum ScanRange {
     /// Those that the rule has already read in this step.
     Old,
     /// Those that the rule has not read yet, also known as the *delta*.
@@ -243,7 +243,7 @@ pub enum ScanRange {
 
 /// The condition for a fact to match an atom.
 #[derive(Debug, Clone)]
-pub struct Probe {
+pub(super) struct Probe {
     pub relation: RelationId,
     /// The columns whose values are known before the lookup, with these values.
     pub key: Box<[(usize, KeyOperand)]>,
@@ -256,7 +256,7 @@ pub struct Probe {
 
 /// Where a value in the key of a lookup comes from.
 #[derive(Debug, Clone, Copy)]
-pub enum KeyOperand {
+pub(super) enum KeyOperand {
     Constant(Value),
     Register(VariableId),
 }

@@ -62,7 +62,7 @@ pub(super) struct SharingEvaluator {
 }
 
 impl SharingEvaluator {
-    pub fn new(program: &Program, budget: &Budget) -> Self {
+    pub(super) fn new(program: &Program, budget: &Budget) -> Self {
         SharingEvaluator {
             evaluator: SemiNaive::new(program, budget.clone()),
             latest: vec![LatestSets::default(); program.nodes.len()],

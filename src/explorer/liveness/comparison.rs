@@ -93,7 +93,7 @@ struct FactPartition {
 
 impl OutcomeReplayer<'_, '_> {
     /// Compares the outcomes, or looks for a run with the ending that the options want.
-    pub fn judge_outcomes(
+    pub(crate) fn judge_outcomes(
         &mut self,
         options: &FairSearchOptions,
         coverage: StemCoverage,

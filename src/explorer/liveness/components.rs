@@ -5,7 +5,7 @@ use search::words::number;
 
 /// An edge between two vertices, which are numbered from 0.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub struct VertexPair {
+pub(super) struct VertexPair {
     pub from: u32,
     pub to: u32,
 }
@@ -46,7 +46,7 @@ impl Adjacency {
 
 /// Returns the number of the strongly connected component of each vertex. The numbers are in
 /// reverse topological order, so no edge leads to a greater one.
-pub fn component_numbers(vertex_count: usize, edges: &[VertexPair]) -> Vec<u32> {
+pub(crate) fn component_numbers(vertex_count: usize, edges: &[VertexPair]) -> Vec<u32> {
     let graph = Adjacency::new(vertex_count, edges);
     let roots = 0..number(vertex_count);
     let successors = |vertex| graph.successors(vertex);

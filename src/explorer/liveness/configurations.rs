@@ -44,7 +44,7 @@ const UNCHARGED_MESSAGES: usize = 64;
 
 /// How much the search remembers about lasting messages.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Precision {
+pub(super) enum Precision {
     /// States that differ only in lasting messages are joined into one ([`super::stems`]), and the
     /// due copies of a lasting message are forgotten.
     #[default]
@@ -55,7 +55,7 @@ pub enum Precision {
 
 impl Precision {
     /// The number by which statistics refer to this precision.
-    pub fn level(self) -> u8 {
+    pub(super) fn level(self) -> u8 {
         match self {
             Precision::Joined => 1,
             Precision::Separate => 2,
@@ -65,7 +65,7 @@ impl Precision {
 
 /// All that the steps of a node depend on.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
-pub struct Configuration {
+pub(super) struct Configuration {
     pub local: LocalRef,
     /// The counters (limits on restarts and inputs) that are not used up. They are the same at all
     /// nodes of a state.
@@ -79,7 +79,7 @@ pub struct Configuration {
 
 /// A configuration, and what was computed about it.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
-pub struct ConfigurationEntry {
+pub(super) struct ConfigurationEntry {
     pub configuration: Configuration,
     /// The part that must be equal for one configuration to cover another (to be able to do all
     /// that the other can): everything except `coverable_due` and the lasting messages. The store
@@ -103,7 +103,7 @@ pub struct ConfigurationEntry {
 /// A copy of a message in a buffer.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Pod, Zeroable)]
 #[repr(C)]
-pub struct MessageCopy {
+pub(super) struct MessageCopy {
     pub message: MessageId,
     /// Its position on its ordered channel, counted from 0 at the front. Messages that were sent in
     /// the same step share a rank unless `fifo … by` sorts them, and unordered ones have rank 0.
@@ -112,25 +112,25 @@ pub struct MessageCopy {
 
 impl MessageCopy {
     /// Returns a copy that waits for no other.
-    pub fn at_front(message: MessageId) -> Self {
+    pub(crate) fn at_front(message: MessageId) -> Self {
         MessageCopy { message, rank: 0 }
     }
 
-    pub fn is_at_front(&self) -> bool {
+    pub(crate) fn is_at_front(&self) -> bool {
         self.rank == 0
     }
 }
 
 /// The messages of a configuration while they are being changed.
 #[derive(Debug, Clone, Default)]
-pub struct BufferDraft {
+pub(super) struct BufferDraft {
     pub due: Vec<MessageCopy>,
     pub lasting: Vec<MessageId>,
 }
 
 /// Whether sent messages become due or lasting.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
-pub enum SendMode {
+pub(super) enum SendMode {
     /// They become lasting, because the step can repeat ([`super::free_steps`]).
     Repeated,
     /// They become due, except that the second copy of a [pumped](super::pumping) message makes it
@@ -144,34 +144,37 @@ pub enum SendMode {
 }
 
 impl FairTables<'_> {
-    pub fn due(&self, configuration: ConfigurationId) -> &[MessageCopy] {
+    pub(super) fn due(&self, configuration: ConfigurationId) -> &[MessageCopy] {
         self.steps.list(self[configuration].due)
     }
 
     /// Iterates over the due messages, each as often as it has copies.
-    pub fn due_messages(&self, configuration: ConfigurationId) -> impl Iterator<Item = MessageId> {
+    pub(crate) fn due_messages(
+        &self,
+        configuration: ConfigurationId,
+    ) -> impl Iterator<Item = MessageId> {
         self.due(configuration).iter().map(|copy| copy.message)
     }
 
-    pub fn count_due(&self, configuration: ConfigurationId, message: MessageId) -> usize {
+    pub(crate) fn count_due(&self, configuration: ConfigurationId, message: MessageId) -> usize {
         self.due_messages(configuration).filter(|&due| due == message).count()
     }
 
-    pub fn lasting(&self, configuration: ConfigurationId) -> &[MessageId] {
+    pub(super) fn lasting(&self, configuration: ConfigurationId) -> &[MessageId] {
         self.steps.list(self[configuration].lasting)
     }
 
     /// Returns whether a message is lasting at its addressee, given the configuration of each node.
-    pub fn is_lasting(&self, nodes: &[ConfigurationId], message: MessageId) -> bool {
+    pub(super) fn is_lasting(&self, nodes: &[ConfigurationId], message: MessageId) -> bool {
         let addressee = nodes[self.steps.message(message).to];
         self.steps.contains(self[addressee].lasting, message)
     }
 
-    pub fn has_crashed(&self, configuration: ConfigurationId) -> bool {
+    pub(super) fn has_crashed(&self, configuration: ConfigurationId) -> bool {
         self.steps.has_crashed(self[configuration].local)
     }
 
-    pub fn buffer(&self, configuration: ConfigurationId) -> BufferDraft {
+    pub(super) fn buffer(&self, configuration: ConfigurationId) -> BufferDraft {
         BufferDraft {
             due: self.due(configuration).to_vec(),
             lasting: self.lasting(configuration).to_vec(),
@@ -179,7 +182,7 @@ impl FairTables<'_> {
     }
 
     /// Interns a configuration as it is.
-    pub fn intern_configuration(&mut self, configuration: Configuration) -> ConfigurationId {
+    pub(crate) fn intern_configuration(&mut self, configuration: Configuration) -> ConfigurationId {
         if let Some(&id) = self.cache.configuration_ids.get(&configuration) {
             return id;
         }
@@ -213,7 +216,7 @@ impl FairTables<'_> {
 
     /// Interns `base`, with its messages replaced by those of `buffer` that are not dead. A message
     /// is dead if the node will always ignore it.
-    pub fn intern_without_dead(
+    pub(crate) fn intern_without_dead(
         &mut self,
         base: Configuration,
         buffer: BufferDraft,
@@ -297,7 +300,7 @@ impl FairTables<'_> {
     /// Returns a configuration after one step has sent it a set of messages. Early ones, whose
     /// delay cannot matter, go straight into its local state, dead ones are dropped, and the rest
     /// join its buffer.
-    pub fn with_messages(
+    pub(crate) fn with_messages(
         &mut self,
         configuration: ConfigurationId,
         messages: List<MessageId>,
@@ -382,7 +385,7 @@ impl FairTables<'_> {
 
     /// Returns a configuration in which only these counters are left. Fewer counters allow fewer
     /// steps, so more messages may be dead.
-    pub fn with_counters(
+    pub(crate) fn with_counters(
         &mut self,
         configuration: ConfigurationId,
         counters: CounterSet,
@@ -392,7 +395,7 @@ impl FairTables<'_> {
     }
 
     /// Returns a configuration after its node has crashed, which empties its buffer.
-    pub fn after_crash(&mut self, configuration: ConfigurationId) -> ConfigurationId {
+    pub(crate) fn after_crash(&mut self, configuration: ConfigurationId) -> ConfigurationId {
         let Configuration { local, counters, .. } = self[configuration];
         let local = self.steps.crashed_local(self.steps.local(local).node);
         self.intern_configuration(Configuration { local, counters, ..Configuration::default() })

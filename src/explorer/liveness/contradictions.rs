@@ -16,7 +16,7 @@ use search::system::SearchStop;
 use search::words::{SliceInterner, number};
 
 /// A goal, and a walk in a fair component that ends with a snapshot which contradicts it.
-pub struct LoopContradiction {
+pub(super) struct LoopContradiction {
     pub goal: GoalIndex,
     pub walk: Vec<LoopEdge>,
 }
@@ -90,7 +90,7 @@ impl SearchTree {
 
 impl LoopGraph {
     /// Returns one contradiction for each goal that a fair component can contradict.
-    pub fn contradictions(
+    pub(crate) fn contradictions(
         &self,
         tables: &mut FairTables<'_>,
         component: &[LoopEdge],

@@ -14,15 +14,15 @@ use serde::{Deserialize, Serialize};
     Debug, Clone, Copy, Default, PartialEq, Eq, Hash, Pod, Zeroable, Serialize, Deserialize,
 )]
 #[repr(transparent)]
-pub struct CounterSet(pub u32);
+pub(super) struct CounterSet(pub u32);
 
 impl CounterSet {
-    pub const EMPTY: Self = CounterSet(0);
-    pub const RESTARTS: Self = CounterSet(1);
+    pub(super) const EMPTY: Self = CounterSet(0);
+    pub(super) const RESTARTS: Self = CounterSet(1);
 
     /// Returns the counter of an input rule, or the empty set if the rule has no limit. If there
     /// are more rules than bits, the last rules share a counter.
-    pub fn of_input_rule(program: &Program, rule: usize) -> Self {
+    pub(crate) fn of_input_rule(program: &Program, rule: usize) -> Self {
         const LAST_BIT: usize = 31;
         match program.environment.inputs[rule].limit {
             Some(_) => CounterSet(1 << (rule + 1).min(LAST_BIT)),
@@ -30,19 +30,19 @@ impl CounterSet {
         }
     }
 
-    pub fn is_empty(self) -> bool {
+    pub(super) fn is_empty(self) -> bool {
         self == Self::EMPTY
     }
 
-    pub fn includes(self, subset: Self) -> bool {
+    pub(super) fn includes(self, subset: Self) -> bool {
         subset.without(self).is_empty()
     }
 
-    pub fn with(self, added: Self) -> Self {
+    pub(super) fn with(self, added: Self) -> Self {
         CounterSet(self.0 | added.0)
     }
 
-    pub fn without(self, removed: Self) -> Self {
+    pub(super) fn without(self, removed: Self) -> Self {
         CounterSet(self.0 & !removed.0)
     }
 }

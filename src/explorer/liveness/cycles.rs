@@ -27,7 +27,7 @@ use serde::{Deserialize, Serialize};
 
 /// The cyclic steps among those that were known at the time of the latest analysis.
 #[derive(Debug, Default, Serialize, Deserialize)]
-pub struct CycleAnalysis {
+pub(super) struct CycleAnalysis {
     /// The number of steps that were known.
     pub analyzed_steps: usize,
     analyzed_steps_by_node: Vec<usize>,
@@ -43,7 +43,7 @@ pub struct CycleAnalysis {
 }
 
 impl CycleAnalysis {
-    pub fn analyze(steps: &Steps<'_>) -> Self {
+    pub(super) fn analyze(steps: &Steps<'_>) -> Self {
         let mut analyzed_steps_by_node = vec![0; steps.program.nodes.len()];
         for &step in &steps.table.known {
             analyzed_steps_by_node[steps.node(step)] += 1;
@@ -68,41 +68,41 @@ impl CycleAnalysis {
         }
     }
 
-    pub fn analyzed_steps_of(&self, node: NodeId) -> usize {
+    pub(crate) fn analyzed_steps_of(&self, node: NodeId) -> usize {
         self.analyzed_steps_by_node.get(node.index()).copied().unwrap_or(0)
     }
 
     /// Returns whether a local state already existed at the time of the analysis.
-    pub fn has_analyzed(&self, local: LocalRef) -> bool {
+    pub(crate) fn has_analyzed(&self, local: LocalRef) -> bool {
         local.index() < self.component_by_local.len()
     }
 
     /// Returns whether a cyclic step sends a message, or sets it as a timer.
-    pub fn recurs(&self, message: MessageId) -> bool {
+    pub(super) fn recurs(&self, message: MessageId) -> bool {
         self.recurs.get(message.index()) == Some(&true)
     }
 
     /// Returns the component of a local state, or `None` if no cyclic step starts there.
-    pub fn component(&self, local: LocalRef) -> Option<u32> {
+    pub(super) fn component(&self, local: LocalRef) -> Option<u32> {
         self.component_by_local.get(local.index()).copied().flatten()
     }
 
-    pub fn steps_in(&self, component: u32) -> &[StepId] {
+    pub(super) fn steps_in(&self, component: u32) -> &[StepId] {
         &self.components[component as usize]
     }
 
     /// Returns the cyclic steps on the cycles through a local state, sorted.
-    pub fn steps_around(&self, local: LocalRef) -> &[StepId] {
+    pub(crate) fn steps_around(&self, local: LocalRef) -> &[StepId] {
         self.component(local).map_or(&[], |component| self.steps_in(component))
     }
 
-    pub fn is_cyclic(&self, steps: &Steps<'_>, step: StepId) -> bool {
+    pub(crate) fn is_cyclic(&self, steps: &Steps<'_>, step: StepId) -> bool {
         self.steps_around(steps[step].from).binary_search(&step).is_ok()
     }
 }
 
 /// Returns the known steps that meet the first condition for a cyclic step.
-pub fn repeatable_steps(steps: &Steps<'_>) -> Vec<StepId> {
+pub(crate) fn repeatable_steps(steps: &Steps<'_>) -> Vec<StepId> {
     let is_repeatable = |&step: &StepId| {
         steps[step].action == StepAction::Evaluate
             && steps[step].used_counters.is_empty()
@@ -115,7 +115,7 @@ pub fn repeatable_steps(steps: &Steps<'_>) -> Vec<StepId> {
 type ClassOf<'a, T> = &'a dyn Fn(T) -> u32;
 
 /// The greatest subset of some steps that meets the last two conditions for cyclic steps.
-pub struct CyclicSteps {
+pub(super) struct CyclicSteps {
     pub steps: Vec<StepId>,
     /// For each local state, the number of its strongly connected component.
     component: Vec<u32>,
@@ -130,7 +130,7 @@ impl CyclicSteps {
 
     /// Removes candidates until both conditions hold up to the given classes. The class of a
     /// message must be its own number or that of its relation.
-    pub fn in_quotient(
+    pub(crate) fn in_quotient(
         steps: &Steps<'_>,
         mut candidates: Vec<StepId>,
         local_class: ClassOf<'_, LocalRef>,
@@ -220,7 +220,7 @@ fn may_stay_busy(steps: &Steps<'_>, mut cyclic: Vec<StepId>) -> bool {
 impl Steps<'_> {
     /// Recomputes [`super::steps::LocalStateInfo::height`] as the longest path in the acyclic graph
     /// of components. Restarts are left out, because they would merge most components into one.
-    pub fn update_heights(&mut self) {
+    pub(crate) fn update_heights(&mut self) {
         let mut forward = self.table.known.clone();
         forward.retain(|&step| {
             self[step].action != StepAction::Restart && self[step].changes_local_state()

@@ -51,7 +51,7 @@ use serde::{Deserialize, Serialize};
 
 /// A message, together with all that decides whether it is dead.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
-pub struct MessageAt {
+pub(super) struct MessageAt {
     /// The local state of the addressee.
     pub local: LocalRef,
     /// The counters that are not used up.
@@ -71,7 +71,7 @@ enum Status {
 
 /// The guesses of a search about dead messages.
 #[derive(Debug, Default, Serialize, Deserialize)]
-pub struct DeadGuesses {
+pub(super) struct DeadGuesses {
     statuses: FxHashMap<MessageAt, Status>,
     /// The guesses that need a confirmation, in the order in which they were made.
     dropped: Vec<MessageAt>,
@@ -87,7 +87,7 @@ struct Frame {
 
 impl FairTables<'_> {
     /// Returns whether the search drops a message. If that is a guess, it is confirmed later.
-    pub fn is_dead(
+    pub(crate) fn is_dead(
         &mut self,
         local: LocalRef,
         counters: CounterSet,
@@ -111,7 +111,11 @@ impl FairTables<'_> {
 
 impl Steps<'_> {
     /// Returns whether receiving a message has the same effect as an idle step.
-    pub fn ignores(&mut self, local: LocalRef, message: MessageId) -> Result<bool, SearchStop> {
+    pub(super) fn ignores(
+        &mut self,
+        local: LocalRef,
+        message: MessageId,
+    ) -> Result<bool, SearchStop> {
         let idle = self.idle_step(local)?;
         let receiving = self.receiving_step(local, message)?;
         Ok(self.noticeable_effect(idle) == self.noticeable_effect(receiving))
@@ -135,12 +139,12 @@ impl Steps<'_> {
 
 impl DeadGuesses {
     /// The number of bytes that the guesses may allocate at their next growth.
-    pub fn growth(&self) -> usize {
+    pub(super) fn growth(&self) -> usize {
         map_growth(&self.statuses)
     }
 
     /// The number of distinct messages that were dropped.
-    pub fn dropped_count(&self) -> usize {
+    pub(crate) fn dropped_count(&self) -> usize {
         let messages: FxHashSet<MessageId> = self.dropped.iter().map(|key| key.message).collect();
         messages.len()
     }
@@ -157,7 +161,7 @@ impl DeadGuesses {
 
     /// Returns whether a message seems dead. Nothing confirms this later, so a wrong `true` must be
     /// harmless for the caller.
-    pub fn seems_dead(
+    pub(crate) fn seems_dead(
         &mut self,
         steps: &mut Steps<'_>,
         key: MessageAt,
@@ -167,7 +171,10 @@ impl DeadGuesses {
 
     /// Tests all guesses against the steps that are known now. Returns the first dropped message
     /// that is not dead after all, in which case the search must start over.
-    pub fn find_revived(&mut self, steps: &mut Steps<'_>) -> Result<Option<MessageId>, SearchStop> {
+    pub(crate) fn find_revived(
+        &mut self,
+        steps: &mut Steps<'_>,
+    ) -> Result<Option<MessageId>, SearchStop> {
         self.statuses.retain(|_, status| *status == Status::Alive);
         for index in 0..self.dropped.len() {
             let key = self.dropped[index];
@@ -182,7 +189,7 @@ impl DeadGuesses {
     }
 
     /// Forgets everything except which messages are alive, because the search starts over.
-    pub fn forget_guesses(&mut self) {
+    pub(crate) fn forget_guesses(&mut self) {
         self.statuses.retain(|_, status| *status == Status::Alive);
         self.dropped.clear();
     }

@@ -13,7 +13,7 @@
 
 mod lasso;
 
-pub use lasso::ConfirmRun;
+pub(super) use lasso::ConfirmRun;
 
 use super::faults::FaultVariant;
 use super::ids::{List, LocalRef, MessageId, StepId};
@@ -47,7 +47,7 @@ struct SendTime {
 
 /// A run that is being built. Its methods fail with [`PlanError::Infeasible`] if a step needs a
 /// copy that is not in flight.
-pub struct PlanExecution<'t, 'p> {
+pub(super) struct PlanExecution<'t, 'p> {
     tables: &'t mut FairTables<'p>,
     /// The real local state of each node, without staged facts.
     locals: Vec<LocalRef>,
@@ -69,7 +69,7 @@ struct StagedArrivals {
 
 impl<'t, 'p> PlanExecution<'t, 'p> {
     /// Executes a plan from the initial state.
-    pub fn from_plan(
+    pub(crate) fn from_plan(
         tables: &'t mut FairTables<'p>,
         plan: &[PlannedStep],
     ) -> Result<Self, PlanError> {
@@ -92,7 +92,7 @@ impl<'t, 'p> PlanExecution<'t, 'p> {
     }
 
     /// Ends the run, after delivering what is still staged, because its snapshot may show that.
-    pub fn into_finite_run(mut self) -> Result<Schedule, PlanError> {
+    pub(crate) fn into_finite_run(mut self) -> Result<Schedule, PlanError> {
         if self.tables.tests_every_snapshot {
             for node in NodeId::range(self.tables.node_count) {
                 let staged = self.take_staged_arrivals(node)?;

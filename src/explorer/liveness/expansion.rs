@@ -29,7 +29,7 @@ use semantics::mechanism::Mechanism;
 
 /// Something about an expanded state that the search has to follow up after the round.
 #[derive(Debug, Clone, Copy)]
-pub enum ExpansionNote<'a> {
+pub(super) enum ExpansionNote<'a> {
     /// Only this transition was taken, because it is *eager*: it commutes with all that its node
     /// could do first. That is a guess that needs a confirmation.
     Eager(TransitionId),
@@ -53,7 +53,7 @@ impl<'a> ExpansionNote<'a> {
         }
     }
 
-    pub fn decode(words: &'a [u32]) -> Self {
+    pub(super) fn decode(words: &'a [u32]) -> Self {
         match words {
             [EAGER_TAG, transition] => Self::Eager(TransitionId(*transition)),
             [PERSISTENT_TAG, nodes @ ..] => Self::Persistent(cast_slice(nodes)),
@@ -66,7 +66,7 @@ impl<'a> ExpansionNote<'a> {
 impl TableAccess<'_, '_> {
     /// Overwrites `expansion` with the successors of a state, the goals that its steps violate, and
     /// its notes.
-    pub fn expand(
+    pub(super) fn expand(
         &mut self,
         state: &GlobalState,
         expansion: &mut Expansion,
@@ -203,7 +203,7 @@ impl TableAccess<'_, '_> {
     }
 
     /// Returns whether the known steps still justify the reduction that a note describes.
-    pub fn is_justified(
+    pub(crate) fn is_justified(
         &mut self,
         state: &GlobalState,
         note: ExpansionNote<'_>,

@@ -28,7 +28,7 @@ use search::words::number;
 
 /// A reason why no fair run takes exactly the edges of some set infinitely often.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum FairnessDefect {
+pub(super) enum FairnessDefect {
     /// This running node takes no step.
     StarvedNode(NodeId),
     /// This message, timer or `must` offer is pending in all states, but never received.
@@ -104,7 +104,7 @@ impl Activity {
 impl LoopGraph {
     /// Returns the maximal fair components among some edges. These must be sorted by their sources,
     /// and so is each component.
-    pub fn fair_components(
+    pub(super) fn fair_components(
         &self,
         tables: &mut FairTables<'_>,
         edges: &[LoopEdge],
@@ -135,7 +135,7 @@ impl LoopGraph {
     }
 
     /// Returns the defects of a nonempty set of edges.
-    pub fn defects(
+    pub(crate) fn defects(
         &self,
         tables: &mut FairTables<'_>,
         edges: &[LoopEdge],
@@ -185,7 +185,7 @@ impl LoopGraph {
     }
 
     /// Returns the due messages, the timers and the offers of `must` rules in a state.
-    pub fn pending(
+    pub(super) fn pending(
         &self,
         tables: &mut FairTables<'_>,
         state: LoopStateId,

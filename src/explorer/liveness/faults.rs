@@ -23,7 +23,7 @@ use search::system::SearchStop;
 /// The faults that strike a step, and what the step then does to the rest of the system.
 #[derive(Debug, Clone, Copy, Default, Pod, Zeroable)]
 #[repr(C)]
-pub struct FaultVariant {
+pub(super) struct FaultVariant {
     /// The state of the adversary after the step.
     pub adversary: u32,
     /// The counters (limits on restarts and inputs) that are not used up after the step.
@@ -40,23 +40,23 @@ pub struct FaultVariant {
 
 impl FaultVariant {
     /// The index of the variant without a fault, which every step has.
-    pub const FAULTLESS_INDEX: u32 = 0;
+    pub(crate) const FAULTLESS_INDEX: u32 = 0;
 
     /// Whether the node crashes at the end of the step.
-    pub fn crashes(&self) -> bool {
+    pub(super) fn crashes(&self) -> bool {
         self.crashes != 0
     }
 }
 
 impl FairTables<'_> {
-    pub fn remaining_faults(&self, adversary_state: u32) -> FaultCounts {
+    pub(crate) fn remaining_faults(&self, adversary_state: u32) -> FaultCounts {
         let Some(adversary) = &self.steps.system.adversary else {
             return FaultCounts::default();
         };
         adversary.faults_left(adversary_state)
     }
 
-    pub fn counters_left(&self, adversary_state: u32) -> CounterSet {
+    pub(crate) fn counters_left(&self, adversary_state: u32) -> CounterSet {
         let Some(adversary) = &self.steps.system.adversary else { return CounterSet::EMPTY };
         let program = self.steps.program;
 
@@ -73,14 +73,14 @@ impl FairTables<'_> {
     }
 
     /// Returns the inputs so far if runs are compared by their inputs, and otherwise nothing.
-    pub fn inputs_taken(&mut self, adversary_state: u32) -> List<AddressedFact> {
+    pub(super) fn inputs_taken(&mut self, adversary_state: u32) -> List<AddressedFact> {
         let Some(adversary) = &self.steps.system.adversary else { return List::EMPTY };
         let inputs = adversary.inputs_taken(adversary_state).to_vec();
         self.steps.intern(&inputs)
     }
 
     /// Returns the variants of a step, starting with the one without a fault.
-    pub fn fault_variants(
+    pub(crate) fn fault_variants(
         &mut self,
         adversary_state: u32,
         step: StepId,
@@ -194,7 +194,7 @@ impl FairTables<'_> {
 
 impl TableAccess<'_, '_> {
     /// Returns the variant of a step with this index, or `None` beyond the last one.
-    pub fn variant(
+    pub(super) fn variant(
         &mut self,
         state: &GlobalState,
         step: StepId,

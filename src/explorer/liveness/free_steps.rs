@@ -48,7 +48,7 @@ const NO_CONFIGURATION: ConfigurationId = ConfigurationId(u32::MAX);
 /// What one round of saturation does at one node.
 #[derive(Debug, Clone, Copy, Pod, Zeroable)]
 #[repr(C)]
-pub struct Saturation {
+pub(super) struct Saturation {
     /// The node's next configuration, which differs only after an inevitable idle step.
     next: ConfigurationId,
     /// What the steps send.
@@ -58,7 +58,7 @@ pub struct Saturation {
 
 /// A step that saturation has taken.
 #[derive(Debug, Clone, Copy)]
-pub struct SaturationStep {
+pub(super) struct SaturationStep {
     pub step: StepId,
     /// Whether the [`Saturation`] that it belongs to has changed some local state.
     pub adds_early_facts: bool,
@@ -66,7 +66,7 @@ pub struct SaturationStep {
 
 impl FairTables<'_> {
     /// Returns whether a step is free in the configurations that it does not change.
-    pub fn can_be_free(&self, step: StepId) -> bool {
+    pub(crate) fn can_be_free(&self, step: StepId) -> bool {
         let sent = self.steps.sent(step);
         let is_harmless =
             |&message: &MessageId| !self.steps.message(message).is_early || self.is_resent(message);
@@ -81,7 +81,7 @@ impl FairTables<'_> {
 
     /// Returns the steps that the search takes at once in a configuration: the idle step if it is
     /// inevitable, and otherwise the free steps that receive at most one message.
-    pub fn saturation(&mut self, from: ConfigurationId) -> Result<Saturation, SearchStop> {
+    pub(crate) fn saturation(&mut self, from: ConfigurationId) -> Result<Saturation, SearchStop> {
         if self.has_crashed(from) {
             return Ok(Saturation { next: from, mail: List::EMPTY, steps: List::EMPTY });
         }
@@ -163,14 +163,14 @@ impl FairTables<'_> {
 
 impl TableAccess<'_, '_> {
     /// Takes free steps until nothing changes.
-    pub fn saturate_all_nodes(&mut self, state: &mut GlobalState) -> Result<(), SearchStop> {
+    pub(crate) fn saturate_all_nodes(&mut self, state: &mut GlobalState) -> Result<(), SearchStop> {
         self.saturate(state, &mut Vec::new())
     }
 
     /// Like [`Self::saturate_all_nodes`], but skips unchanged nodes. `saturated` has, for each
     /// node, the last configuration whose free steps were taken. It is updated, and may start out
     /// empty.
-    pub fn saturate(
+    pub(super) fn saturate(
         &mut self,
         state: &mut GlobalState,
         saturated: &mut Vec<ConfigurationId>,
@@ -179,7 +179,7 @@ impl TableAccess<'_, '_> {
     }
 
     /// Like [`Self::saturate`], and appends the steps that it takes to `trace`.
-    pub fn saturate_with_trace(
+    pub(crate) fn saturate_with_trace(
         &mut self,
         state: &mut GlobalState,
         saturated: &mut Vec<ConfigurationId>,

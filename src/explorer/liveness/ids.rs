@@ -28,16 +28,16 @@ dedalus::define_id! {
 }
 
 /// The number that [`search::cover`] has given to a state of the search for stems.
-pub type StemStateId = u32;
+pub(super) type StemStateId = u32;
 
 /// An index into [`Program::properties`], or [`super::FAILURE`].
-pub type GoalIndex = u32;
+pub(super) type GoalIndex = u32;
 
 /// The evaluator's number for the facts that a snapshot shows of one node (semantics §3).
-pub type SnapshotWord = u32;
+pub(super) type SnapshotWord = u32;
 
 /// Takes the place of a snapshot that is not taken.
-pub const NO_SNAPSHOT: SnapshotWord = 0;
+pub(crate) const NO_SNAPSHOT: SnapshotWord = 0;
 
 /// Identifies an interned list, whose members [`super::steps::Steps::list`] returns. Sets and
 /// multisets are sorted lists.
@@ -57,35 +57,35 @@ pub const NO_SNAPSHOT: SnapshotWord = 0;
     Deserialize,
 )]
 #[repr(transparent)]
-pub struct List<T>(pub u32, PhantomData<T>);
+pub(super) struct List<T>(pub u32, PhantomData<T>);
 
 impl<T> List<T> {
-    pub const EMPTY: Self = Self::from_word(0);
+    pub(super) const EMPTY: Self = Self::from_word(0);
 
     /// Identifies no list. It encodes `None` where an optional list has to fit into one word.
-    pub const NONE: Self = Self::from_word(u32::MAX);
+    pub(super) const NONE: Self = Self::from_word(u32::MAX);
 
-    pub const fn from_word(word: u32) -> Self {
+    pub(crate) const fn from_word(word: u32) -> Self {
         List(word, PhantomData)
     }
 
-    pub fn is_empty(&self) -> bool {
+    pub(super) fn is_empty(&self) -> bool {
         self.0 == Self::EMPTY.0
     }
 
     /// Decodes [`Self::NONE`].
-    pub fn into_option(self) -> Option<Self> {
+    pub(crate) fn into_option(self) -> Option<Self> {
         if self.0 == Self::NONE.0 { None } else { Some(self) }
     }
 }
 
 /// A set of lists of words.
 #[derive(Default)]
-pub struct SliceSet(SliceInterner);
+pub(super) struct SliceSet(SliceInterner);
 
 impl SliceSet {
     /// Adds a list, and returns whether it is new.
-    pub fn insert(&mut self, words: &[u32]) -> bool {
+    pub(super) fn insert(&mut self, words: &[u32]) -> bool {
         let number_if_new = self.0.len();
         self.0.intern(words) as usize == number_if_new
     }
@@ -93,36 +93,36 @@ impl SliceSet {
 
 /// A subset of the relations of one program.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct RelationSubset {
+pub(super) struct RelationSubset {
     is_member: Vec<bool>,
 }
 
 impl RelationSubset {
-    pub fn empty(program: &Program) -> Self {
+    pub(super) fn empty(program: &Program) -> Self {
         RelationSubset { is_member: vec![false; program.relations.len()] }
     }
 
-    pub fn full(program: &Program) -> Self {
+    pub(super) fn full(program: &Program) -> Self {
         RelationSubset { is_member: vec![true; program.relations.len()] }
     }
 
-    pub fn contains(&self, relation: RelationId) -> bool {
+    pub(super) fn contains(&self, relation: RelationId) -> bool {
         self.is_member[relation]
     }
 
-    pub fn insert(&mut self, relation: RelationId) {
+    pub(super) fn insert(&mut self, relation: RelationId) {
         self.is_member[relation] = true;
     }
 
-    pub fn remove(&mut self, relation: RelationId) {
+    pub(super) fn remove(&mut self, relation: RelationId) {
         self.is_member[relation] = false;
     }
 
-    pub fn len(&self) -> usize {
+    pub(super) fn len(&self) -> usize {
         self.is_member.iter().filter(|&&is_member| is_member).count()
     }
 
-    pub fn is_empty(&self) -> bool {
+    pub(super) fn is_empty(&self) -> bool {
         !self.is_member.contains(&true)
     }
 }

@@ -38,7 +38,7 @@ const MIN_GROUPED_OUTCOMES: usize = 1 << 16;
 
 /// How far the search for stems has come.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum StemCoverage {
+pub(super) enum StemCoverage {
     /// States may be missing, and guesses may be wrong. The loops can refute, but not prove.
     Partial,
     /// The search has ended, and all its guesses are confirmed.
@@ -47,7 +47,7 @@ pub enum StemCoverage {
 
 /// The result of [`FairFindings::judge`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum JudgingResult {
+pub(super) enum JudgingResult {
     Judged,
     /// The loops of a complete search have made more steps known. Nothing was judged, because the
     /// guesses need another confirmation first.

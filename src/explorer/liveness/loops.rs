@@ -41,7 +41,7 @@ const EDGE_COPIES: usize = 3;
 
 /// A transition between two states of the graph.
 #[derive(Debug, Clone, Copy)]
-pub struct LoopEdge {
+pub(super) struct LoopEdge {
     pub from: LoopStateId,
     pub to: LoopStateId,
     pub transition: TransitionId,
@@ -49,7 +49,7 @@ pub struct LoopEdge {
 
 /// How a state of the graph was first reached.
 #[derive(Debug, Clone, Copy)]
-pub enum LoopOrigin {
+pub(super) enum LoopOrigin {
     /// From a state of the search for stems, by a silent path of each node to its rest point.
     Stem { state: StemStateId, rest_points: List<ConfigurationId> },
     /// From another state of the graph.
@@ -58,7 +58,7 @@ pub enum LoopOrigin {
 
 /// The loops that a graph needs to have.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub enum WantedLoops {
+pub(super) enum WantedLoops {
     /// Those that may contradict a property.
     #[default]
     ForProperties,
@@ -68,7 +68,7 @@ pub enum WantedLoops {
 
 /// The states and transitions that fair runs may pass infinitely often.
 #[derive(Debug, Default)]
-pub struct LoopGraph {
+pub(super) struct LoopGraph {
     pub wanted: WantedLoops,
     /// Each state as the [`state_key`] of its configurations.
     states: SliceInterner,
@@ -88,11 +88,11 @@ fn state_key<T: Pod>(node_words: &[T], state: &GlobalState) -> Vec<u32> {
 }
 
 impl FairTables<'_> {
-    pub fn step_of(&self, edge: &LoopEdge) -> StepId {
+    pub(crate) fn step_of(&self, edge: &LoopEdge) -> StepId {
         self.transition(edge.transition).step
     }
 
-    pub fn node_of(&self, edge: &LoopEdge) -> NodeId {
+    pub(super) fn node_of(&self, edge: &LoopEdge) -> NodeId {
         self.steps.node(self.step_of(edge))
     }
 
@@ -112,7 +112,7 @@ impl FairTables<'_> {
 
 impl LoopGraph {
     /// Builds the graph for the states that the search for stems has found so far.
-    pub fn build(
+    pub(super) fn build(
         tables: &mut FairTables<'_>,
         stems: &mut StoredStems<'_>,
         wanted: WantedLoops,
@@ -135,19 +135,19 @@ impl LoopGraph {
         Ok(graph)
     }
 
-    pub fn state_count(&self) -> usize {
+    pub(super) fn state_count(&self) -> usize {
         self.origins.len()
     }
 
     /// The configuration of each node in a state.
-    pub fn nodes(&self, state: LoopStateId) -> &[ConfigurationId] {
+    pub(super) fn nodes(&self, state: LoopStateId) -> &[ConfigurationId] {
         let [nodes @ .., _history, _adversary] = self.states.get(state.0) else {
             unreachable!("internal error: a state without its shared words");
         };
         cast_slice(nodes)
     }
 
-    pub fn state(&self, state: LoopStateId) -> GlobalState {
+    pub(super) fn state(&self, state: LoopStateId) -> GlobalState {
         let &[.., history, adversary] = self.states.get(state.0) else {
             unreachable!("internal error: a state without its shared words");
         };

@@ -16,7 +16,7 @@ use serde::{Deserialize, Serialize};
 
 /// How a fact reaches a node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub enum MessageSource {
+pub(super) enum MessageSource {
     Network,
     Timer,
     /// A `may` rule offers it. Taking it counts against the rule's limit, if the rule has one.
@@ -38,7 +38,7 @@ impl MessageSource {
 
 /// One of the ordered channels to a node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-pub struct IncomingChannel {
+pub(super) struct IncomingChannel {
     /// Identifies the `fifo` declaration.
     pub connection: u32,
     pub sender: NodeId,
@@ -46,7 +46,7 @@ pub struct IncomingChannel {
 
 /// A message, and what the search knows about it. All its copies share this entry.
 #[derive(Debug, Clone, Copy, Serialize, Deserialize)]
-pub struct MessageInfo {
+pub(super) struct MessageInfo {
     pub to: NodeId,
     pub fact: FactId,
     /// The channel, if the message is ordered.
@@ -71,19 +71,19 @@ pub struct MessageInfo {
 }
 
 impl MessageInfo {
-    pub fn addressed(&self) -> AddressedFact {
+    pub(crate) fn addressed(&self) -> AddressedFact {
         AddressedFact { to: self.to, fact: self.fact }
     }
 
-    pub fn is_offer(&self) -> bool {
+    pub(super) fn is_offer(&self) -> bool {
         matches!(self.source, MessageSource::MayRule(_) | MessageSource::MustRule)
     }
 
-    pub fn is_timer(&self) -> bool {
+    pub(super) fn is_timer(&self) -> bool {
         self.source == MessageSource::Timer
     }
 
-    pub fn is_staged(&self) -> bool {
+    pub(crate) fn is_staged(&self) -> bool {
         self.staged_as.is_some()
     }
 }
@@ -91,26 +91,26 @@ impl MessageInfo {
 /// A set of messages with the same addressee.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Pod, Zeroable)]
 #[repr(C)]
-pub struct MessagesTo {
+pub(super) struct MessagesTo {
     pub to: NodeId,
     pub messages: List<MessageId>,
 }
 
 /// A set of messages, grouped and sorted by addressee.
-pub type Mail = List<MessagesTo>;
+pub(super) type Mail = List<MessagesTo>;
 
 impl Steps<'_> {
-    pub fn message(&self, message: MessageId) -> &MessageInfo {
+    pub(super) fn message(&self, message: MessageId) -> &MessageInfo {
         &self.table.messages[message]
     }
 
-    pub fn relation_of(&self, message: MessageId) -> RelationId {
+    pub(super) fn relation_of(&self, message: MessageId) -> RelationId {
         self.fact(self.message(message).fact).relation
     }
 
     /// Returns how many of the messages that one step sends are queued before one of them, because
     /// `fifo … by` sorts them.
-    pub fn count_queued_before(&self, message: MessageId, sent: &[MessageId]) -> u32 {
+    pub(crate) fn count_queued_before(&self, message: MessageId, sent: &[MessageId]) -> u32 {
         let key_of = |id: MessageId| self.program.send_key(self.fact(self.message(id).fact));
         let Some(key) = key_of(message) else { return 0 };
         let is_ahead = |&&other: &&MessageId| {
@@ -121,7 +121,7 @@ impl Steps<'_> {
     }
 
     /// Returns the identifier of a message. The sender matters only on an ordered channel.
-    pub fn intern_message(&mut self, sender: NodeId, to: NodeId, fact: FactId) -> MessageId {
+    pub(crate) fn intern_message(&mut self, sender: NodeId, to: NodeId, fact: FactId) -> MessageId {
         let program = self.program;
         let relation = self.fact(fact).relation;
         let channel =
@@ -161,7 +161,7 @@ impl Steps<'_> {
     }
 
     /// Groups messages by their addressees, and removes duplicates.
-    pub fn intern_mail(&mut self, messages: &[MessageId]) -> Mail {
+    pub(crate) fn intern_mail(&mut self, messages: &[MessageId]) -> Mail {
         let mut addressed: Vec<(NodeId, MessageId)> =
             messages.iter().map(|&message| (self.message(message).to, message)).collect();
         addressed.sort_unstable();

@@ -51,7 +51,7 @@ const LARGE_CLOSURE_SIZE: usize = 1 << 10;
 /// What the silent paths from a configuration lead to.
 #[derive(Debug, Clone, Copy, Pod, Zeroable)]
 #[repr(C)]
-pub struct ClosureSummary {
+pub(super) struct ClosureSummary {
     /// The last transition of each move.
     pub moves: List<TransitionId>,
     /// The goals that some transition from the silent closure violates.
@@ -62,7 +62,7 @@ pub struct ClosureSummary {
 
 /// A member of a silent closure.
 #[derive(Debug, Clone, Copy)]
-pub struct ClosureMember {
+pub(super) struct ClosureMember {
     pub configuration: ConfigurationId,
     /// The last transition of a shortest silent path to it, or `None` for the start.
     pub reached_by: Option<TransitionId>,
@@ -82,7 +82,7 @@ struct GlobalEffect {
 
 impl FairTables<'_> {
     /// Returns the moves from a configuration, and what properties can see on the way.
-    pub fn closure_summary(
+    pub(crate) fn closure_summary(
         &mut self,
         start: ConfigurationId,
     ) -> Result<ClosureSummary, SearchStop> {
@@ -170,7 +170,7 @@ impl FairTables<'_> {
     }
 
     /// Returns the first transition from the silent closure of `start` that passes a test.
-    pub fn find_after_silent_path(
+    pub(crate) fn find_after_silent_path(
         &mut self,
         start: ConfigurationId,
         is_wanted: &dyn Fn(&Self, Transition) -> bool,
@@ -187,7 +187,7 @@ impl FairTables<'_> {
 
     /// Returns the configurations on the silent paths from `start`, breadth first. Until the next
     /// traversal, [`Self::was_visited`] holds for exactly these.
-    pub fn silent_closure(
+    pub(crate) fn silent_closure(
         &mut self,
         start: ConfigurationId,
     ) -> Result<Vec<ClosureMember>, SearchStop> {

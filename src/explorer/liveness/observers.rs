@@ -18,7 +18,7 @@ use serde::{Deserialize, Serialize};
 /// All that observers can see in a state and on its *silent paths*, which consist of steps that no
 /// other node notices. The *silent closure* of a node is all that these paths reach.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
-pub struct ObserverView {
+pub(super) struct ObserverView {
     /// For each node, the snapshots in its silent closure. Nodes take silent steps independently,
     /// so every combination is reachable.
     snapshots: Vec<List<SnapshotWord>>,
@@ -27,7 +27,9 @@ pub struct ObserverView {
 
 /// Iterates over all ways to take one member of each list. Unlike in `itertools`, the first list
 /// varies fastest, and the length is known in advance (or is `usize::MAX` if it overflows).
-pub fn cartesian_product<T: Copy>(lists: &[Vec<T>]) -> impl ExactSizeIterator<Item = Vec<T>> {
+pub(super) fn cartesian_product<T: Copy>(
+    lists: &[Vec<T>],
+) -> impl ExactSizeIterator<Item = Vec<T>> {
     let count = lists.iter().map(Vec::len).fold(1, usize::saturating_mul);
     (0..count).map(move |mut index| {
         // Read `index` as a number with one digit for each list.
@@ -41,7 +43,10 @@ pub fn cartesian_product<T: Copy>(lists: &[Vec<T>]) -> impl ExactSizeIterator<It
 }
 
 impl TableAccess<'_, '_> {
-    pub fn observer_view(&mut self, state: &GlobalState) -> Result<ObserverView, SearchStop> {
+    pub(crate) fn observer_view(
+        &mut self,
+        state: &GlobalState,
+    ) -> Result<ObserverView, SearchStop> {
         let mut snapshots = Vec::with_capacity(state.nodes.len());
         for &configuration in &state.nodes {
             let summary: ClosureSummary =
@@ -71,7 +76,7 @@ impl FairTables<'_> {
     }
 
     /// Returns the history after a step. `adversary` must already include the faults of the step.
-    pub fn history_after(
+    pub(super) fn history_after(
         &mut self,
         step: StepId,
         history: u32,
@@ -86,7 +91,7 @@ impl FairTables<'_> {
 
     /// Returns the properties that a global snapshot contradicts, given the history and the crashes
     /// of `state`. If an observer rule fails, returns only [`FAILURE`].
-    pub fn contradicted_goals(
+    pub(crate) fn contradicted_goals(
         &mut self,
         snapshots: &[SnapshotWord],
         state: &GlobalState,
@@ -102,7 +107,7 @@ impl FairTables<'_> {
 
     /// Returns the safety goals that are violated on the silent paths of a state, each with the
     /// first global snapshot that violates it.
-    pub fn snapshot_violations(
+    pub(crate) fn snapshot_violations(
         &mut self,
         state: &GlobalState,
     ) -> Result<SnapshotViolations, SearchStop> {

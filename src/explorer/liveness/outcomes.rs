@@ -15,7 +15,7 @@
 
 mod replay;
 
-pub use replay::OutcomeReplayer;
+pub(super) use replay::OutcomeReplayer;
 
 use super::ids::{List, OutcomeId, SliceSet};
 use super::judge::StemCoverage;
@@ -35,7 +35,7 @@ use search::words::SliceInterner;
 use std::collections::BTreeSet;
 
 /// Takes the place of the output facts of a node that has crashed.
-pub const CRASHED: List<FactId> = List::NONE;
+pub(super) const CRASHED: List<FactId> = List::NONE;
 
 /// For each outcome, we look for a run in at most this many of the components that have it.
 const MAX_REPLAYED_COMPONENTS: usize = 4;
@@ -54,13 +54,13 @@ pub struct RunEnding {
 
 /// The interned form of a [`LocatedFact`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub struct LocatedFactId {
+pub(super) struct LocatedFactId {
     pub node: NodeId,
     pub fact: FactId,
 }
 
 impl LocatedFactId {
-    pub fn resolve(self, tables: &FairTables<'_>) -> LocatedFact {
+    pub(super) fn resolve(self, tables: &FairTables<'_>) -> LocatedFact {
         LocatedFact { node: self.node, fact: tables.steps.fact(self.fact).clone() }
     }
 }
@@ -118,7 +118,7 @@ enum ReplayStatus {
 
 /// The outcomes of a search, in the order in which it found them.
 #[derive(Debug)]
-pub struct OutcomeTable {
+pub(super) struct OutcomeTable {
     /// Each row has the set of output facts of each node, and then the list of inputs.
     rows: SliceInterner,
     provenance: Vec<Provenance>,
@@ -206,7 +206,7 @@ fn has_idle_step(tables: &FairTables<'_>, component: &[LoopEdge], node: NodeId) 
 }
 
 impl OutcomeTable {
-    pub fn new(tables: &FairTables<'_>, coverage: StemCoverage, limit: usize) -> Self {
+    pub(super) fn new(tables: &FairTables<'_>, coverage: StemCoverage, limit: usize) -> Self {
         OutcomeTable {
             rows: SliceInterner::default(),
             provenance: Vec::new(),
@@ -216,27 +216,27 @@ impl OutcomeTable {
         }
     }
 
-    pub fn count(&self) -> usize {
+    pub(super) fn count(&self) -> usize {
         self.provenance.len()
     }
 
     /// Returns for each node its facts in an outcome, or [`CRASHED`].
-    pub fn outputs(&self, outcome: OutcomeId) -> &[List<FactId>] {
+    pub(super) fn outputs(&self, outcome: OutcomeId) -> &[List<FactId>] {
         let row = self.rows.get(outcome.0);
         cast_slice(&row[..row.len() - 1])
     }
 
-    pub fn inputs(&self, outcome: OutcomeId) -> List<AddressedFact> {
+    pub(super) fn inputs(&self, outcome: OutcomeId) -> List<AddressedFact> {
         let row = self.rows.get(outcome.0);
         List::from_word(row[row.len() - 1])
     }
 
     /// Returns whether an outcome is known to be real without a replay.
-    pub fn is_exact(&self, outcome: OutcomeId) -> bool {
+    pub(super) fn is_exact(&self, outcome: OutcomeId) -> bool {
         self.provenance[outcome].is_exact
     }
 
-    pub fn ending(&self, tables: &FairTables<'_>, outcome: OutcomeId) -> RunEnding {
+    pub(super) fn ending(&self, tables: &FairTables<'_>, outcome: OutcomeId) -> RunEnding {
         let mut ending = RunEnding::default();
         for &AddressedFact { to: node, fact } in tables.steps.list(self.inputs(outcome)) {
             ending.inputs.push(LocatedFactId { node, fact }.resolve(tables));
@@ -274,7 +274,7 @@ impl OutcomeTable {
     }
 
     /// Adds the outcomes of all fair runs within a maximal fair component.
-    pub fn add_maximal_component(
+    pub(crate) fn add_maximal_component(
         &mut self,
         tables: &mut FairTables<'_>,
         graph: &LoopGraph,
@@ -348,7 +348,7 @@ impl OutcomeTable {
 
     /// Adds the images of all outcomes under the [symmetries](super::symmetry). Beyond `limit`
     /// outcomes, it adds only those that give some node a set of facts which it has in no other.
-    pub fn add_images(
+    pub(crate) fn add_images(
         &mut self,
         tables: &mut FairTables<'_>,
         limit: usize,

@@ -32,7 +32,7 @@ use rustc_hash::FxHashMap;
 use search::system::SearchStop;
 
 /// Why finishing or executing a plan has produced no run.
-pub enum PlanError {
+pub(super) enum PlanError {
     /// We find no run that follows the plan.
     Infeasible,
     Stopped(SearchStop),
@@ -54,7 +54,7 @@ const LONG_PLAN: usize = 1 << 10;
 
 /// A step of a plan.
 #[derive(Debug, Clone, Copy)]
-pub struct PlannedStep {
+pub(super) struct PlannedStep {
     pub step: StepId,
     /// The multiset of messages that it receives.
     pub received: List<MessageId>,
@@ -68,7 +68,7 @@ pub struct PlannedStep {
 }
 
 /// A plan under construction.
-pub struct RunPlanner<'t, 'p> {
+pub(super) struct RunPlanner<'t, 'p> {
     pub tables: &'t mut FairTables<'p>,
     plan: Vec<PlannedStep>,
     /// The last state of the search for stems that the plan has reached.
@@ -77,7 +77,7 @@ pub struct RunPlanner<'t, 'p> {
 
 impl<'t, 'p> RunPlanner<'t, 'p> {
     /// Plans the path to a state of the search for stems.
-    pub fn to_stem_state(
+    pub(crate) fn to_stem_state(
         tables: &'t mut FairTables<'p>,
         stems: &mut StoredStems<'_>,
         end: StemStateId,
@@ -95,7 +95,7 @@ impl<'t, 'p> RunPlanner<'t, 'p> {
     }
 
     /// Plans the path to a state of the graph of loops.
-    pub fn to_loop_state(
+    pub(crate) fn to_loop_state(
         tables: &'t mut FairTables<'p>,
         stems: &mut StoredStems<'_>,
         graph: &LoopGraph,
@@ -162,7 +162,7 @@ impl<'t, 'p> RunPlanner<'t, 'p> {
     }
 
     /// Adds a transition, after the silent path that leads to it from the current state.
-    pub fn add_move(
+    pub(crate) fn add_move(
         &mut self,
         transition: TransitionId,
         variant: FaultVariant,
@@ -186,7 +186,7 @@ impl<'t, 'p> RunPlanner<'t, 'p> {
 
     /// Adds a shortest silent path of a node, from the current state to a configuration that passes
     /// a test. There must be one.
-    pub fn add_silent_path(
+    pub(crate) fn add_silent_path(
         &mut self,
         node: NodeId,
         is_end: &dyn Fn(&mut FairTables<'_>, ConfigurationId) -> bool,
@@ -231,7 +231,7 @@ impl<'t, 'p> RunPlanner<'t, 'p> {
     /// Returns the plan, with enough repetitions of free steps for all that it receives, and to
     /// leave the copies of `stock` in flight. Fails with [`PlanError::Infeasible`] if that takes
     /// too many.
-    pub fn finish(self, stock: &[MessageId]) -> Result<Vec<PlannedStep>, PlanError> {
+    pub(super) fn finish(self, stock: &[MessageId]) -> Result<Vec<PlannedStep>, PlanError> {
         let end = self.plan.len();
         let mut supply = Supply {
             steps: &self.tables.steps,

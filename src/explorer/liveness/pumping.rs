@@ -55,7 +55,7 @@ impl DueMessages {
 
 impl FairTables<'_> {
     /// Marks the messages that some part of `path` pumps. Returns whether a mark is new.
-    pub fn mark_pumped_messages(&mut self, path: &[StemPathEntry]) -> bool {
+    pub(crate) fn mark_pumped_messages(&mut self, path: &[StemPathEntry]) -> bool {
         let mut has_new_marks = false;
         let mut visits: FxHashMap<ControlState, Vec<DueMessages>> = FxHashMap::default();
         for StemPathEntry { state, .. } in path {

@@ -26,7 +26,7 @@ use dedalus::program::{Program, RuleKind};
 use search::system::SearchStop;
 
 /// Returns the relations whose messages travel on the network without any order.
-pub fn unordered_messages(program: &Program) -> RelationSubset {
+pub(crate) fn unordered_messages(program: &Program) -> RelationSubset {
     let mut messages = RelationSubset::empty(program);
     for rule in program.rules.iter().filter(|rule| rule.kind == RuleKind::Async) {
         let relation = rule.head.relation;
@@ -39,13 +39,13 @@ pub fn unordered_messages(program: &Program) -> RelationSubset {
 
 impl FairTables<'_> {
     /// Returns whether a message lasts from its first copy on.
-    pub fn is_repeated(&self, message: MessageId) -> bool {
+    pub(super) fn is_repeated(&self, message: MessageId) -> bool {
         self.learned.repeated_relations.contains(self.steps.relation_of(message))
     }
 
     /// Returns whether some known step sends again and again without being asked, as in gossip.
     /// States can then be joined even if no other message lasts.
-    pub fn resends_messages(&self) -> bool {
+    pub(crate) fn resends_messages(&self) -> bool {
         let steps = &self.steps;
         steps.table.known.iter().any(|&step| {
             let is_asked = steps
@@ -58,7 +58,7 @@ impl FairTables<'_> {
 
     /// Stops repeating the relation that a step receives, if receiving it twice differs from
     /// receiving it once.
-    pub fn test_idempotence(&mut self, step: StepId) -> Result<(), SearchStop> {
+    pub(crate) fn test_idempotence(&mut self, step: StepId) -> Result<(), SearchStop> {
         let &[message] = self.steps.inbox(step) else { return Ok(()) };
         let step = self.steps[step];
         if !self.is_repeated(message)

@@ -30,7 +30,7 @@ use search::system::SearchStop;
 /// A configuration in which a node can begin a loop.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Pod, Zeroable)]
 #[repr(C)]
-pub struct RestPoint {
+pub(super) struct RestPoint {
     pub configuration: ConfigurationId,
     /// What the node sends in every fair loop from there.
     pub certain_mail: Mail,
@@ -38,7 +38,7 @@ pub struct RestPoint {
 
 impl FairTables<'_> {
     /// Returns whether no silent path brings a node to rest.
-    pub fn must_move(&mut self, start: ConfigurationId) -> Result<bool, SearchStop> {
+    pub(crate) fn must_move(&mut self, start: ConfigurationId) -> Result<bool, SearchStop> {
         if self.is_at_rest(start)? {
             return Ok(false);
         }
@@ -52,7 +52,10 @@ impl FairTables<'_> {
     }
 
     /// Returns the set of configurations on the silent paths from `start` that can begin a loop.
-    pub fn rest_points(&mut self, start: ConfigurationId) -> Result<List<RestPoint>, SearchStop> {
+    pub(crate) fn rest_points(
+        &mut self,
+        start: ConfigurationId,
+    ) -> Result<List<RestPoint>, SearchStop> {
         let mut rest_points = Vec::new();
         for ClosureMember { configuration, .. } in self.silent_closure(start)? {
             let Some(sent) = self.sent_if_at_rest(configuration)? else { continue };
@@ -67,7 +70,10 @@ impl FairTables<'_> {
         Ok(self.steps.intern_set(rest_points))
     }
 
-    pub fn is_at_rest(&mut self, configuration: ConfigurationId) -> Result<bool, SearchStop> {
+    pub(crate) fn is_at_rest(
+        &mut self,
+        configuration: ConfigurationId,
+    ) -> Result<bool, SearchStop> {
         Ok(self.sent_if_at_rest(configuration)?.is_some())
     }
 
@@ -115,7 +121,7 @@ impl FairTables<'_> {
 
     /// Returns the messages that every cyclic step of a component sends. If `consumed` is given,
     /// only the steps that consume this message count. Returns `None` if no step counts.
-    pub fn certainly_sent(
+    pub(crate) fn certainly_sent(
         &mut self,
         component: u32,
         consumed: Option<MessageId>,
@@ -147,7 +153,7 @@ impl FairTables<'_> {
     }
 
     /// Returns whether a loop through a local state at rest can consume or drop all these messages.
-    pub fn loop_can_consume(
+    pub(crate) fn loop_can_consume(
         &mut self,
         local: LocalRef,
         counters: CounterSet,
@@ -167,7 +173,7 @@ impl FairTables<'_> {
     /// Returns a configuration without the lasting messages whose copies have all arrived when a
     /// loop starts: those that do not recur, or every lasting message if loops start in a quiet
     /// state.
-    pub fn at_loop_start(&mut self, configuration: ConfigurationId) -> ConfigurationId {
+    pub(crate) fn at_loop_start(&mut self, configuration: ConfigurationId) -> ConfigurationId {
         let cycles = &self.learned.cycles;
         let lasting = if cycles.timers_wait_for_quiet {
             List::EMPTY
@@ -181,7 +187,7 @@ impl FairTables<'_> {
 
     /// Returns whether a node is quiet in the sense of `timely` (semantics §2): only timers are
     /// due, its idle step does nothing, and no `must` rule applies. A crashed node is quiet.
-    pub fn is_quiet(&mut self, configuration: ConfigurationId) -> Result<bool, SearchStop> {
+    pub(super) fn is_quiet(&mut self, configuration: ConfigurationId) -> Result<bool, SearchStop> {
         let Some(idle) = self.transitions(configuration)?.next() else { return Ok(true) };
         let idle = self.transition(idle);
         let before = self[configuration];

@@ -39,7 +39,7 @@ const STARTS_PER_MODEL: usize = 2;
 const HOPELESS_FACTOR: usize = 1 << 11;
 
 /// Returns how many starts of one stem, or images of outcomes, we list before we turn to a sample.
-pub fn sample_size(options: &FairSearchOptions) -> usize {
+pub(super) fn sample_size(options: &FairSearchOptions) -> usize {
     let needs_every_outcome = options.choices.is_some() || options.wanted.is_some();
     if needs_every_outcome || !options.reductions.uses(Mechanism::LoopSamples) {
         return usize::MAX;
@@ -50,7 +50,7 @@ pub fn sample_size(options: &FairSearchOptions) -> usize {
 
 /// What is known about all starts, including those that a sample leaves out.
 #[derive(Debug, Default)]
-pub struct StartSummary {
+pub(super) struct StartSummary {
     /// The rest points of all stems in which every node has one.
     pub rest_points: BTreeSet<ConfigurationId>,
     /// The number of combinations of rest points, compatible or not, of the stem that had too many.
@@ -60,7 +60,11 @@ pub struct StartSummary {
 impl StartSummary {
     /// Returns whether a sample of a complete search has the certain and the contested facts of the
     /// whole graph.
-    pub fn confirms_facts(&self, tables: &FairTables<'_>, sample: &ComparedOutcomes) -> bool {
+    pub(crate) fn confirms_facts(
+        &self,
+        tables: &FairTables<'_>,
+        sample: &ComparedOutcomes,
+    ) -> bool {
         if sample.divergence.is_none() || !sample.undecided.is_empty() {
             return false;
         }
@@ -84,7 +88,7 @@ impl StartSummary {
 
     /// Returns whether a sample makes the whole graph unnecessary. `has_all_facts` is the result of
     /// [`Self::confirms_facts`].
-    pub fn accepts(
+    pub(super) fn accepts(
         &self,
         sample: &ComparedOutcomes,
         has_all_facts: bool,

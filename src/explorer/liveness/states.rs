@@ -15,7 +15,7 @@ use semantics::budget::Bound;
 
 /// A state of the whole system.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
-pub struct GlobalState {
+pub(super) struct GlobalState {
     /// The configuration of each node.
     pub nodes: Vec<ConfigurationId>,
     /// Identifies the facts of the `history` relations. It is 0 while there are none.
@@ -26,7 +26,7 @@ pub struct GlobalState {
 
 /// Converts an error outside the table of steps, such as that of a history rule. We
 /// cannot build a run for such an error, so we leave it to the reference search.
-pub fn error_to_stop(error: TransitionError) -> SearchStop {
+pub(crate) fn error_to_stop(error: TransitionError) -> SearchStop {
     match error {
         TransitionError::Bound(bound @ (Bound::Time | Bound::Memory | Bound::Interrupt)) => {
             bound.into()
@@ -40,7 +40,7 @@ pub fn error_to_stop(error: TransitionError) -> SearchStop {
 impl FairTables<'_> {
     /// Returns the initial state, before any free step (one that can repeat at will, such as a
     /// retry).
-    pub fn initial_state(&mut self) -> Result<GlobalState, SearchStop> {
+    pub(super) fn initial_state(&mut self) -> Result<GlobalState, SearchStop> {
         let counters = self.counters_left(INITIAL_ADVERSARY_STATE);
         let mut nodes = Vec::new();
         for node in NodeId::range(self.node_count) {
@@ -55,12 +55,16 @@ impl FairTables<'_> {
     }
 
     /// Returns whether each node has the same local state in two lists of configurations.
-    pub fn have_same_locals(&self, before: &[ConfigurationId], after: &[ConfigurationId]) -> bool {
+    pub(crate) fn have_same_locals(
+        &self,
+        before: &[ConfigurationId],
+        after: &[ConfigurationId],
+    ) -> bool {
         before.iter().zip(after).all(|(&old, &new)| self[old].local == self[new].local)
     }
 
     /// Describes a state for the profile that tells a user why a search is large.
-    pub fn sample(&self, state: &GlobalState) -> SampledState {
+    pub(super) fn sample(&self, state: &GlobalState) -> SampledState {
         let occurrence = |message: MessageId, amount| SampledFact {
             route: message.0,
             fact: self.steps.message(message).fact,
@@ -84,7 +88,7 @@ impl FairTables<'_> {
 
 impl TableAccess<'_, '_> {
     /// Adds mail to the configurations of its addressees.
-    pub fn send(
+    pub(super) fn send(
         &mut self,
         state: &mut GlobalState,
         mail: Mail,
@@ -104,7 +108,7 @@ impl TableAccess<'_, '_> {
     /// taken with it.
     ///
     /// The messages of a free transition become lasting, unless `sending` is [`SendMode::Exact`].
-    pub fn take_transition(
+    pub(crate) fn take_transition(
         &mut self,
         state: &mut GlobalState,
         transition: TransitionId,
@@ -143,7 +147,7 @@ impl TableAccess<'_, '_> {
     }
 
     /// Like [`Self::take_transition`], without an omission, a duplication or a crash.
-    pub fn take_without_faults(
+    pub(crate) fn take_without_faults(
         &mut self,
         state: &mut GlobalState,
         transition: TransitionId,

@@ -41,7 +41,7 @@ use search::words::{map_growth, number};
 use semantics::mechanism::Mechanism;
 
 /// The number of states that are read from the store at a time.
-pub const FETCHED_AT_ONCE: usize = 1 << 10;
+pub(crate) const FETCHED_AT_ONCE: usize = 1 << 10;
 
 // The kinds of multisets by which states are compared, for `MonotoneSystem::multiset`.
 
@@ -55,7 +55,7 @@ const LIMITS_LEFT: u32 = 2;
 /// A move with its faults.
 #[derive(Debug, Clone, Copy, Default, Pod, Zeroable)]
 #[repr(C)]
-pub struct StemMove {
+pub(super) struct StemMove {
     /// The last transition of the move.
     pub transition: TransitionId,
     /// The index for [`TableAccess::variant`].
@@ -101,7 +101,7 @@ fn shared_words(state: &[u32]) -> SharedWords {
 }
 
 /// Reads a state that [`TableAccess::pack`] has written.
-pub fn unpack_state(words: &[u32]) -> GlobalState {
+pub(crate) fn unpack_state(words: &[u32]) -> GlobalState {
     let nodes = node_words(words).iter().map(|node| node.configuration).collect();
     let SharedWords { history, adversary, .. } = shared_words(words);
     GlobalState { nodes, history, adversary }
@@ -109,7 +109,7 @@ pub fn unpack_state(words: &[u32]) -> GlobalState {
 
 impl TableAccess<'_, '_> {
     /// Appends a state to `words`, in the form in which it is stored.
-    pub fn pack(
+    pub(super) fn pack(
         &mut self,
         state: &GlobalState,
         last_move: StemMove,
@@ -136,14 +136,14 @@ impl TableAccess<'_, '_> {
 
 /// The tables as a transition system.
 #[derive(Debug)]
-pub struct StemSystem<'p> {
+pub(super) struct StemSystem<'p> {
     pub tables: FairTables<'p>,
     /// Memoizes the goals of [`FairTables::snapshot_violations`].
     pub violations_by_view: FxHashMap<ObserverView, List<GoalIndex>>,
 }
 
 impl<'p> StemSystem<'p> {
-    pub fn new(tables: FairTables<'p>) -> Self {
+    pub(super) fn new(tables: FairTables<'p>) -> Self {
         StemSystem { tables, violations_by_view: FxHashMap::default() }
     }
 
@@ -282,37 +282,37 @@ impl MonotoneSystem for StemSystem<'_> {
 }
 
 /// Reads the states that the search for stems has stored.
-pub struct StoredStems<'a> {
+pub(super) struct StoredStems<'a> {
     pub cover: &'a CoverSearch,
     store: &'a mut dyn StateStore,
 }
 
 /// A state on a path of the search for stems.
-pub struct StemPathEntry {
+pub(super) struct StemPathEntry {
     pub state: GlobalState,
     /// The move that leads to it. For the initial state, this means nothing.
     pub last_move: StemMove,
 }
 
 /// A state that no other covers.
-pub struct UncoveredState {
+pub(super) struct UncoveredState {
     /// Its position in the argument of [`StoredStems::uncovered`].
     pub index: usize,
     pub state: GlobalState,
 }
 
 impl<'a> StoredStems<'a> {
-    pub fn new(cover: &'a CoverSearch, store: &'a mut dyn StateStore) -> Self {
+    pub(super) fn new(cover: &'a CoverSearch, store: &'a mut dyn StateStore) -> Self {
         StoredStems { cover, store }
     }
 
     /// Returns the same reader with a shorter lifetime.
-    pub fn reborrow(&mut self) -> StoredStems<'_> {
+    pub(crate) fn reborrow(&mut self) -> StoredStems<'_> {
         StoredStems::new(self.cover, self.store)
     }
 
     /// Returns the path from the initial state to `end`, including both.
-    pub fn path_to(&mut self, end: StemStateId) -> Result<Vec<StemPathEntry>, SearchStop> {
+    pub(super) fn path_to(&mut self, end: StemStateId) -> Result<Vec<StemPathEntry>, SearchStop> {
         let backward: Vec<StemStateId> = self.cover.path(end).collect();
         let words = self.cover.fetch(self.store, &backward)?.words;
         let rows = words.chunks_exact(words.len() / backward.len());
@@ -324,7 +324,10 @@ impl<'a> StoredStems<'a> {
     }
 
     /// Returns those of a nonempty list of states that nothing covers.
-    pub fn uncovered(&mut self, states: &[StemStateId]) -> Result<Vec<UncoveredState>, SearchStop> {
+    pub(super) fn uncovered(
+        &mut self,
+        states: &[StemStateId],
+    ) -> Result<Vec<UncoveredState>, SearchStop> {
         let fetched = self.cover.fetch(self.store, states)?;
         let rows = fetched.words.chunks_exact(fetched.words.len() / states.len());
         Ok(rows

@@ -40,7 +40,7 @@ const STEPS_PER_BUDGET_CHECK: usize = 64;
 
 /// A local state of a node, and what the search knows about it.
 #[derive(Debug, Clone, Serialize, Deserialize)]
-pub struct LocalStateInfo {
+pub(super) struct LocalStateInfo {
     pub node: NodeId,
     /// The identifier of the state in the evaluator.
     pub id: LocalId,
@@ -57,7 +57,7 @@ pub struct LocalStateInfo {
 /// What a step in the table does. In the semantics, staging and restarts are parts of an ordinary
 /// step. Splitting them off lets many steps share them.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
-pub enum StepAction {
+pub(super) enum StepAction {
     /// Receive the inbox and apply the rules.
     #[default]
     Evaluate,
@@ -69,7 +69,7 @@ pub enum StepAction {
 
 /// Everything about a step that another step, a property or an outcome can notice.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct LocalEffect {
+pub(super) struct LocalEffect {
     /// The next local state.
     pub to: LocalRef,
     /// The messages for the network, including those to the node itself.
@@ -92,14 +92,14 @@ pub struct LocalEffect {
 
 impl LocalEffect {
     /// Whether the step sets or cancels a timer.
-    pub fn touches_timers(&self) -> bool {
+    pub(crate) fn touches_timers(&self) -> bool {
         !self.timers.is_empty() || !self.cancellations.is_empty()
     }
 }
 
 /// A step from one local state to the next. The first three fields identify it.
 #[derive(Debug, Clone, Copy, Default, Serialize, Deserialize)]
-pub struct StepInfo {
+pub(super) struct StepInfo {
     pub from: LocalRef,
     pub action: StepAction,
     pub inbox: List<MessageId>,
@@ -113,18 +113,18 @@ pub struct StepInfo {
 
 impl StepInfo {
     /// Whether the step receives or sends anything.
-    pub fn communicates(&self) -> bool {
+    pub(crate) fn communicates(&self) -> bool {
         !self.inbox.is_empty() || !self.effect.sent.is_empty()
     }
 
-    pub fn changes_local_state(&self) -> bool {
+    pub(crate) fn changes_local_state(&self) -> bool {
         self.effect.to != self.from
     }
 }
 
 /// The part of [`Steps`] that a checkpoint saves.
 #[derive(Debug, Default, Serialize, Deserialize)]
-pub struct StepTable {
+pub(super) struct StepTable {
     lists: SliceInterner,
     pub messages: Vec<MessageInfo>,
     pub message_ids: FxHashMap<(NodeId, FactId, Option<IncomingChannel>), MessageId>,
@@ -143,7 +143,7 @@ pub struct StepTable {
 /// Asking for a step fails only if time or memory runs out, or after an interrupt. A runtime error
 /// is an effect like any other (see [`FAILURE`]), because its step may occur in no run.
 #[derive(Debug)]
-pub struct Steps<'p> {
+pub(super) struct Steps<'p> {
     pub program: &'p Program,
     /// Evaluates steps, history rules and observers, and counts faults.
     pub system: AsynchronousSystem<'p>,
@@ -165,7 +165,7 @@ impl std::ops::Index<StepId> for Steps<'_> {
 }
 
 impl<'p> Steps<'p> {
-    pub fn new(program: &'p Program, budget: &Budget, options: &FairSearchOptions) -> Self {
+    pub(super) fn new(program: &'p Program, budget: &Budget, options: &FairSearchOptions) -> Self {
         let mutation = options.reductions.mutation;
         let is_additive = is_additive(program);
         plant_bug!(mutation, ReductionBug::DeadInBatch, is_additive = true);
@@ -185,7 +185,7 @@ impl<'p> Steps<'p> {
     }
 
     /// The number of bytes that the table may allocate at its next growth.
-    pub fn growth(&self) -> usize {
+    pub(super) fn growth(&self) -> usize {
         let StepTable { lists, locals, steps, step_ids, .. } = &self.table;
         self.system.steps.growth()
             + lists.growth()
@@ -194,11 +194,11 @@ impl<'p> Steps<'p> {
             + map_growth(step_ids)
     }
 
-    pub fn fact(&self, fact: FactId) -> &Fact {
+    pub(super) fn fact(&self, fact: FactId) -> &Fact {
         self.system.steps.fact(fact)
     }
 
-    pub fn treatment(&self, fact: FactId) -> RelationTreatment {
+    pub(super) fn treatment(&self, fact: FactId) -> RelationTreatment {
         self.treatments[self.fact(fact).relation]
     }
 }
@@ -206,17 +206,17 @@ impl<'p> Steps<'p> {
 /// Interned lists.
 impl Steps<'_> {
     /// Returns the members of a list.
-    pub fn list<T: Pod>(&self, list: List<T>) -> &[T] {
+    pub(super) fn list<T: Pod>(&self, list: List<T>) -> &[T] {
         cast_slice(self.table.lists.get(list.0))
     }
 
     /// Returns whether a sorted list has a member.
-    pub fn contains<T: Pod + Ord>(&self, set: List<T>, member: T) -> bool {
+    pub(super) fn contains<T: Pod + Ord>(&self, set: List<T>, member: T) -> bool {
         self.list(set).binary_search(&member).is_ok()
     }
 
     /// Interns a list as it is.
-    pub fn intern<T: Pod>(&mut self, members: &[T]) -> List<T> {
+    pub(super) fn intern<T: Pod>(&mut self, members: &[T]) -> List<T> {
         if members.is_empty() {
             List::EMPTY
         } else {
@@ -225,24 +225,24 @@ impl Steps<'_> {
     }
 
     /// Interns a list after sorting it and removing duplicates.
-    pub fn intern_set<T: Pod + Ord>(&mut self, mut members: Vec<T>) -> List<T> {
+    pub(crate) fn intern_set<T: Pod + Ord>(&mut self, mut members: Vec<T>) -> List<T> {
         members.sort_unstable();
         members.dedup();
         self.intern(&members)
     }
 
-    pub fn union<T: Pod + Ord>(&mut self, left: List<T>, right: List<T>) -> List<T> {
+    pub(super) fn union<T: Pod + Ord>(&mut self, left: List<T>, right: List<T>) -> List<T> {
         self.intern_set([self.list(left), self.list(right)].concat())
     }
 }
 
 /// Local states.
 impl Steps<'_> {
-    pub fn local(&self, local: LocalRef) -> &LocalStateInfo {
+    pub(super) fn local(&self, local: LocalRef) -> &LocalStateInfo {
         &self.table.locals[local]
     }
 
-    pub fn intern_local(&mut self, node: NodeId, id: LocalId) -> LocalRef {
+    pub(crate) fn intern_local(&mut self, node: NodeId, id: LocalId) -> LocalRef {
         let StepTable { locals, local_ids, .. } = &mut self.table;
         *local_ids.entry((node, id)).or_insert_with(|| {
             let clock = if id == CRASHED { 0 } else { self.system.steps.clock(node, id) };
@@ -251,39 +251,39 @@ impl Steps<'_> {
         })
     }
 
-    pub fn initial_local(&mut self, node: NodeId) -> LocalRef {
+    pub(crate) fn initial_local(&mut self, node: NodeId) -> LocalRef {
         let id = self.system.steps.initial(node);
         self.intern_local(node, id)
     }
 
     /// Returns the local state of a node after its crash. It has no steps.
-    pub fn crashed_local(&mut self, node: NodeId) -> LocalRef {
+    pub(crate) fn crashed_local(&mut self, node: NodeId) -> LocalRef {
         self.intern_local(node, CRASHED)
     }
 
-    pub fn has_crashed(&self, local: LocalRef) -> bool {
+    pub(super) fn has_crashed(&self, local: LocalRef) -> bool {
         self.local(local).id == CRASHED
     }
 
     /// Returns whether the node of a local state receives at most one message in a step.
-    pub fn is_serial(&self, local: LocalRef) -> bool {
+    pub(super) fn is_serial(&self, local: LocalRef) -> bool {
         self.program.is_serial(self.local(local).node)
     }
 
     /// Returns whether a `serial` node has just restarted, so that it can only take its idle step.
-    pub fn is_recovering(&self, local: LocalRef) -> bool {
+    pub(super) fn is_recovering(&self, local: LocalRef) -> bool {
         let &LocalStateInfo { node, id, .. } = self.local(local);
         id != CRASHED && self.system.steps.is_recovering(node, id)
     }
 
     /// Returns whether a message can be judged without looking at batches: if it has no effect when
     /// it arrives alone, then it has none in any step from the same local state.
-    pub fn acts_alone(&self, local: LocalRef, message: MessageId) -> bool {
+    pub(crate) fn acts_alone(&self, local: LocalRef, message: MessageId) -> bool {
         self.is_serial(local) || (self.is_additive && !self.message(message).is_staged())
     }
 
     /// Returns the offers that a node can take in a local state if these counters are left.
-    pub fn offers(
+    pub(super) fn offers(
         &mut self,
         local: LocalRef,
         counters: CounterSet,
@@ -301,7 +301,7 @@ impl Steps<'_> {
     }
 
     /// Returns the offers of `must` rules in a local state.
-    pub fn obligations(&mut self, local: LocalRef) -> Result<Vec<MessageId>, SearchStop> {
+    pub(super) fn obligations(&mut self, local: LocalRef) -> Result<Vec<MessageId>, SearchStop> {
         if self.program.environment.inputs.is_empty() || self.has_crashed(local) {
             return Ok(Vec::new());
         }
@@ -315,7 +315,7 @@ impl Steps<'_> {
 impl Steps<'_> {
     /// Returns the identifier of a step, and evaluates the step if it is new. That does not make it
     /// known.
-    pub fn step(
+    pub(super) fn step(
         &mut self,
         from: LocalRef,
         action: StepAction,
@@ -335,19 +335,19 @@ impl Steps<'_> {
         Ok(id)
     }
 
-    pub fn idle_step(&mut self, local: LocalRef) -> Result<StepId, SearchStop> {
+    pub(super) fn idle_step(&mut self, local: LocalRef) -> Result<StepId, SearchStop> {
         self.step(local, StepAction::Evaluate, List::EMPTY)
     }
 
     /// Returns the action and the inbox with which a node takes a single message.
-    pub fn reception(&self, message: MessageId) -> (StepAction, List<MessageId>) {
+    pub(crate) fn reception(&self, message: MessageId) -> (StepAction, List<MessageId>) {
         let is_staged = self.message(message).is_staged();
         let action = if is_staged { StepAction::Stage } else { StepAction::Evaluate };
         (action, self.message(message).alone)
     }
 
     /// Returns the step that stages or receives a single message.
-    pub fn receiving_step(
+    pub(super) fn receiving_step(
         &mut self,
         local: LocalRef,
         message: MessageId,
@@ -357,7 +357,7 @@ impl Steps<'_> {
     }
 
     /// Makes a step known.
-    pub fn learn(&mut self, id: StepId) {
+    pub(super) fn learn(&mut self, id: StepId) {
         let StepTable { steps, locals, known, .. } = &mut self.table;
         let step = &mut steps[id];
         if step.is_known {
@@ -373,45 +373,50 @@ impl Steps<'_> {
         }
     }
 
-    pub fn is_known(&self, from: LocalRef, action: StepAction, inbox: List<MessageId>) -> bool {
+    pub(super) fn is_known(
+        &self,
+        from: LocalRef,
+        action: StepAction,
+        inbox: List<MessageId>,
+    ) -> bool {
         self.table.step_ids.get(&(from, action, inbox)).is_some_and(|&step| self[step].is_known)
     }
 
     /// Returns the node that takes a step.
-    pub fn node(&self, step: StepId) -> NodeId {
+    pub(super) fn node(&self, step: StepId) -> NodeId {
         self.local(self[step].from).node
     }
 
     /// Returns the messages that a step receives.
-    pub fn inbox(&self, step: StepId) -> &[MessageId] {
+    pub(super) fn inbox(&self, step: StepId) -> &[MessageId] {
         self.list(self[step].inbox)
     }
 
     /// Returns the messages that a step sends over the network.
-    pub fn sent(&self, step: StepId) -> &[MessageId] {
+    pub(super) fn sent(&self, step: StepId) -> &[MessageId] {
         self.list(self[step].effect.sent)
     }
 
     /// Iterates over the messages that a step sends and the timers that it sets.
-    pub fn sent_and_timers(&self, step: StepId) -> impl Iterator<Item = MessageId> {
+    pub(crate) fn sent_and_timers(&self, step: StepId) -> impl Iterator<Item = MessageId> {
         self.sent(step).iter().chain(self.list(self[step].effect.timers)).copied()
     }
 
-    pub fn receives(&self, step: StepId, message: MessageId) -> bool {
+    pub(super) fn receives(&self, step: StepId, message: MessageId) -> bool {
         self.contains(self[step].inbox, message)
     }
 
-    pub fn sends(&self, step: StepId, message: MessageId) -> bool {
+    pub(super) fn sends(&self, step: StepId, message: MessageId) -> bool {
         self.contains(self[step].effect.sent, message)
     }
 
-    pub fn fires_timer(&self, step: StepId) -> bool {
+    pub(crate) fn fires_timer(&self, step: StepId) -> bool {
         self.inbox(step).iter().any(|&message| self.message(message).is_timer())
     }
 
     /// Returns whether a message is a timer that a step cancels, with a `delete` rule or by
     /// restarting.
-    pub fn cancels(&self, step: &StepInfo, message: MessageId) -> bool {
+    pub(super) fn cancels(&self, step: &StepInfo, message: MessageId) -> bool {
         let message = self.message(message);
         if !message.is_timer() {
             return false;
@@ -427,13 +432,13 @@ impl Steps<'_> {
     }
 
     /// Returns whether a step leaves its local state and the timers alone, and sends nothing.
-    pub fn is_no_op(&self, step: StepId) -> bool {
+    pub(crate) fn is_no_op(&self, step: StepId) -> bool {
         let step = &self[step];
         !step.changes_local_state() && step.effect.sent.is_empty() && !step.effect.touches_timers()
     }
 
     /// See [`FAILURE`].
-    pub fn fails(&self, step: StepId) -> bool {
+    pub(super) fn fails(&self, step: StepId) -> bool {
         self.list(self[step].effect.violated) == [FAILURE]
     }
 }

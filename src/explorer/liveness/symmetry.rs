@@ -22,7 +22,7 @@
 
 pub(super) mod orbits;
 
-pub use orbits::orbits_support;
+pub(crate) use orbits::orbits_support;
 
 use super::configurations::{BufferDraft, Configuration};
 use super::ids::{ConfigurationId, List, LocalRef, MessageId, StepId};
@@ -182,7 +182,7 @@ impl Parts for FairTables<'_> {
 
 impl FairTables<'_> {
     /// Returns the symmetries of the program, or `None` if it has none.
-    pub fn find_symmetries(&self) -> Option<Renaming> {
+    pub(crate) fn find_symmetries(&self) -> Option<Renaming> {
         let classes = crate::reduction::symmetry::classes(self.steps.program, self.steps.mutation);
         Renaming::new(self, &classes)
     }
@@ -197,16 +197,16 @@ impl FairTables<'_> {
     }
 
     /// Returns the numbers of the permutations that generate all others, if symmetry is on.
-    pub fn swaps(&self) -> std::ops::Range<u32> {
+    pub(super) fn swaps(&self) -> std::ops::Range<u32> {
         self.renaming.as_ref().map_or(0..0, Renaming::swaps)
     }
 
     /// The nodes and other values that are renamed, if symmetry is on.
-    pub fn symmetric_values(&self) -> &[Value] {
+    pub(super) fn symmetric_values(&self) -> &[Value] {
         self.renaming.as_ref().map_or(&[], Renaming::values)
     }
 
-    pub fn renamed_node(&self, permutation: u32, node: NodeId) -> NodeId {
+    pub(crate) fn renamed_node(&self, permutation: u32, node: NodeId) -> NodeId {
         self.renaming.as_ref().map_or(node, |renaming| renaming.nodes(permutation)[node])
     }
 
@@ -231,7 +231,7 @@ impl FairTables<'_> {
         self.steps.intern(&members)
     }
 
-    pub fn renamed_messages(
+    pub(crate) fn renamed_messages(
         &mut self,
         permutation: u32,
         messages: List<MessageId>,
@@ -239,7 +239,7 @@ impl FairTables<'_> {
         self.renamed_list(permutation, messages, |renamer, steps, id| renamer.message(steps, id))
     }
 
-    pub fn renamed_facts(&mut self, permutation: u32, facts: List<FactId>) -> List<FactId> {
+    pub(crate) fn renamed_facts(&mut self, permutation: u32, facts: List<FactId>) -> List<FactId> {
         self.renamed_list(permutation, facts, |renamer, steps, id| renamer.fact(steps, id))
     }
 
@@ -250,11 +250,15 @@ impl FairTables<'_> {
         })
     }
 
-    pub fn renamed_adversary(&mut self, permutation: u32, adversary: u32) -> u32 {
+    pub(crate) fn renamed_adversary(&mut self, permutation: u32, adversary: u32) -> u32 {
         self.renamed_word(permutation, adversary_position(self.node_count), adversary)
     }
 
-    pub fn renamed_step(&mut self, permutation: u32, step: StepId) -> Result<StepId, SearchStop> {
+    pub(crate) fn renamed_step(
+        &mut self,
+        permutation: u32,
+        step: StepId,
+    ) -> Result<StepId, SearchStop> {
         let StepInfo { from, action, inbox, .. } = self.steps[step];
         let position = local_position(self.steps.node(step));
         let from = LocalRef(self.renamed_word(permutation, position, from.0));
@@ -264,7 +268,7 @@ impl FairTables<'_> {
 
     /// Makes all images of the known steps known, unless the search uses orbits. A step is *known*
     /// once the search has found it possible.
-    pub fn learn_images(&mut self) -> Result<(), SearchStop> {
+    pub(crate) fn learn_images(&mut self) -> Result<(), SearchStop> {
         if self.renaming.is_none() || self.learned.uses_orbits {
             return Ok(());
         }
@@ -294,7 +298,7 @@ impl FairTables<'_> {
 impl TableAccess<'_, '_> {
     /// Replaces the state after `last_step` by the image that the search stores, and returns the
     /// number of the permutation.
-    pub fn canonicalize(
+    pub(super) fn canonicalize(
         &mut self,
         state: &mut GlobalState,
         last_step: StepId,

@@ -40,7 +40,7 @@ const WORK_PER_BUDGET_CHECK: usize = 256;
 /// Every answer is stored as one word. A `bool` is 0 or 1, `None` is [`List::NONE`], and a struct
 /// is interned as a list with one member.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
-pub enum TableQuery {
+pub(super) enum TableQuery {
     /// What a node can do after steps that no other node notices.
     ClosureSummary { configuration: ConfigurationId },
     /// The steps that the search takes at once, such as retries.
@@ -111,7 +111,7 @@ impl TableQuery {
 
 /// The configurations and the memoized answers, which the search forgets when it starts over.
 #[derive(Debug, Default, Serialize, Deserialize)]
-pub struct ConfigurationCache {
+pub(super) struct ConfigurationCache {
     pub entries: Vec<ConfigurationEntry>,
     pub configuration_ids: FxHashMap<Configuration, ConfigurationId>,
     pub transitions: Vec<Transition>,
@@ -130,7 +130,7 @@ pub struct ConfigurationCache {
 
 /// What the search keeps when it starts over, in addition to the steps.
 #[derive(Debug, Default, Serialize, Deserialize)]
-pub struct SearchMemory {
+pub(super) struct SearchMemory {
     pub precision: Precision,
     /// See [`super::symmetry::orbits`].
     pub uses_orbits: bool,
@@ -160,7 +160,7 @@ pub struct SearchMemory {
 /// The tables of a search for fair runs. Most files of the search add methods to this type, which
 /// fail with a [`Bound`] if they reach a limit.
 #[derive(Debug)]
-pub struct FairTables<'p> {
+pub(super) struct FairTables<'p> {
     pub steps: Steps<'p>,
     pub cache: ConfigurationCache,
     pub learned: SearchMemory,
@@ -191,7 +191,7 @@ impl std::ops::Index<ConfigurationId> for FairTables<'_> {
 }
 
 impl<'p> FairTables<'p> {
-    pub fn new(program: &'p Program, budget: &Budget, options: &FairSearchOptions) -> Self {
+    pub(super) fn new(program: &'p Program, budget: &Budget, options: &FairSearchOptions) -> Self {
         let node_count = program.nodes.len();
         let tests_every_snapshot = needs_every_snapshot(program);
         let repeated_relations = if options.repeats_messages {
@@ -221,12 +221,12 @@ impl<'p> FairTables<'p> {
         }
     }
 
-    pub fn entry(&self, configuration: ConfigurationId) -> &ConfigurationEntry {
+    pub(super) fn entry(&self, configuration: ConfigurationId) -> &ConfigurationEntry {
         &self.cache.entries[configuration]
     }
 
     /// The number of bytes that the tables may allocate at their next growth.
-    pub fn next_growth(&self) -> usize {
+    pub(crate) fn next_growth(&self) -> usize {
         self.steps.growth()
             + growth_of(&self.cache.entries)
             + growth_of(&self.cache.transitions)
@@ -238,7 +238,7 @@ impl<'p> FairTables<'p> {
     }
 
     /// Counts a unit of work, and checks time and memory now and then.
-    pub fn count_work(&mut self) -> Result<(), SearchStop> {
+    pub(super) fn count_work(&mut self) -> Result<(), SearchStop> {
         self.learned.work += 1;
         if self.learned.work.is_multiple_of(WORK_PER_BUDGET_CHECK) {
             self.steps.budget.check_growth(self.next_growth())?;
@@ -247,23 +247,23 @@ impl<'p> FairTables<'p> {
     }
 
     /// Fails if the work has exceeded [`Self::max_work`].
-    pub fn check_work(&self) -> Result<(), SearchStop> {
+    pub(crate) fn check_work(&self) -> Result<(), SearchStop> {
         if self.learned.work > self.max_work { Err(Bound::Transitions.into()) } else { Ok(()) }
     }
 
     /// The number of questions about the future that were computed since
     /// [`Self::analyze_known_steps`], and not just looked up.
-    pub fn computed_guesses(&self) -> usize {
+    pub(crate) fn computed_guesses(&self) -> usize {
         self.cache.guesses.len()
     }
 
     /// Returns whether steps have become known since [`Self::analyze_known_steps`].
-    pub fn has_new_steps(&self) -> bool {
+    pub(crate) fn has_new_steps(&self) -> bool {
         self.learned.cycles.analyzed_steps < self.steps.table.known.len()
     }
 
     /// Brings the cyclic steps up to date, and forgets the answers that came from fewer steps.
-    pub fn analyze_known_steps(&mut self) -> Result<(), SearchStop> {
+    pub(crate) fn analyze_known_steps(&mut self) -> Result<(), SearchStop> {
         self.learn_images()?;
         if self.has_new_steps() {
             self.steps.update_heights();
@@ -275,7 +275,7 @@ impl<'p> FairTables<'p> {
     }
 
     /// Answers a query, from memory if possible. `T` must be the type of its answer.
-    pub fn ask<T: Pod>(&mut self, query: TableQuery) -> Result<T, SearchStop> {
+    pub(super) fn ask<T: Pod>(&mut self, query: TableQuery) -> Result<T, SearchStop> {
         TableAccess::Write(self).ask(query)
     }
 
@@ -367,7 +367,7 @@ impl<'p> FairTables<'p> {
 }
 
 /// The tables, with or without the right to add to them.
-pub enum TableAccess<'t, 'p> {
+pub(super) enum TableAccess<'t, 'p> {
     /// For parallel threads. A query fails unless its answer is memoized.
     Read(&'t FairTables<'p>),
     Write(&'t mut FairTables<'p>),
@@ -387,7 +387,7 @@ impl<'p> std::ops::Deref for TableAccess<'_, 'p> {
 impl<'p> TableAccess<'_, 'p> {
     /// Returns the tables for a computation. A reader fails with [`Bound::Transitions`], as if it
     /// had a budget of zero, and its caller repeats the work later with write access.
-    pub fn write(&mut self) -> Result<&mut FairTables<'p>, SearchStop> {
+    pub(super) fn write(&mut self) -> Result<&mut FairTables<'p>, SearchStop> {
         match self {
             TableAccess::Read(_) => Err(Bound::Transitions.into()),
             TableAccess::Write(tables) => Ok(tables),
@@ -396,7 +396,7 @@ impl<'p> TableAccess<'_, 'p> {
 
     /// Answers a query, from memory if possible. `T` must be the type of its answer.
     #[inline]
-    pub fn ask<T: Pod>(&mut self, query: TableQuery) -> Result<T, SearchStop> {
+    pub(super) fn ask<T: Pod>(&mut self, query: TableQuery) -> Result<T, SearchStop> {
         let answer = match self.memoized(query) {
             Some(answer) => answer,
             None => self.write()?.compute_and_memoize(query)?,
@@ -406,12 +406,12 @@ impl<'p> TableAccess<'_, 'p> {
 
     /// Answers a query whose answer is a `bool`.
     #[inline]
-    pub fn ask_whether(&mut self, query: TableQuery) -> Result<bool, SearchStop> {
+    pub(crate) fn ask_whether(&mut self, query: TableQuery) -> Result<bool, SearchStop> {
         Ok(self.ask::<u32>(query)? != 0)
     }
 
     /// Answers a query whose answer is a struct of several words.
-    pub fn ask_struct<T: Pod>(&mut self, query: TableQuery) -> Result<T, SearchStop> {
+    pub(crate) fn ask_struct<T: Pod>(&mut self, query: TableQuery) -> Result<T, SearchStop> {
         let singleton: List<T> = self.ask(query)?;
         Ok(self.steps.list(singleton)[0])
     }

@@ -26,7 +26,7 @@ const MAX_BATCHES: usize = 1 << 14;
 
 /// What a transition means for the rest of the system.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub enum TransitionKind {
+pub(super) enum TransitionKind {
     /// It sends nothing, uses no counter and records no history. See [`super::moves`].
     Silent,
     /// It stages a lasting message. No other node notices that either, but we treat it as a move,
@@ -43,7 +43,7 @@ pub enum TransitionKind {
 
 /// A step from one configuration to the next.
 #[derive(Debug, Clone, Copy, Serialize, Deserialize)]
-pub struct Transition {
+pub(super) struct Transition {
     pub from: ConfigurationId,
     pub to: ConfigurationId,
     pub step: StepId,
@@ -80,13 +80,13 @@ impl Subset {
 }
 
 impl FairTables<'_> {
-    pub fn transition(&self, transition: TransitionId) -> Transition {
+    pub(super) fn transition(&self, transition: TransitionId) -> Transition {
         self.cache.transitions[transition]
     }
 
     /// Returns the transitions from a configuration, and makes their steps known. The idle one is
     /// first, and a crashed node has none.
-    pub fn transitions(
+    pub(super) fn transitions(
         &mut self,
         from: ConfigurationId,
     ) -> Result<impl Iterator<Item = TransitionId> + use<>, SearchStop> {
@@ -107,7 +107,7 @@ impl FairTables<'_> {
     }
 
     /// Returns the idle transition from a configuration, if it has one that is already computed.
-    pub fn idle_transition(&self, from: ConfigurationId) -> Option<TransitionId> {
+    pub(crate) fn idle_transition(&self, from: ConfigurationId) -> Option<TransitionId> {
         let mut transitions = self.entry(from).transitions.clone()?;
         transitions.next().map(TransitionId)
     }
@@ -221,7 +221,7 @@ impl FairTables<'_> {
     }
 
     /// Returns the due copies after a step has taken `received`, and canceled and set its timers.
-    pub fn due_after(
+    pub(crate) fn due_after(
         &self,
         from: ConfigurationId,
         step: StepId,

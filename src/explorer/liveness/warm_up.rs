@@ -37,7 +37,7 @@ fn random(seed: u64, stream: u64, index: u64) -> u64 {
 
 impl FairTables<'_> {
     /// Takes the random runs. They leave out batches, so the caller must reset the cache afterward.
-    pub fn warm_up(&mut self) -> Result<(), SearchStop> {
+    pub(crate) fn warm_up(&mut self) -> Result<(), SearchStop> {
         self.cache = ConfigurationCache::default();
         self.is_warming_up = true;
         let result = self.take_random_runs();

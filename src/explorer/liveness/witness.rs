@@ -34,7 +34,7 @@ fn if_feasible<T>(result: Result<T, PlanError>) -> Result<Option<T>, SearchStop>
 
 /// Replays a run with the reference evaluator. Returns the part of it that violates a property, or
 /// for [`FAILURE`] the part that ends with a runtime error.
-pub fn confirm_violation(
+pub(super) fn confirm_violation(
     program: &Program,
     goal: GoalIndex,
     run: Schedule,
@@ -56,7 +56,7 @@ pub fn confirm_violation(
 
 /// Returns a finite run for a goal that is violated in a state, or after steps from there that no
 /// other node notices. Returns `None` if one of the three stages fails.
-pub fn finite_run(
+pub(crate) fn finite_run(
     tables: &mut FairTables<'_>,
     stems: &mut StoredStems<'_>,
     state: StemStateId,
@@ -101,7 +101,7 @@ fn plan_violation(planner: &mut RunPlanner<'_, '_>, goal: GoalIndex) -> Result<(
 }
 
 /// Returns a fair run that repeats a closed walk forever, if `confirm` accepts one.
-pub fn lasso_run(
+pub(crate) fn lasso_run(
     tables: &mut FairTables<'_>,
     stems: &mut StoredStems<'_>,
     graph: &LoopGraph,

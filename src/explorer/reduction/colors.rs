@@ -31,7 +31,7 @@ const COMPOUND_SEED: u64 = 5;
 
 /// What one word of a state adds to the color of one value.
 #[derive(Debug, Clone, Copy)]
-pub struct ColorShare {
+pub(super) struct ColorShare {
     /// The value, as [`Palette::index_of`] numbers it.
     pub index: u32,
     pub color: u64,
@@ -45,13 +45,13 @@ struct Member {
 
 /// Numbers the interchangeable values, and computes their colors.
 #[derive(Debug)]
-pub struct Palette {
+pub(super) struct Palette {
     members: FxHashMap<Value, Member>,
 }
 
 impl Palette {
     /// Creates a palette for disjoint classes of interchangeable values.
-    pub fn new(classes: &[Vec<Value>]) -> Self {
+    pub(super) fn new(classes: &[Vec<Value>]) -> Self {
         let mut members = FxHashMap::default();
         for (class, values) in (0..).zip(classes) {
             for &value in values {
@@ -63,12 +63,12 @@ impl Palette {
     }
 
     /// Returns the index of a value in the concatenation of the classes, if it is in one.
-    pub fn index_of(&self, value: Value) -> Option<u32> {
+    pub(super) fn index_of(&self, value: Value) -> Option<u32> {
         self.members.get(&value).map(|member| member.index)
     }
 
     /// Returns what a word of a state adds to the colors of the values that occur in it.
-    pub fn color_shares(
+    pub(crate) fn color_shares(
         &self,
         system: &dyn Parts,
         part: StatePart,

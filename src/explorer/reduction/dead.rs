@@ -67,7 +67,7 @@ const EVALUATIONS_BETWEEN_CHECKS: usize = 256;
 
 /// A message in flight, together with its addressee and the local state of that node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
-pub struct PendingMessage {
+pub(crate) struct PendingMessage {
     pub node: NodeId,
     pub local: LocalId,
     pub fact: FactId,
@@ -75,7 +75,7 @@ pub struct PendingMessage {
 
 /// Says that some step of a node, including its faults, leads from one local state to another.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
-pub struct LocalEdge {
+pub(crate) struct LocalEdge {
     pub node: NodeId,
     pub from: LocalId,
     pub to: LocalId,
@@ -106,7 +106,7 @@ struct Frame {
 
 /// The graph of the local steps that are known so far, and the messages that were dropped.
 #[derive(Debug, Clone, Serialize, Deserialize)]
-pub struct DeadMessages {
+pub(crate) struct DeadMessages {
     /// For each node, whether its dead messages are dropped.
     may_drop: Vec<bool>,
     /// For each relation, the result of [`Program::has_precedence`].
@@ -135,7 +135,11 @@ pub struct DeadMessages {
 
 impl DeadMessages {
     /// Creates the tables for a program, or returns `None` if none of its nodes can drop messages.
-    pub fn new(program: &Program, budget: &Budget, mutation: Option<ReductionBug>) -> Option<Self> {
+    pub(crate) fn new(
+        program: &Program,
+        budget: &Budget,
+        mutation: Option<ReductionBug>,
+    ) -> Option<Self> {
         let may_drop: Vec<bool> = program.node_ids().map(|node| program.is_serial(node)).collect();
         plant_bug!(mutation, ReductionBug::DeadInBatch, may_drop = vec![true; may_drop.len()]);
         if !may_drop.contains(&true) {
@@ -162,7 +166,7 @@ impl DeadMessages {
 
     /// Adds a step to the graph, unless it cannot affect which messages are dead, because it stays
     /// in its local state or its node drops none. Returns whether the graph grew.
-    pub fn note_step(&mut self, edge: LocalEdge) -> bool {
+    pub(crate) fn note_step(&mut self, edge: LocalEdge) -> bool {
         let LocalEdge { node, from, to } = edge;
         if from == to || !self.may_drop[node] {
             return false;
@@ -180,7 +184,7 @@ impl DeadMessages {
     }
 
     /// The number of steps in the graph.
-    pub fn known_steps(&self) -> usize {
+    pub(crate) fn known_steps(&self) -> usize {
         self.edges.len()
     }
 
@@ -189,7 +193,7 @@ impl DeadMessages {
     ///
     /// # Errors
     /// Returns an error if a limit on time or memory is reached.
-    pub fn prune(
+    pub(crate) fn prune(
         &mut self,
         steps: &mut LocalSteps,
         traffic: &mut Traffic,
@@ -226,7 +230,7 @@ impl DeadMessages {
     ///
     /// # Errors
     /// Returns an error if a limit on time or memory is reached.
-    pub fn find_revived(
+    pub(crate) fn find_revived(
         &mut self,
         steps: &mut LocalSteps,
     ) -> Result<Option<PendingMessage>, Bound> {
@@ -242,18 +246,18 @@ impl DeadMessages {
     }
 
     /// Forgets which messages were dropped, but keeps the steps, so the next guesses are better.
-    pub fn forget_guesses(&mut self) {
+    pub(crate) fn forget_guesses(&mut self) {
         self.dropped.clear();
         self.dropped_set.clear();
         self.pruned.clear();
     }
 
-    pub fn has_dropped(&self) -> bool {
+    pub(crate) fn has_dropped(&self) -> bool {
         !self.dropped.is_empty()
     }
 
     /// The number of distinct messages that were dropped in some local state.
-    pub fn dropped_count(&self) -> usize {
+    pub(crate) fn dropped_count(&self) -> usize {
         let messages = self.dropped.iter().map(|message| (message.node, message.fact));
         messages.collect::<FxHashSet<_>>().len()
     }

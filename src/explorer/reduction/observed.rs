@@ -37,13 +37,13 @@ struct Polarity {
 
 /// How the `never` properties across nodes depend on each relation.
 #[derive(Debug)]
-pub struct ObserverPolarities {
+pub(crate) struct ObserverPolarities {
     by_relation: Vec<Polarity>,
 }
 
 impl ObserverPolarities {
     /// Analyzes the observer rules. Returns `None` if subsumption is not sound for them.
-    pub fn new(program: &Program) -> Option<Self> {
+    pub(crate) fn new(program: &Program) -> Option<Self> {
         // A runtime error must not be missed. And a column that merges can be read with `exact`,
         // which is not monotone.
         let forbids_subsumption =
@@ -75,7 +75,7 @@ impl ObserverPolarities {
 
     /// Whether the snapshot with the facts `stronger` subsumes the one with the facts `weaker`.
     /// Both lists must be sorted.
-    pub fn subsumes(
+    pub(crate) fn subsumes(
         &self,
         stronger: &[FactId],
         weaker: &[FactId],

@@ -41,7 +41,7 @@ use std::collections::BTreeMap;
 use width::Width;
 
 /// The goal that a runtime error violates. All other goals are indices of properties.
-pub const RUNTIME_ERROR: u32 = u32::MAX;
+pub(crate) const RUNTIME_ERROR: u32 = u32::MAX;
 
 /// If one state needs more tests, the program needs another algorithm.
 const MAX_TESTS: usize = 1 << 18;
@@ -54,7 +54,7 @@ const TESTS_PER_BUDGET_CHECK: usize = 256;
 
 /// Tests the invariants across nodes of one program.
 #[derive(Debug)]
-pub struct InvariantTester {
+pub(crate) struct InvariantTester {
     width: Width,
     /// The snapshot of each node when it is blank. Empty until it is needed.
     blanks: Vec<u32>,
@@ -62,7 +62,7 @@ pub struct InvariantTester {
 
 /// What the combinations of some candidates violate.
 #[derive(Debug, Default)]
-pub struct SnapshotViolations {
+pub(crate) struct SnapshotViolations {
     /// For each violated goal, a candidate of each node with which it is violated.
     pub by_goal: BTreeMap<u32, Vec<u32>>,
     /// The effort of finding them, in transitions.
@@ -70,7 +70,7 @@ pub struct SnapshotViolations {
 }
 
 impl InvariantTester {
-    pub fn new(program: &Program, reductions: Reductions) -> Self {
+    pub(crate) fn new(program: &Program, reductions: Reductions) -> Self {
         let mut width = Width::of_violations(program, reductions.mutation);
         if !reductions.uses(Mechanism::Projection) {
             width.nodes = program.nodes.len();
@@ -79,7 +79,7 @@ impl InvariantTester {
     }
 
     /// Returns how many tests a state may need if each of its nodes has this many candidates.
-    pub fn max_tests(&self, nodes: usize, candidates: usize) -> usize {
+    pub(crate) fn max_tests(&self, nodes: usize, candidates: usize) -> usize {
         let counts = vec![candidates; nodes];
         let combinations = count_projections(&counts, nodes);
         if self.width.is_firm {
@@ -94,7 +94,7 @@ impl InvariantTester {
     ///
     /// # Errors
     /// Fails at a limit, and asks for a fallback if there are too many combinations.
-    pub fn test(
+    pub(crate) fn test(
         &mut self,
         system: &mut AsynchronousSystem<'_>,
         state: Vec<u32>,

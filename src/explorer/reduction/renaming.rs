@@ -32,12 +32,12 @@ use std::ops::Range;
 const MAX_VALUES: usize = 1 << 8;
 
 /// The number of the permutation that changes nothing.
-pub const IDENTITY: u32 = 0;
+pub(crate) const IDENTITY: u32 = 0;
 
 /// A word at some position of a state, and the number of a permutation to apply to it. A *word* is
 /// the number of one part of the state, such as a local state or a buffer.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
-pub struct ImageKey {
+pub(crate) struct ImageKey {
     pub permutation: u32,
     pub position: u32,
     pub word: u32,
@@ -45,7 +45,7 @@ pub struct ImageKey {
 
 /// An entry of the tables that [`Renaming::compute`] has to add before a state can be renamed.
 #[derive(Debug, Clone)]
-pub enum RenamingMiss {
+pub(crate) enum RenamingMiss {
     /// What the word at this position of a state adds to the colors.
     Colors { position: usize, word: u32 },
     /// The permutation that maps each index of a value to the index given here.
@@ -82,7 +82,7 @@ struct SortKey {
 
 /// Working memory that calls of [`Renaming::normalize`] can reuse.
 #[derive(Debug, Default)]
-pub struct RenamingScratch {
+pub(crate) struct RenamingScratch {
     keys: Inline<SortKey>,
     ranks: Inline<u32>,
     image: Inline<u32>,
@@ -92,7 +92,7 @@ pub struct RenamingScratch {
 ///
 /// Permutations are identified by numbers, which they get when they are first needed.
 #[derive(Debug)]
-pub struct Renaming {
+pub(crate) struct Renaming {
     /// The values of all classes, one class after another.
     values: Vec<Value>,
     /// The range of each class in `values`.
@@ -111,7 +111,7 @@ pub struct Renaming {
 
 impl Renaming {
     /// Prepares to rename the states of a system. Returns `None` if there is no class.
-    pub fn new(system: &dyn Parts, classes: &[Vec<Value>]) -> Option<Self> {
+    pub(crate) fn new(system: &dyn Parts, classes: &[Vec<Value>]) -> Option<Self> {
         let program = system.program();
         let classes = limit_classes(program, classes);
         if classes.is_empty() {
@@ -169,31 +169,31 @@ impl Renaming {
     }
 
     /// The values of all classes.
-    pub fn values(&self) -> &[Value] {
+    pub(crate) fn values(&self) -> &[Value] {
         &self.values
     }
 
     /// The numbers of the permutations that swap two neighbors in a class. They generate all
     /// others.
-    pub fn swaps(&self) -> Range<u32> {
+    pub(crate) fn swaps(&self) -> Range<u32> {
         let first = IDENTITY + 1;
         let count = number(self.values.len() - self.classes.len());
         first..first + count
     }
 
     /// The number of bytes that the tables may allocate at their next growth.
-    pub fn growth(&self) -> usize {
+    pub(crate) fn growth(&self) -> usize {
         map_growth(&self.images) + self.color_shares.iter().map(growth_of).sum::<usize>()
     }
 
     /// Returns the image of a value under a permutation.
-    pub fn value(&self, permutation: u32, value: Value) -> Value {
+    pub(crate) fn value(&self, permutation: u32, value: Value) -> Value {
         let image_indices = &self.permutations[permutation as usize].values;
         renamed(value, &|symbol| self.permute_symbol(image_indices, symbol))
     }
 
     /// Returns the image of a fact under a permutation.
-    pub fn fact(&self, permutation: u32, fact: &Fact) -> Fact {
+    pub(crate) fn fact(&self, permutation: u32, fact: &Fact) -> Fact {
         Fact {
             relation: fact.relation,
             values: fact.values.iter().map(|&value| self.value(permutation, value)).collect(),
@@ -201,12 +201,12 @@ impl Renaming {
     }
 
     /// Returns the image of each node under a permutation.
-    pub fn nodes(&self, permutation: u32) -> &[NodeId] {
+    pub(crate) fn nodes(&self, permutation: u32) -> &[NodeId] {
         &self.permutations[permutation as usize].nodes
     }
 
     /// Returns the image of a local state of `node`, which is a local state of that node's image.
-    pub fn local_state(
+    pub(crate) fn local_state(
         &mut self,
         system: &mut dyn Parts,
         permutation: u32,
@@ -219,7 +219,7 @@ impl Renaming {
     }
 
     /// Returns the image under a permutation of the word at a position of a state, and caches it.
-    pub fn image(&mut self, system: &mut dyn Parts, key: ImageKey) -> u32 {
+    pub(crate) fn image(&mut self, system: &mut dyn Parts, key: ImageKey) -> u32 {
         let ImageKey { permutation, position, word } = key;
         if let Some(&image) = self.images.get(&key) {
             return image;
@@ -238,7 +238,7 @@ impl Renaming {
     /// # Errors
     /// If the tables lack an entry, the state stays as it is. Pass the error to [`Self::compute`],
     /// and try again.
-    pub fn normalize(
+    pub(crate) fn normalize(
         &self,
         state: &mut [u32],
         scratch: &mut RenamingScratch,
@@ -300,7 +300,7 @@ impl Renaming {
     }
 
     /// Adds an entry that [`Self::normalize`] has missed.
-    pub fn compute(&mut self, system: &mut dyn Parts, miss: RenamingMiss) {
+    pub(crate) fn compute(&mut self, system: &mut dyn Parts, miss: RenamingMiss) {
         match miss {
             RenamingMiss::Colors { position, word } => {
                 let shares = self.palette.color_shares(system, self.parts[position], word);

@@ -36,7 +36,7 @@ const INITIAL_STATE: u32 = 0;
 
 /// Returns a run that violates a goal, which the search has found to be violated in `state`.
 /// `states` must contain this state and its ancestors.
-pub fn build(
+pub(super) fn build(
     move_system: &mut MoveSystem<'_>,
     cover: &CoverSearch,
     states: &FetchedStates,

@@ -79,7 +79,7 @@ const MOVES_BETWEEN_CHECKS: usize = 64;
 
 /// What the silent paths from a node state lead to.
 #[derive(Debug, Clone, Serialize, Deserialize)]
-pub struct MoveSummary {
+pub(super) struct MoveSummary {
     /// The set of the snapshots along the paths, in [`NodeStates::lists`].
     pub snapshots: u32,
     /// The set of goals that some step from a node state on the paths violates, in the same table.
@@ -90,7 +90,7 @@ pub struct MoveSummary {
 
 /// A node state that a walk along silent paths has reached.
 #[derive(Debug, Clone, Copy)]
-pub struct SilentVisit {
+pub(super) struct SilentVisit {
     pub node_state: NodeStateId,
     /// The step that has led to it, unless the walk started there.
     pub incoming: Option<NodeStep>,
@@ -98,7 +98,7 @@ pub struct SilentVisit {
 
 /// The moves of all node states, and the working memory for finding more.
 #[derive(Debug)]
-pub struct MoveTable {
+pub(super) struct MoveTable {
     /// Each move is represented by its last step. Only counterexamples need the silent path.
     pub last_steps: Vec<NodeStep>,
     /// `None` if snapshot subsumption is not sound for the program.
@@ -115,7 +115,11 @@ pub struct MoveTable {
 }
 
 impl MoveTable {
-    pub fn new(program: &Program, invariants: &InvariantTester, reductions: Reductions) -> Self {
+    pub(super) fn new(
+        program: &Program,
+        invariants: &InvariantTester,
+        reductions: Reductions,
+    ) -> Self {
         let needs_few_tests = |&snapshots_per_node: &usize| {
             invariants.max_tests(program.nodes.len(), snapshots_per_node) <= MAX_SNAPSHOT_TESTS
         };
@@ -140,14 +144,14 @@ impl MoveTable {
     /// The last steps of the moves from a node state. Each has the snapshot that the state after it
     /// must store.
     #[inline]
-    pub fn get(&self, summary: &MoveSummary) -> &[NodeStep] {
+    pub(super) fn get(&self, summary: &MoveSummary) -> &[NodeStep] {
         &self.last_steps[summary.moves.start as usize..summary.moves.end as usize]
     }
 }
 
 impl NodeStates<'_> {
     /// Computes the moves of a node state, and stores its [`MoveSummary`].
-    pub fn summarize(&mut self, node_state: NodeState) -> Result<(), SearchStop> {
+    pub(super) fn summarize(&mut self, node_state: NodeState) -> Result<(), SearchStop> {
         self.check_limits()?;
         let start = self.intern(node_state);
         let visits = self.walk_silent_paths(start)?;
@@ -173,7 +177,7 @@ impl NodeStates<'_> {
     ///
     /// Until the next walk, [`Self::was_walked`] and [`Self::maximal_walked_snapshots`] describe
     /// this one.
-    pub fn walk_silent_paths(
+    pub(crate) fn walk_silent_paths(
         &mut self,
         start: NodeStateId,
     ) -> Result<Vec<SilentVisit>, SearchStop> {
@@ -321,7 +325,7 @@ impl NodeStates<'_> {
     }
 
     /// Whether one of the `candidates` subsumes a snapshot of the same node.
-    pub fn any_subsumes(&self, candidates: &[u32], snapshot: u32) -> bool {
+    pub(crate) fn any_subsumes(&self, candidates: &[u32], snapshot: u32) -> bool {
         candidates.iter().any(|&candidate| self.subsumes(candidate, snapshot))
     }
 

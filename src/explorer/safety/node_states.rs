@@ -9,7 +9,7 @@
 use super::moves::{MoveSummary, MoveTable};
 use crate::reduction::dead::{DeadMessages, LocalEdge};
 use crate::reduction::projection::InvariantTester;
-pub use crate::reduction::projection::RUNTIME_ERROR;
+pub(super) use crate::reduction::projection::RUNTIME_ERROR;
 use crate::reduction::renaming::Renaming;
 use crate::reduction::{ReductionBug, Reductions};
 use crate::system::asynchronous::adversary::NO_INJECTIONS;
@@ -49,11 +49,11 @@ const MAX_BATCHES: usize = 1 << 12;
 const WORK_BETWEEN_CHECKS: usize = 256;
 
 /// Takes the place of a node's snapshot if there is none, or if it need not be tested.
-pub const NO_SNAPSHOT: u32 = 0;
+pub(crate) const NO_SNAPSHOT: u32 = 0;
 
 /// Everything that the steps of a node depend on.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
-pub struct NodeState {
+pub(super) struct NodeState {
     node: NodeId,
     local: LocalId,
     buffer: BufferId,
@@ -73,14 +73,14 @@ dedalus::define_id! {
 /// What a step sends to one other node.
 #[derive(Debug, Clone, Copy, Pod, Zeroable)]
 #[repr(C)]
-pub struct OutgoingMessages {
+pub(super) struct OutgoingMessages {
     pub to: NodeId,
     pub messages: BufferId,
 }
 
 /// Whether a step can be merged with the next step of its node ([`super::moves`]).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub enum NodeStepKind {
+pub(super) enum NodeStepKind {
     /// No other node can notice the step.
     Silent,
     /// The step would be silent, but copies of a message pile up in the node's own buffer. It is
@@ -92,7 +92,7 @@ pub enum NodeStepKind {
 
 /// A step from one node state to another.
 #[derive(Debug, Clone, Copy, Serialize, Deserialize)]
-pub struct NodeStep {
+pub(super) struct NodeStep {
     pub from: NodeStateId,
     pub to: NodeStateId,
     /// What observers see of the node after the step, or [`NO_SNAPSHOT`].
@@ -105,14 +105,14 @@ pub struct NodeStep {
 }
 
 impl NodeStep {
-    pub fn is_silent(&self) -> bool {
+    pub(super) fn is_silent(&self) -> bool {
         self.kind == NodeStepKind::Silent
     }
 }
 
 /// What is known about a node state.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
-pub struct NodeStateEntry {
+pub(super) struct NodeStateEntry {
     node_state: NodeState,
     /// Where its steps are in the table, once they have been listed.
     pub steps: Option<Range<u32>>,
@@ -126,7 +126,7 @@ pub struct NodeStateEntry {
 
 /// The indices of the optional words of a global state.
 #[derive(Debug)]
-pub struct OptionalWords {
+pub(super) struct OptionalWords {
     precedence: Option<usize>,
     history: Option<usize>,
     adversary: Option<usize>,
@@ -136,7 +136,7 @@ pub struct OptionalWords {
 
 /// The table of the steps of a program, by node state.
 #[derive(Debug)]
-pub struct NodeStates<'p> {
+pub(super) struct NodeStates<'p> {
     pub system: AsynchronousSystem<'p>,
     pub layout: OptionalWords,
     /// `None` if the search does not drop *dead* messages, which can no longer have an effect.
@@ -159,7 +159,7 @@ pub struct NodeStates<'p> {
 }
 
 impl<'p> NodeStates<'p> {
-    pub fn new(
+    pub(super) fn new(
         mut system: AsynchronousSystem<'p>,
         budget: &Budget,
         reductions: Reductions,
@@ -200,7 +200,7 @@ impl<'p> NodeStates<'p> {
     }
 
     /// Forgets all node states, whose buffers depend on which messages were taken to be dead.
-    pub fn clear(&mut self) {
+    pub(super) fn clear(&mut self) {
         self.work = 0;
         self.ids.clear();
         self.entries.clear();
@@ -209,7 +209,7 @@ impl<'p> NodeStates<'p> {
     }
 
     /// The number of bytes that the tables may allocate at their next growth.
-    pub fn growth(&self) -> usize {
+    pub(super) fn growth(&self) -> usize {
         self.system.growth()
             + self.renaming.as_ref().map_or(0, Renaming::growth)
             + self.lists.growth()
@@ -219,7 +219,7 @@ impl<'p> NodeStates<'p> {
             + growth_of(&self.moves.last_steps)
     }
 
-    pub fn check_limits(&self) -> Result<(), Bound> {
+    pub(super) fn check_limits(&self) -> Result<(), Bound> {
         self.check_limits_with(0)
     }
 
@@ -228,7 +228,7 @@ impl<'p> NodeStates<'p> {
     /// The limits on states and transitions apply here too, because an unreduced search would have
     /// at least a state for each node state of a node, and about a transition for each unit of
     /// work.
-    pub fn check_limits_with(&self, pending_work: usize) -> Result<(), Bound> {
+    pub(crate) fn check_limits_with(&self, pending_work: usize) -> Result<(), Bound> {
         if self.entries.len() > self.budget.max_states.saturating_mul(self.system.nodes()) {
             return Err(Bound::States);
         }
@@ -238,20 +238,20 @@ impl<'p> NodeStates<'p> {
         self.budget.check_growth(self.growth())
     }
 
-    pub fn set_budget(&mut self, budget: &Budget) {
+    pub(crate) fn set_budget(&mut self, budget: &Budget) {
         self.budget = budget.clone();
         if let Some(dead) = &mut self.dead {
             dead.budget = budget.clone();
         }
     }
 
-    pub fn save(&self, to: &mut CheckpointWriter) -> io::Result<()> {
+    pub(super) fn save(&self, to: &mut CheckpointWriter) -> io::Result<()> {
         self.system.save(to)?;
         let last_steps = &self.moves.last_steps;
         to.put(&(&self.dead, &self.lists, self.work, &self.entries, &self.steps, last_steps))
     }
 
-    pub fn restore(&mut self, from: &mut CheckpointReader) -> io::Result<()> {
+    pub(super) fn restore(&mut self, from: &mut CheckpointReader) -> io::Result<()> {
         self.system.restore(from)?;
         (self.dead, self.lists, self.work, self.entries, self.steps, self.moves.last_steps) =
             from.get()?;
@@ -268,7 +268,7 @@ impl<'p> NodeStates<'p> {
 
     /// Reads the node state of a node from a global state.
     #[inline]
-    pub fn read(&self, state: &[u32], node: NodeId) -> NodeState {
+    pub(super) fn read(&self, state: &[u32], node: NodeId) -> NodeState {
         NodeState {
             node,
             local: local(state, node),
@@ -281,7 +281,7 @@ impl<'p> NodeStates<'p> {
 
     /// Writes a node state into a global state.
     #[inline]
-    pub fn write(&self, id: NodeStateId, state: &mut [u32]) {
+    pub(super) fn write(&self, id: NodeStateId, state: &mut [u32]) {
         let NodeState { node, local, buffer, precedence, history, adversary } =
             self.entries[id].node_state;
         set_local(state, node, local);
@@ -297,7 +297,7 @@ impl<'p> NodeStates<'p> {
         }
     }
 
-    pub fn intern(&mut self, node_state: NodeState) -> NodeStateId {
+    pub(super) fn intern(&mut self, node_state: NodeState) -> NodeStateId {
         *self.ids.entry(node_state).or_insert_with(|| {
             self.entries.push(NodeStateEntry { node_state, ..NodeStateEntry::default() });
             NodeStateId::new(self.entries.len() - 1)
@@ -305,7 +305,7 @@ impl<'p> NodeStates<'p> {
     }
 
     /// Returns the number in [`Self::lists`] of the set with these members.
-    pub fn intern_set(&mut self, mut members: Vec<u32>) -> u32 {
+    pub(crate) fn intern_set(&mut self, mut members: Vec<u32>) -> u32 {
         members.sort_unstable();
         members.dedup();
         self.lists.intern(&members)
@@ -313,30 +313,30 @@ impl<'p> NodeStates<'p> {
 
     /// The summary of a node state, if [`Self::summarize`] has computed it.
     #[inline]
-    pub fn summary(&self, node_state: &NodeState) -> Option<&MoveSummary> {
+    pub(super) fn summary(&self, node_state: &NodeState) -> Option<&MoveSummary> {
         let &id = self.ids.get(node_state)?;
         self.entries[id].summary.as_ref()
     }
 
     /// The indices of the steps from a node state, which are empty until [`Self::list_steps`].
-    pub fn step_indices(&self, from: NodeStateId) -> Range<usize> {
+    pub(super) fn step_indices(&self, from: NodeStateId) -> Range<usize> {
         let range = self.entries[from].steps.clone().unwrap_or_default();
         range.start as usize..range.end as usize
     }
 
     /// The listed steps from a node state.
-    pub fn steps_from(&self, from: NodeStateId) -> &[NodeStep] {
+    pub(crate) fn steps_from(&self, from: NodeStateId) -> &[NodeStep] {
         &self.steps[self.step_indices(from)]
     }
 
     /// The goals that the listed steps from a node state violate.
-    pub fn violated_from(&self, from: NodeStateId) -> &[u32] {
+    pub(crate) fn violated_from(&self, from: NodeStateId) -> &[u32] {
         self.lists.get(self.entries[from].violated)
     }
 
     /// What a step sends to other nodes.
     #[inline]
-    pub fn sent(&self, step: &NodeStep) -> &[OutgoingMessages] {
+    pub(super) fn sent(&self, step: &NodeStep) -> &[OutgoingMessages] {
         cast_slice(self.lists.get(step.sent))
     }
 
@@ -344,7 +344,7 @@ impl<'p> NodeStates<'p> {
     /// choices of deliveries, inputs and faults that the node has in it.
     ///
     /// After a step from this state, the buffers of the other nodes hold exactly what it has sent.
-    pub fn choices(
+    pub(super) fn choices(
         &mut self,
         id: NodeStateId,
     ) -> Result<(Vec<u32>, Vec<TransitionChoice>), SearchStop> {
@@ -366,7 +366,7 @@ impl<'p> NodeStates<'p> {
 
     /// Takes a step from an isolated state, and returns the goals that it violates. Properties
     /// across nodes need the snapshots of all nodes, so [`super::system`] tests those.
-    pub fn take_step(
+    pub(super) fn take_step(
         &mut self,
         isolated: &[u32],
         choice: TransitionChoice,
@@ -384,7 +384,7 @@ impl<'p> NodeStates<'p> {
     }
 
     /// Takes all steps from a node state, and adds them to the table.
-    pub fn list_steps(&mut self, from: NodeStateId) -> Result<(), SearchStop> {
+    pub(crate) fn list_steps(&mut self, from: NodeStateId) -> Result<(), SearchStop> {
         let before = self.entries[from].node_state;
         let node = before.node;
         let (isolated, choices) = self.choices(from)?;
@@ -503,7 +503,7 @@ impl<'p> NodeStates<'p> {
     ///
     /// # Errors
     /// Returns an error if a limit is reached, which includes [`MAX_ORDERED_COPIES`].
-    pub fn prune(
+    pub(super) fn prune(
         &mut self,
         node: NodeId,
         local: LocalId,
@@ -523,7 +523,7 @@ impl<'p> NodeStates<'p> {
 
     /// The number of noted steps above which the search stops dropping dead messages. It is lower
     /// with many symmetric values, which give each step very many images.
-    pub fn max_noted_steps(&self) -> usize {
+    pub(crate) fn max_noted_steps(&self) -> usize {
         let values = self.renaming.as_ref().map_or(0, |renaming| renaming.values().len());
         let cost_per_step = (values * values / 32).max(1);
         MAX_NOTED_STEPS / cost_per_step

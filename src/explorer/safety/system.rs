@@ -30,7 +30,7 @@ use std::ops::Range;
 /// Adding newly sent messages to the buffer of a node. Its local state decides which of them can no
 /// longer have an effect, and are dropped as *dead*.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
-pub struct BufferAppend {
+pub(super) struct BufferAppend {
     node: NodeId,
     local: LocalId,
     buffer: BufferId,
@@ -39,7 +39,7 @@ pub struct BufferAppend {
 
 /// An entry of the tables that has not been computed yet.
 #[derive(Debug)]
-pub enum TableMiss {
+pub(super) enum TableMiss {
     /// The moves of this node state.
     Summary(NodeState),
     /// The goals that are violated in this [view](MoveSystem::view).
@@ -52,7 +52,7 @@ pub enum TableMiss {
 
 /// The moves of a program, and what they do to global states.
 #[derive(Debug)]
-pub struct MoveSystem<'p> {
+pub(super) struct MoveSystem<'p> {
     pub node_states: NodeStates<'p>,
     pub node_count: usize,
     appended_buffers: FxHashMap<BufferAppend, BufferId>,
@@ -62,7 +62,7 @@ pub struct MoveSystem<'p> {
 }
 
 impl<'p> MoveSystem<'p> {
-    pub fn new(node_states: NodeStates<'p>) -> Self {
+    pub(super) fn new(node_states: NodeStates<'p>) -> Self {
         MoveSystem {
             node_count: node_states.system.nodes(),
             node_states,
@@ -73,38 +73,38 @@ impl<'p> MoveSystem<'p> {
     }
 
     /// Returns a search that starts in the initial state.
-    pub fn start_search(&mut self) -> CoverSearch {
+    pub(super) fn start_search(&mut self) -> CoverSearch {
         let mut state = Vec::new();
         self.node_states.system.initial(&mut state);
         CoverSearch::new(self, state)
     }
 
     /// Forgets everything that depends on which messages were taken to be dead.
-    pub fn clear(&mut self) {
+    pub(super) fn clear(&mut self) {
         self.node_states.clear();
         self.appended_buffers.clear();
     }
 
     /// The number of bytes that the tables may allocate at their next growth.
-    pub fn table_growth(&self) -> usize {
+    pub(crate) fn table_growth(&self) -> usize {
         self.node_states.growth()
             + map_growth(&self.appended_buffers)
             + map_growth(&self.view_violations)
     }
 
-    pub fn save(&self, to: &mut CheckpointWriter) -> io::Result<()> {
+    pub(super) fn save(&self, to: &mut CheckpointWriter) -> io::Result<()> {
         self.node_states.save(to)?;
         to.put(&self.view_violations)
     }
 
-    pub fn restore(&mut self, from: &mut CheckpointReader) -> io::Result<()> {
+    pub(super) fn restore(&mut self, from: &mut CheckpointReader) -> io::Result<()> {
         self.node_states.restore(from)?;
         self.view_violations = from.get()?;
         Ok(())
     }
 
     /// Calls `attempt` until it succeeds, and fills in each entry of the tables that it misses.
-    pub fn retry<T>(
+    pub(super) fn retry<T>(
         &mut self,
         mut attempt: impl FnMut(&Self) -> Result<T, TableMiss>,
     ) -> Result<T, SearchStop> {
@@ -150,13 +150,13 @@ impl<'p> MoveSystem<'p> {
 
     /// Returns the last steps of the moves that a node can take in a state.
     #[inline]
-    pub fn moves(&self, state: &[u32], node: NodeId) -> Result<&[NodeStep], TableMiss> {
+    pub(super) fn moves(&self, state: &[u32], node: NodeId) -> Result<&[NodeStep], TableMiss> {
         Ok(self.node_states.moves.get(self.summary(state, node)?))
     }
 
     /// Appends the words of the successors of a state to `successors`. After a miss, the next call
     /// continues behind the successors that are already there.
-    pub fn add_successors(
+    pub(super) fn add_successors(
         &self,
         state: &[u32],
         successors: &mut Vec<u32>,
@@ -182,7 +182,7 @@ impl<'p> MoveSystem<'p> {
     /// Writes the state after a move into `next`. Returns the number of the permutation with which
     /// symmetry reduction has renamed it.
     #[inline]
-    pub fn apply_move(
+    pub(crate) fn apply_move(
         &self,
         state: &[u32],
         node: NodeId,
@@ -215,7 +215,11 @@ impl<'p> MoveSystem<'p> {
 
     /// Fills `violated` with the goals that can be violated from a state, either along silent paths
     /// or by the step that ends a move.
-    pub fn find_violations(&self, state: &[u32], violated: &mut Vec<u32>) -> Result<(), TableMiss> {
+    pub(super) fn find_violations(
+        &self,
+        state: &[u32],
+        violated: &mut Vec<u32>,
+    ) -> Result<(), TableMiss> {
         let lists = &self.node_states.lists;
         violated.clear();
         for node in NodeId::range(self.node_count) {
@@ -242,7 +246,7 @@ impl<'p> MoveSystem<'p> {
     ///
     /// It begins with a word for each node, for the set of snapshots along its silent paths. The
     /// rest is copied from the state: the stored snapshots, the history and the adversary.
-    pub fn view(&self, state: &[u32]) -> Result<Vec<u32>, TableMiss> {
+    pub(super) fn view(&self, state: &[u32]) -> Result<Vec<u32>, TableMiss> {
         let mut view = Vec::with_capacity(state.len());
         for node in NodeId::range(self.node_count) {
             view.push(self.summary(state, node)?.snapshots);
@@ -252,7 +256,7 @@ impl<'p> MoveSystem<'p> {
     }
 
     /// Returns the snapshot that a node has in a view before it takes any silent step.
-    pub fn stored_snapshot(&self, view: &[u32], node: NodeId) -> u32 {
+    pub(crate) fn stored_snapshot(&self, view: &[u32], node: NodeId) -> u32 {
         view[self.node_count + node.index()]
     }
 
@@ -270,7 +274,10 @@ impl<'p> MoveSystem<'p> {
     }
 
     /// Returns the goals that some choice of a snapshot for each node violates in a view.
-    pub fn test_snapshots(&mut self, view: &[u32]) -> Result<SnapshotViolations, SearchStop> {
+    pub(crate) fn test_snapshots(
+        &mut self,
+        view: &[u32],
+    ) -> Result<SnapshotViolations, SearchStop> {
         let nodes = NodeId::range(self.node_count);
         let candidates = nodes.map(|node| self.candidate_snapshots(view, node)).collect();
 

@@ -68,7 +68,7 @@ impl DelaySource {
 
 impl Bias {
     /// Draws the timing of a run. The caller sets its length and its faults.
-    pub fn draw(random: &mut SplitMix64) -> Self {
+    pub(super) fn draw(random: &mut SplitMix64) -> Self {
         Bias {
             seed: random.next_u64(),
             relation_spread: random.pick(&[1, 4, 8]),
@@ -83,7 +83,7 @@ impl Bias {
 
     /// Adapts the limits to a run that starts with a prefix. The faults of the prefix are taken
     /// from `faults_left`, whereas its steps come on top of `max_steps`.
-    pub fn account_for_prefix(&mut self, prefix: &[Event], prefix_steps: u32) {
+    pub(crate) fn account_for_prefix(&mut self, prefix: &[Event], prefix_steps: u32) {
         self.max_steps += prefix_steps;
         for event in prefix {
             let remaining = match event {
@@ -99,7 +99,7 @@ impl Bias {
 
     /// Returns the delay of a source. It is a hash of the seed, so it stays the same during the run
     /// without being stored.
-    pub fn delay(&self, source: DelaySource) -> u32 {
+    pub(super) fn delay(&self, source: DelaySource) -> u32 {
         let spread = match source {
             DelaySource::Link { .. } => self.link_spread,
             _ => self.relation_spread,
@@ -119,7 +119,7 @@ pub(super) enum Focus {
 
 impl Focus {
     /// Whether a message should wait for as long as anything else can happen.
-    pub fn holds_back(self, message: AddressedFact) -> bool {
+    pub(super) fn holds_back(self, message: AddressedFact) -> bool {
         match self {
             Focus::First(focused) => message.to == focused.to && message.fact != focused.fact,
             Focus::Last(focused) => message == focused,

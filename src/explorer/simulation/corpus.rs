@@ -28,7 +28,7 @@ pub(super) struct PrefixCorpus {
 
 impl PrefixCorpus {
     /// Adds the prefixes of a log that have these lengths, which must be in ascending order.
-    pub fn add(&mut self, log: &[Event], lengths: &[usize], random: &mut SplitMix64) {
+    pub(super) fn add(&mut self, log: &[Event], lengths: &[usize], random: &mut SplitMix64) {
         let short_count = lengths.partition_point(|&len| len <= MAX_EVENTS);
         let lengths = &lengths[..short_count];
         let Some(&longest) = lengths.last() else { return };
@@ -43,7 +43,7 @@ impl PrefixCorpus {
     }
 
     /// Returns a random prefix, or no events if the corpus is empty.
-    pub fn pick(&self, random: &mut SplitMix64) -> &[Event] {
+    pub(super) fn pick(&self, random: &mut SplitMix64) -> &[Event] {
         match self.prefixes.get(random.index(self.prefixes.len())) {
             Some(prefix) => &prefix.log[..prefix.len],
             None => &[],

@@ -11,10 +11,10 @@ use crate::system::network::AddressedFact;
 use dedalus::program::{NodeId, Program, RelationId};
 
 /// Makes [`RandomRun::receive`] deliver all copies of a message.
-pub const ALL_COPIES: u32 = u32::MAX;
+pub(crate) const ALL_COPIES: u32 = u32::MAX;
 
 /// The weight of an envelope until the random walk draws one.
-pub const UNDRAWN_WEIGHT: u64 = 0;
+pub(crate) const UNDRAWN_WEIGHT: u64 = 0;
 
 /// What it means that a local step "sends" a fact, which is also how it controls timers and inputs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -30,7 +30,7 @@ pub(super) enum SentKind {
 }
 
 impl SentKind {
-    pub fn new(program: &Program, relation: RelationId) -> Self {
+    pub(super) fn new(program: &Program, relation: RelationId) -> Self {
         if let Some(rule) = program.input_rule(relation) {
             SentKind::Offer { rule }
         } else if program.is_timer(relation) {
@@ -50,12 +50,12 @@ pub(super) struct Stamp(u32);
 
 impl Stamp {
     /// The stamp of the step that follows `clock` earlier steps.
-    pub fn of_step(clock: u32) -> Self {
+    pub(super) fn of_step(clock: u32) -> Self {
         Stamp(2 * clock)
     }
 
     /// The stamp of the duplicates that this step sends.
-    pub fn of_duplicates(clock: u32) -> Self {
+    pub(crate) fn of_duplicates(clock: u32) -> Self {
         Stamp(2 * clock + 1)
     }
 }
@@ -89,38 +89,38 @@ pub(super) struct Envelope {
 }
 
 impl Envelope {
-    pub fn message(&self) -> AddressedFact {
+    pub(super) fn message(&self) -> AddressedFact {
         AddressedFact { to: self.to, fact: self.fact }
     }
 
     /// The channel of the message, if it is ordered.
-    pub fn channel(&self) -> Option<OrderedChannel> {
+    pub(super) fn channel(&self) -> Option<OrderedChannel> {
         let connection = self.connection?;
         Some(OrderedChannel { to: self.to, from: self.from, connection })
     }
 
     /// The sender, if the message is ordered. Otherwise, the sender makes no difference.
-    pub fn ordered_sender(&self) -> Option<NodeId> {
+    pub(crate) fn ordered_sender(&self) -> Option<NodeId> {
         self.channel().map(|channel| channel.from)
     }
 }
 
 impl RandomRun<'_> {
-    pub fn sent_kind(&self, fact: FactId) -> SentKind {
+    pub(crate) fn sent_kind(&self, fact: FactId) -> SentKind {
         self.sent_kinds[self.fact(fact).relation]
     }
 
-    pub fn is_timer(&self, envelope: &Envelope) -> bool {
+    pub(super) fn is_timer(&self, envelope: &Envelope) -> bool {
         self.sent_kinds[envelope.relation] == SentKind::Timer
     }
 
-    pub fn is_in_flight(&self, message: AddressedFact) -> bool {
+    pub(crate) fn is_in_flight(&self, message: AddressedFact) -> bool {
         self.envelopes.iter().any(|envelope| envelope.message() == message)
     }
 
     /// Returns the index of an unblocked envelope with this message, and this sender if one is
     /// given.
-    pub fn find_deliverable(
+    pub(crate) fn find_deliverable(
         &self,
         message: AddressedFact,
         sender: Option<NodeId>,
@@ -137,7 +137,7 @@ impl RandomRun<'_> {
 
     /// Moves copies from an unblocked envelope into the inbox of the next step. The envelope is
     /// removed with its last copy, which shifts the indices of later ones.
-    pub fn receive(&mut self, index: usize, max_copies: u32) {
+    pub(super) fn receive(&mut self, index: usize, max_copies: u32) {
         let envelope = &mut self.envelopes[index];
         let copies = max_copies.min(envelope.copies);
         envelope.copies -= copies;
@@ -170,7 +170,7 @@ impl RandomRun<'_> {
 
     /// Puts the messages of a step in flight, subject to its faults, and sets and cancels its
     /// timers. `sent` is the number of the interned set of facts that the step sends.
-    pub fn send(&mut self, from: NodeId, sent: u32, faults: &[Event]) {
+    pub(super) fn send(&mut self, from: NodeId, sent: u32, faults: &[Event]) {
         let count = self.sent(sent).len();
         let mut has_cancellation = false;
         for index in 0..count {
@@ -236,14 +236,18 @@ impl RandomRun<'_> {
     }
 
     /// Removes those envelopes to a node that satisfy a predicate.
-    pub fn discard_envelopes(&mut self, to: NodeId, predicate: impl Fn(&Self, &Envelope) -> bool) {
+    pub(crate) fn discard_envelopes(
+        &mut self,
+        to: NodeId,
+        predicate: impl Fn(&Self, &Envelope) -> bool,
+    ) {
         let mut envelopes = std::mem::take(&mut self.envelopes);
         envelopes.retain(|envelope| envelope.to != to || !predicate(self, envelope));
         self.envelopes = envelopes;
     }
 
     /// Whether a step that sends these facts cancels a timer.
-    pub fn cancels(&self, sent: u32, timer: FactId) -> bool {
+    pub(super) fn cancels(&self, sent: u32, timer: FactId) -> bool {
         let program = self.system.program;
         self.sent(sent).iter().any(|sent| program.cancels(self.fact(sent.fact), self.fact(timer)))
     }

@@ -16,7 +16,7 @@ use search::system::TransitionError;
 pub(super) struct SentMask(pub u32);
 
 impl SentMask {
-    pub const ALL: SentMask = SentMask(u32::MAX);
+    pub(super) const ALL: SentMask = SentMask(u32::MAX);
 
     fn contains(self, index: usize) -> bool {
         self.0 & (1 << (index % 32)) != 0
@@ -46,15 +46,15 @@ pub(super) enum Event {
 }
 
 impl Event {
-    pub fn is_step(&self) -> bool {
+    pub(super) fn is_step(&self) -> bool {
         matches!(self, Event::Step { .. })
     }
 
-    pub fn is_crash(&self) -> bool {
+    pub(super) fn is_crash(&self) -> bool {
         matches!(self, Event::Crash { .. })
     }
 
-    pub fn is_fault(&self) -> bool {
+    pub(super) fn is_fault(&self) -> bool {
         matches!(
             self,
             Event::Omission { .. }
@@ -65,7 +65,7 @@ impl Event {
     }
 
     /// Whether this fault affects the sent fact with this index and addressee.
-    pub fn affects(&self, index: usize, addressee: NodeId) -> bool {
+    pub(super) fn affects(&self, index: usize, addressee: NodeId) -> bool {
         match *self {
             Event::Omission { to, mask } | Event::Duplication { to, mask } => {
                 to == addressee && mask.contains(index)
@@ -96,7 +96,7 @@ pub(super) fn logged_steps(log: &[Event]) -> impl Iterator<Item = StepEvents<'_>
 
 impl RandomRun<'_> {
     /// Returns to the initial state, and takes those steps of a log that are possible.
-    pub fn replay(&mut self, log: &[Event]) -> Result<(), TransitionError> {
+    pub(super) fn replay(&mut self, log: &[Event]) -> Result<(), TransitionError> {
         self.reset();
         for step in logged_steps(log) {
             self.replay_step(step)?;
@@ -106,7 +106,7 @@ impl RandomRun<'_> {
 
     /// Replays a log until the `never` property with this index is violated, and returns the length
     /// of the new log. Returns `None` if the log ends or a step fails first.
-    pub fn replay_to_violation(&mut self, log: &[Event], property: usize) -> Option<usize> {
+    pub(crate) fn replay_to_violation(&mut self, log: &[Event], property: usize) -> Option<usize> {
         self.reset();
         for step in logged_steps(log) {
             self.replay_step(step).ok()?;
@@ -156,7 +156,7 @@ impl RandomRun<'_> {
     }
 
     /// Converts a log to a schedule, whose loop begins after `stem_len` events.
-    pub fn schedule(&self, log: &[Event], stem_len: usize) -> Schedule {
+    pub(super) fn schedule(&self, log: &[Event], stem_len: usize) -> Schedule {
         let stem_steps = logged_steps(&log[..stem_len]).count();
         let mut steps: Vec<ScheduledStep> = Vec::new();
         for step in logged_steps(log) {

@@ -101,12 +101,12 @@ pub(super) struct SampledOutcomes {
 }
 
 impl SampledOutcomes {
-    pub fn as_slice(&self) -> &[SampledOutcome] {
+    pub(super) fn as_slice(&self) -> &[SampledOutcome] {
         &self.outcomes
     }
 
     /// Records the outcome of the current run, which ends in this loop.
-    pub fn record(
+    pub(super) fn record(
         &mut self,
         run: &mut RandomRun<'_>,
         fair_loop: &FairLoop,
@@ -134,7 +134,7 @@ impl SampledOutcomes {
     }
 
     /// Returns a shortened run with the outcome that has this index.
-    pub fn short_schedule(&self, run: &mut RandomRun<'_>, index: usize) -> Schedule {
+    pub(super) fn short_schedule(&self, run: &mut RandomRun<'_>, index: usize) -> Schedule {
         let has_same_outcome = |run: &mut RandomRun<'_>, fair_loop: &FairLoop| {
             OutcomeKey::new(run, fair_loop).is_ok_and(|key| self.indices.get(&key) == Some(&index))
         };

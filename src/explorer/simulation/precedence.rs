@@ -19,12 +19,12 @@ impl Envelope {
 
 impl RandomRun<'_> {
     /// Whether an envelope can hold up others without being ahead of them on a channel.
-    pub fn has_precedence(&self, envelope: &Envelope) -> bool {
+    pub(super) fn has_precedence(&self, envelope: &Envelope) -> bool {
         self.precedence.is_some() && self.system.program.has_precedence(envelope.relation)
     }
 
     /// Notes that an envelope has been moved into the inbox.
-    pub fn receive_in_order(&mut self, envelope: &Envelope) {
+    pub(crate) fn receive_in_order(&mut self, envelope: &Envelope) {
         if let Some(precedence) = &mut self.precedence
             && self.system.program.is_causal(envelope.relation)
         {
@@ -34,7 +34,7 @@ impl RandomRun<'_> {
     }
 
     /// Notes a step of `node`. The envelopes must be up to date, and the inbox still filled.
-    pub fn step_in_order(&mut self, node: NodeId) {
+    pub(crate) fn step_in_order(&mut self, node: NodeId) {
         let program = self.system.program;
         if let Some(precedence) = &mut self.precedence {
             let is_own_timer = |envelope: &&Envelope| {

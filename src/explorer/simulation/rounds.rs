@@ -36,7 +36,7 @@ use semantics::budget::Bound;
 const MAX_UNFAIR_STEPS_PER_NODE: u32 = 64;
 
 /// Ends a run in which all nodes have crashed, or a timer never gets to fire.
-pub const NO_FAIR_LOOP: TransitionError = TransitionError::Bound(Bound::Timely);
+pub(crate) const NO_FAIR_LOOP: TransitionError = TransitionError::Bound(Bound::Timely);
 
 /// How a round delivers the messages to a node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -63,7 +63,10 @@ impl RandomRun<'_> {
     ///
     /// # Errors
     /// Returns an error if a step fails or the run becomes too long, or [`NO_FAIR_LOOP`].
-    pub fn close_loop(&mut self, delivery: RoundDelivery) -> Result<FairLoop, TransitionError> {
+    pub(crate) fn close_loop(
+        &mut self,
+        delivery: RoundDelivery,
+    ) -> Result<FairLoop, TransitionError> {
         let is_timely = self.system.program.environment.timely;
         let last_contradicted = vec![0; self.violated.len()];
         RoundRobin { run: self, delivery, is_timely, last_contradicted }.find_loop()

@@ -27,13 +27,13 @@ use search::words::ListInterner;
 use semantics::budget::{Bound, Budget};
 
 /// The maximum number of steps of a run.
-pub const MAX_STEPS: u32 = 1 << 12;
+pub(super) const MAX_STEPS: u32 = 1 << 12;
 
 /// The maximum number of envelopes, that is, of entries for messages in flight and timers.
 const MAX_ENVELOPES: usize = 1 << 11;
 
 /// Ends a run that has too many steps or envelopes.
-pub const RUN_TOO_LARGE: TransitionError = TransitionError::Bound(Bound::Transitions);
+pub(crate) const RUN_TOO_LARGE: TransitionError = TransitionError::Bound(Bound::Transitions);
 
 /// The number of steps between two checks of the budget.
 const STEPS_BETWEEN_CHECKS: usize = 64;
@@ -129,7 +129,7 @@ pub(super) struct RandomRun<'p> {
 
 impl<'p> RandomRun<'p> {
     /// Creates empty tables. [`Self::reset`] starts the first run.
-    pub fn new(program: &'p Program, budget: &Budget) -> Self {
+    pub(super) fn new(program: &'p Program, budget: &Budget) -> Self {
         let relations = RelationId::range(program.relations.len());
         RandomRun {
             system: AsynchronousSystem::new(program, budget, &CopyCounting::default()),
@@ -162,7 +162,7 @@ impl<'p> RandomRun<'p> {
     }
 
     /// Starts a new run in the initial state.
-    pub fn reset(&mut self) {
+    pub(super) fn reset(&mut self) {
         self.system.initial(&mut self.state);
         self.envelopes.clear();
         self.precedence = Precedence::initial(self.system.program);
@@ -179,40 +179,40 @@ impl<'p> RandomRun<'p> {
     }
 
     /// Identifies the current run, by the total number of steps before it.
-    pub fn id(&self) -> usize {
+    pub(super) fn id(&self) -> usize {
         self.total_steps - self.clock as usize
     }
 
     /// The work of all runs on evaluating rules. Observer rules weigh more, because their work
     /// does not count the facts that they derive.
-    pub fn evaluation_work(&self) -> usize {
+    pub(crate) fn evaluation_work(&self) -> usize {
         self.system.steps.work() / 2 + 4 * self.system.observer_work
     }
 
-    pub fn total_work(&self) -> usize {
+    pub(super) fn total_work(&self) -> usize {
         self.scheduling_work + self.evaluation_work()
     }
 
-    pub fn node_count(&self) -> u32 {
+    pub(super) fn node_count(&self) -> u32 {
         self.crashed.len() as u32
     }
 
-    pub fn node_ids(&self) -> impl Iterator<Item = NodeId> + use<> {
+    pub(super) fn node_ids(&self) -> impl Iterator<Item = NodeId> + use<> {
         self.system.program.node_ids()
     }
 
-    pub fn fact(&self, fact: FactId) -> &Fact {
+    pub(super) fn fact(&self, fact: FactId) -> &Fact {
         self.system.steps.fact(fact)
     }
 
     /// Resolves the number of a set of sent facts. Those to the same addressee are adjacent.
-    pub fn sent(&self, sent: u32) -> &[AddressedFact] {
+    pub(super) fn sent(&self, sent: u32) -> &[AddressedFact] {
         self.system.steps.sent(sent)
     }
 
     /// Iterates over the sent facts that leave their node, and that faults can therefore affect.
     /// Each comes with its index in [`Self::sent`].
-    pub fn sent_to_others(
+    pub(crate) fn sent_to_others(
         &self,
         sender: NodeId,
         sent: u32,
@@ -227,7 +227,7 @@ impl<'p> RandomRun<'p> {
     }
 
     /// Whether a node has not crashed, and is not further ahead of another than `drift` allows.
-    pub fn may_step(&self, node: NodeId) -> bool {
+    pub(super) fn may_step(&self, node: NodeId) -> bool {
         if self.system.program.delivery.drift.is_some()
             && let Some((adversary, word)) = self.adversary()
         {
@@ -237,7 +237,7 @@ impl<'p> RandomRun<'p> {
     }
 
     /// Whether a `serial` node has just restarted, so that its next step must be idle.
-    pub fn is_recovering(&self, node: NodeId) -> bool {
+    pub(super) fn is_recovering(&self, node: NodeId) -> bool {
         self.system.is_recovering(&self.state, node)
     }
 
@@ -246,7 +246,7 @@ impl<'p> RandomRun<'p> {
     }
 
     /// Evaluates the step that a node would take if it received only this fact, or nothing.
-    pub fn preview(
+    pub(super) fn preview(
         &mut self,
         node: NodeId,
         fact: Option<FactId>,
@@ -257,13 +257,13 @@ impl<'p> RandomRun<'p> {
     }
 
     /// Evaluates the step that a node would take if it received nothing.
-    pub fn preview_idle(&mut self, node: NodeId) -> Result<EvaluatedStep, TransitionError> {
+    pub(crate) fn preview_idle(&mut self, node: NodeId) -> Result<EvaluatedStep, TransitionError> {
         self.preview(node, None)
     }
 
     /// Whether the idle step of a node sends no message, and changes neither its local state nor
     /// its timers.
-    pub fn idles_in_place(&mut self, node: NodeId) -> Result<bool, TransitionError> {
+    pub(crate) fn idles_in_place(&mut self, node: NodeId) -> Result<bool, TransitionError> {
         let idle = self.preview_idle(node)?;
         if idle.result.next != idle.key.local {
             return Ok(false);
@@ -285,7 +285,7 @@ impl<'p> RandomRun<'p> {
     }
 
     /// Returns the number of the set of output facts that hold in a local step.
-    pub fn output_set(&mut self, key: StepKey) -> Result<u32, TransitionError> {
+    pub(crate) fn output_set(&mut self, key: StepKey) -> Result<u32, TransitionError> {
         if let Some(set) = self.output_sets.get(key) {
             return Ok(set);
         }
@@ -300,7 +300,7 @@ impl<'p> RandomRun<'p> {
     }
 
     /// Returns the inputs that `may` and `must` rules offer to a node for its next step.
-    pub fn offers(&mut self, node: NodeId) -> Result<Vec<FactId>, TransitionError> {
+    pub(super) fn offers(&mut self, node: NodeId) -> Result<Vec<FactId>, TransitionError> {
         if self.is_recovering(node) {
             return Ok(Vec::new());
         }
@@ -320,7 +320,7 @@ impl<'p> RandomRun<'p> {
     }
 
     /// Whether an offer comes from a `must` rule.
-    pub fn is_obligation(&self, offer: FactId) -> bool {
+    pub(super) fn is_obligation(&self, offer: FactId) -> bool {
         self.system.program.is_obligation(self.fact(offer).relation)
     }
 
@@ -332,13 +332,13 @@ impl<'p> RandomRun<'p> {
 
     /// Puts one of [`Self::offers`] into the inbox of the next step, which must receive nothing
     /// else.
-    pub fn accept(&mut self, offer: FactId) {
+    pub(super) fn accept(&mut self, offer: FactId) {
         self.inbox.push(offer);
         self.log.push(Event::Input { offer });
     }
 
     /// Evaluates the next step of a node on the inbox. [`Self::commit`] must follow.
-    pub fn evaluate(&mut self, node: NodeId) -> Result<EvaluatedStep, TransitionError> {
+    pub(super) fn evaluate(&mut self, node: NodeId) -> Result<EvaluatedStep, TransitionError> {
         self.inbox.sort_unstable();
         self.inbox.dedup();
         if self.inbox.len() < 2 {
@@ -356,7 +356,11 @@ impl<'p> RandomRun<'p> {
     /// # Errors
     /// Returns [`RUN_TOO_LARGE`] if the run has too many steps or messages, and another error
     /// if a rule fails or the budget is exhausted.
-    pub fn commit(&mut self, step: EvaluatedStep, faults: &[Event]) -> Result<(), TransitionError> {
+    pub(super) fn commit(
+        &mut self,
+        step: EvaluatedStep,
+        faults: &[Event],
+    ) -> Result<(), TransitionError> {
         let node = step.key.node;
         let sent = step.result.sent;
         let has_too_many_messages = self.envelopes.len() + self.sent(sent).len() > MAX_ENVELOPES;

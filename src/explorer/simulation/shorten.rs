@@ -26,7 +26,7 @@ type Reproduce<'f, 'p> = &'f mut dyn FnMut(&mut RandomRun<'p>, &[Event]) -> Opti
 
 impl<'p> RandomRun<'p> {
     /// Returns a short schedule for a log whose loop begins after `stem_len` events.
-    pub fn shorten(
+    pub(super) fn shorten(
         &mut self,
         log: Vec<Event>,
         stem_len: usize,
@@ -48,7 +48,7 @@ impl<'p> RandomRun<'p> {
     /// of events before the loop.
     ///
     /// Batched rounds are shorter, so they are tried first whatever the original run has used.
-    pub fn replay_fairly(
+    pub(crate) fn replay_fairly(
         &mut self,
         log: &[Event],
         original_delivery: RoundDelivery,

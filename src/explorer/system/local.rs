@@ -125,7 +125,7 @@ pub(crate) struct LocalSteps {
 }
 
 impl LocalSteps {
-    pub fn new(program: &Program, budget: &Budget) -> Self {
+    pub(crate) fn new(program: &Program, budget: &Budget) -> Self {
         let observation = ObservedRelations::for_program(program).unwrap_or_default();
         let mut evaluator = SemiNaive::new(program, budget.clone());
         let states = LocalStateTable::for_all_nodes(program, evaluator.facts_mut());
@@ -165,7 +165,7 @@ impl LocalSteps {
     /// # Errors
     /// Fails if a rule raises a runtime error, or at a limit.
     #[inline(always)]
-    pub fn step(
+    pub(crate) fn step(
         &mut self,
         node: NodeId,
         local: LocalId,
@@ -182,7 +182,7 @@ impl LocalSteps {
 
     /// Like [`Self::step`], with an empty inbox.
     #[inline(always)]
-    pub fn idle_step(
+    pub(crate) fn idle_step(
         &mut self,
         node: NodeId,
         local: LocalId,
@@ -192,7 +192,7 @@ impl LocalSteps {
 
     /// Like [`Self::step`], but neither reads nor fills its cache.
     #[inline(always)]
-    pub fn step_uncached(
+    pub(crate) fn step_uncached(
         &mut self,
         node: NodeId,
         local: LocalId,
@@ -231,7 +231,7 @@ impl LocalSteps {
     ///
     /// # Errors
     /// Fails if a rule raises a runtime error, or at a limit.
-    pub fn derived(
+    pub(crate) fn derived(
         &mut self,
         node: NodeId,
         local: LocalId,
@@ -302,54 +302,54 @@ impl LocalSteps {
         Ok(())
     }
 
-    pub fn intern_fact(&mut self, fact: &Fact) -> FactId {
+    pub(crate) fn intern_fact(&mut self, fact: &Fact) -> FactId {
         self.evaluator.facts_mut().intern(fact)
     }
 
-    pub fn fact(&self, id: FactId) -> &Fact {
+    pub(crate) fn fact(&self, id: FactId) -> &Fact {
         self.evaluator.facts().get(id)
     }
 
     /// Iterates over all facts that have been interned.
-    pub fn all_facts(&self) -> impl Iterator<Item = &Fact> {
+    pub(crate) fn all_facts(&self) -> impl Iterator<Item = &Fact> {
         self.evaluator.facts().iter()
     }
 
     #[inline]
-    pub fn relation_of(&self, fact: FactId) -> RelationId {
+    pub(crate) fn relation_of(&self, fact: FactId) -> RelationId {
         self.fact(fact).relation
     }
 
     /// Returns a number for a set of sent facts, which must be sorted.
-    pub fn intern_sent(&mut self, messages: &[AddressedFact]) -> u32 {
+    pub(crate) fn intern_sent(&mut self, messages: &[AddressedFact]) -> u32 {
         self.sent_sets.intern(messages)
     }
 
     /// The set of sent facts with this number, sorted by addressee and then by fact.
-    pub fn sent(&self, sent: u32) -> &[AddressedFact] {
+    pub(crate) fn sent(&self, sent: u32) -> &[AddressedFact] {
         self.sent_sets.get(sent)
     }
 
     /// A deterministic measure of the time spent: the number of rules and resulting facts, summed
     /// over all evaluations.
-    pub fn work(&self) -> usize {
+    pub(crate) fn work(&self) -> usize {
         self.work
     }
 
     /// The number of bytes that the tables may allocate at their next growth.
-    pub fn growth(&self) -> usize {
+    pub(crate) fn growth(&self) -> usize {
         let states: usize = self.states.iter().map(LocalStateTable::growth).sum();
         states + self.output_tables.growth() + self.sent_sets.growth() + self.observed_sets.growth()
     }
 
     /// Frees the cached steps. They are evaluated again if they are needed.
-    pub fn release_caches(&mut self) {
+    pub(crate) fn release_caches(&mut self) {
         self.transitions = DirectMappedCache::default();
         self.idle_snapshots = DirectMappedCache::default();
     }
 
     /// Writes the tables to which states refer into a checkpoint.
-    pub fn save(&self, writer: &mut CheckpointWriter) -> io::Result<()> {
+    pub(crate) fn save(&self, writer: &mut CheckpointWriter) -> io::Result<()> {
         let fact_count = self.evaluator.facts().len();
         writer.put(&fact_count)?;
         for id in FactId::range(fact_count) {
@@ -363,7 +363,7 @@ impl LocalSteps {
     }
 
     /// Restores what [`Self::save`] wrote. `self` must be new, and belong to the same program.
-    pub fn restore(&mut self, reader: &mut CheckpointReader) -> io::Result<()> {
+    pub(crate) fn restore(&mut self, reader: &mut CheckpointReader) -> io::Result<()> {
         // Interning the facts in their original order gives them their original identifiers. The
         // first ones come from the program, and are already there.
         let fact_count: usize = reader.get()?;

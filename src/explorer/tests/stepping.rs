@@ -11,14 +11,14 @@ use support::load::program;
 const MAX_FACTS: usize = 200;
 
 /// Returns the node with this name.
-pub fn node(program: &Program, name: &str) -> NodeId {
+pub(crate) fn node(program: &Program, name: &str) -> NodeId {
     let named = program.node_ids().find(|&node| program.show_node(node) == name);
     named.unwrap_or_else(|| panic!("no node {name}"))
 }
 
 /// Returns the facts that the program gives to a node at a step: static facts, and the events of
 /// the step.
-pub fn given(program: &Program, node: NodeId, step: u64) -> BTreeSet<Fact> {
+pub(crate) fn given(program: &Program, node: NodeId, step: u64) -> BTreeSet<Fact> {
     let due = |when| match when {
         When::Always => true,
         When::Step(k) => k == step,
@@ -27,7 +27,7 @@ pub fn given(program: &Program, node: NodeId, step: u64) -> BTreeSet<Fact> {
 }
 
 /// Evaluates the first step of a node with all evaluators, and checks that they agree.
-pub fn step_on(program: &Program, node: NodeId) -> Result<StepResult, EvalError> {
+pub(crate) fn step_on(program: &Program, node: NodeId) -> Result<StepResult, EvalError> {
     let input = given(program, node, 1);
     let outcome = Naive::new(program, MAX_FACTS).step(node, &input);
     let budget = Budget { max_facts: MAX_FACTS, ..Budget::default() };
@@ -37,7 +37,7 @@ pub fn step_on(program: &Program, node: NodeId) -> Result<StepResult, EvalError>
 
 /// Returns the results of a node's first step: the facts that it derives beyond its input and the
 /// built-in ones, those that it keeps, and those that it sends.
-pub fn first_step(text: &str, name: &str) -> [String; 3] {
+pub(crate) fn first_step(text: &str, name: &str) -> [String; 3] {
     let program = program(text);
     let node = node(&program, name);
     let input = given(&program, node, 1);
@@ -55,7 +55,7 @@ pub fn first_step(text: &str, name: &str) -> [String; 3] {
 }
 
 /// Returns the error of a node's first step.
-pub fn first_error(text: &str, name: &str) -> EvalError {
+pub(crate) fn first_error(text: &str, name: &str) -> EvalError {
     let program = program(text);
     let node = node(&program, name);
     step_on(&program, node).expect_err("the step errs")

@@ -139,12 +139,12 @@ impl TextAtom {
     }
 
     /// Returns the variables of the location and the columns.
-    pub fn all_variables(&self) -> impl Iterator<Item = &String> {
+    pub(crate) fn all_variables(&self) -> impl Iterator<Item = &String> {
         self.location.iter().chain(&self.columns).flat_map(Column::variables)
     }
 
     /// Returns whether the atom says nothing about its node, unlike `p(#a, X)` and `p(#L, L)`.
-    pub fn matches_any_node(&self) -> bool {
+    pub(crate) fn matches_any_node(&self) -> bool {
         match &self.location {
             None | Some(Column::Any) => true,
             Some(location @ Column::Variable(_)) => !self.columns.contains(location),
@@ -181,7 +181,7 @@ impl TextAtom {
 
     /// Returns the atom with a variable for each `_` and each expression. The variables are not in
     /// `names`.
-    pub fn with_named_columns(&self, names: &BTreeSet<String>) -> TextAtom {
+    pub(crate) fn with_named_columns(&self, names: &BTreeSet<String>) -> TextAtom {
         let names: BTreeSet<String> = names.iter().chain(self.all_variables()).cloned().collect();
         let columns = self.columns.iter().enumerate().map(|(index, column)| match column {
             Column::Any | Column::Computed { .. } => {
@@ -193,7 +193,7 @@ impl TextAtom {
     }
 
     /// Returns the atom with another name of its relation.
-    pub fn with_relation(&self, relation: impl Into<String>) -> TextAtom {
+    pub(crate) fn with_relation(&self, relation: impl Into<String>) -> TextAtom {
         TextAtom { relation: relation.into(), ..self.clone() }
     }
 
@@ -203,7 +203,7 @@ impl TextAtom {
     }
 
     /// Returns the atom with `_` in all columns except those with these indexes.
-    pub fn masked(mut self, kept: &BTreeSet<usize>) -> TextAtom {
+    pub(crate) fn masked(mut self, kept: &BTreeSet<usize>) -> TextAtom {
         for (index, column) in self.columns.iter_mut().enumerate() {
             if !kept.contains(&index) {
                 *column = Column::Any;
@@ -341,7 +341,7 @@ impl TextClause {
     }
 
     /// Creates a rule whose body is a single positive atom.
-    pub fn copying(head: TextAtom, kind: RuleKind, source: TextAtom) -> Self {
+    pub(crate) fn copying(head: TextAtom, kind: RuleKind, source: TextAtom) -> Self {
         TextClause::new(head, kind, vec![TextLiteral::Positive(source)])
     }
 
@@ -381,7 +381,7 @@ impl TextClause {
     }
 
     /// Returns whether a positive atom of the body has this relation.
-    pub fn reads_positively(&self, relation: &str) -> bool {
+    pub(crate) fn reads_positively(&self, relation: &str) -> bool {
         self.positive().any(|atom| atom.relation == relation)
     }
 
@@ -402,7 +402,7 @@ impl TextClause {
     }
 
     /// Returns the names of all variables.
-    pub fn all_variables(&self) -> BTreeSet<String> {
+    pub(crate) fn all_variables(&self) -> BTreeSet<String> {
         let in_atoms = self.atoms().chain([&self.head]).flat_map(TextAtom::all_variables);
         self.body.iter().flat_map(TextLiteral::variables).chain(in_atoms).cloned().collect()
     }
@@ -424,7 +424,7 @@ impl TextClause {
 }
 
 /// Returns `preferred`, followed by underscores if `names` contains it.
-pub fn fresh_variable(preferred: &str, names: &BTreeSet<String>) -> String {
+pub(crate) fn fresh_variable(preferred: &str, names: &BTreeSet<String>) -> String {
     let mut name = preferred.to_string();
     while names.contains(&name) {
         name.push('_');

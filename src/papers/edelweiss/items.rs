@@ -9,7 +9,7 @@ use questions::rewrite::wrap_as_comments;
 
 /// A rule that a rewrite adds or changes.
 #[derive(Debug, Clone)]
-pub struct NewRule {
+pub(crate) struct NewRule {
     /// The rule.
     pub clause: TextClause,
     /// The text of a comment above it.
@@ -18,12 +18,12 @@ pub struct NewRule {
 
 impl NewRule {
     /// Creates a rule without a comment.
-    pub fn new(clause: TextClause) -> Self {
+    pub(crate) fn new(clause: TextClause) -> Self {
         NewRule { clause, comment: None }
     }
 
     /// Returns the item of the rule, which inherits the comments of the item that it replaces.
-    pub fn into_item(self, replaced: Option<Item>, spelling: Spelling) -> Item {
+    pub(crate) fn into_item(self, replaced: Option<Item>, spelling: Spelling) -> Item {
         let mut item = parse_rule(&self.clause.text(spelling));
         if let Some(replaced) = replaced {
             inherit_comments(&mut item, replaced);
@@ -36,7 +36,7 @@ impl NewRule {
 }
 
 /// Returns the rules with a comment above the first one.
-pub fn commented(comment: String, clauses: Vec<TextClause>) -> Vec<NewRule> {
+pub(crate) fn commented(comment: String, clauses: Vec<TextClause>) -> Vec<NewRule> {
     let mut rules: Vec<NewRule> = clauses.into_iter().map(NewRule::new).collect();
     if let Some(first) = rules.first_mut() {
         first.comment = Some(comment);
@@ -45,7 +45,7 @@ pub fn commented(comment: String, clauses: Vec<TextClause>) -> Vec<NewRule> {
 }
 
 /// Returns the items of the rules that replace an item. The first one inherits its comments.
-pub fn replace_item(replaced: Item, rules: Vec<NewRule>, spelling: Spelling) -> Vec<Item> {
+pub(crate) fn replace_item(replaced: Item, rules: Vec<NewRule>, spelling: Spelling) -> Vec<Item> {
     let mut replaced = Some(replaced);
     rules.into_iter().map(|rule| rule.into_item(replaced.take(), spelling)).collect()
 }

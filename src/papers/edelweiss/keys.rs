@@ -12,7 +12,7 @@ use std::collections::BTreeMap;
 
 /// A key with which a log would lose entries.
 #[derive(Debug, Clone)]
-pub struct HelpfulKey {
+pub(crate) struct HelpfulKey {
     /// The relation that needs the key, which need not be the log.
     pub relation: String,
     /// The columns that the key may have, counted from 0 without the location.
@@ -20,7 +20,7 @@ pub struct HelpfulKey {
 }
 
 /// Returns a key for each log that keeps its facts under `plan`, if a single key changes that.
-pub fn helpful_keys(
+pub(crate) fn helpful_keys(
     program: &Program,
     relations: &RelationTable,
     names: &UsedNames,

@@ -239,7 +239,7 @@ pub fn write(
 impl ReclaimedProgram {
     /// Returns whether `reclaim` checks a property of the original program. It checks the keys and
     /// seals that the author declared, and the key of a table only if the rewrite can rely on it.
-    pub fn must_check(&self, program: &Program, property: &Property) -> bool {
+    pub(crate) fn must_check(&self, program: &Program, property: &Property) -> bool {
         if program.is_implicit_key(property) {
             let table = self.relations.relation(program.source_name(property.relation));
             return table.is_growing && !self.plan.freed.is_empty();

@@ -30,7 +30,7 @@ use questions::rewrite::names::UsedNames;
 use std::collections::BTreeSet;
 
 /// Returns whether a relation is a memory of integers that can be stored as ranges.
-pub fn can_compress(relations: &RelationTable, name: &str) -> bool {
+pub(crate) fn can_compress(relations: &RelationTable, name: &str) -> bool {
     let relation = relations.relation(name);
     let stores_integers = relation.is_memory && relation.holds_integers.last() == Some(&true);
     let has_given_facts = relation.may_have_events || relation.has_static_facts;
@@ -99,7 +99,7 @@ fn binding_atoms(clause: &TextClause, lookup: &TextAtom) -> Option<Vec<TextAtom>
 
 /// Returns the items of a program in which `memory` is stored as ranges. `names` are the names that
 /// the program uses.
-pub fn compress(
+pub(crate) fn compress(
     relations: &RelationTable,
     items: Vec<Item>,
     memory: &str,

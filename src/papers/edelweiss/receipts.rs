@@ -20,7 +20,7 @@ use std::collections::BTreeSet;
 
 /// Whether the messages of a rule can be acknowledged.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Receipt {
+pub(crate) enum Receipt {
     /// The rule sends no messages, or the relations that it reads are not all grow-only.
     Inapplicable,
     /// The rule can stop sending a message once it has been acknowledged.
@@ -41,7 +41,7 @@ pub struct Acknowledged {
 }
 
 /// Returns the receipt of each rule in [`RelationTable::rules`].
-pub fn find_receipts(
+pub(crate) fn find_receipts(
     program: &Program,
     relations: &RelationTable,
     names: &UsedNames,
@@ -57,7 +57,7 @@ pub fn find_receipts(
 
 /// Returns whether even a redundant message can change the runs of a program, because a timely
 /// timer waits for it, or because it cannot arrive in a `must` step.
-pub fn notices_traffic(program: &Program) -> bool {
+pub(crate) fn notices_traffic(program: &Program) -> bool {
     program.environment.timely || program.environment.inputs.iter().any(|rule| rule.is_fair)
 }
 

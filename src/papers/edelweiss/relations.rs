@@ -79,13 +79,13 @@ impl RelationInfo {
     }
 
     /// Returns whether the last column of the key holds integers only.
-    pub fn has_integer_key(&self) -> bool {
+    pub(crate) fn has_integer_key(&self) -> bool {
         self.key().last().is_some_and(|&last| self.holds_integers[last])
     }
 
     /// Returns whether the identifiers of its facts take less space than the facts: they have fewer
     /// columns, or can be stored as ranges.
-    pub fn has_small_key(&self) -> bool {
+    pub(crate) fn has_small_key(&self) -> bool {
         self.key().len() < self.arity || self.has_integer_key()
     }
 }
@@ -224,13 +224,16 @@ impl RelationTable {
     }
 
     /// Iterates over all rules with their indexes, except for the carrier of this relation.
-    pub fn rules_besides_carrier(&self, name: &str) -> impl Iterator<Item = (usize, &TextClause)> {
+    pub(crate) fn rules_besides_carrier(
+        &self,
+        name: &str,
+    ) -> impl Iterator<Item = (usize, &TextClause)> {
         let carrier = self.relation(name).carrier;
         self.clauses().enumerate().filter(move |&(index, _)| carrier != Some(index))
     }
 
     /// Returns whether a `seal` declaration mentions this relation or a view of it, on either side.
-    pub fn occurs_in_seal(&self, name: &str) -> bool {
+    pub(crate) fn occurs_in_seal(&self, name: &str) -> bool {
         let atoms = self.seals.iter().flat_map(|seal| [&seal.sealed, &seal.condition]);
         self.with_sources(atoms.map(|atom| atom.relation.as_str()).collect()).contains(name)
     }
@@ -247,7 +250,7 @@ impl RelationTable {
     }
 
     /// Takes the last column of each relation as its key, whatever is declared. For tests.
-    pub fn identify_by_last_columns(&mut self) {
+    pub(crate) fn identify_by_last_columns(&mut self) {
         for relation in self.all.values_mut() {
             relation.keys.clear();
             if relation.arity > 0 {
@@ -484,7 +487,7 @@ impl RelationTable {
     }
 
     /// Returns whether a relation has the same facts in all steps.
-    pub fn is_constant_relation(&self, name: &str) -> bool {
+    pub(crate) fn is_constant_relation(&self, name: &str) -> bool {
         self.all.get(name).is_some_and(|relation| relation.is_constant)
     }
 }

@@ -64,7 +64,7 @@ type Logs<'a> = BTreeSet<&'a str>;
 
 /// Relations with the same key and version, and the logs that cover each.
 #[derive(Debug)]
-pub struct VersionedLogs<'a> {
+pub(crate) struct VersionedLogs<'a> {
     relations: &'a RelationTable,
     later: Later,
     layouts: BTreeMap<&'a str, Layout>,
@@ -77,7 +77,7 @@ pub struct VersionedLogs<'a> {
 
 impl<'a> VersionedLogs<'a> {
     /// Tries the layouts that the rules suggest, until some log loses entries with one of them.
-    pub fn find(
+    pub(crate) fn find(
         program: &Program,
         relations: &'a RelationTable,
         mutation: Option<ReclaimMutation>,
@@ -131,7 +131,7 @@ impl<'a> VersionedLogs<'a> {
     }
 
     /// Returns the logs that lose entries.
-    pub fn freed_logs(&self) -> Logs<'a> {
+    pub(crate) fn freed_logs(&self) -> Logs<'a> {
         let is_freed = |name: &&str| {
             let relation = self.relations.relation(name);
             relation.is_memory && !relation.has_static_facts && !self.covering_logs[name].is_empty()
@@ -241,7 +241,7 @@ impl<'a> VersionedLogs<'a> {
 
     /// Returns the items of the program in which logs do not keep replaced entries. `names` are the
     /// names that the program uses.
-    pub fn rewrite(&self, items: Vec<Item>, names: &UsedNames) -> Vec<Item> {
+    pub(crate) fn rewrite(&self, items: Vec<Item>, names: &UsedNames) -> Vec<Item> {
         let spelling = self.relations.spelling;
         let freed = self.freed_logs();
         let mut new_items = Vec::new();

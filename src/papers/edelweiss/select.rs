@@ -22,7 +22,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// A relation that the rewrite adds for a log or a message relation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Auxiliary {
+pub(crate) enum Auxiliary {
     /// The entries that a rule may still need.
     Needed,
     /// The identifiers of the entries that were here.
@@ -37,12 +37,12 @@ pub enum Auxiliary {
 
 impl Auxiliary {
     /// Returns its name for `relation`, such as `post_seen`, avoiding the program's own `names`.
-    pub fn name(self, relation: &str, names: &UsedNames) -> String {
+    pub(crate) fn name(self, relation: &str, names: &UsedNames) -> String {
         names.fresh(&self.preferred_name(relation))
     }
 
     /// Returns whether [`Self::name`] can have chosen `name` for `relation`.
-    pub fn has_name(self, relation: &str, name: &str) -> bool {
+    pub(crate) fn has_name(self, relation: &str, name: &str) -> bool {
         name.trim_end_matches('_') == self.preferred_name(relation)
     }
 
@@ -73,7 +73,7 @@ pub struct ReclaimPlan {
 }
 
 /// Returns the plan in which as many logs as possible lose entries.
-pub fn select_logs(
+pub(crate) fn select_logs(
     program: &Program,
     relations: &RelationTable,
     names: &UsedNames,

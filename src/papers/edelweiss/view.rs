@@ -52,7 +52,7 @@ pub struct KeptRelation<'a> {
 
 impl KeptRelation<'_> {
     /// Returns the reason in words, followed by the help if there is any.
-    pub fn why_and_help(&self) -> String {
+    pub(crate) fn why_and_help(&self) -> String {
         match &self.help {
             Some(help) => format!("{}; {help}", self.why),
             None => self.why.clone(),

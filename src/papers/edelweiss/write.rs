@@ -28,7 +28,7 @@ enum RuleEdit {
 }
 
 /// Applies a plan to a program.
-pub struct LogRewriter<'a> {
+pub(crate) struct LogRewriter<'a> {
     relations: &'a RelationTable,
     plan: &'a ReclaimPlan,
     names: &'a UsedNames,
@@ -40,7 +40,7 @@ pub struct LogRewriter<'a> {
 
 impl<'a> LogRewriter<'a> {
     /// Prepares a rewrite. `names` are the names that the program uses.
-    pub fn new(
+    pub(crate) fn new(
         relations: &'a RelationTable,
         plan: &'a ReclaimPlan,
         names: &'a UsedNames,
@@ -59,7 +59,7 @@ impl<'a> LogRewriter<'a> {
     }
 
     /// Returns the items of the new program.
-    pub fn rewrite(&self, items: Vec<Item>) -> Vec<Item> {
+    pub(crate) fn rewrite(&self, items: Vec<Item>) -> Vec<Item> {
         let spelling = self.relations.spelling;
         let mut new_items = Vec::new();
         // The comments of deleted items move to the next item.

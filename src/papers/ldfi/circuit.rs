@@ -319,7 +319,7 @@ impl Circuit {
 
 /// Returns the bounds of a disjunction of rules. On a cycle, both bounds grow from false to the
 /// least fixpoint, because negated gates come before the cycle.
-pub fn rules_bounds(rules: &[Vec<GateLiteral>], known: &[TruthBounds]) -> TruthBounds {
+pub(crate) fn rules_bounds(rules: &[Vec<GateLiteral>], known: &[TruthBounds]) -> TruthBounds {
     let mut any = TruthBounds::known(false);
     for rule in rules {
         let mut all = TruthBounds::known(true);
@@ -341,7 +341,7 @@ pub fn rules_bounds(rules: &[Vec<GateLiteral>], known: &[TruthBounds]) -> TruthB
 }
 
 /// Returns the bounds of a row of aggregates.
-pub fn row_bounds(row: &[AggregateCondition], known: &[TruthBounds]) -> TruthBounds {
+pub(crate) fn row_bounds(row: &[AggregateCondition], known: &[TruthBounds]) -> TruthBounds {
     let mut all = TruthBounds::known(true);
     for aggregated in row {
         let bounds = aggregated.bounds(known);

@@ -18,7 +18,7 @@ use std::collections::BTreeMap;
 
 /// Adds the clauses of a circuit, and returns the literal of each gate. `switches` has the literals
 /// of the inputs.
-pub fn encode(
+pub(crate) fn encode(
     circuit: &Circuit,
     switches: &BTreeMap<GateId, SatLiteral>,
     sat: &mut SatSolver,
@@ -150,7 +150,7 @@ impl Encoder<'_> {
 
 /// How tightly the outputs of a [`sequential_counter`] are constrained.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Counting {
+pub(crate) enum Counting {
     /// The counter may overestimate, which is enough to impose an upper bound.
     MayOverestimate,
     /// Each output is equivalent to its condition.
@@ -161,7 +161,7 @@ pub enum Counting {
 /// outputs, or one for each input if that is fewer.
 ///
 /// See Sinz, *Towards an optimal CNF encoding of Boolean cardinality constraints*, CP 2005.
-pub fn sequential_counter(
+pub(crate) fn sequential_counter(
     sat: &mut SatSolver,
     inputs: &[SatLiteral],
     width: usize,

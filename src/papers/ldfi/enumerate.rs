@@ -24,7 +24,7 @@ use std::collections::BTreeSet;
 
 /// The result of the enumeration.
 #[derive(Debug)]
-pub struct Enumeration {
+pub(crate) struct Enumeration {
     /// The minimal bad fault sets that were found.
     pub bad_sets: Vec<FaultSet>,
     /// The number of simulated runs.
@@ -40,7 +40,7 @@ pub struct Enumeration {
 ///
 /// # Errors
 /// Returns a fault set whose run fails, with the error.
-pub fn minimal_bad_sets(
+pub(crate) fn minimal_bad_sets(
     specification: &Specification,
     nodes: usize,
     max_sets: usize,

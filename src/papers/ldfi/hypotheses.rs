@@ -24,7 +24,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// The fault sets that are not excluded yet.
 #[derive(Debug)]
-pub struct Hypotheses {
+pub(crate) struct Hypotheses {
     sat: SatSolver,
     /// For each fault, the literal that says whether it happens.
     faults: BTreeMap<RoundFault, SatLiteral>,
@@ -37,11 +37,11 @@ pub struct Hypotheses {
 }
 
 /// Maximum size of fault sets that are tried in order of size. After that, the size is unlimited.
-pub const MAX_ORDERED_SIZE: usize = 4;
+pub(crate) const MAX_ORDERED_SIZE: usize = 4;
 
 /// The result of [`Hypotheses::next`].
 #[derive(Debug)]
-pub enum NextHypothesis {
+pub(crate) enum NextHypothesis {
     /// This fault set may be bad.
     Found(FaultSet),
     /// All fault sets up to the given size are excluded, but larger ones may be left.
@@ -52,7 +52,7 @@ pub enum NextHypothesis {
 
 impl Hypotheses {
     /// Allows all fault sets of a specification that affect the circuit.
-    pub fn new(
+    pub(crate) fn new(
         circuit: &Circuit,
         specification: &Specification,
         goal_count: usize,
@@ -81,7 +81,12 @@ impl Hypotheses {
 
     /// Learns that a run meets a goal because of the switches in `support`. `is_on` returns the
     /// value of a switch in that run.
-    pub fn learn(&mut self, goal: usize, support: &[GateId], is_on: &dyn Fn(GateId) -> bool) {
+    pub(crate) fn learn(
+        &mut self,
+        goal: usize,
+        support: &[GateId],
+        is_on: &dyn Fn(GateId) -> bool,
+    ) {
         let differs = support.iter().map(|gate| {
             let literal = self.switches[gate];
             if is_on(*gate) { !literal } else { literal }
@@ -91,7 +96,7 @@ impl Hypotheses {
     }
 
     /// Learns the whole circuit ([`crate::encoding`]). Each goal is a disjunction of literals.
-    pub fn learn_circuit(
+    pub(crate) fn learn_circuit(
         &mut self,
         circuit: &Circuit,
         goals: impl Iterator<Item = Vec<GateLiteral>>,
@@ -111,7 +116,7 @@ impl Hypotheses {
     ///
     /// # Errors
     /// Returns the limit that was reached.
-    pub fn next(&mut self, max_size: usize) -> Result<NextHypothesis, Bound> {
+    pub(crate) fn next(&mut self, max_size: usize) -> Result<NextHypothesis, Bound> {
         let size_limit = self.more_faults_than.get(max_size).map(|&too_many| !too_many);
         if self.sat.solve(size_limit.as_slice())? {
             Ok(NextHypothesis::Found(self.model()))
@@ -126,7 +131,7 @@ impl Hypotheses {
     ///
     /// # Errors
     /// Returns the limit that was reached.
-    pub fn proper_subset(&mut self, whole: &FaultSet) -> Result<Option<FaultSet>, Bound> {
+    pub(crate) fn proper_subset(&mut self, whole: &FaultSet) -> Result<Option<FaultSet>, Bound> {
         let members: BTreeSet<RoundFault> = whole.iter().collect();
         // The solver cannot delete clauses, so an activation literal confines ours to this query.
         let active = self.sat.new_variable();
@@ -147,13 +152,13 @@ impl Hypotheses {
     }
 
     /// Excludes all fault sets that contain `subset`.
-    pub fn exclude_supersets(&mut self, subset: &FaultSet) {
+    pub(crate) fn exclude_supersets(&mut self, subset: &FaultSet) {
         let clause: Vec<SatLiteral> = subset.iter().map(|fault| !self.faults[&fault]).collect();
         self.sat.add_clause(clause);
     }
 
     /// Returns the number of calls of the SAT solver.
-    pub fn solver_calls(&self) -> u64 {
+    pub(crate) fn solver_calls(&self) -> u64 {
         self.sat.calls()
     }
 

@@ -29,7 +29,7 @@ use std::ops::Range;
 
 /// The supports of all gates of a circuit in one run.
 #[derive(Debug)]
-pub struct Lineage<'c> {
+pub(crate) struct Lineage<'c> {
     circuit: &'c Circuit,
     /// The value of each gate in the run.
     values: &'c [bool],
@@ -49,7 +49,7 @@ const WORD_BITS: usize = u64::BITS as usize;
 impl<'c> Lineage<'c> {
     /// Computes the supports for a run. `values` has the value of each gate. The time is linear in
     /// the size of the circuit, multiplied by the number of switches.
-    pub fn new(circuit: &'c Circuit, values: &'c [bool]) -> Self {
+    pub(crate) fn new(circuit: &'c Circuit, values: &'c [bool]) -> Self {
         let switches: Vec<GateId> = circuit.switches().map(|(gate, _)| gate).collect();
         let words = switches.len().div_ceil(WORD_BITS).max(1);
         let mut supports =
@@ -86,7 +86,7 @@ impl<'c> Lineage<'c> {
     }
 
     /// Returns the support of a gate: the gates of its switches, in order.
-    pub fn support(&self, gate: GateId) -> Vec<GateId> {
+    pub(crate) fn support(&self, gate: GateId) -> Vec<GateId> {
         let bits = self.get(gate);
         let is_in = |index: &usize| bits[index / WORD_BITS] & (1 << (index % WORD_BITS)) != 0;
         (0..self.switches.len()).filter(is_in).map(|index| self.switches[index]).collect()

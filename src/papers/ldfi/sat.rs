@@ -10,10 +10,10 @@ use batsat::{Callbacks, Solver, SolverInterface, SolverOpts, lbool};
 use semantics::budget::{Bound, Budget};
 
 /// A variable or its negation.
-pub type SatLiteral = batsat::Lit;
+pub(crate) type SatLiteral = batsat::Lit;
 
 /// A set of clauses with a solver.
-pub struct SatSolver {
+pub(crate) struct SatSolver {
     solver: Solver<BudgetCallback>,
     calls: u64,
 }
@@ -39,7 +39,7 @@ impl std::fmt::Debug for SatSolver {
 
 impl SatSolver {
     /// Creates a solver without clauses, which gives up when the budget is exhausted.
-    pub fn new(budget: &Budget) -> Self {
+    pub(crate) fn new(budget: &Budget) -> Self {
         SatSolver {
             solver: Solver::new(SolverOpts::default(), BudgetCallback(budget.clone())),
             calls: 0,
@@ -47,12 +47,12 @@ impl SatSolver {
     }
 
     /// Creates a variable, and returns its positive literal.
-    pub fn new_variable(&mut self) -> SatLiteral {
+    pub(crate) fn new_variable(&mut self) -> SatLiteral {
         SatLiteral::new(self.solver.new_var_default(), true)
     }
 
     /// Adds a clause: at least one of the literals must be true.
-    pub fn add_clause(&mut self, literals: impl IntoIterator<Item = SatLiteral>) {
+    pub(crate) fn add_clause(&mut self, literals: impl IntoIterator<Item = SatLiteral>) {
         // The result can be ignored, because the next `solve` reports a contradiction.
         let _ = self.solver.add_clause_reuse(&mut literals.into_iter().collect());
     }
@@ -62,7 +62,7 @@ impl SatSolver {
     ///
     /// # Errors
     /// Returns the first limit that was reached.
-    pub fn solve(&mut self, assumptions: &[SatLiteral]) -> Result<bool, Bound> {
+    pub(crate) fn solve(&mut self, assumptions: &[SatLiteral]) -> Result<bool, Bound> {
         self.calls += 1;
         let result = self.solver.solve_limited(assumptions);
         if result == lbool::TRUE {
@@ -75,17 +75,17 @@ impl SatSolver {
     }
 
     /// Returns the value of a literal in the last model.
-    pub fn holds(&self, literal: SatLiteral) -> bool {
+    pub(crate) fn holds(&self, literal: SatLiteral) -> bool {
         self.solver.value_lit(literal) == lbool::TRUE
     }
 
     /// Returns whether an assumption was used in the last proof of unsatisfiability.
-    pub fn is_in_unsat_core(&self, assumption: SatLiteral) -> bool {
+    pub(crate) fn is_in_unsat_core(&self, assumption: SatLiteral) -> bool {
         self.solver.unsat_core_contains_var(assumption.var())
     }
 
     /// Returns the number of calls of `solve`.
-    pub fn calls(&self) -> u64 {
+    pub(crate) fn calls(&self) -> u64 {
         self.calls
     }
 }

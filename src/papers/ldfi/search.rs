@@ -142,7 +142,7 @@ pub struct FaultsAnswer {
 
 impl FaultsAnswer {
     /// Returns whether the run is bad even without faults.
-    pub fn is_bad_without_faults(&self) -> bool {
+    pub(crate) fn is_bad_without_faults(&self) -> bool {
         self.counterexamples.first().is_some_and(|first| first.faults.is_empty())
     }
 

@@ -6,7 +6,7 @@ use plotters::coord::Shift;
 use plotters::prelude::*;
 
 /// The greatest number that a chart can show.
-pub const MAX_COORDINATE: f64 = 1e15;
+pub(crate) const MAX_COORDINATE: f64 = 1e15;
 
 const SIZE: (u32, u32) = (960, 380);
 const FONT: &str = "sans-serif";
@@ -21,12 +21,12 @@ const COLORS: [RGBColor; 5] = [
 ];
 
 /// Points as (x, y).
-pub type Curve = Vec<(f64, f64)>;
+pub(crate) type Curve = Vec<(f64, f64)>;
 
 type Drawn = Result<(), DrawingAreaErrorKind<std::io::Error>>;
 
 /// Returns whether a chart can show this number.
-pub fn is_coordinate(number: f64) -> bool {
+pub(crate) fn is_coordinate(number: f64) -> bool {
     (0.0..=MAX_COORDINATE).contains(&number)
 }
 
@@ -34,7 +34,7 @@ pub fn is_coordinate(number: f64) -> bool {
 ///
 /// # Errors
 /// Returns the message of the plotting library if that fails.
-pub fn draw(chart: &Chart, ours: Vec<Curve>) -> Result<String, String> {
+pub(crate) fn draw(chart: &Chart, ours: Vec<Curve>) -> Result<String, String> {
     let mut svg = String::new();
     draw_panels(chart, &panels(chart, ours), &mut svg).map_err(|error| error.to_string())?;
     Ok(svg)

@@ -28,7 +28,7 @@ pub enum ClaimStatus {
 
 impl ClaimStatus {
     /// The statuses of the results that count toward the total.
-    pub const COMPARABLE: [ClaimStatus; 5] = [
+    pub(crate) const COMPARABLE: [ClaimStatus; 5] = [
         ClaimStatus::Agree,
         ClaimStatus::Erratum,
         ClaimStatus::Differs,
@@ -37,7 +37,7 @@ impl ClaimStatus {
     ];
 
     /// Returns the words for tables.
-    pub fn in_words(self) -> &'static str {
+    pub(crate) fn in_words(self) -> &'static str {
         match self {
             ClaimStatus::Beside => "not comparable",
             ClaimStatus::Own => "as expected",
@@ -70,7 +70,7 @@ impl RowResult {
 }
 
 /// Compares a row with the output of its command. `outcome` is `None` if the row has no command.
-pub fn judge(row: &ArtifactRow, outcome: Option<&ProcessOutcome>) -> RowResult {
+pub(crate) fn judge(row: &ArtifactRow, outcome: Option<&ProcessOutcome>) -> RowResult {
     let (expected, status) = match &row.expectation {
         ExpectedResult::Published => (&row.published, ClaimStatus::Agree),
         ExpectedResult::Erratum { here, .. } => (here, ClaimStatus::Erratum),

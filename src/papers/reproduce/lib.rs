@@ -52,7 +52,9 @@ pub enum ArtifactVerdict {
 impl ArtifactVerdict {
     /// Returns the worst verdict among rows with these statuses, or `NotYet` if none of them
     /// is comparable.
-    pub fn from_statuses(statuses: impl IntoIterator<Item = ClaimStatus>) -> ArtifactVerdict {
+    pub(crate) fn from_statuses(
+        statuses: impl IntoIterator<Item = ClaimStatus>,
+    ) -> ArtifactVerdict {
         let verdicts = statuses.into_iter().filter_map(|status| match status {
             ClaimStatus::Agree | ClaimStatus::Own => Some(ArtifactVerdict::Agree),
             ClaimStatus::Erratum | ClaimStatus::Differs => Some(ArtifactVerdict::Mixed),

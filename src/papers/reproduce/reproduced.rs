@@ -42,7 +42,7 @@ impl ArtifactResults {
     }
 
     /// Returns the sentence that lists the sources of the published results.
-    pub fn describe_sources(&self) -> String {
+    pub(crate) fn describe_sources(&self) -> String {
         let sources: BTreeSet<&str> =
             self.published().map(|(row, _)| row.source.as_str()).collect();
         let list = sources.iter().join("; ");
@@ -184,7 +184,7 @@ fn markdown_image(title: &str, file: &str) -> String {
 }
 
 /// Returns the header of the column with the published results. It marks what was read in a digest.
-pub fn published_header(read: SourceMaterial) -> &'static str {
+pub(crate) fn published_header(read: SourceMaterial) -> &'static str {
     match read {
         SourceMaterial::Paper | SourceMaterial::Programs | SourceMaterial::Abstract => "published",
         SourceMaterial::Digest => "published (digest)",
@@ -219,7 +219,7 @@ pub struct TableRemark {
 }
 
 /// Returns the remarks on these rows. Rows with the same remark share it.
-pub fn remarks<'r>(
+pub(crate) fn remarks<'r>(
     rows: impl Iterator<Item = (&'r ArtifactRow, &'r RowResult)>,
 ) -> Vec<TableRemark> {
     let mut remarks: Vec<TableRemark> = Vec::new();

@@ -5,7 +5,7 @@ use crate::{ArtifactRow, ClaimStatus, RowResult};
 use std::fmt;
 
 /// The rows that check one published result, or one expectation of our own.
-pub struct RowGroup<'a> {
+pub(crate) struct RowGroup<'a> {
     /// The first of the rows, which gives the result its name and place.
     pub first: &'a ArtifactRow,
     /// The worst status of the comparable rows, or `Beside` if there are none.
@@ -15,7 +15,7 @@ pub struct RowGroup<'a> {
 }
 
 /// Groups the rows that were run by the result that they check, in the order of the file.
-pub fn group_rows(reproduced: &ArtifactResults) -> Vec<RowGroup<'_>> {
+pub(crate) fn group_rows(reproduced: &ArtifactResults) -> Vec<RowGroup<'_>> {
     let mut groups: Vec<RowGroup<'_>> = Vec::new();
     for (row, result) in reproduced.rows() {
         match groups.iter_mut().find(|group| group.first.result_name() == row.result_name()) {
@@ -34,23 +34,23 @@ pub fn group_rows(reproduced: &ArtifactResults) -> Vec<RowGroup<'_>> {
 
 /// The statuses of published results. It is displayed as in
 /// `3 of 4 published results agree (erratum: 1); 2 more not comparable`.
-pub struct Tally(Vec<ClaimStatus>);
+pub(crate) struct Tally(Vec<ClaimStatus>);
 
 impl Tally {
     /// Collects the published results of these artifacts.
-    pub fn new<'a>(artifacts: impl IntoIterator<Item = &'a ArtifactResults>) -> Tally {
+    pub(crate) fn new<'a>(artifacts: impl IntoIterator<Item = &'a ArtifactResults>) -> Tally {
         let groups = artifacts.into_iter().flat_map(group_rows);
         let published = groups.filter(|group| group.first.is_published());
         Tally(published.map(|group| group.status).collect())
     }
 
     /// Returns the number of results with this status.
-    pub fn count(&self, status: ClaimStatus) -> usize {
+    pub(crate) fn count(&self, status: ClaimStatus) -> usize {
         self.0.iter().filter(|&&other| other == status).count()
     }
 
     /// Returns the number of results, without those that are not comparable.
-    pub fn total(&self) -> usize {
+    pub(crate) fn total(&self) -> usize {
         self.0.len() - self.count(ClaimStatus::Beside)
     }
 

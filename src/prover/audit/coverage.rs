@@ -36,7 +36,7 @@ const MAX_STEPS: usize = 24;
 
 /// The result of a comparison that has found no difference.
 #[derive(Default)]
-pub struct RuleCoverage {
+pub(super) struct RuleCoverage {
     /// The positions of the items that fire in no state that could be compared.
     pub unexamined: BTreeSet<Span>,
     /// For the rules with comparisons, facts whose values pass them.

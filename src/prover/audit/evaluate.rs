@@ -26,15 +26,15 @@ const FALSE: Value = Value::Int(0);
 const TRUE: Value = Value::Int(1);
 
 /// The facts of a predicate, each as the values of its columns.
-pub type Rows = BTreeSet<Vec<Value>>;
+pub(super) type Rows = BTreeSet<Vec<Value>>;
 
 /// The values of variables, and of constants that only a query has, such as the node that takes the
 /// step.
-pub type TermValues = Vec<(SmtTerm, Value)>;
+pub(super) type TermValues = Vec<(SmtTerm, Value)>;
 
 /// An interpreter for `rules`, which are the translation of `program`.
 #[derive(Clone, Copy)]
-pub struct ClauseEvaluator<'e> {
+pub(super) struct ClauseEvaluator<'e> {
     pub program: &'e Program,
     pub rules: &'e ClausalProgram,
 }
@@ -42,7 +42,7 @@ pub struct ClauseEvaluator<'e> {
 impl ClauseEvaluator<'_> {
     /// Returns the relation that a predicate stands for. For a predicate of parts, this is the
     /// lattice relation that merges them. Helpers of the translation have none.
-    pub fn relation(self, predicate: PredicateId) -> Option<RelationId> {
+    pub(super) fn relation(self, predicate: PredicateId) -> Option<RelationId> {
         let mut relations = PredicateId::range(self.program.relations.len());
         let index = if self.rules.predicates[predicate].is_part {
             relations.find(|&relation| self.rules.head_predicate(relation) == predicate)?
@@ -56,7 +56,7 @@ impl ClauseEvaluator<'_> {
 
     /// Returns the rows of a predicate among some facts, whose first value is their location. A
     /// helper has `None`.
-    pub fn rows_among(self, predicate: PredicateId, facts: &BTreeSet<Fact>) -> Option<Rows> {
+    pub(crate) fn rows_among(self, predicate: PredicateId, facts: &BTreeSet<Fact>) -> Option<Rows> {
         let facts = of_relation(facts, self.relation(predicate)?);
         let rows = facts.map(|fact| self.row(predicate, &fact.values)).collect();
         self.split_into_parts(predicate, rows)
@@ -64,14 +64,14 @@ impl ClauseEvaluator<'_> {
 
     /// Turns the location and the columns of a fact into a row of a predicate. This drops the
     /// location if the predicate has none, as for a relation that all nodes share.
-    pub fn row(self, predicate: PredicateId, located_values: &[Value]) -> Vec<Value> {
+    pub(super) fn row(self, predicate: PredicateId, located_values: &[Value]) -> Vec<Value> {
         let width = self.rules.predicates[predicate].sorts.len();
         located_values[located_values.len() - width..].to_vec()
     }
 
     /// Turns rows of a [relation](Self::relation) into rows of the predicate. They differ only for
     /// the parts of a set column, where `(k, {1, 2})` becomes `(k, 1)` and `(k, 2)`.
-    pub fn split_into_parts(self, predicate: PredicateId, rows: Rows) -> Option<Rows> {
+    pub(crate) fn split_into_parts(self, predicate: PredicateId, rows: Rows) -> Option<Rows> {
         let whole = self.relation(predicate)?.index();
         if self.rules.predicates[whole].kind
             != PredicateKind::Aggregate(AggregateKind::Collection, predicate)
@@ -89,7 +89,7 @@ impl ClauseEvaluator<'_> {
 
     /// Groups and aggregates `members` as a predicate does. If it is not an aggregate, they are
     /// returned unchanged.
-    pub fn aggregate(self, predicate: PredicateId, members: &Rows) -> Option<Rows> {
+    pub(super) fn aggregate(self, predicate: PredicateId, members: &Rows) -> Option<Rows> {
         let declaration = &self.rules.predicates[predicate];
         let PredicateKind::Aggregate(function, _) = declaration.kind else {
             return Some(members.clone());
@@ -138,7 +138,7 @@ impl ClauseEvaluator<'_> {
 
     /// Returns the extensions of `start` that make a body true. `read` gives the rows of a
     /// predicate.
-    pub fn matches(
+    pub(super) fn matches(
         self,
         body: &[ClauseLiteral],
         start: TermValues,
@@ -225,7 +225,7 @@ impl ClauseEvaluator<'_> {
         Some(unifiers)
     }
 
-    pub fn values(self, terms: &[SmtTerm], binding: &TermValues) -> Option<Vec<Value>> {
+    pub(super) fn values(self, terms: &[SmtTerm], binding: &TermValues) -> Option<Vec<Value>> {
         terms.iter().map(|term| self.value(term, binding)).collect()
     }
 

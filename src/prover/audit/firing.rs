@@ -39,7 +39,7 @@ const PREFERRED_SPACING: i64 = 6;
 
 /// The states that the solver has found for a rule.
 #[derive(Default)]
-pub struct CandidateStates {
+pub(super) struct CandidateStates {
     pub states: BTreeSet<TestState>,
     /// The facts that the body matches in a solution of its comparisons. Empty if it has no
     /// comparisons.
@@ -49,7 +49,7 @@ pub struct CandidateStates {
 }
 
 /// Finds states for the rules of one program.
-pub struct StateFinder<'f> {
+pub(super) struct StateFinder<'f> {
     evaluator: ClauseEvaluator<'f>,
     budget: &'f Budget,
     solver: GroundSolver,
@@ -57,12 +57,12 @@ pub struct StateFinder<'f> {
 }
 
 impl<'f> StateFinder<'f> {
-    pub fn new(evaluator: ClauseEvaluator<'f>, budget: &'f Budget) -> Self {
+    pub(super) fn new(evaluator: ClauseEvaluator<'f>, budget: &'f Budget) -> Self {
         StateFinder { evaluator, budget, solver: GroundSolver::new(), arena: TermArena::default() }
     }
 
     /// Returns states that exercise a rule.
-    pub fn candidates(&mut self, rule: &Rule) -> CandidateStates {
+    pub(super) fn candidates(&mut self, rule: &Rule) -> CandidateStates {
         for set_size in SET_SIZES {
             let body = BodyConstraints::new(self.evaluator, rule, set_size);
             match self.solve(&body, body.conditions()) {

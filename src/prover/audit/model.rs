@@ -20,10 +20,10 @@ const MAX_ROUNDS: usize = 64;
 /// A result depends on a free predicate without given rows, on a recursion that needs too many
 /// rounds, or on a clause that [cannot be evaluated](super::evaluate).
 #[derive(Clone, Copy, PartialEq)]
-pub struct Unevaluable;
+pub(super) struct Unevaluable;
 
 /// The clauses of an [encoding](crate::induction::encoding), indexed for evaluation.
-pub struct IndexedEncoding {
+pub(super) struct IndexedEncoding {
     rules: ClausalProgram,
     /// The clauses of each predicate.
     clauses: Vec<Vec<CopyClause>>,
@@ -32,7 +32,7 @@ pub struct IndexedEncoding {
 }
 
 impl IndexedEncoding {
-    pub fn new(mut rules: ClausalProgram) -> Self {
+    pub(super) fn new(mut rules: ClausalProgram) -> Self {
         let mut graph = DiGraphMap::<PredicateId, ()>::new();
         let mut clauses = vec![Vec::new(); rules.predicates.len()];
         for mut clause in std::mem::take(&mut rules.clauses) {
@@ -63,7 +63,7 @@ impl IndexedEncoding {
 }
 
 /// The rows of the predicates of an encoding, which are computed on demand.
-pub struct EncodingModel<'m> {
+pub(super) struct EncodingModel<'m> {
     definitions: &'m IndexedEncoding,
     /// The program, with the network of this model.
     program: &'m Program,
@@ -75,7 +75,7 @@ pub struct EncodingModel<'m> {
 }
 
 impl<'m> EncodingModel<'m> {
-    pub fn new(
+    pub(super) fn new(
         definitions: &'m IndexedEncoding,
         program: &'m Program,
         constants: TermValues,
@@ -85,13 +85,13 @@ impl<'m> EncodingModel<'m> {
     }
 
     /// Returns the rows of a copy. As everywhere in an encoding, `None` is the empty copy.
-    pub fn rows_of_copy(&mut self, copy: Option<PredicateId>) -> Result<Rows, Unevaluable> {
+    pub(crate) fn rows_of_copy(&mut self, copy: Option<PredicateId>) -> Result<Rows, Unevaluable> {
         let Some(copy) = copy else { return Ok(Rows::new()) };
         self.rows(copy).map(Rc::unwrap_or_clone)
     }
 
     /// Whether a body has a match.
-    pub fn has_match(&mut self, body: &[ClauseLiteral]) -> Result<bool, Unevaluable> {
+    pub(super) fn has_match(&mut self, body: &[ClauseLiteral]) -> Result<bool, Unevaluable> {
         Ok(!self.matches(body)?.is_empty())
     }
 

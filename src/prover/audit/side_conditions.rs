@@ -14,7 +14,7 @@ use std::collections::BTreeSet;
 
 /// What a proof takes for granted about a relation. [`Self::describe`] spells out each variant.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum SideCondition {
+pub(super) enum SideCondition {
     Grows,
     Shrinks,
     SameAtEachStep,
@@ -28,7 +28,7 @@ type SideConditions = BTreeSet<(RelationId, SideCondition)>;
 
 /// Returns the conditions that a proof of a task may rest on. `prover` is `None` if the proof uses
 /// the analysis alone.
-pub fn assumed_by(task: ProofTask<'_>, prover: Option<&Prover<'_>>) -> SideConditions {
+pub(crate) fn assumed_by(task: ProofTask<'_>, prover: Option<&Prover<'_>>) -> SideConditions {
     let program = task.program;
     let mut conditions = SideConditions::new();
     if trusts_polarity(program, &task.analysis.polarity) {
@@ -103,7 +103,7 @@ fn add_from_translation(prover: &Prover<'_>, conditions: &mut SideConditions) {
 
 impl SideCondition {
     /// Returns the rest of a sentence that starts with the name of a relation.
-    pub fn describe(self) -> String {
+    pub(super) fn describe(self) -> String {
         match self {
             Self::Grows => "never loses a fact".to_string(),
             Self::Shrinks => "never gains a fact".to_string(),
@@ -116,7 +116,7 @@ impl SideCondition {
     }
 
     /// Returns false if two runs of an instance refute the condition for a relation.
-    pub fn is_consistent_with(
+    pub(crate) fn is_consistent_with(
         self,
         instance: &Program,
         relation: RelationId,

@@ -17,7 +17,7 @@ const LOCATION: usize = 0;
 
 /// A network with arbitrary facts, in which one node is about to take a step.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-pub struct TestState {
+pub(super) struct TestState {
     pub nodes: BTreeSet<Value>,
     /// The node that takes the step.
     pub actor: Value,
@@ -30,7 +30,7 @@ pub struct TestState {
 }
 
 impl TestState {
-    pub fn new(
+    pub(super) fn new(
         nodes: impl IntoIterator<Item = Value>,
         actor: Value,
         facts: BTreeSet<Fact>,
@@ -46,7 +46,7 @@ impl TestState {
 
     /// Returns the facts of a step of a run, together with what the snapshot after it shows of the
     /// rest of the network.
-    pub fn of_step(instance: &Program, trace: &RandomRun, index: usize) -> Self {
+    pub(super) fn of_step(instance: &Program, trace: &RandomRun, index: usize) -> Self {
         let record = &trace.steps[index];
         let actor = instance.node_value(record.node);
 
@@ -62,7 +62,7 @@ impl TestState {
     /// Returns states that differ from this one in one respect. If a rule fires here, they show
     /// whether its translation needs each fact, joins the right columns, and aggregates several
     /// matches correctly.
-    pub fn neighbors(&self) -> Vec<TestState> {
+    pub(super) fn neighbors(&self) -> Vec<TestState> {
         let mut neighbors: Vec<TestState> =
             self.facts.iter().flat_map(|fact| self.varying(fact)).collect();
 
@@ -83,7 +83,7 @@ impl TestState {
 
     /// Returns the states with and without a fact, and those that have a similar one instead of it
     /// or beside it.
-    pub fn varying(&self, fact: &Fact) -> Vec<TestState> {
+    pub(super) fn varying(&self, fact: &Fact) -> Vec<TestState> {
         let replaced_by = |facts: &[&Fact]| {
             let mut state = self.clone();
             state.facts.remove(fact);
@@ -103,7 +103,7 @@ impl TestState {
     /// Establishes the invariants of real states: locations are nodes, built-in relations are
     /// complete, shared facts are everywhere, and a lattice column has one value for each key.
     /// Returns `None` if such a column cannot hold the value that a fact has in it.
-    pub fn well_formed(mut self, evaluator: ClauseEvaluator<'_>) -> Option<TestState> {
+    pub(crate) fn well_formed(mut self, evaluator: ClauseEvaluator<'_>) -> Option<TestState> {
         let program = evaluator.program;
         self.add_missing_nodes(program);
         self.add_built_in_facts(program);
@@ -172,7 +172,7 @@ impl TestState {
     }
 
     /// Returns the facts of the actor, without their location.
-    pub fn local_facts(&self, program: &Program) -> BTreeSet<Fact> {
+    pub(crate) fn local_facts(&self, program: &Program) -> BTreeSet<Fact> {
         let is_local = |fact: &&Fact| {
             fact.values[LOCATION] == self.actor && !program.relation(fact.relation).observer
         };
@@ -180,7 +180,7 @@ impl TestState {
     }
 
     /// Describes the state for a bug report.
-    pub fn describe(&self, program: &Program) -> String {
+    pub(super) fn describe(&self, program: &Program) -> String {
         let show = |fact: &Fact| {
             let values = fact.values.iter().map(|&value| program.show_value(value)).join(", ");
             format!("{}(#{values})", program.relation(fact.relation).name)
@@ -190,7 +190,7 @@ impl TestState {
     }
 }
 
-pub fn without_location(fact: &Fact) -> Fact {
+pub(super) fn without_location(fact: &Fact) -> Fact {
     Fact { relation: fact.relation, values: fact.values[1..].into() }
 }
 

@@ -27,13 +27,13 @@ use std::collections::{BTreeMap, BTreeSet};
 type GivenRows = BTreeMap<PredicateId, Rows>;
 
 /// The transition system for all relations that can have one.
-pub struct TransitionChecker {
+pub(super) struct TransitionChecker {
     pub system: SymbolicSystem,
     definitions: IndexedEncoding,
 }
 
 impl TransitionChecker {
-    pub fn new(program: &Program, rules: &ClausalProgram) -> Self {
+    pub(super) fn new(program: &Program, rules: &ClausalProgram) -> Self {
         let mut tables: Vec<RelationAspect> = PredicateId::range(program.relations.len())
             .map(|relation| (Aspect::Plain, relation))
             .collect();
@@ -57,7 +57,7 @@ impl TransitionChecker {
 
     /// Returns what the system describes wrongly, if a run shows it in its first state or in the
     /// first `max_steps` steps that are [worth comparing](is_worth_comparing).
-    pub fn find_mistranslation(
+    pub(crate) fn find_mistranslation(
         &self,
         instance: &Program,
         trace: &RandomRun,

@@ -31,7 +31,7 @@
 
 mod arguments;
 
-pub use arguments::trusts_polarity;
+pub(crate) use arguments::trusts_polarity;
 
 use crate::claims::{ClaimId, Lemma, ProofClaim, Prover, Spreading};
 use crate::commutativity::{Views, basis};
@@ -44,7 +44,7 @@ use std::collections::BTreeSet;
 use std::mem::discriminant;
 
 /// The result of trying to prove that all fair runs agree on the outputs.
-pub enum Agreement {
+pub(crate) enum Agreement {
     /// It follows from these proved claims.
     Proved(Vec<ClaimId>),
     /// This is the first predicate on which runs may differ.
@@ -55,12 +55,12 @@ pub enum Agreement {
 type ClaimKind = fn(PredicateId) -> ProofClaim;
 
 impl Prover<'_> {
-    pub fn same_at_rest_claim(&self) -> Option<ClaimId> {
+    pub(crate) fn same_at_rest_claim(&self) -> Option<ClaimId> {
         self.claim_where(|entry| matches!(entry.claim, ProofClaim::SameAtRest(_)))
     }
 
     /// Tries to prove that all fair runs agree on the outputs, relation by relation.
-    pub fn prove_confluence(&mut self) -> Agreement {
+    pub(crate) fn prove_confluence(&mut self) -> Agreement {
         self.add_initial_arguments();
         let outputs = self.output_predicates();
         // The *cone* of the outputs consists of them and all that they depend on.
@@ -95,7 +95,7 @@ impl Prover<'_> {
     }
 
     /// Returns unproved `Late` claims from which the remaining outputs would follow.
-    pub fn output_claims(&mut self) -> Vec<ClaimId> {
+    pub(crate) fn output_claims(&mut self) -> Vec<ClaimId> {
         let outputs = self.output_predicates().into_iter();
         let open = outputs.filter(|&output| self.outcome_agreement(output).is_none()).collect();
         // The claims compare a node with itself, so a view need not be the same at all nodes.
@@ -106,7 +106,7 @@ impl Prover<'_> {
     }
 
     /// Tries `Stays`, `Ever` and `Late` for the predicates of a strongly connected component.
-    pub fn prove_component(&mut self, component: &[PredicateId], effort: QueryLimits) {
+    pub(crate) fn prove_component(&mut self, component: &[PredicateId], effort: QueryLimits) {
         self.draw_conclusions(component);
         if self.is_confluent()
             || self.rules.predicates[component[0]].kind == PredicateKind::Arbitrary
@@ -188,7 +188,7 @@ impl Prover<'_> {
     }
 
     /// Tries to prove `Ever` for some predicates together.
-    pub fn try_ever(&mut self, predicates: &[PredicateId]) {
+    pub(crate) fn try_ever(&mut self, predicates: &[PredicateId]) {
         let is_hopeless = predicates.iter().any(|&predicate| {
             self.proved_claim(ProofClaim::Ever, predicate).is_none()
                 && self.simulation_refutes(ProofClaim::Ever, predicate)
@@ -200,18 +200,22 @@ impl Prover<'_> {
     }
 
     /// Returns the `Ever` claims for some predicates, if all of them are proved.
-    pub fn proved_ever_claims(&self, predicates: &[PredicateId]) -> Option<Vec<ClaimId>> {
+    pub(crate) fn proved_ever_claims(&self, predicates: &[PredicateId]) -> Option<Vec<ClaimId>> {
         predicates.iter().map(|&predicate| self.proved_claim(ProofClaim::Ever, predicate)).collect()
     }
 
     /// Tries to prove [`Spreading`] for some predicates together.
-    pub fn try_spreading(&mut self, predicates: &BTreeSet<PredicateId>, role: Option<PredicateId>) {
+    pub(crate) fn try_spreading(
+        &mut self,
+        predicates: &BTreeSet<PredicateId>,
+        role: Option<PredicateId>,
+    ) {
         let claims = self.find_or_add_spreading_claims(predicates, role);
         self.prove_together(&claims, self.effort(share::SPREADING));
     }
 
     /// Returns the [`Spreading`] claims for some predicates, if all of them are proved.
-    pub fn proved_spreading_claims(
+    pub(crate) fn proved_spreading_claims(
         &mut self,
         predicates: &BTreeSet<PredicateId>,
         role: Option<PredicateId>,
@@ -271,7 +275,7 @@ impl Prover<'_> {
     }
 
     /// Returns the failed claim that best explains how runs may differ on a predicate.
-    pub fn claim_explaining_difference(&self, predicate: PredicateId) -> Option<ClaimId> {
+    pub(crate) fn claim_explaining_difference(&self, predicate: PredicateId) -> Option<ClaimId> {
         if !covers_fair_runs(self.task.program) || !self.rules.hints.is_empty() {
             return self.same_at_rest_claim();
         }

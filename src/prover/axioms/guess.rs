@@ -48,7 +48,7 @@ const MAX_KEY_CANDIDATES: usize = 8;
 const MAX_JOINS: usize = 256;
 
 /// Returns the guesses about the predicates in `cone` that no sample refutes, simple ones first.
-pub fn guess_lemmas(
+pub(crate) fn guess_lemmas(
     program: &Program,
     rules: &ClausalProgram,
     structure: &PredicateStructure,
@@ -324,7 +324,7 @@ fn candidate_keys(width: usize) -> Vec<Vec<usize>> {
 
 /// Returns bodies with an atom of each of two predicates. For each way to join them, these are
 /// `p(…), q(…)`, the same with one `!=` between their columns, and `p(…), notin q(…)`.
-pub fn two_atom_cubes(
+pub(crate) fn two_atom_cubes(
     rules: &ClausalProgram,
     first: PredicateId,
     second: PredicateId,

@@ -38,7 +38,7 @@ struct ConditionalProof {
 
 impl Prover<'_> {
     /// Proves as many claims as possible, each under the induction hypotheses for all of them.
-    pub fn prove_together(&mut self, claims: &[ClaimId], effort: QueryLimits) {
+    pub(crate) fn prove_together(&mut self, claims: &[ClaimId], effort: QueryLimits) {
         if !self.uses(Mechanism::RunAxioms) {
             return;
         }
@@ -76,7 +76,7 @@ impl Prover<'_> {
         used_claims(refutation).filter(|&used| used != claim && !self.is_proved(used)).collect()
     }
 
-    pub fn unproved_among(&self, claims: &[ClaimId]) -> Vec<ClaimId> {
+    pub(crate) fn unproved_among(&self, claims: &[ClaimId]) -> Vec<ClaimId> {
         claims.iter().copied().filter(|&claim| !self.is_proved(claim)).collect()
     }
 }

@@ -31,7 +31,7 @@ impl SymbolicRun<'_> {
     ///
     /// Call this last, because it covers only the uses of [`Self::ever`] and
     /// [`Self::snapshot_shows`] so far.
-    pub fn axioms(&self, cone: &BTreeSet<PredicateId>) -> Vec<Axiom> {
+    pub(crate) fn axioms(&self, cone: &BTreeSet<PredicateId>) -> Vec<Axiom> {
         let rules = self.setting.rules;
         // Building these axioms adds to `used_in_snapshot` if a clause reads a snapshot, so it must
         // come before that set is tested.

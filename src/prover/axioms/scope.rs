@@ -13,7 +13,7 @@ use dedalus::program::RuleKind;
 use smt::terms::{Axiom, SchemaScope, SmtTerm, Sort};
 
 /// The meaning of the schemas for one predicate, or for one sort of sets.
-pub struct PredicateScope<'a, 's> {
+pub(super) struct PredicateScope<'a, 's> {
     run: &'a SymbolicRun<'s>,
     /// The predicate for which `r` stands.
     index: PredicateId,
@@ -30,16 +30,16 @@ struct SetSorts<'a> {
 }
 
 impl<'a, 's> PredicateScope<'a, 's> {
-    pub fn new(run: &'a SymbolicRun<'s>, predicate: PredicateId) -> Self {
+    pub(super) fn new(run: &'a SymbolicRun<'s>, predicate: PredicateId) -> Self {
         Self { run, index: predicate, cancellation: 0, sets: None }
     }
 
     /// Returns a scope for schemas that do not mention `r`, so that any predicate will do.
-    pub fn for_run(run: &'a SymbolicRun<'s>) -> Self {
+    pub(crate) fn for_run(run: &'a SymbolicRun<'s>) -> Self {
         Self::new(run, run.setting.rules.node)
     }
 
-    pub fn for_cancellation(
+    pub(crate) fn for_cancellation(
         run: &'a SymbolicRun<'s>,
         timer: PredicateId,
         cancellation: usize,
@@ -47,12 +47,12 @@ impl<'a, 's> PredicateScope<'a, 's> {
         Self { cancellation, ..Self::new(run, timer) }
     }
 
-    pub fn for_sets(run: &'a SymbolicRun<'s>, set: &'a Sort, element: &'a [Sort]) -> Self {
+    pub(crate) fn for_sets(run: &'a SymbolicRun<'s>, set: &'a Sort, element: &'a [Sort]) -> Self {
         Self { sets: Some(SetSorts { set, element }), ..Self::for_run(run) }
     }
 
     /// Returns an axiom for each schema. `suffix` must make their names unique within the run.
-    pub fn instantiate(&self, schemas: &[&str], suffix: &str) -> Vec<Axiom> {
+    pub(super) fn instantiate(&self, schemas: &[&str], suffix: &str) -> Vec<Axiom> {
         let suffix = format!("{}{suffix}", self.run.suffix);
         schemas.iter().map(|schema| self.run.setting.theory.axiom(schema, &suffix, self)).collect()
     }

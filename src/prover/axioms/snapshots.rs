@@ -29,7 +29,7 @@ use std::collections::BTreeSet;
 
 /// The step in which the snapshot of a counterexample reads a local predicate.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum SnapshotStep {
+pub(crate) enum SnapshotStep {
     /// The node's latest step, or its next one if it has just started or restarted.
     During,
     /// The node's next step.
@@ -41,7 +41,7 @@ pub enum SnapshotStep {
 impl PredicateStructure {
     /// Returns the step in which a snapshot reads a predicate. If `is_fair`, the snapshot is a late
     /// one of a fair run, and otherwise the run is cut off there.
-    pub fn snapshot_step(
+    pub(crate) fn snapshot_step(
         &self,
         rules: &ClausalProgram,
         predicate: PredicateId,
@@ -75,7 +75,7 @@ impl PredicateStructure {
     ///
     /// With `is_late`, a finite predicate that accumulates is no longer disturbed. Two successive
     /// steps have the same facts of it by then, and the idle step lies between them.
-    pub fn disturbances(
+    pub(crate) fn disturbances(
         &self,
         rules: &ClausalProgram,
         predicate: PredicateId,
@@ -108,7 +108,7 @@ impl PredicateStructure {
 
     /// Whether a snapshot may show a lattice value that no step has, as when it joins `{1}` from
     /// *during* with `{2}` from *after*.
-    pub fn shows_joins(&self, rules: &ClausalProgram, predicate: PredicateId) -> bool {
+    pub(crate) fn shows_joins(&self, rules: &ClausalProgram, predicate: PredicateId) -> bool {
         match rules.predicates[predicate].kind {
             PredicateKind::Aggregate(AggregateKind::Collection | AggregateKind::Join(_), parts) => {
                 !self.grows[parts]

@@ -35,7 +35,7 @@ const SET_SCHEMAS: [&str; 12] = [
 impl SymbolicRun<'_> {
     /// Returns the axioms about the program's constants, and about the functions of values that
     /// occur in `query`.
-    pub fn value_axioms(&self, query: &[Axiom]) -> Vec<Axiom> {
+    pub(crate) fn value_axioms(&self, query: &[Axiom]) -> Vec<Axiom> {
         let rules = self.setting.rules;
         let mut axioms = symbol_axioms(&rules.constants);
         let mut functions = value_functions(query);

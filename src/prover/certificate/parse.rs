@@ -13,7 +13,7 @@ const MAX_NESTING: usize = 4;
 const PUNCTUATION: &str = " ~!@$%^*_-+=<>.?/";
 
 /// A header with the queries that follow it.
-pub struct Section<'t> {
+pub(super) struct Section<'t> {
     /// The line of the header, counted from 1.
     pub line: usize,
     pub header: Header,
@@ -21,14 +21,14 @@ pub struct Section<'t> {
 }
 
 /// A line of a query.
-pub struct Command<'t> {
+pub(super) struct Command<'t> {
     /// The line in the certificate, counted from 1.
     pub line: usize,
     pub text: &'t str,
 }
 
 /// Splits a certificate into sections, and drops its comments.
-pub fn parse_sections(certificate: &str) -> Result<Vec<Section<'_>>, CertificateFlaw> {
+pub(crate) fn parse_sections(certificate: &str) -> Result<Vec<Section<'_>>, CertificateFlaw> {
     let misplaced = |line| CertificateFlaw::in_line(line, "this line is not part of a claim");
     let mut sections: Vec<Section<'_>> = Vec::new();
     let mut open_query = Vec::new();
@@ -61,13 +61,13 @@ pub fn parse_sections(certificate: &str) -> Result<Vec<Section<'_>>, Certificate
 
 impl Command<'_> {
     /// Returns up to two words, such as `assert` and `clocks-grow` in `(assert (clocks-grow …))`.
-    pub fn first_words(&self) -> Vec<&str> {
+    pub(super) fn first_words(&self) -> Vec<&str> {
         self.text.split(['(', ' ', ')']).filter(|word| !word.is_empty()).take(2).collect()
     }
 
     /// Whether this only gives a term a name, which must start with `$` so that no axiom has it.
     /// Parameters are not allowed, because a few lines could then stand for a huge term.
-    pub fn is_abbreviation(&self, name: &str) -> bool {
+    pub(crate) fn is_abbreviation(&self, name: &str) -> bool {
         name.starts_with('$')
             && self.text.starts_with(&format!("(define-fun {name} () "))
             && self.is_simple()
@@ -75,7 +75,7 @@ impl Command<'_> {
 
     /// Whether this is a single shallow command without strings, quoted symbols, attributes or
     /// comments, any of which could hide a second command or a definition.
-    pub fn is_simple(&self) -> bool {
+    pub(crate) fn is_simple(&self) -> bool {
         let mut depth = 0;
         for (offset, character) in self.text.char_indices() {
             let opens_command = offset == 0 && character == '(';

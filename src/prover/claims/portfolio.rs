@@ -83,7 +83,7 @@ const BUFFER_BOOST: u64 = 8;
 impl Prover<'_> {
     /// Returns subsets of the axioms for a claim, each with its share of the work. The last one has
     /// all axioms.
-    pub fn portfolio(&self, claim: ClaimId, axioms: &[Axiom]) -> Vec<PortfolioEntry> {
+    pub(crate) fn portfolio(&self, claim: ClaimId, axioms: &[Axiom]) -> Vec<PortfolioEntry> {
         let selector = Selector::new(self, &self.entries[claim].claim);
         let predicates: Vec<_> =
             axioms.iter().map(|axiom| schema_predicate(axiom, &self.rules)).collect();

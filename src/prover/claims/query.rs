@@ -31,7 +31,7 @@ const UNREAD_NODE_COST: u8 = 4;
 
 /// The predicates about which a query has axioms.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum QueryExtent {
+pub(crate) enum QueryExtent {
     /// Those on which its claims and the assumptions depend.
     Cone,
     /// All of them. Checking a certificate needs this, because the original query may have had
@@ -42,7 +42,12 @@ pub enum QueryExtent {
 impl Prover<'_> {
     /// Returns axioms that have a model if a claim is violated, and `hypotheses` are not violated
     /// earlier in the run.
-    pub fn query(&self, claim: ClaimId, hypotheses: &[ClaimId], extent: QueryExtent) -> Vec<Axiom> {
+    pub(crate) fn query(
+        &self,
+        claim: ClaimId,
+        hypotheses: &[ClaimId],
+        extent: QueryExtent,
+    ) -> Vec<Axiom> {
         let goal = &self.entries[claim].claim;
         let runs = self.runs_for(goal);
         let cone = self.structure.cone(goal.predicates());
@@ -115,7 +120,9 @@ impl Prover<'_> {
 }
 
 /// Iterates over the predicates in the bodies of assumptions, and those of rings.
-pub fn predicates_in_assumptions(rules: &ClausalProgram) -> impl Iterator<Item = PredicateId> {
+pub(crate) fn predicates_in_assumptions(
+    rules: &ClausalProgram,
+) -> impl Iterator<Item = PredicateId> {
     rules.assumptions.iter().flat_map(|(_, statement)| match statement {
         Statement::Never(body) | Statement::Exists(body) => {
             body.iter().filter_map(ClauseLiteral::predicate).collect()
@@ -127,7 +134,7 @@ pub fn predicates_in_assumptions(rules: &ClausalProgram) -> impl Iterator<Item =
 
 /// Completes a query with the axioms about its runs, for the predicates in `cone`, and about
 /// values.
-pub fn with_background_axioms(
+pub(crate) fn with_background_axioms(
     mut axioms: Vec<Axiom>,
     runs: &[SymbolicRun<'_>],
     cone: &BTreeSet<PredicateId>,

@@ -17,7 +17,7 @@ use dedalus::program::PropertyKind;
 
 /// How much more than a property its lemmas may say.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Strengthening {
+pub(crate) enum Strengthening {
     /// Forget the snapshot only if all positive atoms in all rules of the property stay true, so
     /// that atoms which hold at different times eventually hold together.
     Exact,
@@ -28,7 +28,7 @@ pub enum Strengthening {
 
 /// Identifies a lemma of [`Prover::strengthen`], so that a certificate can name it.
 #[derive(Debug, Clone, Copy)]
-pub struct StrengthenedFrom {
+pub(crate) struct StrengthenedFrom {
     pub goal: ClaimId,
     pub mode: Strengthening,
     /// The index of the lemma in the result.
@@ -37,7 +37,7 @@ pub struct StrengthenedFrom {
 
 impl Prover<'_> {
     /// Adds the lemmas of [`Self::strengthen`] as claims, unless the goal already has some.
-    pub fn add_strengthened(&mut self, goal: ClaimId, mode: Strengthening) {
+    pub(crate) fn add_strengthened(&mut self, goal: ClaimId, mode: Strengthening) {
         let mut origins = self.entries.iter().filter_map(|entry| entry.strengthened_from);
         if origins.any(|origin| origin.goal == goal) {
             return;
@@ -56,7 +56,7 @@ impl Prover<'_> {
 
     /// Returns a lemma for each suitable rule of a `never` property about snapshots. If the goal is
     /// a lemma with `notin`, its exact strengthening is the version that looks back.
-    pub fn strengthen(&self, goal: ClaimId, mode: Strengthening) -> Vec<Lemma> {
+    pub(crate) fn strengthen(&self, goal: ClaimId, mode: Strengthening) -> Vec<Lemma> {
         let is_exact = mode == Strengthening::Exact;
         match &self.entries[goal].claim {
             ProofClaim::Snapshots(PropertyKind::Never, predicate) => {

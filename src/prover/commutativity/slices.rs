@@ -12,7 +12,7 @@ use std::collections::BTreeSet;
 
 /// Returns `roots` and all that a node reads to compute them, if the predicates in `empty` have no
 /// facts. It stops at what arrives.
-pub fn local_cone(
+pub(crate) fn local_cone(
     rules: &ClausalProgram,
     roots: &BTreeSet<PredicateId>,
     empty: &BTreeSet<PredicateId>,
@@ -23,7 +23,7 @@ pub fn local_cone(
 
 /// Like [`local_cone`], but goes on to what decides whether something is sent, cancelled or
 /// offered.
-pub fn global_cone(
+pub(crate) fn global_cone(
     rules: &ClausalProgram,
     roots: &BTreeSet<PredicateId>,
     empty: &BTreeSet<PredicateId>,
@@ -34,7 +34,7 @@ pub fn global_cone(
 
 /// Extends the predicates in `empty` by the local ones that have no facts without them, because
 /// each of their clauses needs an empty predicate or `is_disabled`.
-pub fn propagate_emptiness(
+pub(crate) fn propagate_emptiness(
     rules: &ClausalProgram,
     mut empty: BTreeSet<PredicateId>,
     is_disabled: &dyn Fn(&NormalClause) -> bool,
@@ -64,7 +64,7 @@ pub fn propagate_emptiness(
 }
 
 /// Returns the predicates that have no facts if only `updates` arrive, and no node restarts.
-pub fn empty_without_other_arrivals(
+pub(crate) fn empty_without_other_arrivals(
     rules: &ClausalProgram,
     updates: &BTreeSet<PredicateId>,
 ) -> BTreeSet<PredicateId> {
@@ -87,7 +87,7 @@ pub fn empty_without_other_arrivals(
 
 /// Returns the predicates that have facts in finitely many steps only, such as input events and the
 /// messages that only these trigger.
-pub fn brief_predicates(rules: &ClausalProgram) -> BTreeSet<PredicateId> {
+pub(crate) fn brief_predicates(rules: &ClausalProgram) -> BTreeSet<PredicateId> {
     let ending = PredicateId::range(rules.predicates.len())
         .filter(|&predicate| rules.predicates[predicate].ends);
     let eventually_empty = ending.chain(rules.restarts).collect();
@@ -96,7 +96,7 @@ pub fn brief_predicates(rules: &ClausalProgram) -> BTreeSet<PredicateId> {
 
 /// Returns whether a run has finitely many different facts of some predicates. A rule with a brief
 /// atom is no obstacle, because it passes on only finitely many of the values that it reads.
-pub fn are_finite(
+pub(crate) fn are_finite(
     rules: &ClausalProgram,
     predicates: &BTreeSet<PredicateId>,
     brief: &BTreeSet<PredicateId>,
@@ -112,7 +112,7 @@ pub fn are_finite(
 
 /// Whether a predicate exists and is a static input whose only column is a node, like `replica`
 /// after `nodes replica[3];`.
-pub fn is_role(rules: &ClausalProgram, predicate: PredicateId) -> bool {
+pub(crate) fn is_role(rules: &ClausalProgram, predicate: PredicateId) -> bool {
     rules.predicates.get(predicate.index()).is_some_and(|predicate| {
         predicate.time == TimeDomain::Static
             && predicate.kind == PredicateKind::Input
@@ -122,14 +122,14 @@ pub fn is_role(rules: &ClausalProgram, predicate: PredicateId) -> bool {
 
 /// Which predicates count as views.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub enum Views {
+pub(crate) enum Views {
     All,
     /// Only those that all nodes compute in the same way, unlike `mine(X) :- owner(#N, X, N);`.
     Uniform,
 }
 
 /// Whether a predicate is a *view*: each step computes it afresh, with deductive rules alone.
-pub fn is_view(rules: &ClausalProgram, predicate: PredicateId, views: Views) -> bool {
+pub(crate) fn is_view(rules: &ClausalProgram, predicate: PredicateId, views: Views) -> bool {
     let declaration = &rules.predicates[predicate];
     let is_computed = declaration.time == TimeDomain::Local
         && !declaration.is_kept
@@ -165,7 +165,7 @@ fn is_uniform(rules: &ClausalProgram, clause: &NormalClause) -> bool {
 /// A solver cannot compare two sums, joins or recursions, so each view that contains one is
 /// replaced by what it reads, unless it is `known`. For example, replicas agree on a sum if they
 /// agree on its members. If different nodes are compared, `kind` must be [`Views::Uniform`].
-pub fn basis(
+pub(crate) fn basis(
     rules: &ClausalProgram,
     structure: &PredicateStructure,
     wanted: &BTreeSet<PredicateId>,
@@ -217,7 +217,7 @@ fn is_opaque(
 
 /// Returns the located predicates that are left of `wanted` if `views` are replaced by what they
 /// read.
-pub fn unfold_views(
+pub(crate) fn unfold_views(
     rules: &ClausalProgram,
     structure: &PredicateStructure,
     wanted: &BTreeSet<PredicateId>,

@@ -24,7 +24,7 @@ const MAX_CHAIN_LENGTH: usize = 80;
 const ROOT: usize = 0;
 
 /// Returns the causes of the violation in a model of the axioms about runs.
-pub fn from_run(
+pub(crate) fn from_run(
     program: &Program,
     rules: &ClausalProgram,
     model: &PartialModel,

@@ -19,7 +19,7 @@ use std::collections::BTreeMap;
 /// The value of a true atom in a model.
 const TRUE: i64 = 1;
 
-pub struct ModelPrinter<'m> {
+pub(super) struct ModelPrinter<'m> {
     program: &'m Program,
     rules: &'m ClausalProgram,
     model: &'m PartialModel,
@@ -29,7 +29,11 @@ pub struct ModelPrinter<'m> {
 }
 
 impl<'m> ModelPrinter<'m> {
-    pub fn new(program: &'m Program, rules: &'m ClausalProgram, model: &'m PartialModel) -> Self {
+    pub(super) fn new(
+        program: &'m Program,
+        rules: &'m ClausalProgram,
+        model: &'m PartialModel,
+    ) -> Self {
         let mut names = BTreeMap::new();
         for constant in &rules.constants {
             if let TermHead::Function(function) = constant.term.head()
@@ -42,7 +46,7 @@ impl<'m> ModelPrinter<'m> {
     }
 
     /// Returns the name of a value, and invents one if it has none yet.
-    pub fn name_value(&mut self, class: ClassIndex, value: i64) -> String {
+    pub(crate) fn name_value(&mut self, class: ClassIndex, value: i64) -> String {
         if let Some(name) = self.names.get(&(class, value)) {
             return name.clone();
         }
@@ -63,7 +67,11 @@ impl<'m> ModelPrinter<'m> {
     }
 
     /// Prints a fact of a run without its time, or returns `None` if its predicate is a helper.
-    pub fn show_fact(&mut self, predicate: PredicateId, arguments: &[i64]) -> Option<String> {
+    pub(super) fn show_fact(
+        &mut self,
+        predicate: PredicateId,
+        arguments: &[i64],
+    ) -> Option<String> {
         let predicate = &self.rules.predicates[predicate];
         let columns = predicate.classes.iter().zip(arguments);
         let mut names: Vec<String> =
@@ -81,7 +89,7 @@ impl<'m> ModelPrinter<'m> {
 
     /// Prints a row of one of the tables in `facts`, or returns `None` if users do not know its
     /// predicate.
-    pub fn show_row(
+    pub(super) fn show_row(
         &mut self,
         table: RelationAspect,
         values: &[i64],
@@ -114,7 +122,7 @@ impl<'m> ModelPrinter<'m> {
 
     /// Prints what the model says about the sets and tuples that have names so far, such as
     /// `v2 in v1` and `v3 == (n1, 4)`.
-    pub fn show_compound_values(&mut self) -> Vec<String> {
+    pub(crate) fn show_compound_values(&mut self) -> Vec<String> {
         let mut texts = Vec::new();
         for ((class, value), name) in self.names.clone() {
             let Some(inner) = self.rules.compounds.get(&class) else { continue };

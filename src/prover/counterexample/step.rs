@@ -45,7 +45,7 @@ struct PrintedSection {
 }
 
 /// Describes a model in which an obligation fails. `lemma` is a body that would exclude it.
-pub fn from_obligation(
+pub(crate) fn from_obligation(
     induction: &mut Induction<'_, '_>,
     obligation: &Obligation,
     model: &PartialModel,

@@ -8,9 +8,9 @@ mod matching;
 mod print;
 mod terms;
 
-pub use matching::{CubeMatcher, NumericFacts, NumericRow};
-pub use print::{is_writable, show, show_atom};
-pub use terms::{CubeTerms, destructuring, variable_columns};
+pub(crate) use matching::{CubeMatcher, NumericFacts, NumericRow};
+pub(crate) use print::{is_writable, show, show_atom};
+pub(crate) use terms::{CubeTerms, destructuring, variable_columns};
 
 use crate::claims::Lemma;
 use crate::translate::rules::{
@@ -25,19 +25,19 @@ use smt::terms::Sort;
 use std::collections::BTreeMap;
 
 /// A comparison of a cube, with its left and its right side.
-pub type CubeComparison = (Comparator, Operand, Operand);
+pub(crate) type CubeComparison = (Comparator, Operand, Operand);
 
 /// The [class](crate::translate::sorts) and the sort of a column, as in
 /// [`ClausalProgram::columns`].
-pub type Column = (usize, Sort);
+pub(crate) type Column = (usize, Sort);
 
 /// Iterates over the tables of all atoms of a cube.
-pub fn tables(cube: &Cube) -> impl Iterator<Item = RelationAspect> {
+pub(crate) fn tables(cube: &Cube) -> impl Iterator<Item = RelationAspect> {
     cube.atoms().map(|(table, _)| *table)
 }
 
 /// Numbers the variables in the order in which they first occur.
-pub fn renumbered(mut cube: Cube) -> Cube {
+pub(crate) fn renumbered(mut cube: Cube) -> Cube {
     let mut numbers = BTreeMap::new();
     for variable in cube.variables_mut() {
         let next = numbers.len();
@@ -47,7 +47,7 @@ pub fn renumbered(mut cube: Cube) -> Cube {
 }
 
 /// Tidies a guessed cube, so that equal guesses are more likely to look the same.
-pub fn normalized(mut cube: Cube) -> Cube {
+pub(crate) fn normalized(mut cube: Cube) -> Cube {
     // A tuple need not be taken apart unless its fields are used.
     for index in (0..cube.patterns.len()).rev() {
         let occurrences = cube.variables().into_iter().counts();
@@ -75,7 +75,7 @@ pub fn normalized(mut cube: Cube) -> Cube {
 }
 
 /// Returns the cube that any fact of a table matches. Column c is the variable c.
-pub fn any_fact(rules: &ClausalProgram, table: RelationAspect) -> Cube {
+pub(crate) fn any_fact(rules: &ClausalProgram, table: RelationAspect) -> Cube {
     let row = (0..rules.columns(table).len()).map(Variable).collect();
     Cube { present: vec![(table, row)], ..Cube::default() }
 }
@@ -83,7 +83,7 @@ pub fn any_fact(rules: &ClausalProgram, table: RelationAspect) -> Cube {
 /// Returns a cube with two atoms of one predicate that agree in the `shared` columns. For the
 /// `tests`, column c of the first atom is the variable c, and an unshared column c of the second
 /// atom is the variable `width + c`.
-pub fn pair(
+pub(crate) fn pair(
     rules: &ClausalProgram,
     first: RelationAspect,
     second: Aspect,
@@ -103,7 +103,7 @@ pub fn pair(
 
 /// Returns the cubes that violate the keys of the relations that nodes carry, one for each column
 /// outside a key. For `table t(k -> v)`, this is `kept t(#N, K, V), kept t(#N, K, W), V != W`.
-pub fn key_violations(program: &Program, rules: &ClausalProgram) -> Vec<Cube> {
+pub(crate) fn key_violations(program: &Program, rules: &ClausalProgram) -> Vec<Cube> {
     let mut cubes = Vec::new();
     for key in &program.keys {
         let predicate = predicate_of(key.relation);
@@ -123,7 +123,7 @@ pub fn key_violations(program: &Program, rules: &ClausalProgram) -> Vec<Cube> {
 
 /// Returns the lemma for a cube about whole runs, if it is one that induction on the time of its
 /// first atom can prove. The cube may come from a certificate, so it is not trusted.
-pub fn lemma(cube: &Cube, rules: &ClausalProgram) -> Option<Lemma> {
+pub(crate) fn lemma(cube: &Cube, rules: &ClausalProgram) -> Option<Lemma> {
     let &((first_aspect, _), _) = cube.present.first()?;
     if first_aspect != Aspect::Plain || !is_positive(cube) || cube.is_about_states() {
         return None;
@@ -164,7 +164,7 @@ fn only_compares(cube: &Cube) -> bool {
 /// If facts hold at different times, then some state has all of them in `ever`, and in `sent` if
 /// they can only have arrived. A fact that only `@next` rules derive was `kept` before its step,
 /// but it need not stay, so it can be combined only with static facts.
-pub fn implied_lemma(invariant: &Cube, rules: &ClausalProgram) -> Option<Lemma> {
+pub(crate) fn implied_lemma(invariant: &Cube, rules: &ClausalProgram) -> Option<Lemma> {
     let is_static = |predicate: PredicateId| rules.predicates[predicate].time == TimeDomain::Static;
     let changing_count = tables(invariant).filter(|&(_, predicate)| !is_static(predicate)).count();
     let occurrences = invariant.variables().into_iter().counts();
@@ -200,12 +200,12 @@ pub fn implied_lemma(invariant: &Cube, rules: &ClausalProgram) -> Option<Lemma> 
 }
 
 /// Whether a cube reads a step that may be still to come.
-pub fn is_prophetic(cube: &Cube) -> bool {
+pub(crate) fn is_prophetic(cube: &Cube) -> bool {
     tables(cube).any(|(aspect, _)| aspect == Aspect::Sometime)
 }
 
 /// Numbers the variables that only negations have, right after the bound ones.
-pub fn with_dense_wildcards(mut cube: Cube) -> Cube {
+pub(crate) fn with_dense_wildcards(mut cube: Cube) -> Cube {
     let first_wildcard = cube.bound_variables().max().map_or(0, |last| last + 1);
     let mut numbers = BTreeMap::new();
     for variable in cube.variables_mut().into_iter().filter(|variable| **variable >= first_wildcard)

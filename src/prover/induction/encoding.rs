@@ -20,7 +20,7 @@
 
 mod step;
 
-pub use step::EncodedStep;
+pub(crate) use step::EncodedStep;
 
 use crate::translate::rules::{
     ClausalProgram, ClauseAtom, ClauseLiteral, NormalClause, PredicateId, PredicateKind,
@@ -33,18 +33,18 @@ use std::rc::Rc;
 
 /// The facts of a predicate in one step or state: the number of the query's predicate that has
 /// them, or `None` if there are known to be none.
-pub type PredicateCopy = Option<PredicateId>;
+pub(crate) type PredicateCopy = Option<PredicateId>;
 
 /// A symbolic set of facts, such as a state or a batch of messages. It maps predicates of the
 /// program to their copies, and the other predicates that change are empty.
-pub type EncodedFacts = BTreeMap<PredicateId, PredicateId>;
+pub(crate) type EncodedFacts = BTreeMap<PredicateId, PredicateId>;
 
 /// A clause for a copy: the arguments of its head, and its body.
-pub type CopyClause = (Vec<SmtTerm>, Vec<ClauseLiteral>);
+pub(crate) type CopyClause = (Vec<SmtTerm>, Vec<ClauseLiteral>);
 
 /// A query under construction. In a model of it, `given` has a match and nothing `forbidden` does.
 #[derive(Clone)]
-pub struct StepEncoding {
+pub(crate) struct StepEncoding {
     /// The rules of the program.
     pub program: Rc<ClausalProgram>,
     /// The dependencies among the predicates of `program`.
@@ -63,41 +63,41 @@ pub struct StepEncoding {
 }
 
 /// Gives a predicate a copy in a state, unless that copy is empty.
-pub fn insert_copy(state: &mut EncodedFacts, predicate: PredicateId, copy: PredicateCopy) {
+pub(crate) fn insert_copy(state: &mut EncodedFacts, predicate: PredicateId, copy: PredicateCopy) {
     if let Some(copy) = copy {
         state.insert(predicate, copy);
     }
 }
 
 /// Returns the variable for the location of a step that all nodes take.
-pub fn anywhere(rules: &ClausalProgram) -> SmtTerm {
+pub(crate) fn anywhere(rules: &ClausalProgram) -> SmtTerm {
     SmtTerm::variable("Here_", rules.node_sort())
 }
 
 /// Returns the variables for the parameters of a guard, which have these sorts.
-pub fn parameters(sorts: &[Sort]) -> Vec<SmtTerm> {
+pub(crate) fn parameters(sorts: &[Sort]) -> Vec<SmtTerm> {
     let sorts = sorts.iter().cloned().enumerate();
     sorts.map(|(index, sort)| SmtTerm::variable(format!("P{index}_"), sort)).collect()
 }
 
 /// Adds a guard to the body of a clause, and puts its parameters in front of the head.
-pub fn guarded(guard: &ClauseAtom, (row, mut body): CopyClause) -> CopyClause {
+pub(crate) fn guarded(guard: &ClauseAtom, (row, mut body): CopyClause) -> CopyClause {
     body.insert(0, ClauseLiteral::Positive(guard.clone()));
     ([&guard.arguments[1..], &row].concat(), body)
 }
 
 /// Returns the literal `left == right`.
-pub fn equal(left: &SmtTerm, right: &SmtTerm) -> ClauseLiteral {
+pub(crate) fn equal(left: &SmtTerm, right: &SmtTerm) -> ClauseLiteral {
     ClauseLiteral::Test(left.clone().equals(right.clone()))
 }
 
 /// Returns the literal `true` or `false`.
-pub fn truth(value: bool) -> ClauseLiteral {
+pub(crate) fn truth(value: bool) -> ClauseLiteral {
     ClauseLiteral::Test(SmtTerm::truth(value))
 }
 
 /// Returns a body without the literal `true`, or `None` if it has the literal `false`.
-pub fn simplified(mut body: Vec<ClauseLiteral>) -> Option<Vec<ClauseLiteral>> {
+pub(crate) fn simplified(mut body: Vec<ClauseLiteral>) -> Option<Vec<ClauseLiteral>> {
     if body.contains(&truth(false)) {
         return None;
     }
@@ -113,7 +113,7 @@ fn simplified_clauses(clauses: impl IntoIterator<Item = CopyClause>) -> Vec<Copy
 impl StepEncoding {
     /// Starts with the static clauses of a program. Its other predicates become static inputs, so
     /// an event now means "at some time", which is how assumptions read it.
-    pub fn new(program: ClausalProgram) -> StepEncoding {
+    pub(crate) fn new(program: ClausalProgram) -> StepEncoding {
         let mut rules = program.clone();
         let is_static =
             |predicate: PredicateId| program.predicates[predicate].time == TimeDomain::Static;
@@ -141,43 +141,43 @@ impl StepEncoding {
     }
 
     /// Whether a predicate of the program never changes, so that it needs no copies.
-    pub fn is_static(&self, predicate: PredicateId) -> bool {
+    pub(crate) fn is_static(&self, predicate: PredicateId) -> bool {
         self.program.predicates[predicate].time == TimeDomain::Static
     }
 
     /// Whether a predicate of the program records history.
-    pub fn is_history(&self, predicate: PredicateId) -> bool {
+    pub(crate) fn is_history(&self, predicate: PredicateId) -> bool {
         let predicate = &self.program.predicates[predicate];
         predicate.time == TimeDomain::Global && predicate.is_kept
     }
 
     /// Returns the variables `X.0`, `X.1`, … for the columns of a predicate. They are the same in
     /// each call, so two literals with such rows are about the same values.
-    pub fn row(&self, predicate: PredicateId) -> Vec<SmtTerm> {
+    pub(crate) fn row(&self, predicate: PredicateId) -> Vec<SmtTerm> {
         self.rules.generic_atom(predicate, "X.").arguments
     }
 
     /// Like [`Self::row`], with a given location.
-    pub fn row_at(&self, predicate: PredicateId, node: &SmtTerm) -> Vec<SmtTerm> {
+    pub(crate) fn row_at(&self, predicate: PredicateId, node: &SmtTerm) -> Vec<SmtTerm> {
         let mut row = self.row(predicate);
         row[0] = node.clone();
         row
     }
 
     /// Returns a new constant, about which nothing is known.
-    pub fn fresh_constant(&mut self, sort: Sort) -> SmtTerm {
+    pub(crate) fn fresh_constant(&mut self, sort: Sort) -> SmtTerm {
         self.constant_count += 1;
         SmtTerm::apply(format!("some!{}", self.constant_count), Vec::new(), sort)
     }
 
     /// Returns a new constant for each column of a row.
-    pub fn fresh_constants(&mut self, row: &[SmtTerm]) -> Vec<SmtTerm> {
+    pub(crate) fn fresh_constants(&mut self, row: &[SmtTerm]) -> Vec<SmtTerm> {
         row.iter().map(|column| self.fresh_constant(column.sort())).collect()
     }
 
     /// Returns the literal that a copy has a row, which is `false` for an empty copy. The
     /// parameters of the copy are filled in if the row lacks them.
-    pub fn has(&self, copy: Option<&PredicateId>, row: &[SmtTerm]) -> ClauseLiteral {
+    pub(crate) fn has(&self, copy: Option<&PredicateId>, row: &[SmtTerm]) -> ClauseLiteral {
         let Some(&predicate) = copy else { return truth(false) };
         let arguments = [&self.parameters_of(predicate, row.len()), row].concat();
         ClauseLiteral::Positive(ClauseAtom { predicate, arguments })
@@ -185,7 +185,7 @@ impl StepEncoding {
 
     /// Returns the literal that a predicate of the program, which may be static, has a row in a
     /// state.
-    pub fn holds_in(
+    pub(crate) fn holds_in(
         &self,
         state: &EncodedFacts,
         predicate: PredicateId,
@@ -204,24 +204,24 @@ impl StepEncoding {
     }
 
     /// Returns the guard for a step of a node, or with [`anywhere`] for a step of each node.
-    pub fn guard_at(&self, node: &SmtTerm) -> ClauseAtom {
+    pub(crate) fn guard_at(&self, node: &SmtTerm) -> ClauseAtom {
         ClauseAtom { predicate: self.rules.node, arguments: vec![node.clone()] }
     }
 
     /// Returns the literal that a value is a node of the network.
-    pub fn is_node(&self, node: &SmtTerm) -> ClauseLiteral {
+    pub(crate) fn is_node(&self, node: &SmtTerm) -> ClauseLiteral {
         ClauseLiteral::Positive(self.guard_at(node))
     }
 
     /// Assumes that a body has no match.
-    pub fn forbid(&mut self, source: AxiomSource, body: Vec<ClauseLiteral>) {
+    pub(crate) fn forbid(&mut self, source: AxiomSource, body: Vec<ClauseLiteral>) {
         if let Some(body) = simplified(body) {
             self.forbidden.push((source, body));
         }
     }
 
     /// Adds a predicate without clauses. It has the sorts of `row`, and is named after `original`.
-    pub fn declare(
+    pub(crate) fn declare(
         &mut self,
         original: PredicateId,
         kind: PredicateKind,
@@ -239,7 +239,7 @@ impl StepEncoding {
     }
 
     /// Adds a clause for a declared predicate.
-    pub fn add_clause(&mut self, predicate: PredicateId, (arguments, body): CopyClause) {
+    pub(crate) fn add_clause(&mut self, predicate: PredicateId, (arguments, body): CopyClause) {
         let Some(body) = simplified(body) else { return };
         self.rules.clauses.push(NormalClause {
             head: ClauseAtom { predicate, arguments },
@@ -253,7 +253,7 @@ impl StepEncoding {
 
     /// Returns a copy of `original` with these clauses, or `None` if all are trivially false. An
     /// aggregate is defined by `kind` alone, so its clause only gives the sorts.
-    pub fn define(
+    pub(crate) fn define(
         &mut self,
         original: PredicateId,
         kind: PredicateKind,
@@ -280,7 +280,7 @@ impl StepEncoding {
     }
 
     /// Returns a copy with the rows that match one of the bodies.
-    pub fn union<const N: usize>(
+    pub(crate) fn union<const N: usize>(
         &mut self,
         original: PredicateId,
         row: &[SmtTerm],
@@ -290,7 +290,7 @@ impl StepEncoding {
     }
 
     /// Returns a copy with the rows that match a body.
-    pub fn select(
+    pub(crate) fn select(
         &mut self,
         original: PredicateId,
         row: &[SmtTerm],
@@ -300,7 +300,7 @@ impl StepEncoding {
     }
 
     /// Returns a copy with any subset of the rows that match a body. The solver chooses which.
-    pub fn subset(
+    pub(crate) fn subset(
         &mut self,
         original: PredicateId,
         row: &[SmtTerm],
@@ -311,7 +311,7 @@ impl StepEncoding {
 
     /// Defines the predicate `name` as the projection of a body to some columns, and returns the
     /// literal that it has these columns.
-    pub fn project(
+    pub(crate) fn project(
         &mut self,
         name: &str,
         body: Vec<ClauseLiteral>,
@@ -325,7 +325,7 @@ impl StepEncoding {
 
     /// Returns the facts of some predicates that `left` has at the node of a guard, and `right`
     /// lacks.
-    pub fn difference(
+    pub(crate) fn difference(
         &mut self,
         guard: &ClauseAtom,
         left: &EncodedFacts,
@@ -349,7 +349,7 @@ impl StepEncoding {
     }
 
     /// Returns the facts of some predicates that a state has at `from`, as facts of the node `to`.
-    pub fn relocate(
+    pub(crate) fn relocate(
         &mut self,
         state: &EncodedFacts,
         from: &SmtTerm,
@@ -366,7 +366,7 @@ impl StepEncoding {
     }
 
     /// Returns the literal that one of the states has a fact.
-    pub fn has_any_fact(&mut self, states: &[&EncodedFacts]) -> ClauseLiteral {
+    pub(crate) fn has_any_fact(&mut self, states: &[&EncodedFacts]) -> ClauseLiteral {
         let copies = states.iter().flat_map(|state| state.values());
         let clauses: Vec<CopyClause> =
             copies.map(|copy| (Vec::new(), vec![self.has(Some(copy), &self.row(*copy))])).collect();
@@ -377,7 +377,7 @@ impl StepEncoding {
 
     /// Adds the same query about a second run of the same instance. Returns the number by which
     /// each copy in that run exceeds its original.
-    pub fn add_second_run(&mut self) -> usize {
+    pub(crate) fn add_second_run(&mut self) -> usize {
         let first_copy = self.program.predicates.len();
         let offset = self.rules.predicates.len() - first_copy;
         let shifted = |predicate: PredicateId| {
@@ -422,7 +422,7 @@ impl StepEncoding {
     }
 
     /// Whether the goal of the query forbids all facts of a copy.
-    pub fn is_empty(&self, copy: PredicateId) -> bool {
+    pub(crate) fn is_empty(&self, copy: PredicateId) -> bool {
         self.forbidden.iter().any(|(source, body)| match &body[..] {
             [ClauseLiteral::Positive(atom)] if atom.predicate == copy => {
                 *source == AxiomSource::Goal && atom.arguments == self.row(copy)
@@ -433,14 +433,14 @@ impl StepEncoding {
 
     /// Returns the predicates that the query reads with negative polarity, so that a further fact
     /// of them could invalidate a counterexample.
-    pub fn negatively_read(&self) -> BTreeSet<PredicateId> {
+    pub(crate) fn negatively_read(&self) -> BTreeSet<PredicateId> {
         let of_goal = self.forbidden.iter().filter(|(source, _)| *source == AxiomSource::Goal);
         self.negatively_read_with(of_goal.map(|(_, body)| &body[..]), Vec::new())
     }
 
     /// Like [`Self::negatively_read`], with these bodies as the forbidden ones. The predicates in
     /// `exact` count as read with both polarities.
-    pub fn negatively_read_with<'b>(
+    pub(crate) fn negatively_read_with<'b>(
         &self,
         forbidden: impl Iterator<Item = &'b [ClauseLiteral]>,
         exact: Vec<PredicateId>,

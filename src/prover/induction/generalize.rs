@@ -42,7 +42,7 @@ const MEMBER_COST: usize = 2;
 const ROLE_COST: usize = 2;
 
 /// The maximum cost of a cube that supports the goal, or supports a cube that the goal uses.
-pub const MAX_COST_NEAR_GOAL: usize = 22;
+pub(crate) const MAX_COST_NEAR_GOAL: usize = 22;
 
 /// Skeletons are drawn from this many facts of a counterexample, or from more if they are pairs.
 const MAX_FACTS: usize = 24;
@@ -55,7 +55,7 @@ const VISITS_PER_WORK: u64 = 32;
 
 /// Returns the maximum cost of a cube that helps to prove `supported`. A simple cube that needs a
 /// complicated one is probably false, in states that the simulation has missed.
-pub fn max_cost_to_support(supported: &Cube) -> usize {
+pub(crate) fn max_cost_to_support(supported: &Cube) -> usize {
     const SLACK: usize = 9;
     const ALWAYS_ALLOWED: usize = 17;
     let atoms = ATOM_COST * supported.present.len() + NEGATION_COST * supported.absent.len();
@@ -275,7 +275,7 @@ pub(super) struct Generalizer<'g> {
 impl<'g> Generalizer<'g> {
     /// Prepares a search for a cube that none of the `samples` matches, and that `is_wanted`
     /// accepts for the bad state that it comes from.
-    pub fn new(
+    pub(super) fn new(
         rules: &'g ClausalProgram,
         samples: Vec<&'g NumericFacts>,
         is_wanted: &'g dyn Fn(&Cube, &BadState<'_>) -> bool,
@@ -284,12 +284,12 @@ impl<'g> Generalizer<'g> {
     }
 
     /// Returns the effort so far, in the prover's units of work.
-    pub fn work(&self) -> u64 {
+    pub(super) fn work(&self) -> u64 {
         self.visits / VISITS_PER_WORK
     }
 
     /// Returns the cheapest cube that excludes one of the `states`, along with that state.
-    pub fn cheapest_cube<'b>(
+    pub(crate) fn cheapest_cube<'b>(
         &mut self,
         states: &'b [BadState<'b>],
         max_cost: usize,

@@ -30,7 +30,7 @@ pub enum HintStatus {
 
 impl Prover<'_> {
     /// Tries to prove each hint about states.
-    pub fn prove_hints(&mut self) {
+    pub(crate) fn prove_hints(&mut self) {
         let hints = self.rules.hints.clone();
         if let Some(mut induction) = self.start_induction(None) {
             induction.explains = false;
@@ -48,7 +48,7 @@ impl Prover<'_> {
     }
 
     /// Returns the result for each hint. Those that no proof has needed may get a few guesses.
-    pub fn judge_hints(&mut self) -> Vec<HintStatus> {
+    pub(crate) fn judge_hints(&mut self) -> Vec<HintStatus> {
         (0..self.rules.hints.len()).map(|hint| self.judge_hint(hint)).collect()
     }
 

@@ -228,7 +228,7 @@ fn causes(rules: &ClausalProgram, (predicate, columns): &Flow) -> Vec<Flow> {
 /// `ever put(#N, X), peer(#N, P), notin ever m(#P, X), notin flying m(#P, X)`. Returns `None`
 /// unless the clause leads from one of the `events` to another or to a `keep` relation, and is
 /// otherwise static.
-pub fn missing_effect(
+pub(crate) fn missing_effect(
     rules: &ClausalProgram,
     clause: &NormalClause,
     events: &BTreeSet<PredicateId>,

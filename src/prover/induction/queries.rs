@@ -83,12 +83,12 @@ impl Induction<'_, '_> {
     }
 
     /// Returns a query whose counterexample is shown as a step between two states.
-    pub fn step_query(&self, title: &str) -> Obligation {
+    pub(crate) fn step_query(&self, title: &str) -> Obligation {
         Obligation { is_about_step: true, ..self.new_query(title, Vec::new()) }
     }
 
     /// Returns a query that so far has only the transition system.
-    pub fn new_query(&self, title: &str, shown: Vec<ShownFacts>) -> Obligation {
+    pub(crate) fn new_query(&self, title: &str, shown: Vec<ShownFacts>) -> Obligation {
         Obligation {
             title: title.to_string(),
             encoding: self.system.encoding.clone(),
@@ -191,7 +191,7 @@ impl Induction<'_, '_> {
     /// Returns the tables of a counterexample that guesses may read and users get to see. Each
     /// comes with its copy in the reachable state before the step, or in `reordered` if that is
     /// given.
-    pub fn visible_tables(
+    pub(crate) fn visible_tables(
         &self,
         aspects: &[Aspect],
         reordered: Option<&EncodedFacts>,
@@ -203,13 +203,16 @@ impl Induction<'_, '_> {
     }
 
     /// Like [`Self::visible_tables`], for any version of the reachable state.
-    pub fn tables_in(&self, version: Version) -> BTreeMap<RelationAspect, PredicateId> {
+    pub(crate) fn tables_in(&self, version: Version) -> BTreeMap<RelationAspect, PredicateId> {
         let tables = self.visible_tables(self.aspects, None).into_keys();
         tables.filter_map(|table| Some((table, self.system.copy_of(table, version)?))).collect()
     }
 
     /// Like [`Self::visible_tables`], for the second state of an obligation.
-    pub fn second_tables(&self, obligation: &Obligation) -> BTreeMap<RelationAspect, PredicateId> {
+    pub(crate) fn second_tables(
+        &self,
+        obligation: &Obligation,
+    ) -> BTreeMap<RelationAspect, PredicateId> {
         let Some(second) = &obligation.second else { return BTreeMap::new() };
         let tables = self.visible_tables(obligation.aspects, None).into_keys();
         tables.filter_map(|table| Some((table, (*second.get(&table)?)?))).collect()

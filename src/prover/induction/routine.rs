@@ -28,7 +28,7 @@ const MAX_STATES: usize = 3000;
 
 impl Prover<'_> {
     /// Returns the routine invariants of the program. The first call finds them.
-    pub fn routine_invariants(&mut self) -> Rc<[Cube]> {
+    pub(crate) fn routine_invariants(&mut self) -> Rc<[Cube]> {
         if !self.uses(Mechanism::StateTemplates) {
             return Rc::default();
         }
@@ -53,7 +53,7 @@ impl Prover<'_> {
 
     /// Returns invariants that relate a state to its past, and may read `events` with `ever`. A
     /// proof with a prophecy also gets those about [monotonicity](super::monotonicity).
-    pub fn history_invariants(
+    pub(crate) fn history_invariants(
         &mut self,
         events: &BTreeSet<PredicateId>,
         has_prophecy: bool,
@@ -116,12 +116,12 @@ impl<'t> Templates<'t> {
         }
     }
 
-    pub fn is_sampled(&self, cube: &Cube) -> bool {
+    pub(super) fn is_sampled(&self, cube: &Cube) -> bool {
         CubeMatcher::new(cube).matches_any(self.states, u64::MAX)
     }
 
     /// Adds the first candidate that no state matches, and returns whether there is one.
-    pub fn add_first(&mut self, candidates: impl IntoIterator<Item = Cube>) -> bool {
+    pub(crate) fn add_first(&mut self, candidates: impl IntoIterator<Item = Cube>) -> bool {
         let survivor = candidates.into_iter().find(|cube| !self.is_sampled(cube));
         let is_found = survivor.is_some();
         self.found.extend(survivor);
@@ -332,12 +332,12 @@ pub(super) struct ClauseReader<'r> {
 }
 
 impl<'r> ClauseReader<'r> {
-    pub fn new(rules: &'r ClausalProgram) -> Self {
+    pub(super) fn new(rules: &'r ClausalProgram) -> Self {
         ClauseReader { rules, variables: Vec::new() }
     }
 
     /// Iterates over the variables that are still unused.
-    pub fn wildcards(&self) -> impl Iterator<Item = Operand> {
+    pub(super) fn wildcards(&self) -> impl Iterator<Item = Operand> {
         (self.variables.len()..).map(Variable)
     }
 
@@ -350,7 +350,7 @@ impl<'r> ClauseReader<'r> {
         self.variables.iter().position(|variable| variable == term).map(Variable)
     }
 
-    pub fn atom(
+    pub(super) fn atom(
         &mut self,
         aspect: Aspect,
         atom: &ClauseAtom,
@@ -360,7 +360,7 @@ impl<'r> ClauseReader<'r> {
     }
 
     /// Reads the static literals of a body, and leaves out those that a cube cannot have.
-    pub fn static_part(&mut self, clause: &NormalClause) -> Cube {
+    pub(crate) fn static_part(&mut self, clause: &NormalClause) -> Cube {
         let mut cube = Cube::default();
         for literal in &clause.body {
             if self.rules.time_of(literal) == TimeDomain::Static {

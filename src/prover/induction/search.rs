@@ -257,7 +257,7 @@ impl Induction<'_, '_> {
     }
 
     /// Whether a bounded search finds a simulated state that matches a cube.
-    pub fn is_sampled(&mut self, cube: &Cube) -> bool {
+    pub(crate) fn is_sampled(&mut self, cube: &Cube) -> bool {
         CubeMatcher::new(cube)
             .matches_any(&self.prover.sampled_states(SampleSet::Training), STEP_QUERY)
     }

@@ -34,7 +34,7 @@ use std::ops::{Index, IndexMut};
 
 /// One of the states that the system describes. Its number occurs in the names in certificates.
 #[derive(Clone, Copy)]
-pub enum Version {
+pub(crate) enum Version {
     /// The state before the actor's step.
     Before = 0,
     /// The state after the actor's step.
@@ -45,7 +45,7 @@ pub enum Version {
 
 /// A value for each [`Version`].
 #[derive(Clone, Copy, Default)]
-pub struct Versions<T> {
+pub(crate) struct Versions<T> {
     before: T,
     after: T,
     start: T,
@@ -74,10 +74,10 @@ impl<T> IndexMut<Version> for Versions<T> {
 }
 
 /// A state, as the copy of each of its tables.
-pub type StateCopies = BTreeMap<RelationAspect, PredicateCopy>;
+pub(crate) type StateCopies = BTreeMap<RelationAspect, PredicateCopy>;
 
 /// The transition system for a part of a program.
-pub struct SymbolicSystem {
+pub(crate) struct SymbolicSystem {
     /// The clauses and constraints, from which each query starts.
     pub encoding: StepEncoding,
     /// The node that takes the step.
@@ -116,7 +116,7 @@ pub struct SymbolicSystem {
 impl SymbolicSystem {
     /// Returns the system for all that some tables depend on, or `None` if that includes `crashed`,
     /// or an aggregate over history in a history rule.
-    pub fn new(
+    pub(crate) fn new(
         program: &Program,
         rules: &ClausalProgram,
         tables: &[RelationAspect],
@@ -161,7 +161,7 @@ impl SymbolicSystem {
     }
 
     /// Returns the copies for one aspect of a state.
-    pub fn state(&self, aspect: Aspect, version: Version) -> EncodedFacts {
+    pub(crate) fn state(&self, aspect: Aspect, version: Version) -> EncodedFacts {
         let mut state = EncodedFacts::new();
         for (&(table_aspect, predicate), versions) in &self.tables {
             if table_aspect == aspect {
@@ -172,7 +172,7 @@ impl SymbolicSystem {
     }
 
     /// Returns what the nodes carry, without the views of it.
-    pub fn kept(&self, version: Version) -> EncodedFacts {
+    pub(crate) fn kept(&self, version: Version) -> EncodedFacts {
         let mut state = self.state(Aspect::Kept, version);
         state.retain(|&predicate, _| self.encoding.program.has_state(predicate));
         state
@@ -181,7 +181,7 @@ impl SymbolicSystem {
     /// Returns the table with the facts of a predicate in the next idle step. For a view, this is
     /// what `kept` means. A carried predicate needs that aspect for its stored facts, so it uses
     /// [`Aspect::Plain`].
-    pub fn idle_table(&self, predicate: PredicateId) -> RelationAspect {
+    pub(crate) fn idle_table(&self, predicate: PredicateId) -> RelationAspect {
         if self.encoding.program.is_stored(predicate) {
             (Aspect::Plain, predicate)
         } else {
@@ -191,7 +191,7 @@ impl SymbolicSystem {
 
     /// Assumes that no node has or receives facts of some predicates, and that none is in flight.
     /// If they are input events, these have all happened.
-    pub fn assume_ended(&self, encoding: &mut StepEncoding, ended: &BTreeSet<PredicateId>) {
+    pub(crate) fn assume_ended(&self, encoding: &mut StepEncoding, ended: &BTreeSet<PredicateId>) {
         let kept = self.state(Aspect::Kept, Version::Before);
         let flying = self.state(Aspect::Flying, Version::Before);
         for (predicate, copy) in kept.iter().chain(&flying).chain(&self.batch) {
@@ -215,7 +215,7 @@ impl SymbolicSystem {
 
     /// Whether a cube, which may come from a certificate, is well-formed and reads only tables of
     /// this system.
-    pub fn can_express(&self, cube: &Cube) -> bool {
+    pub(crate) fn can_express(&self, cube: &Cube) -> bool {
         // Without the rules of a relation, we do not know whether nodes store it, and so not what
         // `kept` and `ever` mean for it.
         let rules = &self.encoding.program;
@@ -230,7 +230,7 @@ impl SymbolicSystem {
     }
 
     /// Returns a version of a table, or `None` if it is empty. The system must have this table.
-    pub fn copy_of(&self, table: RelationAspect, version: Version) -> PredicateCopy {
+    pub(crate) fn copy_of(&self, table: RelationAspect, version: Version) -> PredicateCopy {
         self.tables[&table][version]
     }
 
@@ -486,7 +486,7 @@ fn without_step_numbers(mut rules: ClausalProgram) -> ClausalProgram {
 
 /// Whether a system can describe a predicate and all that it depends on. It has no arbitrary global
 /// facts, such as `crashed`, and a local predicate cannot read a global one.
-pub fn can_describe(
+pub(crate) fn can_describe(
     rules: &ClausalProgram,
     structure: &PredicateStructure,
     root: PredicateId,

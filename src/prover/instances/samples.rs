@@ -8,10 +8,9 @@ mod fair_runs;
 mod reachable;
 mod recorder;
 
-pub use fair_runs::RefutedClaims;
-pub use reachable::{
-    SampleSet, SampledStep, SimulatedViolation, find_violation, sample_states, sample_steps,
-};
+pub(crate) use fair_runs::RefutedClaims;
+pub use reachable::SimulatedViolation;
+pub(crate) use reachable::{SampleSet, SampledStep, find_violation, sample_states, sample_steps};
 
 use super::InstanceGenerator;
 use super::generate::ORIGINAL_SEED;
@@ -41,7 +40,7 @@ const MAX_FACTS_PER_STEP: usize = 4096;
 
 /// What some random runs have derived.
 #[derive(Debug, Default)]
-pub struct SampledRuns {
+pub(crate) struct SampledRuns {
     /// All facts of each run.
     pub runs: Vec<NumericFacts>,
     /// The indices of the `never` properties that some run violates.
@@ -52,7 +51,7 @@ pub struct SampledRuns {
 
 impl SampledRuns {
     /// Simulates a few hundred runs, or as many as start within `max_work`.
-    pub fn simulate(
+    pub(crate) fn simulate(
         program: &Program,
         rules: &ClausalProgram,
         max_work: u64,

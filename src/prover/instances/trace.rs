@@ -16,10 +16,10 @@ use semantics::{Simulation, StepRecord};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The length of the random prefix, in steps for each node.
-pub const RANDOM_STEPS: usize = 4;
+pub(crate) const RANDOM_STEPS: usize = 4;
 
 /// A relation that still gets new values after this many rounds counts as infinite.
-pub const MAX_ROUNDS: usize = 200;
+pub(crate) const MAX_ROUNDS: usize = 200;
 
 /// A relation that got no new value in this many rounds has stopped growing.
 const QUIET_ROUNDS: usize = 6;
@@ -31,11 +31,11 @@ const MAX_WORK_WHILE_GROWING: usize = 1 << 17;
 const MAX_FACTS_PER_STEP: usize = 800;
 
 /// Facts with their nodes.
-pub type FactsAtNodes<'t> = BTreeSet<(NodeId, &'t Fact)>;
+pub(crate) type FactsAtNodes<'t> = BTreeSet<(NodeId, &'t Fact)>;
 
 /// A simulated run of an instance.
 #[derive(Default)]
-pub struct RandomRun {
+pub(crate) struct RandomRun {
     pub steps: Vec<StepRecord>,
     /// The initial snapshot and the one after each step, if the program has properties.
     pub snapshots: Vec<Option<BTreeSet<Fact>>>,
@@ -85,7 +85,7 @@ impl RandomRun {
     /// then rounds, until the run repeats itself or has evaluated `max_work` rules and facts. It
     /// may go on for longer while a relation that `is_watched` grows. Returns `None` if a rule
     /// fails or a limit of the budget is reached.
-    pub fn simulate(
+    pub(crate) fn simulate(
         program: &Program,
         delivery_rate: f64,
         max_work: usize,
@@ -146,7 +146,7 @@ impl RandomRun {
     /// Takes this many random steps. Messages are slow but never lost or duplicated, and if the
     /// program has restarts, every fifth step ends with one. Returns `None` if a rule fails or a
     /// limit is reached.
-    pub fn with_many_restarts(
+    pub(crate) fn with_many_restarts(
         program: &Program,
         steps: usize,
         random: &mut ChaCha8Rng,
@@ -232,17 +232,17 @@ impl RandomRun {
     }
 
     /// Iterates over the steps that a node takes.
-    pub fn steps_of(&self, node: NodeId) -> impl Iterator<Item = &StepRecord> {
+    pub(crate) fn steps_of(&self, node: NodeId) -> impl Iterator<Item = &StepRecord> {
         self.steps.iter().filter(move |record| record.node == node)
     }
 
     /// Returns the index of the latest step of a node among the first `count` steps.
-    pub fn latest_step_of(&self, node: NodeId, count: usize) -> Option<usize> {
+    pub(crate) fn latest_step_of(&self, node: NodeId, count: usize) -> Option<usize> {
         self.steps[..count].iter().rposition(|record| record.node == node)
     }
 
     /// Iterates over the pairs of a step and the next one of the same node.
-    pub fn successive_steps(&self) -> impl Iterator<Item = (&StepRecord, &StepRecord)> {
+    pub(crate) fn successive_steps(&self) -> impl Iterator<Item = (&StepRecord, &StepRecord)> {
         self.steps.iter().enumerate().filter_map(|(index, record)| {
             let previous = self.latest_step_of(record.node, index)?;
             Some((&self.steps[previous], record))
@@ -250,18 +250,18 @@ impl RandomRun {
     }
 
     /// Returns the steps that repeat forever, if the run is fair.
-    pub fn repeated(&self) -> Option<&[StepRecord]> {
+    pub(crate) fn repeated(&self) -> Option<&[StepRecord]> {
         Some(&self.steps[self.cycle_start?..])
     }
 
     /// Returns the facts of a relation that hold at some time, if the run is fair.
-    pub fn occurring(&self, relation: RelationId) -> Option<FactsAtNodes<'_>> {
+    pub(crate) fn occurring(&self, relation: RelationId) -> Option<FactsAtNodes<'_>> {
         let is_fair = self.cycle_start.is_some();
         if is_fair { Some(located(&self.steps, relation).collect()) } else { None }
     }
 
     /// Returns the facts of a relation that become permanently true, if the run is fair.
-    pub fn ultimate(&self, relation: RelationId) -> Option<FactsAtNodes<'_>> {
+    pub(crate) fn ultimate(&self, relation: RelationId) -> Option<FactsAtNodes<'_>> {
         let repeated = self.repeated()?;
         let stays = |(node, fact): &(NodeId, &Fact)| {
             let mut its_steps = repeated.iter().filter(|record| record.node == *node);
@@ -288,7 +288,7 @@ fn next_in_place_of(
 
 /// Whether all fair runs among `traces` have the same `summary` of a relation, which is
 /// [`RandomRun::occurring`] or [`RandomRun::ultimate`].
-pub fn agree(
+pub(crate) fn agree(
     traces: &[RandomRun],
     relation: RelationId,
     summary: fn(&RandomRun, RelationId) -> Option<FactsAtNodes<'_>>,
@@ -297,7 +297,7 @@ pub fn agree(
 }
 
 /// Iterates over the facts of a relation in a step.
-pub fn facts_of(record: &StepRecord, relation: RelationId) -> impl Iterator<Item = &Fact> {
+pub(crate) fn facts_of(record: &StepRecord, relation: RelationId) -> impl Iterator<Item = &Fact> {
     record.derived.of_relation(relation)
 }
 

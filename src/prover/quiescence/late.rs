@@ -24,7 +24,7 @@ use dedalus::program::cube::{Aspect, Cube};
 use smt::terms::{AxiomSource, SmtTerm, Sort};
 use std::collections::BTreeSet;
 
-pub struct LateSteps {
+pub(super) struct LateSteps {
     /// A query about any late step.
     pub query: Obligation,
     /// What the measures so far rule out.
@@ -40,7 +40,7 @@ pub struct LateSteps {
 
 impl LateSteps {
     /// Starts with the steps after all faults, events and `may` rules with a limit.
-    pub fn new(induction: &Induction<'_, '_>) -> LateSteps {
+    pub(super) fn new(induction: &Induction<'_, '_>) -> LateSteps {
         let system = &induction.system;
         let mut ended = brief_predicates(&system.encoding.program);
         let inputs = induction.prover.task.program.may_rules();
@@ -65,7 +65,7 @@ impl LateSteps {
     }
 
     /// Whether a clause may apply in a late step.
-    pub fn can_fire(&self, clause: &NormalClause) -> bool {
+    pub(super) fn can_fire(&self, clause: &NormalClause) -> bool {
         let head = clause.head.predicate;
         let is_silent = self.ended.contains(&head)
             || (clause.kind == RuleKind::Async && self.drained.contains(&head));
@@ -73,7 +73,7 @@ impl LateSteps {
     }
 
     /// Whether facts of a predicate may arrive in a late step, given that they can arrive at all.
-    pub fn may_arrive(&self, predicate: PredicateId) -> bool {
+    pub(crate) fn may_arrive(&self, predicate: PredicateId) -> bool {
         !self.ended.contains(&predicate) && !self.drained.contains(&predicate)
     }
 }
@@ -404,7 +404,7 @@ impl Quiescence<'_, '_, '_> {
 
 /// Returns the two bodies in which only one of two sets of facts has a row, unless they are the
 /// same copy.
-pub fn differences(
+pub(super) fn differences(
     encoding: &StepEncoding,
     left: &EncodedFacts,
     right: &EncodedFacts,

@@ -23,7 +23,7 @@ use std::rc::Rc;
 
 /// A set of rows that is computed from a state.
 #[derive(Clone)]
-pub struct MeasuredSet {
+pub(super) struct MeasuredSet {
     /// What the user is told, such as "the keys of `task`".
     pub name: String,
     /// The set is the union of these views.
@@ -40,14 +40,14 @@ pub struct MeasuredSet {
 
 /// The messages or timers of a predicate, perhaps only those with a symbol in some column.
 #[derive(Clone, Copy)]
-pub struct Traffic {
+pub(super) struct Traffic {
     pub predicate: PredicateId,
     pub filter: Option<(usize, Value)>,
 }
 
 /// Something that can happen in a step.
 #[derive(Clone)]
-pub enum Activity {
+pub(super) enum Activity {
     /// The step has a fact of this event.
     Occurs(PredicateId),
     /// It cancels a timer of this predicate that would otherwise be set afterwards.
@@ -61,7 +61,7 @@ pub enum Activity {
 
 impl Activity {
     /// Returns what else stops, once this does not happen in late steps.
-    pub fn consequence(&self) -> Option<Activity> {
+    pub(super) fn consequence(&self) -> Option<Activity> {
         match self {
             Activity::Sends(traffic) => Some(Activity::Pending(*traffic)),
             Activity::Gains(set) => Some(Activity::Loses(set.clone())),
@@ -71,7 +71,7 @@ impl Activity {
     }
 
     /// Whether it is about all facts of a predicate.
-    pub fn is_coarse(&self) -> bool {
+    pub(crate) fn is_coarse(&self) -> bool {
         match self {
             Activity::Occurs(_) | Activity::Cancels(_) => true,
             Activity::Sends(traffic) | Activity::Pending(traffic) => traffic.filter.is_none(),

@@ -142,14 +142,14 @@ impl Prover<'_> {
 
     /// Whether a claim is a `converge` declaration about state that is updated in place, which the
     /// axioms about runs hardly ever prove.
-    pub fn is_convergence_of_mutable_state(&self, claim: ClaimId) -> bool {
+    pub(crate) fn is_convergence_of_mutable_state(&self, claim: ClaimId) -> bool {
         let Some(property) = self.property_of(claim) else { return false };
         self.task.program.convergence(property.relation).is_some()
             && self.depends_on_mutable_state(claim)
     }
 
     /// Tries the claims about two runs, for components in the order of their dependencies.
-    pub fn try_components(&mut self, components: &[Vec<PredicateId>]) {
+    pub(crate) fn try_components(&mut self, components: &[Vec<PredicateId>]) {
         for pass in [Pass::Quick, Pass::Thorough] {
             self.try_commuting_outputs(components, pass);
             for component in components {

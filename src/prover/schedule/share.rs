@@ -2,87 +2,87 @@
 
 /// The fraction 1/n.
 #[derive(Debug, Clone, Copy)]
-pub struct Share(u64);
+pub(crate) struct Share(u64);
 
 impl Share {
-    pub fn of(self, work: u64) -> u64 {
+    pub(crate) fn of(self, work: u64) -> u64 {
         work / self.0
     }
 }
 
-pub const ALL: Share = Share(1);
+pub(crate) const ALL: Share = Share(1);
 
 // Of the work for one query, for `never` and lemmas from the axioms about runs.
 
 /// The first of two passes, if no guesses follow.
-pub const STATED_FIRST: Share = Share(6);
+pub(crate) const STATED_FIRST: Share = Share(6);
 /// The only pass before the guesses, and the one after the easy guesses.
-pub const STATED_BEFORE_GUESSES: Share = Share(64);
+pub(crate) const STATED_BEFORE_GUESSES: Share = Share(64);
 /// The first pass instead, if the program has lemmas.
-pub const WRITTEN_BEFORE_GUESSES: Share = Share(32);
+pub(crate) const WRITTEN_BEFORE_GUESSES: Share = Share(32);
 /// A pass once written lemmas or a round of guesses may help.
-pub const STATED_WITH_LEMMAS: Share = Share(8);
+pub(crate) const STATED_WITH_LEMMAS: Share = Share(8);
 /// A pass after each promising guess that is proved.
-pub const STATED_AFTER_GUESS: Share = Share(16);
+pub(crate) const STATED_AFTER_GUESS: Share = Share(16);
 /// Each guess in the first round.
-pub const EASY_GUESS: Share = Share(256);
+pub(crate) const EASY_GUESS: Share = Share(256);
 /// Each promising guess in the second round.
-pub const PROMISING_GUESS: Share = Share(32);
+pub(crate) const PROMISING_GUESS: Share = Share(32);
 /// The same in the third round.
-pub const HARD_GUESS: Share = Share(6);
+pub(crate) const HARD_GUESS: Share = Share(6);
 
 // Of the work for one query, for goals about fair runs from the same axioms.
 
 /// A `converge` of state that is updated in place.
-pub const MUTABLE_CONVERGENCE: Share = Share(16);
+pub(crate) const MUTABLE_CONVERGENCE: Share = Share(16);
 /// The quick pass for confluence.
-pub const QUICK_PASS: Share = Share(8);
+pub(crate) const QUICK_PASS: Share = Share(8);
 /// The same in an attempt that guesses.
-pub const QUICK_PASS_WITH_GUESSES: Share = Share(64);
+pub(crate) const QUICK_PASS_WITH_GUESSES: Share = Share(64);
 /// The thorough pass, if the guesses are still to come.
-pub const THOROUGH_PASS_BEFORE_GUESSES: Share = Share(4);
+pub(crate) const THOROUGH_PASS_BEFORE_GUESSES: Share = Share(4);
 /// The claim that all runs have the same updates.
-pub const SAME_UPDATES: Share = Share(4);
+pub(crate) const SAME_UPDATES: Share = Share(4);
 /// The claim that facts reach all replicas.
-pub const SPREADING: Share = Share(6);
+pub(crate) const SPREADING: Share = Share(6);
 
 // Of the general work.
 
 /// Guessing invariants for a lemma, of the work that is left.
-pub const GUESSES_FOR_LEMMA: Share = Share(2);
+pub(crate) const GUESSES_FOR_LEMMA: Share = Share(2);
 /// The same for a property.
-pub const GUESSES_FOR_GOAL: Share = Share(3);
+pub(crate) const GUESSES_FOR_GOAL: Share = Share(3);
 /// Simulating the runs that discard guesses.
-pub const SAMPLED_RUNS: Share = Share(4);
+pub(crate) const SAMPLED_RUNS: Share = Share(4);
 /// The same for states, of the largest limit.
-pub const SAMPLED_STATES: Share = Share(8);
+pub(crate) const SAMPLED_STATES: Share = Share(8);
 
 // Of the work that is left for commuting updates.
 
 /// The short first try of the plan for growth.
-pub const GROWTH_FIRST: Share = Share(10);
+pub(crate) const GROWTH_FIRST: Share = Share(10);
 /// What the other plans must leave for that plan.
-pub const GROWTH_RESERVE: Share = Share(4);
+pub(crate) const GROWTH_RESERVE: Share = Share(4);
 /// An output that depends on counting.
-pub const COUNTING_OUTPUT: Share = Share(16);
+pub(crate) const COUNTING_OUTPUT: Share = Share(16);
 /// The guesses for each obligation.
-pub const COMMUTING_GUESSES: Share = Share(3);
+pub(crate) const COMMUTING_GUESSES: Share = Share(3);
 /// The part of those guesses that any but the most promising plans get.
-pub const UNLIKELY_PLAN: Share = Share(3);
+pub(crate) const UNLIKELY_PLAN: Share = Share(3);
 /// The part that the obligation about idle steps gets.
-pub const IDLE_GUESSES: Share = Share(6);
+pub(crate) const IDLE_GUESSES: Share = Share(6);
 
 // Of the work for quiescence.
 
 /// The short first try, if nodes work in the background.
-pub const QUIESCENCE_FIRST: Share = Share(6);
+pub(crate) const QUIESCENCE_FIRST: Share = Share(6);
 /// The try that guesses about the history of operations.
-pub const QUIESCENCE_WITH_HISTORY: Share = Share(2);
+pub(crate) const QUIESCENCE_WITH_HISTORY: Share = Share(2);
 /// The guesses for one measure, of the work of the current try.
-pub const MEASURE_GUESSES: Share = Share(8);
+pub(crate) const MEASURE_GUESSES: Share = Share(8);
 /// The same for showing that late steps leave a view alone.
-pub const STEADY_GUESSES: Share = Share(8);
+pub(crate) const STEADY_GUESSES: Share = Share(8);
 /// The same for the agreement of replicas, if the goal does not ask for it.
-pub const AGREEMENT_GUESSES: Share = Share(16);
+pub(crate) const AGREEMENT_GUESSES: Share = Share(16);
 /// The same for a `converge` after that agreement has failed.
-pub const DISAGREEMENT_GUESSES: Share = Share(32);
+pub(crate) const DISAGREEMENT_GUESSES: Share = Share(32);

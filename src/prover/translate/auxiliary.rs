@@ -19,7 +19,7 @@ impl ClausalProgram {
     ///
     /// Often, a condition that holds once also holds in all *late* steps, that is, from some step
     /// on. That helps to prove confluence, and is a claim about only one run.
-    pub fn separate_latches(&mut self) {
+    pub(crate) fn separate_latches(&mut self) {
         let structure = PredicateStructure::new(self);
         for predicate in PredicateId::range(self.predicates.len()) {
             if self.is_latch(predicate, &structure) {
@@ -85,7 +85,7 @@ impl ClausalProgram {
     ///
     /// For `notin proposed(#_, V)`, the history has the values that any node has proposed so far,
     /// so that a lemma can say "before V was proposed".
-    pub fn add_histories(&mut self) {
+    pub(crate) fn add_histories(&mut self) {
         for mut clause in self.clauses.clone() {
             let head = self.predicates[clause.head.predicate].clone();
             let [ClauseLiteral::Positive(source)] = &clause.body[..] else { continue };

@@ -8,7 +8,7 @@ mod expressions;
 mod head;
 mod projection;
 
-pub use projection::ProjectionKey;
+pub(super) use projection::ProjectionKey;
 
 use super::Translator;
 use super::rules::{ClauseAtom, ClauseLiteral, PredicateId, TimeDomain, predicate_of};
@@ -23,7 +23,7 @@ use std::collections::BTreeSet;
 
 /// Who evaluates a rule, which decides how its atoms give their locations.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Viewpoint {
+pub(super) enum Viewpoint {
     /// All atoms are at the node of the rule, and have no term for it.
     Node,
     /// Each atom has its location as its first term. Besides observer rules, this applies to
@@ -39,7 +39,7 @@ struct TypedTerm {
 }
 
 /// A rule in translation. Call [`Self::read_body`], and then [`Self::add_clauses`].
-pub struct ClauseBuilder<'b, 'p> {
+pub(super) struct ClauseBuilder<'b, 'p> {
     translator: &'b mut Translator<'p>,
     rule: &'b Rule,
     /// Whether the body is read in a step, in a snapshot, or without regard to time.
@@ -57,7 +57,7 @@ pub struct ClauseBuilder<'b, 'p> {
 }
 
 impl<'b, 'p> ClauseBuilder<'b, 'p> {
-    pub fn new(
+    pub(super) fn new(
         translator: &'b mut Translator<'p>,
         rule: &'b Rule,
         time: TimeDomain,
@@ -83,12 +83,12 @@ impl<'b, 'p> ClauseBuilder<'b, 'p> {
     }
 
     /// Translates the body into [`Self::literals`].
-    pub fn read_body(&mut self) -> Result<(), TranslationError> {
+    pub(super) fn read_body(&mut self) -> Result<(), TranslationError> {
         self.read_body_without(&BTreeSet::new())
     }
 
     /// Like [`Self::read_body`], but weakens the body by skipping the atoms of some relations.
-    pub fn read_body_without(
+    pub(crate) fn read_body_without(
         &mut self,
         ignored: &BTreeSet<RelationId>,
     ) -> Result<(), TranslationError> {
@@ -116,7 +116,7 @@ impl<'b, 'p> ClauseBuilder<'b, 'p> {
     }
 
     /// Keeps the rule from applying in a step after which its node restarts.
-    pub fn require_no_restart(&mut self) {
+    pub(crate) fn require_no_restart(&mut self) {
         if let Some(restarts) = self.translator.rules.restarts
             && let Some(node) = self.location.clone()
         {

@@ -12,7 +12,7 @@ use dedalus::lattice::Lattice;
 use dedalus::program::{Feature, RelationId, RuleKind};
 
 impl Translator<'_> {
-    pub fn declare_predicates(&mut self) {
+    pub(crate) fn declare_predicates(&mut self) {
         let program = self.program;
         let relations = || RelationId::enumerate(&program.relations);
 
@@ -88,7 +88,7 @@ impl Translator<'_> {
     }
 
     /// Adds a local predicate whose only column is its location.
-    pub fn declare_step_flag(&mut self, name: &str, kind: PredicateKind) -> PredicateId {
+    pub(crate) fn declare_step_flag(&mut self, name: &str, kind: PredicateKind) -> PredicateId {
         let is_located = true;
         self.add_predicate(name, TimeDomain::Local, is_located, kind, vec![NODES])
     }

@@ -10,7 +10,7 @@ use smt::terms::SmtTerm;
 use std::collections::BTreeSet;
 
 impl Translator<'_> {
-    pub fn finish(self) -> ClausalProgram {
+    pub(super) fn finish(self) -> ClausalProgram {
         let Translator { mut rules, mut classes, functions, program, empty_sets, .. } = self;
         rules.functions = functions.iter().map(|entry| entry.function.clone()).collect();
         shared::drop_locations(&mut rules);

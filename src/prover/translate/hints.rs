@@ -12,7 +12,7 @@ use itertools::Itertools as _;
 use std::collections::BTreeMap;
 
 impl Translator<'_> {
-    pub fn add_hints(&mut self) {
+    pub(crate) fn add_hints(&mut self) {
         let premises = &self.program.premises;
         for (cube, _) in &premises.hints {
             let cube = self.with_predicates(cube, &[]);

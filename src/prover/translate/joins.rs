@@ -11,7 +11,7 @@ use smt::terms::Sort;
 use std::collections::BTreeSet;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum LeafKind {
+pub(crate) enum LeafKind {
     Set,
     Max,
     Min,
@@ -19,7 +19,7 @@ pub enum LeafKind {
 
 /// A step from a value to one of its parts.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct PathStep {
+pub(crate) struct PathStep {
     pub destructor: Destructor,
     /// The sorts of all parts.
     pub sorts: Vec<Sort>,
@@ -28,7 +28,7 @@ pub struct PathStep {
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct JoinLeaf {
+pub(crate) struct JoinLeaf {
     /// The lattice, as [`AggregateKind::Join`] identifies it.
     pub lattice: PredicateId,
     /// The sort of its values.
@@ -40,7 +40,7 @@ pub struct JoinLeaf {
 }
 
 /// Returns the leaves that rules or lemmas look at. Only the classes in `bottoms` can have `{}`.
-pub fn leaves(
+pub(crate) fn leaves(
     program: &Program,
     rules: &ClausalProgram,
     bottoms: &BTreeSet<ClassIndex>,
@@ -109,7 +109,7 @@ fn paths(
 }
 
 /// Whether a join only rearranges the values at the leaves.
-pub fn is_structural(lattice: &Lattice) -> bool {
+pub(crate) fn is_structural(lattice: &Lattice) -> bool {
     match lattice {
         Lattice::Max | Lattice::Min | Lattice::Set | Lattice::Bool(_) => true,
         Lattice::Map(values) => is_structural(values),

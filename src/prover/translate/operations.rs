@@ -6,22 +6,22 @@ use dedalus::program::rule::BinaryOperator;
 use smt::terms::{SmtOperator, SmtTerm, Sort, TermHead};
 
 /// Returns the term for `{}`, the least value of a lattice.
-pub fn bottom(sort: Sort) -> SmtTerm {
+pub(super) fn bottom(sort: Sort) -> SmtTerm {
     SmtTerm::apply("bottom", Vec::new(), sort)
 }
 
-pub fn if_then_else(condition: SmtTerm, if_true: SmtTerm, if_false: SmtTerm) -> SmtTerm {
+pub(crate) fn if_then_else(condition: SmtTerm, if_true: SmtTerm, if_false: SmtTerm) -> SmtTerm {
     SmtTerm::operation(SmtOperator::IfThenElse, [condition, if_true, if_false])
 }
 
 /// Returns the literal `element in set`, which can bind `element`.
-pub fn membership(element: SmtTerm, set: SmtTerm) -> ClauseLiteral {
+pub(crate) fn membership(element: SmtTerm, set: SmtTerm) -> ClauseLiteral {
     let formula = SmtTerm::apply("in", vec![element, set], Sort::Bool);
     ClauseLiteral::Match { formula: formula.clone().asked(0), pattern: formula }
 }
 
 /// Returns the arguments of a term if it applies the function with this name.
-pub fn arguments_of<'t>(name: &str, term: &'t SmtTerm) -> Option<&'t [SmtTerm]> {
+pub(crate) fn arguments_of<'t>(name: &str, term: &'t SmtTerm) -> Option<&'t [SmtTerm]> {
     match term.head() {
         TermHead::Function(function) if function.name == name => Some(term.parts()),
         _ => None,
@@ -29,7 +29,7 @@ pub fn arguments_of<'t>(name: &str, term: &'t SmtTerm) -> Option<&'t [SmtTerm]> 
 }
 
 /// Returns the formula that `left` is lexicographically less than `right`, which is equally long.
-pub fn precedes(left: &[SmtTerm], right: &[SmtTerm]) -> SmtTerm {
+pub(crate) fn precedes(left: &[SmtTerm], right: &[SmtTerm]) -> SmtTerm {
     SmtTerm::any((0..left.len()).map(|field| {
         let same_prefix = SmtTerm::equal_rows(&left[..field], &right[..field]);
         SmtTerm::all([same_prefix, less_than(left[field].clone(), right[field].clone())])
@@ -45,7 +45,7 @@ fn less_than(left: SmtTerm, right: SmtTerm) -> SmtTerm {
 }
 
 /// Returns the formula for a comparison in a rule.
-pub fn compare(comparator: Comparator, left: SmtTerm, right: SmtTerm) -> SmtTerm {
+pub(crate) fn compare(comparator: Comparator, left: SmtTerm, right: SmtTerm) -> SmtTerm {
     match comparator {
         Comparator::Eq => left.equals(right),
         Comparator::Ne => left.equals(right).negated(),
@@ -57,13 +57,13 @@ pub fn compare(comparator: Comparator, left: SmtTerm, right: SmtTerm) -> SmtTerm
 }
 
 /// Returns `-operand`.
-pub fn minus(operand: SmtTerm) -> SmtTerm {
+pub(super) fn minus(operand: SmtTerm) -> SmtTerm {
     SmtTerm::operation(SmtOperator::Subtract, [SmtTerm::integer(0), operand])
 }
 
 /// Returns the term for an arithmetic operation. Remainders and nonlinear operations become
 /// uninterpreted functions.
-pub fn arithmetic(operator: BinaryOperator, left: SmtTerm, right: SmtTerm) -> SmtTerm {
+pub(crate) fn arithmetic(operator: BinaryOperator, left: SmtTerm, right: SmtTerm) -> SmtTerm {
     let is_constant = |term: &SmtTerm| matches!(term.head(), TermHead::Integer(_));
     match operator {
         BinaryOperator::Add => SmtTerm::operation(SmtOperator::Add, [left, right]),

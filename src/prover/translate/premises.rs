@@ -57,14 +57,14 @@ pub fn roles(program: &Program) -> Vec<(RelationId, BTreeSet<Value>)> {
 }
 
 /// Returns the nodes that can have faults, unless all can.
-pub fn faulty_nodes(program: &Program) -> Option<BTreeSet<Value>> {
+pub(crate) fn faulty_nodes(program: &Program) -> Option<BTreeSet<Value>> {
     let ids = program.faults.nodes.as_ref()?;
     let faulty: BTreeSet<Value> = ids.iter().map(|&id| program.node_value(id)).collect();
     (faulty.len() < program.nodes.len()).then_some(faulty)
 }
 
 /// Returns the roles all of whose members are among `nodes`, and the rest of these nodes.
-pub fn split_into_roles(
+pub(crate) fn split_into_roles(
     nodes: &BTreeSet<Value>,
     roles: &[(RelationId, BTreeSet<Value>)],
 ) -> (Vec<RelationId>, Vec<Value>) {
@@ -90,7 +90,7 @@ fn has_role(role: RelationId, node: &SmtTerm) -> ClauseLiteral {
 impl Translator<'_> {
     /// Adds all assumptions, lemmas and hints (lemmas that only proofs read). The rules must be
     /// translated by now, because some assumptions are about their constants.
-    pub fn add_premises(&mut self) {
+    pub(crate) fn add_premises(&mut self) {
         let program = self.program;
         self.assume_declarations();
         self.assume_input_keys();
@@ -120,7 +120,7 @@ impl Translator<'_> {
     }
 
     /// Returns the literal that a term is a node of the network.
-    pub fn node_literal(&self, term: &SmtTerm) -> ClauseLiteral {
+    pub(crate) fn node_literal(&self, term: &SmtTerm) -> ClauseLiteral {
         ClauseLiteral::Positive(ClauseAtom {
             predicate: self.rules.node,
             arguments: vec![term.clone()],

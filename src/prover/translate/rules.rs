@@ -8,7 +8,7 @@
 //! There are two ways to tell time. Each node numbers its own *steps* from 1, and the *position* of
 //! a step is its place among the steps of all nodes in a run.
 
-pub use super::structure::PredicateStructure;
+pub(crate) use super::structure::PredicateStructure;
 
 use super::joins::JoinLeaf;
 use super::sorts::{ClassIndex, InnerClasses, ValuePart};
@@ -20,20 +20,20 @@ use dedalus::source::Span;
 use smt::terms::{SmtTerm, Sort};
 use std::collections::{BTreeMap, BTreeSet};
 
-pub use dedalus::program::cube::{PredicateId, predicate_of};
+pub(crate) use dedalus::program::cube::{PredicateId, predicate_of};
 
 /// Converts columns of a relation to those of its predicate, and adds the location, which is the
 /// predicate's column 0. So `[0, 2]` becomes `[0, 1, 3]`.
-pub fn with_location(columns: &[usize]) -> Vec<usize> {
+pub(crate) fn with_location(columns: &[usize]) -> Vec<usize> {
     std::iter::once(0).chain(columns.iter().map(|column| column + 1)).collect()
 }
 
 /// The class of the positions at which messages are sent.
-pub const STAMP: ClassIndex = usize::MAX;
+pub(crate) const STAMP: ClassIndex = usize::MAX;
 
 /// The kind of time with which the facts of a predicate vary.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum TimeDomain {
+pub(crate) enum TimeDomain {
     /// They never change. In a clause for such a predicate, other atoms mean "at some time".
     Static,
     /// The step of the node in the first column.
@@ -45,7 +45,7 @@ pub enum TimeDomain {
 
 /// How an aggregate combines the members of a group.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum AggregateKind {
+pub(crate) enum AggregateKind {
     Least,
     Greatest,
     Count,
@@ -58,7 +58,7 @@ pub enum AggregateKind {
 
 /// Where the facts of a predicate come from.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum PredicateKind {
+pub(crate) enum PredicateKind {
     /// They are exactly those that its local clauses derive, that it keeps, and that arrive.
     Derived,
     /// They are some of those that its clauses derive.
@@ -76,7 +76,7 @@ pub enum PredicateKind {
 
 /// What the `@async` clauses of a predicate do.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum ArrivalKind {
+pub(crate) enum ArrivalKind {
     /// They send a message.
     Message,
     /// They set a timer.
@@ -87,7 +87,7 @@ pub enum ArrivalKind {
 
 /// A `delete` rule of a timer.
 #[derive(Debug, Clone)]
-pub struct TimerCancellation {
+pub(crate) struct TimerCancellation {
     /// The predicate that the rule derives.
     pub head: PredicateId,
     /// For each column of `head`, the column of the timer that it must match.
@@ -96,7 +96,7 @@ pub struct TimerCancellation {
 
 /// A relation of the program, or a helper.
 #[derive(Debug, Clone)]
-pub struct Predicate {
+pub(crate) struct Predicate {
     /// A symbol of SMT-LIB that no other predicate has.
     pub name: String,
     /// The relation by which users know it. Helpers have none.
@@ -142,43 +142,43 @@ impl Predicate {
     /// for observers other than history. Positions range over all integers, including the
     /// infinitely many before the run, and an observer such as `none() :- notin p(#a)` needs no
     /// step to become true. So it can hold at all of these positions, none of which is the first.
-    pub fn has_first_step(&self) -> bool {
+    pub(crate) fn has_first_step(&self) -> bool {
         self.time != TimeDomain::Global || self.is_kept
     }
 
     /// If this is an aggregate, returns the predicate that it aggregates.
-    pub fn members(&self) -> Option<PredicateId> {
+    pub(crate) fn members(&self) -> Option<PredicateId> {
         if let PredicateKind::Aggregate(_, members) = self.kind { Some(members) } else { None }
     }
 
     /// Whether an [encoding of steps](crate::induction::encoding) has added it, which gives no
     /// classes to its columns.
-    pub fn is_encoded(&self) -> bool {
+    pub(crate) fn is_encoded(&self) -> bool {
         self.classes.len() < self.sorts.len()
     }
 
-    pub fn is_message_or_timer(&self) -> bool {
+    pub(crate) fn is_message_or_timer(&self) -> bool {
         matches!(self.arrival, Some(ArrivalKind::Message | ArrivalKind::Timer))
     }
 }
 
 /// A predicate with a term for each column, including the location but not the time.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-pub struct ClauseAtom {
+pub(crate) struct ClauseAtom {
     pub predicate: PredicateId,
     pub arguments: Vec<SmtTerm>,
 }
 
 impl ClauseAtom {
     /// Returns the node that has the fact. The predicate must be located.
-    pub fn location(&self) -> &SmtTerm {
+    pub(crate) fn location(&self) -> &SmtTerm {
         &self.arguments[0]
     }
 }
 
 /// A conjunct of a body.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-pub enum ClauseLiteral {
+pub(crate) enum ClauseLiteral {
     Positive(ClauseAtom),
     /// A negated atom, all of whose variables occur in other literals.
     Negative(ClauseAtom),
@@ -208,7 +208,7 @@ impl std::ops::Not for ClauseLiteral {
 
 impl ClauseLiteral {
     /// Returns its atom, whether or not that is negated.
-    pub fn atom(&self) -> Option<&ClauseAtom> {
+    pub(crate) fn atom(&self) -> Option<&ClauseAtom> {
         if let ClauseLiteral::Positive(atom) | ClauseLiteral::Negative(atom) = self {
             Some(atom)
         } else {
@@ -216,16 +216,16 @@ impl ClauseLiteral {
         }
     }
 
-    pub fn positive_atom(&self) -> Option<&ClauseAtom> {
+    pub(crate) fn positive_atom(&self) -> Option<&ClauseAtom> {
         if let ClauseLiteral::Positive(atom) = self { Some(atom) } else { None }
     }
 
     /// Returns the predicate of its atom, whether or not that is negated.
-    pub fn predicate(&self) -> Option<PredicateId> {
+    pub(crate) fn predicate(&self) -> Option<PredicateId> {
         self.atom().map(|atom| atom.predicate)
     }
 
-    pub fn terms(&self) -> Vec<&SmtTerm> {
+    pub(crate) fn terms(&self) -> Vec<&SmtTerm> {
         match self {
             ClauseLiteral::Positive(atom) | ClauseLiteral::Negative(atom) => {
                 atom.arguments.iter().collect()
@@ -235,7 +235,7 @@ impl ClauseLiteral {
         }
     }
 
-    pub fn terms_mut(&mut self) -> Vec<&mut SmtTerm> {
+    pub(crate) fn terms_mut(&mut self) -> Vec<&mut SmtTerm> {
         match self {
             ClauseLiteral::Positive(atom) | ClauseLiteral::Negative(atom) => {
                 atom.arguments.iter_mut().collect()
@@ -248,7 +248,7 @@ impl ClauseLiteral {
 
 /// A rule without aggregates or wildcards, which logic programming calls a normal clause.
 #[derive(Debug, Clone)]
-pub struct NormalClause {
+pub(crate) struct NormalClause {
     pub head: ClauseAtom,
     pub kind: RuleKind,
     /// The node that evaluates the body, or `None` for observers and shared predicates. A clause
@@ -283,12 +283,12 @@ impl NormalClause {
     }
 
     /// Iterates over the predicates of the body, including the negated ones.
-    pub fn body_predicates(&self) -> impl Iterator<Item = PredicateId> {
+    pub(crate) fn body_predicates(&self) -> impl Iterator<Item = PredicateId> {
         self.body.iter().filter_map(ClauseLiteral::predicate)
     }
 
     /// Whether the body has a positive atom of one of these predicates.
-    pub fn needs_any(&self, predicates: &BTreeSet<PredicateId>) -> bool {
+    pub(crate) fn needs_any(&self, predicates: &BTreeSet<PredicateId>) -> bool {
         let mut atoms = self.body.iter().filter_map(ClauseLiteral::positive_atom);
         atoms.any(|atom| predicates.contains(&atom.predicate))
     }
@@ -328,7 +328,7 @@ pub enum ProofAssumption {
 
 /// What an assumption says, in terms of predicates.
 #[derive(Debug, Clone)]
-pub enum Statement {
+pub(crate) enum Statement {
     /// The body has no match. Its atoms mean "at some time".
     Never(Vec<ClauseLiteral>),
     /// All nodes have the same facts of the predicate, so it needs no location.
@@ -357,7 +357,7 @@ pub enum Statement {
 
 /// A constant that the program uses in some class of columns, with the term that stands for it.
 #[derive(Debug, Clone)]
-pub struct ClauseConstant {
+pub(crate) struct ClauseConstant {
     pub class: ClassIndex,
     pub value: Value,
     pub term: SmtTerm,
@@ -365,7 +365,7 @@ pub struct ClauseConstant {
 
 /// One of [`Function::Map`], [`Function::Entries`] and [`Function::ToMap`].
 #[derive(Debug, Clone)]
-pub struct MapFunction {
+pub(crate) struct MapFunction {
     /// Its index in [`ClausalProgram::functions`].
     pub index: usize,
     /// The class of the pairs of a key and its value.
@@ -374,7 +374,7 @@ pub struct MapFunction {
 
 /// The translation of a program.
 #[derive(Debug, Clone, Default)]
-pub struct ClausalProgram {
+pub(crate) struct ClausalProgram {
     pub predicates: Vec<Predicate>,
     pub clauses: Vec<NormalClause>,
     /// Each assumption with what it says. One assumption can have several entries.
@@ -422,7 +422,7 @@ pub struct ClausalProgram {
 
 /// Escapes a text of the program for use in a name for the solver. Different texts give different
 /// results, and these contain only letters, digits, `_` and `%`.
-pub fn escaped(text: &str) -> String {
+pub(crate) fn escaped(text: &str) -> String {
     let escape = |c: char| {
         if c.is_ascii_alphanumeric() || c == '_' {
             c.to_string()
@@ -435,34 +435,34 @@ pub fn escaped(text: &str) -> String {
 
 impl ClausalProgram {
     /// Iterates over the predicates whose declarations pass a test.
-    pub fn predicates_where(
+    pub(crate) fn predicates_where(
         &self,
         test: impl Fn(&Predicate) -> bool,
     ) -> impl Iterator<Item = PredicateId> {
         PredicateId::range(self.predicates.len()).filter(move |&id| test(&self.predicates[id]))
     }
 
-    pub fn node_sort(&self) -> Sort {
+    pub(crate) fn node_sort(&self) -> Sort {
         self.node_sort.clone().unwrap_or(Sort::Int)
     }
 
     /// Returns the predicate in the heads of the clauses for a relation. That is its own, except
     /// for a lattice relation, whose clauses derive its *parts*, the values that it then merges.
-    pub fn head_predicate(&self, relation: PredicateId) -> PredicateId {
+    pub(crate) fn head_predicate(&self, relation: PredicateId) -> PredicateId {
         self.predicates[relation].members().unwrap_or(relation)
     }
 
     /// Iterates over the clauses with this predicate in their head.
-    pub fn clauses_of(&self, predicate: PredicateId) -> impl Iterator<Item = &NormalClause> {
+    pub(crate) fn clauses_of(&self, predicate: PredicateId) -> impl Iterator<Item = &NormalClause> {
         self.clauses.iter().filter(move |clause| clause.head.predicate == predicate)
     }
 
-    pub fn has_only_deductive_clauses(&self, predicate: PredicateId) -> bool {
+    pub(crate) fn has_only_deductive_clauses(&self, predicate: PredicateId) -> bool {
         self.clauses_of(predicate).all(|clause| clause.kind == RuleKind::Deductive)
     }
 
     /// Returns the kind of time with which a literal varies. One without an atom is static.
-    pub fn time_of(&self, literal: &ClauseLiteral) -> TimeDomain {
+    pub(crate) fn time_of(&self, literal: &ClauseLiteral) -> TimeDomain {
         literal.predicate().map_or(TimeDomain::Static, |predicate| self.predicates[predicate].time)
     }
 
@@ -479,13 +479,17 @@ impl ClausalProgram {
     }
 
     /// Returns the class and the sort of a place inside the values of a class, if rules use it.
-    pub fn inner_column(&self, class: ClassIndex, part: ValuePart) -> Option<(ClassIndex, Sort)> {
+    pub(crate) fn inner_column(
+        &self,
+        class: ClassIndex,
+        part: ValuePart,
+    ) -> Option<(ClassIndex, Sort)> {
         let inner = *self.compounds.get(&class)?.get(&part)?;
         Some((inner, self.class_sorts[&inner].clone()))
     }
 
     /// Returns some classes, and those inside their values at any depth.
-    pub fn with_inner_classes(
+    pub(crate) fn with_inner_classes(
         &self,
         classes: impl IntoIterator<Item = ClassIndex>,
     ) -> BTreeSet<ClassIndex> {
@@ -502,7 +506,7 @@ impl ClausalProgram {
     }
 
     /// If a predicate has the parts of a lattice relation, returns that relation's predicate.
-    pub fn merged_from(&self, parts: PredicateId) -> Option<PredicateId> {
+    pub(crate) fn merged_from(&self, parts: PredicateId) -> Option<PredicateId> {
         if !self.predicates[parts].is_part {
             return None;
         }
@@ -510,14 +514,14 @@ impl ClausalProgram {
     }
 
     /// Whether a node may have facts of a predicate between two steps, or before its first one.
-    pub fn has_state(&self, predicate: PredicateId) -> bool {
+    pub(crate) fn has_state(&self, predicate: PredicateId) -> bool {
         let stores_facts =
             |clause: &NormalClause| clause.kind == RuleKind::Inductive || clause.step == Some(1);
         self.predicates[predicate].is_kept || self.clauses_of(predicate).any(stores_facts)
     }
 
     /// Whether a predicate [has state](Self::has_state), or is a lattice relation whose parts do.
-    pub fn is_stored(&self, predicate: PredicateId) -> bool {
+    pub(crate) fn is_stored(&self, predicate: PredicateId) -> bool {
         let parts = self.head_predicate(predicate);
         self.has_state(if self.predicates[parts].is_part { parts } else { predicate })
     }
@@ -525,7 +529,7 @@ impl ClausalProgram {
     /// Returns the class and the sort of each column of a predicate under an aspect, such as `kept`
     /// or `flying`. Messages that are in flight or were sent have two extra columns: the sender,
     /// and the position at which it sent them.
-    pub fn columns(&self, (aspect, predicate): RelationAspect) -> Vec<(ClassIndex, Sort)> {
+    pub(crate) fn columns(&self, (aspect, predicate): RelationAspect) -> Vec<(ClassIndex, Sort)> {
         let Predicate { classes, sorts, arrival, .. } = &self.predicates[predicate];
         let mut columns: Vec<_> = classes.iter().copied().zip(sorts.iter().cloned()).collect();
         if matches!(aspect, Aspect::Flying | Aspect::Sent) && *arrival == Some(ArrivalKind::Message)
@@ -538,7 +542,7 @@ impl ClausalProgram {
     /// Returns `roots` and all predicates that they depend on, given that those in `empty` have no
     /// facts. With `follows_arrivals`, this includes what decides whether something is sent,
     /// canceled or offered.
-    pub fn dependencies(
+    pub(crate) fn dependencies(
         &self,
         roots: impl IntoIterator<Item = PredicateId>,
         empty: &BTreeSet<PredicateId>,
@@ -570,7 +574,7 @@ impl ClausalProgram {
     }
 
     /// Whether a predicate counts, sums or collects facts that change, as a quorum of votes does.
-    pub fn is_counting(&self, predicate: PredicateId) -> bool {
+    pub(crate) fn is_counting(&self, predicate: PredicateId) -> bool {
         let predicate = &self.predicates[predicate];
         let PredicateKind::Aggregate(function, _) = predicate.kind else { return false };
         predicate.time != TimeDomain::Static
@@ -582,7 +586,7 @@ impl ClausalProgram {
 
     /// Whether each clause of a predicate reads at most one atom that changes, and does not negate
     /// it, as in `log(V) :- commit(V)`.
-    pub fn is_copy(&self, predicate: PredicateId) -> bool {
+    pub(crate) fn is_copy(&self, predicate: PredicateId) -> bool {
         self.clauses_of(predicate).all(|clause| {
             let changes = |literal: &&ClauseLiteral| self.time_of(literal) != TimeDomain::Static;
             let changing: Vec<&ClauseLiteral> = clause.body.iter().filter(changes).collect();
@@ -591,12 +595,12 @@ impl ClausalProgram {
     }
 
     /// Whether proofs may assume that some messages arrive in the order of their stamps.
-    pub fn has_fifo(&self) -> bool {
+    pub(crate) fn has_fifo(&self) -> bool {
         self.assumptions.iter().any(|(assumption, _)| *assumption == ProofAssumption::Fifo)
     }
 
     /// Returns the only literal of a clause that is not static, if that is a positive atom.
-    pub fn sole_trigger<'c>(&self, clause: &'c NormalClause) -> Option<&'c ClauseAtom> {
+    pub(crate) fn sole_trigger<'c>(&self, clause: &'c NormalClause) -> Option<&'c ClauseAtom> {
         let mut changing =
             clause.body.iter().filter(|literal| self.time_of(literal) != TimeDomain::Static);
         match (changing.next(), changing.next(), clause.step) {
@@ -607,7 +611,7 @@ impl ClausalProgram {
 
     /// Adds a predicate. If its name is taken, a number is appended. Any part of the name that
     /// comes from the program must be [`escaped`].
-    pub fn add_predicate(
+    pub(crate) fn add_predicate(
         &mut self,
         name: &str,
         time: TimeDomain,
@@ -640,7 +644,7 @@ impl ClausalProgram {
     }
 
     /// Returns an atom whose arguments are the variables `{prefix}0`, `{prefix}1`, and so on.
-    pub fn generic_atom(&self, predicate: PredicateId, prefix: &str) -> ClauseAtom {
+    pub(crate) fn generic_atom(&self, predicate: PredicateId, prefix: &str) -> ClauseAtom {
         let sorts = self.predicates[predicate].sorts.iter().enumerate();
         let variables = sorts
             .map(|(column, sort)| SmtTerm::variable(format!("{prefix}{column}"), sort.clone()));

@@ -18,21 +18,21 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 
 /// Identifies a class of columns.
-pub type ClassIndex = usize;
+pub(crate) type ClassIndex = usize;
 
 /// The class of nodes.
-pub const NODES: ClassIndex = 0;
+pub(crate) const NODES: ClassIndex = 0;
 
 /// The name of a sort of sets spells out nested sets up to this depth. A limit is needed because a
 /// class can be the class of its own elements.
 const MAX_DEPTH: usize = 4;
 
 /// The classes inside the values of a class.
-pub type InnerClasses = BTreeMap<ValuePart, ClassIndex>;
+pub(crate) type InnerClasses = BTreeMap<ValuePart, ClassIndex>;
 
 /// A place inside a set, a tuple or a map.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum ValuePart {
+pub(crate) enum ValuePart {
     SetElement,
     TupleField {
         arity: usize,
@@ -44,7 +44,7 @@ pub enum ValuePart {
 
 impl ValuePart {
     /// Returns the places that a destructor with this many parts reads.
-    pub fn read_by(destructor: Destructor, arity: usize) -> Vec<ValuePart> {
+    pub(crate) fn read_by(destructor: Destructor, arity: usize) -> Vec<ValuePart> {
         match destructor {
             Destructor::Fields => {
                 (0..arity).map(|index| ValuePart::TupleField { arity, index }).collect()
@@ -71,42 +71,42 @@ impl SortFacts for Class {
 /// The classes so far. Until they are complete, terms have [placeholders](Self::placeholder) as
 /// their sorts.
 #[derive(Debug)]
-pub struct Classes {
+pub(crate) struct Classes {
     unifier: Unifier<ValuePart, Class>,
 }
 
 impl Classes {
-    pub fn new() -> Self {
+    pub(crate) fn new() -> Self {
         Classes { unifier: Unifier::with_slots(NODES + 1) }
     }
 
     /// Adds a class about which nothing is known yet.
-    pub fn fresh(&mut self) -> ClassIndex {
+    pub(crate) fn fresh(&mut self) -> ClassIndex {
         self.unifier.new_slot()
     }
 
     /// Returns the least class that was unified with this one.
-    pub fn root(&self, class: ClassIndex) -> ClassIndex {
+    pub(crate) fn root(&self, class: ClassIndex) -> ClassIndex {
         self.unifier.sort(class)
     }
 
     /// Merges two classes, and also the classes of their corresponding fields and elements.
-    pub fn unify(&mut self, left: ClassIndex, right: ClassIndex) {
+    pub(crate) fn unify(&mut self, left: ClassIndex, right: ClassIndex) {
         self.unifier.unify(left, right);
     }
 
     /// Notes that a rule uses the order of the values of a class, as `<` and `max` do.
-    pub fn mark_ordered(&mut self, class: ClassIndex) {
+    pub(crate) fn mark_ordered(&mut self, class: ClassIndex) {
         self.unifier.facts_mut(class).is_ordered = true;
     }
 
     /// Notes that a class contains numbers, which also makes it ordered.
-    pub fn mark_numeric(&mut self, class: ClassIndex) {
+    pub(crate) fn mark_numeric(&mut self, class: ClassIndex) {
         *self.unifier.facts_mut(class) = Class { is_ordered: true, is_number: true };
     }
 
     /// Marks the fields of ordered tuples as ordered. The classes must be complete.
-    pub fn order_fields(&mut self) {
+    pub(crate) fn order_fields(&mut self) {
         let ordered = self.unifier.sorts().filter(|&class| self.unifier.facts(class).is_ordered);
         let with_fields = reachable(ordered, |class| {
             let parts = self.unifier.parts(class).iter();
@@ -119,27 +119,27 @@ impl Classes {
     }
 
     /// Returns the class of the field `index` in those tuples of a class that have `arity` fields.
-    pub fn field(&mut self, class: ClassIndex, arity: usize, index: usize) -> ClassIndex {
+    pub(crate) fn field(&mut self, class: ClassIndex, arity: usize, index: usize) -> ClassIndex {
         self.find_or_add_inner(class, ValuePart::TupleField { arity, index })
     }
 
     /// Notes that a class contains sets, and returns the class of their elements.
-    pub fn elements(&mut self, class: ClassIndex) -> ClassIndex {
+    pub(crate) fn elements(&mut self, class: ClassIndex) -> ClassIndex {
         self.find_or_add_inner(class, ValuePart::SetElement)
     }
 
     /// Returns the class of a place inside the values of a class.
-    pub fn find_or_add_inner(&mut self, class: ClassIndex, part: ValuePart) -> ClassIndex {
+    pub(crate) fn find_or_add_inner(&mut self, class: ClassIndex, part: ValuePart) -> ClassIndex {
         let fresh = self.fresh();
         self.unifier.part_or(class, part, fresh)
     }
 
-    pub fn is_number(&self, class: ClassIndex) -> bool {
+    pub(crate) fn is_number(&self, class: ClassIndex) -> bool {
         self.unifier.facts(class).is_number
     }
 
     /// Returns the classes inside the values of a class, if it has tuples or sets.
-    pub fn inner_classes(&self, class: ClassIndex) -> Option<InnerClasses> {
+    pub(crate) fn inner_classes(&self, class: ClassIndex) -> Option<InnerClasses> {
         let inner = self.unifier.parts(class);
         if inner.is_empty() {
             return None;
@@ -148,12 +148,12 @@ impl Classes {
     }
 
     /// Returns a temporary sort for a class, whose name is the index of the class.
-    pub fn placeholder(class: ClassIndex) -> Sort {
+    pub(crate) fn placeholder(class: ClassIndex) -> Sort {
         Sort::Named(class.to_string().into())
     }
 
     /// Returns the final sort of a class. The classes must be complete.
-    pub fn sort(&self, class: ClassIndex) -> Sort {
+    pub(crate) fn sort(&self, class: ClassIndex) -> Sort {
         self.nested_sort(class, 0)
     }
 
@@ -173,7 +173,7 @@ impl Classes {
     }
 
     /// Replaces the placeholders in a term by final sorts.
-    pub fn with_final_sorts(&self, term: &SmtTerm) -> SmtTerm {
+    pub(crate) fn with_final_sorts(&self, term: &SmtTerm) -> SmtTerm {
         let parts: Vec<SmtTerm> =
             term.parts().iter().map(|part| self.with_final_sorts(part)).collect();
         match term.head() {
@@ -199,14 +199,14 @@ impl Classes {
 }
 
 /// Returns the sort of sets whose elements have fields of these sorts, such as `Set-Node-Int`.
-pub fn set_of(fields: &[Sort]) -> Sort {
+pub(crate) fn set_of(fields: &[Sort]) -> Sort {
     let name = fields.iter().fold("Set".to_string(), |name, sort| format!("{name}-{sort}"));
     Sort::Named(name.into())
 }
 
 /// Applies a function that exists for many sorts. The solver tells functions apart by name, so the
 /// sorts are appended to it, as in `size/Set-Node/Int`.
-pub fn overloaded(name: &str, arguments: Vec<SmtTerm>, result: Sort) -> SmtTerm {
+pub(crate) fn overloaded(name: &str, arguments: Vec<SmtTerm>, result: Sort) -> SmtTerm {
     let parameters: Vec<Sort> = arguments.iter().map(SmtTerm::sort).collect();
     let sorts = parameters.iter().chain([&result]).filter(|sort| **sort != Sort::Bool);
     let name = sorts.fold(name.to_string(), |name, sort| format!("{name}/{sort}"));

@@ -14,7 +14,7 @@ use std::collections::BTreeSet;
 
 /// How the predicates depend on each other. All vectors but `components` are indexed by predicate.
 #[derive(Debug, Clone)]
-pub struct PredicateStructure {
+pub(crate) struct PredicateStructure {
     reads: Vec<BTreeSet<PredicateId>>,
     /// The strongly connected components. Each reads only itself and earlier ones.
     pub components: Vec<Vec<PredicateId>>,
@@ -39,7 +39,7 @@ pub struct PredicateStructure {
 
 impl PredicateStructure {
     /// Analyzes the clauses. The result does not cover predicates or clauses that are added later.
-    pub fn new(rules: &ClausalProgram) -> Self {
+    pub(crate) fn new(rules: &ClausalProgram) -> Self {
         let graph = Graph::new(rules);
         let all = graph.components(&[Deductive, Inductive, Async]);
         let deductive = graph.components(&[Deductive]);
@@ -69,12 +69,15 @@ impl PredicateStructure {
     }
 
     /// Returns the cone of influence: `roots`, and all predicates that they depend on.
-    pub fn cone(&self, roots: impl IntoIterator<Item = PredicateId>) -> BTreeSet<PredicateId> {
+    pub(crate) fn cone(
+        &self,
+        roots: impl IntoIterator<Item = PredicateId>,
+    ) -> BTreeSet<PredicateId> {
         self.cone_avoiding(roots, &BTreeSet::new())
     }
 
     /// Like [`Self::cone`], but without `avoided` and whatever is read only through them.
-    pub fn cone_avoiding(
+    pub(crate) fn cone_avoiding(
         &self,
         roots: impl IntoIterator<Item = PredicateId>,
         avoided: &BTreeSet<PredicateId>,
@@ -84,7 +87,7 @@ impl PredicateStructure {
     }
 
     /// Returns the predicates on which this one depends directly.
-    pub fn reads(&self, predicate: PredicateId) -> &BTreeSet<PredicateId> {
+    pub(crate) fn reads(&self, predicate: PredicateId) -> &BTreeSet<PredicateId> {
         &self.reads[predicate]
     }
 }
@@ -92,7 +95,7 @@ impl PredicateStructure {
 impl ClausalProgram {
     /// Returns, for each predicate, the fewest `@async` hops by which it influences one of
     /// `targets`. A predicate that influences none gets the number of predicates, as infinity.
-    pub fn message_distances(&self, targets: &[PredicateId]) -> Vec<usize> {
+    pub(crate) fn message_distances(&self, targets: &[PredicateId]) -> Vec<usize> {
         let infinity = self.predicates.len();
         let mut distances = vec![infinity; self.predicates.len()];
         for &target in targets {

@@ -19,7 +19,7 @@ use verify::Verdict;
 const MAX_STEPS: usize = 200;
 
 /// Returns a warning about the first output on which two replicas disagree.
-pub fn warning(case: &CheckCase<'_>) -> Option<Diagnostic> {
+pub(super) fn warning(case: &CheckCase<'_>) -> Option<Diagnostic> {
     let CheckCase { program, answer, .. } = *case;
     if answer.verdict != Verdict::Confluent {
         return None;

@@ -291,7 +291,7 @@ fn describe_status(case: &CheckCase<'_>, goal: Goal) -> String {
 }
 
 /// Returns the rows about the facts on which runs differ.
-pub fn outcome_rows(case: &CheckCase<'_>) -> Vec<LabeledRow> {
+pub(crate) fn outcome_rows(case: &CheckCase<'_>) -> Vec<LabeledRow> {
     let program = case.program;
     let known = &case.answer.known;
     if !program.asks_for_confluence() && known.certain.is_none() {
@@ -330,7 +330,7 @@ fn cause_of_choices(program: &Program) -> String {
 }
 
 /// Returns the rows about the outcome that only `explore` and `--verbose` show.
-pub fn background_rows(case: &CheckCase<'_>) -> Vec<LabeledRow> {
+pub(crate) fn background_rows(case: &CheckCase<'_>) -> Vec<LabeledRow> {
     let program = case.program;
     let known = &case.answer.known;
     let is_single_instance = case.instances.is_none() && case.valuations.is_none();

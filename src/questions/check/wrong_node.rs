@@ -41,7 +41,7 @@ pub struct WrongNode<'p> {
 /// Returns the atoms at named nodes in the rules of these properties and of their helpers, except
 /// those with an `// allow:` comment. A helper is a relation that a property depends on, but the
 /// protocol does not.
-pub fn located_reads<'p>(
+pub(crate) fn located_reads<'p>(
     case: &CheckCase<'p>,
     properties: &[&'p Property],
 ) -> Vec<LocatedRead<'p>> {

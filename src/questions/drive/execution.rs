@@ -20,7 +20,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 
 /// How often the loop of a run is repeated before the real system counts as stuck. It may need more
 /// retries or rounds of gossip than the model does.
-pub const MAX_ITERATIONS: usize = 20;
+pub(super) const MAX_ITERATIONS: usize = 20;
 
 /// For how many iterations in a row it must be right to count as settled.
 const SETTLED_ITERATIONS: usize = 5;
@@ -74,13 +74,13 @@ pub struct Execution {
 }
 
 impl Execution {
-    pub fn failure_kind(&self) -> Option<FailureKind> {
+    pub(crate) fn failure_kind(&self) -> Option<FailureKind> {
         self.failure.as_ref().map(|failure| failure.kind)
     }
 }
 
 /// A model with the real system that it drives.
-pub struct Driver<'d, A> {
+pub(super) struct Driver<'d, A> {
     pub scripter: Scripter<'d>,
     pub adapter: &'d mut A,
     pub checks: Checks,
@@ -91,7 +91,7 @@ pub struct Driver<'d, A> {
 }
 
 impl<'d, A: Adapter> Driver<'d, A> {
-    pub fn new(
+    pub(super) fn new(
         scripter: Scripter<'d>,
         adapter: &'d mut A,
         checks: Checks,
@@ -102,17 +102,17 @@ impl<'d, A: Adapter> Driver<'d, A> {
         Driver { scripter, adapter, checks, scope, setup, is_playback: false }
     }
 
-    pub fn program(&self) -> &'d Program {
+    pub(super) fn program(&self) -> &'d Program {
         &self.scripter.model.program
     }
 
     /// Judges all further runs by what follows from these reports.
-    pub fn assume(&mut self, reports: Reports) {
+    pub(super) fn assume(&mut self, reports: Reports) {
         self.scope = Scope::new(self.program(), &self.checks, reports);
     }
 
     /// Like [`Self::execute`], but takes each violation at face value, unless it is `excused`.
-    pub fn observe(
+    pub(super) fn observe(
         &mut self,
         script: &Script,
         seed: u64,

@@ -70,7 +70,7 @@ pub enum Abort {
 
 impl Abort {
     /// Returns the error for an adapter that does not follow the protocol.
-    pub fn broken_adapter(message: String, help: &str) -> Abort {
+    pub(crate) fn broken_adapter(message: String, help: &str) -> Abort {
         Diagnostic::new(codes::BROKEN_ADAPTER, message).help(help).into()
     }
 }

@@ -19,7 +19,7 @@ impl<A: Adapter> Driver<'_, A> {
     /// Resets the real system with a seed, and takes it through a script.
     ///
     /// If a violated property has to be excused, the run is repeated without it.
-    pub fn execute(&mut self, script: &Script, seed: u64) -> Result<Execution, Abort> {
+    pub(super) fn execute(&mut self, script: &Script, seed: u64) -> Result<Execution, Abort> {
         let mut excused = Vec::new();
         loop {
             let execution = self.observe(script, seed, &excused)?;
@@ -87,7 +87,7 @@ impl<A: Adapter> Driver<'_, A> {
 
     /// Returns whether it means nothing that the real system has passed a run. That is so if the
     /// property needs a transient relation, or if the model's own replies would hide its violation.
-    pub fn hides_violation(&self, property: Property, run: &Script) -> Result<bool, Abort> {
+    pub(crate) fn hides_violation(&self, property: Property, run: &Script) -> Result<bool, Abort> {
         let program = self.program();
         let sees_only_rest = property.kind.is_eventual()
             && run.ends_at_rest()
@@ -107,13 +107,13 @@ impl<A: Adapter> Driver<'_, A> {
     }
 
     /// Returns whether the model's own replies violate a property in a run.
-    pub fn shows_in_replies(&self, property: Property, run: &Script) -> Result<bool, Abort> {
+    pub(crate) fn shows_in_replies(&self, property: Property, run: &Script) -> Result<bool, Abort> {
         let alone = Checks { properties: vec![property], ..Checks::default() };
         Ok(self.play_back(run, alone)?.failure_kind() == Some(FailureKind::Violation(property)))
     }
 
     /// Returns what we would see of a system that behaves exactly like the model.
-    pub fn play_back(&self, script: &Script, checks: Checks) -> Result<Execution, Abort> {
+    pub(crate) fn play_back(&self, script: &Script, checks: Checks) -> Result<Execution, Abort> {
         let reports = &self.scope.reports;
         let scripter = Scripter::new(self.scripter.model, self.scripter.budget);
         let mut playback = Playback::new(&scripter, script, &reports.relations);

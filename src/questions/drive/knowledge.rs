@@ -89,7 +89,7 @@ pub struct Knowledge<'k> {
 
 impl<'k> Knowledge<'k> {
     /// Fails unless each violation that the replies show is a real one.
-    pub fn can_judge(self, property: Property) -> Result<(), Obstacle> {
+    pub(crate) fn can_judge(self, property: Property) -> Result<(), Obstacle> {
         if property.kind == PropertyKind::Reachable {
             return Err(Obstacle::Reachability);
         }
@@ -98,7 +98,7 @@ impl<'k> Knowledge<'k> {
     }
 
     /// Fails unless a relation of a node can be compared with the model's after a handler.
-    pub fn can_compare(self, relation: RelationId) -> Result<(), Obstacle> {
+    pub(crate) fn can_compare(self, relation: RelationId) -> Result<(), Obstacle> {
         if follows_events(self.program, relation) {
             return Err(Obstacle::PartlyEvent(self.names([relation])));
         }
@@ -191,12 +191,12 @@ impl<'k> Knowledge<'k> {
     }
 
     /// Returns whether the body of a rule can be evaluated during a step.
-    pub fn is_known_in_step(self, rule: &Rule) -> bool {
+    pub(crate) fn is_known_in_step(self, rule: &Rule) -> bool {
         self.can_read_in_step(&self.body_sources(rule)).is_ok()
     }
 
     /// Returns whether a relation could have facts within a handler that no reply shows.
-    pub fn has_unseen_states(self, relation: RelationId) -> bool {
+    pub(crate) fn has_unseen_states(self, relation: RelationId) -> bool {
         let program = self.program;
         let is_seen = |read| is_steady(program, read) && moment(program, read).is_some();
         let mixes_moments = |rule: &Rule| {
@@ -209,14 +209,14 @@ impl<'k> Knowledge<'k> {
     }
 
     /// Returns whether the model evaluates a relation on the state before the inputs of step 1.
-    pub fn sees_start(self, relation: RelationId) -> bool {
+    pub(crate) fn sees_start(self, relation: RelationId) -> bool {
         !self.reads_events(relation)
             && !self.reads_history(relation)
             && self.reads_only(Moment::Before, &self.sources(relation))
     }
 
     /// Returns whether a relation joins events with the state before their step.
-    pub fn reads_earlier_state(self, relation: RelationId) -> bool {
+    pub(crate) fn reads_earlier_state(self, relation: RelationId) -> bool {
         !self.reads_only(Moment::After, &self.step_sources(relation))
     }
 
@@ -226,12 +226,12 @@ impl<'k> Knowledge<'k> {
     }
 
     /// Returns whether a relation reads events other than through history.
-    pub fn reads_events(self, relation: RelationId) -> bool {
+    pub(crate) fn reads_events(self, relation: RelationId) -> bool {
         self.direct_sources(relation).into_iter().any(|read| self.program.is_event(read))
     }
 
     /// Returns whether a property depends on more than the end of a run.
-    pub fn sees_every_step(self, property: Property) -> bool {
+    pub(crate) fn sees_every_step(self, property: Property) -> bool {
         !property.kind.is_eventual() || self.reads_history(property.relation)
     }
 
@@ -240,7 +240,7 @@ impl<'k> Knowledge<'k> {
     }
 
     /// Returns the views of nodes that we compute for a relation, apart from static ones.
-    pub fn derived_views(self, relation: RelationId) -> BTreeSet<RelationId> {
+    pub(crate) fn derived_views(self, relation: RelationId) -> BTreeSet<RelationId> {
         let can_change = |view| {
             self.reads_events(view) || !self.sources(view).is_disjoint(&self.reports.relations)
         };
@@ -260,12 +260,12 @@ impl<'k> Knowledge<'k> {
     }
 
     /// Returns the direct sources of the relations in the body of a rule.
-    pub fn body_sources(self, rule: &Rule) -> BTreeSet<RelationId> {
+    pub(crate) fn body_sources(self, rule: &Rule) -> BTreeSet<RelationId> {
         rule.reads().flat_map(|read| self.direct_sources(read)).collect()
     }
 
     /// Returns those direct sources that a node joins with events, and so reads during their step.
-    pub fn step_sources(self, relation: RelationId) -> BTreeSet<RelationId> {
+    pub(crate) fn step_sources(self, relation: RelationId) -> BTreeSet<RelationId> {
         let mut eventful = self.direct_sources(relation);
         eventful.retain(|&read| !self.program.relation(read).observer && self.reads_events(read));
         eventful.into_iter().flat_map(|read| self.direct_sources(read)).collect()
@@ -297,7 +297,7 @@ impl<'k> Knowledge<'k> {
     }
 
     /// Returns those of some relations that are reported, and are not events.
-    pub fn state_among(self, relations: &BTreeSet<RelationId>) -> BTreeSet<RelationId> {
+    pub(crate) fn state_among(self, relations: &BTreeSet<RelationId>) -> BTreeSet<RelationId> {
         let mut state = relations & &self.reports.relations;
         state.retain(|&read| !self.program.is_event(read));
         state

@@ -14,7 +14,7 @@ use std::collections::BTreeSet;
 
 /// What is known of a real node.
 #[derive(Debug, Clone, Default)]
-pub struct RealNode {
+pub(super) struct RealNode {
     /// The facts in its latest reply, without events.
     stored: BTreeSet<Fact>,
     /// These facts with their views.
@@ -27,7 +27,7 @@ pub struct RealNode {
 
 /// What is known of all real nodes.
 #[derive(Debug, Clone)]
-pub struct RealSystem {
+pub(super) struct RealSystem {
     /// `None` for a node that has not started.
     pub nodes: Vec<Option<RealNode>>,
     pub crashed: Vec<bool>,
@@ -65,7 +65,7 @@ impl RealSystem {
     }
 }
 
-pub struct Monitor<'s> {
+pub(super) struct Monitor<'s> {
     scope: &'s Scope,
     watched: Vec<Watched>,
     evaluator: Naive<'s>,
@@ -80,7 +80,7 @@ pub struct Monitor<'s> {
 
 impl<'s> Monitor<'s> {
     /// It evaluates the properties of the scope, apart from the `excused` ones.
-    pub fn new(scope: &'s Scope, excused: &[Property], budget: &Budget) -> Self {
+    pub(super) fn new(scope: &'s Scope, excused: &[Property], budget: &Budget) -> Self {
         let mut watched = scope.watched.clone();
         watched.retain(|watched| !excused.contains(&watched.property));
         let count = scope.views.nodes.len();
@@ -102,7 +102,7 @@ impl<'s> Monitor<'s> {
 
     /// Lets the state of a node meet the history of the others, as in an idle step before a
     /// request.
-    pub fn wake(&mut self, node: NodeId) -> Result<(), Interruption> {
+    pub(super) fn wake(&mut self, node: NodeId) -> Result<(), Interruption> {
         if let Some(state) = self.system.nodes[node].as_ref().map(|real| real.state.clone()) {
             self.system.record_history(&mut self.evaluator, node, &state)?;
         }
@@ -110,7 +110,11 @@ impl<'s> Monitor<'s> {
     }
 
     /// Notes that a node has started or recovered with these facts, whatever it had before.
-    pub fn boot(&mut self, node: NodeId, reported: &BTreeSet<Fact>) -> Result<(), Interruption> {
+    pub(super) fn boot(
+        &mut self,
+        node: NodeId,
+        reported: &BTreeSet<Fact>,
+    ) -> Result<(), Interruption> {
         let stored = self.without_events(reported);
         let state = with_views(&mut self.evaluator, node, &stored)?;
         self.system.nodes[node] = Some(RealNode { stored, state, ..RealNode::default() });
@@ -122,7 +126,7 @@ impl<'s> Monitor<'s> {
 
     /// Notes a step with these inputs and timers. `reported` is `None` if the real node has not
     /// been called.
-    pub fn step(
+    pub(super) fn step(
         &mut self,
         node: NodeId,
         triggers: &[Fact],
@@ -155,14 +159,14 @@ impl<'s> Monitor<'s> {
     }
 
     /// Notes that a node has taken an idle step, so that snapshots no longer show its events.
-    pub fn end_events(&mut self, node: NodeId) {
+    pub(crate) fn end_events(&mut self, node: NodeId) {
         if let Some(real) = &mut self.system.nodes[node] {
             real.shown = real.state.clone();
         }
     }
 
     /// Iterates over the events in the latest step of a node.
-    pub fn events(&self, node: NodeId) -> impl Iterator<Item = &Fact> {
+    pub(super) fn events(&self, node: NodeId) -> impl Iterator<Item = &Fact> {
         let facts = self.system.nodes[node].iter().flat_map(|real| &real.latest);
         facts.filter(|fact| self.scope.views.is_event(fact.relation))
     }
@@ -172,7 +176,7 @@ impl<'s> Monitor<'s> {
     }
 
     /// Fails if the latest step, which `node` has taken, violates a `never` property.
-    pub fn check_invariants(&mut self, node: NodeId) -> Result<(), Interruption> {
+    pub(super) fn check_invariants(&mut self, node: NodeId) -> Result<(), Interruption> {
         self.check_initial()?;
         self.check_postponed(node)?;
         self.check_current(node, is_invariant)?;
@@ -207,7 +211,7 @@ impl<'s> Monitor<'s> {
     }
 
     /// Fails if the latest step, which `node` has taken, contradicts `finally` or `converge`.
-    pub fn check_liveness(&mut self, node: NodeId) -> Result<(), Interruption> {
+    pub(crate) fn check_liveness(&mut self, node: NodeId) -> Result<(), Interruption> {
         let mut result = self.check_current(node, |watched| !is_invariant(watched));
         if let Err(Interruption::Failed(Failure { kind: kind @ FailureKind::Value, .. })) =
             &mut result

@@ -15,7 +15,11 @@ use semantics::simulate::StepRecord;
 impl Scripter<'_> {
     /// Fails unless the step that follows `before` has the same effects if its node
     /// first finishes its work, and then handles each trigger by itself.
-    pub fn require_separable(&self, before: StepRecord, triggers: &[Trigger]) -> Result<(), Abort> {
+    pub(crate) fn require_separable(
+        &self,
+        before: StepRecord,
+        triggers: &[Trigger],
+    ) -> Result<(), Abort> {
         let program = &self.model.program;
         let inputs = Vec::from_iter(triggers.iter().filter_map(arriving_fact).cloned());
         if inputs.is_empty() {

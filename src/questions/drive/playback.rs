@@ -6,7 +6,7 @@ use super::values::{fact_to_json, node_name};
 use dedalus::program::{Program, RelationId};
 use std::collections::BTreeSet;
 
-pub struct Playback {
+pub(super) struct Playback {
     /// The replies before the loop, and those in it.
     stem: Vec<Reply<()>>,
     cycle: Vec<Reply<()>>,
@@ -16,7 +16,11 @@ pub struct Playback {
 
 impl Playback {
     /// It reports these relations.
-    pub fn new(scripter: &Scripter<'_>, script: &Script, reported: &BTreeSet<RelationId>) -> Self {
+    pub(super) fn new(
+        scripter: &Scripter<'_>,
+        script: &Script,
+        reported: &BTreeSet<RelationId>,
+    ) -> Self {
         let (stem, cycle) = script.handlers.split_at(script.stem);
         let replies_in = |handler| replies(scripter, handler, reported);
         Playback {

@@ -118,7 +118,7 @@ impl DriveResult {
     }
 
     /// Returns the property that this failure violates, if any.
-    pub fn violated_property(&self) -> Option<Property> {
+    pub(crate) fn violated_property(&self) -> Option<Property> {
         if let FailureKind::Violation(property) = self.failure()?.kind {
             Some(property)
         } else {

@@ -31,7 +31,7 @@ fn shape(step: &StepRecord) -> Shape {
 
 /// Returns the seeds of `count` runs. Simulating the model is cheaper than running real code, so
 /// the first ones are chosen to have steps of as many shapes as possible.
-pub fn seeds(
+pub(super) fn seeds(
     scripter: &mut Scripter<'_>,
     seed: u64,
     count: usize,
@@ -62,14 +62,14 @@ pub fn seeds(
 }
 
 /// The rules of the model that have not fired in any step which the real system has followed.
-pub struct Coverage<'p> {
+pub(super) struct Coverage<'p> {
     evaluator: Naive<'p>,
     pub rule_count: usize,
     uncovered: Vec<&'p Rule>,
 }
 
 impl<'p> Coverage<'p> {
-    pub fn new(program: &'p Program, budget: &Budget) -> Self {
+    pub(super) fn new(program: &'p Program, budget: &Budget) -> Self {
         let uncovered = protocol_rules(program);
         Coverage {
             evaluator: Naive::within(program, budget.clone()),
@@ -79,7 +79,7 @@ impl<'p> Coverage<'p> {
     }
 
     /// Adds the first `count` handlers of a script.
-    pub fn add(&mut self, script: &Script, count: usize) {
+    pub(super) fn add(&mut self, script: &Script, count: usize) {
         let program = self.evaluator.program();
         for step in script.handlers.iter().take(count).flat_map(|handler| script.steps_of(handler))
         {
@@ -96,7 +96,7 @@ impl<'p> Coverage<'p> {
         }
     }
 
-    pub fn uncovered(&self) -> Vec<Span> {
+    pub(super) fn uncovered(&self) -> Vec<Span> {
         self.uncovered.iter().map(|rule| rule.span).sorted().collect()
     }
 }

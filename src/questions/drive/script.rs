@@ -77,7 +77,7 @@ pub struct Phase {
 }
 
 /// Returns the model's facts of a relation after some phases, or for an event, during them.
-pub fn facts_after(program: &Program, phases: &[Phase], relation: RelationId) -> Vec<Fact> {
+pub(crate) fn facts_after(program: &Program, phases: &[Phase], relation: RelationId) -> Vec<Fact> {
     if program.is_event(relation) {
         let events = phases.iter().flat_map(|phase| &phase.events);
         program.join_cells(events.filter(|fact| fact.relation == relation))
@@ -99,7 +99,7 @@ pub struct Outgoing {
 impl Outgoing {
     /// Returns whether the model sends it before another message of its handler, and the network
     /// keeps that order. A causal one does so even for different addressees.
-    pub fn must_precede(&self, other: &Outgoing, program: &Program) -> bool {
+    pub(crate) fn must_precede(&self, other: &Outgoing, program: &Program) -> bool {
         let facts = [&self.message.fact, &other.message.fact];
         if share_channel(program, &self.message, &other.message) {
             let [key, other_key] = facts.map(|fact| program.send_key(fact));
@@ -112,7 +112,7 @@ impl Outgoing {
 }
 
 /// Returns whether two messages of one sender travel on the same ordered channel.
-pub fn share_channel(program: &Program, a: &LocatedFact, b: &LocatedFact) -> bool {
+pub(super) fn share_channel(program: &Program, a: &LocatedFact, b: &LocatedFact) -> bool {
     let [first, second] = [a, b].map(|message| program.connection(message.fact.relation));
     a.node == b.node && first.is_some() && first == second
 }
@@ -132,7 +132,7 @@ impl Script {
     }
 
     /// Returns whether the loop, if there is one, never calls a real node.
-    pub fn ends_at_rest(&self) -> bool {
+    pub(crate) fn ends_at_rest(&self) -> bool {
         self.handlers[self.stem..].iter().flat_map(Handler::triggers).next().is_none()
     }
 
@@ -195,7 +195,7 @@ impl Script {
     }
 
     /// The same in any simulation of a program [without `timely`](without_timely).
-    pub fn violates_in(&self, simulation: &mut Simulation<'_>, property: &Property) -> bool {
+    pub(crate) fn violates_in(&self, simulation: &mut Simulation<'_>, property: &Property) -> bool {
         let schedules = [self.schedule(), self.schedule_with_idle_steps(simulation.program())];
         schedules.iter().any(|schedule| {
             simulation.reset();
@@ -223,7 +223,7 @@ impl Script {
     }
 
     /// Iterates over the messages and timers of a handler, each with its number of copies.
-    pub fn sent_by(&self, handler: &Handler) -> impl Iterator<Item = (&LocatedFact, u64)> {
+    pub(crate) fn sent_by(&self, handler: &Handler) -> impl Iterator<Item = (&LocatedFact, u64)> {
         self.steps_of(handler)
             .iter()
             .flat_map(|step| step.sent.iter().map(|message| (message, step.copies(message))))
@@ -244,7 +244,7 @@ impl Script {
 
 /// Simulates the model. It remembers the results of steps until it is told to
 /// [forget](Self::forget) them.
-pub struct Scripter<'m> {
+pub(super) struct Scripter<'m> {
     pub model: &'m Model,
     pub budget: &'m Budget,
     /// What the real system has shown of the order in which it sends.
@@ -253,17 +253,17 @@ pub struct Scripter<'m> {
 }
 
 impl<'m> Scripter<'m> {
-    pub fn new(model: &'m Model, budget: &'m Budget) -> Self {
+    pub(super) fn new(model: &'m Model, budget: &'m Budget) -> Self {
         Scripter { model, budget, send_order: SendOrder::new(), simulator: fast_simulator() }
     }
 
     /// Frees the memory of earlier runs.
-    pub fn forget(&mut self) {
+    pub(super) fn forget(&mut self) {
         *self = Scripter::new(self.model, self.budget);
     }
 
     /// Starts a run that has room for `given_steps` steps, and for its own after them.
-    pub fn event_loop(&self, given_steps: usize) -> EventLoop<'m> {
+    pub(super) fn event_loop(&self, given_steps: usize) -> EventLoop<'m> {
         let program = &self.model.program;
         let max_transitions = given_steps.saturating_add(MAX_STEPS_PER_NODE * program.nodes.len());
         let budget = Budget { max_transitions, ..self.budget.clone() };
@@ -271,7 +271,7 @@ impl<'m> Scripter<'m> {
     }
 
     /// Fails if a run has ended with a mistake in the model, or at one of the user's limits.
-    pub fn check_end(&self, run: &SimulatedRun) -> Result<(), Abort> {
+    pub(crate) fn check_end(&self, run: &SimulatedRun) -> Result<(), Abort> {
         match &run.end {
             SimulationEnd::Closed(_)
             | SimulationEnd::Left
@@ -299,7 +299,7 @@ impl<'m> Scripter<'m> {
     }
 
     /// Takes the step with this index in its schedule.
-    pub fn take(
+    pub(super) fn take(
         &self,
         simulation: &mut Simulation<'_>,
         step: &ScheduledStep,
@@ -312,7 +312,7 @@ impl<'m> Scripter<'m> {
     }
 
     /// Returns why a step of a given schedule cannot be taken.
-    pub fn impossible(&self, step: &ImpossibleStep) -> Abort {
+    pub(super) fn impossible(&self, step: &ImpossibleStep) -> Abort {
         match stop_reason(&self.model.program, step) {
             ReplayStop::Bound(bound) => Abort::Limit(bound),
             ReplayStop::Wrong(error) => Abort::Invalid(Error::new(&self.model.sources, [*error])),
@@ -320,14 +320,14 @@ impl<'m> Scripter<'m> {
     }
 
     /// Returns the script for a run of an [`EventLoop`].
-    pub fn script_of(&self, run: &SimulatedRun) -> Result<Script, Abort> {
+    pub(crate) fn script_of(&self, run: &SimulatedRun) -> Result<Script, Abort> {
         self.check_end(run)?;
         self.script(&run.schedule)
     }
 
     /// Returns the script for the schedule of such a run. If a limit has cut off its last handler,
     /// that is left out.
-    pub fn script(&self, schedule: &Schedule) -> Result<Script, Abort> {
+    pub(super) fn script(&self, schedule: &Schedule) -> Result<Script, Abort> {
         let mut simulation = self.simulator.start(&self.model.program, self.budget);
         let mut script = Script { records: Vec::new(), handlers: Vec::new(), stem: 0 };
         let mut first_step = 0;
@@ -399,7 +399,7 @@ impl<'m> Scripter<'m> {
     }
 
     /// Returns the steps that would follow if nothing came from outside, while they have an effect.
-    pub fn further_work(&self, first: &StepRecord) -> Vec<StepRecord> {
+    pub(crate) fn further_work(&self, first: &StepRecord) -> Vec<StepRecord> {
         let next = |previous: &StepRecord| {
             let step = self.step_after(previous, &[])?;
             let is_idle = step.carried == previous.carried
@@ -411,7 +411,7 @@ impl<'m> Scripter<'m> {
     }
 
     /// Evaluates a step with these events. The run does not take it, so a rule may fail in it.
-    pub fn step_after(&self, previous: &StepRecord, events: &[Fact]) -> Option<StepRecord> {
+    pub(crate) fn step_after(&self, previous: &StepRecord, events: &[Fact]) -> Option<StepRecord> {
         let program = &self.model.program;
         let node = previous.node;
         let facts =
@@ -483,7 +483,7 @@ impl<'m> Scripter<'m> {
     }
 
     /// Returns what a node has before the inputs of its first step, when it has nothing left to do.
-    pub fn state_after_start(&self, node: NodeId) -> FactSet {
+    pub(crate) fn state_after_start(&self, node: NodeId) -> FactSet {
         let carried = initial_facts(&self.model.program, node);
         self.state_at_rest(&StepRecord { node, carried, ..StepRecord::default() })
     }
@@ -496,7 +496,7 @@ impl<'m> Scripter<'m> {
     }
 
     /// Returns the first `count` handlers of a script, for which its loop may have to be repeated.
-    pub fn prefix(&self, script: &Script, count: usize) -> Result<Script, Abort> {
+    pub(super) fn prefix(&self, script: &Script, count: usize) -> Result<Script, Abort> {
         let steps = script.unrolled().take(count).flat_map(|handler| script.steps_of(handler));
         let stem = steps.map(|step| step.scheduled().with_waiting_loops(Vec::new())).collect();
         self.script(&Schedule { stem, cycle: Vec::new() })
@@ -517,7 +517,7 @@ fn stored_before(simulation: &Simulation<'_>, node: NodeId) -> FactSet {
 }
 
 /// Returns the timers that are set after a step.
-pub fn timers_after(program: &Program, step: &StepRecord) -> BTreeSet<Fact> {
+pub(super) fn timers_after(program: &Program, step: &StepRecord) -> BTreeSet<Fact> {
     let set =
         step.sent.iter().map(|sent| &sent.fact).filter(|fact| program.is_timer(fact.relation));
     step.waiting.difference(&step.cancelled).chain(set).cloned().collect()
@@ -532,7 +532,11 @@ fn initial_facts(program: &Program, node: NodeId) -> FactSet {
 
 /// Returns the messages of a handler. If the model's node crashes halfway, the real one still takes
 /// the `rest` of the steps, but their messages are lost.
-pub fn outgoing(program: &Program, taken: &[StepRecord], rest: &[StepRecord]) -> Vec<Outgoing> {
+pub(super) fn outgoing(
+    program: &Program,
+    taken: &[StepRecord],
+    rest: &[StepRecord],
+) -> Vec<Outgoing> {
     let mut messages = Vec::new();
     for (index, record) in taken.iter().chain(rest).enumerate() {
         for message in record.sent.iter().filter(|sent| !program.is_timer(sent.fact.relation)) {
@@ -545,14 +549,14 @@ pub fn outgoing(program: &Program, taken: &[StepRecord], rest: &[StepRecord]) ->
 
 /// Returns the program on which to replay a script. The run from which that was made has justified
 /// its timeouts, with waiting loops that may no longer fit.
-pub fn without_timely(program: &Program) -> Program {
+pub(crate) fn without_timely(program: &Program) -> Program {
     let mut program = program.clone();
     program.environment.timely = false;
     program
 }
 
 /// Whether a fact with `@step` comes from outside, instead of being part of the initial state.
-pub fn is_input(program: &Program, fact: &Fact, step: u64) -> bool {
+pub(super) fn is_input(program: &Program, fact: &Fact, step: u64) -> bool {
     let is_offered = program.environment.inputs.iter().any(|rule| rule.relation == fact.relation);
     let is_stored = program
         .rules
@@ -564,7 +568,7 @@ pub fn is_input(program: &Program, fact: &Fact, step: u64) -> bool {
 }
 
 /// Returns whether a node is given a fact in the step with this number.
-pub fn has_event(program: &Program, node: NodeId, step: u64) -> bool {
+pub(super) fn has_event(program: &Program, node: NodeId, step: u64) -> bool {
     program.facts.iter().any(|given| given.node == node && given.when == When::Step(step))
 }
 

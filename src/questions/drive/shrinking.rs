@@ -189,7 +189,11 @@ fn size(script: &Script, chosen: usize) -> (usize, usize, usize) {
 
 impl<A: Adapter> Driver<'_, A> {
     /// Executes a script, and cuts it off after the handler that fails.
-    pub fn run_to_failure(&mut self, mut script: Script, seed: u64) -> Result<DrivenRun, Abort> {
+    pub(crate) fn run_to_failure(
+        &mut self,
+        mut script: Script,
+        seed: u64,
+    ) -> Result<DrivenRun, Abort> {
         let execution = self.execute(&script, seed)?;
         if execution.failure_kind().is_some_and(|kind| !kind.is_eventual()) {
             script = self.scripter.prefix(&script, execution.handlers)?;
@@ -199,7 +203,7 @@ impl<A: Adapter> Driver<'_, A> {
 
     /// Replaces a failing run by smaller ones, as long as it finds any. After an error, `best` is
     /// still a failing run.
-    pub fn shrink(&mut self, best: &mut DrivenRun, seed: u64) -> Result<(), Abort> {
+    pub(super) fn shrink(&mut self, best: &mut DrivenRun, seed: u64) -> Result<(), Abort> {
         let kind = best.execution.failure_kind();
         let mut tried = BTreeSet::new();
         let mut best_chosen = best.script.stem_steps();

@@ -11,17 +11,17 @@ use std::collections::BTreeSet;
 const MAX_VIEWS_IN_COPY: usize = 2;
 
 /// Returns whether a rule cannot fire in an idle step.
-pub fn needs_event(program: &Program, rule: &Rule) -> bool {
+pub(super) fn needs_event(program: &Program, rule: &Rule) -> bool {
     rule.positive.iter().any(|atom| program.is_event(atom.relation))
 }
 
-pub fn rules_of(program: &Program, relation: RelationId) -> impl Iterator<Item = &Rule> {
+pub(super) fn rules_of(program: &Program, relation: RelationId) -> impl Iterator<Item = &Rule> {
     program.rules.iter().filter(move |rule| rule.head.relation == relation)
 }
 
 /// Returns whether the model changes a relation only in the first step of a handler, and not in a
 /// recovery. Each of its values is then the one before or after some request.
-pub fn is_steady(program: &Program, relation: RelationId) -> bool {
+pub(crate) fn is_steady(program: &Program, relation: RelationId) -> bool {
     cone(program, relation, |_| false).into_iter().all(|read| {
         let rules =
             Vec::from_iter(rules_of(program, read).filter(|rule| rule.kind == RuleKind::Inductive));
@@ -76,7 +76,7 @@ fn copied_when_idle(program: &Program, rule: &Rule) -> Option<RelationId> {
 
 /// Returns whether facts of a relation arrive for one step only, while others are static or
 /// deduced.
-pub fn is_partly_event(program: &Program, relation: RelationId) -> bool {
+pub(crate) fn is_partly_event(program: &Program, relation: RelationId) -> bool {
     let has_rule = |kind| rules_of(program, relation).any(|rule| rule.kind == kind);
     let mut facts = program.facts.iter().filter(|given| given.fact.relation == relation);
     let has_input = facts.any(
@@ -87,7 +87,7 @@ pub fn is_partly_event(program: &Program, relation: RelationId) -> bool {
 }
 
 /// Returns whether a relation that is no event gets facts from events, and does not store them.
-pub fn follows_events(program: &Program, relation: RelationId) -> bool {
+pub(crate) fn follows_events(program: &Program, relation: RelationId) -> bool {
     let mut seen = BTreeSet::new();
     let mut stack = vec![relation];
     while let Some(read) = stack.pop() {
@@ -105,13 +105,13 @@ pub fn follows_events(program: &Program, relation: RelationId) -> bool {
 }
 
 /// Returns whether a relation has rules, and all of them are deductive.
-pub fn is_view(program: &Program, relation: RelationId) -> bool {
+pub(super) fn is_view(program: &Program, relation: RelationId) -> bool {
     rules_of(program, relation).map(|rule| rule.kind).all_equal_value() == Ok(RuleKind::Deductive)
 }
 
 /// Returns whether the user has written a deductive rule for a relation of nodes. That of an input
 /// does not count, because it only copies what we pass in.
-pub fn is_computed(program: &Program, relation: RelationId) -> bool {
+pub(super) fn is_computed(program: &Program, relation: RelationId) -> bool {
     let copies_input = |rule: &Rule| rule.reads().any(|read| program.input_rule(read).is_some());
     let computes = |rule: &Rule| rule.kind == RuleKind::Deductive && !copies_input(rule);
     !program.is_helper(relation)
@@ -129,7 +129,7 @@ fn reacts_to_events(program: &Program, relation: RelationId) -> bool {
 /// Returns whether a relation is a *decision* of a handler: a view that reacts to an event, and on
 /// which something depends that the node stores, sends or outputs, or that history records. Any
 /// other such view only serves a property, and so is part of the specification.
-pub fn is_decision(program: &Program, relation: RelationId) -> bool {
+pub(crate) fn is_decision(program: &Program, relation: RelationId) -> bool {
     if !is_computed(program, relation) || !reacts_to_events(program, relation) {
         return false;
     }
@@ -144,7 +144,7 @@ pub fn is_decision(program: &Program, relation: RelationId) -> bool {
 }
 
 /// Returns a relation and all that its deductive and history rules read, up to the leaves.
-pub fn cone(
+pub(super) fn cone(
     program: &Program,
     root: RelationId,
     is_leaf: impl Fn(RelationId) -> bool,
@@ -161,13 +161,13 @@ pub fn cone(
 
 /// The report that has the facts of a relation during a step.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub enum Moment {
+pub(super) enum Moment {
     Before,
     After,
 }
 
 /// Returns `None` if a step can change some state both at once and with `@next`.
-pub fn moment(program: &Program, relation: RelationId) -> Option<Moment> {
+pub(super) fn moment(program: &Program, relation: RelationId) -> Option<Moment> {
     let sources = cone(program, relation, |_| false);
     let rules = Vec::from_iter(sources.iter().flat_map(|&read| rules_of(program, read)));
     let is_given_later = program.facts.iter().any(|given| {

@@ -17,14 +17,14 @@ use std::collections::BTreeSet;
 
 /// The real messages that belong to one copy of a message of the model.
 #[derive(Clone)]
-pub struct Envelope<Body> {
+pub(super) struct Envelope<Body> {
     pub from: NodeId,
     pub bodies: Vec<Body>,
     message: LocatedFact,
     is_duplicate: bool,
 }
 
-pub struct Wire<'p, Body> {
+pub(super) struct Wire<'p, Body> {
     program: &'p Program,
     /// Whether messages must keep the order of `sent`, which means nothing in a playback.
     checks_order: bool,
@@ -34,7 +34,7 @@ pub struct Wire<'p, Body> {
 }
 
 impl<'p, Body: Clone> Wire<'p, Body> {
-    pub fn new(
+    pub(super) fn new(
         program: &'p Program,
         checks_order: bool,
         show_body: fn(&Body) -> Option<String>,
@@ -43,12 +43,12 @@ impl<'p, Body: Clone> Wire<'p, Body> {
     }
 
     /// Returns how many of the model's messages are in flight.
-    pub fn backlog(&self) -> usize {
+    pub(crate) fn backlog(&self) -> usize {
         self.in_flight.len()
     }
 
     /// Puts what a real node has sent in each phase in flight, and notes its order in `send_order`.
-    pub fn send(
+    pub(super) fn send(
         &mut self,
         handler: &Handler,
         real: Vec<Vec<Message<Body>>>,
@@ -249,7 +249,7 @@ impl<'p, Body: Clone> Wire<'p, Body> {
     }
 
     /// Removes the oldest envelope of a message that the model delivers.
-    pub fn take(
+    pub(super) fn take(
         &mut self,
         node: NodeId,
         delivered: &Delivered,

@@ -15,7 +15,7 @@ use semantics::simulate::{Simulation, StepRecord};
 
 /// What the model does in a given run.
 #[derive(Debug, Clone)]
-pub enum Claim {
+pub(super) enum Claim {
     /// The run is possible, and its loop is fair.
     Possible,
     Violates(Property),
@@ -40,7 +40,7 @@ impl GivenStep {
 
 impl Scripter<'_> {
     /// Returns the script for a run of `original`, which is the model before it was made `serial`.
-    pub fn script_for_claim(
+    pub(crate) fn script_for_claim(
         &self,
         original: &Program,
         schedule: &Schedule,

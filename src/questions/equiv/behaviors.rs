@@ -21,11 +21,11 @@ struct NamedFact {
 
 /// A number that stands for the same fact in both programs.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub struct SharedFact(usize);
+pub(super) struct SharedFact(usize);
 
 /// Numbers the facts of both programs.
 #[derive(Default)]
-pub struct SharedFacts {
+pub(super) struct SharedFacts {
     numbers: BTreeMap<NamedFact, SharedFact>,
     texts: Vec<String>,
 }
@@ -45,19 +45,19 @@ impl SharedFacts {
     }
 
     /// Returns facts as the programs spell them.
-    pub fn show<'f>(&self, facts: impl IntoIterator<Item = &'f SharedFact>) -> Vec<String> {
+    pub(super) fn show<'f>(&self, facts: impl IntoIterator<Item = &'f SharedFact>) -> Vec<String> {
         facts.into_iter().map(|fact| self.texts[fact.0].clone()).collect()
     }
 }
 
 /// The inputs of a run: node by node, and for each node in the order of its steps.
-pub type Inputs = Vec<SharedFact>;
+pub(super) type Inputs = Vec<SharedFact>;
 
 /// The ultimate model of a run.
-pub type Outcome = BTreeSet<SharedFact>;
+pub(super) type Outcome = BTreeSet<SharedFact>;
 
 /// What is known about the behaviors of a program.
-pub struct Behaviors {
+pub(super) struct Behaviors {
     /// The program that was searched, which has no properties, and a limit on each `may` rule.
     pub program: Program,
     /// The behaviors of real runs, each in the program's own terms too.
@@ -73,7 +73,7 @@ pub struct Behaviors {
 
 impl Behaviors {
     /// Searches a program in which each `may` rule without a limit gets the limit `max_inputs`.
-    pub fn explore(
+    pub(super) fn explore(
         model: &Model,
         max_inputs: u32,
         facts: &mut SharedFacts,
@@ -118,19 +118,19 @@ impl Behaviors {
     }
 
     /// Iterates over the listed behaviors.
-    pub fn iter(&self) -> impl Iterator<Item = (&Inputs, &Outcome, &RunEnding)> {
+    pub(super) fn iter(&self) -> impl Iterator<Item = (&Inputs, &Outcome, &RunEnding)> {
         self.by_inputs.iter().flat_map(|(inputs, outcomes)| {
             outcomes.iter().map(move |(outcome, ending)| (inputs, outcome, ending))
         })
     }
 
     /// Returns whether some run is known to have this behavior.
-    pub fn contains(&self, inputs: &Inputs, outcome: &Outcome) -> bool {
+    pub(super) fn contains(&self, inputs: &Inputs, outcome: &Outcome) -> bool {
         self.by_inputs.get(inputs).is_some_and(|outcomes| outcomes.contains_key(outcome))
     }
 
     /// Returns whether it is known that no run has this behavior.
-    pub fn excludes(&self, inputs: &Inputs, outcome: &Outcome) -> bool {
+    pub(super) fn excludes(&self, inputs: &Inputs, outcome: &Outcome) -> bool {
         if self.bound.is_none() {
             return !self.contains(inputs, outcome);
         }

@@ -58,7 +58,7 @@ pub fn align(sides: &mut [Model; 2]) -> Result<(), NotComparable> {
 }
 
 /// Returns the derived relations that only one program has, unless the user has chosen the outputs.
-pub fn unmatched_relations(sides: &[Model; 2]) -> Vec<String> {
+pub(crate) fn unmatched_relations(sides: &[Model; 2]) -> Vec<String> {
     if sides.iter().any(|side| side.program.outputs_declared) {
         return Vec::new();
     }

@@ -203,7 +203,7 @@ impl ClassificationObject {
 
 /// Returns the EDB relations with their kinds, in the order of the program. Built-in relations are
 /// left out.
-pub fn edb(program: &Program) -> Vec<EdbObject> {
+pub(super) fn edb(program: &Program) -> Vec<EdbObject> {
     program
         .relations
         .iter()
@@ -249,7 +249,11 @@ pub(super) fn reasons(
 }
 
 /// Returns the points of order of a program.
-pub fn points(program: &Program, sources: &SourceMap, analysis: &Analysis) -> Vec<PointObject> {
+pub(super) fn points(
+    program: &Program,
+    sources: &SourceMap,
+    analysis: &Analysis,
+) -> Vec<PointObject> {
     order::written_points(program, &analysis.points_of_order)
         .iter()
         .map(|point| PointObject {
@@ -277,7 +281,7 @@ fn meetings(program: &Program, sources: &SourceMap, analysis: &Analysis) -> Vec<
 }
 
 /// Returns the heads of async rules.
-pub fn channels(
+pub(super) fn channels(
     program: &Program,
     sources: &SourceMap,
     channels: &FeedingRules,

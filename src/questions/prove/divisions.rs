@@ -16,7 +16,7 @@ use std::any::Any;
 use std::collections::BTreeSet;
 
 /// Returns a warning for each rule that may divide by zero.
-pub fn warnings(program: &Program) -> Vec<Diagnostic> {
+pub(super) fn warnings(program: &Program) -> Vec<Diagnostic> {
     let rules = program.rules_with_initial().filter(|rule| {
         unguarded_divisors(rule).any(|divisor| !is_nonzero_column(program, rule, divisor))
     });

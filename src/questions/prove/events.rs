@@ -142,7 +142,7 @@ impl Instance {
 
 /// Returns the events of the file that `refuting` has to drop, repeat or move in order to refute
 /// the goals of a problem. Other values in an event are what a proof is for, so they do not count.
-pub fn varied_events(
+pub(crate) fn varied_events(
     problem: &Problem<'_>,
     refuting: &RefutingCase,
     budget: &Budget,

@@ -43,7 +43,7 @@ pub struct ProveCase<'a> {
 
 impl<'a> ProveCase<'a> {
     /// Returns the generated instance that refutes a goal, if one was found.
-    pub fn refuting_instance(&self) -> Option<&'a family::RefutingCase> {
+    pub(crate) fn refuting_instance(&self) -> Option<&'a family::RefutingCase> {
         self.found.refuting().map(|(instance, _)| instance)
     }
 
@@ -126,7 +126,7 @@ impl<'a> ProveCase<'a> {
 
     /// Iterates over the open goals for which the prover can say why its proof failed. Its account,
     /// the *story*, need not be a real run.
-    pub fn stories(&self) -> impl Iterator<Item = (Goal, &'a CandidateCounterexample)> {
+    pub(crate) fn stories(&self) -> impl Iterator<Item = (Goal, &'a CandidateCounterexample)> {
         self.open_goals().filter_map(|goal| match self.finding(goal)? {
             ProofStatus::Open(Some(story)) => Some((goal, story)),
             _ => None,
@@ -144,7 +144,7 @@ impl<'a> ProveCase<'a> {
     }
 
     /// Returns what the proved [hints](Self::hints) assume, and the proved goals do not.
-    pub fn further_assumptions_of_hints(&self) -> BTreeSet<Restriction> {
+    pub(crate) fn further_assumptions_of_hints(&self) -> BTreeSet<Restriction> {
         let mut restrictions = BTreeSet::new();
         for (_, status) in self.hints() {
             if let Some(HintStatus::Proved(assumptions)) = status {
@@ -190,7 +190,7 @@ impl<'a> ProveCase<'a> {
 
     /// Returns whether the program's own instance is confluent. Returns `None` if a search did not
     /// decide that.
-    pub fn instance_confluence(&self) -> Option<bool> {
+    pub(crate) fn instance_confluence(&self) -> Option<bool> {
         if self.found.theorem().is_some() {
             return None;
         }

@@ -39,7 +39,7 @@ impl UsedNames {
 
 /// Returns whether a fact declares a node of the network: `node(n)` in a program that marks
 /// locations with `#`.
-pub fn is_node_fact(program: &Program, atom: &Atom) -> bool {
+pub(crate) fn is_node_fact(program: &Program, atom: &Atom) -> bool {
     program.spelling == Spelling::Hash
         && atom.name.text == "node"
         && atom.location.is_none()

@@ -36,7 +36,11 @@ pub fn meaning(bound: Bound) -> &'static str {
 }
 
 /// Like [`meaning`], but with numbers from the search where they help.
-pub fn detailed_meaning(program: &Program, bound: Bound, search: &SearchStatistics) -> String {
+pub(crate) fn detailed_meaning(
+    program: &Program,
+    bound: Bound,
+    search: &SearchStatistics,
+) -> String {
     match (bound, search.fullest_buffer) {
         (Bound::Transitions, Some((node, messages))) => {
             let node = program.show_node(node);
@@ -70,7 +74,7 @@ pub fn no_answer(bound: Bound, meaning: &str) -> String {
 const LARGE_SAMPLE: usize = 1_000;
 
 /// Returns what varies most in a large search, if a limit has left the answer inconclusive.
-pub fn profile_of_large_search(answer: &ProblemAnswer) -> Option<&StateProfile> {
+pub(crate) fn profile_of_large_search(answer: &ProblemAnswer) -> Option<&StateProfile> {
     if !matches!(answer.basis, Basis::Bound(_)) || !answer.known.is_too_large() {
         return None;
     }
@@ -79,7 +83,7 @@ pub fn profile_of_large_search(answer: &ProblemAnswer) -> Option<&StateProfile> 
 
 /// Returns the counters that may be the reason for a limit. The rules alone suggest many counters
 /// that do not grow, so for most limits, the search must have seen the growth.
-pub fn growing_counters(
+pub(crate) fn growing_counters(
     program: &Program,
     analysis: &Analysis,
     answer: &ProblemAnswer,

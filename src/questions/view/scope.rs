@@ -35,14 +35,14 @@ pub fn all_instances(program: &Program, restrictions: &BTreeSet<Restriction>) ->
 }
 
 /// Iterates over the author's relations whose facts a proof varies.
-pub fn free_inputs(program: &Program) -> impl Iterator<Item = RelationId> {
+pub(crate) fn free_inputs(program: &Program) -> impl Iterator<Item = RelationId> {
     RelationId::range(program.relations.len())
         .filter(|&id| program.is_free_input(id) && program.relation(id).name != LOCATION_MARKER)
 }
 
 /// Returns the end of a positive verdict if it has a liveness property and limited inputs. Such a
 /// property can hold only because the inputs run out, as a lease expires once its heartbeats do.
-pub fn once_inputs_stop(program: &Program, goals: &Goals) -> &'static str {
+pub(crate) fn once_inputs_stop(program: &Program, goals: &Goals) -> &'static str {
     let mut properties = goals.properties.iter().map(|&index| &program.properties[index]);
     let has_liveness =
         properties.any(|property| property.kind.is_eventual() && property.promise.is_none());
@@ -85,7 +85,10 @@ pub fn highlights(program: &Program, restrictions: &BTreeSet<Restriction>) -> Ve
 
 /// Returns the [`highlights`] for a range of sizes. They leave out the numbers that limit `may`
 /// rules, which can vary with the size.
-pub fn highlights_of_range(program: &Program, restrictions: &BTreeSet<Restriction>) -> Vec<String> {
+pub(crate) fn highlights_of_range(
+    program: &Program,
+    restrictions: &BTreeSet<Restriction>,
+) -> Vec<String> {
     let name = |index: usize| {
         format!("`{}`", program.relation(program.environment.inputs[index].relation).name)
     };
@@ -137,7 +140,11 @@ pub fn rows<'r>(
 }
 
 /// Describes a restriction, and links to its declaration if it has one.
-pub fn with_place(program: &Program, sources: &SourceMap, restriction: &Restriction) -> Text {
+pub(crate) fn with_place(
+    program: &Program,
+    sources: &SourceMap,
+    restriction: &Restriction,
+) -> Text {
     let text = describe(program, sources, restriction);
     let span = match *restriction {
         Restriction::Assumed(ProofAssumption::Declared(index)) => {
@@ -287,7 +294,7 @@ fn describe_assumption(
 }
 
 /// Returns a part of the program without its line breaks.
-pub fn on_one_line(sources: &SourceMap, span: Span) -> String {
+pub(crate) fn on_one_line(sources: &SourceMap, span: Span) -> String {
     sources.text(span).split_whitespace().join(" ")
 }
 
@@ -300,7 +307,7 @@ pub fn unexamined(sources: &SourceMap, rules: &BTreeSet<Span>) -> Vec<String> {
 }
 
 /// Returns the row that names the places from [`unexamined`], if there are any.
-pub fn audit_row(unexamined: &[String]) -> Option<LabeledRow> {
+pub(crate) fn audit_row(unexamined: &[String]) -> Option<LabeledRow> {
     if unexamined.is_empty() {
         return None;
     }

@@ -6,12 +6,12 @@ use maud::{Markup, html};
 use std::collections::BTreeSet;
 
 /// Returns the target of links to a line.
-pub fn anchor(file: FileId, line: usize) -> String {
+pub(super) fn anchor(file: FileId, line: usize) -> String {
     format!("file-{}-line-{line}", file.0)
 }
 
 /// Renders all source files of a program, and marks the lines with points of order.
-pub fn program(sources: &SourceMap, points_of_order: &[Span]) -> Markup {
+pub(super) fn program(sources: &SourceMap, points_of_order: &[Span]) -> Markup {
     let mut marked = BTreeSet::new();
     for &span in points_of_order {
         let (line, _) = sources.line_column(span);
@@ -31,7 +31,7 @@ pub fn program(sources: &SourceMap, points_of_order: &[Span]) -> Markup {
 }
 
 /// Renders a program that Watershed wrote, with a `+` before the marked lines.
-pub fn rewritten_program(text: &str, marked_lines: &[usize]) -> Markup {
+pub(crate) fn rewritten_program(text: &str, marked_lines: &[usize]) -> Markup {
     let mark_of = |line| if marked_lines.contains(&line) { "+" } else { "" };
     numbered_lines(text, |line| format!("written-line-{line}"), mark_of)
 }

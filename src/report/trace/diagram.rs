@@ -21,7 +21,7 @@ const LANE_TOLERANCE: f32 = 0.01;
 
 /// Identifies a row of a trace by its indices. Positions are ordered from top to bottom.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub struct RowPosition {
+pub(super) struct RowPosition {
     pub section: usize,
     pub row: usize,
 }
@@ -37,7 +37,7 @@ struct Arrow {
 }
 
 /// A trace whose messages have been assigned to lanes.
-pub struct Diagram<'t> {
+pub(super) struct Diagram<'t> {
     trace: &'t Trace,
     arrows: Vec<Arrow>,
 }
@@ -58,7 +58,7 @@ pub fn markers() -> Markup {
 }
 
 impl<'t> Diagram<'t> {
-    pub fn new(trace: &'t Trace) -> Self {
+    pub(super) fn new(trace: &'t Trace) -> Self {
         let mut diagram = Diagram { trace, arrows: Vec::new() };
         let mut position_of_label = BTreeMap::new();
         // Messages from one step to one node share a lane. So if two runs branch while a message is
@@ -115,7 +115,7 @@ impl<'t> Diagram<'t> {
     }
 
     /// Draws the slice for a step.
-    pub fn step_slice(&self, position: RowPosition) -> Markup {
+    pub(crate) fn step_slice(&self, position: RowPosition) -> Markup {
         let row = self.row(position);
         let x = self.percentage(lifeline(row.node));
         let is_failing = row.effects.iter().any(|(effect, _)| *effect != StepEffectKind::Plain);
@@ -143,7 +143,7 @@ impl<'t> Diagram<'t> {
 
     /// Draws the slice for a remark just above `position`, which may be one past the end of its
     /// section. All lines pass straight through.
-    pub fn remark_slice(&self, position: RowPosition) -> Markup {
+    pub(crate) fn remark_slice(&self, position: RowPosition) -> Markup {
         let passing = self
             .arrows_in(position.section)
             .filter(|arrow| arrow.sent < position && position <= arrow.received);

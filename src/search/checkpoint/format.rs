@@ -27,10 +27,10 @@ const MAGIC: &[u8; 8] = b"wshedck\x02";
 const SEAL_BYTES: usize = 32;
 
 /// The size of the magic bytes and their seal.
-pub const FILE_HEADER_BYTES: u64 = (MAGIC.len() + SEAL_BYTES) as u64;
+pub(crate) const FILE_HEADER_BYTES: u64 = (MAGIC.len() + SEAL_BYTES) as u64;
 
 /// The size of a segment's number, length and seal.
-pub const SEGMENT_HEADER_BYTES: u64 = (2 * size_of::<u64>() + SEAL_BYTES) as u64;
+pub(crate) const SEGMENT_HEADER_BYTES: u64 = (2 * size_of::<u64>() + SEAL_BYTES) as u64;
 
 const BUFFER_BYTES: usize = 1 << 16;
 
@@ -41,7 +41,7 @@ type Seal = [u8; SEAL_BYTES];
 
 /// Where a search is saved in the file.
 #[derive(Debug, Clone, Copy)]
-pub struct Segment {
+pub(super) struct Segment {
     /// The number of the search.
     pub search: u64,
     /// The offset of the contents in the file, in bytes.
@@ -52,11 +52,11 @@ pub struct Segment {
 
 /// The key for seals, which is derived from the question and this build.
 #[derive(Debug, Clone)]
-pub struct SealKey(Hmac<Sha256>);
+pub(super) struct SealKey(Hmac<Sha256>);
 
 impl SealKey {
     /// Derives the key for a question. Fails if the executable file cannot be read.
-    pub fn new(question: &[&str]) -> io::Result<Self> {
+    pub(super) fn new(question: &[&str]) -> io::Result<Self> {
         let mut key = Sha256::new_with_prefix(executable_hash()?);
         for part in question {
             key.update((part.len() as u64).to_le_bytes());
@@ -106,7 +106,7 @@ fn executable_hash() -> io::Result<[u8; 8]> {
 }
 
 /// Checks all seals of a file of `size` bytes, and returns the positions of its segments.
-pub fn read_segments(
+pub(crate) fn read_segments(
     file: File,
     size: u64,
     key: &SealKey,
@@ -184,7 +184,7 @@ fn read_exactly(input: &mut impl Read, bytes: &mut [u8]) -> Result<(), Checkpoin
 }
 
 /// Writes a new checkpoint file, one segment after another.
-pub struct FileBuilder<'f> {
+pub(super) struct FileBuilder<'f> {
     file: &'f mut File,
     key: &'f SealKey,
     segments: Vec<Segment>,
@@ -194,14 +194,14 @@ pub struct FileBuilder<'f> {
 
 impl<'f> FileBuilder<'f> {
     /// Writes the header into `file`, which must be empty.
-    pub fn new(file: &'f mut File, key: &'f SealKey) -> io::Result<Self> {
+    pub(super) fn new(file: &'f mut File, key: &'f SealKey) -> io::Result<Self> {
         file.write_all(MAGIC)?;
         file.write_all(&key.seal(MAGIC))?;
         Ok(FileBuilder { file, key, segments: Vec::new(), offset: FILE_HEADER_BYTES })
     }
 
     /// Appends a segment of the file at `old_path`, including its header.
-    pub fn copy_segment(&mut self, old_path: &Path, segment: Segment) -> io::Result<()> {
+    pub(crate) fn copy_segment(&mut self, old_path: &Path, segment: Segment) -> io::Result<()> {
         let size = SEGMENT_HEADER_BYTES + segment.length;
         let mut old_file = File::open(old_path)?;
         old_file.seek(SeekFrom::Start(segment.start - SEGMENT_HEADER_BYTES))?;
@@ -216,7 +216,7 @@ impl<'f> FileBuilder<'f> {
     }
 
     /// Appends a last segment for `search`, and returns the positions of all segments.
-    pub fn finish_with(
+    pub(crate) fn finish_with(
         mut self,
         search: u64,
         write_contents: impl FnOnce(&mut CheckpointWriter<'_>) -> io::Result<()>,

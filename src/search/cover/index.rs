@@ -11,10 +11,10 @@ use serde::{Deserialize, Serialize};
 
 /// The 128-bit signature in a [`StateDigest`](super::StateDigest). Two halves need less padding
 /// than `u128`.
-pub type Signature = [u64; 2];
+pub(super) type Signature = [u64; 2];
 
 /// The signature that every signature includes.
-pub const NO_BITS: Signature = [0; 2];
+pub(crate) const NO_BITS: Signature = [0; 2];
 const ALL_BITS: Signature = [u64::MAX; 2];
 
 /// A leaf is split at each multiple of this size, unless all its members have the same signature.
@@ -23,14 +23,14 @@ const LEAF_SIZE: usize = 32;
 /// A set of states with their signatures. Every level tests another bit, so the depth is at
 /// most 128.
 #[derive(Debug, Serialize, Deserialize)]
-pub enum SignatureTree {
+pub(super) enum SignatureTree {
     /// The members, oldest first.
     Leaf(Vec<SignatureEntry>),
     Branch(Box<SignatureBranch>),
 }
 
 #[derive(Debug, Serialize, Deserialize)]
-pub struct SignatureEntry {
+pub(super) struct SignatureEntry {
     signature: Signature,
     /// The index of the state in its shard.
     slot: u32,
@@ -38,7 +38,7 @@ pub struct SignatureEntry {
 
 /// An inner node, which divides its members by one bit of their signatures.
 #[derive(Debug, Serialize, Deserialize)]
-pub struct SignatureBranch {
+pub(super) struct SignatureBranch {
     bit: usize,
     /// Indexed by the value of that bit.
     children: [Child; 2],
@@ -89,11 +89,11 @@ fn dividing_bit(members: &[SignatureEntry]) -> Option<usize> {
 }
 
 impl SignatureTree {
-    pub fn new() -> Self {
+    pub(super) fn new() -> Self {
         Self::Leaf(Vec::with_capacity(1))
     }
 
-    pub fn insert(&mut self, signature: Signature, slot: u32) {
+    pub(super) fn insert(&mut self, signature: Signature, slot: u32) {
         match self {
             Self::Leaf(members) => {
                 members.push(SignatureEntry { signature, slot });
@@ -120,7 +120,11 @@ impl SignatureTree {
     }
 
     /// Returns a slot whose signature includes `query`, and for which `accept` returns true.
-    pub fn find_superset(&self, query: Signature, accept: &impl Fn(u32) -> bool) -> Option<u32> {
+    pub(crate) fn find_superset(
+        &self,
+        query: Signature,
+        accept: &impl Fn(u32) -> bool,
+    ) -> Option<u32> {
         match self {
             Self::Leaf(members) => members
                 .iter()
@@ -136,7 +140,7 @@ impl SignatureTree {
 
     /// Calls `should_remove` once for each slot whose signature is included in `query`, and removes
     /// those for which it returns true.
-    pub fn remove_subsets(
+    pub(crate) fn remove_subsets(
         &mut self,
         query: Signature,
         should_remove: &mut impl FnMut(u32) -> bool,

@@ -257,7 +257,7 @@ impl CoverOrder {
     }
 
     /// Whether states are ever joined.
-    pub fn has_joins(&self) -> bool {
+    pub(crate) fn has_joins(&self) -> bool {
         self.word_orders.iter().any(|order| matches!(order, WordOrder::Joined(_)))
     }
 

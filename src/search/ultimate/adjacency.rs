@@ -3,14 +3,14 @@
 use std::ops::Range;
 
 /// The row offsets of a graph in compressed sparse row format.
-pub struct EdgeOffsets {
+pub(super) struct EdgeOffsets {
     /// For each state, the index of its first edge. The last entry is the number of edges.
     starts: Vec<usize>,
 }
 
 impl EdgeOffsets {
     /// Indexes a graph on the states `0..states`, given the source of each edge.
-    pub fn new(states: usize, sources: impl Iterator<Item = u32>) -> Self {
+    pub(super) fn new(states: usize, sources: impl Iterator<Item = u32>) -> Self {
         // Count the edges of each state, and then take prefix sums.
         let mut starts = vec![0; states + 1];
         for source in sources {
@@ -24,7 +24,7 @@ impl EdgeOffsets {
 
     /// The indices of the edges that leave `state`.
     #[inline]
-    pub fn outgoing(&self, state: u32) -> Range<usize> {
+    pub(super) fn outgoing(&self, state: u32) -> Range<usize> {
         self.starts[state as usize]..self.starts[state as usize + 1]
     }
 }

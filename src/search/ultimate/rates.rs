@@ -74,7 +74,7 @@ use rustc_hash::FxHashMap;
 use semantics::budget::{Bound, Budget};
 
 /// The result of [`prune`].
-pub enum Pruning {
+pub(super) enum Pruning {
     Unchanged,
     /// Some transitions were dropped, and these remain.
     Reduced(Vec<ComponentEdge>),
@@ -84,7 +84,7 @@ pub enum Pruning {
 ///
 /// # Errors
 /// Returns an error if a limit is reached.
-pub fn prune(
+pub(super) fn prune(
     part: &GraphComponent,
     in_flight: &[(MessageNumber, MessagePresence)],
     message_sets: &SetInterner,

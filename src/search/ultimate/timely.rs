@@ -67,7 +67,7 @@ pub(super) struct WaitingParts {
 
 impl WaitingParts {
     /// Returns the waiting parts that can justify the early transitions of `component`.
-    pub fn for_component(
+    pub(crate) fn for_component(
         region: &mut GraphRegion<'_>,
         component: &GraphComponent,
     ) -> Result<Rc<Self>, TransitionError> {
@@ -121,7 +121,7 @@ impl WaitingParts {
 
     /// Returns the start of a waiting loop for each timer that `edge` fires in `state`, or `None`
     /// if some timer has no such loop.
-    pub fn loop_starts(
+    pub(super) fn loop_starts(
         &self,
         region: &GraphRegion<'_>,
         state: u32,

@@ -62,7 +62,7 @@ impl RulesByRound {
 }
 
 /// The identifier of the single node.
-pub const SINGLE_NODE: dedalus::program::NodeId = dedalus::program::NodeId(0);
+pub(crate) const SINGLE_NODE: dedalus::program::NodeId = dedalus::program::NodeId(0);
 
 impl RoundProgram {
     /// Translates a program. The time is linear in the size of the program, multiplied by the
@@ -127,7 +127,7 @@ impl RoundProgram {
     }
 
     /// Returns the position of an observer rule in the source.
-    pub fn observer_span(&self, rule: RuleId) -> Span {
+    pub(crate) fn observer_span(&self, rule: RuleId) -> Span {
         self.observers.ordinary.rules[rule].span
     }
 }

@@ -29,7 +29,7 @@ impl AsyncEffects {
     ///
     /// # Errors
     /// Fails if the step sets a timer at another node.
-    pub fn new(
+    pub(super) fn new(
         program: &Program,
         node: NodeId,
         sent: BTreeSet<LocatedFact>,
@@ -59,7 +59,7 @@ impl AsyncEffects {
 
     /// Returns the timers that are set after the step. `waiting` are those that were set before,
     /// and did not fire in it.
-    pub fn timers_after(
+    pub(super) fn timers_after(
         &self,
         program: &Program,
         waiting: &BTreeSet<Fact>,

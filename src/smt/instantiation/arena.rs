@@ -77,7 +77,7 @@ impl TermArena {
     }
 
     /// Returns whether the result of a function is Boolean.
-    pub fn is_predicate(&self, function: FunctionId) -> bool {
+    pub(crate) fn is_predicate(&self, function: FunctionId) -> bool {
         self.function(function).result == Sort::Bool
     }
 
@@ -116,7 +116,7 @@ impl TermArena {
     }
 
     /// Calls `visit` at least once for each function in a term.
-    pub fn visit_functions(&self, term: TermRef, visit: &mut dyn FnMut(&FunctionSymbol)) {
+    pub(crate) fn visit_functions(&self, term: TermRef, visit: &mut dyn FnMut(&FunctionSymbol)) {
         let mut pending = vec![term];
         let mut seen = FxHashSet::default();
         while let Some(term) = pending.pop() {

@@ -11,7 +11,7 @@ use std::rc::Rc;
 
 /// The variant of a [`Trigger`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
-pub enum TriggerKind {
+pub(super) enum TriggerKind {
     Present,
     Absent,
     Asked,
@@ -19,14 +19,14 @@ pub enum TriggerKind {
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum PatternArgument {
+pub(super) enum PatternArgument {
     Slot(usize),
     Ground(TermRef),
 }
 
 /// A trigger whose arguments are only slots and ground terms.
 #[derive(Debug, Clone)]
-pub struct FlatPattern {
+pub(super) struct FlatPattern {
     pub function: FunctionId,
     pub kind: TriggerKind,
     pub arguments: Vec<PatternArgument>,
@@ -36,7 +36,7 @@ pub struct FlatPattern {
 
 /// An [`Axiom`] whose terms are in a [`TermArena`].
 #[derive(Debug)]
-pub struct CompiledAxiom {
+pub(super) struct CompiledAxiom {
     /// The number of free variables, which occupy the first slots.
     pub variable_count: usize,
     /// The number of all slots, including those that occur only in patterns.
@@ -60,7 +60,7 @@ impl CompiledAxiom {
     ///
     /// # Panics
     /// Panics if a multi-pattern does not bind all variables, which is an internal error.
-    pub fn new(axiom: &Axiom, arena: &mut TermArena) -> Self {
+    pub(super) fn new(axiom: &Axiom, arena: &mut TermArena) -> Self {
         let mut slots = axiom.variables();
         let variable_count = slots.len();
         let skolemized = axiom.skolemized();
@@ -101,14 +101,14 @@ impl CompiledAxiom {
     }
 
     /// Whether the axiom is ground, and is to be asserted from the start.
-    pub fn needs_no_trigger(&self) -> bool {
+    pub(crate) fn needs_no_trigger(&self) -> bool {
         self.variable_count == 0 && self.multi_patterns.iter().any(|patterns| patterns.is_empty())
     }
 
     /// Matches a multi-pattern against one application of its function, and returns the term for
     /// each variable. This succeeds only for a single pattern such as `r(x, t)`, whose arguments
     /// are exactly the variables, because such a pattern compares no values and so needs no model.
-    pub fn match_without_model(
+    pub(crate) fn match_without_model(
         &self,
         multi_pattern: usize,
         arguments: &[TermRef],

@@ -121,7 +121,7 @@ struct CachedValue {
     is_noted: bool,
 }
 
-pub struct InstantiationRound<'r> {
+pub(super) struct InstantiationRound<'r> {
     table: &'r mut InstanceTable,
     solver: &'r mut GroundSolver,
     /// The number of this round, counted from 1.
@@ -153,7 +153,7 @@ pub struct InstantiationRound<'r> {
 
 impl<'r> InstantiationRound<'r> {
     /// Prepares a round on the latest model of `solver`.
-    pub fn new(
+    pub(super) fn new(
         table: &'r mut InstanceTable,
         solver: &'r mut GroundSolver,
         number: u32,
@@ -179,7 +179,7 @@ impl<'r> InstantiationRound<'r> {
 
     /// Tries the instances `roots` and all that they lead to, as far as the limits allow. For
     /// `is_breadth_first`, see [`super::PortfolioEntry`].
-    pub fn run(&mut self, roots: &[InstanceIndex], is_breadth_first: bool) {
+    pub(super) fn run(&mut self, roots: &[InstanceIndex], is_breadth_first: bool) {
         let min_batch =
             if self.limits.wants_exact_model() { MIN_BATCH.min(self.number as usize) } else { 0 };
         let enough = self.table.selected.len() + min_batch;
@@ -209,12 +209,12 @@ impl<'r> InstantiationRound<'r> {
     }
 
     /// Whether [`Self::run`] has finished without selecting an instance or running out of work.
-    pub fn is_saturated(&self) -> bool {
+    pub(super) fn is_saturated(&self) -> bool {
         let has_selected = self.first_cost.is_some();
         !has_selected && self.has_work_left()
     }
 
-    pub fn into_model(self) -> PartialModel {
+    pub(super) fn into_model(self) -> PartialModel {
         PartialModel { facts: self.facts }
     }
 

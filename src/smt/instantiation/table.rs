@@ -9,10 +9,10 @@ use crate::terms::{Axiom, SmtOperator};
 use rustc_hash::{FxHashMap, FxHashSet};
 
 /// An index into [`InstanceTable::instances`].
-pub type InstanceIndex = usize;
+pub(super) type InstanceIndex = usize;
 
 #[derive(Debug)]
-pub struct AxiomInstance {
+pub(super) struct AxiomInstance {
     /// The index of the axiom.
     pub axiom: usize,
     /// The ground term for each of its variables.
@@ -25,14 +25,14 @@ pub struct AxiomInstance {
 
 /// Identifies the pattern `axioms[axiom].multi_patterns[multi_pattern][position]`.
 #[derive(Debug, Clone, Copy)]
-pub struct Watch {
+pub(super) struct Watch {
     pub axiom: usize,
     pub multi_pattern: usize,
     pub position: usize,
 }
 
 #[derive(Debug, Default)]
-pub struct InstanceTable {
+pub(super) struct InstanceTable {
     pub arena: TermArena,
     pub axioms: Vec<CompiledAxiom>,
     pub instances: Vec<AxiomInstance>,
@@ -52,7 +52,7 @@ impl InstanceTable {
     ///
     /// # Panics
     /// Panics if two axioms have the same name, because they would share their Skolem functions.
-    pub fn new(axioms: &[Axiom]) -> Self {
+    pub(super) fn new(axioms: &[Axiom]) -> Self {
         let mut table = InstanceTable::default();
         let mut names = FxHashSet::default();
         for axiom in axioms {
@@ -76,12 +76,12 @@ impl InstanceTable {
     }
 
     /// Returns the patterns of this kind that apply this function.
-    pub fn watches(&self, function: FunctionId, kind: TriggerKind) -> Vec<Watch> {
+    pub(super) fn watches(&self, function: FunctionId, kind: TriggerKind) -> Vec<Watch> {
         self.watches.get(&(function, kind)).cloned().unwrap_or_default()
     }
 
     /// Returns the instance of an axiom with these terms for its variables, creating it if needed.
-    pub fn instantiate(&mut self, axiom: usize, terms: &[TermRef]) -> InstanceIndex {
+    pub(super) fn instantiate(&mut self, axiom: usize, terms: &[TermRef]) -> InstanceIndex {
         let key = (axiom, Box::from(terms));
         if let Some(&index) = self.indices.get(&key) {
             return index;
@@ -104,7 +104,7 @@ impl InstanceTable {
     }
 
     /// Selects an instance for the solver. Returns `false` if it was already selected.
-    pub fn select(&mut self, instance: InstanceIndex) -> bool {
+    pub(super) fn select(&mut self, instance: InstanceIndex) -> bool {
         if self.instances[instance].is_selected {
             return false;
         }
@@ -137,7 +137,7 @@ impl InstanceTable {
     /// For each atom whose causes a formula asks for, selects the instances that give these causes.
     /// It goes on with the causes of the causes, up to a total of `max_cost`. This saves the rounds
     /// that would probably add them one by one.
-    pub fn look_ahead(&mut self, formula: TermRef, max_cost: u32) {
+    pub(super) fn look_ahead(&mut self, formula: TermRef, max_cost: u32) {
         let parts = self.arena.parts(formula).to_vec();
         match self.arena.head(formula) {
             InternedHead::Operator(SmtOperator::And | SmtOperator::Or) => {
@@ -175,6 +175,6 @@ impl InstanceTable {
 
 /// Returns the cost of following an [`SmtOperator::Ask`]. It is never free, so that a limit on the
 /// cost ends each chain of causes.
-pub fn cost_of_asking(extra_cost: u8) -> u32 {
+pub(crate) fn cost_of_asking(extra_cost: u8) -> u32 {
     1 + u32::from(extra_cost)
 }

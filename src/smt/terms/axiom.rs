@@ -120,7 +120,7 @@ impl Axiom {
     ///
     /// # Panics
     /// Panics if a quantifier is negated, which is an internal error.
-    pub fn skolemized(&self) -> SmtTerm {
+    pub(crate) fn skolemized(&self) -> SmtTerm {
         let mut skolemizer = Skolemizer {
             axiom_name: &self.name,
             free_variables: self.variables(),

@@ -13,7 +13,7 @@ use semantics::snapshot::{VisibleNodes, contradicts};
 
 /// Evaluates the initial snapshot with the reference evaluator. Returns evidence if that makes a
 /// search unnecessary, because it violates a property, or hits a limit or a runtime error.
-pub fn check(task: &Task<'_>) -> Option<Evidence> {
+pub(crate) fn check(task: &Task<'_>) -> Option<Evidence> {
     let program = task.program;
     let reads_snapshots = program.properties.iter().any(|property| program.is_global(property));
     if !task.is_for_verdict() || !reads_snapshots {

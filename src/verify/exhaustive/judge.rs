@@ -60,7 +60,7 @@ impl FairRuns {
 }
 
 impl<'p> Judge<'p> {
-    pub fn new(
+    pub(super) fn new(
         task: &'p Task<'p>,
         budget: &'p Budget,
         system: AsynchronousSystem<'p>,
@@ -72,7 +72,7 @@ impl<'p> Judge<'p> {
     }
 
     /// Returns what the search has found.
-    pub fn evidence(&mut self) -> Evidence {
+    pub(super) fn evidence(&mut self) -> Evidence {
         let mut evidence = Evidence::open(self.task.program);
         evidence.stop_reason = self.explain_stop();
         evidence.statistics = self.statistics;

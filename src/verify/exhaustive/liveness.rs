@@ -11,7 +11,10 @@ use semantics::mechanism::Mechanism;
 
 /// Starts the search for a task, or returns `None` if it is switched off or does not support the
 /// program.
-pub fn start<'d>(task: &Task<'d>, storage: &mut Storage<'_>) -> Option<Driver<FairSearch<'d>>> {
+pub(super) fn start<'d>(
+    task: &Task<'d>,
+    storage: &mut Storage<'_>,
+) -> Option<Driver<FairSearch<'d>>> {
     if !task.options.reductions.uses(Mechanism::Tables) {
         return None;
     }
@@ -33,7 +36,7 @@ pub fn start<'d>(task: &Task<'d>, storage: &mut Storage<'_>) -> Option<Driver<Fa
 }
 
 /// Returns what a search has found.
-pub fn evidence(program: &Program, search: FairSearch<'_>, end: SearchEnd) -> Evidence {
+pub(super) fn evidence(program: &Program, search: FairSearch<'_>, end: SearchEnd) -> Evidence {
     let mut statistics = SearchStatistics::of_tables(
         search.progress(),
         search.moves(),

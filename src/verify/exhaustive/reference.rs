@@ -35,7 +35,7 @@ use semantics::budget::Bound;
 use tracing::info;
 
 /// The cap of the first search.
-pub const FIRST_CAP: u32 = 1;
+pub(crate) const FIRST_CAP: u32 = 1;
 
 /// The greatest cap on copies of a pumped message. If it is reached, facts may remain undecided.
 const MAX_CAP: u32 = 4;
@@ -55,7 +55,7 @@ fn max_cap(program: &Program, last_search: &SearchStatistics) -> u32 {
 }
 
 /// The reference searches for one task. Each learns from those before it which messages are pumped.
-pub struct ReferenceSearches<'d> {
+pub(super) struct ReferenceSearches<'d> {
     task: Task<'d>,
     /// The pumped messages and the cap, for the running search or else for the next one.
     counting: CopyCounting,
@@ -68,7 +68,7 @@ pub struct ReferenceSearches<'d> {
 }
 
 /// The result of [`ReferenceSearches::step`].
-pub enum ReferenceStep {
+pub(super) enum ReferenceStep {
     Continues,
     /// The search with the first cap has left a goal undecided. Before the next step, it is
     /// worth trying a relaxed program, which has fewer restrictions or rules.
@@ -77,7 +77,7 @@ pub enum ReferenceStep {
 }
 
 impl<'d> ReferenceSearches<'d> {
-    pub fn new(task: Task<'d>) -> Self {
+    pub(super) fn new(task: Task<'d>) -> Self {
         ReferenceSearches {
             task,
             counting: CopyCounting { cap: FIRST_CAP, ..CopyCounting::default() },
@@ -88,11 +88,11 @@ impl<'d> ReferenceSearches<'d> {
         }
     }
 
-    pub fn is_between_searches(&self) -> bool {
+    pub(crate) fn is_between_searches(&self) -> bool {
         self.running.is_none()
     }
 
-    pub fn progress(&self) -> SearchProgress {
+    pub(super) fn progress(&self) -> SearchProgress {
         let mut progress = match &self.running {
             Some((_, search)) => search.progress(),
             None => SearchProgress::default(),
@@ -104,7 +104,7 @@ impl<'d> ReferenceSearches<'d> {
     }
 
     /// Starts a search, expands a state or judges a search.
-    pub fn step(&mut self, storage: &mut Storage<'_>, dismiss: bool) -> ReferenceStep {
+    pub(super) fn step(&mut self, storage: &mut Storage<'_>, dismiss: bool) -> ReferenceStep {
         if self.is_decided_by_relaxation {
             return self.finish();
         }
@@ -249,7 +249,7 @@ impl<'d> ReferenceSearches<'d> {
     }
 
     /// Adds the result for a relaxed program, provided that it shows confluence.
-    pub fn add_relaxed(&mut self, mut relaxed: Evidence) {
+    pub(crate) fn add_relaxed(&mut self, mut relaxed: Evidence) {
         if !relaxed.outcome.holds() || relaxed.has_runtime_error() {
             return;
         }

@@ -13,7 +13,7 @@ use semantics::violation::violating_part;
 use witness::unblock::deliver_blocking_messages;
 
 /// Starts the search for a task, which must be [about safety](Task::is_about_safety).
-pub fn start<'d>(task: &Task<'d>, storage: &mut Storage<'_>) -> Driver<SafetySearch<'d>> {
+pub(super) fn start<'d>(task: &Task<'d>, storage: &mut Storage<'_>) -> Driver<SafetySearch<'d>> {
     let search =
         SafetySearch::new(task.program, &task.budget.search_share(), task.options.reductions);
     let checkpoint_identity = (task.program, task.options);
@@ -21,10 +21,10 @@ pub fn start<'d>(task: &Task<'d>, storage: &mut Storage<'_>) -> Driver<SafetySea
 }
 
 /// A counterexample of the search does not replay.
-pub struct SpuriousRun;
+pub(super) struct SpuriousRun;
 
 /// Returns what a search has found.
-pub fn evidence(
+pub(super) fn evidence(
     task: &Task<'_>,
     mut search: SafetySearch<'_>,
     end: SearchEnd,

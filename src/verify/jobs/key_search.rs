@@ -22,7 +22,7 @@ use semantics::mechanism::Mechanism;
 use tracing::info;
 
 /// [`keys::split`] tests the features of the task, which has fewer than the problem.
-pub const KEY_SEARCH: JobKind = JobKind {
+pub(super) const KEY_SEARCH: JobKind = JobKind {
     name: keys::NAME,
     mechanism: Mechanism::IndependentKeys,
     create: |_| Box::<KeySearch>::default(),

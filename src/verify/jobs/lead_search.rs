@@ -19,7 +19,7 @@ use semantics::mechanism::Mechanism;
 use tracing::info;
 
 /// Supports every feature, because its last resort is the reference search.
-pub const LEAD_SEARCH: JobKind = JobKind {
+pub(super) const LEAD_SEARCH: JobKind = JobKind {
     name: "search",
     mechanism: Mechanism::Search,
     method: JobMethod::Search,

@@ -41,7 +41,7 @@ const MAX_SMALL_STATES: usize = 20_000;
 
 /// Tries random instances. It supports every feature, because each instance is decided as a problem
 /// of its own.
-pub const RANDOM_INSTANCES: JobKind = JobKind {
+pub(crate) const RANDOM_INSTANCES: JobKind = JobKind {
     name: "random instances",
     mechanism: Mechanism::RandomInstances,
     method: JobMethod::Testing,
@@ -51,7 +51,7 @@ pub const RANDOM_INSTANCES: JobKind = JobKind {
 
 /// Tries the smallest random instances. Most missing assumptions already show with one node of each
 /// role, where a search takes a few milliseconds.
-pub const TINY_INSTANCES: JobKind = JobKind {
+pub(crate) const TINY_INSTANCES: JobKind = JobKind {
     name: "tiny instances",
     mechanism: Mechanism::TinyInstances,
     create: |_| Box::new(RandomInstances { size: Size::Tiny, search: None }),
@@ -59,7 +59,7 @@ pub const TINY_INSTANCES: JobKind = JobKind {
 };
 
 /// Enumerates the instances within [`SMALL_BOUNDS`] ([`crate::small_instances`]).
-pub const SMALL_INSTANCES: JobKind = JobKind {
+pub(crate) const SMALL_INSTANCES: JobKind = JobKind {
     name: "small instances",
     mechanism: Mechanism::SmallInstances,
     create: |_| Box::new(SmallInstances),

@@ -19,7 +19,7 @@ use tracing::info;
 
 /// Searches with fewer restrictions or rules, which can only show that all goals hold
 /// ([`relaxation`]).
-pub const RELAXED_SEARCH: JobKind = JobKind {
+pub(super) const RELAXED_SEARCH: JobKind = JobKind {
     name: "relaxed search",
     mechanism: Mechanism::RelaxedSearch,
     create: |programs| Box::new(RacingSearch::new(Strategy::Relaxed, programs)),
@@ -28,7 +28,7 @@ pub const RELAXED_SEARCH: JobKind = JobKind {
 
 /// Searches without reductions. The liveness search lets a resent message arrive any number of
 /// times, which occasionally makes it far larger than this search, or even infinite.
-pub const REFERENCE_SEARCH: JobKind = JobKind {
+pub(super) const REFERENCE_SEARCH: JobKind = JobKind {
     name: "reference search",
     mechanism: Mechanism::RacingReference,
     create: |programs| Box::new(RacingSearch::new(Strategy::Reference, programs)),

@@ -18,7 +18,7 @@ use semantics::budget::Budget;
 use semantics::mechanism::Mechanism;
 use tracing::info;
 
-pub const REPEATING_SEARCH: JobKind = JobKind {
+pub(super) const REPEATING_SEARCH: JobKind = JobKind {
     name: "lasting messages",
     mechanism: Mechanism::LastingMessages,
     create: |programs| Box::new(RepeatingSearch { programs, race: Race::NotStarted }),

@@ -22,7 +22,7 @@ use semantics::budget::Budget;
 use semantics::mechanism::Mechanism;
 use std::collections::{BTreeMap, BTreeSet};
 
-pub const SIMULATION: JobKind = JobKind {
+pub(crate) const SIMULATION: JobKind = JobKind {
     name: "random runs",
     mechanism: Mechanism::RandomRuns,
     method: JobMethod::Testing,

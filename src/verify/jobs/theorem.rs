@@ -18,7 +18,7 @@ use semantics::eval::EvalError;
 use semantics::mechanism::Mechanism;
 use tracing::info;
 
-pub const THEOREM: JobKind = JobKind {
+pub(super) const THEOREM: JobKind = JobKind {
     name: "theorem",
     mechanism: Mechanism::Theorem,
     method: JobMethod::Theorem,

@@ -87,7 +87,7 @@ impl<C> KnownStatus<C> {
     }
 
     /// Returns the status without its runs.
-    pub fn without_runs(&self) -> KnownStatus<()> {
+    pub(crate) fn without_runs(&self) -> KnownStatus<()> {
         match self {
             KnownStatus::Open => KnownStatus::Open,
             KnownStatus::Holds(reason) => KnownStatus::Holds(*reason),

@@ -73,13 +73,13 @@ impl<'r, 'd> JobRequest<'r, 'd> {
     /// Returns the task, if another search should race the lead search on it now. That search must
     /// have begun, because it tests the initial state. And once it seems to have found a violation,
     /// a race would only delay it.
-    pub fn task_to_race(&self) -> Option<&'r Task<'d>> {
+    pub(crate) fn task_to_race(&self) -> Option<&'r Task<'d>> {
         let is_open = self.lead.algorithm.is_some() && !self.lead.progress.violates_invariant;
         if is_open { self.task } else { None }
     }
 
     /// Returns the limits of the user, with no more transitions than [`Self::work`].
-    pub fn limits(&self) -> Budget {
+    pub(crate) fn limits(&self) -> Budget {
         Budget {
             max_transitions: self.budget.max_transitions.min(self.work),
             ..self.budget.clone()
@@ -87,14 +87,14 @@ impl<'r, 'd> JobRequest<'r, 'd> {
     }
 
     /// Returns the goals that are still open.
-    pub fn open_goals(&self) -> Goals {
+    pub(crate) fn open_goals(&self) -> Goals {
         self.known.open_among(&self.problem.goals)
     }
 
     /// Returns the goals that a proof could still decide. If the problem is about all instances,
     /// these include the goals that a search has shown for only one. They never include a
     /// `reachable` property.
-    pub fn unproved_goals(&self) -> Goals {
+    pub(crate) fn unproved_goals(&self) -> Goals {
         let JobRequest { problem, known, .. } = self;
         let needs_proof = |goal| {
             let status = known.status(goal);
@@ -113,7 +113,7 @@ impl<'r, 'd> JobRequest<'r, 'd> {
 
     /// Returns whether a search has shown that this instance is confluent, which was the only goal,
     /// and the plan now wants a proof that all instances are.
-    pub fn should_generalize(&self) -> bool {
+    pub(crate) fn should_generalize(&self) -> bool {
         let JobRequest { problem, plan, known, clock, .. } = self;
         let is_only_goal = problem.goals.outcome && problem.goals.properties.is_empty();
         let has_single_outcome =
@@ -152,7 +152,7 @@ pub(crate) struct JobReport {
 
 impl JobReport {
     /// Creates a report without stages.
-    pub fn new(result: JobResult, work: usize) -> JobReport {
+    pub(crate) fn new(result: JobResult, work: usize) -> JobReport {
         JobReport { result, work, stages: Vec::new() }
     }
 }
@@ -179,7 +179,7 @@ pub(crate) enum JobResult {
 
 impl JobResult {
     /// Names the variant for the log.
-    pub fn label(&self) -> &'static str {
+    pub(crate) fn label(&self) -> &'static str {
         match self {
             JobResult::Nothing => "nothing",
             JobResult::Evidence(_) => "evidence",

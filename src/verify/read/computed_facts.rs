@@ -38,7 +38,7 @@ const CHANGING_BUILT_INS: [&str; 3] = ["restarted", "crashed", "crash"];
 
 /// Replaces each fact with a body by its facts. If `diagnostics` has errors already, no body is
 /// evaluated.
-pub fn expand(
+pub(crate) fn expand(
     sources: &SourceMap,
     trees: &mut [Ast],
     options: &resolve::ResolveOptions,
@@ -79,7 +79,7 @@ pub fn expand(
 ///
 /// # Errors
 /// Returns the errors of the first body that is invalid with these values.
-pub fn deferred_bodies(
+pub(crate) fn deferred_bodies(
     sources: &SourceMap,
     trees: &[Ast],
     options: &resolve::ResolveOptions,
@@ -140,7 +140,7 @@ fn replace_items(trees: &mut [Ast], mut replacements: BTreeMap<usize, Replacemen
 
 /// A fact with a body, ready to be evaluated.
 #[derive(Debug)]
-pub struct FactBody {
+pub(crate) struct FactBody {
     /// The small program, whose only rule derives the facts.
     pub program: Program,
     /// The position of the item.
@@ -151,12 +151,12 @@ pub struct FactBody {
 
 impl FactBody {
     /// Returns the relation of the facts in the whole program.
-    pub fn relation_in(&self, program: &Program) -> Option<RelationId> {
+    pub(crate) fn relation_in(&self, program: &Program) -> Option<RelationId> {
         program.relation_named(&self.head.name.text)
     }
 
     /// Takes one step of each node, and returns the plain facts that the item stands for.
-    pub fn facts(&self) -> Result<Vec<Item>, Box<Diagnostic>> {
+    pub(crate) fn facts(&self) -> Result<Vec<Item>, Box<Diagnostic>> {
         let atoms = self.evaluate().map_err(|error| evaluation_error(error, self.span))?;
         let item = |atom| plain_item(ItemKind::Fact(Fact { maybe: self.maybe, atom }), self.span);
         Ok(atoms.into_iter().map(item).collect())
@@ -164,7 +164,7 @@ impl FactBody {
 
     /// Does again what reading `program` did with this item, so that it shows up in operand logs.
     /// Apart from the body, that is the normalization of lattice values, which can call a join.
-    pub fn repeat_for_logs(&self, program: &Program) {
+    pub(crate) fn repeat_for_logs(&self, program: &Program) {
         let relation = self.relation_in(program);
         let lattice = relation.and_then(|id| program.relation(id).lattice.as_ref());
         for atom in self.evaluate().expect("internal error: a body fails only the second time") {

@@ -56,14 +56,14 @@ pub(super) fn supports(feature: Feature) -> bool {
 }
 
 /// Returns the program whose outputs are the outputs and the choices of `program`.
-pub fn with_choices_as_outputs(program: &Program) -> Program {
+pub(crate) fn with_choices_as_outputs(program: &Program) -> Program {
     let mut outputs = program.outputs.clone();
     outputs.extend(program.choices.iter().filter(|choice| !program.outputs.contains(choice)));
     Program { outputs, choices: Vec::new(), ..program.clone() }
 }
 
 /// A comparison of outcomes, as a state machine that asks for one search after another.
-pub struct ChoiceComparison<'d> {
+pub(crate) struct ChoiceComparison<'d> {
     /// The program with its `choice` declarations.
     program: &'d Program,
     programs: &'d ProgramArena,
@@ -101,7 +101,7 @@ struct MissingModels {
 
 impl<'d> ChoiceComparison<'d> {
     /// Turns a task into the first one of a comparison, if its program needs one.
-    pub fn start(task: &mut Task<'d>, programs: &'d ProgramArena) -> Option<Self> {
+    pub(crate) fn start(task: &mut Task<'d>, programs: &'d ProgramArena) -> Option<Self> {
         let program = task.program;
         let has_choices = !program.choices.is_empty();
         let may_excuse_differences = has_choices || program.compares_inputs();
@@ -130,7 +130,7 @@ impl<'d> ChoiceComparison<'d> {
 
     /// Takes the result of the latest task. Returns the next task, or the evidence about the
     /// program.
-    pub fn add_result(&mut self, result: Evidence, end: TaskEnd) -> NextStep<'d> {
+    pub(crate) fn add_result(&mut self, result: Evidence, end: TaskEnd) -> NextStep<'d> {
         // Each arm that continues sets `awaited` again.
         match std::mem::replace(&mut self.awaited, Awaited::Models) {
             Awaited::Verdict => self.add_verdict(result, end),

@@ -31,7 +31,7 @@ pub(super) fn supports(feature: Feature) -> bool {
 }
 
 /// Returns the program without the history rules that its goals do not need, if it has any.
-pub fn without_unread_history(program: &Program) -> Option<Program> {
+pub(crate) fn without_unread_history(program: &Program) -> Option<Program> {
     if !program.has(Feature::History) || !program.is_supported_by(supports) {
         return None;
     }
@@ -44,7 +44,7 @@ pub fn without_unread_history(program: &Program) -> Option<Program> {
 }
 
 /// Returns whether some counterexample to liveness is none for the program with all its history.
-pub fn has_false_alarm(evidence: &Evidence, program: &Program, budget: &Budget) -> bool {
+pub(crate) fn has_false_alarm(evidence: &Evidence, program: &Program, budget: &Budget) -> bool {
     program.properties.iter().zip(&evidence.properties).any(|(property, status)| {
         let Some(run) = status.counterexample() else { return false };
         property.kind.is_eventual()

@@ -44,7 +44,7 @@ pub(super) fn supports(feature: Feature) -> bool {
 
 /// Returns whether a first search for the invariants would save the liveness search from testing
 /// every snapshot.
-pub fn split_helps(program: &Program) -> bool {
+pub(crate) fn split_helps(program: &Program) -> bool {
     let is_about_fair_runs = program.has(Feature::Outcome) || program.has(Feature::Finally);
     is_about_fair_runs
         && program.is_supported_by(supports)
@@ -54,21 +54,21 @@ pub fn split_helps(program: &Program) -> bool {
 
 /// Returns whether an observer rule may fail although the first search is complete: `finally` does
 /// not see crashed nodes, so it evaluates the rule on snapshots that the first search never had.
-pub fn may_fail_after_crash(program: &Program) -> bool {
+pub(crate) fn may_fail_after_crash(program: &Program) -> bool {
     program.observers.iter().any(|rule| rule.can_err)
         && program.has(Feature::Finally)
         && program.faults.crashes > 0
 }
 
 /// Returns the goals of the first search: the `never` and `reachable` properties among `goals`.
-pub fn safety_goals(goals: &Goals, program: &Program) -> Goals {
+pub(crate) fn safety_goals(goals: &Goals, program: &Program) -> Goals {
     let mut properties = goals.properties.clone();
     properties.retain(|&index| !program.properties[index].kind.is_eventual());
     Goals { outcome: false, properties }
 }
 
 /// Returns the program for the first search, which has these goals.
-pub fn safety_program(goals: &Goals, program: &Program) -> Program {
+pub(crate) fn safety_program(goals: &Goals, program: &Program) -> Program {
     let mut safety = goals.narrow(program).into_owned();
     safety.environment.timely = false;
     safety.observers = evaluated_observers(program).cloned().collect();
@@ -88,7 +88,7 @@ pub fn safety_program(goals: &Goals, program: &Program) -> Program {
 
 /// Returns the program for the second search, without the observer rules that its goals do not
 /// need. If `observers_can_fail`, the rules that may raise a runtime error stay too.
-pub fn liveness_program(mut program: Program, observers_can_fail: bool) -> Program {
+pub(crate) fn liveness_program(mut program: Program, observers_can_fail: bool) -> Program {
     // `slice_for` keeps the rules that are marked `can_err`, so we clear the marks.
     if !observers_can_fail {
         for rule in &mut program.observers {

@@ -50,7 +50,7 @@
 
 mod conditions;
 mod inference;
-pub mod lift;
+pub(crate) mod lift;
 mod terms;
 
 use super::slice::slice_for;
@@ -89,7 +89,7 @@ pub(crate) fn supports(feature: Feature) -> bool {
 
 /// The program for one key, or for all remaining ones.
 #[derive(Debug)]
-pub struct Part {
+pub(crate) struct Part {
     pub program: Program,
     /// Its key, followed by the keys that are symmetric to it, and so need no search of their own.
     /// This is empty in the last part.
@@ -98,7 +98,7 @@ pub struct Part {
 
 impl Part {
     /// Returns a fact of this part, and the corresponding facts for the symmetric keys.
-    pub fn with_images(&self, located: &LocatedFact) -> Vec<LocatedFact> {
+    pub(crate) fn with_images(&self, located: &LocatedFact) -> Vec<LocatedFact> {
         let mut images = vec![located.clone()];
         for &other in self.keys.iter().skip(1) {
             let exchange = |value| symmetry::exchange((self.keys[0], other), value);
@@ -115,7 +115,7 @@ impl Part {
 }
 
 /// Returns the parts of a program, or none unless it has at least two independent keys.
-pub fn split(program: &Program, reductions: Reductions, budget: &Budget) -> Vec<Part> {
+pub(crate) fn split(program: &Program, reductions: Reductions, budget: &Budget) -> Vec<Part> {
     if !program.is_supported_by(supports) {
         return Vec::new();
     }

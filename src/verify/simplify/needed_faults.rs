@@ -42,7 +42,7 @@ pub(super) fn supports(feature: Feature) -> bool {
 }
 
 /// Returns the program without omissions and crashes, if it has some and they make no difference.
-pub fn without_needless_faults(program: &Program) -> Option<Program> {
+pub(crate) fn without_needless_faults(program: &Program) -> Option<Program> {
     let crashes = if program.has(Feature::Durations) { program.faults.crashes } else { 0 };
     let faults = FaultLimits { omissions: 0, crashes, ..program.faults.clone() };
     if faults == program.faults || !program.is_supported_by(supports) {

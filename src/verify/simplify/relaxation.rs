@@ -58,7 +58,7 @@ pub(super) fn supports(feature: Feature) -> bool {
 }
 
 /// Returns the program without the order of its channels, and without `drift`.
-pub fn unordered(program: &Program) -> Program {
+pub(crate) fn unordered(program: &Program) -> Program {
     let mut relaxed = program.clone();
     relaxed.replace_order(DeliveryOrder::Any);
     relaxed.delivery.drift = None;
@@ -67,7 +67,7 @@ pub fn unordered(program: &Program) -> Program {
 
 /// Returns whether the program orders messages or timers in a way that the liveness search does not
 /// support.
-pub fn has_precedence(program: &Program) -> bool {
+pub(crate) fn has_precedence(program: &Program) -> bool {
     program.has(Feature::Causal)
         || program.has(Feature::Durations)
         || program.has_partly_sorted_connection()
@@ -93,7 +93,7 @@ fn without_precedence(program: &Program) -> Option<Program> {
 /// Returns the relaxed programs that have a chance in a race against a safety search. That search
 /// skips a state if another has the same messages in flight and more, which does not work for
 /// ordered channels and timers.
-pub fn candidates_for_safety(program: &Program) -> Vec<Program> {
+pub(crate) fn candidates_for_safety(program: &Program) -> Vec<Program> {
     let with_plain_channels = without_precedence(program);
     let mut candidates = Vec::new();
     if program.has(Feature::Fifo) {
@@ -120,7 +120,7 @@ fn count_stateful_rules(program: &Program) -> usize {
 
 /// Returns the relaxed programs in the order in which to try them: without causal order and
 /// durations, with only `serial` left, with no restriction left, and with fewer rules.
-pub fn candidates(program: &Program) -> Vec<Program> {
+pub(crate) fn candidates(program: &Program) -> Vec<Program> {
     let is_supported = program.is_supported_by(supports);
     if let Some(relaxed) = without_precedence(program) {
         if !is_supported && program.has(Feature::Outcome) {
@@ -149,7 +149,7 @@ pub fn candidates(program: &Program) -> Vec<Program> {
 }
 
 /// Returns those [`candidates`] that have a chance in a race against a liveness search.
-pub fn promising_candidates(program: &Program, reductions: Reductions) -> Vec<Program> {
+pub(crate) fn promising_candidates(program: &Program, reductions: Reductions) -> Vec<Program> {
     let is_about_fair_runs = program.has(Feature::Outcome) || program.has(Feature::Finally);
     if !is_about_fair_runs || !reductions.uses(Mechanism::Tables) {
         return Vec::new();

@@ -55,7 +55,7 @@ pub(super) fn supports(feature: Feature) -> bool {
 
 /// Returns the slice of `program` on which its `never` properties depend. Returns `None` if it has
 /// no such property, or a feature that the argument does not cover.
-pub fn slice_for_invariants(program: &Program) -> Option<Program> {
+pub(crate) fn slice_for_invariants(program: &Program) -> Option<Program> {
     if program.properties.is_empty() || !program.is_supported_by(supports) {
         return None;
     }

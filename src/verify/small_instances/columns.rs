@@ -54,7 +54,7 @@ pub(super) struct Sort {
 
 impl Sort {
     /// Returns whether the sort needs other values than integers and symbols.
-    pub fn is_compound(&self) -> bool {
+    pub(crate) fn is_compound(&self) -> bool {
         self.parts.is_some()
     }
 }
@@ -72,7 +72,7 @@ pub(super) struct ColumnSorts {
 impl ColumnSorts {
     /// Infers the sorts from the operational rules, the assumptions, and the facts of derived
     /// relations.
-    pub fn infer(program: &Program) -> Self {
+    pub(super) fn infer(program: &Program) -> Self {
         let mut sorts = ColumnSorts::with_unrelated_columns(program);
         Inference { sorts: &mut sorts, program, variables: Vec::new() }.visit_program();
         sorts.propagate_order_to_parts();
@@ -91,20 +91,20 @@ impl ColumnSorts {
         ColumnSorts { first_slots, sets: UnionFind::new(slot_count), sorts }
     }
 
-    pub fn get(&self, SortId(root): SortId) -> &Sort {
+    pub(super) fn get(&self, SortId(root): SortId) -> &Sort {
         &self.sorts[root]
     }
 
-    pub fn of_column(&self, relation: RelationId, column: usize) -> SortId {
+    pub(crate) fn of_column(&self, relation: RelationId, column: usize) -> SortId {
         SortId(self.sets.find(self.column_slot(relation, column)))
     }
 
-    pub fn of_locations(&self) -> SortId {
+    pub(crate) fn of_locations(&self) -> SortId {
         SortId(self.sets.find(LOCATION))
     }
 
     /// Iterates over the constants of all sorts.
-    pub fn constants(&self) -> impl Iterator<Item = &Constant> {
+    pub(super) fn constants(&self) -> impl Iterator<Item = &Constant> {
         self.sorts.iter().flat_map(|sort| &sort.constants)
     }
 

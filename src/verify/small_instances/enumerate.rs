@@ -19,14 +19,14 @@
 //! number. No other sets are examined.
 
 /// The numbers of some facts, in ascending order.
-pub type FactSet = Vec<u32>;
+pub(super) type FactSet = Vec<u32>;
 
 /// A permutation of the facts, which has the number of the image of each.
-pub type Symmetry = Vec<u32>;
+pub(super) type Symmetry = Vec<u32>;
 
 /// Returns the representatives with one fact more than those in `level`. The `symmetries` permute
 /// `0..fact_count`, and must be closed under composition.
-pub fn next_level(
+pub(super) fn next_level(
     level: &[FactSet],
     fact_count: u32,
     symmetries: &[Symmetry],

@@ -24,7 +24,7 @@ const MAX_SYMMETRIC_VALUES: usize = 7;
 const MAX_FACTS: usize = 1 << 16;
 
 /// The possible facts for one network.
-pub struct Universe {
+pub(super) struct Universe {
     /// The declaration of the network, such as `nodes a, b;`.
     network: String,
     /// The text of each fact.
@@ -34,12 +34,12 @@ pub struct Universe {
 }
 
 impl Universe {
-    pub fn fact_count(&self) -> u32 {
+    pub(super) fn fact_count(&self) -> u32 {
         self.facts.len() as u32
     }
 
     /// Returns the text of the instance with a set of facts.
-    pub fn instance_text(&self, set: &[u32]) -> String {
+    pub(super) fn instance_text(&self, set: &[u32]) -> String {
         let facts = set.iter().map(|&fact| &self.facts[fact as usize]);
         std::iter::once(&self.network).chain(facts).join(" ")
     }
@@ -49,7 +49,7 @@ impl Universe {
 ///
 /// # Errors
 /// Returns an error if small instances cannot be searched.
-pub fn universes(
+pub(super) fn universes(
     program: &Program,
     required_nodes: &BTreeSet<String>,
     bounds: InstanceBounds,

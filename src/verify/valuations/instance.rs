@@ -66,7 +66,7 @@ pub(super) struct TracedInstance<'o> {
 
 impl<'o> TracedInstance<'o> {
     /// Reads the program for a sample, and logs what happens before its first step.
-    pub fn new(open: &'o OpenProgram, sample: Sample) -> Result<Self, ValuationsError> {
+    pub(super) fn new(open: &'o OpenProgram, sample: Sample) -> Result<Self, ValuationsError> {
         let valuation = sample.valuation(open);
         let (read, bodies) = open.with_valuation_and_bodies(&valuation);
         let Some(error) = read.diagnostics.first() else {
@@ -104,18 +104,18 @@ impl<'o> TracedInstance<'o> {
         Ok(TracedInstance { open, sample, text, read, program, tracer, admission })
     }
 
-    pub fn is_excluded(&self) -> bool {
+    pub(super) fn is_excluded(&self) -> bool {
         matches!(self.admission, Admission::Excluded(_))
     }
 
     /// Returns the program with logs, or `None` if it needs none.
-    pub fn logging_program(&self) -> Option<&Program> {
+    pub(crate) fn logging_program(&self) -> Option<&Program> {
         if self.tracer.has_logs() { Some(&self.program) } else { None }
     }
 
     /// Returns the condition under which all evaluations so far go the same way. If a limit keeps
     /// us from deriving it, the case consists of the sample alone.
-    pub fn condition(&self, budget: &Budget) -> PathCondition {
+    pub(super) fn condition(&self, budget: &Budget) -> PathCondition {
         let point = &self.sample.point;
         self.tracer.condition(&self.open.domain, point, budget).unwrap_or_else(|_limit| {
             let fix =

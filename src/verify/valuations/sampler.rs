@@ -54,7 +54,7 @@ pub(super) struct Sampler<'s> {
 }
 
 impl<'s> Sampler<'s> {
-    pub fn new(open: &'s OpenProgram, choices: FactChoices, budget: &Budget) -> Self {
+    pub(super) fn new(open: &'s OpenProgram, choices: FactChoices, budget: &Budget) -> Self {
         Sampler {
             solver: CaseSolver::new(&open.domain, budget.clone()),
             bound: None,
@@ -67,7 +67,7 @@ impl<'s> Sampler<'s> {
 
     /// Returns new samples. Before the next call, each must be closed or postponed, unless it [is
     /// covered](Self::is_covered) by then. The batch is empty if only postponed samples are left.
-    pub fn next_batch(&mut self) -> Vec<Sample> {
+    pub(crate) fn next_batch(&mut self) -> Vec<Sample> {
         let mut batch = Vec::new();
         let mut sampled = Vec::new();
         while batch.len() < MAX_BATCH
@@ -133,7 +133,7 @@ impl<'s> Sampler<'s> {
     }
 
     /// Returns the oldest postponed sample, which must then be closed.
-    pub fn next_postponed(&mut self) -> Option<Sample> {
+    pub(crate) fn next_postponed(&mut self) -> Option<Sample> {
         if self.is_out_of_budget() {
             return None;
         }
@@ -145,7 +145,7 @@ impl<'s> Sampler<'s> {
     }
 
     /// Returns the postponed samples, in the order of [`Self::next_postponed`].
-    pub fn postponed(&self) -> impl Iterator<Item = Sample> {
+    pub(super) fn postponed(&self) -> impl Iterator<Item = Sample> {
         let mut remaining = BTreeMap::new();
         self.postponed.iter().filter_map(move |is_present| {
             let of_choice = &self.coverage[is_present].postponed;
@@ -155,7 +155,7 @@ impl<'s> Sampler<'s> {
     }
 
     /// Returns whether a sample of the current batch lies in the case of an earlier one.
-    pub fn is_covered(&self, sample: &Sample) -> bool {
+    pub(super) fn is_covered(&self, sample: &Sample) -> bool {
         let Coverage { closed, postponed, .. } = &self.coverage[&sample.is_present];
         let latest = closed.iter().rev().take(MAX_BATCH);
         let mut conditions = latest.chain(postponed.iter().map(|(_, condition)| condition));
@@ -163,22 +163,22 @@ impl<'s> Sampler<'s> {
     }
 
     /// Returns whether all values have a case, for one choice of the `maybe` facts.
-    pub fn is_complete(&self, is_present: &[bool]) -> bool {
+    pub(super) fn is_complete(&self, is_present: &[bool]) -> bool {
         self.coverage[is_present].is_complete
     }
 
     /// Returns the indices of the `maybe` facts that can matter.
-    pub fn varying_facts(&self) -> &[usize] {
+    pub(crate) fn varying_facts(&self) -> &[usize] {
         &self.untried.varying
     }
 
     /// Records that the case of an instance needs no further search.
-    pub fn close(&mut self, instance: &TracedInstance<'_>, condition: PathCondition) {
+    pub(super) fn close(&mut self, instance: &TracedInstance<'_>, condition: PathCondition) {
         self.coverage_of(instance).closed.push(condition);
     }
 
     /// Puts off an instance until no smaller case is left.
-    pub fn postpone(&mut self, instance: &TracedInstance<'_>, condition: PathCondition) {
+    pub(crate) fn postpone(&mut self, instance: &TracedInstance<'_>, condition: PathCondition) {
         let Sample { is_present, point } = instance.sample.clone();
         self.coverage_of(instance).postponed.push_back((point, condition));
         self.postponed.push_back(is_present);

@@ -41,7 +41,7 @@ pub(super) struct SearchedSample<'s> {
 }
 
 impl SampleSearcher<'_> {
-    pub fn search<'o>(
+    pub(super) fn search<'o>(
         &self,
         instance: TracedInstance<'o>,
         budget: &Budget,
@@ -93,7 +93,11 @@ pub(super) struct CaseSearch<'s> {
 }
 
 impl<'s> CaseSearch<'s> {
-    pub fn new(work: CaseWork<'s>, budget: &'s Budget, watcher: &'s mut dyn CaseWatcher) -> Self {
+    pub(super) fn new(
+        work: CaseWork<'s>,
+        budget: &'s Budget,
+        watcher: &'s mut dyn CaseWatcher,
+    ) -> Self {
         let CaseWork { open, problem, plan, .. } = work;
         let choices = FactChoices::for_runs(open);
         CaseSearch {
@@ -113,7 +117,7 @@ impl<'s> CaseSearch<'s> {
 
     /// Decides cases until only large ones are left, and returns the sample of the next of those.
     /// Returns `None` if no further case is needed.
-    pub fn decide_small_cases(
+    pub(crate) fn decide_small_cases(
         &mut self,
         queue: &mut WorkQueue<'_, '_, CaseWork<'s>>,
     ) -> Result<Option<Sample>, ValuationsError> {
@@ -128,7 +132,7 @@ impl<'s> CaseSearch<'s> {
     }
 
     /// Decides the large case of `first`, and all further cases that are needed.
-    pub fn decide_remaining_cases(
+    pub(crate) fn decide_remaining_cases(
         &mut self,
         first: Sample,
         queue: &mut WorkQueue<'_, '_, CaseWork<'s>>,

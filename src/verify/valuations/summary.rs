@@ -45,7 +45,7 @@ pub(super) struct Summary<'s, 'o> {
 
 impl Summary<'_, '_> {
     /// Merges cases that have the same verdict, where one condition can describe them.
-    pub fn groups(&mut self) -> Vec<CaseGroup> {
+    pub(super) fn groups(&mut self) -> Vec<CaseGroup> {
         let mut choices: BTreeMap<&[bool], Vec<usize>> = BTreeMap::new();
         for (index, case) in self.cases.iter().enumerate() {
             choices.entry(&case.sample.is_present).or_default().push(index);
@@ -161,7 +161,7 @@ impl Summary<'_, '_> {
 
     /// Returns conditions under which the goals that `answer` refutes for a case are certain to
     /// fail.
-    pub fn cause(
+    pub(super) fn cause(
         &mut self,
         case: &DecidedCase,
         answer: &ProblemAnswer,

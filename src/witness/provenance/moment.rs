@@ -81,7 +81,7 @@ impl<'g> RankedMoment<'g> {
     }
 
     /// Returns the first inductive rule that derives a fact for the next step, with its derivation.
-    pub fn inductive_derivation(&self, fact: &Fact) -> Option<(&'g Rule, Firing)> {
+    pub(crate) fn inductive_derivation(&self, fact: &Fact) -> Option<(&'g Rule, Firing)> {
         self.first_derivation(fact, self.rules_of_kind(RuleKind::Inductive), &self.facts)
     }
 

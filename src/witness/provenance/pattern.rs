@@ -63,7 +63,7 @@ impl FactPattern {
     }
 
     /// Returns whether two patterns agree in each column that both of them fix.
-    pub fn overlaps(&self, other: &FactPattern) -> bool {
+    pub(crate) fn overlaps(&self, other: &FactPattern) -> bool {
         let mut columns = self.values.iter().zip(&other.values);
         columns.all(|(left, right)| left.is_none() || right.is_none() || left == right)
     }

@@ -23,7 +23,7 @@ use semantics::eval::naive::Binding;
 use semantics::snapshot::located;
 
 /// The index of the run that violates a property. Only a divergence has a second one.
-pub const ONLY_RUN: usize = 0;
+pub(crate) const ONLY_RUN: usize = 0;
 
 /// The number of matches of a comprehension that a claim lists.
 const MAX_ELEMENTS: usize = 3;
@@ -81,7 +81,7 @@ enum Verb {
 
 impl Claim {
     /// States the claim, and adds its topics and first questions to the explanation.
-    pub fn formulate(explanation: &mut Explanation<'_>) -> Claim {
+    pub(crate) fn formulate(explanation: &mut Explanation<'_>) -> Claim {
         let Explanation { clauses, runs, .. } = *explanation;
         let mut builder = ClaimBuilder { clauses, runs, explanation, claim: Claim::default() };
         match (runs[0].recorded.property, runs[0].recorded.fact) {

@@ -60,7 +60,7 @@ pub(crate) struct Clauses<'a> {
 }
 
 impl<'a> Clauses<'a> {
-    pub fn new(program: &'a Program, sources: &'a SourceMap) -> Self {
+    pub(super) fn new(program: &'a Program, sources: &'a SourceMap) -> Self {
         let generated = generated_relations(program, sources);
         let heads_of_kind = |kind| -> Relations {
             let rules = program.rules_and_observers();
@@ -149,14 +149,14 @@ impl<'a> Clauses<'a> {
     }
 
     /// Extends `relations` by all relations that deductive rules derive from them.
-    pub fn with_views(&self, relations: Relations) -> Relations {
+    pub(super) fn with_views(&self, relations: Relations) -> Relations {
         self.closure(relations, &|view, relations| {
             view.reads().any(|read| relations.contains(&read))
         })
     }
 
     /// Extends `relations` by all relations from which deductive rules derive them.
-    pub fn with_sources(&self, relations: Relations) -> Relations {
+    pub(super) fn with_sources(&self, relations: Relations) -> Relations {
         reachable(relations, |view| self.with_action(view, Action::Derive).flat_map(Clause::reads))
     }
 
@@ -182,13 +182,13 @@ impl<'a> Clauses<'a> {
     }
 
     /// Iterates over the clauses in [`Clauses::ordinary`] whose head has this relation.
-    pub fn with_head(&self, relation: RelationId) -> impl Iterator<Item = &Clause> {
+    pub(crate) fn with_head(&self, relation: RelationId) -> impl Iterator<Item = &Clause> {
         let first = self.ordinary.partition_point(|clause| clause.target < relation);
         self.ordinary[first..].iter().take_while(move |clause| clause.target == relation)
     }
 
     /// Iterates over the clauses that apply this action to a relation.
-    pub fn with_action(
+    pub(crate) fn with_action(
         &self,
         relation: RelationId,
         action: Action,
@@ -197,24 +197,27 @@ impl<'a> Clauses<'a> {
     }
 
     /// Iterates over the clauses that derive, write or send a relation.
-    pub fn producers(&self, relation: RelationId) -> impl Iterator<Item = &Clause> {
+    pub(super) fn producers(&self, relation: RelationId) -> impl Iterator<Item = &Clause> {
         self.with_head(relation).filter(|clause| clause.action != Action::Delete)
     }
 
     /// Iterates over the [producers](Self::producers) of a relation, and then over its offers.
-    pub fn producers_and_offers(&self, relation: RelationId) -> impl Iterator<Item = &Clause> {
+    pub(crate) fn producers_and_offers(
+        &self,
+        relation: RelationId,
+    ) -> impl Iterator<Item = &Clause> {
         let offers = self.offers.iter().filter(move |offer| offer.target == relation);
         self.producers(relation).chain(offers)
     }
 
     /// Whether some clause for a relation reads one of these triggers, directly or through helpers.
-    pub fn reacts_to(&self, relation: RelationId, triggers: &[Fact]) -> bool {
+    pub(crate) fn reacts_to(&self, relation: RelationId, triggers: &[Fact]) -> bool {
         let affected = self.with_views(triggers.iter().map(|trigger| trigger.relation).collect());
         self.with_head(relation).flat_map(Clause::reads).any(|read| affected.contains(&read))
     }
 
     /// Returns a clause that can copy a fact to the next step.
-    pub fn carrying_clause(&self, fact: &Fact) -> Option<&Clause> {
+    pub(crate) fn carrying_clause(&self, fact: &Fact) -> Option<&Clause> {
         self.with_head(fact.relation).find(|clause| {
             clause.is_carrying() && clause.unify_head(&FactPattern::from_fact(fact), None).is_some()
         })
@@ -222,7 +225,7 @@ impl<'a> Clauses<'a> {
 
     /// Returns a relation, followed by what its clauses read directly or through helpers, in
     /// breadth-first order.
-    pub fn dependencies(&self, relation: RelationId) -> Vec<RelationId> {
+    pub(super) fn dependencies(&self, relation: RelationId) -> Vec<RelationId> {
         let mut reached = vec![relation];
         let mut expanded = 0;
         while let Some(&next) = reached.get(expanded) {
@@ -243,13 +246,13 @@ impl<'a> Clauses<'a> {
     }
 
     /// Returns the number of key columns if a relation is a table.
-    pub fn key_count(&self, relation: RelationId) -> Option<usize> {
+    pub(crate) fn key_count(&self, relation: RelationId) -> Option<usize> {
         self.program.columns.get(&relation)?.keys
     }
 
     /// Returns the pattern of a fact and of those that would replace it: rows with its key, or
     /// other values of its lattice cell.
-    pub fn slot(&self, fact: &Fact) -> FactPattern {
+    pub(super) fn slot(&self, fact: &Fact) -> FactPattern {
         let arity = self.program.relation(fact.relation).arity;
         let keys = match self.key_count(fact.relation) {
             Some(keys) => keys,
@@ -262,13 +265,13 @@ impl<'a> Clauses<'a> {
     }
 
     /// Whether a fact has columns outside its key, so that a write can replace it.
-    pub fn is_replaceable(&self, fact: &Fact) -> bool {
+    pub(crate) fn is_replaceable(&self, fact: &Fact) -> bool {
         self.slot(fact) != FactPattern::from_fact(fact)
     }
 
     /// Returns the pattern of a fact with any values for its aggregates, if its relation is a view
     /// with a single, aggregating rule.
-    pub fn aggregate_group(&self, fact: &Fact) -> Option<FactPattern> {
+    pub(super) fn aggregate_group(&self, fact: &Fact) -> Option<FactPattern> {
         let [clause] = Vec::from_iter(self.with_head(fact.relation))[..] else { return None };
         if clause.action != Action::Derive || self.is_stored(fact.relation) {
             return None;
@@ -277,61 +280,61 @@ impl<'a> Clauses<'a> {
     }
 
     /// Returns the pattern of all facts of a relation, at one node or at any.
-    pub fn wildcard(&self, relation: RelationId, node: Option<Value>) -> FactPattern {
+    pub(super) fn wildcard(&self, relation: RelationId, node: Option<Value>) -> FactPattern {
         let values = vec![None; self.program.relation(relation).arity];
         FactPattern { relation, values, equal: Vec::new() }.with_location(node)
     }
 
-    pub fn is_stored(&self, id: RelationId) -> bool {
+    pub(super) fn is_stored(&self, id: RelationId) -> bool {
         self.stored.contains(&id)
     }
 
-    pub fn is_event(&self, id: RelationId) -> bool {
+    pub(super) fn is_event(&self, id: RelationId) -> bool {
         self.events.contains(&id)
     }
 
-    pub fn is_arriving(&self, id: RelationId) -> bool {
+    pub(crate) fn is_arriving(&self, id: RelationId) -> bool {
         self.arriving.contains(&id)
     }
 
     /// Whether a relation is an event that a step derives from what arrives.
-    pub fn is_derived_event(&self, id: RelationId) -> bool {
+    pub(super) fn is_derived_event(&self, id: RelationId) -> bool {
         self.is_event(id) && !self.is_arriving(id)
     }
 
     /// Whether a relation is neither stored nor an event.
-    pub fn is_view(&self, id: RelationId) -> bool {
+    pub(super) fn is_view(&self, id: RelationId) -> bool {
         !self.is_stored(id) && !self.is_event(id)
     }
 
-    pub fn is_table(&self, id: RelationId) -> bool {
+    pub(super) fn is_table(&self, id: RelationId) -> bool {
         self.key_count(id).is_some()
     }
 
-    pub fn is_lattice(&self, id: RelationId) -> bool {
+    pub(super) fn is_lattice(&self, id: RelationId) -> bool {
         self.program.relation(id).lattice.is_some()
     }
 
-    pub fn is_observer(&self, id: RelationId) -> bool {
+    pub(super) fn is_observer(&self, id: RelationId) -> bool {
         self.program.relation(id).observer
     }
 
     /// Whether a fact is the event that a node gets in its first step after a restart.
-    pub fn is_recovery(&self, fact: &Fact) -> bool {
+    pub(crate) fn is_recovery(&self, fact: &Fact) -> bool {
         self.program.environment.restarted == Some(fact.relation)
     }
 
-    pub fn is_constant(&self, relation: RelationId) -> bool {
+    pub(super) fn is_constant(&self, relation: RelationId) -> bool {
         !self.varying.contains(&relation) && !self.events.contains(&relation)
     }
 
     /// Whether a clause is a `may` or `must` rule.
-    pub fn is_offer(&self, clause: &Clause) -> bool {
+    pub(super) fn is_offer(&self, clause: &Clause) -> bool {
         self.offers.iter().any(|offer| std::ptr::eq(offer, clause))
     }
 
     /// Whether only `may` rules offer a relation, so that a fair run can do without it.
-    pub fn is_may_input(&self, relation: RelationId) -> bool {
+    pub(crate) fn is_may_input(&self, relation: RelationId) -> bool {
         let inputs = &self.program.environment.inputs;
         let mut rules = inputs.iter().filter(|rule| rule.relation == relation).peekable();
         let is_offered = rules.peek().is_some();
@@ -340,18 +343,18 @@ impl<'a> Clauses<'a> {
     }
 
     /// Whether a relation stems from a shorthand, so that its name means nothing to the user.
-    pub fn is_generated(&self, relation: RelationId) -> bool {
+    pub(super) fn is_generated(&self, relation: RelationId) -> bool {
         self.generated.contains(&relation)
     }
 
     /// Whether a relation is a timer, or a message that only sends itself again.
-    pub fn acts_as_timer(&self, relation: RelationId) -> bool {
+    pub(crate) fn acts_as_timer(&self, relation: RelationId) -> bool {
         self.program.is_timer(relation) || self.with_head(relation).any(Clause::resends_to_itself)
     }
 
     /// Returns the extensions of `start` that satisfy the body of a clause, or else where it fails.
     /// Beyond the work limit, the result is `Ok` and empty, so that nothing is claimed either way.
-    pub fn solve(
+    pub(super) fn solve(
         &self,
         clause: &Clause,
         start: Binding,
@@ -387,7 +390,7 @@ impl<'a> Clauses<'a> {
         self.work.set(self.work.get() + work);
     }
 
-    pub fn is_over_work_limit(&self) -> bool {
+    pub(crate) fn is_over_work_limit(&self) -> bool {
         self.work.get() > MAX_WORK
     }
 }

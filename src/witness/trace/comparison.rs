@@ -19,7 +19,7 @@ pub(crate) struct RunComparison {
 }
 
 impl RunComparison {
-    pub fn new(runs: &[Run<'_>], claim: &Claim) -> Self {
+    pub(super) fn new(runs: &[Run<'_>], claim: &Claim) -> Self {
         let [run_a, run_b] = runs else { return Self::default() };
         let without_idle_steps = Self::align(run_a, run_b, |step| !step.is_idle());
         if claim.faultless_run.is_some() {
@@ -35,7 +35,7 @@ impl RunComparison {
     }
 
     /// Returns the indices that the shared steps have in one of the runs.
-    pub fn shared_in(&self, run_index: usize) -> BTreeSet<usize> {
+    pub(crate) fn shared_in(&self, run_index: usize) -> BTreeSet<usize> {
         if run_index == 0 {
             self.shared.keys().copied().collect()
         } else {

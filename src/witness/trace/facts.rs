@@ -47,23 +47,26 @@ impl Located for FactPattern {
 }
 
 /// Iterates over the facts that match a pattern, in sorted order.
-pub fn matching<'f>(
+pub(super) fn matching<'f>(
     facts: &'f impl SortedFacts,
     pattern: &FactPattern,
 ) -> impl Iterator<Item = &'f Fact> {
     of_relation(facts, pattern.relation).filter(|fact| pattern.matches(fact))
 }
 
-pub fn first_match<'f>(facts: &'f impl SortedFacts, pattern: &FactPattern) -> Option<&'f Fact> {
+pub(crate) fn first_match<'f>(
+    facts: &'f impl SortedFacts,
+    pattern: &FactPattern,
+) -> Option<&'f Fact> {
     matching(facts, pattern).next()
 }
 
-pub fn has_match(facts: &Facts, pattern: &FactPattern) -> bool {
+pub(super) fn has_match(facts: &Facts, pattern: &FactPattern) -> bool {
     first_match(facts, pattern).is_some()
 }
 
 /// Returns the only fact that matches a pattern, or `None` if the pattern has a wildcard.
-pub fn ground_fact(pattern: &FactPattern) -> Option<Fact> {
+pub(crate) fn ground_fact(pattern: &FactPattern) -> Option<Fact> {
     let values = pattern.values.iter().copied().collect::<Option<_>>()?;
     Some(Fact { relation: pattern.relation, values })
 }

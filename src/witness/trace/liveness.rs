@@ -132,7 +132,7 @@ struct Search<'a> {
 }
 
 /// Adds the reasons for a claim to an explanation.
-pub fn explain(explanation: &mut Explanation<'_>, claim: &Claim) {
+pub(super) fn explain(explanation: &mut Explanation<'_>, claim: &Claim) {
     let mut search = Search::new(explanation.clauses, &explanation.runs[ONLY_RUN]);
     let detailed_claim = claim.closest.as_deref().unwrap_or(claim);
 

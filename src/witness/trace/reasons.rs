@@ -27,7 +27,7 @@ use itertools::Itertools;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 /// The number of reasons in a short explanation.
-pub const MAX_REASONS: usize = 6;
+pub(super) const MAX_REASONS: usize = 6;
 
 /// No more questions than these are answered, even for `--why`.
 const MAX_QUESTIONS: usize = 2_000;
@@ -93,7 +93,7 @@ pub(crate) struct Citation<'a> {
 
 impl Citation<'_> {
     /// Returns the position of the rule to quote.
-    pub fn rule(&self) -> Option<Span> {
+    pub(super) fn rule(&self) -> Option<Span> {
         self.clauses.first().map(|clause| clause.span)
     }
 }
@@ -120,7 +120,7 @@ pub(crate) struct Explanation<'a> {
 }
 
 impl<'a> Explanation<'a> {
-    pub fn new(clauses: &'a Clauses<'a>, runs: &'a [Run<'a>], in_depth: bool) -> Self {
+    pub(super) fn new(clauses: &'a Clauses<'a>, runs: &'a [Run<'a>], in_depth: bool) -> Self {
         Explanation {
             clauses,
             runs,
@@ -136,7 +136,7 @@ impl<'a> Explanation<'a> {
     }
 
     /// Adds a topic to which the next questions belong, and returns its index.
-    pub fn start_topic(&mut self, run: usize, condition: &str, presence: Presence) -> usize {
+    pub(crate) fn start_topic(&mut self, run: usize, condition: &str, presence: Presence) -> usize {
         let condition = if self.runs.len() == 2 {
             format!("{condition} in run {}", RUN_NAMES[run])
         } else {
@@ -148,7 +148,7 @@ impl<'a> Explanation<'a> {
         self.current_topic
     }
 
-    pub fn citations_in(&self, run_index: usize) -> impl Iterator<Item = &Citation<'a>> {
+    pub(crate) fn citations_in(&self, run_index: usize) -> impl Iterator<Item = &Citation<'a>> {
         self.citations.iter().filter(move |citation| self.topics[citation.topic].run == run_index)
     }
 
@@ -161,7 +161,7 @@ impl<'a> Explanation<'a> {
         &self.runs[self.run_index()]
     }
 
-    pub fn ask(&mut self, question: Question) {
+    pub(super) fn ask(&mut self, question: Question) {
         self.queue.push_back((self.current_topic, question));
     }
 
@@ -180,7 +180,7 @@ impl<'a> Explanation<'a> {
     }
 
     /// Answers questions until there are none left or a limit is reached.
-    pub fn answer_questions(&mut self) {
+    pub(crate) fn answer_questions(&mut self) {
         while let Some((topic, question)) =
             self.queue.pop_front().or_else(|| self.deferred.pop_front())
         {

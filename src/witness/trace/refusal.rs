@@ -16,7 +16,7 @@ use std::cmp::Reverse;
 use std::collections::VecDeque;
 
 /// The number of bindings that are followed when a guard fails for several.
-pub const MAX_BINDINGS: usize = 3;
+pub(super) const MAX_BINDINGS: usize = 3;
 
 /// A guard that keeps a rule from having some effect.
 #[derive(Clone)]
@@ -38,17 +38,17 @@ pub(crate) struct Refusal<'c> {
 }
 
 impl<'c> Refusal<'c> {
-    pub fn guard(&self) -> &'c Literal {
+    pub(super) fn guard(&self) -> &'c Literal {
         &self.clause.body[self.guard_index]
     }
 
     /// Returns the literals before the guard, which hold.
-    pub fn passed(&self) -> &'c [Literal] {
+    pub(super) fn passed(&self) -> &'c [Literal] {
         &self.clause.body[..self.guard_index]
     }
 
     /// If the guard is a positive atom, returns what it looks for in vain.
-    pub fn missing_fact(&self) -> Option<FactPattern> {
+    pub(crate) fn missing_fact(&self) -> Option<FactPattern> {
         let guard = self.guard();
         if guard.is_positive() { guard.pattern(&self.binding) } else { None }
     }
@@ -57,7 +57,7 @@ impl<'c> Refusal<'c> {
 impl Clauses<'_> {
     /// Returns the refusal that comes closest to one of these effects, in that the fewest literals
     /// are left. On a tie, a test or negation wins over a missing fact, and then the later guard.
-    pub fn closest_refusal<'c>(
+    pub(crate) fn closest_refusal<'c>(
         &'c self,
         scope: Scope<'_>,
         effects: impl Iterator<Item = (&'c Clause, FactPattern)>,

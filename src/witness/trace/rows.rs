@@ -44,7 +44,7 @@ fn grouped<K: Ord + Clone, V>(pairs: Vec<(K, V)>) -> Vec<(K, Vec<V>)> {
 }
 
 impl<'w> TraceWriter<'w> {
-    pub fn new(
+    pub(super) fn new(
         explanation: &'w Explanation<'w>,
         claim: &'w Claim,
         selection: &'w Selection,
@@ -56,7 +56,7 @@ impl<'w> TraceWriter<'w> {
         writer
     }
 
-    pub fn trace(&self) -> Trace {
+    pub(super) fn trace(&self) -> Trace {
         let clauses = self.clauses;
         let program = clauses.program;
         let columns = self

@@ -48,7 +48,11 @@ pub(crate) struct Selection {
 impl Selection {
     /// Selects the steps, and adds to the explanation the guards that keep steps from having an
     /// effect.
-    pub fn new(explanation: &mut Explanation<'_>, claim: &Claim, all_steps: bool) -> Selection {
+    pub(super) fn new(
+        explanation: &mut Explanation<'_>,
+        claim: &Claim,
+        all_steps: bool,
+    ) -> Selection {
         let runs = explanation.runs;
         let mut visibility = Vec::new();
         for run_index in 0..runs.len() {

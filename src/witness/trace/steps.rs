@@ -65,85 +65,85 @@ pub(crate) struct Step<'a> {
 
 impl Step<'_> {
     /// Iterates over the stored facts that its rules add or remove.
-    pub fn changes(&self) -> impl Iterator<Item = &Fact> {
+    pub(super) fn changes(&self) -> impl Iterator<Item = &Fact> {
         self.before.symmetric_difference(&self.after_writes)
     }
 
-    pub fn changes_state(&self) -> bool {
+    pub(crate) fn changes_state(&self) -> bool {
         self.before != self.after_writes
     }
 
-    pub fn has_effect(&self) -> bool {
+    pub(super) fn has_effect(&self) -> bool {
         self.changes_state() || !self.sent.is_empty() || !self.record.cancelled.is_empty()
     }
 
-    pub fn is_first_of_node(&self) -> bool {
+    pub(super) fn is_first_of_node(&self) -> bool {
         self.record.step == 1
     }
 
     /// Whether it takes the offer of a `may` or `must` rule.
-    pub fn takes_input(&self) -> bool {
+    pub(super) fn takes_input(&self) -> bool {
         self.record.input.is_some()
     }
 
     /// Whether it takes the offer of a `must` rule.
-    pub fn takes_obligation(&self, program: &Program) -> bool {
+    pub(crate) fn takes_obligation(&self, program: &Program) -> bool {
         self.record.input.as_ref().is_some_and(|offer| program.is_obligation(offer.relation))
     }
 
     /// Iterates over the messages that it sends, including lost ones.
-    pub fn messages(&self) -> impl Iterator<Item = &Fact> {
+    pub(super) fn messages(&self) -> impl Iterator<Item = &Fact> {
         self.sent.iter().map(|sent| &sent.message)
     }
 
-    pub fn has_fault(&self) -> bool {
+    pub(super) fn has_fault(&self) -> bool {
         !self.record.faults.is_empty()
     }
 
-    pub fn restarts(&self) -> bool {
+    pub(super) fn restarts(&self) -> bool {
         self.record.faults.contains(&Fault::Restart)
     }
 
     /// Iterates over the timers that it sets, apart from one that triggers it.
-    pub fn new_timers(&self) -> impl Iterator<Item = &Fact> {
+    pub(crate) fn new_timers(&self) -> impl Iterator<Item = &Fact> {
         self.timers.iter().filter(|timer| !self.triggers.contains(timer))
     }
 
-    pub fn sets_new_timer(&self) -> bool {
+    pub(crate) fn sets_new_timer(&self) -> bool {
         self.new_timers().next().is_some()
     }
 
     /// Iterates over the messages that it sends and the timers that it sets.
-    pub fn outgoing(&self) -> impl Iterator<Item = &Fact> {
+    pub(super) fn outgoing(&self) -> impl Iterator<Item = &Fact> {
         self.messages().chain(&self.timers)
     }
 
-    pub fn is_idle(&self) -> bool {
+    pub(super) fn is_idle(&self) -> bool {
         self.triggers.is_empty() && !self.has_effect() && !self.has_fault()
     }
 
     /// Iterates over the new facts and the messages.
-    pub fn results(&self) -> impl Iterator<Item = &Fact> {
+    pub(super) fn results(&self) -> impl Iterator<Item = &Fact> {
         self.after_writes.difference(&self.before).chain(self.messages())
     }
 
-    pub fn lost_messages(&self) -> impl Iterator<Item = &Fact> {
+    pub(super) fn lost_messages(&self) -> impl Iterator<Item = &Fact> {
         self.sent.iter().filter(|sent| sent.copies == 0).map(|sent| &sent.message)
     }
 
-    pub fn duplicated_messages(&self) -> impl Iterator<Item = &Fact> {
+    pub(crate) fn duplicated_messages(&self) -> impl Iterator<Item = &Fact> {
         self.sent.iter().filter(|sent| sent.copies > 1).map(|sent| &sent.message)
     }
 
     /// Iterates over what a restart erases.
-    pub fn forgotten(&self) -> impl Iterator<Item = &Fact> {
+    pub(super) fn forgotten(&self) -> impl Iterator<Item = &Fact> {
         self.after_writes
             .difference(&self.after)
             .filter(|fact| !self.record.recorded.contains(fact))
     }
 
     /// Returns a fact that its restart erases, or else a message that is lost.
-    pub fn first_loss(&self) -> Option<&Fact> {
+    pub(crate) fn first_loss(&self) -> Option<&Fact> {
         self.forgotten().chain(self.lost_messages()).next()
     }
 }
@@ -161,7 +161,7 @@ pub(crate) struct Run<'a> {
 
 impl<'a> Run<'a> {
     /// Replays a recorded run.
-    pub fn new(clauses: &Clauses<'a>, recorded: &'a RecordedRun<'a>) -> Self {
+    pub(super) fn new(clauses: &Clauses<'a>, recorded: &'a RecordedRun<'a>) -> Self {
         let program = clauses.program;
         let mut simulation = recorded.simulation(program);
         let initial = initial_states(clauses, &mut simulation);
@@ -211,7 +211,7 @@ impl<'a> Run<'a> {
     }
 
     /// Returns what the rules see in a step.
-    pub fn scope(&self, index: usize) -> Scope<'_> {
+    pub(super) fn scope(&self, index: usize) -> Scope<'_> {
         let Step { record, facts, triggers, node, before, .. } = &self.steps[index];
         let facts = facts.get_or_init(|| {
             let local = record.derived.iter().map(|fact| located(self.program, record.node, fact));
@@ -223,12 +223,12 @@ impl<'a> Run<'a> {
     }
 
     /// Returns all facts that hold during a step.
-    pub fn facts_in(&self, step: &Step<'_>) -> &Facts {
+    pub(crate) fn facts_in(&self, step: &Step<'_>) -> &Facts {
         self.scope(step.index).facts
     }
 
     /// Returns the facts of all nodes at the moment that the claim is about.
-    pub fn snapshot(&self) -> Scope<'_> {
+    pub(super) fn snapshot(&self) -> Scope<'_> {
         Scope {
             facts: &self.final_facts,
             triggers: &[],
@@ -238,42 +238,42 @@ impl<'a> Run<'a> {
     }
 
     /// Returns what the rules see in a step, or the snapshot if `moment` is the number of steps.
-    pub fn scope_at(&self, moment: usize) -> Scope<'_> {
+    pub(crate) fn scope_at(&self, moment: usize) -> Scope<'_> {
         if moment < self.steps.len() { self.scope(moment) } else { self.snapshot() }
     }
 
     /// Returns the index of the last step in which a node has a fact.
-    pub fn latest_with(&self, fact: &Fact) -> Option<usize> {
+    pub(crate) fn latest_with(&self, fact: &Fact) -> Option<usize> {
         let local = without_location(fact);
         self.steps
             .iter()
             .rposition(|step| step.node == fact.location() && step.record.derived.contains(&local))
     }
 
-    pub fn loop_steps(&self) -> impl Iterator<Item = &Step<'a>> {
+    pub(super) fn loop_steps(&self) -> impl Iterator<Item = &Step<'a>> {
         self.steps.iter().filter(|step| step.in_loop)
     }
 
-    pub fn loop_changes_state(&self) -> bool {
+    pub(crate) fn loop_changes_state(&self) -> bool {
         self.loop_steps().any(Step::changes_state)
     }
 
     /// Returns the index of the step after the [writer](Self::writer) of a fact, or 0 if there is
     /// none.
-    pub fn stored_since(&self, fact: &Fact, end: usize) -> usize {
+    pub(crate) fn stored_since(&self, fact: &Fact, end: usize) -> usize {
         self.writer(fact, end).map_or(0, |step| step.index + 1)
     }
 
-    pub fn has_crashed(&self, node: Value) -> bool {
+    pub(super) fn has_crashed(&self, node: Value) -> bool {
         self.steps.iter().any(|step| step.node == node && step.record.crashes())
     }
 
-    pub fn has_faults(&self) -> bool {
+    pub(super) fn has_faults(&self) -> bool {
         self.steps.iter().any(Step::has_fault)
     }
 
     /// Returns the last step before `end` that stores a fact, by a rule or by a restart.
-    pub fn writer(&self, fact: &Fact, end: usize) -> Option<&Step<'a>> {
+    pub(super) fn writer(&self, fact: &Fact, end: usize) -> Option<&Step<'a>> {
         let writes = |step: &&Step<'_>| {
             let by_rule = step.after_writes.contains(fact) && !step.before.contains(fact);
             let by_restart = step.after.contains(fact) && !step.after_writes.contains(fact);

@@ -59,11 +59,11 @@ pub(crate) struct Support<'c> {
 }
 
 impl<'c> Support<'c> {
-    pub fn of_triggers(triggers: &[Fact], chain: Vec<&'c Clause>) -> Self {
+    pub(crate) fn of_triggers(triggers: &[Fact], chain: Vec<&'c Clause>) -> Self {
         Support { triggers: triggers.to_vec(), chain, ..Support::default() }
     }
 
-    pub fn reads_state(&self) -> bool {
+    pub(crate) fn reads_state(&self) -> bool {
         !self.facts.is_empty() || !self.absent.is_empty()
     }
 }
@@ -71,7 +71,7 @@ impl<'c> Support<'c> {
 impl Clauses<'_> {
     /// Iterates over the clauses with one of these actions that produce a fact, or contribute to
     /// its lattice value.
-    pub fn derivations<'c>(
+    pub(super) fn derivations<'c>(
         &'c self,
         scope: Scope<'_>,
         fact: &Fact,
@@ -94,12 +94,12 @@ impl Clauses<'_> {
     }
 
     /// Returns the first derivation of a fact by a deductive rule.
-    pub fn deduction(&self, scope: Scope<'_>, fact: &Fact) -> Option<Derivation<'_>> {
+    pub(crate) fn deduction(&self, scope: Scope<'_>, fact: &Fact) -> Option<Derivation<'_>> {
         self.derivations(scope, fact, &[Action::Derive]).next()
     }
 
     /// Returns the matches of a clause's body once its head is unified with `wanted`.
-    pub fn solutions(
+    pub(super) fn solutions(
         &self,
         scope: Scope<'_>,
         clause: &Clause,
@@ -110,7 +110,7 @@ impl Clauses<'_> {
     }
 
     /// Returns where a clause's body fails once its head is unified with `wanted`.
-    pub fn failure(
+    pub(super) fn failure(
         &self,
         scope: Scope<'_>,
         clause: &Clause,
@@ -121,20 +121,24 @@ impl Clauses<'_> {
     }
 
     /// Returns the heads with which a clause fires.
-    pub fn heads(&self, scope: Scope<'_>, clause: &Clause) -> Vec<FactPattern> {
+    pub(super) fn heads(&self, scope: Scope<'_>, clause: &Clause) -> Vec<FactPattern> {
         let bindings = self.solutions(scope, clause, &self.wildcard(clause.target, None));
         bindings.iter().map(|binding| clause.head(binding)).collect()
     }
 
     /// Returns a `delete` rule that fires for a timer.
-    pub fn cancelling_clause(&self, scope: Scope<'_>, timer: &Fact) -> Option<&Clause> {
+    pub(crate) fn cancelling_clause(&self, scope: Scope<'_>, timer: &Fact) -> Option<&Clause> {
         self.cancellations
             .iter()
             .find(|clause| self.heads(scope, clause).iter().any(|head| head.matches(timer)))
     }
 
     /// Returns what a derivation rests on. The chain of the result is never empty.
-    pub fn support<'c>(&'c self, scope: Scope<'_>, derivation: &Derivation<'c>) -> Support<'c> {
+    pub(super) fn support<'c>(
+        &'c self,
+        scope: Scope<'_>,
+        derivation: &Derivation<'c>,
+    ) -> Support<'c> {
         let clause = derivation.clause;
         let mut support = Support::default();
         for binding in &derivation.bindings {
@@ -147,7 +151,7 @@ impl Clauses<'_> {
     }
 
     /// Returns the support of some literals that hold under a binding.
-    pub fn support_of_literals<'c>(
+    pub(crate) fn support_of_literals<'c>(
         &'c self,
         scope: Scope<'_>,
         literals: impl IntoIterator<Item = &'c Literal>,
@@ -160,7 +164,7 @@ impl Clauses<'_> {
 
     /// Returns the support of an effect. Of several derivations, it prefers one that brings
     /// something new, then one that brings the whole value of a lattice, and then a triggered one.
-    pub fn support_of_effect(
+    pub(crate) fn support_of_effect(
         &self,
         run: &Run<'_>,
         step: &Step<'_>,
@@ -179,7 +183,7 @@ impl Clauses<'_> {
     }
 
     /// Returns the support of a fact that holds.
-    pub fn support_of_fact(&self, scope: Scope<'_>, fact: &Fact) -> Support<'_> {
+    pub(crate) fn support_of_fact(&self, scope: Scope<'_>, fact: &Fact) -> Support<'_> {
         let mut support = Support::default();
         self.visit_fact(scope, fact, &mut Vec::new(), &mut support);
         support
@@ -257,7 +261,7 @@ impl Clauses<'_> {
     }
 
     /// Returns what enables an input from a `may` or `must` rule.
-    pub fn support_of_input(&self, scope: Scope<'_>, input: &Fact) -> Option<Support<'_>> {
+    pub(crate) fn support_of_input(&self, scope: Scope<'_>, input: &Fact) -> Option<Support<'_>> {
         for clause in self.offers.iter().filter(|clause| clause.target == input.relation) {
             for binding in self.solutions(scope, clause, &FactPattern::from_fact(input)) {
                 if clause.head(&binding).matches(input) {

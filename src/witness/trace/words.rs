@@ -18,16 +18,16 @@ use semantics::eval::naive::{Binding, of_relation};
 use std::collections::BTreeSet;
 
 /// The names of two runs that are compared, by their index.
-pub const RUN_NAMES: [&str; 2] = ["A", "B"];
+pub(crate) const RUN_NAMES: [&str; 2] = ["A", "B"];
 
 /// Returns items without repetitions, in the order in which they first occur.
-pub fn distinct<T: Ord + Clone>(items: impl IntoIterator<Item = T>) -> Vec<T> {
+pub(super) fn distinct<T: Ord + Clone>(items: impl IntoIterator<Item = T>) -> Vec<T> {
     let mut seen = std::collections::BTreeSet::new();
     items.into_iter().filter(|item| seen.insert(item.clone())).collect()
 }
 
 impl Clauses<'_> {
-    pub fn name(&self, relation: RelationId) -> &str {
+    pub(super) fn name(&self, relation: RelationId) -> &str {
         &self.program.relation(relation).name
     }
 
@@ -41,12 +41,12 @@ impl Clauses<'_> {
     }
 
     /// Returns the name of the node that has a fact, or to which a message goes.
-    pub fn show_location(&self, fact: &Fact) -> String {
+    pub(crate) fn show_location(&self, fact: &Fact) -> String {
         self.program.show_value(fact.location())
     }
 
     /// Returns `a, 2` for `log(a, 2)`.
-    pub fn show_arguments(&self, fact: &Fact) -> String {
+    pub(crate) fn show_arguments(&self, fact: &Fact) -> String {
         self.show_values(FactPattern::from_fact(fact).arguments())
     }
 
@@ -64,7 +64,7 @@ impl Clauses<'_> {
     }
 
     /// Returns `log(1, _)`, `ask(term: 2)`, or for a table `cell[a] = (version: 2, value: x)`.
-    pub fn show_pattern(&self, pattern: &FactPattern) -> String {
+    pub(super) fn show_pattern(&self, pattern: &FactPattern) -> String {
         let name = self.name(pattern.relation);
         if !pattern.equal.is_empty() {
             format!("{name}({})", self.show_equal_columns(pattern))
@@ -112,16 +112,16 @@ impl Clauses<'_> {
         if key.is_empty() { name.to_string() } else { format!("{name}[{}]", self.show_values(key)) }
     }
 
-    pub fn show_fact(&self, fact: &Fact) -> String {
+    pub(super) fn show_fact(&self, fact: &Fact) -> String {
         self.show_pattern(&FactPattern::from_fact(fact))
     }
 
-    pub fn show_facts<'f>(&self, facts: impl IntoIterator<Item = &'f Fact>) -> String {
+    pub(super) fn show_facts<'f>(&self, facts: impl IntoIterator<Item = &'f Fact>) -> String {
         distinct(facts.into_iter().map(|fact| self.show_fact(fact))).join(", ")
     }
 
     /// Returns ` on ask(1)` for the triggers of a step, or nothing if there are none.
-    pub fn on_triggers(&self, triggers: &[Fact]) -> String {
+    pub(crate) fn on_triggers(&self, triggers: &[Fact]) -> String {
         if triggers.is_empty() {
             String::new()
         } else {
@@ -130,7 +130,7 @@ impl Clauses<'_> {
     }
 
     /// Returns the differences between two states, such as `term 1→2`, `+leader` and `−row[a]`.
-    pub fn show_changes(&self, before: &Facts, after: &Facts) -> Vec<String> {
+    pub(crate) fn show_changes(&self, before: &Facts, after: &Facts) -> Vec<String> {
         let mut removed: BTreeSet<Fact> = before.difference(after).cloned().collect();
         let mut texts = Vec::new();
         for fact in after.difference(before) {
@@ -178,7 +178,7 @@ impl Clauses<'_> {
     }
 
     /// Returns `changes hold from freed to held` for two facts with the same key.
-    pub fn describe_replacement(&self, old: &Fact, new: &Fact) -> String {
+    pub(crate) fn describe_replacement(&self, old: &Fact, new: &Fact) -> String {
         let Some(keys) = self.key_count(old.relation) else {
             return format!("replaces {} with {}", self.show_fact(old), self.show_fact(new));
         };
@@ -190,7 +190,7 @@ impl Clauses<'_> {
     }
 
     /// Returns a part of the program on one line, without its comments.
-    pub fn quote(&self, span: Span) -> RuleQuote {
+    pub(super) fn quote(&self, span: Span) -> RuleQuote {
         let source = self.sources.text(span);
         let mut text = String::new();
         let mut end = 0;
@@ -210,12 +210,17 @@ impl Clauses<'_> {
     }
 
     /// Returns `line 7`, or `file.ded:7` outside the first file.
-    pub fn show_line(&self, clause: &Clause) -> String {
+    pub(crate) fn show_line(&self, clause: &Clause) -> String {
         self.quote(clause.span).line
     }
 
     /// Returns `T = 1, U = 2` for the variables of a test, apart from anonymous ones.
-    pub fn show_operands(&self, clause: &Clause, test: &Literal, binding: &Binding) -> String {
+    pub(crate) fn show_operands(
+        &self,
+        clause: &Clause,
+        test: &Literal,
+        binding: &Binding,
+    ) -> String {
         let mut texts = Vec::new();
         let variables = distinct(test.variables());
         for &variable in &variables {
@@ -247,7 +252,7 @@ impl Clauses<'_> {
     }
 
     /// Returns `sends ask(1) to b`, or `sets the timer retry`.
-    pub fn describe_send(&self, message: &Fact) -> String {
+    pub(crate) fn describe_send(&self, message: &Fact) -> String {
         if self.program.is_timer(message.relation) {
             format!("sets the timer {}", self.show_fact(message))
         } else {
@@ -260,13 +265,13 @@ impl Clauses<'_> {
     }
 
     /// Returns the reason for a lost message.
-    pub fn describe_loss(&self, step: &Step<'_>, message: &Fact) -> String {
+    pub(crate) fn describe_loss(&self, step: &Step<'_>, message: &Fact) -> String {
         let fate = if step.record.crashes() { "but crashes, so" } else { "and" };
         format!("{}, {fate} it is lost", self.describe_send(message))
     }
 
     /// Returns the reason for a restart, with the relations and the timers that it erases.
-    pub fn describe_restart(&self, step: &Step<'_>) -> String {
+    pub(crate) fn describe_restart(&self, step: &Step<'_>) -> String {
         let mut erased =
             distinct(step.forgotten().map(|fact| self.name(fact.relation).to_string()));
         erased.extend(
@@ -280,7 +285,7 @@ impl Clauses<'_> {
 
     /// Says briefly what a step fails to do, such as `sends no put`. Values appear only if they are
     /// needed to tell the effect from a similar one that the step does have.
-    pub fn describe_omission(&self, step: &Step<'_>, refusal: &Refusal<'_>) -> String {
+    pub(crate) fn describe_omission(&self, step: &Step<'_>, refusal: &Refusal<'_>) -> String {
         let Refusal { effect_clause, effect, .. } = refusal;
         let is_similar = |fact: &Fact| fact.relation == effect_clause.target;
         let has_similar_effect = step.changes().any(is_similar)
@@ -307,7 +312,7 @@ impl Clauses<'_> {
     }
 
     /// Says that a clause does not have an effect, such as `sends no put(1) to b`.
-    pub fn describe_missing_effect(&self, clause: &Clause, effect: &FactPattern) -> String {
+    pub(crate) fn describe_missing_effect(&self, clause: &Clause, effect: &FactPattern) -> String {
         let what = self.show_pattern(effect);
         if self.is_offer(clause) {
             format!("cannot take {what}")
@@ -332,7 +337,7 @@ impl Clauses<'_> {
 
     /// Returns `sends no put on remove: line 7 needs add`, for a step that lacks the `expected`
     /// trigger.
-    pub fn describe_wrong_trigger(
+    pub(crate) fn describe_wrong_trigger(
         &self,
         step: &Step<'_>,
         clause: &Clause,
@@ -345,14 +350,14 @@ impl Clauses<'_> {
     }
 
     /// Says that a row stays because no rule for its table reads a message.
-    pub fn describe_missing_handler(&self, row: &Fact, message: &Fact) -> String {
+    pub(crate) fn describe_missing_handler(&self, row: &Fact, message: &Fact) -> String {
         let table = self.name(row.relation);
         let message = self.name(message.relation);
         format!("keeps {}: no rule for {table} reacts to {message}", self.show_fact(row))
     }
 
     /// Says that a step changes other relations, whose names are in `changed`, but not this row.
-    pub fn describe_spared_row(&self, step: &Step<'_>, changed: &str, row: &Fact) -> String {
+    pub(crate) fn describe_spared_row(&self, step: &Step<'_>, changed: &str, row: &Fact) -> String {
         format!(
             "changes {changed}{}, but keeps {}",
             self.on_triggers(&step.triggers),
@@ -362,7 +367,11 @@ impl Clauses<'_> {
 
     /// Returns `line 33 needs T > U, but has T = 1, U = 1`, for a refusal in a step or else in the
     /// final state.
-    pub fn describe_failed_guard(&self, refusal: &Refusal<'_>, step: Option<&Step<'_>>) -> String {
+    pub(crate) fn describe_failed_guard(
+        &self,
+        refusal: &Refusal<'_>,
+        step: Option<&Step<'_>>,
+    ) -> String {
         let line = self.show_line(refusal.clause);
         if let Some(missing) = refusal.missing_fact()
             && !self.is_generated(missing.relation)

@@ -7,7 +7,7 @@ use support::seeds;
 
 /// Returns a program that records the order in which messages arrive. The messages are symmetric,
 /// so the search renames states.
-pub fn order_recording(messages: usize) -> String {
+pub(super) fn order_recording(messages: usize) -> String {
     let mut text = "m(#S, X)@async :- go(#C, S, X); seen(X) :- m(X); seen(X)@next :- seen(X);\
         before(X, Y) :- seen(X), all(Y), notin seen(Y); before(X, Y)@next :- before(X, Y); output before; up(#s);"
         .to_string();

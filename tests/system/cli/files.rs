@@ -22,7 +22,7 @@ fn run_in(directory: &Path, arguments: &[&str]) -> Output {
 }
 
 /// Returns the files below a directory, with their contents.
-pub fn contents(directory: &Path) -> BTreeMap<PathBuf, Vec<u8>> {
+pub(super) fn contents(directory: &Path) -> BTreeMap<PathBuf, Vec<u8>> {
     let mut contents = BTreeMap::new();
     for entry in std::fs::read_dir(directory).expect("a directory") {
         let path = entry.expect("an entry").path();

@@ -6,7 +6,7 @@ use support::seeds;
 /// Returns a program on which `prove` fails sooner, unless campaigns run in full. The added rule
 /// never fires, but it looks like a step that may not end, so the prover of whole runs does not
 /// spend seconds on the program in vain.
-pub fn failing_sooner(program: &str) -> String {
+pub(super) fn failing_sooner(program: &str) -> String {
     format!("{program}{}", seeds::size("\nunused(N + 1) :- unused(N);", ""))
 }
 

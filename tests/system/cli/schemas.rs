@@ -18,7 +18,7 @@ fn the_schema_of_the_repository_is_that_of_the_types() {
     assert_file(&kept, &text);
 }
 
-pub fn validator(name: &str) -> Validator {
+pub(super) fn validator(name: &str) -> Validator {
     jsonschema::draft202012::new(&schema(name)).expect("a valid schema")
 }
 
@@ -31,7 +31,7 @@ fn schema(name: &str) -> Value {
 
 /// Returns a validator that also rejects fields which the schema does not name. The published
 /// schemas allow them, so that fields can be added later.
-pub fn strict(name: &str) -> Validator {
+pub(super) fn strict(name: &str) -> Validator {
     let mut schema = schema(name);
     close(&mut schema);
     jsonschema::draft202012::new(&schema).expect("a valid schema")
@@ -53,7 +53,7 @@ fn close(schema: &mut Value) {
 }
 
 /// Returns the validation errors, each with its place in the object.
-pub fn errors(validator: &Validator, json: &Value) -> Vec<String> {
+pub(super) fn errors(validator: &Validator, json: &Value) -> Vec<String> {
     validator.iter_errors(json).map(|error| format!("{}: {error}", error.instance_path())).collect()
 }
 

@@ -20,7 +20,7 @@ const FOLDERS: [&str; 8] = [
 ];
 
 /// Returns an error message for each wrong link and file name of a page.
-pub fn mistakes(page: &Path, root: &Path) -> Vec<String> {
+pub(crate) fn mistakes(page: &Path, root: &Path) -> Vec<String> {
     let text = fs::read_to_string(page).expect("a page");
     let directory = page.parent().expect("a page is in a directory");
     let mut mistakes = Vec::new();
@@ -67,7 +67,7 @@ fn apart(line: &str) -> (String, Vec<&str>) {
 }
 
 /// Returns the targets of the links in a line.
-pub fn targets(line: &str) -> Vec<&str> {
+pub(crate) fn targets(line: &str) -> Vec<&str> {
     line.split("](")
         .skip(1)
         .filter_map(|rest| rest.split_once(')'))
@@ -96,7 +96,7 @@ fn anchors(page: &Path) -> Vec<String> {
 }
 
 /// Returns the name that mdBook and GitHub give to a heading in links.
-pub fn slug(heading: &str) -> String {
+pub(crate) fn slug(heading: &str) -> String {
     let kept = |c: char| match c {
         ' ' => Some('-'),
         c if c.is_alphanumeric() || c == '-' || c == '_' => Some(c),

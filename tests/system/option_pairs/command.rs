@@ -7,7 +7,7 @@ use std::path::Path;
 use support::command::{Output, binary, directory, file, watershed};
 
 /// A set of ingredients, as indices into [`INGREDIENTS`].
-pub type Case = BTreeSet<usize>;
+pub(super) type Case = BTreeSet<usize>;
 
 /// The options of a command, unless an ingredient gives another value.
 const DEFAULTS: [&str; 3] = ["--format=json", "--threads=1", "--max-states=2000"];
@@ -24,12 +24,12 @@ const LOG: &str = r#"{"node": "b", "received": "m(#b, 2)", "holds": ["got(2)"]}"
 /// The adapter for `drive`. It sends nothing, so that there is a failure to shrink and to save.
 const ADAPTER: &str = r#"while read line; do echo '{"state": {"got": []}}'; done"#;
 
-pub fn ingredients(case: &Case) -> impl Iterator<Item = &'static Ingredient> {
+pub(super) fn ingredients(case: &Case) -> impl Iterator<Item = &'static Ingredient> {
     case.iter().map(|&index| &INGREDIENTS[index])
 }
 
 /// Returns the indices of the ingredients with these names.
-pub fn named(names: &[&str]) -> Case {
+pub(super) fn named(names: &[&str]) -> Case {
     let index = |name| {
         INGREDIENTS.iter().position(|ingredient| ingredient.name == name).expect("an ingredient")
     };
@@ -37,7 +37,7 @@ pub fn named(names: &[&str]) -> Case {
 }
 
 /// A command that reads a program.
-pub struct Command {
+pub(super) struct Command {
     /// The name and the arguments that the command always has.
     words: Vec<&'static str>,
     /// The options that `--help` lists, each with its help text.
@@ -46,7 +46,7 @@ pub struct Command {
 
 /// What a command did.
 #[derive(Debug)]
-pub struct Execution {
+pub(super) struct Execution {
     pub command: &'static str,
     pub output: Output,
     /// The command line and the program, for a failure message.
@@ -55,12 +55,12 @@ pub struct Execution {
 }
 
 impl Command {
-    pub fn new(line: &'static str) -> Self {
+    pub(super) fn new(line: &'static str) -> Self {
         let words: Vec<_> = line.split(' ').collect();
         Self { options: options(&watershed(&[words[0], "--help"]).stdout), words }
     }
 
-    pub fn name(&self) -> &'static str {
+    pub(super) fn name(&self) -> &'static str {
         self.words[0]
     }
 
@@ -85,14 +85,14 @@ impl Command {
     }
 
     /// Returns the ingredients that the command accepts.
-    pub fn accepted(&self) -> Case {
+    pub(super) fn accepted(&self) -> Case {
         (0..INGREDIENTS.len())
             .filter(|&index| INGREDIENTS[index].option.is_none_or(|option| self.has(option)))
             .collect()
     }
 
     /// Runs the command, and then `replay` if the command wrote a witness.
-    pub fn run(&self, case: &Case, replay: &Command) -> Result<Execution, String> {
+    pub(super) fn run(&self, case: &Case, replay: &Command) -> Result<Execution, String> {
         let directory = directory();
         let directory = directory.path();
         file(directory, "p.ded", &self.text(case));
@@ -191,6 +191,6 @@ fn add<'a>(arguments: &mut Vec<&'a str>, option: &'a str) {
 }
 
 /// Returns the ingredients of a case that may change answers.
-pub fn meaning(case: &Case) -> Case {
+pub(super) fn meaning(case: &Case) -> Case {
     case.iter().copied().filter(|&index| INGREDIENTS[index].role == Role::Meaning).collect()
 }

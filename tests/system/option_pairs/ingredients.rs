@@ -2,7 +2,7 @@
 
 /// Two messages race. Each restriction and each fault changes the outcomes, and `fifo` with
 /// `serial` leaves one.
-pub const BASE: &str = "// expect: diffluent
+pub(super) const BASE: &str = "// expect: diffluent
 nodes a, b;
 put(#a, 1)@1;
 put(#a, 2)@2;
@@ -15,7 +15,7 @@ first(X)@next :- first(X);
 
 /// What an ingredient may do to the answers.
 #[derive(Debug, Clone, Copy, PartialEq)]
-pub enum Role {
+pub(super) enum Role {
     /// It changes the program or its runs, and so the answers.
     Meaning,
     /// It changes no answer, except to open. It shows in the output, or it writes a file.
@@ -26,7 +26,7 @@ pub enum Role {
 
 /// A declaration or an option, with the rules for which it matters.
 #[derive(Debug)]
-pub struct Ingredient {
+pub(super) struct Ingredient {
     pub name: &'static str,
     pub role: Role,
     /// What it adds to the program.
@@ -62,7 +62,7 @@ impl Ingredient {
     }
 
     /// Returns the option without its value.
-    pub fn flag(&self) -> Option<&'static str> {
+    pub(super) fn flag(&self) -> Option<&'static str> {
         self.option?.split('=').next()
     }
 }
@@ -74,7 +74,7 @@ const EARLY: &str =
 /// A message arrives in two steps only if it is duplicated.
 const TWICE: &str = "twice()@next :- m(X), first(X); twice()@next :- twice();";
 
-pub const INGREDIENTS: &[Ingredient] = &[
+pub(super) const INGREDIENTS: &[Ingredient] = &[
     declaration("output", "output got;"),
     declaration("never", "both() :- first(1), first(2); never both;"),
     declaration("finally", "done() :- got(1), got(2); finally done;"),
@@ -167,7 +167,7 @@ pub const INGREDIENTS: &[Ingredient] = &[
 ];
 
 /// The options of `check` that are no ingredients, each with the reason.
-pub const EXEMPT: &[(&str, &str)] = &[
+pub(super) const EXEMPT: &[(&str, &str)] = &[
     ("--timeout", "the answer would depend on the machine"),
     ("--max-memory", "the answer would depend on the machine"),
     ("--checkpoint-every", "the file would depend on the machine"),

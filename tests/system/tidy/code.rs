@@ -2,7 +2,7 @@
 
 /// Returns the text without its comments, its test module, and the contents of strings and
 /// characters.
-pub fn code_of(text: &str) -> String {
+pub(super) fn code_of(text: &str) -> String {
     let mut code = String::new();
     let mut rest = without_tests(text);
     while let Some(first) = rest.chars().next() {
@@ -55,7 +55,7 @@ fn quoted(rest: &str, quote: char) -> usize {
 
 /// Returns the text before its `#[cfg(test)]` module, which by convention is the last item of a
 /// file.
-pub fn without_tests(text: &str) -> &str {
+pub(super) fn without_tests(text: &str) -> &str {
     const START: &str = "\n#[cfg(test)]\nmod ";
     for (at, _) in text.match_indices(START) {
         // A declaration such as `mod tests;` can also stand at the top of a file.

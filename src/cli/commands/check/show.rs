@@ -39,7 +39,7 @@ fn instance_options(decided: &DecidedInstance<'_>, program: &ProgramOptions) -> 
 
 /// Adds the explanations to an answer, and prints it. Finding the explanations counts toward the
 /// same time limit as the check.
-pub fn show(
+pub(crate) fn show(
     request: &CheckRequest<'_>,
     decided: DecidedInstance<'_>,
     session: &mut Session,
@@ -103,7 +103,7 @@ fn needs_vacuity_check(case: &CheckCase<'_>, is_verbose: bool) -> bool {
 }
 
 /// Hands an answer to the watchdog, which prints it if it has to end the command.
-pub fn set_fallback(request: &CheckRequest<'_>, case: &CheckCase<'_>, session: &Session) {
+pub(crate) fn set_fallback(request: &CheckRequest<'_>, case: &CheckCase<'_>, session: &Session) {
     let case = &CheckCase { sizes: request.sizes.as_ref(), ..*case };
     if case.answer.verdict != Verdict::Inconclusive {
         session.set_fallback(case);
@@ -208,7 +208,7 @@ impl CommandAnswer for CheckCase<'_> {
 }
 
 /// Returns the file with the runs of an answer, or `None` if it has none.
-pub fn witness_file(case: &CheckCase<'_>) -> Option<WitnessFile> {
+pub(crate) fn witness_file(case: &CheckCase<'_>) -> Option<WitnessFile> {
     if case.answer.witness.is_none() && case.answer.property_runs().is_empty() {
         return None;
     }
@@ -229,7 +229,7 @@ pub fn witness_file(case: &CheckCase<'_>) -> Option<WitnessFile> {
 
 /// Returns the warning for `--why` and `--witness` if there is no counterexample, because only
 /// `reachable` properties are violated.
-pub fn missing_run_warning(case: &CheckCase<'_>) -> Option<Diagnostic> {
+pub(crate) fn missing_run_warning(case: &CheckCase<'_>) -> Option<Diagnostic> {
     let answer = case.answer;
     let has_counterexample = answer.witness.is_some() || !answer.violations.is_empty();
     if answer.verdict != Verdict::Violated || has_counterexample {

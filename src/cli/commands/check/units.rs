@@ -23,7 +23,7 @@ use verify::{Plan, Problem, ProblemAnswer};
 
 /// One value for each constant that has a range.
 #[derive(Clone, PartialEq)]
-pub struct Size {
+pub(super) struct Size {
     /// The values as `--const` takes them.
     pub constants: Vec<String>,
     is_last: bool,
@@ -31,14 +31,14 @@ pub struct Size {
 
 impl Size {
     /// Returns the size at which a sweep is.
-    pub fn current(sizes: &SizeSweep) -> Size {
+    pub(super) fn current(sizes: &SizeSweep) -> Size {
         let constants = sizes.current().iter().map(ToString::to_string).collect();
         Size { constants, is_last: !sizes.clone().advance() }
     }
 }
 
 /// The result for one size.
-pub enum SizeResult {
+pub(super) enum SizeResult {
     /// All goals hold, with these warnings, and another size follows.
     Verified(Vec<Diagnostic>),
     /// The size is the last one, or it is not verified.
@@ -46,14 +46,14 @@ pub enum SizeResult {
 }
 
 /// A [`DecidedInstance`] that borrows nothing.
-pub struct SizeAnswer {
+pub(super) struct SizeAnswer {
     pub model: Model,
     pub answer: ProblemAnswer,
     pub valuations: Option<SearchedCases>,
 }
 
 /// Checks single sizes. Each attempt reads the program anew, so it shares nothing with others.
-pub struct SizeWork {
+pub(super) struct SizeWork {
     /// The settings with pinned sources, and without values for the ranges.
     pub settings: Settings,
     pub plan: Plan,
@@ -93,7 +93,7 @@ impl Work for SizeWork {
 }
 
 /// Returns the settings with further arguments of `--const`.
-pub fn with_constants(settings: &Settings, constants: &[String]) -> Settings {
+pub(crate) fn with_constants(settings: &Settings, constants: &[String]) -> Settings {
     let mut settings = settings.clone();
     settings.inputs.extend(constants.iter().cloned().map(SourceInput::Constant));
     settings
@@ -137,7 +137,7 @@ impl Host for UnitHost<'_> {
 }
 
 /// Replies to the requests of process 0.
-pub struct UnitServer {
+pub(super) struct UnitServer {
     /// The settings of the command. If `--const` has a range, this is [`SizeWork::settings`].
     pub settings: Settings,
     /// The plan of the command, before the settings apply.
@@ -150,7 +150,7 @@ pub struct UnitServer {
 impl UnitServer {
     /// Describes everything on which the replies depend, apart from the texts of the program.
     /// Processes must agree on this, or one could verify a size with fewer faults, for example.
-    pub fn settings(&self) -> String {
+    pub(super) fn settings(&self) -> String {
         // A new field must be considered here. The plan has the settings that we skip, except for
         // the limits that come with each request.
         let Settings {
@@ -173,7 +173,7 @@ impl UnitServer {
     }
 
     /// Does a unit of work. Returns `None` if process 0 must do it itself.
-    pub fn reply(&self, request: &[u8], budget: &Budget) -> Option<Vec<u8>> {
+    pub(super) fn reply(&self, request: &[u8], budget: &Budget) -> Option<Vec<u8>> {
         let (UnitRequest { kind, unit }, budget) = read_request(request, budget)?;
         match kind {
             UnitKind::Size => self.reply_for_size(decode(&unit)?, &budget),

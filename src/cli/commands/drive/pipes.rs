@@ -9,9 +9,9 @@ use std::process::{ChildStdin, ChildStdout};
 use std::time::Duration;
 
 /// The maximum length of a line that is read, in bytes.
-pub const MAX_LINE: usize = 16 << 20;
+pub(super) const MAX_LINE: usize = 16 << 20;
 
-pub struct Pipes {
+pub(super) struct Pipes {
     /// `None` once it is closed.
     input: Option<ChildStdin>,
     unwritten: VecDeque<u8>,
@@ -23,7 +23,7 @@ pub struct Pipes {
 impl Pipes {
     /// # Errors
     /// Fails on other systems than Unix.
-    pub fn new(input: ChildStdin, output: ChildStdout) -> io::Result<Self> {
+    pub(super) fn new(input: ChildStdin, output: ChildStdout) -> io::Result<Self> {
         set_nonblocking(&input, &output)?;
         Ok(Pipes {
             input: Some(input),
@@ -34,18 +34,18 @@ impl Pipes {
     }
 
     /// Queues a line, which [`Self::next_line`] writes while it reads.
-    pub fn send(&mut self, line: &str) {
+    pub(super) fn send(&mut self, line: &str) {
         self.unwritten.extend(line.as_bytes());
         self.unwritten.push_back(b'\n');
     }
 
-    pub fn close_input(&mut self) {
+    pub(crate) fn close_input(&mut self) {
         self.input = None;
     }
 
     /// Waits for at most `timeout`, and returns the next line if that is complete. It lacks its
     /// newline if it is longer than [`MAX_LINE`], or if the output has ended.
-    pub fn next_line(&mut self, timeout: Duration) -> Option<Vec<u8>> {
+    pub(crate) fn next_line(&mut self, timeout: Duration) -> Option<Vec<u8>> {
         self.write_some();
         if self.output.buffer().is_empty() {
             let input = if self.unwritten.is_empty() { None } else { self.input.as_ref() };
@@ -60,7 +60,7 @@ impl Pipes {
     }
 
     /// Returns whether more than a newline is still waiting for room in the pipe.
-    pub fn has_backlog(&self) -> bool {
+    pub(crate) fn has_backlog(&self) -> bool {
         self.unwritten.len() > 1
     }
 

@@ -29,7 +29,7 @@ const GRACE_PERIOD: Duration = Duration::from_millis(250);
 /// How often a wait looks at the limits of the command.
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
-pub struct AdapterProcess {
+pub(super) struct AdapterProcess {
     child: Child,
     /// `None` once the processes have been killed.
     guard: Option<Child>,
@@ -40,7 +40,7 @@ pub struct AdapterProcess {
 
 impl AdapterProcess {
     /// Starts a command. With `shows_log`, it inherits standard error.
-    pub fn start(words: &[OsString], shows_log: bool) -> Result<Self, AdapterError> {
+    pub(super) fn start(words: &[OsString], shows_log: bool) -> Result<Self, AdapterError> {
         Self::spawn(words, shows_log).map_err(|error| {
             AdapterError::Missing(format!(
                 "cannot start the adapter `{}`: {error}",
@@ -70,7 +70,7 @@ impl AdapterProcess {
     }
 
     /// Writes a line, and returns the one that the process answers.
-    pub fn exchange(
+    pub(super) fn exchange(
         &mut self,
         request: &str,
         timeout: Duration,
@@ -131,7 +131,7 @@ impl AdapterProcess {
 
     /// Closes the input, and ends the process. Returns a line that it has written without a
     /// request.
-    pub fn close(&mut self) -> Option<String> {
+    pub(super) fn close(&mut self) -> Option<String> {
         self.pipes.close_input();
         self.wait_briefly();
         self.kill();
@@ -140,7 +140,7 @@ impl AdapterProcess {
     }
 
     /// Returns the last lines of standard error, after [`Self::close`].
-    pub fn into_log(self) -> Vec<String> {
+    pub(crate) fn into_log(self) -> Vec<String> {
         self.log.recv_timeout(GRACE_PERIOD).unwrap_or_default()
     }
 

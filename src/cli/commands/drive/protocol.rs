@@ -24,7 +24,7 @@ type Body = Box<RawValue>;
 /// A line that `drive` writes to an adapter. Later versions may add fields.
 #[derive(Serialize, JsonSchema)]
 #[serde(untagged)]
-pub enum Request<'r> {
+pub(crate) enum Request<'r> {
     /// Begins a run.
     Reset {
         #[schemars(extend("const" = "reset"))]
@@ -48,7 +48,7 @@ pub enum Request<'r> {
 /// The line with which an adapter answers a request. For `reset`, `{}` will do.
 #[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-pub struct ReplyLine {
+pub(crate) struct ReplyLine {
     /// The messages that the node has sent, in order.
     #[serde(default)]
     #[schemars(with = "Vec<Message<Value>>")]
@@ -65,7 +65,7 @@ pub struct ReplyLine {
 }
 
 /// An adapter in another process, which is started when it is needed.
-pub struct ProcessAdapter<'a> {
+pub(crate) struct ProcessAdapter<'a> {
     command: &'a [OsString],
     step_timeout: Duration,
     shows_log: bool,
@@ -77,7 +77,7 @@ pub struct ProcessAdapter<'a> {
 
 impl<'a> ProcessAdapter<'a> {
     /// With `shows_log`, the adapter's standard error goes to ours.
-    pub fn new(
+    pub(crate) fn new(
         command: &'a [OsString],
         step_timeout: Duration,
         shows_log: bool,

@@ -41,7 +41,7 @@ const DEFAULT_SWEEP_EOT: u64 = 10;
 /// The options that only rounds have.
 #[derive(Debug, Default, PartialEq, Eq, clap::Args)]
 #[command(next_help_heading = "Rounds (for programs with `pre` and `post`)")]
-pub struct RoundOptions {
+pub(super) struct RoundOptions {
     /// Number of rounds (EOT, end of time). The specification is checked in the last round
     /// [default: 3; 10 with `--sweep`]
     #[arg(long, value_name = "N", allow_hyphen_values = true)]
@@ -72,7 +72,7 @@ pub struct RoundOptions {
 
 /// The effect of a crash (`--crash-effect`).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
-pub enum CrashEffect {
+pub(super) enum CrashEffect {
     /// The node keeps computing, but its messages to other nodes are lost
     Sends,
     /// The node takes no further step
@@ -81,7 +81,7 @@ pub enum CrashEffect {
 
 /// The condition under which a run is a counterexample (`--verdict`).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
-pub enum VerdictOption {
+pub(super) enum VerdictOption {
     /// A `pre` tuple has no equal `post` tuple
     Invariant,
     /// A `post` tuple of the run without faults is missing, although its `pre` tuple holds
@@ -89,7 +89,7 @@ pub enum VerdictOption {
 }
 
 /// Injects faults into the rounds of the program that `settings` name.
-pub fn run(
+pub(super) fn run(
     arguments: &FaultsArguments,
     settings: Settings,
     budget: &Budget,

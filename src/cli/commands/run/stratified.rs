@@ -28,7 +28,7 @@ use verify::datalog_model::stratified_model;
 use verify::read::Model;
 
 /// Adds an error for the options and the formats that make sense only for a run.
-pub fn reject_schedule_options(
+pub(crate) fn reject_schedule_options(
     arguments: &RunArguments,
     format: Format,
     errors: &mut Vec<Diagnostic>,
@@ -47,7 +47,7 @@ pub fn reject_schedule_options(
 }
 
 /// Runs `watershed run --semantics stratified`.
-pub fn run(
+pub(super) fn run(
     arguments: &RunArguments,
     budget: &Budget,
     session: &mut Session,

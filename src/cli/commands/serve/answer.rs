@@ -46,7 +46,7 @@ struct CheckCommandLine {
 
 /// Reads a request from standard input, and prints the answer. `budget` was made from
 /// `limit_options`.
-pub fn run(limit_options: &[String], budget: &Budget, session: &mut Session) -> Exit {
+pub(crate) fn run(limit_options: &[String], budget: &Budget, session: &mut Session) -> Exit {
     match respond(limit_options, budget, session) {
         Ok(Exit::Invalid) => {}
         Ok(exit) => return exit,
@@ -123,7 +123,7 @@ fn read_request(limit_options: &[String]) -> Result<ParsedRequest, String> {
 }
 
 /// Returns the JSON response to a request for the verdict. `report` is the web page of `check`.
-pub fn verdict_response(
+pub(crate) fn verdict_response(
     case: &CheckCase<'_>,
     statistics: &Statistics,
     report: &str,

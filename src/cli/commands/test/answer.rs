@@ -23,7 +23,7 @@ const FIRST_NUMERIC_COLUMN: usize = 4;
 
 /// The results of all programs so far.
 #[derive(Default)]
-pub struct TestAnswer {
+pub(super) struct TestAnswer {
     /// The files and directories, as the user wrote them.
     pub names: Vec<String>,
     pub programs: Vec<TestedProgram>,
@@ -35,7 +35,7 @@ pub struct TestAnswer {
 
 impl TestAnswer {
     /// Adds the result of one program.
-    pub fn add(&mut self, report: &TestReport) {
+    pub(super) fn add(&mut self, report: &TestReport) {
         if let Some(search) = report.search {
             self.search.states += search.states;
             self.search.transitions += search.transitions;

@@ -9,6 +9,7 @@ use dedalus::diagnostic::Diagnostic;
 use dedalus::program::Program;
 use dedalus::schedule::parse::parse_fact;
 use dedalus::source::SourceMap;
+use explorer::reduction::Reductions;
 use questions::check::vacuous::failed_properties;
 use questions::check::warnings::warnings;
 use questions::check::{CheckCase, CheckCommand, vacuous};
@@ -47,7 +48,7 @@ impl PropertyResult {
 }
 
 /// A program with the answer of `check`.
-pub struct CheckedProgram<'b> {
+pub(super) struct CheckedProgram<'b> {
     settings: Settings,
     /// `None` if the program cannot be read.
     subject: Option<LoadedProgram>,
@@ -65,7 +66,7 @@ pub struct CheckedProgram<'b> {
 
 impl<'b> CheckedProgram<'b> {
     /// Reads the program of `settings`, but does not check it yet.
-    pub fn load(settings: Settings, budget: &'b Budget) -> Self {
+    pub(super) fn load(settings: Settings, budget: &'b Budget) -> Self {
         let subject = settings.load();
         let (sources, diagnostics) = match &subject {
             Ok(subject) => (subject.model.sources.clone(), subject.warnings.clone()),
@@ -84,7 +85,7 @@ impl<'b> CheckedProgram<'b> {
     }
 
     /// Runs `check`, and records its answer and diagnostics.
-    pub fn run_check(mut self) -> Self {
+    pub(crate) fn run_check(mut self) -> Self {
         let Some(subject) = &self.subject else { return self };
         let program = &subject.model.program;
 
@@ -123,13 +124,13 @@ impl<'b> CheckedProgram<'b> {
     }
 
     /// Returns the program, if it is valid and has no unknown inputs.
-    pub fn closed_program(&self) -> Option<&Program> {
+    pub(crate) fn closed_program(&self) -> Option<&Program> {
         let subject = self.subject.as_ref()?;
         if subject.open.is_none() { Some(&subject.model.program) } else { None }
     }
 
     /// Returns the class, unless the program is invalid or has rules only for synchronous rounds.
-    pub fn class(&self) -> Option<Class> {
+    pub(super) fn class(&self) -> Option<Class> {
         let model = &self.subject.as_ref()?.model;
         if model.program.synchronous.is_empty() {
             Some(model.analysis.classification.class)
@@ -139,18 +140,18 @@ impl<'b> CheckedProgram<'b> {
     }
 
     /// Returns the verdict, if there is an answer.
-    pub fn verdict(&self) -> Option<Verdict> {
+    pub(super) fn verdict(&self) -> Option<Verdict> {
         self.answer.as_ref().map(|answer| answer.verdict)
     }
 
     /// Returns the limit that ended the check, if any.
-    pub fn bound(&self) -> Option<Bound> {
+    pub(super) fn bound(&self) -> Option<Bound> {
         if let Basis::Bound(bound) = self.answer.as_ref()?.basis { Some(bound) } else { None }
     }
 
     /// Returns the statistics of the search without reductions if there was one, or else those of
     /// `check` if it searched.
-    pub fn statistics(&self) -> Option<SearchStatistics> {
+    pub(super) fn statistics(&self) -> Option<SearchStatistics> {
         let reduced = self.answer.as_ref().map(|answer| answer.known.statistics);
         self.unreduced.or(reduced.filter(|statistics| statistics.searches > 0))
     }
@@ -158,7 +159,7 @@ impl<'b> CheckedProgram<'b> {
     /// Checks an expectation such as `// expect: confluent`, and returns a message if it fails.
     /// Panics on `WithOptions` and `Faults` (written `// expect[…]: …`), for which the caller must
     /// load another variant of the program.
-    pub fn check(&mut self, expected: &Expectation) -> Result<(), String> {
+    pub(super) fn check(&mut self, expected: &Expectation) -> Result<(), String> {
         match expected {
             Expectation::Class(name) => self.check_class(name),
             Expectation::Confluent => self.check_verdict(Verdict::Confluent),
@@ -267,7 +268,7 @@ impl<'b> CheckedProgram<'b> {
     }
 
     fn prove(&self) -> Result<Verdict, Error> {
-        let mut settings = self.settings.clone().theorems(true);
+        let mut settings = Settings { theorems: true, ..self.settings.clone() };
         let subject = settings.load_for_proof(self.budget)?;
         let found = settings.find_proof(&subject, self.budget, &mut |_| (), &mut |_| ())?;
         Ok(found.answer().verdict)
@@ -337,7 +338,8 @@ impl<'b> CheckedProgram<'b> {
 
         // A counterexample to another goal ended the check, so check this property on its own.
         let name = program.show_property(&program.properties[index]);
-        let settings = self.settings.clone().property(name).keep_going(true);
+        let mut settings = Settings { keep_going: true, ..self.settings.clone() };
+        settings.properties.push(name.to_string());
         match self.decide_again(&settings, PLAN) {
             Some(decided) => PropertyResult::of(&decided.answer, index),
             None => PropertyResult::Undecided,
@@ -350,7 +352,8 @@ impl<'b> CheckedProgram<'b> {
             let plan = Plan { until: StopCondition::AllContested, ..PLAN.searches_only() };
             // `theorems(true)` only leaves the choice of methods to the plan, which allows nothing
             // but searches.
-            let settings = self.settings.clone().theorems(true).reductions(false);
+            let mut settings = Settings { theorems: true, ..self.settings.clone() };
+            settings.limits.reductions = Reductions::NONE;
             self.unreduced =
                 self.decide_again(&settings, plan).map(|decided| decided.answer.known.statistics);
         }

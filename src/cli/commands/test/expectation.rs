@@ -27,7 +27,7 @@ use dedalus::syntax::load::SourceInput;
 
 /// An expected answer.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Expectation {
+pub(super) enum Expectation {
     /// The program is in this class, and in no smaller one.
     Class(String),
     /// The program is confluent.
@@ -61,7 +61,7 @@ pub enum Expectation {
 
 /// What `// error[CODE]: text` or `// warning[CODE]: text` expects.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct ExpectedDiagnostic {
+pub(super) struct ExpectedDiagnostic {
     pub code: String,
     /// A part of the message. May be empty.
     pub text: String,
@@ -74,7 +74,7 @@ const NO_LINE: usize = 0;
 
 impl ExpectedDiagnostic {
     /// Returns whether `diagnostic` has the expected code, text and line.
-    pub fn matches(&self, sources: &SourceMap, diagnostic: &Diagnostic) -> bool {
+    pub(super) fn matches(&self, sources: &SourceMap, diagnostic: &Diagnostic) -> bool {
         let Some(label) = &diagnostic.primary else { return false };
         let (line, _) = sources.line_column(label.span);
         diagnostic.code.0 == self.code
@@ -85,7 +85,10 @@ impl ExpectedDiagnostic {
 
 /// Parses the expectations of a file. Returns each one with its place, and an error for each one
 /// that is invalid.
-pub fn read(sources: &SourceMap, file: FileId) -> (Vec<(Expectation, Span)>, Vec<Diagnostic>) {
+pub(super) fn read(
+    sources: &SourceMap,
+    file: FileId,
+) -> (Vec<(Expectation, Span)>, Vec<Diagnostic>) {
     let mut expectations = Vec::new();
     let mut errors = Vec::new();
     // Expected diagnostics wait here for the line of code that they are about.
@@ -260,7 +263,7 @@ struct ExpectationOptions {
 
 /// Parses the options of an expectation into those of the resolver, and an
 /// [`SourceInput::Constant`] for each `--const`. Returns `None` if they are invalid.
-pub fn parse_options(text: &str) -> Option<(resolve::ResolveOptions, Vec<SourceInput>)> {
+pub(crate) fn parse_options(text: &str) -> Option<(resolve::ResolveOptions, Vec<SourceInput>)> {
     let ExpectationOptions { faults, network, delivery, drift, constants } =
         ExpectationOptions::try_parse_from(text.split_whitespace()).ok()?;
     let options = resolve::ResolveOptions {

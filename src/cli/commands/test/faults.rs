@@ -11,7 +11,7 @@ use semantics::budget::Budget;
 
 /// An expectation about faults.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct FaultExpectation {
+pub(super) struct FaultExpectation {
     /// The faults that may occur.
     pub specification: Specification,
     /// The condition under which a run is a counterexample.
@@ -23,7 +23,7 @@ pub struct FaultExpectation {
 }
 
 /// Parses the parameters in the brackets and the words after the colon.
-pub fn read(parameters: &str, words: &str) -> Option<FaultExpectation> {
+pub(super) fn read(parameters: &str, words: &str) -> Option<FaultExpectation> {
     let mut parameters = parameters.split_whitespace();
     let numbers: Vec<u64> =
         parameters.next()?.split('/').map(|n| n.parse().ok()).collect::<Option<_>>()?;
@@ -57,7 +57,7 @@ pub fn read(parameters: &str, words: &str) -> Option<FaultExpectation> {
 
 /// Checks an expectation, and returns a message if it fails. `program` is `None` if it cannot run
 /// in synchronous rounds.
-pub fn check(
+pub(super) fn check(
     expected: &FaultExpectation,
     program: Option<&Program>,
     budget: &Budget,

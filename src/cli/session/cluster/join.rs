@@ -22,7 +22,7 @@ const MAX_NOTES: usize = 10;
 /// and `handler` is the [`cluster::RequestHandler`] for independent work.
 ///
 /// In all processes except process 0, this function returns only when process 0 is finished.
-pub fn join(
+pub(crate) fn join(
     topology: &Topology,
     model: &Model,
     question: &str,
@@ -101,7 +101,7 @@ fn work_for_leader(workers: Workers, budget: &Budget, session: &Session) -> Resu
 }
 
 /// Returns the diagnostics for lost processes, and for a search that could not be distributed.
-pub fn diagnostics(workers: &Workers, addresses: &[String]) -> Vec<Diagnostic> {
+pub(super) fn diagnostics(workers: &Workers, addresses: &[String]) -> Vec<Diagnostic> {
     let mut diagnostics = Vec::new();
     if let Some(lost) = workers.cluster.lost() {
         let name = |&process: &usize| format!("process {process} at {}", addresses[process]);

@@ -39,7 +39,7 @@ struct Signature {
 impl LogGuide<'_> {
     /// Returns the attempts with the fewest mismatches, each with the state before it. At most
     /// `max_states` states are examined.
-    pub fn best_attempts(
+    pub(crate) fn best_attempts(
         &mut self,
         frontier: &Frontier<Self>,
         max_states: usize,

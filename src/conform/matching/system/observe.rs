@@ -22,7 +22,7 @@ pub(super) struct ObservedStep {
 
 impl LogSystem<'_> {
     /// Computes the snapshot of the initial state, given the events of the nodes' first steps.
-    pub fn observe_initial_state(&mut self, events: &[InitialFact]) {
+    pub(crate) fn observe_initial_state(&mut self, events: &[InitialFact]) {
         for node in self.program.node_ids() {
             // Rules cannot tell stored facts from arriving ones, so the events are passed as
             // stored.
@@ -37,7 +37,7 @@ impl LogSystem<'_> {
 
     /// Updates the snapshot and the history of `successor`, to which `step` leads from `from`.
     /// Returns whether the step violates a `never` property.
-    pub fn observe(
+    pub(crate) fn observe(
         &mut self,
         from: &State,
         step: &Step,

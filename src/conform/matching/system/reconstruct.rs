@@ -26,7 +26,11 @@ pub(in crate::matching) enum RunEnd<'s> {
 impl LogSystem<'_> {
     /// Returns the run for a path from the initial state. A path to a goal is also checked against
     /// the `never` properties.
-    pub fn reconstruct(&mut self, steps: &[&Step], end: RunEnd<'_>) -> Result<MatchedRun, Bound> {
+    pub(crate) fn reconstruct(
+        &mut self,
+        steps: &[&Step],
+        end: RunEnd<'_>,
+    ) -> Result<MatchedRun, Bound> {
         let mut run = MatchedRun::default();
         let mut state = self.initial_state();
         let mut message_faults = Vec::new();

@@ -47,7 +47,7 @@ const MAX_PASSES: usize = 64;
 const MANY_FACTS: usize = 1_024;
 
 /// An address that was not known to be a node.
-pub struct OutsideAddress {
+pub(super) struct OutsideAddress {
     pub value: Value,
     /// The position of a rule head that sends to it.
     pub sender: Span,
@@ -60,7 +60,7 @@ pub struct OutsideAddress {
 
 /// The result of [`find_addresses`].
 #[derive(Default)]
-pub struct Addresses {
+pub(super) struct Addresses {
     pub outside: Vec<OutsideAddress>,
     /// The position of a rule head that may send to any value.
     pub unbounded_sender: Option<Span>,
@@ -68,7 +68,7 @@ pub struct Addresses {
 
 /// What becomes of an address outside the network.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub enum NetworkMode {
+pub(super) enum NetworkMode {
     /// It becomes a node, which may send messages itself.
     Growing {
         /// Whether input events can have any values, instead of those in the program.
@@ -79,7 +79,7 @@ pub enum NetworkMode {
 }
 
 /// Finds the addresses outside `nodes` to which these rules may send.
-pub fn find_addresses(
+pub(crate) fn find_addresses(
     drafts: &Drafts<'_>,
     constants: &Constants<'_>,
     operational: &[Rule],
@@ -409,7 +409,7 @@ fn widened_image(expr: &Expr, domains: &Domains, span: Span, pass: usize) -> Dom
 ///
 /// For example, `revoke(#O)@async :- lock(held, O);` never sends to the `none` in
 /// `lock(free, none)`, but the search cannot tell, because it treats each column on its own.
-pub fn unguarded_rules(rules: &[Rule]) -> Vec<Rule> {
+pub(crate) fn unguarded_rules(rules: &[Rule]) -> Vec<Rule> {
     let state = state_relations(rules);
     rules.iter().filter(|rule| !is_guarded(rule, &state)).cloned().collect()
 }

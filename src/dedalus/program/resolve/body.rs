@@ -24,7 +24,7 @@ use rustc_hash::FxHashMap;
 use std::collections::BTreeMap;
 
 /// Data that all rules of a program share.
-pub struct RuleContext<'c, 'a> {
+pub(super) struct RuleContext<'c, 'a> {
     pub constants: &'c Constants<'a>,
     /// The functions that the program declares.
     pub functions: &'c BTreeMap<String, Function>,
@@ -33,7 +33,7 @@ pub struct RuleContext<'c, 'a> {
 
 /// Returns the checked rule, or `None` if it has errors. [`super::integers`] sets the rule's
 /// `can_err`, and the flag `checked` of its comparisons, later, when all rules are known.
-pub fn resolve_rule<'a>(
+pub(crate) fn resolve_rule<'a>(
     context: &RuleContext<'_, 'a>,
     draft: &RuleDraft<'a>,
     body_location: &BodyLocation<'a>,
@@ -121,7 +121,7 @@ fn misplaced_self(role: RuleRole, span: Span) -> Diagnostic {
 ///
 /// A method that is named after a part of a rule returns its checked form, or `None` after an
 /// error. The exception is `location`, since a valid rule need not have one.
-pub struct RuleResolver<'b, 'c, 'a> {
+pub(super) struct RuleResolver<'b, 'c, 'a> {
     pub context: &'b RuleContext<'c, 'a>,
     pub body_location: &'b BodyLocation<'a>,
     pub role: RuleRole,
@@ -144,13 +144,13 @@ pub struct RuleResolver<'b, 'c, 'a> {
 
 impl<'a> RuleResolver<'_, '_, 'a> {
     /// Reports an error, so that the rule has no checked form.
-    pub fn reject(&mut self, diagnostic: Diagnostic) {
+    pub(super) fn reject(&mut self, diagnostic: Diagnostic) {
         self.is_valid = false;
         self.diagnostics.push(diagnostic);
     }
 
     /// Returns the number of a named variable.
-    pub fn variable(&mut self, name: &'a str) -> VariableId {
+    pub(super) fn variable(&mut self, name: &'a str) -> VariableId {
         if let Some(id) = self.occurrences.entry(name).number {
             return id;
         }
@@ -178,7 +178,7 @@ impl<'a> RuleResolver<'_, '_, 'a> {
     }
 
     /// Records that the body must bind a variable that is used at `span`.
-    pub fn require_bound(&mut self, variable: VariableId, span: Span) {
+    pub(crate) fn require_bound(&mut self, variable: VariableId, span: Span) {
         self.uses.push((variable, span));
     }
 
@@ -405,7 +405,7 @@ impl<'a> RuleResolver<'_, '_, 'a> {
     }
 
     /// Resolves an expression and records that its variables must be bound.
-    pub fn bound_expr(&mut self, expr: &'a ast::Expr) -> Option<Expr> {
+    pub(crate) fn bound_expr(&mut self, expr: &'a ast::Expr) -> Option<Expr> {
         visit_variables(expr, &mut |name, span| {
             let variable = self.variable(name);
             self.require_bound(variable, span);
@@ -608,7 +608,7 @@ fn round(atom: &AtomDraft<'_>) -> Option<u64> {
 }
 
 /// The error for an aggregate outside a head.
-pub fn misplaced_aggregate(span: Span) -> Diagnostic {
+pub(crate) fn misplaced_aggregate(span: Span) -> Diagnostic {
     Diagnostic::at(
         codes::MISPLACED_AGGREGATE,
         span,

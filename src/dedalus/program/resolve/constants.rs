@@ -12,7 +12,7 @@ use rustc_hash::{FxHashMap, FxHashSet};
 use std::collections::BTreeMap;
 
 /// All symbols of a program.
-pub struct Constants<'a> {
+pub(super) struct Constants<'a> {
     ids: FxHashMap<&'a str, SymbolId>,
     /// The symbol table of the program.
     pub symbols: Symbols,
@@ -20,7 +20,10 @@ pub struct Constants<'a> {
 
 impl<'a> Constants<'a> {
     /// Collects the symbols of the syntax trees, along with `extra_symbols`.
-    pub fn collect(trees: &'a [Ast], extra_symbols: impl IntoIterator<Item = &'a str>) -> Self {
+    pub(super) fn collect(
+        trees: &'a [Ast],
+        extra_symbols: impl IntoIterator<Item = &'a str>,
+    ) -> Self {
         let mut names: FxHashSet<&'a str> = extra_symbols.into_iter().collect();
         let mut add = |name: &'a str| {
             names.insert(name);
@@ -43,12 +46,12 @@ impl<'a> Constants<'a> {
     ///
     /// # Panics
     /// Panics if [`Constants::collect`] did not find this name.
-    pub fn symbol(&self, name: &str) -> Value {
+    pub(super) fn symbol(&self, name: &str) -> Value {
         Value::Symbol(self.ids[name])
     }
 
     /// Returns the value of a constant term, or `None` for any other term.
-    pub fn value(&self, term: &TermKind) -> Option<Value> {
+    pub(super) fn value(&self, term: &TermKind) -> Option<Value> {
         match term {
             TermKind::Constant(constant) => match constant.symbol() {
                 Some(name) => Some(self.symbol(name)),
@@ -65,7 +68,7 @@ impl<'a> Constants<'a> {
     ///
     /// # Errors
     /// Returns a diagnostic if the expression has no value.
-    pub fn evaluate(&self, expr: &Expr) -> Result<Value, Box<Diagnostic>> {
+    pub(super) fn evaluate(&self, expr: &Expr) -> Result<Value, Box<Diagnostic>> {
         match &expr.kind {
             ExprKind::Term(term) => self.value(term).ok_or_else(|| not_constant(term, expr).into()),
             ExprKind::Apply(function, arguments) => {
@@ -101,7 +104,7 @@ impl<'a> Constants<'a> {
     }
 
     /// Evaluates an argument of a fact. Returns `None` on an error, which [`super::facts`] reports.
-    pub fn argument_value(&self, argument: &Argument) -> Option<Value> {
+    pub(crate) fn argument_value(&self, argument: &Argument) -> Option<Value> {
         match argument {
             Argument::Expr(expr) => self.evaluate(expr).ok(),
             Argument::Aggregate(_) => None,
@@ -115,7 +118,7 @@ impl<'a> Constants<'a> {
 }
 
 /// The error for arithmetic on a symbol that is written in the expression.
-pub fn symbol_operand(name: &str, expr: &Expr) -> Diagnostic {
+pub(crate) fn symbol_operand(name: &str, expr: &Expr) -> Diagnostic {
     let message = format!("arithmetic on the symbol `{name}`");
     Diagnostic::at(codes::ARITHMETIC_ON_SYMBOL, expr.span, message, "not an integer")
         .help("only integers can be added, subtracted, multiplied and divided")

@@ -12,7 +12,7 @@ use rustc_hash::FxHashSet;
 
 /// Records the `event` declarations and [`ResolveOptions::lasting`], which are needed before the
 /// kinds of relations are known.
-pub fn record_events(
+pub(crate) fn record_events(
     drafts: &mut Drafts<'_>,
     lasting: &[String],
     suggestions: &mut Suggestions,
@@ -36,7 +36,7 @@ pub fn record_events(
 
 /// The declared outputs, choices and properties. Each occurs once, in the order of first
 /// declaration.
-pub struct DeclaredGoals {
+pub(super) struct DeclaredGoals {
     pub outputs: Vec<RelationId>,
     pub outputs_declared: bool,
     pub choices: Vec<RelationId>,
@@ -44,7 +44,7 @@ pub struct DeclaredGoals {
 }
 
 /// A relation that is named as an output or a choice.
-pub struct NamedRelation {
+pub(super) struct NamedRelation {
     pub id: RelationId,
     /// The position of the name, or `None` if it comes from `--compare`.
     pub span: Option<Span>,
@@ -52,7 +52,7 @@ pub struct NamedRelation {
 
 /// Reads the outputs, choices and properties. `helpers` are the relations that shorthands have
 /// generated, which cannot be outputs.
-pub fn read_goals(
+pub(crate) fn read_goals(
     drafts: &Drafts<'_>,
     relations: &[Relation],
     options: &ResolveOptions,
@@ -244,7 +244,7 @@ fn compared_outputs(
 }
 
 /// Finds the relation that a declaration names, and reports an error if there is none.
-pub fn find_relation(
+pub(crate) fn find_relation(
     drafts: &Drafts<'_>,
     name: &Name,
     keyword: &str,

@@ -21,7 +21,7 @@ const MAX_DRIFT: i64 = u16::MAX as i64;
 
 /// The restrictions on runs (semantics §2, *Restrictions*), and the relations that survive a
 /// restart.
-pub struct RunRestrictions {
+pub(super) struct RunRestrictions {
     pub order: DeliveryOrder,
     pub delivery: Delivery,
     pub durable: Vec<RelationId>,
@@ -29,7 +29,7 @@ pub struct RunRestrictions {
 
 /// Checks the declarations against the network and the relations. Options replace what the program
 /// declares. [`read_sorted_sends`] adds what needs the names of columns.
-pub fn read(
+pub(super) fn read(
     drafts: &Drafts<'_>,
     nodes: &[Value],
     constants: &Constants<'_>,
@@ -166,7 +166,11 @@ fn add_duration(
 
 /// Reads the column of each declaration `fifo r, s by index;`. The program must have no errors, and
 /// know the names of its columns.
-pub fn read_sorted_sends(program: &mut Program, trees: &[Ast], diagnostics: &mut Vec<Diagnostic>) {
+pub(crate) fn read_sorted_sends(
+    program: &mut Program,
+    trees: &[Ast],
+    diagnostics: &mut Vec<Diagnostic>,
+) {
     for item in trees.iter().flat_map(|tree| &tree.items) {
         let ItemKind::Declaration(Declaration::Fifo(names, Some(column))) = &item.kind else {
             continue;
@@ -253,7 +257,7 @@ fn limit_drift(delivery: &mut Delivery, steps: &Term, diagnostics: &mut Vec<Diag
 }
 
 /// Reads the limits on faults. Reports names after `--faulty` that are not nodes of the network.
-pub fn fault_limits(
+pub(super) fn fault_limits(
     faults: &FaultOptions,
     nodes: &[Value],
     constants: &Constants<'_>,

@@ -21,7 +21,7 @@ use rustc_hash::FxHashMap;
 use std::collections::BTreeSet;
 
 /// What the program text says about a relation, with positions for diagnostics.
-pub struct RelationEntry<'a> {
+pub(super) struct RelationEntry<'a> {
     pub name: &'a str,
     /// The number of columns, without the location.
     pub arity: usize,
@@ -57,19 +57,19 @@ pub struct RelationEntry<'a> {
 impl RelationEntry<'_> {
     /// Returns the position of a fact, or of an `input` or `event` declaration, which shows that
     /// the relation can have facts that no rule derives.
-    pub fn given_at(&self) -> Option<Span> {
+    pub(crate) fn given_at(&self) -> Option<Span> {
         self.first_fact.or(self.declared_input).or(self.declared_event)
     }
 
     /// Returns whether the relation has a fact with `@`.
-    pub fn has_timed_fact(&self) -> bool {
+    pub(crate) fn has_timed_fact(&self) -> bool {
         self.has_first_step_fact || self.has_later_fact
     }
 }
 
 /// The location that an atom names.
 #[derive(Clone, Copy)]
-pub enum LocationTerm<'a> {
+pub(super) enum LocationTerm<'a> {
     /// An atom without `#` in the hash spelling, or with `#self`.
     Unwritten,
     Anonymous,
@@ -80,12 +80,12 @@ pub enum LocationTerm<'a> {
 }
 
 impl LocationTerm<'_> {
-    pub fn is_written(self) -> bool {
+    pub(super) fn is_written(self) -> bool {
         !matches!(self, LocationTerm::Unwritten)
     }
 
     /// Returns whether two locations are certainly the same node. Two `_` are not.
-    pub fn is_same_node(self, other: LocationTerm<'_>) -> bool {
+    pub(super) fn is_same_node(self, other: LocationTerm<'_>) -> bool {
         match (self, other) {
             (LocationTerm::Variable(left), LocationTerm::Variable(right)) => left == right,
             (LocationTerm::Constant(left), LocationTerm::Constant(right)) => left == right,
@@ -94,7 +94,7 @@ impl LocationTerm<'_> {
     }
 
     /// Formats the location for a diagnostic.
-    pub fn show(self, symbols: &Symbols) -> String {
+    pub(super) fn show(self, symbols: &Symbols) -> String {
         match self {
             LocationTerm::Unwritten => "the rule's own location".to_string(),
             LocationTerm::Anonymous => "`_`".to_string(),
@@ -106,7 +106,7 @@ impl LocationTerm<'_> {
 }
 
 /// An atom with a resolved relation, whose location is separate from its columns.
-pub struct AtomDraft<'a> {
+pub(super) struct AtomDraft<'a> {
     pub relation: RelationId,
     pub location: LocationTerm<'a>,
     /// The position of the location, or of the relation's name if no location is written.
@@ -119,7 +119,7 @@ pub struct AtomDraft<'a> {
 }
 
 /// A literal in the body of a [`RuleDraft`].
-pub enum LiteralDraft<'a> {
+pub(super) enum LiteralDraft<'a> {
     Positive(AtomDraft<'a>),
     Negative(AtomDraft<'a>),
     Comparison(&'a Expr, Comparator, &'a Expr, Span),
@@ -129,7 +129,7 @@ pub enum LiteralDraft<'a> {
 
 impl<'a> LiteralDraft<'a> {
     /// Returns the atom, if the literal has one.
-    pub fn atom(&self) -> Option<&AtomDraft<'a>> {
+    pub(super) fn atom(&self) -> Option<&AtomDraft<'a>> {
         match self {
             LiteralDraft::Positive(atom) | LiteralDraft::Negative(atom) => Some(atom),
             LiteralDraft::Comparison(..) | LiteralDraft::Member(..) => None,
@@ -138,7 +138,7 @@ impl<'a> LiteralDraft<'a> {
 }
 
 /// A rule with resolved relations, whose variables are not checked yet.
-pub struct RuleDraft<'a> {
+pub(super) struct RuleDraft<'a> {
     pub kind: RuleKind,
     pub head: AtomDraft<'a>,
     pub body: Vec<LiteralDraft<'a>>,
@@ -151,13 +151,13 @@ pub struct RuleDraft<'a> {
 
 impl<'a> RuleDraft<'a> {
     /// Iterates over the positive and negated atoms of the body.
-    pub fn atoms(&self) -> impl Iterator<Item = &AtomDraft<'a>> {
+    pub(super) fn atoms(&self) -> impl Iterator<Item = &AtomDraft<'a>> {
         self.body.iter().filter_map(LiteralDraft::atom)
     }
 }
 
 /// A fact with a resolved relation, whose values are not checked yet.
-pub struct FactDraft<'a> {
+pub(super) struct FactDraft<'a> {
     pub atom: AtomDraft<'a>,
     pub is_valid: bool,
 }
@@ -165,7 +165,7 @@ pub struct FactDraft<'a> {
 impl FactDraft<'_> {
     /// Returns the node of the fact, or `None` if it holds at every node or its location is
     /// invalid.
-    pub fn node(&self, constants: &Constants<'_>) -> Option<Value> {
+    pub(super) fn node(&self, constants: &Constants<'_>) -> Option<Value> {
         match self.atom.location {
             LocationTerm::Constant(value) => Some(value),
             LocationTerm::Computed(argument) => constants.argument_value(argument),
@@ -175,7 +175,7 @@ impl FactDraft<'_> {
 }
 
 /// The content of all syntax trees, with resolved relations.
-pub struct Drafts<'a> {
+pub(super) struct Drafts<'a> {
     pub spelling: Spelling,
     /// Indexed by [`RelationId`].
     pub relations: Vec<RelationEntry<'a>>,
@@ -195,7 +195,7 @@ enum Namespace {
 impl<'a> Drafts<'a> {
     /// Numbers the relations in order of first appearance, and checks that each has the same number
     /// of columns everywhere.
-    pub fn collect(
+    pub(super) fn collect(
         trees: &'a [Ast],
         constants: &Constants<'a>,
         types: &mut UserTypes<'a>,
@@ -294,20 +294,20 @@ impl<'a> Drafts<'a> {
     }
 
     /// Iterates over all relations.
-    pub fn ids(&self) -> impl Iterator<Item = RelationId> + use<> {
+    pub(super) fn ids(&self) -> impl Iterator<Item = RelationId> + use<> {
         (0..self.relations.len() as u32).map(RelationId)
     }
 
-    pub fn entry(&self, id: RelationId) -> &RelationEntry<'a> {
+    pub(super) fn entry(&self, id: RelationId) -> &RelationEntry<'a> {
         &self.relations[id]
     }
 
-    pub fn entry_mut(&mut self, id: RelationId) -> &mut RelationEntry<'a> {
+    pub(crate) fn entry_mut(&mut self, id: RelationId) -> &mut RelationEntry<'a> {
         &mut self.relations[id]
     }
 
     /// Finds a relation by name. The built-in relation `node/1` is not found.
-    pub fn named(&self, name: &str) -> Option<RelationId> {
+    pub(super) fn named(&self, name: &str) -> Option<RelationId> {
         self.ids.get(&(name, Namespace::User)).copied()
     }
 
@@ -636,7 +636,7 @@ fn misplaced_forall(span: Span) -> Diagnostic {
 }
 
 /// The error for a comprehension that [`super::forall::write_out`] has not replaced.
-pub fn misplaced_comprehension(span: Span) -> Diagnostic {
+pub(crate) fn misplaced_comprehension(span: Span) -> Diagnostic {
     let message = "a fact, a lemma, an assumption or a function cannot have a comprehension";
     Diagnostic::at(codes::MISPLACED_COMPREHENSION, span, message, "only for rules")
         .help("move it into a rule, such as `members({X for member(X)}) :- node(self);`")
@@ -654,7 +654,7 @@ fn no_location_column(name: &ast::Name) -> Diagnostic {
 }
 
 /// The error for `@N` with a variable, which the Dedalus paper calls *entanglement*.
-pub fn entangled(name: &str, span: Span) -> Diagnostic {
+pub(super) fn entangled(name: &str, span: Span) -> Diagnostic {
     Diagnostic::at(
         codes::ENTANGLEMENT,
         span,
@@ -668,14 +668,14 @@ pub fn entangled(name: &str, span: Span) -> Diagnostic {
 }
 
 /// The error for `@name` if no `const` makes the name a step.
-pub fn unknown_step(name: &str, span: Span) -> Diagnostic {
+pub(crate) fn unknown_step(name: &str, span: Span) -> Diagnostic {
     let message = format!("expected the number of a step after `@`, found `{name}`");
     Diagnostic::at(codes::BAD_SUFFIX, span, message, "expected a step number")
         .help(format!("write a positive integer, or declare the constant: `const {name} = 1;`"))
 }
 
 /// The error for `@0`.
-pub fn step_zero(span: Span) -> Diagnostic {
+pub(crate) fn step_zero(span: Span) -> Diagnostic {
     Diagnostic::at(codes::NO_SUCH_STEP, span, "there is no step 0", "steps are numbered from 1")
 }
 
@@ -692,7 +692,7 @@ fn spelling(trees: &[Ast]) -> Spelling {
 
 /// Returns how many of [`ast::Atom::arguments`] come before the first column: 1 for the location in
 /// the first-column spelling, and otherwise 0.
-pub fn location_arguments(spelling: Spelling) -> usize {
+pub(crate) fn location_arguments(spelling: Spelling) -> usize {
     match spelling {
         Spelling::FirstColumn => 1,
         Spelling::Hash => 0,

@@ -20,7 +20,7 @@ use itertools::Itertools;
 const MAX_INPUTS: i64 = u16::MAX as i64;
 
 /// Reads the environment. [`super::unlocated`] adds the relations without a location later.
-pub fn read(
+pub(super) fn read(
     drafts: &Drafts<'_>,
     helpers: &[EnvironmentHelper],
     suggestions: &mut Suggestions,
@@ -102,7 +102,7 @@ pub fn read(
 
 /// Finds `restarted()` or `crashed(#N)`. They are built in unless the program says where their
 /// facts come from.
-pub fn find_built_in(drafts: &Drafts<'_>, word: EnvironmentKeyword) -> Option<RelationId> {
+pub(crate) fn find_built_in(drafts: &Drafts<'_>, word: EnvironmentKeyword) -> Option<RelationId> {
     drafts.named(word.name()).filter(|&relation| {
         let entry = drafts.entry(relation);
         entry.arity == 0 && entry.first_head.is_none() && entry.given_at().is_none()
@@ -211,7 +211,7 @@ fn input_limit(limit: &ast::Term, diagnostics: &mut Vec<Diagnostic>) -> u32 {
 
 /// Turns the rules of helper relations into `@async` rules. Also marks the rules that may set a
 /// timer at another node, which is a runtime error.
-pub fn adjust_rules(environment: &Environment, rules: &mut [Rule]) {
+pub(crate) fn adjust_rules(environment: &Environment, rules: &mut [Rule]) {
     for rule in rules {
         let head = rule.head.relation;
         let is_helper = environment.inputs.iter().any(|input| input.offer == head)
@@ -246,7 +246,7 @@ impl Program {
 }
 
 /// Returns an error for each `may` rule without a limit, if the program asks for confluence.
-pub fn unlimited_inputs(program: &Program) -> impl Iterator<Item = Diagnostic> {
+pub(super) fn unlimited_inputs(program: &Program) -> impl Iterator<Item = Diagnostic> {
     let unlimited =
         program.may_rules().filter(|rule| rule.limit.is_none() && program.asks_for_confluence());
     unlimited.map(|rule| {

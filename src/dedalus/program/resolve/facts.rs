@@ -10,7 +10,7 @@ use crate::source::Span;
 use crate::syntax::ast::{Argument, Ast, Time};
 
 /// The parts of the program that facts are checked against.
-pub struct FactReader<'p> {
+pub(super) struct FactReader<'p> {
     pub drafts: &'p Drafts<'p>,
     pub constants: &'p Constants<'p>,
     /// The nodes, sorted.
@@ -29,7 +29,10 @@ enum Location {
 impl FactReader<'_> {
     /// Returns all facts, sorted and without duplicates, where a fact without a location has a copy
     /// for each node. Also returns the facts that proofs do not vary, as they are written.
-    pub fn read(&self, diagnostics: &mut Vec<Diagnostic>) -> (Vec<InitialFact>, Vec<WrittenFact>) {
+    pub(super) fn read(
+        &self,
+        diagnostics: &mut Vec<Diagnostic>,
+    ) -> (Vec<InitialFact>, Vec<WrittenFact>) {
         let mut facts = Vec::with_capacity(self.drafts.facts.len());
         let mut written_facts = Vec::new();
         for draft in &self.drafts.facts {
@@ -224,7 +227,11 @@ impl FactReader<'_> {
 
 /// Returns the position of the first fact with a body, such as `term(#R, 0)@1 :- replica(R);`,
 /// that belongs to a derived relation.
-pub fn first_computed(trees: &[Ast], drafts: &Drafts<'_>, relations: &[Relation]) -> Option<Span> {
+pub(crate) fn first_computed(
+    trees: &[Ast],
+    drafts: &Drafts<'_>,
+    relations: &[Relation],
+) -> Option<Span> {
     let is_derived = |name: &str| drafts.named(name).is_some_and(|id| !relations[id].is_edb());
     trees
         .iter()

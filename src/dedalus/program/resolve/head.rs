@@ -12,7 +12,7 @@ use crate::syntax::ast::Argument;
 
 impl<'a> RuleResolver<'_, '_, 'a> {
     /// Returns [`crate::program::Head::terms`], or `None` after an error.
-    pub fn head_terms(&mut self, draft: &RuleDraft<'a>) -> Option<Vec<HeadTerm>> {
+    pub(super) fn head_terms(&mut self, draft: &RuleDraft<'a>) -> Option<Vec<HeadTerm>> {
         let mut terms = Vec::with_capacity(draft.head.columns.len() + 1);
         if self.role.has_located_head() {
             terms.push(self.head_location(draft)?);
@@ -79,7 +79,7 @@ impl<'a> RuleResolver<'_, '_, 'a> {
     }
 
     /// Determines the destination of the head. `order` says which variables the body binds.
-    pub fn destination(
+    pub(super) fn destination(
         &mut self,
         draft: &RuleDraft<'a>,
         order: &ConditionOrder,

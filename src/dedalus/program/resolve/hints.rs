@@ -33,7 +33,7 @@ fn reject<T>(span: Span, help: impl Into<String>) -> Result<T, HintError> {
 type Stamp = [Option<Term>; 2];
 
 /// Fills in the hints, ranks and restated lemmas of [`Program::premises`].
-pub fn read(program: &mut Program, trees: &[Ast], diagnostics: &mut Vec<Diagnostic>) {
+pub(super) fn read(program: &mut Program, trees: &[Ast], diagnostics: &mut Vec<Diagnostic>) {
     for item in trees.iter().flat_map(|tree| &tree.items) {
         let ItemKind::Declaration(declaration) = &item.kind else { continue };
         let (keyword, result) = match declaration {

@@ -18,12 +18,12 @@ use crate::source::Span;
 use crate::syntax::ast::Comparator;
 
 /// For each relation and column, the position of the rule or head that requires integers.
-pub struct IntegerColumns {
+pub(super) struct IntegerColumns {
     reasons: Vec<Vec<Option<Span>>>,
 }
 
 impl IntegerColumns {
-    pub fn infer(relations: &[Relation], rules: &RulesByRole) -> Self {
+    pub(super) fn infer(relations: &[Relation], rules: &RulesByRole) -> Self {
         let reasons = relations.iter().map(|relation| vec![None; relation.arity]).collect();
         let mut columns = IntegerColumns { reasons };
         for (rules, role) in [
@@ -40,12 +40,12 @@ impl IntegerColumns {
 
     /// Returns the position of the rule or head that requires integers in a column, if there is
     /// one.
-    pub fn reason(&self, relation: RelationId, column: usize) -> Option<Span> {
+    pub(super) fn reason(&self, relation: RelationId, column: usize) -> Option<Span> {
         self.reasons[relation].get(column).copied().flatten()
     }
 
     /// Returns for each relation and column whether it must hold integers.
-    pub fn columns(&self) -> Vec<Vec<bool>> {
+    pub(super) fn columns(&self) -> Vec<Vec<bool>> {
         self.reasons.iter().map(|columns| columns.iter().map(Option::is_some).collect()).collect()
     }
 
@@ -77,7 +77,7 @@ impl IntegerColumns {
 
     /// Sets [`Rule::can_err`], and `checked` for each comparison that orders integers. A checked
     /// comparison raises a runtime error if only one side is an integer.
-    pub fn mark_fallible(&self, rule: &mut Rule, role: RuleRole) {
+    pub(crate) fn mark_fallible(&self, rule: &mut Rule, role: RuleRole) {
         let mut is_integer = vec![false; rule.variables.len()];
         for atom in &rule.positive {
             for (column, term) in atom.terms.iter().skip(role.first_body_column()).enumerate() {
@@ -152,7 +152,7 @@ fn slice(program: &Program, is_needed: &[bool]) -> Program {
 }
 
 /// The warning about a symbol in a fact where rules require an integer.
-pub fn symbol_in_fact(name: &str, relation: &str, span: Span, reason: Span) -> Diagnostic {
+pub(crate) fn symbol_in_fact(name: &str, relation: &str, span: Span, reason: Span) -> Diagnostic {
     let message =
         format!("the symbol `{name}` is in a column of `{relation}` that must hold integers");
     Diagnostic::at(codes::SYMBOL_AMONG_INTEGERS, span, message, "not an integer")

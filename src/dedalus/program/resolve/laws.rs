@@ -25,7 +25,11 @@ type ShowValue<'a> = &'a dyn Fn(Value) -> String;
 
 /// Returns an error if a join violates a law on small values, or else a warning that it was only
 /// tested.
-pub fn test_join(declared: &Declared<UserLattice>, symbols: &Symbols, span: Span) -> Diagnostic {
+pub(crate) fn test_join(
+    declared: &Declared<UserLattice>,
+    symbols: &Symbols,
+    span: Span,
+) -> Diagnostic {
     let lattice = Lattice::UserDefined(declared.clone());
     for universe in universes(symbols) {
         let values = universe.values(Some(&lattice));
@@ -41,7 +45,7 @@ pub fn test_join(declared: &Declared<UserLattice>, symbols: &Symbols, span: Span
 }
 
 /// Like [`test_join`], for the promise of a function. Returns `None` if it promises nothing.
-pub fn test_function(
+pub(crate) fn test_function(
     function: &Declared<UserFunction>,
     symbols: &Symbols,
     span: Span,

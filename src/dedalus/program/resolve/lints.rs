@@ -27,15 +27,15 @@ mod shapes;
 mod static_state;
 
 // Run by earlier stages, whose data they need. They also warn about programs with errors.
-pub mod derivable;
-pub mod nodes;
-pub mod projection;
-pub mod underived;
+pub(super) mod derivable;
+pub(super) mod nodes;
+pub(super) mod projection;
+pub(super) mod underived;
 
 // Run at the end of `resolve`, because they need event relations, hints or hidden relations.
-pub mod crashes;
-pub mod impossible_inputs;
-pub mod unread;
+pub(super) mod crashes;
+pub(super) mod impossible_inputs;
+pub(super) mod unread;
 
 use super::drafts::Drafts;
 use crate::diagnostic::Diagnostic;
@@ -44,7 +44,11 @@ use shapes::Shapes;
 
 /// Runs the lints for a program without errors. Their order matters only among warnings at the same
 /// position. [`Program::is_event`] is not available yet.
-pub fn check_program(program: &Program, drafts: &Drafts<'_>, diagnostics: &mut Vec<Diagnostic>) {
+pub(crate) fn check_program(
+    program: &Program,
+    drafts: &Drafts<'_>,
+    diagnostics: &mut Vec<Diagnostic>,
+) {
     if program.first_compound().is_some() {
         let shapes = Shapes::infer(program);
         set_order::check(program, &shapes, diagnostics);

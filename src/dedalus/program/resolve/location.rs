@@ -12,12 +12,12 @@ use crate::source::Span;
 use crate::syntax::ast::{Argument, Expr, ExprKind, TermKind};
 
 /// The help for errors about locations in a program without `#`.
-pub const FIRST_COLUMN_HELP: &str = "no atom of this program has a `#`, so the first column is \
+pub(crate) const FIRST_COLUMN_HELP: &str = "no atom of this program has a `#`, so the first column is \
                                      the location; to mark locations, write `p(#n, X)`";
 
 /// The location of a rule body.
 #[derive(Clone, Copy)]
-pub struct BodyLocation<'a> {
+pub(super) struct BodyLocation<'a> {
     /// The location of the first atom that names one. A body without atoms has the location of its
     /// head, unless the rule is `@async`.
     pub term: LocationTerm<'a>,
@@ -30,7 +30,7 @@ pub struct BodyLocation<'a> {
 
 impl<'a> BodyLocation<'a> {
     /// The location of a body that names none. Diagnostics about it point to `span`.
-    pub fn unwritten(span: Span) -> Self {
+    pub(super) fn unwritten(span: Span) -> Self {
         BodyLocation {
             term: LocationTerm::Unwritten,
             span,
@@ -40,7 +40,7 @@ impl<'a> BodyLocation<'a> {
     }
 
     /// The location of an atom that has this index in its body.
-    pub fn of_atom(atom: &AtomDraft<'a>, index: usize) -> Self {
+    pub(super) fn of_atom(atom: &AtomDraft<'a>, index: usize) -> Self {
         BodyLocation {
             term: atom.location,
             span: atom.location_span,
@@ -50,21 +50,21 @@ impl<'a> BodyLocation<'a> {
     }
 
     /// Returns the index of the literal that names the location, if it is a negated atom.
-    pub fn negated_literal(&self, draft: &RuleDraft<'_>) -> Option<usize> {
+    pub(crate) fn negated_literal(&self, draft: &RuleDraft<'_>) -> Option<usize> {
         self.naming_literal.filter(|&index| matches!(draft.body[index], LiteralDraft::Negative(_)))
     }
 }
 
 /// An atom whose location differs from that of the body.
 #[derive(Clone, Copy)]
-pub struct RemoteAtom<'a> {
+pub(super) struct RemoteAtom<'a> {
     pub location: LocationTerm<'a>,
     pub span: Span,
     pub is_head: bool,
 }
 
 /// Finds the location of each rule, and marks the rules with malformed locations as invalid.
-pub fn locate_bodies<'a>(
+pub(crate) fn locate_bodies<'a>(
     drafts: &mut Drafts<'a>,
     diagnostics: &mut Vec<Diagnostic>,
 ) -> Vec<BodyLocation<'a>> {
@@ -168,7 +168,7 @@ fn check_head(draft: &RuleDraft<'_>, spelling: Spelling) -> Option<Diagnostic> {
 }
 
 /// The error for a head whose location does not identify a node.
-pub fn unclear_head_location(span: Span, message: &str) -> Diagnostic {
+pub(crate) fn unclear_head_location(span: Span, message: &str) -> Diagnostic {
     Diagnostic::at(codes::HEAD_WITHOUT_LOCATION, span, message, "which node is this?")
 }
 

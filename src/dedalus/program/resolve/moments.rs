@@ -38,7 +38,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// Rewrites the observer rules on which properties depend, and warns about those that can see a
 /// fact before a history relation has recorded it.
-pub fn align(program: &mut Program, diagnostics: &mut Vec<Diagnostic>) {
+pub(super) fn align(program: &mut Program, diagnostics: &mut Vec<Diagnostic>) {
     let properties = program.properties.iter().map(|property| property.relation).collect();
     let mut observed = dependencies(&program.observers, properties, |_| true);
     // The atoms of a lemma mean "in some step", so they need no common moment.
@@ -92,14 +92,14 @@ fn dependencies(
 }
 
 /// What an atom of an observer rule reads, and where.
-pub struct LocatedAtom {
+pub(super) struct LocatedAtom {
     pub relation: RelationId,
     pub location: Term,
     is_negated: bool,
 }
 
 /// Returns the atoms of an observer rule, the positive ones first.
-pub fn located_atoms(rule: &Rule) -> Vec<LocatedAtom> {
+pub(crate) fn located_atoms(rule: &Rule) -> Vec<LocatedAtom> {
     let positive = rule.positive.iter().map(|atom| LocatedAtom {
         relation: atom.relation,
         location: atom.terms[0],
@@ -115,7 +115,7 @@ pub fn located_atoms(rule: &Rule) -> Vec<LocatedAtom> {
 
 /// Returns the bound variable or the constant in a column of a negated atom, or `_` if it has
 /// neither.
-pub fn as_term(term: &NegatedTerm) -> Term {
+pub(super) fn as_term(term: &NegatedTerm) -> Term {
     match *term {
         NegatedTerm::Expr(Expr::Variable(variable)) => Term::Variable(variable),
         NegatedTerm::Expr(Expr::Constant(value)) => Term::Constant(value),

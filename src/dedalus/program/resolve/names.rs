@@ -14,7 +14,7 @@ use std::collections::BTreeMap;
 ///
 /// # Errors
 /// Returns a diagnostic if there is no such type.
-pub fn lattice(
+pub(super) fn lattice(
     written: &MergeType,
     truth: Option<Value>,
     find_declared: &mut dyn FnMut(&str) -> Option<Lattice>,
@@ -74,7 +74,7 @@ pub fn lattice(
 ///
 /// # Errors
 /// Returns a diagnostic if there is no such function, or if it has another arity.
-pub fn function(
+pub(super) fn function(
     written: &ast::Function,
     arguments: usize,
     declared: &BTreeMap<String, Function>,

@@ -20,7 +20,7 @@ use rustc_hash::FxHashSet;
 
 /// Parses the names after `--nodes`. Returns `None` if the option is absent or malformed, in which
 /// case the program is checked with its own network.
-pub fn parse_nodes_option(
+pub(crate) fn parse_nodes_option(
     options: &ResolveOptions,
     definitions: &ConstDefinitions,
     diagnostics: &mut Vec<Diagnostic>,
@@ -50,7 +50,7 @@ pub fn parse_nodes_option(
 
 /// Parses an integer, a `const`, or a symbol with or without quotes. A node cannot be a variable,
 /// so even `C` is a symbol.
-pub fn parse_node_name(text: &str, definitions: &ConstDefinitions) -> Option<TermKind> {
+pub(crate) fn parse_node_name(text: &str, definitions: &ConstDefinitions) -> Option<TermKind> {
     let constant = if let Ok(integer) = text.parse() {
         Constant::Int(integer)
     } else if text.starts_with('"') && is_single_token(text) {
@@ -71,7 +71,7 @@ fn is_single_token(text: &str) -> bool {
     lexed.diagnostics.is_empty() && lexed.tokens.len() == 2
 }
 
-pub struct Network {
+pub(super) struct Network {
     /// The nodes, sorted.
     pub nodes: Vec<Value>,
     /// Whether neither the program nor the command line declares the network.
@@ -79,7 +79,7 @@ pub struct Network {
 }
 
 /// The parts of the program that can name nodes.
-pub struct NetworkReader<'p> {
+pub(super) struct NetworkReader<'p> {
     pub drafts: &'p Drafts<'p>,
     pub constants: &'p Constants<'p>,
     pub rules: &'p RulesByRole,
@@ -87,7 +87,7 @@ pub struct NetworkReader<'p> {
 
 impl NetworkReader<'_> {
     /// Determines the network. `given` is the result of [`parse_nodes_option`].
-    pub fn read(
+    pub(super) fn read(
         &self,
         given: Option<&[TermKind]>,
         options: &ResolveOptions,
@@ -193,7 +193,7 @@ impl NetworkReader<'_> {
     }
 
     /// Returns an error if the program has roles, and `--nodes` differs from its declared network.
-    pub fn replaced_roles(
+    pub(crate) fn replaced_roles(
         &self,
         given: Option<&[TermKind]>,
         definitions: &ConstDefinitions,

@@ -31,7 +31,7 @@ struct LocalUse {
 }
 
 /// The rules of a program, before its views have their readings.
-pub struct Views<'v, 'a> {
+pub(super) struct Views<'v, 'a> {
     pub drafts: &'v Drafts<'a>,
     pub environment: &'v Environment,
     /// The location of each rule.
@@ -45,7 +45,7 @@ pub struct Views<'v, 'a> {
 impl<'a> Views<'_, 'a> {
     /// Returns the views that become observer relations without a location, and reports those that
     /// are needed at single nodes too.
-    pub fn network_wide(&self, diagnostics: &mut Vec<Diagnostic>) -> Vec<RelationId> {
+    pub(super) fn network_wide(&self, diagnostics: &mut Vec<Diagnostic>) -> Vec<RelationId> {
         if self.drafts.spelling == Spelling::FirstColumn {
             return Vec::new();
         }

@@ -32,7 +32,7 @@ use std::collections::{BTreeSet, VecDeque};
 
 /// Who evaluates a rule, and on which facts.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub enum RuleRole {
+pub(super) enum RuleRole {
     /// Runs in the local steps of a node.
     Operational,
     /// Reads a global snapshot of all nodes.
@@ -45,27 +45,27 @@ pub enum RuleRole {
 
 impl RuleRole {
     /// Returns whether the checked body atoms have their location as first term.
-    pub fn has_located_body(self) -> bool {
+    pub(crate) fn has_located_body(self) -> bool {
         self != RuleRole::Operational
     }
 
     /// Returns whether the checked head has its location as first term.
-    pub fn has_located_head(self) -> bool {
+    pub(crate) fn has_located_head(self) -> bool {
         matches!(self, RuleRole::Observer | RuleRole::History)
     }
 
     /// Returns the index of the first column among the terms of a body atom.
-    pub fn first_body_column(self) -> usize {
+    pub(crate) fn first_body_column(self) -> usize {
         if self.has_located_body() { 1 } else { 0 }
     }
 
     /// Returns the index of the first column among the terms of the head.
-    pub fn first_head_column(self) -> usize {
+    pub(crate) fn first_head_column(self) -> usize {
         if self.has_located_head() { 1 } else { 0 }
     }
 }
 
-pub struct Roles {
+pub(super) struct Roles {
     /// The role of each rule.
     pub rules: Vec<RuleRole>,
     /// Whether each relation is an observer relation, which holds in global snapshots.
@@ -73,7 +73,7 @@ pub struct Roles {
 }
 
 /// Assigns a role to each rule. Marks a rule as invalid if no role is allowed.
-pub fn assign_roles<'a>(
+pub(super) fn assign_roles<'a>(
     drafts: &mut Drafts<'a>,
     locations: &[BodyLocation<'a>],
     environment: &Environment,
@@ -246,7 +246,7 @@ fn property_names<'a>(drafts: &Drafts<'a>) -> impl Iterator<Item = &'a str> {
 
 /// Finds Molly's relation `crash(Observer, Node, Time)`, which the fault injector provides. It
 /// exists in the first-column spelling only, and has no rules or facts.
-pub fn molly_crash(drafts: &Drafts<'_>) -> Option<RelationId> {
+pub(crate) fn molly_crash(drafts: &Drafts<'_>) -> Option<RelationId> {
     if drafts.spelling != Spelling::FirstColumn {
         return None;
     }
@@ -453,7 +453,7 @@ fn mixed_relation(name: &str, draft: &RuleDraft<'_>, observer_head: Option<Span>
 
 /// Reports the properties that depend on the facts of a numbered step or on Molly's `crash`, which
 /// exist only in the synchronous rounds of `watershed faults`.
-pub fn reject_round_features(
+pub(crate) fn reject_round_features(
     program: &Program,
     crash: Option<RelationId>,
     diagnostics: &mut Vec<Diagnostic>,

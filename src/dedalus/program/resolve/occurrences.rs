@@ -14,12 +14,12 @@ use rustc_hash::{FxBuildHasher, FxHashMap};
 const TYPICAL_VARIABLES: usize = 7;
 
 /// The named variables of a rule.
-pub struct Occurrences<'a> {
+pub(super) struct Occurrences<'a> {
     by_name: FxHashMap<&'a str, VariableUsage>,
 }
 
 #[derive(Default)]
-pub struct VariableUsage {
+pub(super) struct VariableUsage {
     /// Its number in the checked rule, once it is assigned.
     pub number: Option<VariableId>,
     /// The position of the first negated atom that has it as a column.
@@ -39,7 +39,11 @@ enum Context {
 }
 
 impl<'a> Occurrences<'a> {
-    pub fn read(draft: &RuleDraft<'a>, body_location: &BodyLocation<'a>, role: RuleRole) -> Self {
+    pub(super) fn read(
+        draft: &RuleDraft<'a>,
+        body_location: &BodyLocation<'a>,
+        role: RuleRole,
+    ) -> Self {
         let by_name = FxHashMap::with_capacity_and_hasher(TYPICAL_VARIABLES, FxBuildHasher);
         let mut occurrences = Occurrences { by_name };
         // The location of an operational rule is the node that evaluates it, so never existential.
@@ -58,17 +62,17 @@ impl<'a> Occurrences<'a> {
         occurrences
     }
 
-    pub fn get(&self, name: &str) -> Option<&VariableUsage> {
+    pub(super) fn get(&self, name: &str) -> Option<&VariableUsage> {
         self.by_name.get(name)
     }
 
     /// Returns the entry of a variable, and creates it if necessary.
-    pub fn entry(&mut self, name: &'a str) -> &mut VariableUsage {
+    pub(super) fn entry(&mut self, name: &'a str) -> &mut VariableUsage {
         self.by_name.entry(name).or_default()
     }
 
     /// Returns whether a variable is existential in the literal with this index in the body.
-    pub fn is_existential(&self, name: &str, index: usize) -> bool {
+    pub(crate) fn is_existential(&self, name: &str, index: usize) -> bool {
         self.get(name).is_some_and(|usage| usage.context == Context::Negation(index))
     }
 
@@ -135,7 +139,7 @@ impl<'a> Occurrences<'a> {
 }
 
 /// Calls `visit` for each occurrence of a variable in an expression, from left to right.
-pub fn visit_variables<'a>(expr: &'a Expr, visit: &mut impl FnMut(&'a str, Span)) {
+pub(crate) fn visit_variables<'a>(expr: &'a Expr, visit: &mut impl FnMut(&'a str, Span)) {
     match &expr.kind {
         ExprKind::Term(TermKind::Variable(name)) => visit(name, expr.span),
         // A comprehension is an error by now, and its variables would only cause more.
@@ -153,7 +157,7 @@ pub fn visit_variables<'a>(expr: &'a Expr, visit: &mut impl FnMut(&'a str, Span)
     }
 }
 
-pub fn as_variable(argument: &Argument) -> Option<&str> {
+pub(crate) fn as_variable(argument: &Argument) -> Option<&str> {
     match argument {
         Argument::Expr(Expr { kind: ExprKind::Term(TermKind::Variable(name)), .. }) => Some(name),
         _ => None,

@@ -17,7 +17,7 @@ use crate::program::Rule;
 
 /// Removes the persistence rules of such relations from the operational `rules`, and returns for
 /// each relation whether it has become static.
-pub fn normalize(drafts: &Drafts<'_>, rules: &mut Vec<Rule>) -> Vec<bool> {
+pub(super) fn normalize(drafts: &Drafts<'_>, rules: &mut Vec<Rule>) -> Vec<bool> {
     let mut is_normalized = vec![false; drafts.relations.len()];
     let mut rule_counts = vec![0; drafts.relations.len()];
     for rule in rules.iter() {

@@ -19,10 +19,10 @@ pub fn possible_locations(program: &Program, relation: RelationId) -> Vec<NodeId
 
 /// A set of nodes, with one bit for each.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub struct NodeMask(u64);
+pub(super) struct NodeMask(u64);
 
 impl NodeMask {
-    pub const NONE: Self = NodeMask(0);
+    pub(super) const NONE: Self = NodeMask(0);
     const ALL: Self = NodeMask(u64::MAX);
     const CAPACITY: usize = u64::BITS as usize;
 
@@ -35,19 +35,19 @@ impl NodeMask {
         program.node_of(name).map_or(Self::NONE, Self::single)
     }
 
-    pub fn is_empty(self) -> bool {
+    pub(super) fn is_empty(self) -> bool {
         self == Self::NONE
     }
 
-    pub fn is_single(self) -> bool {
+    pub(crate) fn is_single(self) -> bool {
         self.0.count_ones() == 1
     }
 
-    pub fn add(&mut self, nodes: Self) {
+    pub(super) fn add(&mut self, nodes: Self) {
         self.0 |= nodes.0;
     }
 
-    pub fn intersection(self, nodes: Self) -> Self {
+    pub(super) fn intersection(self, nodes: Self) -> Self {
         NodeMask(self.0 & nodes.0)
     }
 
@@ -55,13 +55,13 @@ impl NodeMask {
         self.intersection(nodes) == nodes
     }
 
-    pub fn members(self, program: &Program) -> impl Iterator<Item = NodeId> {
+    pub(super) fn members(self, program: &Program) -> impl Iterator<Item = NodeId> {
         program.node_ids().filter(move |&node| self.includes(Self::single(node)))
     }
 }
 
 /// Where the relations of a program may have facts. The vectors are indexed by [`RelationId`].
-pub struct Placement<'p> {
+pub(super) struct Placement<'p> {
     program: &'p Program,
     holds_at: Vec<NodeMask>,
     /// For each column of an input with facts, the nodes among its values.
@@ -70,7 +70,7 @@ pub struct Placement<'p> {
 
 impl<'p> Placement<'p> {
     /// Returns `None` if the network is too large for a [`NodeMask`].
-    pub fn new(program: &'p Program) -> Option<Self> {
+    pub(super) fn new(program: &'p Program) -> Option<Self> {
         if program.nodes.len() > NodeMask::CAPACITY {
             return None;
         }
@@ -126,12 +126,12 @@ impl<'p> Placement<'p> {
     }
 
     /// Returns the nodes at which a rule may fire.
-    pub fn body_nodes(&self, rule: &Rule) -> NodeMask {
+    pub(super) fn body_nodes(&self, rule: &Rule) -> NodeMask {
         self.common_nodes(rule.location, rule.positive.iter())
     }
 
     /// Returns the nodes at which a rule might fire if one relation had facts everywhere.
-    pub fn body_nodes_ignoring(&self, rule: &Rule, ignored: RelationId) -> NodeMask {
+    pub(crate) fn body_nodes_ignoring(&self, rule: &Rule, ignored: RelationId) -> NodeMask {
         let atoms = rule.positive.iter().filter(|atom| atom.relation != ignored);
         self.common_nodes(rule.location, atoms)
     }
@@ -152,7 +152,7 @@ impl<'p> Placement<'p> {
     }
 
     /// Returns the nodes at which a rule may derive its head.
-    pub fn head_nodes(&self, rule: &Rule) -> NodeMask {
+    pub(super) fn head_nodes(&self, rule: &Rule) -> NodeMask {
         let body_nodes = self.body_nodes(rule);
         if body_nodes.is_empty() {
             return NodeMask::NONE;

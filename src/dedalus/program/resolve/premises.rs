@@ -19,7 +19,7 @@ use crate::syntax::expand::premises::{
 };
 
 /// Fills in [`Program::premises`], and adds a property for each lemma.
-pub fn read(
+pub(super) fn read(
     program: &mut Program,
     drafts: &Drafts<'_>,
     generated: Option<&PremiseRules>,
@@ -96,7 +96,7 @@ fn add_lemmas(
 
 /// Returns pairs `(helper, original)`, where the helper remembers the facts of the original for
 /// lemmas. This is the order of `Premises::seen`, whereas `generated.seen` has the original first.
-pub fn lemma_helpers(
+pub(crate) fn lemma_helpers(
     drafts: &Drafts<'_>,
     generated: Option<&PremiseRules>,
 ) -> Vec<(RelationId, RelationId)> {

@@ -12,7 +12,7 @@ use crate::syntax::ast::{Ast, Helper, Name};
 use crate::syntax::expand::promises::{self, PromiseKind};
 
 /// The declared promises, and the rules that check them.
-pub struct Promises {
+pub(super) struct Promises {
     promises: Vec<promises::DesugaredPromise>,
     /// The generated relations.
     helpers: Vec<Helper>,
@@ -20,13 +20,13 @@ pub struct Promises {
 
 impl Promises {
     /// Reads the declarations in `trees`.
-    pub fn read(trees: &[Ast], diagnostics: &mut Vec<Diagnostic>) -> Self {
+    pub(super) fn read(trees: &[Ast], diagnostics: &mut Vec<Diagnostic>) -> Self {
         let (promises, helpers) = promises::promises(trees, diagnostics);
         Promises { promises, helpers }
     }
 
     /// Returns the rules that check the promises, or `None` if there are none.
-    pub fn checks(&self) -> Option<Ast> {
+    pub(super) fn checks(&self) -> Option<Ast> {
         if self.promises.is_empty() {
             return None;
         }
@@ -36,7 +36,7 @@ impl Promises {
 
     /// Returns a property for each promise, and the keys. Reports seals on relations that can lose
     /// facts.
-    pub fn properties(
+    pub(super) fn properties(
         &self,
         drafts: &Drafts<'_>,
         relations: &[Relation],

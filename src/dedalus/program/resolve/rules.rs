@@ -13,7 +13,7 @@ use crate::program::{ComprehensionHelpers, Relation, RelationId, RelationKind, R
 
 /// The rules without errors, grouped by [`RuleRole`].
 #[derive(Default)]
-pub struct RulesByRole {
+pub(super) struct RulesByRole {
     pub operational: Vec<Rule>,
     /// Includes the history rules, which are inductive.
     pub observers: Vec<Rule>,
@@ -22,7 +22,7 @@ pub struct RulesByRole {
 
 impl RulesByRole {
     /// Resolves the variables of all drafts, and marks those with errors as invalid.
-    pub fn resolve<'a>(
+    pub(super) fn resolve<'a>(
         drafts: &mut Drafts<'a>,
         locations: &[BodyLocation<'a>],
         roles: &Roles,
@@ -60,7 +60,7 @@ impl RulesByRole {
 
     /// Checks how the rules compute with their values, and marks those that can raise a runtime
     /// error. `lemma_helpers` is [`crate::program::Premises::seen`].
-    pub fn check_values(
+    pub(super) fn check_values(
         &mut self,
         relations: &[Relation],
         lemma_helpers: &[(RelationId, RelationId)],
@@ -91,7 +91,7 @@ impl RulesByRole {
 
 /// Builds [`crate::program::Program::relations`]. `is_normalized` comes from
 /// [`super::persistence::normalize`], and `restarted` is the built-in relation of that name.
-pub fn checked_relations(
+pub(crate) fn checked_relations(
     drafts: &Drafts<'_>,
     roles: &Roles,
     is_normalized: &[bool],

@@ -17,7 +17,7 @@ use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 
 /// A condition that is not sorted yet.
-pub enum PendingCondition {
+pub(super) enum PendingCondition {
     Compare {
         comparator: Comparator,
         left: Expr,
@@ -136,7 +136,7 @@ impl PendingCondition {
 }
 
 /// An order of conditions, and the variables that they bind.
-pub struct ConditionOrder {
+pub(super) struct ConditionOrder {
     /// The indices of the sorted conditions, with the variables that each one binds.
     sorted: Vec<(usize, Vec<VariableId>)>,
     /// The indices of the conditions that can never be evaluated.
@@ -149,7 +149,7 @@ pub struct ConditionOrder {
 
 impl ConditionOrder {
     /// Sorts the conditions. `bound` says which variables have a value before the first condition.
-    pub fn new(bound: &[bool], pending: &[PendingCondition]) -> Self {
+    pub(super) fn new(bound: &[bool], pending: &[PendingCondition]) -> Self {
         let mut order = ConditionOrder {
             sorted: Vec::new(),
             stuck: Vec::new(),
@@ -216,19 +216,19 @@ impl ConditionOrder {
     }
 
     /// Returns whether the variable is bound after all conditions.
-    pub fn binds(&self, variable: VariableId) -> bool {
+    pub(super) fn binds(&self, variable: VariableId) -> bool {
         self.bound.get(variable.index()).copied().unwrap_or(false)
     }
 
     /// Returns whether the variable lacks a value only because another one does, like `Y` in
     /// `Y == X + 1` with an unbound `X`. Then only `X` is reported.
-    pub fn is_waiting(&self, variable: VariableId) -> bool {
+    pub(super) fn is_waiting(&self, variable: VariableId) -> bool {
         self.waiting.contains(&variable)
     }
 
     /// Returns the unbound variables of the stuck conditions, with the positions of these
     /// conditions.
-    pub fn unbound_uses(&self, pending: &[PendingCondition]) -> Vec<(VariableId, Span)> {
+    pub(crate) fn unbound_uses(&self, pending: &[PendingCondition]) -> Vec<(VariableId, Span)> {
         let mut uses = Vec::new();
         for &index in &self.stuck {
             for variable in pending[index].variables() {
@@ -241,7 +241,7 @@ impl ConditionOrder {
     }
 
     /// Returns the sorted conditions, or `None` if one can never be evaluated.
-    pub fn conditions(&self, pending: Vec<PendingCondition>) -> Option<Vec<Condition>> {
+    pub(super) fn conditions(&self, pending: Vec<PendingCondition>) -> Option<Vec<Condition>> {
         if !self.stuck.is_empty() {
             return None;
         }

@@ -28,7 +28,7 @@ const BOUNDS: [Bounds; 5] = [
 ];
 
 /// A few symbols and integers, from which compound values are built.
-pub struct Universe {
+pub(super) struct Universe {
     symbols: Vec<Value>,
     integers: Vec<Value>,
     /// The maximum size of sets and maps.
@@ -36,7 +36,7 @@ pub struct Universe {
 }
 
 /// Returns the universes to try, starting with the smallest. They use the program's first symbols.
-pub fn universes(symbols: &Symbols) -> impl Iterator<Item = Universe> {
+pub(super) fn universes(symbols: &Symbols) -> impl Iterator<Item = Universe> {
     BOUNDS.into_iter().map(|bounds| {
         let symbol_count = symbols.len().min(bounds.symbols) as u32;
         Universe {
@@ -49,7 +49,7 @@ pub fn universes(symbols: &Symbols) -> impl Iterator<Item = Universe> {
 
 impl Universe {
     /// Returns small values of a type. Without a type, returns integers and symbols.
-    pub fn values(&self, lattice: Option<&Lattice>) -> Vec<Value> {
+    pub(super) fn values(&self, lattice: Option<&Lattice>) -> Vec<Value> {
         let Some(lattice) = lattice else {
             return self.integers.iter().chain(&self.symbols).copied().collect();
         };

@@ -10,14 +10,14 @@ const MAX_SEARCHES: usize = 16;
 
 /// Suggests relations, up to [`MAX_SEARCHES`] times.
 #[derive(Default)]
-pub struct Suggestions {
+pub(super) struct Suggestions {
     searches: usize,
 }
 
 impl Suggestions {
     /// Adds a suggestion to the diagnostic of an unknown name, if a similar relation has facts,
     /// rules or an `input` declaration.
-    pub fn add_to(
+    pub(super) fn add_to(
         &mut self,
         drafts: &Drafts<'_>,
         name: &str,

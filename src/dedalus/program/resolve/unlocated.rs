@@ -17,7 +17,7 @@ use crate::source::Span;
 use std::collections::BTreeMap;
 
 /// Fills in the locations, and sets [`Environment::unlocated`] and [`Environment::anywhere`].
-pub fn fill_in_locations<'a>(
+pub(crate) fn fill_in_locations<'a>(
     drafts: &mut Drafts<'a>,
     locations: &mut [BodyLocation<'a>],
     roles: &Roles,
@@ -331,7 +331,7 @@ fn missing_location(program: &Program, relation: RelationId, span: Span) -> Diag
 
 /// Returns an error if only one of `pre` and `post` has a location. `watershed faults` compares
 /// their facts, and none would be equal.
-pub fn mismatched_pre_and_post(program: &Program) -> Option<Diagnostic> {
+pub(crate) fn mismatched_pre_and_post(program: &Program) -> Option<Diagnostic> {
     let pre = program.relation_named("pre")?;
     let post = program.relation_named("post")?;
     let is_unlocated = |relation| program.environment.unlocated.contains(&relation);

@@ -28,7 +28,7 @@ use std::sync::{Arc, Mutex, OnceLock};
 
 /// The declared types and functions.
 #[derive(Default)]
-pub struct UserTypes<'a> {
+pub(super) struct UserTypes<'a> {
     /// The declarations of types.
     declared: BTreeMap<&'a str, &'a Declaration>,
     /// The types whose resolution has begun.
@@ -52,7 +52,7 @@ enum TypeState {
 
 impl<'a> UserTypes<'a> {
     /// Finds all declared types and functions.
-    pub fn collect(
+    pub(super) fn collect(
         trees: &'a [Ast],
         constants: &Constants<'a>,
         diagnostics: &mut Vec<Diagnostic>,
@@ -122,7 +122,7 @@ impl<'a> UserTypes<'a> {
     ///
     /// # Errors
     /// Returns a diagnostic if there is no such type.
-    pub fn lattice(
+    pub(super) fn lattice(
         &mut self,
         written_type: &MergeType,
         constants: &Constants<'a>,
@@ -136,7 +136,7 @@ impl<'a> UserTypes<'a> {
     }
 
     /// Returns whether a type depends on a declaration with an error, which is already reported.
-    pub fn is_reported(&self, written_type: &MergeType) -> bool {
+    pub(super) fn is_reported(&self, written_type: &MergeType) -> bool {
         matches!(self.types.get(written_type.name.text.as_str()), Some(TypeState::Failed))
             || written_type.arguments.iter().any(|argument| self.is_reported(argument))
     }
@@ -262,7 +262,7 @@ impl<'a> UserTypes<'a> {
     }
 
     /// Resolves all clauses, and checks the laws of joins and functions.
-    pub fn define(&self, context: &RuleContext<'_, 'a>, diagnostics: &mut Vec<Diagnostic>) {
+    pub(super) fn define(&self, context: &RuleContext<'_, 'a>, diagnostics: &mut Vec<Diagnostic>) {
         let mut problems = Vec::new();
         let mut callees = sizes::Callees::new();
         for (&callee, clauses) in &self.clauses {

@@ -27,7 +27,7 @@ use crate::syntax::ast::{
 };
 
 /// A helper relation.
-pub struct EnvironmentHelper {
+pub(crate) struct EnvironmentHelper {
     /// Its name. If several rules have the same head, the later names end with `#` and a number.
     pub name: String,
     /// The relation in the head of the rule.
@@ -39,7 +39,7 @@ pub struct EnvironmentHelper {
 }
 
 /// The kind of rule that has a helper relation.
-pub enum EnvironmentHelperKind {
+pub(crate) enum EnvironmentHelperKind {
     /// A `may` or `must` rule.
     Offer {
         /// The number after `may`.
@@ -56,7 +56,7 @@ pub enum EnvironmentHelperKind {
 
 /// Returns a copy of the trees with helper relations, or `None` if they need none.
 /// [`super::expand`] must have run, so that all remaining `delete` rules cancel timers.
-pub fn with_helpers(trees: &[Ast]) -> Option<(Vec<Ast>, Vec<EnvironmentHelper>)> {
+pub(crate) fn with_helpers(trees: &[Ast]) -> Option<(Vec<Ast>, Vec<EnvironmentHelper>)> {
     let needs_helpers = all_items(trees)
         .any(|item| matches!(&item.kind, ItemKind::Rule(rule) if needs_helper(rule)));
     if !needs_helpers {

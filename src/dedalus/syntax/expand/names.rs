@@ -110,7 +110,7 @@ impl RelationCatalog {
 
     /// Returns the prefix with which a positive atom reads the relation's final value in a step:
     /// `"exact "` if its last column merges, and nothing otherwise.
-    pub fn exact_prefix(&self, name: &str) -> &'static str {
+    pub(crate) fn exact_prefix(&self, name: &str) -> &'static str {
         if self.merges(name) { "exact " } else { "" }
     }
 

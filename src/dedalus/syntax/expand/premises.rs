@@ -28,13 +28,13 @@ use crate::syntax::ast::{
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Returns whether `name` is a head that this module generates, such as `lemma 1`.
-pub fn is_generated_head(name: &str) -> bool {
+pub(crate) fn is_generated_head(name: &str) -> bool {
     name.split_once(' ').is_some_and(|(word, _)| ["assume", "lemma", "initial"].contains(&word))
 }
 
 /// The generated rules, and the names of their heads.
 #[derive(Default)]
-pub struct PremiseRules {
+pub(crate) struct PremiseRules {
     /// The rules, and the relations that they add.
     pub tree: Ast,
     pub assumptions: Vec<ExpandedAssumption>,
@@ -49,7 +49,7 @@ pub struct PremiseRules {
 }
 
 /// An `assume` declaration about the network or the inputs.
-pub struct ExpandedAssumption {
+pub(crate) struct ExpandedAssumption {
     pub premise: Premise,
     pub span: Span,
     /// The generated head, such as `assume 1`. Only `assume never` has a rule.
@@ -57,7 +57,7 @@ pub struct ExpandedAssumption {
 }
 
 /// A `lemma` that searches test.
-pub struct ExpandedLemma {
+pub(crate) struct ExpandedLemma {
     /// The generated head, such as `lemma 1`.
     pub head: String,
     pub span: Span,
@@ -66,7 +66,7 @@ pub struct ExpandedLemma {
 }
 
 /// A fact with a body, such as `term(#R, 0)@1 :- replica(R);`.
-pub struct ExpandedFact {
+pub(crate) struct ExpandedFact {
     /// The generated head, such as `initial 1`.
     pub head: String,
     /// The relation that the user wrote, such as `term`.
@@ -75,7 +75,7 @@ pub struct ExpandedFact {
 
 /// Returns the rules for a desugared program, or `None` if it needs none. `is_observer` says
 /// whether observer rules derive a relation.
-pub fn generate_premise_rules(
+pub(crate) fn generate_premise_rules(
     trees: &[Ast],
     is_observer: &dyn Fn(&str) -> bool,
     diagnostics: &mut Vec<Diagnostic>,

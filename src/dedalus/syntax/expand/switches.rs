@@ -14,7 +14,7 @@ use crate::syntax::visit::read;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// A literal of a rule that compares a `const` with a symbol or an integer, by `==` or `!=`.
-pub struct Switch<'a> {
+pub(super) struct Switch<'a> {
     /// The name of the `const`.
     name: &'a str,
     /// The value that the `const` has.
@@ -28,7 +28,7 @@ pub struct Switch<'a> {
 
 impl<'a> Switch<'a> {
     /// Returns the switches of trees in which the constants have not been replaced yet.
-    pub fn all_in(trees: &'a [Ast], values: &'a BTreeMap<String, TermKind>) -> Vec<Self> {
+    pub(super) fn all_in(trees: &'a [Ast], values: &'a BTreeMap<String, TermKind>) -> Vec<Self> {
         let mut switches = Vec::new();
         for item in all_items(trees) {
             if let ItemKind::Rule(rule) = &item.kind {
@@ -59,7 +59,7 @@ impl<'a> Switch<'a> {
 
     /// Returns whether the switch is false, and not just because two symbols differ by a typo.
     /// Numbered ones, such as `v1` and `v2`, are alternatives.
-    pub fn is_off_on_purpose(&self) -> bool {
+    pub(crate) fn is_off_on_purpose(&self) -> bool {
         if self.comparator == Comparator::Ne {
             return self.value == self.operand;
         }
@@ -73,7 +73,7 @@ impl<'a> Switch<'a> {
 
 /// Warns if `--const` has replaced the `declared` value of `name` by one that looks misspelled,
 /// because the program uses that name only in switches, and none of them has the new value.
-pub fn unknown_override(
+pub(crate) fn unknown_override(
     trees: &[Ast],
     switches: &[Switch<'_>],
     name: &str,

@@ -96,7 +96,7 @@ impl UpdateHelper {
 
 impl DeclaredTables {
     /// Checks the `table` declarations, and reserves names for their helpers.
-    pub fn collect(
+    pub(super) fn collect(
         trees: &[Ast],
         relations: &mut RelationCatalog,
         diagnostics: &mut Vec<Diagnostic>,
@@ -121,7 +121,7 @@ impl DeclaredTables {
         DeclaredTables(tables)
     }
 
-    pub fn contains(&self, name: &str) -> bool {
+    pub(super) fn contains(&self, name: &str) -> bool {
         self.0.contains_key(name)
     }
 
@@ -130,7 +130,7 @@ impl DeclaredTables {
     /// # Errors
     /// Fails if the rule as a whole is invalid. Errors in single named columns go to `diagnostics`
     /// instead, and the other columns still get their rules.
-    pub fn expand_update(
+    pub(crate) fn expand_update(
         &mut self,
         rule: &Rule,
         diagnostics: &mut Vec<Diagnostic>,
@@ -150,7 +150,7 @@ impl DeclaredTables {
     }
 
     /// Returns the names of the helpers that rules for a table can derive.
-    pub fn helpers(&self, name: &str) -> Vec<(String, TableUpdate)> {
+    pub(super) fn helpers(&self, name: &str) -> Vec<(String, TableUpdate)> {
         let table = &self.0[name];
         let mut helpers = vec![
             (table.new_rows.name.clone(), TableUpdate::Row),
@@ -164,7 +164,7 @@ impl DeclaredTables {
 
     /// Returns the text that replaces the declaration of a table: the rules for its next step, and
     /// its key. All its updates must have been expanded.
-    pub fn declaration_text(&self, name: &str) -> String {
+    pub(crate) fn declaration_text(&self, name: &str) -> String {
         let table = &self.0[name];
         let has_column_updates = table.columns.iter().any(|column| column.new_values.is_used);
         let mut text =

@@ -8,7 +8,7 @@ use support::load::{Resolved, Source};
 
 /// Resolves a fragment of a program. Fragments have unused names, so the warnings about those are
 /// left out.
-pub fn read_with(
+pub(super) fn read_with(
     text: &str,
     options: &ResolveOptions,
 ) -> (SourceMap, Option<Program>, Vec<Diagnostic>) {
@@ -19,7 +19,7 @@ pub fn read_with(
 }
 
 /// Resolves a text, which must have no syntax errors.
-pub fn read_whole(
+pub(super) fn read_whole(
     text: &str,
     options: &ResolveOptions,
 ) -> (SourceMap, Option<Program>, Vec<Diagnostic>) {
@@ -38,7 +38,7 @@ pub fn read_whole(
 
 /// Returns the code and the line of each diagnostic, in order. The line is 0 if the diagnostic has
 /// no position.
-pub fn findings_with(text: &str, options: &ResolveOptions) -> Vec<(&'static str, usize)> {
+pub(super) fn findings_with(text: &str, options: &ResolveOptions) -> Vec<(&'static str, usize)> {
     let (sources, _, diagnostics) = read_with(text, options);
     for diagnostic in &diagnostics {
         assert!(
@@ -53,17 +53,17 @@ pub fn findings_with(text: &str, options: &ResolveOptions) -> Vec<(&'static str,
 }
 
 /// Like [`findings_with`], with default options.
-pub fn findings(text: &str) -> Vec<(&'static str, usize)> {
+pub(super) fn findings(text: &str) -> Vec<(&'static str, usize)> {
     findings_with(text, &ResolveOptions::default())
 }
 
 /// Returns the diagnostics of a text.
-pub fn diagnostics(text: &str) -> Vec<Diagnostic> {
+pub(super) fn diagnostics(text: &str) -> Vec<Diagnostic> {
     read_with(text, &ResolveOptions::default()).2
 }
 
 /// Returns the relation with this name.
-pub fn relation(program: &Program, name: &str) -> RelationId {
+pub(super) fn relation(program: &Program, name: &str) -> RelationId {
     program.relation_named(name).unwrap_or_else(|| panic!("no relation {name}"))
 }
 

@@ -285,7 +285,7 @@ fn item() -> impl Strategy<Value = Item> {
 }
 
 /// Creates a random syntax tree.
-pub fn ast() -> impl Strategy<Value = Ast> {
+pub(super) fn ast() -> impl Strategy<Value = Ast> {
     (vec(item(), 0..5), on_own_line(3)).prop_map(|(mut items, mut closing_comments)| {
         // The first item of a file has no empty line before it.
         match items.first_mut() {

@@ -23,7 +23,7 @@ pub(super) struct BodyConditions {
 }
 
 impl BodyConditions {
-    pub fn compile(program: &Program, rule: &Rule) -> Self {
+    pub(super) fn compile(program: &Program, rule: &Rule) -> Self {
         let mut conditions = Self { register_count: rule.variables.len(), ..Self::default() };
         for condition in &rule.conditions {
             let operation = to_operation(condition.clone());

@@ -28,7 +28,7 @@ pub(super) struct LatticeCells {
 }
 
 impl LatticeCells {
-    pub fn new(program: &Program) -> Self {
+    pub(super) fn new(program: &Program) -> Self {
         if !program.has_lattice_columns() {
             return Self::default();
         }
@@ -37,13 +37,13 @@ impl LatticeCells {
     }
 
     /// Forgets all facts.
-    pub fn clear(&mut self) {
+    pub(super) fn clear(&mut self) {
         self.current.clear();
         self.outdated.clear();
     }
 
     /// The lattice of a relation's last column, if it has one.
-    pub fn lattice(&self, relation: RelationId) -> Option<&Lattice> {
+    pub(super) fn lattice(&self, relation: RelationId) -> Option<&Lattice> {
         self.lattices.get(relation.index())?.as_ref()
     }
 
@@ -52,7 +52,7 @@ impl LatticeCells {
     ///
     /// # Errors
     /// Fails if the values cannot be joined, for example because the result is too large.
-    pub fn merge(
+    pub(super) fn merge(
         &mut self,
         table: &mut FactTable,
         id: FactId,
@@ -85,7 +85,7 @@ impl LatticeCells {
 
     /// Starts afresh, and returns `facts` with those of each cell joined into one. A fact that
     /// cannot be joined is left out, and sets `last_error`.
-    pub fn merge_all(
+    pub(crate) fn merge_all(
         &mut self,
         table: &mut FactTable,
         facts: &[FactId],
@@ -107,7 +107,7 @@ impl LatticeCells {
     }
 
     /// Returns the facts that have become outdated since the last call.
-    pub fn take_outdated(&mut self) -> FxHashSet<FactId> {
+    pub(crate) fn take_outdated(&mut self) -> FxHashSet<FactId> {
         std::mem::take(&mut self.outdated)
     }
 }

@@ -12,17 +12,17 @@ pub(super) struct DistinctList<T> {
 }
 
 impl<T: Ord + Copy> DistinctList<T> {
-    pub fn new() -> Self {
+    pub(super) fn new() -> Self {
         DistinctList { items: Vec::new(), compact_at: FIRST_COMPACTION }
     }
 
-    pub fn clear(&mut self) {
+    pub(super) fn clear(&mut self) {
         self.items.clear();
         self.compact_at = FIRST_COMPACTION;
     }
 
     #[inline]
-    pub fn push(&mut self, item: T) {
+    pub(super) fn push(&mut self, item: T) {
         self.items.push(item);
         if self.items.len() >= self.compact_at {
             self.compact();
@@ -30,12 +30,12 @@ impl<T: Ord + Copy> DistinctList<T> {
         }
     }
 
-    pub fn extend(&mut self, items: &[T]) {
+    pub(super) fn extend(&mut self, items: &[T]) {
         self.items.extend_from_slice(items);
     }
 
     /// Returns the items in ascending order, without duplicates.
-    pub fn sorted(&mut self) -> &[T] {
+    pub(super) fn sorted(&mut self) -> &[T] {
         self.compact();
         &self.items
     }

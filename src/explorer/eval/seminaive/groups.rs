@@ -24,7 +24,7 @@ pub(super) struct AggregateGroups {
 
 impl AggregateGroups {
     /// Removes all bindings, and prepares for those of `head`.
-    pub fn begin(&mut self, head: &Head) {
+    pub(super) fn begin(&mut self, head: &Head) {
         for tuples in &mut self.tuples {
             tuples.clear();
         }
@@ -33,7 +33,7 @@ impl AggregateGroups {
     }
 
     /// Adds the binding in `registers` to the group with this key.
-    pub fn add(&mut self, head: &Head, key: &[Value], registers: &[Value]) {
+    pub(super) fn add(&mut self, head: &Head, key: &[Value], registers: &[Value]) {
         for (tuples, aggregate) in self.tuples.iter_mut().zip(aggregates(head)) {
             tuples.extend_from_slice(key);
             tuples.push(registers[aggregate.variable]);
@@ -48,7 +48,7 @@ impl AggregateGroups {
 
     /// Calls `visit` with the key of each group and the values of its aggregates, in the order of
     /// the head. If some aggregates fail, `visit` gets the smallest error instead of the values.
-    pub fn for_each_group<E>(
+    pub(crate) fn for_each_group<E>(
         &mut self,
         head: &Head,
         key_len: usize,

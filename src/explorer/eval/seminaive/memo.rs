@@ -44,7 +44,7 @@ pub(super) enum MemoLookup {
 
 impl JoinMemo {
     /// Looks up [`Self::key`], and begins a new recording on a miss.
-    pub fn look_up(&mut self) -> MemoLookup {
+    pub(super) fn look_up(&mut self) -> MemoLookup {
         if self.results.len() == MAX_KEYS {
             self.keys.clear();
             self.results.clear();
@@ -64,13 +64,13 @@ impl JoinMemo {
 
     /// After a hit, the facts that the join derives, each with its addressee.
     #[inline]
-    pub fn derived(&self) -> &[(NodeId, FactId)] {
+    pub(super) fn derived(&self) -> &[(NodeId, FactId)] {
         &self.derived
     }
 
     /// Notes that the current join has derived a fact.
     #[inline]
-    pub fn record(&mut self, addressee: NodeId, fact: FactId) {
+    pub(super) fn record(&mut self, addressee: NodeId, fact: FactId) {
         // One fact beyond the limit is enough for `store` to see that there were too many.
         if self.derived.len() <= MAX_DERIVED_FACTS {
             self.derived.push((addressee, fact));
@@ -78,7 +78,7 @@ impl JoinMemo {
     }
 
     /// Stores the recorded facts as the result of the current join, unless there are too many.
-    pub fn store(&mut self, slot: usize) {
+    pub(super) fn store(&mut self, slot: usize) {
         if self.derived.len() <= MAX_DERIVED_FACTS {
             let start = self.stored_facts.len() as u32;
             self.stored_facts.append(&mut self.derived);

@@ -19,7 +19,7 @@ const END_OF_CHAIN: u32 = u32::MAX;
 
 /// The facts of the step that is being evaluated.
 #[derive(Debug, Clone)]
-pub struct StepFacts {
+pub(crate) struct StepFacts {
     /// The number of the current step, from 1.
     epoch: u32,
     /// For each fact, the latest epoch in which it was inserted, or 0. This detects duplicates
@@ -34,7 +34,7 @@ pub struct StepFacts {
 
 impl StepFacts {
     /// Creates an empty set of facts, given the number of columns of each relation.
-    pub fn new(arities: impl IntoIterator<Item = usize>) -> Self {
+    pub(crate) fn new(arities: impl IntoIterator<Item = usize>) -> Self {
         StepFacts {
             epoch: 0,
             inserted_in: Vec::new(),
@@ -46,7 +46,7 @@ impl StepFacts {
 
     /// Makes sure that a relation has an index on `columns`, and returns its number for
     /// [`Self::look_up`].
-    pub fn declare_index(&mut self, relation: RelationId, columns: &[usize]) -> usize {
+    pub(crate) fn declare_index(&mut self, relation: RelationId, columns: &[usize]) -> usize {
         let indexes = &mut self.extents[relation].indexes;
         if let Some(existing) = indexes.iter().position(|index| *index.columns == *columns) {
             return existing;
@@ -56,7 +56,7 @@ impl StepFacts {
     }
 
     /// Removes all facts. Must be called before each step, including the first.
-    pub fn begin_step(&mut self) {
+    pub(crate) fn begin_step(&mut self) {
         for relation in self.touched.drain(..) {
             self.extents[relation].clear();
         }
@@ -70,7 +70,7 @@ impl StepFacts {
     }
 
     /// Adds a fact, unless it has been added in this step before.
-    pub fn insert(&mut self, table: &FactTable, id: FactId) {
+    pub(crate) fn insert(&mut self, table: &FactTable, id: FactId) {
         if self.inserted_in.len() <= id.index() {
             self.inserted_in.resize(table.len(), 0);
         }
@@ -94,7 +94,7 @@ impl StepFacts {
     }
 
     /// Removes facts for the rest of the step. This shifts the positions in their extents.
-    pub fn remove(&mut self, removed: &FxHashSet<FactId>) {
+    pub(crate) fn remove(&mut self, removed: &FxHashSet<FactId>) {
         if removed.is_empty() {
             return;
         }
@@ -105,17 +105,17 @@ impl StepFacts {
     }
 
     /// All facts, in the order in which they were added.
-    pub fn all(&self) -> &[FactId] {
+    pub(crate) fn all(&self) -> &[FactId] {
         &self.all
     }
 
-    pub fn extent(&self, relation: RelationId) -> &RelationExtent {
+    pub(crate) fn extent(&self, relation: RelationId) -> &RelationExtent {
         &self.extents[relation]
     }
 
     /// Starts a lookup among some `positions` of an extent, which [`RelationExtent::next_match`]
     /// continues. `key` yields the columns of `index`, each with the value to look for.
-    pub fn look_up(
+    pub(crate) fn look_up(
         &mut self,
         relation: RelationId,
         index: Option<usize>,
@@ -148,7 +148,7 @@ impl StepFacts {
 /// A lookup in progress among the positions `start..end` of an extent. Unlike an iterator, it does
 /// not borrow the extent, which may grow in the meantime.
 #[derive(Debug, Clone, Copy, Default)]
-pub struct ExtentCursor {
+pub(crate) struct ExtentCursor {
     /// Where the lookup goes on. When following a chain of a hash index, the cursor stays on its
     /// latest match, and lowers `end` so that this row does not match again.
     position: u32,
@@ -163,7 +163,7 @@ pub struct ExtentCursor {
 
 /// The facts of one relation in the current step.
 #[derive(Debug, Clone)]
-pub struct RelationExtent {
+pub(crate) struct RelationExtent {
     arity: usize,
     ids: Vec<FactId>,
     /// The values of the facts in `ids`, one row after another.
@@ -177,24 +177,24 @@ impl RelationExtent {
     }
 
     /// The number of facts.
-    pub fn size(&self) -> u32 {
+    pub(crate) fn size(&self) -> u32 {
         self.ids.len() as u32
     }
 
     /// The facts, in the order in which they were added.
-    pub fn ids(&self) -> &[FactId] {
+    pub(crate) fn ids(&self) -> &[FactId] {
         &self.ids
     }
 
     /// The values of the fact at a position.
-    pub fn row(&self, position: u32) -> &[Value] {
+    pub(crate) fn row(&self, position: u32) -> &[Value] {
         let start = position as usize * self.arity;
         &self.rows[start..start + self.arity]
     }
 
     /// Advances a lookup, and returns the position of its next match. The cursor compares only the
     /// first column of the key, so `rest_matches` must test everything else.
-    pub fn next_match(
+    pub(crate) fn next_match(
         &self,
         cursor: &mut ExtentCursor,
         rest_matches: impl Fn(&[Value]) -> bool,

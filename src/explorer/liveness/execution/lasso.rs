@@ -24,7 +24,7 @@ const MAX_ROUNDS: usize = 8;
 const MAX_SURPLUS_STEPS: usize = 1 << 9;
 
 /// Replays a run, and returns the part of it that shows what is claimed, if it does.
-pub type ConfirmRun<'a> = dyn FnMut(Schedule) -> Option<Schedule> + 'a;
+pub(crate) type ConfirmRun<'a> = dyn FnMut(Schedule) -> Option<Schedule> + 'a;
 
 /// The real state before a round, where the loop of the lasso may begin.
 struct RoundStart {
@@ -38,7 +38,7 @@ struct RoundStart {
 impl PlanExecution<'_, '_> {
     /// Repeats a closed walk until the last rounds form a loop that `confirm` accepts, and returns
     /// its result. Fails with [`PlanError::Infeasible`] if that does not happen.
-    pub fn into_lasso(
+    pub(crate) fn into_lasso(
         mut self,
         graph: &LoopGraph,
         walk: &[LoopEdge],

@@ -61,7 +61,7 @@ pub fn early_facts_support(feature: Feature) -> bool {
 }
 
 /// Returns the relations that cannot be early, because it can matter when their facts appear.
-pub fn timing_sensitive_relations(
+pub(crate) fn timing_sensitive_relations(
     program: &Program,
     polarities: &StepPolarities,
     program_can_fail: bool,

@@ -9,14 +9,14 @@ use crate::liveness::ids::RelationSubset;
 use dedalus::program::{Program, Rule, RuleKind, When};
 
 /// The relations of a program that are kept, that grow, and that shrink.
-pub struct StepPolarities {
+pub(super) struct StepPolarities {
     pub kept: RelationSubset,
     pub growing: RelationSubset,
     shrinking: RelationSubset,
 }
 
 /// Returns the relations with the rule `r(X)@next :- r(X);`.
-pub fn kept_relations(program: &Program) -> RelationSubset {
+pub(crate) fn kept_relations(program: &Program) -> RelationSubset {
     let mut kept = RelationSubset::empty(program);
     for rule in program.rules.iter().filter(|rule| rule.is_exact_persistence()) {
         kept.insert(rule.head.relation);
@@ -27,7 +27,7 @@ pub fn kept_relations(program: &Program) -> RelationSubset {
 impl StepPolarities {
     /// Computes a greatest fixed point: every relation counts as constant until a given event or a
     /// rule shows otherwise.
-    pub fn new(program: &Program) -> Self {
+    pub(super) fn new(program: &Program) -> Self {
         let kept = kept_relations(program);
         let mut growing = RelationSubset::full(program);
         let mut shrinking = RelationSubset::full(program);
@@ -70,7 +70,7 @@ impl StepPolarities {
         }
     }
 
-    pub fn body_grows(&self, rule: &Rule) -> bool {
+    pub(crate) fn body_grows(&self, rule: &Rule) -> bool {
         is_monotonic(rule, &self.growing, &self.shrinking)
     }
 

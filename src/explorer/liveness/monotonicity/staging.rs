@@ -54,7 +54,7 @@ pub fn staging_supports(feature: Feature) -> bool {
 }
 
 /// Returns for each relation the relation as which its messages are staged, if they are.
-pub fn staging_targets(
+pub(crate) fn staging_targets(
     program: &Program,
     kept: &RelationSubset,
     mutation: Option<ReductionBug>,

@@ -16,7 +16,7 @@ use crate::liveness::ids::RelationSubset;
 use dedalus::program::{Feature, Program, RelationId, Rule, RuleKind, Visibility, When};
 
 /// Returns whether staging changes no snapshot that observer rules read.
-pub fn is_staging_invisible(program: &Program, polarities: &StepPolarities) -> bool {
+pub(crate) fn is_staging_invisible(program: &Program, polarities: &StepPolarities) -> bool {
     let visibility = program.visibility();
     let is_retractable = retractable_relations(program);
     let settled = settled_relations(program, &polarities.kept);

@@ -15,7 +15,7 @@ use search::system::SearchStop;
 use semantics::simulate::Simulation;
 
 /// The outcomes of a search, with all that it takes to find and replay their runs.
-pub struct OutcomeReplayer<'a, 'p> {
+pub(crate) struct OutcomeReplayer<'a, 'p> {
     pub tables: &'a mut FairTables<'p>,
     pub outcomes: OutcomeTable,
     stems: StoredStems<'a>,
@@ -25,7 +25,7 @@ pub struct OutcomeReplayer<'a, 'p> {
 }
 
 impl<'a, 'p> OutcomeReplayer<'a, 'p> {
-    pub fn new(
+    pub(crate) fn new(
         tables: &'a mut FairTables<'p>,
         stems: StoredStems<'a>,
         graph: &'a LoopGraph,
@@ -35,12 +35,12 @@ impl<'a, 'p> OutcomeReplayer<'a, 'p> {
         OutcomeReplayer { tables, outcomes, stems, graph, simulation }
     }
 
-    pub fn ending(&self, outcome: OutcomeId) -> RunEnding {
+    pub(crate) fn ending(&self, outcome: OutcomeId) -> RunEnding {
         self.outcomes.ending(self.tables, outcome)
     }
 
     /// Returns a run of the program with an outcome, if we find one.
-    pub fn find_run(&mut self, outcome: OutcomeId) -> Result<Option<Schedule>, SearchStop> {
+    pub(crate) fn find_run(&mut self, outcome: OutcomeId) -> Result<Option<Schedule>, SearchStop> {
         // For an outcome that was found by symmetry, we rename the run of its original.
         let mut original = outcome;
         let mut swaps = Vec::new();

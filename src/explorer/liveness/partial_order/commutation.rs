@@ -53,7 +53,7 @@ const MAX_LIMITED_INPUTS: usize = 64;
 
 /// The question whether receiving `message` in `local` commutes with all its rivals.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
-pub struct Commutation {
+pub(crate) struct Commutation {
     pub(super) local: LocalRef,
     pub(super) counters: CounterSet,
     pub(super) message: MessageId,
@@ -79,7 +79,10 @@ impl FairTables<'_> {
     ///
     /// A success also makes the steps known that the search skips by taking the eager step first.
     /// Real runs take them, so other guesses must account for them.
-    pub fn mail_if_commuting(&mut self, question: Commutation) -> Result<Option<Mail>, SearchStop> {
+    pub(crate) fn mail_if_commuting(
+        &mut self,
+        question: Commutation,
+    ) -> Result<Option<Mail>, SearchStop> {
         let Commutation { local, message, available, .. } = question;
         let node = self.steps.local(local).node;
         // Two copies in one batch count as one, so that batch is not the same as two steps.

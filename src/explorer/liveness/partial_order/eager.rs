@@ -55,7 +55,7 @@ use search::system::SearchStop;
 
 impl TableAccess<'_, '_> {
     /// Returns the first eager transition of a state, if it has one.
-    pub fn find_eager_transition(
+    pub(crate) fn find_eager_transition(
         &mut self,
         state: &GlobalState,
     ) -> Result<Option<TransitionId>, SearchStop> {
@@ -73,7 +73,7 @@ impl TableAccess<'_, '_> {
     }
 
     /// Tests the four conditions at the top of this file.
-    pub fn is_eager(
+    pub(crate) fn is_eager(
         &mut self,
         state: &GlobalState,
         transition: TransitionId,
@@ -149,7 +149,7 @@ impl TableAccess<'_, '_> {
 impl FairTables<'_> {
     /// Returns the set of transitions from a configuration that meet the first two conditions,
     /// which do not depend on the rest of the state.
-    pub fn eager_candidates(
+    pub(crate) fn eager_candidates(
         &mut self,
         configuration: ConfigurationId,
     ) -> Result<List<TransitionId>, SearchStop> {

@@ -24,7 +24,7 @@ use search::system::SearchStop;
 
 /// The worklist of the fixed point. Callers drive the iteration, because they treat some nodes
 /// specially, and stop at the first conflict.
-pub struct LookAhead {
+pub(super) struct LookAhead {
     /// For each node, the set of messages that it may receive.
     pub available: Inline<List<MessageId>>,
     /// For each node, whether it has yet to be visited with these messages.
@@ -34,7 +34,7 @@ pub struct LookAhead {
 
 impl LookAhead {
     /// Starts with the buffers of a state. The first node to be visited is the one after `node`.
-    pub fn starting_after(
+    pub(crate) fn starting_after(
         access: &mut TableAccess<'_, '_>,
         state: &GlobalState,
         node: NodeId,
@@ -50,7 +50,7 @@ impl LookAhead {
 
     /// Returns the next node to visit, or `None` at the fixed point. Going round-robin lets a node
     /// collect mail from all others between two visits, so there are few different queries.
-    pub fn next_sender(&mut self) -> Option<NodeId> {
+    pub(crate) fn next_sender(&mut self) -> Option<NodeId> {
         let first = self.last_sender.index() + 1;
         let mut round_robin = (first..self.is_pending.len()).chain(0..first);
         let sender = round_robin.find(|&node| self.is_pending[node])?;
@@ -60,7 +60,7 @@ impl LookAhead {
     }
 
     /// Returns what a node can send with the messages that are available to it so far.
-    pub fn mail_from(
+    pub(crate) fn mail_from(
         &self,
         access: &mut TableAccess<'_, '_>,
         state: &GlobalState,
@@ -80,7 +80,7 @@ impl LookAhead {
     }
 
     /// Makes mail available to its addressees. Those to which it is new need another visit.
-    pub fn make_available(
+    pub(crate) fn make_available(
         &mut self,
         access: &mut TableAccess<'_, '_>,
         mail: Mail,
@@ -111,7 +111,7 @@ impl FairTables<'_> {
 
     /// Returns the set of messages in a buffer that can arrive while the first copy of `withheld`
     /// does not. That copy must be due, and at the front of its channel.
-    pub fn available_messages(
+    pub(crate) fn available_messages(
         &mut self,
         configuration: ConfigurationId,
         withheld: Option<MessageId>,
@@ -134,7 +134,7 @@ impl FairTables<'_> {
 
     /// Returns the mail that paths of known steps from a local state can send to other nodes. The
     /// steps may receive the `available` messages, offers, and what the node sends to itself.
-    pub fn possible_mail(
+    pub(crate) fn possible_mail(
         &mut self,
         local: LocalRef,
         counters: CounterSet,
@@ -185,7 +185,7 @@ impl FairTables<'_> {
     }
 
     /// Returns the mail of all known steps of a node, from this value of its clock on.
-    pub fn all_known_mail(&mut self, node: NodeId, clock: u32) -> Mail {
+    pub(crate) fn all_known_mail(&mut self, node: NodeId, clock: u32) -> Mail {
         let steps = &self.steps;
         let mut sent_sets = Vec::new();
         for &step in &steps.table.known {

@@ -48,7 +48,7 @@ use search::system::SearchStop;
 impl TableAccess<'_, '_> {
     /// Grows a persistent set from each node that must move, and returns the one with the fewest
     /// moves, or `None` if none saves a move. `move_counts` has the number of moves of each node.
-    pub fn find_persistent_set(
+    pub(crate) fn find_persistent_set(
         &mut self,
         state: &GlobalState,
         move_counts: &[usize],
@@ -78,7 +78,7 @@ impl TableAccess<'_, '_> {
     }
 
     /// Returns whether a set is persistent. Its first node has to be the one that must move.
-    pub fn is_persistent(
+    pub(crate) fn is_persistent(
         &mut self,
         state: &GlobalState,
         set: &[NodeId],
@@ -123,7 +123,7 @@ impl TableAccess<'_, '_> {
 
 impl FairTables<'_> {
     /// Returns whether it makes a difference to a node that these messages are sent to it.
-    pub fn is_affected_by(
+    pub(crate) fn is_affected_by(
         &mut self,
         configuration: ConfigurationId,
         messages: List<MessageId>,

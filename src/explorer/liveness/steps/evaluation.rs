@@ -171,7 +171,10 @@ impl Steps<'_> {
 
     /// Returns what a snapshot shows of a node before its first step or after a restart, or
     /// [`NO_SNAPSHOT`] if there are no observers.
-    pub fn idle_snapshot(&mut self, local: LocalRef) -> Result<SnapshotWord, TransitionError> {
+    pub(crate) fn idle_snapshot(
+        &mut self,
+        local: LocalRef,
+    ) -> Result<SnapshotWord, TransitionError> {
         let &LocalStateInfo { node, id, .. } = self.local(local);
         if self.system.has_snapshots {
             self.system.steps.idle_snapshot(node, id)

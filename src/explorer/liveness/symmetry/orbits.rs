@@ -33,7 +33,7 @@ use search::words::SliceInterner;
 use std::hash::BuildHasher as _;
 
 /// Returns whether the argument for orbits covers programs with a feature.
-pub fn orbits_support(feature: Feature) -> bool {
+pub(crate) fn orbits_support(feature: Feature) -> bool {
     use Feature::*;
     match feature {
         // Outcomes are closed under renaming afterward, and a renaming preserves each property.
@@ -56,7 +56,7 @@ pub fn orbits_support(feature: Feature) -> bool {
 /// To avoid computing the images, we look for cycles in a quotient in which they are all alike. It
 /// merges the local states with the same [`shape`], and the messages of the same relation. Merging
 /// only adds cycles, so `false` is reliable.
-pub fn may_communicate_forever(steps: &Steps<'_>, symmetric: &[Value]) -> bool {
+pub(crate) fn may_communicate_forever(steps: &Steps<'_>, symmetric: &[Value]) -> bool {
     let mut shapes = SliceInterner::default();
     let mut shape_ids = Vec::new();
     for local in LocalRef::range(steps.table.locals.len()) {

@@ -27,7 +27,7 @@ use dedalus::program::{
 
 /// What is known about the supports of the facts of a relation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Width {
+pub(super) struct Width {
     /// No support needs more nodes.
     pub nodes: usize,
     pub is_firm: bool,
@@ -54,7 +54,7 @@ impl Width {
 
     /// Returns the width of the violations of a program's invariants across nodes, and of the
     /// runtime errors of its observer rules.
-    pub fn of_violations(program: &Program, mutation: Option<ReductionBug>) -> Width {
+    pub(crate) fn of_violations(program: &Program, mutation: Option<ReductionBug>) -> Width {
         if may_recurse_forever(program) {
             return Width::ALL_NODES;
         }

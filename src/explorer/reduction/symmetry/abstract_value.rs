@@ -8,27 +8,27 @@ use dedalus::lattice::Lattice;
 use dedalus::value::CompoundShape;
 
 /// A set of classes of symbols, in which bit i stands for the class with index i.
-pub type ClassSet = u64;
+pub(super) type ClassSet = u64;
 
-pub const NO_CLASSES: ClassSet = 0;
-pub const ALL_CLASSES: ClassSet = ClassSet::MAX;
+pub(crate) const NO_CLASSES: ClassSet = 0;
+pub(crate) const ALL_CLASSES: ClassSet = ClassSet::MAX;
 
 /// The maximum number of classes that the analysis can track.
-pub const MAX_CLASSES: usize = ClassSet::BITS as usize;
+pub(crate) const MAX_CLASSES: usize = ClassSet::BITS as usize;
 
 /// Returns the set that has only the class with this index.
-pub fn single_class(index: usize) -> ClassSet {
+pub(crate) fn single_class(index: usize) -> ClassSet {
     1 << index
 }
 
 /// The index of the part that stands for all elements of a set, or all keys of a map.
-pub const MEMBERS: usize = 0;
+pub(crate) const MEMBERS: usize = 0;
 
 /// The index of the part that stands for all values of a map.
-pub const MAP_VALUES: usize = 1;
+pub(crate) const MAP_VALUES: usize = 1;
 
 /// The index of the part for the first field of a tuple, which the other fields follow.
-pub const FIRST_FIELD: usize = 2;
+pub(crate) const FIRST_FIELD: usize = 2;
 
 // Parts beyond these limits are merged into the value around them, which keeps the domain finite.
 const MAX_PARTS: usize = 10;
@@ -36,7 +36,7 @@ const MAX_DEPTH: usize = 3;
 
 /// Which classes can occur in which parts of a value. The default has no class at all.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct AbstractValue {
+pub(super) struct AbstractValue {
     /// The classes whose symbols can be the value itself, or occur anywhere in it.
     anywhere: ClassSet,
     /// What each part can contain in addition.
@@ -45,12 +45,12 @@ pub struct AbstractValue {
 
 impl AbstractValue {
     /// Describes a value that can have symbols of these classes anywhere.
-    pub fn containing(classes: ClassSet) -> Self {
+    pub(crate) fn containing(classes: ClassSet) -> Self {
         AbstractValue { anywhere: classes, parts: Vec::new() }
     }
 
     /// Describes a tuple, a set or a map with these items. In a map, keys and values alternate.
-    pub fn compound(shape: CompoundShape, items: impl IntoIterator<Item = Self>) -> Self {
+    pub(super) fn compound(shape: CompoundShape, items: impl IntoIterator<Item = Self>) -> Self {
         let mut compound = Self::default();
         for (position, item) in items.into_iter().enumerate() {
             let index = match shape {
@@ -64,19 +64,19 @@ impl AbstractValue {
     }
 
     /// Returns the classes that can occur somewhere in the value.
-    pub fn classes(&self) -> ClassSet {
+    pub(super) fn classes(&self) -> ClassSet {
         self.parts.iter().fold(self.anywhere, |classes, part| classes | part.classes())
     }
 
     /// Describes one part of the value, such as its [`MEMBERS`].
-    pub fn part(&self, index: usize) -> Self {
+    pub(super) fn part(&self, index: usize) -> Self {
         let mut part = self.parts.get(index).cloned().unwrap_or_default();
         part.anywhere |= self.anywhere;
         part
     }
 
     /// Extends `self` to also describe the values of `other`. Returns whether it has grown.
-    pub fn join(&mut self, other: &Self) -> bool {
+    pub(super) fn join(&mut self, other: &Self) -> bool {
         self.join_to_depth(other, MAX_DEPTH)
     }
 
@@ -108,14 +108,14 @@ impl AbstractValue {
     }
 
     /// Describes the values that fit both `self` and `other`.
-    pub fn meet(&self, other: &Self) -> Self {
+    pub(super) fn meet(&self, other: &Self) -> Self {
         let indices = 0..self.parts.len().max(other.parts.len());
         let parts = indices.map(|index| self.part(index).meet(&other.part(index))).collect();
         AbstractValue { anywhere: self.anywhere & other.anywhere, parts }
     }
 
     /// Returns the classes whose members a lattice can tell apart when it merges such values.
-    pub fn distinguished_by(&self, lattice: &Lattice) -> ClassSet {
+    pub(crate) fn distinguished_by(&self, lattice: &Lattice) -> ClassSet {
         match lattice {
             // These compare values only for equality, with each other or with named symbols.
             Lattice::Set | Lattice::Bool(_) | Lattice::Finite(_) => NO_CLASSES,

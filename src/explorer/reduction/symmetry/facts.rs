@@ -28,7 +28,7 @@ const MAX_PASSES: usize = 64;
 
 /// Returns sorted classes of at least two symbols. Each symbol is a node or occurs in a fact.
 /// `overlooked` is a deliberate bug for tests, and otherwise `None`.
-pub fn classes(program: &Program, overlooked: Option<SymbolDifference>) -> Vec<Vec<Value>> {
+pub(super) fn classes(program: &Program, overlooked: Option<SymbolDifference>) -> Vec<Vec<Value>> {
     let mut instance = Instance::new(program, overlooked);
 
     // Nodes come first, because the work is limited and their symmetry saves the most.

@@ -38,14 +38,14 @@ use std::collections::BTreeSet;
 
 /// An operation that can tell the members of a class apart.
 #[derive(Debug, Clone, Copy)]
-pub struct AsymmetricUse {
+pub(super) struct AsymmetricUse {
     pub difference: SymbolDifference,
     pub span: Span,
 }
 
 /// Returns for each class an operation that can tell its members apart, if there is one. The
 /// classes must fit into a [`ClassSet`], and no rule may name their members.
-pub fn asymmetric_uses(
+pub(crate) fn asymmetric_uses(
     program: &Program,
     classes: &[Vec<Value>],
     overlooked: Option<SymbolDifference>,

@@ -41,7 +41,7 @@ const fn words_in<T>() -> usize {
 /// A number of faults of each kind.
 #[derive(Debug, Clone, Copy, Default, Pod, Zeroable)]
 #[repr(C)]
-pub struct FaultCounts {
+pub(crate) struct FaultCounts {
     pub omissions: u32,
     pub duplications: u32,
     pub restarts: u32,
@@ -66,7 +66,7 @@ impl NodeStatus {
 /// An application of a `may` or `must` rule.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Pod, Zeroable)]
 #[repr(C)]
-pub struct InjectedInput {
+pub(crate) struct InjectedInput {
     /// The index of the rule among the `may` and `must` rules.
     pub rule: u32,
     /// The [offer](super::injections) that is delivered to the node.
@@ -77,7 +77,7 @@ pub struct InjectedInput {
 
 /// What the adversary does in one step: at most one input, and any faults.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Injections {
+pub(crate) struct Injections {
     pub input: Option<InjectedInput>,
     /// The messages that are lost, sorted. If the node crashes, they count as no omission.
     pub lost: Vec<AddressedFact>,
@@ -131,7 +131,7 @@ pub(super) fn by_addressee(messages: &[AddressedFact]) -> impl Iterator<Item = &
 
 /// Interns the adversary's states and injections, and computes its transitions.
 #[derive(Debug, Clone)]
-pub struct Adversary {
+pub(crate) struct Adversary {
     /// The states, and also the lists of [`Self::intern_input_log`].
     pub(super) states: SliceInterner,
     injections: SliceInterner,
@@ -150,7 +150,7 @@ pub struct Adversary {
 
 impl Adversary {
     /// Creates the adversary of a program, if it needs one.
-    pub fn new(program: &Program) -> Option<Adversary> {
+    pub(crate) fn new(program: &Program) -> Option<Adversary> {
         let limits = &program.faults;
         let input_rules = &program.environment.inputs;
         // A single node cannot get ahead of anyone.
@@ -183,11 +183,11 @@ impl Adversary {
         *self.states.get(state).first_chunk().expect("internal error: not an adversary's state")
     }
 
-    pub fn faults_left(&self, state: u32) -> FaultCounts {
+    pub(crate) fn faults_left(&self, state: u32) -> FaultCounts {
         cast(self.fault_words(state))
     }
 
-    pub fn has_faults_left(&self, state: u32) -> bool {
+    pub(crate) fn has_faults_left(&self, state: u32) -> bool {
         self.fault_words(state).iter().any(|&count| count > 0)
     }
 
@@ -203,17 +203,17 @@ impl Adversary {
     }
 
     /// Returns one number that encodes both whether a node has crashed and its lead.
-    pub fn node_status(&self, state: u32, node: NodeId) -> u32 {
+    pub(crate) fn node_status(&self, state: u32, node: NodeId) -> u32 {
         let NodeStatus { crashed, lead } = self.status(state, node);
         2 * lead + crashed
     }
 
-    pub fn has_crashed(&self, state: u32, node: NodeId) -> bool {
+    pub(crate) fn has_crashed(&self, state: u32, node: NodeId) -> bool {
         !self.status(state, node).is_running()
     }
 
     /// Whether a node can take a step: it has not crashed, and is not too far ahead of another.
-    pub fn may_step(&self, state: u32, node: NodeId) -> bool {
+    pub(crate) fn may_step(&self, state: u32, node: NodeId) -> bool {
         let status = self.status(state, node);
         status.is_running() && self.drift.is_none_or(|max_lead| status.lead < max_lead)
     }
@@ -225,26 +225,26 @@ impl Adversary {
     }
 
     /// Whether the `may` or `must` rule with this index can still be applied.
-    pub fn allows_input(&self, state: u32, rule: usize) -> bool {
+    pub(crate) fn allows_input(&self, state: u32, rule: usize) -> bool {
         self.inputs_left(state)[rule] > 0
     }
 
-    pub fn has_inputs_left(&self, state: u32) -> bool {
+    pub(crate) fn has_inputs_left(&self, state: u32) -> bool {
         self.inputs_left(state).iter().any(|&count| count > 0)
     }
 
     /// Iterates over the number of faults left of each kind, and then of inputs left for each rule.
-    pub fn faults_and_inputs_left(&self, state: u32) -> impl Iterator<Item = u32> {
+    pub(crate) fn faults_and_inputs_left(&self, state: u32) -> impl Iterator<Item = u32> {
         self.fault_words(state).into_iter().chain(self.inputs_left(state).iter().copied())
     }
 
     /// The input log of a state, which is empty if inputs are not logged.
-    pub fn inputs_taken(&self, state: u32) -> &[AddressedFact] {
+    pub(crate) fn inputs_taken(&self, state: u32) -> &[AddressedFact] {
         cast_slice(&self.states.get(state)[self.input_log_start..])
     }
 
     /// Returns a number for the input log alone, or `None` if inputs are not logged.
-    pub fn intern_input_log(&mut self, state: u32) -> Option<u32> {
+    pub(crate) fn intern_input_log(&mut self, state: u32) -> Option<u32> {
         if !self.logs_inputs {
             return None;
         }
@@ -253,21 +253,21 @@ impl Adversary {
     }
 
     /// The log for which [`Self::intern_input_log`] has returned this number.
-    pub fn input_log(&self, number: u32) -> &[AddressedFact] {
+    pub(crate) fn input_log(&self, number: u32) -> &[AddressedFact] {
         cast_slice(self.states.get(number))
     }
 
-    pub fn intern_injections(&mut self, injections: &Injections) -> u32 {
+    pub(crate) fn intern_injections(&mut self, injections: &Injections) -> u32 {
         self.injections.intern(&injections.encode())
     }
 
     /// The injections for which [`Self::intern_injections`] has returned this number.
-    pub fn injections(&self, number: u32) -> Injections {
+    pub(crate) fn injections(&self, number: u32) -> Injections {
         Injections::decode(self.injections.get(number))
     }
 
     /// Returns the state after a step of `node` with these injections, which `state` must allow.
-    pub fn state_after(&mut self, state: u32, node: NodeId, injections: u32) -> u32 {
+    pub(crate) fn state_after(&mut self, state: u32, node: NodeId, injections: u32) -> u32 {
         let key = (state, node, injections);
         if let Some(successor) = self.successors.get(key) {
             return successor;
@@ -324,7 +324,7 @@ impl Adversary {
     }
 
     /// Returns the image of a state under a symmetry, given the images of nodes and facts.
-    pub fn renamed(
+    pub(crate) fn renamed(
         &mut self,
         state: u32,
         node_images: &[NodeId],

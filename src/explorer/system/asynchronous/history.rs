@@ -26,11 +26,11 @@ pub(super) struct HistoryTable {
 }
 
 impl HistoryTable {
-    pub fn new() -> Self {
+    pub(super) fn new() -> Self {
         HistoryTable { encoded: SliceInterner::starting_with(&[]) }
     }
 
-    pub fn intern(&mut self, facts: &BTreeSet<Fact>) -> u32 {
+    pub(super) fn intern(&mut self, facts: &BTreeSet<Fact>) -> u32 {
         let mut words = Vec::new();
         for Fact { relation, values } in facts {
             words.push(from_halves([values.len() as u32, relation.0]));
@@ -43,7 +43,7 @@ impl HistoryTable {
         self.encoded.intern(&halves)
     }
 
-    pub fn facts(&self, history: u32) -> BTreeSet<Fact> {
+    pub(super) fn facts(&self, history: u32) -> BTreeSet<Fact> {
         let (halves, _) = self.encoded.get(history).as_chunks();
         let mut words = halves.iter().copied().map(from_halves);
 

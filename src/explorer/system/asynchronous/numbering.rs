@@ -17,7 +17,7 @@ pub(super) struct PairNumbering<P> {
 }
 
 impl<P: Pod> PairNumbering<P> {
-    pub fn intern(&mut self, place: P, fact: FactId) -> u32 {
+    pub(super) fn intern(&mut self, place: P, fact: FactId) -> u32 {
         let place_index = cast::<P, u32>(place) as usize;
         if self.numbers.len() <= place_index {
             self.numbers.resize(place_index + 1, Vec::new());
@@ -34,7 +34,7 @@ impl<P: Pod> PairNumbering<P> {
         numbers[fact]
     }
 
-    pub fn get(&self, number: u32) -> (P, FactId) {
+    pub(super) fn get(&self, number: u32) -> (P, FactId) {
         self.pairs[number as usize]
     }
 }

@@ -34,7 +34,7 @@ pub(crate) enum StatePart {
 impl StatePart {
     /// Given the position of this part in a state, returns its position after each node has been
     /// replaced by its image.
-    pub fn renamed_position(self, position: usize, node_images: &[NodeId]) -> usize {
+    pub(crate) fn renamed_position(self, position: usize, node_images: &[NodeId]) -> usize {
         let (node, stride) = match self {
             Self::Local(node) | Self::Buffer(node) => (node, WORDS_PER_NODE),
             Self::Snapshot(node) => (node, 1),

@@ -46,7 +46,7 @@ pub(crate) struct Precedence {
 
 impl Precedence {
     /// Returns the initial precedence, or `None` if a program needs none.
-    pub fn initial(program: &Program) -> Option<Precedence> {
+    pub(crate) fn initial(program: &Program) -> Option<Precedence> {
         if program.has(Feature::Causal) {
             let causal = CausalOrder::new(program.nodes.len());
             Some(Precedence { causal, ..Precedence::default() })
@@ -68,23 +68,23 @@ pub(super) struct PrecedenceTable {
 
 impl PrecedenceTable {
     /// Creates the table of a program, if it needs one.
-    pub fn new(program: &Program) -> Option<PrecedenceTable> {
+    pub(super) fn new(program: &Program) -> Option<PrecedenceTable> {
         let all = IndexSet::from_iter([Precedence::initial(program)?]);
         let relations = RelationId::range(program.relations.len());
         let is_tracked = relations.map(|relation| program.has_precedence(relation)).collect();
         Some(PrecedenceTable { all, is_tracked })
     }
 
-    pub fn get(&self, word: u32) -> &Precedence {
+    pub(super) fn get(&self, word: u32) -> &Precedence {
         &self.all[word as usize]
     }
 
-    pub fn intern(&mut self, precedence: Precedence) -> u32 {
+    pub(super) fn intern(&mut self, precedence: Precedence) -> u32 {
         number(self.all.insert_full(precedence).0)
     }
 
     /// The number of bytes that the table may allocate at its next growth.
-    pub fn growth(&self) -> usize {
+    pub(super) fn growth(&self) -> usize {
         2 * self.all.capacity() * size_of::<Precedence>()
     }
 }

@@ -104,22 +104,22 @@ impl ObservedRelations {
 impl LocalSteps {
     /// The set of observed facts with this number, sorted. For a snapshot word, use
     /// [`Self::snapshot_facts`].
-    pub fn observed_set(&self, set: u32) -> &[FactId] {
+    pub(crate) fn observed_set(&self, set: u32) -> &[FactId] {
         self.observed_sets.get(set)
     }
 
     /// The facts that a snapshot word shows, sorted. An undefined snapshot has none.
-    pub fn snapshot_facts(&self, word: u32) -> &[FactId] {
+    pub(crate) fn snapshot_facts(&self, word: u32) -> &[FactId] {
         if word == UNDEFINED_SNAPSHOT { &[] } else { self.observed_sets.get(word - 1) }
     }
 
     /// Returns the snapshot word that shows these facts.
-    pub fn intern_snapshot(&mut self, sorted_facts: &[FactId]) -> u32 {
+    pub(crate) fn intern_snapshot(&mut self, sorted_facts: &[FactId]) -> u32 {
         self.observed_sets.intern(sorted_facts) + 1
     }
 
     /// Returns facts in the form that the reference evaluator needs.
-    pub fn to_fact_set(&self, facts: &[FactId]) -> BTreeSet<Fact> {
+    pub(crate) fn to_fact_set(&self, facts: &[FactId]) -> BTreeSet<Fact> {
         facts.iter().map(|&fact| self.fact(fact).clone()).collect()
     }
 
@@ -129,7 +129,11 @@ impl LocalSteps {
     /// # Errors
     /// Fails at a limit on time or memory, and at an interrupt. If the step itself is at fault, the
     /// result is [`UNDEFINED_SNAPSHOT`] instead.
-    pub fn idle_snapshot(&mut self, node: NodeId, local: LocalId) -> Result<u32, TransitionError> {
+    pub(crate) fn idle_snapshot(
+        &mut self,
+        node: NodeId,
+        local: LocalId,
+    ) -> Result<u32, TransitionError> {
         if let Some(word) = self.idle_snapshots.get((node, local)) {
             return Ok(word);
         }

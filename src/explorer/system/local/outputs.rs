@@ -37,7 +37,7 @@ pub(super) struct OutputTables {
 }
 
 impl OutputTables {
-    pub fn new(program: &Program) -> Self {
+    pub(super) fn new(program: &Program) -> Self {
         let lattices = if program.has_lattice_columns() {
             program.relations.iter().map(|relation| relation.outcome_lattice().cloned()).collect()
         } else {
@@ -47,7 +47,7 @@ impl OutputTables {
         OutputTables { sets, lattices, scratch: Vec::new() }
     }
 
-    pub fn growth(&self) -> usize {
+    pub(super) fn growth(&self) -> usize {
         self.sets.iter().map(SetInterner::growth).sum()
     }
 
@@ -90,7 +90,7 @@ impl LocalSteps {
     ///
     /// # Errors
     /// Fails if a rule raises a runtime error, or at a limit.
-    pub fn outputs(
+    pub(crate) fn outputs(
         &mut self,
         node: NodeId,
         local: LocalId,
@@ -108,18 +108,18 @@ impl LocalSteps {
     }
 
     /// The output facts of the step that [`Self::step_uncached`] has just taken, sorted.
-    pub fn latest_outputs(&self) -> &[FactId] {
+    pub(crate) fn latest_outputs(&self) -> &[FactId] {
         &self.latest_step.outputs
     }
 
     /// Overwrites `facts` with the members of a set of output facts, sorted.
-    pub fn read_output_set(&self, node: NodeId, set: OutputSet, facts: &mut Vec<FactId>) {
+    pub(crate) fn read_output_set(&self, node: NodeId, set: OutputSet, facts: &mut Vec<FactId>) {
         facts.clear();
         facts.extend(self.output_tables.members(node, set));
     }
 
     /// Returns the plain intersection and union of at least one set, regardless of lattices.
-    pub fn output_bounds(&mut self, node: NodeId, sets: &[OutputSet]) -> OutputBounds {
+    pub(crate) fn output_bounds(&mut self, node: NodeId, sets: &[OutputSet]) -> OutputBounds {
         let table = &mut self.output_tables.sets[node];
         let members = &mut self.output_tables.scratch;
         let mut occurrences: FxHashMap<u32, usize> = FxHashMap::default();
@@ -141,7 +141,7 @@ impl LocalSteps {
     /// Like [`Self::output_bounds`], but for each lattice cell, the intersection has the meet of
     /// its values, and the union has the parts of its values that the meet lacks. See
     /// [`search::system::SystemOutcomes::common_outputs`].
-    pub fn common_outputs(&mut self, node: NodeId, sets: &[OutputSet]) -> OutputBounds {
+    pub(crate) fn common_outputs(&mut self, node: NodeId, sets: &[OutputSet]) -> OutputBounds {
         let bounds = self.output_bounds(node, sets);
         let tables = &mut self.output_tables;
         if tables.lattices.is_empty() {
@@ -189,7 +189,7 @@ impl LocalSteps {
     }
 
     /// Like [`Self::common_outputs`], but takes and returns sorted lists of facts.
-    pub fn common_facts(&mut self, node: NodeId, sets: &[Vec<FactId>]) -> FactBounds {
+    pub(crate) fn common_facts(&mut self, node: NodeId, sets: &[Vec<FactId>]) -> FactBounds {
         let sets: Vec<OutputSet> =
             sets.iter().map(|facts| self.output_tables.intern(node, facts)).collect();
         let OutputBounds { intersection, union } = self.common_outputs(node, &sets);

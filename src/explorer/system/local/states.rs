@@ -54,7 +54,7 @@ pub(super) struct LocalStateTable {
 
 impl LocalStateTable {
     /// Returns a table for each node, and interns the facts of the program.
-    pub fn for_all_nodes(program: &Program, facts: &mut FactTable) -> Vec<Self> {
+    pub(crate) fn for_all_nodes(program: &Program, facts: &mut FactTable) -> Vec<Self> {
         let mut tables: Vec<Self> = program.nodes.iter().map(|_| Self::default()).collect();
         for given in &program.facts {
             let fact = facts.intern(&given.fact);
@@ -108,7 +108,7 @@ impl LocalStateTable {
     }
 
     /// Overwrites `input` with the facts from which an idle step starts.
-    pub fn write_input(&mut self, local: LocalId, input: &mut Vec<FactId>) {
+    pub(crate) fn write_input(&mut self, local: LocalId, input: &mut Vec<FactId>) {
         input.clear();
         if self.is_booting(local) {
             input.extend_from_slice(&self.boot_facts);
@@ -124,7 +124,7 @@ impl LocalStateTable {
     }
 
     /// Returns the state after a step that starts in `local` and keeps the facts `carried`.
-    pub fn successor(
+    pub(super) fn successor(
         &mut self,
         local: LocalId,
         carried: &[FactId],
@@ -164,16 +164,16 @@ impl LocalStateTable {
         LocalId(self.states.intern_marked(clock, &self.scratch))
     }
 
-    pub fn growth(&self) -> usize {
+    pub(super) fn growth(&self) -> usize {
         self.states.growth()
     }
 
-    pub fn save(&self, writer: &mut CheckpointWriter) -> io::Result<()> {
+    pub(super) fn save(&self, writer: &mut CheckpointWriter) -> io::Result<()> {
         writer.put(&self.states)?;
         writer.put(&self.fact_by_dense)
     }
 
-    pub fn restore(&mut self, reader: &mut CheckpointReader) -> io::Result<()> {
+    pub(super) fn restore(&mut self, reader: &mut CheckpointReader) -> io::Result<()> {
         self.states = reader.get()?;
         self.fact_by_dense = reader.get()?;
         self.dense_by_fact = self.fact_by_dense.iter().copied().zip(0..).collect();
@@ -183,7 +183,7 @@ impl LocalStateTable {
 
 impl LocalSteps {
     /// Returns the local state before a node's first step, in which it carries no facts.
-    pub fn initial(&mut self, node: NodeId) -> LocalId {
+    pub(crate) fn initial(&mut self, node: NodeId) -> LocalId {
         let table = &mut self.states[node];
         let clock = if table.has_clock() { 1 } else { 0 };
         let nothing_carried = &[];
@@ -192,7 +192,7 @@ impl LocalSteps {
 
     /// Returns what a restart makes of a local state (semantics §5): the node keeps only durable
     /// facts, and gets its boot facts in the next step.
-    pub fn restarted(&mut self, node: NodeId, local: LocalId) -> LocalId {
+    pub(crate) fn restarted(&mut self, node: NodeId, local: LocalId) -> LocalId {
         let facts = self.evaluator.facts();
         let is_durable = |fact| self.relation_uses[facts.get(fact).relation].is_durable;
         self.states[node].after_restart(local, is_durable)
@@ -202,18 +202,18 @@ impl LocalSteps {
     ///
     /// [`Self::step`] does not check this. It is up to the caller to deliver nothing.
     #[inline]
-    pub fn is_recovering(&self, node: NodeId, local: LocalId) -> bool {
+    pub(crate) fn is_recovering(&self, node: NodeId, local: LocalId) -> bool {
         let table = &self.states[node];
         table.marks_restarts && table.is_serial && table.is_booting(local)
     }
 
     /// Returns the [clock](self) of a local state, including the offset for a restart.
-    pub fn clock(&self, node: NodeId, local: LocalId) -> u32 {
+    pub(crate) fn clock(&self, node: NodeId, local: LocalId) -> u32 {
         self.states[node].clock(local)
     }
 
     /// Returns the clock and the carried facts of a local state.
-    pub fn clock_and_facts(&self, node: NodeId, local: LocalId) -> (u32, Vec<FactId>) {
+    pub(crate) fn clock_and_facts(&self, node: NodeId, local: LocalId) -> (u32, Vec<FactId>) {
         let table = &self.states[node];
         let members = table.states.members(local.0).into_iter();
         let facts = members.map(|dense| table.fact_by_dense[dense as usize]).collect();
@@ -221,7 +221,7 @@ impl LocalSteps {
     }
 
     /// Returns the local state with this clock and these facts, which can have any order.
-    pub fn intern_local(&mut self, node: NodeId, clock: u32, facts: &[FactId]) -> LocalId {
+    pub(crate) fn intern_local(&mut self, node: NodeId, clock: u32, facts: &[FactId]) -> LocalId {
         self.states[node].intern(clock, facts)
     }
 }

@@ -54,14 +54,14 @@ impl SendingStep {
 
 /// A causal message with its sender.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct CausalMessage {
+pub(crate) struct CausalMessage {
     pub sender: NodeId,
     pub message: AddressedFact,
 }
 
 /// The causal copies in flight to all nodes, with their pasts and those of the nodes.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
-pub struct CausalOrder {
+pub(crate) struct CausalOrder {
     /// Sorted by sender, and then from the oldest to the newest.
     steps: Vec<SendingStep>,
     /// For each node, the steps that precede its next one.
@@ -70,7 +70,7 @@ pub struct CausalOrder {
 
 impl CausalOrder {
     /// Creates the order of a network in which nothing was sent.
-    pub fn new(node_count: usize) -> Self {
+    pub(crate) fn new(node_count: usize) -> Self {
         CausalOrder { steps: Vec::new(), pasts: vec![smallvec![0; node_count]; node_count] }
     }
 
@@ -84,7 +84,7 @@ impl CausalOrder {
     }
 
     /// Returns whether the oldest copy of a message in flight has to wait for another copy.
-    pub fn is_waiting(&self, causal: CausalMessage) -> bool {
+    pub(crate) fn is_waiting(&self, causal: CausalMessage) -> bool {
         let node = causal.message.to;
         let (step, copy) = self.oldest_copy(causal);
         let step = &self.steps[step];
@@ -99,7 +99,7 @@ impl CausalOrder {
 
     /// Returns whether one step can receive the oldest copies of these messages, each as often as
     /// it is listed.
-    pub fn can_receive(&self, batch: &[CausalMessage]) -> bool {
+    pub(crate) fn can_receive(&self, batch: &[CausalMessage]) -> bool {
         if batch.len() <= 1 {
             return batch.iter().all(|&causal| !self.is_waiting(causal));
         }
@@ -114,7 +114,7 @@ impl CausalOrder {
     }
 
     /// Delivers the oldest copy of a message, whose step thus enters the past of the addressee.
-    pub fn receive(&mut self, causal: CausalMessage) {
+    pub(crate) fn receive(&mut self, causal: CausalMessage) {
         let (index, copy) = self.oldest_copy(causal);
         let step = &mut self.steps[index];
         step.copies.remove(copy);
@@ -129,7 +129,7 @@ impl CausalOrder {
     }
 
     /// Records the causal messages that a step puts in flight, and those that a fault duplicates.
-    pub fn send(
+    pub(crate) fn send(
         &mut self,
         sender: NodeId,
         originals: impl Iterator<Item = AddressedFact>,
@@ -150,7 +150,7 @@ impl CausalOrder {
     }
 
     /// Drops the copies in flight to a node that crashes, and what it knows of other nodes.
-    pub fn crash(&mut self, node: NodeId) {
+    pub(crate) fn crash(&mut self, node: NodeId) {
         for (sender, count) in self.pasts[node].iter_mut().enumerate() {
             if sender != node.index() {
                 *count = 0;
@@ -160,7 +160,7 @@ impl CausalOrder {
     }
 
     /// Drops the copies that `keeps` rejects, which then hold up nothing.
-    pub fn retain(&mut self, keeps: impl Fn(CausalMessage) -> bool) {
+    pub(crate) fn retain(&mut self, keeps: impl Fn(CausalMessage) -> bool) {
         for SendingStep { sender, copies, .. } in &mut self.steps {
             copies.retain(|copy| keeps(CausalMessage { sender: *sender, message: copy.message }));
         }
@@ -181,7 +181,7 @@ impl CausalOrder {
     }
 
     /// Iterates over the copies in flight, each with the number of steps that precede it.
-    pub fn copies(&self) -> impl Iterator<Item = (CausalMessage, u32)> {
+    pub(crate) fn copies(&self) -> impl Iterator<Item = (CausalMessage, u32)> {
         self.steps.iter().flat_map(|SendingStep { sender, past, copies }| {
             let depth = past.iter().sum();
             let with_sender = |message| CausalMessage { sender: *sender, message };
@@ -190,7 +190,7 @@ impl CausalOrder {
     }
 
     /// Replaces each node and message by its image under a symmetry.
-    pub fn rename(
+    pub(crate) fn rename(
         &mut self,
         node_images: &[NodeId],
         mut image: impl FnMut(AddressedFact) -> AddressedFact,

@@ -11,7 +11,7 @@ const DELIVERIES_PER_BUDGET_CHECK: usize = 4096;
 
 /// One way to deliver messages from a buffer.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct BufferDelivery {
+pub(crate) struct BufferDelivery {
     /// The number of the set of delivered facts.
     pub inbox: u32,
     /// The buffer after the delivery.
@@ -32,7 +32,7 @@ pub(super) struct DeliveryTable {
 }
 
 impl DeliveryTable {
-    pub fn new(is_serial: &[bool], budget: &Budget) -> Self {
+    pub(super) fn new(is_serial: &[bool], budget: &Budget) -> Self {
         DeliveryTable {
             all: Vec::new(),
             ranges: Vec::new(),
@@ -43,18 +43,18 @@ impl DeliveryTable {
     }
 
     /// Whether a node receives at most one message in a step.
-    pub fn is_serial(&self, addressee: NodeId) -> bool {
+    pub(super) fn is_serial(&self, addressee: NodeId) -> bool {
         self.is_serial.get(addressee.index()) == Some(&true)
     }
 
     /// Returns where the deliveries of a buffer are in `all`, if they have been listed.
     #[inline]
-    pub fn find(&self, buffer: BufferId, addressee: NodeId) -> Option<Range<usize>> {
+    pub(super) fn find(&self, buffer: BufferId, addressee: NodeId) -> Option<Range<usize>> {
         self.ranges.get(addressee.index())?.get(buffer.index())?.clone()
     }
 
     /// Fails if independent choices with these numbers of options have too many combinations.
-    pub fn check_combinations(
+    pub(crate) fn check_combinations(
         &self,
         option_counts: impl Iterator<Item = u64>,
     ) -> Result<(), TransitionError> {
@@ -65,7 +65,10 @@ impl DeliveryTable {
     }
 
     /// Appends a delivery, and checks the budget now and then.
-    pub fn push_within_budget(&mut self, delivery: BufferDelivery) -> Result<(), TransitionError> {
+    pub(crate) fn push_within_budget(
+        &mut self,
+        delivery: BufferDelivery,
+    ) -> Result<(), TransitionError> {
         self.all.push(delivery);
         if self.all.len().is_multiple_of(DELIVERIES_PER_BUDGET_CHECK) {
             self.budget.check()?;
@@ -74,7 +77,7 @@ impl DeliveryTable {
     }
 
     /// Registers `all[start..]` as the deliveries of a buffer, and returns that range.
-    pub fn finish_list(
+    pub(crate) fn finish_list(
         &mut self,
         buffer: BufferId,
         addressee: NodeId,
@@ -94,7 +97,7 @@ impl DeliveryTable {
     }
 
     /// The number of bytes that the table may allocate at its next growth.
-    pub fn growth(&self) -> usize {
+    pub(super) fn growth(&self) -> usize {
         growth_of(&self.all)
     }
 }

@@ -65,10 +65,10 @@ use semantics::budget::Budget;
 use std::io;
 
 /// Stands for all buffers with too many segments.
-pub const OVERFLOW: BufferId = BufferId(1);
+pub(crate) const OVERFLOW: BufferId = BufferId(1);
 
 /// Returns the key by which `fifo … by` sorts a message among those of its step, if it has one.
-pub type SendKeys<'a> = &'a dyn Fn(FactId) -> Option<SendKey>;
+pub(crate) type SendKeys<'a> = &'a dyn Fn(FactId) -> Option<SendKey>;
 
 /// A number in [`FifoBuffers::sets`].
 type SetId = u32;
@@ -94,7 +94,7 @@ struct Channel {
 
 /// The copies of one fact on one lane, wherever in the channel they are.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub struct LaneMessage {
+pub(crate) struct LaneMessage {
     pub lane: Lane,
     pub fact: FactId,
     pub copies: CopyCount,
@@ -102,7 +102,7 @@ pub struct LaneMessage {
 
 /// Interns the buffers and inboxes of a network with ordered channels.
 #[derive(Debug, Clone)]
-pub struct FifoBuffers {
+pub(crate) struct FifoBuffers {
     /// Sorted sets of facts.
     sets: ListInterner<FactId>,
     /// Each buffer is `[max_finite_count, is_saturated, channels…]`, and each channel is
@@ -120,7 +120,7 @@ pub struct FifoBuffers {
 impl FifoBuffers {
     /// Creates a table with only the empty buffer and [`OVERFLOW`]. The `pumped` messages are
     /// counted up to `cap`, and `is_serial` says which nodes receive at most one message in a step.
-    pub fn new(
+    pub(crate) fn new(
         cap: CopyCount,
         pumped: FxHashSet<(Lane, NodeId, FactId)>,
         is_serial: &[bool],
@@ -164,7 +164,7 @@ impl FifoBuffers {
     }
 
     /// How often the most frequent set occurs in one channel, not counting segments with ω.
-    pub fn max_finite_count(&self, buffer: BufferId) -> CopyCount {
+    pub(crate) fn max_finite_count(&self, buffer: BufferId) -> CopyCount {
         match *self.buffers.get(buffer.0) {
             [max_finite_count, ..] => max_finite_count,
             // Only `OVERFLOW` has no words.
@@ -173,7 +173,7 @@ impl FifoBuffers {
     }
 
     /// Whether a count in the buffer is ω, or the buffer is [`OVERFLOW`].
-    pub fn is_saturated(&self, buffer: BufferId) -> bool {
+    pub(crate) fn is_saturated(&self, buffer: BufferId) -> bool {
         match *self.buffers.get(buffer.0) {
             [_, is_saturated, ..] => is_saturated != 0,
             // Only `OVERFLOW` has no words.
@@ -182,7 +182,7 @@ impl FifoBuffers {
     }
 
     /// Returns the messages in a buffer, sorted by lane and fact.
-    pub fn contents(&self, buffer: BufferId) -> Vec<LaneMessage> {
+    pub(crate) fn contents(&self, buffer: BufferId) -> Vec<LaneMessage> {
         let mut messages = Vec::new();
         for Channel { lane, segments } in self.channels(buffer) {
             let channel_start = messages.len();
@@ -205,7 +205,7 @@ impl FifoBuffers {
     }
 
     /// Returns the distinct facts in a buffer, sorted.
-    pub fn facts(&self, buffer: BufferId) -> Vec<FactId> {
+    pub(crate) fn facts(&self, buffer: BufferId) -> Vec<FactId> {
         let mut facts: Vec<FactId> =
             self.contents(buffer).iter().map(|message| message.fact).collect();
         facts.sort_unstable();
@@ -238,7 +238,7 @@ impl FifoBuffers {
     }
 
     /// Returns a buffer with only the channels in which all facts satisfy `keeps`.
-    pub fn retain_channels(
+    pub(crate) fn retain_channels(
         &mut self,
         buffer: BufferId,
         keeps: impl Fn(FactId) -> bool,
@@ -256,7 +256,7 @@ impl FifoBuffers {
 
     /// Returns the buffer of `addressee` after a step that sends it `facts` on one lane. The facts
     /// must be sorted.
-    pub fn send(
+    pub(crate) fn send(
         &mut self,
         buffer: BufferId,
         lane: Lane,
@@ -308,7 +308,11 @@ impl FifoBuffers {
 
     /// If each channel of `earlier` is a subsequence of that of `later`, returns the lanes and
     /// facts of the additional sets, sorted. A loop from `earlier` to `later` may pump them.
-    pub fn surplus(&self, earlier: BufferId, later: BufferId) -> Option<Vec<(Lane, FactId)>> {
+    pub(crate) fn surplus(
+        &self,
+        earlier: BufferId,
+        later: BufferId,
+    ) -> Option<Vec<(Lane, FactId)>> {
         if earlier == OVERFLOW || later == OVERFLOW {
             return None;
         }
@@ -330,13 +334,13 @@ impl FifoBuffers {
     }
 
     /// The facts of an inbox, sorted.
-    pub fn inbox(&self, inbox: u32) -> &[FactId] {
+    pub(crate) fn inbox(&self, inbox: u32) -> &[FactId] {
         let (facts, _) = self.split_inbox(inbox);
         cast_slice(facts)
     }
 
     /// Returns each fact of an inbox with each lane from which it was taken, sorted.
-    pub fn origins(&self, inbox: u32) -> impl Iterator<Item = (Lane, FactId)> + '_ {
+    pub(crate) fn origins(&self, inbox: u32) -> impl Iterator<Item = (Lane, FactId)> + '_ {
         let (_, origins) = self.split_inbox(inbox);
         let (pairs, _) = origins.as_chunks();
         pairs.iter().map(|&[lane, fact]| (lane, FactId(fact)))
@@ -351,7 +355,7 @@ impl FifoBuffers {
     }
 
     /// Returns the inbox that has only this fact, which comes from `lane` or from no lane at all.
-    pub fn singleton_inbox(&mut self, fact: FactId, lane: Option<Lane>) -> u32 {
+    pub(crate) fn singleton_inbox(&mut self, fact: FactId, lane: Option<Lane>) -> u32 {
         let fact_count = 1;
         match lane {
             Some(lane) => self.inboxes.intern(&[fact_count, fact.0, lane, fact.0]),
@@ -378,7 +382,7 @@ impl FifoBuffers {
 
     /// Returns how many copies of a fact a delivery takes from a lane of the buffer `before`, or 1
     /// if that has ω copies.
-    pub fn copies_taken(
+    pub(crate) fn copies_taken(
         &self,
         before: BufferId,
         delivery: BufferDelivery,
@@ -412,7 +416,7 @@ impl FifoBuffers {
     }
 
     /// The number of bytes that the tables may allocate at their next growth.
-    pub fn growth(&self) -> usize {
+    pub(crate) fn growth(&self) -> usize {
         self.sets.growth()
             + self.buffers.growth()
             + self.inboxes.growth()
@@ -420,13 +424,13 @@ impl FifoBuffers {
     }
 
     /// Writes all buffers into a checkpoint.
-    pub fn save(&self, writer: &mut CheckpointWriter) -> io::Result<()> {
+    pub(crate) fn save(&self, writer: &mut CheckpointWriter) -> io::Result<()> {
         writer.put(&self.sets)?;
         writer.put(&self.buffers)
     }
 
     /// Restores what [`Self::save`] wrote. `self` must be new, and created with the same arguments.
-    pub fn restore(&mut self, reader: &mut CheckpointReader) -> io::Result<()> {
+    pub(crate) fn restore(&mut self, reader: &mut CheckpointReader) -> io::Result<()> {
         self.sets = reader.get()?;
         self.buffers = reader.get()?;
         Ok(())

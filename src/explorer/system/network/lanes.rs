@@ -10,17 +10,17 @@ use dedalus::program::{NodeId, Program, RelationId};
 
 /// `connection * node_count + sender`. An unordered fact has a fictitious connection beyond the
 /// real ones, and the sender 0.
-pub type Lane = u32;
+pub(crate) type Lane = u32;
 
 /// The route of a message. Together with its fact, this identifies a message for fairness.
 ///
 /// For an ordered message, it is `(lane + 1) * node_count + addressee`. The senders of an unordered
 /// message are not distinguished, so its link is just the addressee.
-pub type Link = u32;
+pub(crate) type Link = u32;
 
 /// Maps messages to lanes and links.
 #[derive(Debug, Clone)]
-pub struct Lanes {
+pub(crate) struct Lanes {
     node_count: u32,
     connection_count: u32,
     /// The connection of each relation.
@@ -28,7 +28,7 @@ pub struct Lanes {
 }
 
 impl Lanes {
-    pub fn new(program: &Program) -> Lanes {
+    pub(crate) fn new(program: &Program) -> Lanes {
         let relations = RelationId::range(program.relations.len());
         let connections: Vec<Option<u32>> =
             relations.map(|relation| program.connection(relation)).collect();
@@ -37,7 +37,7 @@ impl Lanes {
     }
 
     /// Returns the lane on which `sender` sends a fact of this relation.
-    pub fn lane(&self, sender: NodeId, relation: RelationId, fact: FactId) -> Lane {
+    pub(crate) fn lane(&self, sender: NodeId, relation: RelationId, fact: FactId) -> Lane {
         match self.connections.get(relation.index()).copied().flatten() {
             Some(connection) => connection * self.node_count + sender.0,
             None => self.unordered_lane(fact),
@@ -53,11 +53,11 @@ impl Lanes {
     }
 
     /// Returns the sender of a lane, or `None` for the lane of an unordered fact.
-    pub fn sender(&self, lane: Lane) -> Option<NodeId> {
+    pub(crate) fn sender(&self, lane: Lane) -> Option<NodeId> {
         if self.is_ordered(lane) { Some(NodeId(lane % self.node_count)) } else { None }
     }
 
-    pub fn link(&self, lane: Lane, addressee: NodeId) -> Link {
+    pub(crate) fn link(&self, lane: Lane, addressee: NodeId) -> Link {
         if self.is_ordered(lane) {
             (lane + 1) * self.node_count + addressee.0
         } else {
@@ -67,7 +67,7 @@ impl Lanes {
 
     /// Returns the image of a lane under a symmetry, given the image of each node and that of a
     /// fact on the lane.
-    pub fn renamed(&self, lane: Lane, node_images: &[NodeId], fact_image: FactId) -> Lane {
+    pub(crate) fn renamed(&self, lane: Lane, node_images: &[NodeId], fact_image: FactId) -> Lane {
         match self.sender(lane) {
             Some(sender) => lane - sender.0 + node_images[sender].0,
             None => self.unordered_lane(fact_image),
@@ -77,16 +77,16 @@ impl Lanes {
 
 /// The link of all unordered messages to a node, on both kinds of network.
 #[inline]
-pub fn unordered_link(addressee: NodeId) -> Link {
+pub(crate) fn unordered_link(addressee: NodeId) -> Link {
     addressee.0
 }
 
-pub fn link_addressee(link: Link, node_count: usize) -> NodeId {
+pub(crate) fn link_addressee(link: Link, node_count: usize) -> NodeId {
     NodeId(link % node_count as u32)
 }
 
 /// Returns the sender of a link, or `None` for an [`unordered_link`].
-pub fn link_sender(link: Link, node_count: usize) -> Option<NodeId> {
+pub(crate) fn link_sender(link: Link, node_count: usize) -> Option<NodeId> {
     let node_count = node_count as u32;
     let lane = (link / node_count).checked_sub(1)?;
     Some(NodeId(lane % node_count))

@@ -16,7 +16,7 @@ use std::io;
 
 /// Interns the buffers and inboxes of all nodes.
 #[derive(Debug, Clone)]
-pub enum Traffic {
+pub(crate) enum Traffic {
     /// Any message may overtake any other.
     Unordered(UnorderedBuffers),
     /// The messages on one lane arrive in the order in which they were sent.
@@ -33,7 +33,7 @@ pub(super) struct BufferEntry {
 }
 
 /// The copies of one message that a delivery takes from a buffer.
-pub struct TakenCopies {
+pub(crate) struct TakenCopies {
     /// Known only for ordered messages.
     pub sender: Option<NodeId>,
     pub fact: FactId,
@@ -45,7 +45,7 @@ impl Traffic {
     /// Returns the *link* of a message: a number for its addressee and, if it is ordered, for its
     /// *lane*, which is one of the channels to that node. `lane_of` is called only if the network
     /// has lanes.
-    pub fn link(&self, addressee: NodeId, lane_of: impl FnOnce(&Lanes) -> Lane) -> Link {
+    pub(crate) fn link(&self, addressee: NodeId, lane_of: impl FnOnce(&Lanes) -> Lane) -> Link {
         match self {
             Traffic::Unordered(_) => unordered_link(addressee),
             Traffic::Fifo(_, lanes) => lanes.link(lane_of(lanes), addressee),
@@ -54,7 +54,7 @@ impl Traffic {
 
     /// Returns the buffer of `addressee` after a step that sends it `facts`, which must be sorted.
     /// Only an unordered network calls `is_pumped`, and only an ordered one `lane_of`.
-    pub fn send(
+    pub(crate) fn send(
         &mut self,
         mut buffer: BufferId,
         addressee: NodeId,
@@ -83,7 +83,7 @@ impl Traffic {
     /// # Errors
     /// Fails if there are too many deliveries to list, or if the budget runs out.
     #[inline(always)]
-    pub fn deliveries(
+    pub(crate) fn deliveries(
         &mut self,
         buffer: BufferId,
         addressee: NodeId,
@@ -96,7 +96,7 @@ impl Traffic {
     }
 
     /// Sets how many deliveries [`Self::deliveries`] may list for a buffer that is new to it.
-    pub fn limit_deliveries(&mut self, max: u64) {
+    pub(crate) fn limit_deliveries(&mut self, max: u64) {
         match self {
             Traffic::Unordered(buffers) => buffers.deliveries.max_per_buffer = max,
             Traffic::Fifo(buffers, _) => buffers.deliveries.max_per_buffer = max,
@@ -104,7 +104,11 @@ impl Traffic {
     }
 
     /// Returns what a delivery takes from the buffer `before`.
-    pub fn taken_copies(&self, before: BufferId, delivery: BufferDelivery) -> Vec<TakenCopies> {
+    pub(crate) fn taken_copies(
+        &self,
+        before: BufferId,
+        delivery: BufferDelivery,
+    ) -> Vec<TakenCopies> {
         let mut taken = Vec::new();
         match self {
             Traffic::Unordered(buffers) => {
@@ -125,7 +129,7 @@ impl Traffic {
 
     /// The facts of an inbox, sorted.
     #[inline]
-    pub fn inbox(&self, inbox: u32) -> &[FactId] {
+    pub(crate) fn inbox(&self, inbox: u32) -> &[FactId] {
         match self {
             Traffic::Unordered(buffers) => buffers.inbox(inbox),
             Traffic::Fifo(buffers, _) => buffers.inbox(inbox),
@@ -134,7 +138,7 @@ impl Traffic {
 
     /// Returns the inbox of a step that takes the offer of a `may` or `must` rule. The offer is its
     /// only fact, and comes from no buffer.
-    pub fn offer_inbox(&mut self, offer: FactId) -> u32 {
+    pub(crate) fn offer_inbox(&mut self, offer: FactId) -> u32 {
         match self {
             Traffic::Unordered(buffers) => buffers.singleton_inbox(offer),
             Traffic::Fifo(buffers, _) => buffers.singleton_inbox(offer, None),
@@ -143,7 +147,7 @@ impl Traffic {
 
     /// Calls `visit` with each message in an inbox of `addressee`. For fairness, that includes the
     /// offers of `must` rules, which `is_obligation` recognizes, although they come from no lane.
-    pub fn for_each_delivered(
+    pub(crate) fn for_each_delivered(
         &self,
         inbox: u32,
         addressee: NodeId,
@@ -170,7 +174,7 @@ impl Traffic {
     }
 
     /// Calls `visit` with each message in a buffer of `addressee`, and its number of copies.
-    pub fn for_each_message(
+    pub(crate) fn for_each_message(
         &self,
         buffer: BufferId,
         addressee: NodeId,
@@ -191,7 +195,7 @@ impl Traffic {
     }
 
     /// Returns the distinct facts in a buffer, sorted.
-    pub fn facts(&self, buffer: BufferId) -> Vec<FactId> {
+    pub(crate) fn facts(&self, buffer: BufferId) -> Vec<FactId> {
         match self {
             Traffic::Unordered(buffers) => buffers.contents(buffer).map(|(fact, _)| fact).collect(),
             Traffic::Fifo(buffers, _) => buffers.facts(buffer),
@@ -199,7 +203,7 @@ impl Traffic {
     }
 
     /// The greatest count in a buffer, apart from ω. Searches use it to notice that copies pile up.
-    pub fn max_finite_count(&self, buffer: BufferId) -> CopyCount {
+    pub(crate) fn max_finite_count(&self, buffer: BufferId) -> CopyCount {
         match self {
             Traffic::Unordered(buffers) => buffers.max_finite_count(buffer),
             Traffic::Fifo(buffers, _) => buffers.max_finite_count(buffer),
@@ -207,7 +211,7 @@ impl Traffic {
     }
 
     /// Whether the buffer contains ω, or has overflowed.
-    pub fn is_saturated(&self, buffer: BufferId) -> bool {
+    pub(crate) fn is_saturated(&self, buffer: BufferId) -> bool {
         match self {
             Traffic::Unordered(buffers) => buffers.is_saturated(buffer),
             Traffic::Fifo(buffers, _) => buffers.is_saturated(buffer),
@@ -215,13 +219,13 @@ impl Traffic {
     }
 
     /// Whether an ordered channel has overflowed, so that the contents of the buffer are unknown.
-    pub fn is_overflow(&self, buffer: BufferId) -> bool {
+    pub(crate) fn is_overflow(&self, buffer: BufferId) -> bool {
         matches!(self, Traffic::Fifo(..)) && buffer == OVERFLOW
     }
 
     /// Compares two buffers of `addressee`. If `later` contains all of `earlier`, returns the
     /// messages of which it has more copies.
-    pub fn surplus(
+    pub(crate) fn surplus(
         &self,
         earlier: BufferId,
         later: BufferId,
@@ -241,7 +245,7 @@ impl Traffic {
 
     /// Returns a buffer with only the facts that satisfy `keeps`. The removed facts must be
     /// unordered, as timers are. To remove ordered messages, use [`Self::without`].
-    pub fn retain(&mut self, buffer: BufferId, keeps: impl Fn(FactId) -> bool) -> BufferId {
+    pub(crate) fn retain(&mut self, buffer: BufferId, keeps: impl Fn(FactId) -> bool) -> BufferId {
         match self {
             Traffic::Unordered(buffers) => {
                 let kept = buffers.contents(buffer).filter(|&(fact, _)| keeps(fact)).collect();
@@ -252,7 +256,7 @@ impl Traffic {
     }
 
     /// Returns a buffer without any copy of these facts.
-    pub fn without(&mut self, buffer: BufferId, removed: &[FactId]) -> BufferId {
+    pub(crate) fn without(&mut self, buffer: BufferId, removed: &[FactId]) -> BufferId {
         if let Traffic::Unordered(_) = self {
             return self.retain(buffer, |fact| !removed.contains(&fact));
         }
@@ -266,14 +270,14 @@ impl Traffic {
     }
 
     /// Returns a buffer with the messages of `earlier`, followed by those of `later`.
-    pub fn append(&mut self, earlier: BufferId, later: BufferId) -> BufferId {
+    pub(crate) fn append(&mut self, earlier: BufferId, later: BufferId) -> BufferId {
         let mut entries = self.entries(earlier);
         entries.extend(self.entries(later));
         self.intern_entries(entries)
     }
 
     /// Returns the image of a buffer under a symmetry, given the images of nodes and facts.
-    pub fn renamed(
+    pub(crate) fn renamed(
         &mut self,
         buffer: BufferId,
         node_images: &[NodeId],
@@ -328,7 +332,7 @@ impl Traffic {
     }
 
     /// The number of bytes that the tables may allocate at their next growth.
-    pub fn growth(&self) -> usize {
+    pub(crate) fn growth(&self) -> usize {
         match self {
             Traffic::Unordered(buffers) => buffers.growth(),
             Traffic::Fifo(buffers, _) => buffers.growth(),
@@ -336,7 +340,7 @@ impl Traffic {
     }
 
     /// Writes all buffers into a checkpoint.
-    pub fn save(&self, writer: &mut CheckpointWriter) -> io::Result<()> {
+    pub(crate) fn save(&self, writer: &mut CheckpointWriter) -> io::Result<()> {
         match self {
             Traffic::Unordered(buffers) => buffers.save(writer),
             Traffic::Fifo(buffers, _) => buffers.save(writer),
@@ -344,7 +348,7 @@ impl Traffic {
     }
 
     /// Restores what [`Self::save`] wrote. `self` must be new, and created with the same arguments.
-    pub fn restore(&mut self, reader: &mut CheckpointReader) -> io::Result<()> {
+    pub(crate) fn restore(&mut self, reader: &mut CheckpointReader) -> io::Result<()> {
         match self {
             Traffic::Unordered(buffers) => buffers.restore(reader),
             Traffic::Fifo(buffers, _) => buffers.restore(reader),

@@ -50,7 +50,7 @@ use std::ops::Range;
 
 /// Interns the buffers and inboxes of an unordered network.
 #[derive(Debug, Clone)]
-pub struct UnorderedBuffers {
+pub(crate) struct UnorderedBuffers {
     /// Each buffer is sorted by fact, and has no count of 0.
     buffers: ListInterner<FactCount, BufferId>,
     inboxes: ListInterner<FactId>,
@@ -79,7 +79,7 @@ struct FactDelivery {
 impl UnorderedBuffers {
     /// Creates a table with only the empty buffer. Pumped messages are counted up to `cap`, and
     /// `is_serial` says which nodes receive at most one message in a step.
-    pub fn new(cap: CopyCount, is_serial: &[bool], budget: &Budget) -> Self {
+    pub(crate) fn new(cap: CopyCount, is_serial: &[bool], budget: &Budget) -> Self {
         UnorderedBuffers {
             buffers: ListInterner::default(),
             inboxes: ListInterner::default(),
@@ -90,14 +90,17 @@ impl UnorderedBuffers {
     }
 
     /// Returns the buffer with these facts and counts, which must be sorted by fact.
-    pub fn intern(&mut self, contents: Vec<(FactId, CopyCount)>) -> BufferId {
+    pub(crate) fn intern(&mut self, contents: Vec<(FactId, CopyCount)>) -> BufferId {
         let entries: Vec<FactCount> =
             contents.into_iter().map(|(fact, copies)| FactCount { fact, copies }).collect();
         self.buffers.intern(&entries)
     }
 
     /// Returns the facts in a buffer with their counts, sorted by fact.
-    pub fn contents(&self, buffer: BufferId) -> impl Iterator<Item = (FactId, CopyCount)> + '_ {
+    pub(crate) fn contents(
+        &self,
+        buffer: BufferId,
+    ) -> impl Iterator<Item = (FactId, CopyCount)> + '_ {
         self.buffers.get(buffer).iter().map(|entry| (entry.fact, entry.copies))
     }
 
@@ -107,18 +110,18 @@ impl UnorderedBuffers {
     }
 
     /// The greatest count in a buffer, apart from ω.
-    pub fn max_finite_count(&self, buffer: BufferId) -> CopyCount {
+    pub(crate) fn max_finite_count(&self, buffer: BufferId) -> CopyCount {
         let counts = self.contents(buffer).map(|(_, copies)| copies);
         counts.filter(|&copies| copies != OMEGA).max().unwrap_or(0)
     }
 
-    pub fn is_saturated(&self, buffer: BufferId) -> bool {
+    pub(crate) fn is_saturated(&self, buffer: BufferId) -> bool {
         self.contents(buffer).any(|(_, copies)| copies == OMEGA)
     }
 
     /// If `later` *covers* `earlier`, meaning that it has at least as many copies of each fact,
     /// returns the facts of which it has more.
-    pub fn surplus(&self, earlier: BufferId, later: BufferId) -> Option<Vec<FactId>> {
+    pub(crate) fn surplus(&self, earlier: BufferId, later: BufferId) -> Option<Vec<FactId>> {
         let mut surplus = Vec::new();
         let mut unmatched = self.buffers.get(earlier);
         for (fact, copies) in self.contents(later) {
@@ -142,17 +145,17 @@ impl UnorderedBuffers {
     }
 
     /// The facts of an inbox, sorted.
-    pub fn inbox(&self, inbox: u32) -> &[FactId] {
+    pub(crate) fn inbox(&self, inbox: u32) -> &[FactId] {
         self.inboxes.get(inbox)
     }
 
     /// Returns the inbox that has only this fact.
-    pub fn singleton_inbox(&mut self, fact: FactId) -> u32 {
+    pub(crate) fn singleton_inbox(&mut self, fact: FactId) -> u32 {
         self.inboxes.intern(&[fact])
     }
 
     /// Returns the buffer with one more copy of each of `facts`.
-    pub fn send(
+    pub(crate) fn send(
         &mut self,
         buffer: BufferId,
         facts: &[FactId],
@@ -174,7 +177,7 @@ impl UnorderedBuffers {
 
     /// Returns how many copies of a delivered fact the delivery takes from the buffer `before`, or
     /// 1 if that has ω copies.
-    pub fn copies_taken(
+    pub(crate) fn copies_taken(
         &self,
         before: BufferId,
         delivery: BufferDelivery,
@@ -191,7 +194,7 @@ impl UnorderedBuffers {
     /// # Errors
     /// Fails if there are too many deliveries, or if the budget runs out.
     #[inline]
-    pub fn deliveries(
+    pub(crate) fn deliveries(
         &mut self,
         buffer: BufferId,
         addressee: NodeId,
@@ -291,17 +294,17 @@ impl UnorderedBuffers {
     }
 
     /// The number of bytes that the tables may allocate at their next growth.
-    pub fn growth(&self) -> usize {
+    pub(crate) fn growth(&self) -> usize {
         self.buffers.growth() + self.inboxes.growth() + self.deliveries.growth()
     }
 
     /// Writes all buffers into a checkpoint.
-    pub fn save(&self, writer: &mut CheckpointWriter) -> io::Result<()> {
+    pub(crate) fn save(&self, writer: &mut CheckpointWriter) -> io::Result<()> {
         writer.put(&self.buffers)
     }
 
     /// Restores what [`Self::save`] wrote. `self` must be new, and have the same cap.
-    pub fn restore(&mut self, reader: &mut CheckpointReader) -> io::Result<()> {
+    pub(crate) fn restore(&mut self, reader: &mut CheckpointReader) -> io::Result<()> {
         self.buffers = reader.get()?;
         Ok(())
     }

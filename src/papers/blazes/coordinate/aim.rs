@@ -22,7 +22,7 @@ const MAX_STATES: usize = 1 << 20;
 pub type PrintedModel = BTreeSet<String>;
 
 /// Returns the facts as the program writes them.
-pub fn print_model<'a>(
+pub(crate) fn print_model<'a>(
     program: &Program,
     facts: impl IntoIterator<Item = &'a LocatedFact>,
 ) -> PrintedModel {
@@ -30,7 +30,7 @@ pub fn print_model<'a>(
 }
 
 /// Returns whether a model contains all of these facts.
-pub fn has_all(model: &PrintedModel, facts: &[String]) -> bool {
+pub(crate) fn has_all(model: &PrintedModel, facts: &[String]) -> bool {
     facts.iter().all(|fact| model.contains(fact))
 }
 
@@ -51,7 +51,7 @@ impl KnownModels {
     }
 
     /// Returns whether `model` has been found, or may be among the models that have not.
-    pub fn may_contain(&self, model: &PrintedModel) -> bool {
+    pub(crate) fn may_contain(&self, model: &PrintedModel) -> bool {
         self.models.contains(model) || !self.is_complete
     }
 
@@ -81,7 +81,7 @@ pub enum Aim {
 
 impl Aim {
     /// Returns whether `model` is an intended outcome, or may be one that is not known yet.
-    pub fn may_be_met_by(&self, model: &PrintedModel) -> bool {
+    pub(crate) fn may_be_met_by(&self, model: &PrintedModel) -> bool {
         match self {
             Aim::Stratified(aim) => aim == model,
             Aim::OneOf(known) => known.may_contain(model),
@@ -95,7 +95,11 @@ impl Aim {
 ///
 /// Returns `None` if a cycle of rules passes through negation, if a rule fails or changes state in
 /// place, or if the computation reaches a limit.
-pub fn stratified(program: &Program, trees: &[Ast], budget: &Budget) -> Option<PrintedModel> {
+pub(super) fn stratified(
+    program: &Program,
+    trees: &[Ast],
+    budget: &Budget,
+) -> Option<PrintedModel> {
     // The model reads `@next` as "at once", with which `once` would never send. So it gets no
     // memory.
     let without_memory = |variant: &Program| {
@@ -131,7 +135,7 @@ pub fn stratified(program: &Program, trees: &[Ast], budget: &Budget) -> Option<P
 
 /// Returns the ultimate models of the program without faults. Uses the answer `before` if it has
 /// all of them, and searches for them otherwise.
-pub fn ultimate_models(
+pub(super) fn ultimate_models(
     program: &Program,
     before: &ProblemAnswer,
     budget: &Budget,

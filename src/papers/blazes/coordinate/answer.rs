@@ -224,7 +224,7 @@ fn list_messages(program: &Program, channels: &ChannelGraph, chosen: &BTreeSet<u
 }
 
 /// Describes a price, as in `11 (4 messages, 1 round, 2 waits)`.
-pub fn describe_price(price: Price, prices: Prices) -> String {
+pub(crate) fn describe_price(price: Price, prices: Prices) -> String {
     let messages = counted(price.messages, "message");
     let rounds = counted(price.rounds, "round");
     let waits = counted(price.waits, "wait");
@@ -232,7 +232,7 @@ pub fn describe_price(price: Price, prices: Prices) -> String {
 }
 
 /// Describes the cost of a run. `None` means that the run did not start to repeat itself.
-pub fn describe_run(run: Option<MeasuredRun>) -> String {
+pub(crate) fn describe_run(run: Option<MeasuredRun>) -> String {
     let Some(run) = run else { return "more than 400 rounds".to_string() };
     let messages = counted(run.messages as u64, "message");
     let rounds = counted(run.rounds as u64, "round");
@@ -243,12 +243,12 @@ pub fn describe_run(run: Option<MeasuredRun>) -> String {
 }
 
 /// Lists the facts of a model in one line, and at most 8 of them.
-pub fn describe_model(model: &PrintedModel) -> String {
+pub(crate) fn describe_model(model: &PrintedModel) -> String {
     listed(&model.iter().cloned().collect::<Vec<_>>(), 8)
 }
 
 /// Describes the result of the check of a plan.
-pub fn describe_check(trial: &PlanCheck) -> String {
+pub(crate) fn describe_check(trial: &PlanCheck) -> String {
     if let Some(failure) = &trial.failure {
         return failure.to_string();
     }
@@ -259,7 +259,7 @@ pub fn describe_check(trial: &PlanCheck) -> String {
 }
 
 /// Describes the intended outcome.
-pub fn describe_aim(aim: &Aim) -> String {
+pub(crate) fn describe_aim(aim: &Aim) -> String {
     let known = match aim {
         Aim::Stratified(model) => {
             return format!("the stratified model: {}", describe_model(model));
@@ -282,7 +282,7 @@ pub fn describe_aim(aim: &Aim) -> String {
 }
 
 /// Returns a note if the chosen plan does not lead to an intended outcome, or if that is unknown.
-pub fn aim_note(case: &CoordinateCase<'_>) -> Option<&'static str> {
+pub(crate) fn aim_note(case: &CoordinateCase<'_>) -> Option<&'static str> {
     case.chosen()?.trial.model.as_ref()?;
     match case.meets_aim() {
         Some(true) => None,
@@ -299,7 +299,7 @@ pub fn aim_note(case: &CoordinateCase<'_>) -> Option<&'static str> {
 
 /// Returns a warning if the chosen plan fails with a lost message, and the program without the plan
 /// is not known to fail.
-pub fn loss_warning(case: &CoordinateCase<'_>) -> Option<String> {
+pub(crate) fn loss_warning(case: &CoordinateCase<'_>) -> Option<String> {
     let loss = case.robustness.loss.as_ref()?;
     let effect = match &loss.property {
         Some(property) => format!("violates `{property}`"),
@@ -314,7 +314,7 @@ pub fn loss_warning(case: &CoordinateCase<'_>) -> Option<String> {
 }
 
 /// Describes the published rewrite P(S): its price, the result of its check, and the cost of a run.
-pub fn describe_full_rewrite(case: &CoordinateCase<'_>, full: &Coordinated) -> String {
+pub(crate) fn describe_full_rewrite(case: &CoordinateCase<'_>, full: &Coordinated) -> String {
     // A plan that does not work is not measured.
     let run = match full.trial.failure {
         None => format!("; a run takes {}", describe_run(full.trial.measured)),

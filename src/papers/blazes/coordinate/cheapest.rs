@@ -8,7 +8,7 @@ use good_lp::{
 
 /// A constraint that at least one of several options is selected.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct SelectionConstraint {
+pub(super) struct SelectionConstraint {
     /// The constraint applies only if all of these options are selected.
     pub if_selected: Vec<usize>,
     /// The options. At least one of them must be selected.
@@ -28,7 +28,10 @@ impl SelectionConstraint {
 ///
 /// # Panics
 /// Panics if the solver fails, which must not look like an impossible selection.
-pub fn cheapest_selection(costs: &[u64], constraints: &[SelectionConstraint]) -> Option<Vec<bool>> {
+pub(crate) fn cheapest_selection(
+    costs: &[u64],
+    constraints: &[SelectionConstraint],
+) -> Option<Vec<bool>> {
     if constraints.iter().any(|clause| clause.if_selected.is_empty() && clause.any_of.is_empty()) {
         return None;
     }

@@ -68,7 +68,7 @@ impl Price {
 
 /// Estimates prices from the numbers of nodes and messages.
 #[derive(Debug, Clone)]
-pub struct CostModel {
+pub(super) struct CostModel {
     nodes: u64,
     /// For each channel, the number of distinct messages of its relation in one simulated run.
     messages: Vec<u64>,
@@ -76,11 +76,11 @@ pub struct CostModel {
 
 impl CostModel {
     /// The price of a rule that waits for one sender.
-    pub const WAIT_FOR_SENDER: Price = Price { messages: 0, rounds: 0, waits: 1 };
+    pub(crate) const WAIT_FOR_SENDER: Price = Price { messages: 0, rounds: 0, waits: 1 };
 
     /// Simulates one run in rounds, and counts its messages. If the run does not start to repeat
     /// itself within the budget, only the messages of its beginning are counted.
-    pub fn new(program: &Program, channels: &ChannelGraph, budget: &Budget) -> Self {
+    pub(super) fn new(program: &Program, channels: &ChannelGraph, budget: &Budget) -> Self {
         let mut sent: BTreeMap<RelationId, BTreeSet<(NodeId, LocatedFact)>> = BTreeMap::new();
         for record in
             run(program, SchedulingPolicy::Fifo, &simulation_budget(program, budget)).records
@@ -99,7 +99,7 @@ impl CostModel {
     }
 
     /// Estimates the price of sealing one channel.
-    pub fn seal(&self, channel: usize, method: SealMethod) -> Price {
+    pub(super) fn seal(&self, channel: usize, method: SealMethod) -> Price {
         let announcements = self.nodes * self.nodes;
         match method {
             SealMethod::Counts => Price { messages: announcements, rounds: 1, waits: 0 },
@@ -111,19 +111,19 @@ impl CostModel {
 
     /// Estimates the price of a vote among channels that feed each other. The price covers
     /// acknowledgements, two rounds of questions and answers, and the announcement of the result.
-    pub fn vote(&self, channels: &[usize]) -> Price {
+    pub(super) fn vote(&self, channels: &[usize]) -> Price {
         let messages: u64 = channels.iter().map(|&channel| self.messages[channel]).sum();
         // Each node accounts for two questions, two answers and the result.
         Price { messages: messages + 5 * self.nodes, rounds: 7, waits: 0 }
     }
 
     /// Estimates the price of a rule that waits for all nodes.
-    pub fn wait_for_all(&self) -> Price {
+    pub(crate) fn wait_for_all(&self) -> Price {
         Price { messages: 0, rounds: 0, waits: self.nodes }
     }
 
     /// Estimates the price of a plan.
-    pub fn plan(&self, channels: &ChannelGraph, plan: &CoordinationPlan) -> Price {
+    pub(super) fn plan(&self, channels: &ChannelGraph, plan: &CoordinationPlan) -> Price {
         match plan {
             CoordinationPlan::Once(_) => Price::default(),
             CoordinationPlan::Seals(sealing) => self.sealing(channels, sealing),
@@ -166,7 +166,7 @@ impl CostModel {
 /// We compare what arrives in one run in rounds of each program. A plan may suppress a message that
 /// only a race produces, so a message counts as lost if it also arrives in each of some random runs
 /// of `before`, or if nothing of its relation arrives any more.
-pub fn silenced(
+pub(super) fn silenced(
     before: &Program,
     channels: &ChannelGraph,
     after: &Program,
@@ -210,7 +210,7 @@ pub fn silenced(
 /// of the same amount. A fact that is sent forever is only repeated, so nothing gets lost.
 ///
 /// Also returns `true` if the simulated run does not start to repeat itself within the budget.
-pub fn sending_once_loses_copies(
+pub(crate) fn sending_once_loses_copies(
     program: &Program,
     channels: &ChannelGraph,
     chosen: &BTreeSet<usize>,
@@ -257,7 +257,7 @@ pub struct MeasuredRun {
 
 /// Simulates one run in rounds and measures it. Returns `None` if it does not start to repeat
 /// itself within the budget.
-pub fn measure(program: &Program, budget: &Budget) -> Option<MeasuredRun> {
+pub(super) fn measure(program: &Program, budget: &Budget) -> Option<MeasuredRun> {
     let SimulationEnd::Closed(lasso) =
         run(program, SchedulingPolicy::Fifo, &simulation_budget(program, budget)).end
     else {

@@ -85,7 +85,7 @@ pub fn rewrite(
 /// Returns the text of the program with permanent events and messages. Facts lose their `@k`, and
 /// message relations get their exact persistence rule, `m(X)@next :- m(X)`, if they have none.
 /// Seals lead to the stratified model of this program.
-pub fn with_permanent_inputs(program: &Program, trees: &[Ast]) -> String {
+pub(crate) fn with_permanent_inputs(program: &Program, trees: &[Ast]) -> String {
     let names = UsedNames::of(program, trees);
     let mut items = merged_items(program, trees);
     items.retain(|item| !matches!(item.kind, ItemKind::Declaration(Declaration::Event(_))));

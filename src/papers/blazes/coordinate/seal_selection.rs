@@ -26,7 +26,7 @@ enum Choice {
 }
 
 /// The integer program that selects which points wait, and how their channels are sealed.
-pub struct SealSelection {
+pub(super) struct SealSelection {
     choices: Vec<Choice>,
     /// The price of each choice.
     costs: Vec<u64>,
@@ -35,7 +35,7 @@ pub struct SealSelection {
 
 impl SealSelection {
     /// Creates the integer program in which no point has to wait yet.
-    pub fn new(
+    pub(super) fn new(
         program: &Program,
         channels: &ChannelGraph,
         model: &CostModel,
@@ -54,7 +54,7 @@ impl SealSelection {
     }
 
     /// Returns the cheapest plan that is not excluded, or `None` if the solver finds none.
-    pub fn cheapest(&self) -> Option<Sealing> {
+    pub(super) fn cheapest(&self) -> Option<Sealing> {
         let selected = cheapest_selection(&self.costs, &self.constraints)?;
 
         let mut wait_for_all = BTreeSet::new();
@@ -85,7 +85,7 @@ impl SealSelection {
     }
 
     /// Excludes a failed plan, and all plans that wait for no more than it does.
-    pub fn exclude(&mut self, failed: &Sealing) {
+    pub(super) fn exclude(&mut self, failed: &Sealing) {
         let waits_for_more = |choice: &Choice| match choice {
             Choice::WaitForAll(point) => {
                 !failed.points.contains(point) || failed.by_sender.contains(point)

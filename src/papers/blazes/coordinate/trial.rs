@@ -103,7 +103,7 @@ impl PlanCheck {
 
 /// The program to coordinate.
 #[derive(Debug, Clone, Copy)]
-pub struct CoordinationProblem<'a> {
+pub(super) struct CoordinationProblem<'a> {
     /// The resolved program.
     pub program: &'a Program,
     /// The syntax trees from which the program was resolved.
@@ -115,7 +115,7 @@ pub struct CoordinationProblem<'a> {
 }
 
 /// Reads the text of a program with a plan. It has the restrictions and the faults of `original`.
-pub fn read_like(text: &str, original: &Program) -> ReadResult {
+pub(super) fn read_like(text: &str, original: &Program) -> ReadResult {
     let input = SourceInput::Text { name: "<coordinated>".to_string(), text: text.to_string() };
     let mut options = questions::rewrite::options_like(original);
     // The resolver needs to know of crashes, with which some lemmas are no goals.
@@ -129,7 +129,7 @@ pub fn read_like(text: &str, original: &Program) -> ReadResult {
 }
 
 /// Writes a plan as a program, and checks this program on the instance.
-pub fn check_plan(
+pub(super) fn check_plan(
     subject: CoordinationProblem<'_>,
     plan: &CoordinationPlan,
     aim: &Aim,

@@ -50,7 +50,7 @@ pub struct Annotation {
 
 impl Annotation {
     /// Returns whether the path is `OR` or `OW`.
-    pub fn is_order_sensitive(&self) -> bool {
+    pub(crate) fn is_order_sensitive(&self) -> bool {
         self.gate.is_some()
     }
 
@@ -122,7 +122,7 @@ impl FlowComponent {
     ///
     /// Unless the path lists them, these are the inputs of all paths that write, or of all paths if
     /// none writes (correction 1 in [`mod@super::infer`]).
-    pub fn racing_inputs(&self, path: &ComponentPath) -> Vec<usize> {
+    pub(crate) fn racing_inputs(&self, path: &ComponentPath) -> Vec<usize> {
         path.racing_inputs.clone().unwrap_or_else(|| self.default_racing_inputs())
     }
 
@@ -175,7 +175,7 @@ impl Stream {
     }
 
     /// Returns whether no component reads the stream.
-    pub fn is_sink(&self) -> bool {
+    pub(crate) fn is_sink(&self) -> bool {
         self.to.is_empty()
     }
 }
@@ -207,29 +207,29 @@ impl FlowGraph {
     }
 
     /// Returns the number of paths in all components.
-    pub fn path_count(&self) -> usize {
+    pub(crate) fn path_count(&self) -> usize {
         self.components.iter().map(|component| component.paths.len()).sum()
     }
 
     /// Returns the names of the streams with these indices.
-    pub fn stream_names(&self, streams: &[usize]) -> Vec<String> {
+    pub(crate) fn stream_names(&self, streams: &[usize]) -> Vec<String> {
         streams.iter().map(|&stream| self.streams[stream].name.clone()).collect()
     }
 
     /// Returns the name of an input: `Component.interface`.
-    pub fn input_name(&self, port: Port) -> String {
+    pub(crate) fn input_name(&self, port: Port) -> String {
         let component = &self.components[port.component];
         format!("{}.{}", component.name, component.inputs[port.interface])
     }
 
     /// Returns the name of an output: `Component.interface`.
-    pub fn output_name(&self, port: Port) -> String {
+    pub(crate) fn output_name(&self, port: Port) -> String {
         let component = &self.components[port.component];
         format!("{}.{}", component.name, component.outputs[port.interface])
     }
 
     /// Returns the name of a path: `Component: input → output`.
-    pub fn path_name(&self, id: PathId) -> String {
+    pub(crate) fn path_name(&self, id: PathId) -> String {
         let component = &self.components[id.component];
         let path = self.path(id);
         format!(

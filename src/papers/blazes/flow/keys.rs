@@ -17,7 +17,11 @@ use crate::flow::graph::{ColumnSet, InjectiveDependency, PathGate};
 
 /// Returns whether `key` completes the partitions of `gate`. No key completes the partitions of an
 /// unknown gate.
-pub fn is_compatible(gate: &PathGate, key: &ColumnSet, injective: &[InjectiveDependency]) -> bool {
+pub(crate) fn is_compatible(
+    gate: &PathGate,
+    key: &ColumnSet,
+    injective: &[InjectiveDependency],
+) -> bool {
     match gate {
         PathGate::Unknown => false,
         PathGate::Columns(columns) => key.is_subset(&determined_columns(columns, injective)),

@@ -86,7 +86,7 @@ pub enum AnomalyVerdict {
 impl FlowAnswer {
     /// Returns the indices of the streams with an anomaly. Where exploration has decided whether a
     /// stream is the same in every run, this overrules its label.
-    pub fn anomalies(&self) -> Vec<usize> {
+    pub(crate) fn anomalies(&self) -> Vec<usize> {
         let labels = &self.analysis.labelling.labels;
         let has_anomaly = |&stream: &usize| {
             let explored =

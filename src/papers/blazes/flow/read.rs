@@ -29,7 +29,7 @@ use shape::{Spellings, YamlEntry, YamlReader};
 use wiring::DeclaredStream;
 
 /// The maximum number of paths and streams together.
-pub const MAX_GRAPH_SIZE: usize = 2000;
+pub(crate) const MAX_GRAPH_SIZE: usize = 2000;
 
 /// The result of reading a description.
 #[derive(Debug, Default)]

@@ -11,18 +11,18 @@ use saphyr_parser::{Event, Marker, Parser, ScalarStyle};
 use std::collections::BTreeMap;
 
 /// The maximum size of a file, in bytes.
-pub const MAX_BYTES: usize = 1 << 20;
+pub(super) const MAX_BYTES: usize = 1 << 20;
 /// The maximum nesting depth.
-pub const MAX_DEPTH: usize = 32;
+pub(super) const MAX_DEPTH: usize = 32;
 /// The maximum number of values. The values of an alias count each time it is used.
-pub const MAX_VALUES: usize = 200_000;
+pub(super) const MAX_VALUES: usize = 200_000;
 
 /// The anchor number that saphyr gives to a value without an anchor (`&name`).
 const NO_ANCHOR: usize = 0;
 
 /// A value with its span.
 #[derive(Debug, Clone)]
-pub struct YamlNode {
+pub(crate) struct YamlNode {
     /// The span of the value in the text.
     pub span: Span,
     /// The value.
@@ -31,7 +31,7 @@ pub struct YamlNode {
 
 /// The three kinds of YAML values.
 #[derive(Debug, Clone)]
-pub enum YamlValue {
+pub(crate) enum YamlValue {
     /// A text. It is *plain* if it is neither quoted nor a block, and only then can it mean `null`
     /// or `true`.
     Scalar { text: String, is_plain: bool },
@@ -43,7 +43,7 @@ pub enum YamlValue {
 
 impl YamlNode {
     /// Describes the value for a message of the form "expected …, found …".
-    pub fn describe(&self) -> String {
+    pub(crate) fn describe(&self) -> String {
         match &self.kind {
             YamlValue::Scalar { text, is_plain: true } if text.is_empty() => "nothing".to_string(),
             YamlValue::Scalar { text, .. } => format!("`{}`", clipped(text)),
@@ -53,7 +53,7 @@ impl YamlNode {
     }
 
     /// Returns the text of a scalar.
-    pub fn text(&self) -> Option<&str> {
+    pub(crate) fn text(&self) -> Option<&str> {
         match &self.kind {
             YamlValue::Scalar { text, .. } => Some(text),
             _ => None,
@@ -61,7 +61,7 @@ impl YamlNode {
     }
 
     /// Returns the text of a plain scalar.
-    pub fn plain_text(&self) -> Option<&str> {
+    pub(crate) fn plain_text(&self) -> Option<&str> {
         match &self.kind {
             YamlValue::Scalar { text, is_plain: true } => Some(text),
             _ => None,
@@ -69,18 +69,18 @@ impl YamlNode {
     }
 
     /// Returns whether the value is empty or `null`.
-    pub fn is_null(&self) -> bool {
+    pub(crate) fn is_null(&self) -> bool {
         matches!(self.plain_text(), Some("" | "~" | "null" | "Null" | "NULL"))
     }
 
     /// Returns whether the value is a mapping, which `null` is not.
-    pub fn is_mapping(&self) -> bool {
+    pub(crate) fn is_mapping(&self) -> bool {
         matches!(self.kind, YamlValue::Mapping(_))
     }
 
     /// Returns the items of a list. `null` counts as an empty list, and any other value as a list
     /// with one item.
-    pub fn items(&self) -> &[YamlNode] {
+    pub(crate) fn items(&self) -> &[YamlNode] {
         match &self.kind {
             YamlValue::Sequence(items) => items,
             _ if self.is_null() => &[],
@@ -90,7 +90,7 @@ impl YamlNode {
 }
 
 /// Shortens a user's text with an ellipsis if it is too long to quote in a message.
-pub fn clipped(text: &str) -> String {
+pub(super) fn clipped(text: &str) -> String {
     const MAX_CHARS: usize = 40;
     if text.chars().count() <= MAX_CHARS {
         return text.to_string();
@@ -102,7 +102,7 @@ pub fn clipped(text: &str) -> String {
 ///
 /// # Errors
 /// If the text is not valid YAML, or exceeds a limit.
-pub fn parse(sources: &SourceMap, file: FileId) -> Result<YamlNode, Box<Diagnostic>> {
+pub(super) fn parse(sources: &SourceMap, file: FileId) -> Result<YamlNode, Box<Diagnostic>> {
     let text = &sources.file(file).text;
     let file_start = Span::new(file, 0, 0);
     if text.len() > MAX_BYTES {

@@ -5,11 +5,11 @@ use ldfi::{CrashMode, FaultSet, Specification, SynchronousRun, run};
 use semantics::budget::Budget;
 use semantics::rounds::global::RoundProgram;
 
-pub fn specification(eot: u64, eff: u64, crashes: usize) -> Specification {
+pub(crate) fn specification(eot: u64, eff: u64, crashes: usize) -> Specification {
     Specification { eot, eff, crashes, crash_mode: CrashMode::default() }
 }
 
-pub fn run_of(
+pub(crate) fn run_of(
     program: &Program,
     specification: &Specification,
     faults: &FaultSet,
@@ -19,12 +19,12 @@ pub fn run_of(
 }
 
 /// Returns the facts of one round, as the program writes them.
-pub fn round(program: &Program, run: &SynchronousRun, time: usize) -> Vec<String> {
+pub(crate) fn round(program: &Program, run: &SynchronousRun, time: usize) -> Vec<String> {
     run.rounds[time - 1].derived.iter().map(|fact| program.show_global_fact(fact)).collect()
 }
 
 /// Returns the outcome of a relation, as the program writes it.
-pub fn outcome(program: &Program, run: &SynchronousRun, relation: &str) -> Vec<String> {
+pub(crate) fn outcome(program: &Program, run: &SynchronousRun, relation: &str) -> Vec<String> {
     let of = program.relation_named(relation).expect("a relation");
     run.outcome
         .iter()
@@ -33,6 +33,6 @@ pub fn outcome(program: &Program, run: &SynchronousRun, relation: &str) -> Vec<S
         .collect()
 }
 
-pub fn node(program: &Program, name: &str) -> NodeId {
+pub(crate) fn node(program: &Program, name: &str) -> NodeId {
     program.node_ids().find(|&node| program.show_node(node) == name).expect("a node")
 }

@@ -13,7 +13,7 @@ use rustc_hash::FxHashMap;
 use semantics::rounds::specification::{Crash, CrashMode, Omission, Specification};
 
 /// The gate that always holds.
-pub const ALWAYS: GateId = 0;
+pub(crate) const ALWAYS: GateId = 0;
 
 /// A gate whose only rule has an empty body.
 fn constant_true() -> CircuitGate {
@@ -22,7 +22,7 @@ fn constant_true() -> CircuitGate {
 
 /// A circuit under construction, whose gates are numbered in the order of creation.
 #[derive(Debug)]
-pub struct CircuitBuilder {
+pub(super) struct CircuitBuilder {
     specification: Specification,
     gates: Vec<CircuitGate>,
     /// The bounds of settled gates if nothing is known about the switches.
@@ -35,7 +35,7 @@ pub struct CircuitBuilder {
 
 impl CircuitBuilder {
     /// Creates a builder that contains only the gate [`ALWAYS`].
-    pub fn new(specification: Specification) -> Self {
+    pub(super) fn new(specification: Specification) -> Self {
         let mut builder = CircuitBuilder {
             specification,
             gates: Vec::new(),
@@ -50,7 +50,7 @@ impl CircuitBuilder {
     }
 
     /// Adds a gate, which is not settled yet.
-    pub fn add(&mut self, gate: CircuitGate) -> GateId {
+    pub(super) fn add(&mut self, gate: CircuitGate) -> GateId {
         self.gates.push(gate);
         self.bounds.push(TruthBounds::known(false));
         self.settled.push(false);
@@ -58,12 +58,12 @@ impl CircuitBuilder {
     }
 
     /// Adds a gate without rules.
-    pub fn add_disjunction(&mut self) -> GateId {
+    pub(crate) fn add_disjunction(&mut self) -> GateId {
         self.add(CircuitGate::Rules(Vec::new()))
     }
 
     /// Adds a rule to a gate, which must not be settled.
-    pub fn add_rule(&mut self, gate: GateId, body: Vec<GateLiteral>) {
+    pub(super) fn add_rule(&mut self, gate: GateId, body: Vec<GateLiteral>) {
         assert!(!self.settled[gate as usize], "internal error: a rule for a gate that is settled");
         if let CircuitGate::Rules(rules) = &mut self.gates[gate as usize] {
             rules.push(body);
@@ -72,12 +72,12 @@ impl CircuitBuilder {
 
     /// Returns the bounds of a gate if nothing is known about the faults. If the gate is not
     /// settled, nothing is known about it.
-    pub fn bounds(&self, gate: GateId) -> TruthBounds {
+    pub(super) fn bounds(&self, gate: GateId) -> TruthBounds {
         if self.settled[gate as usize] { self.bounds[gate as usize] } else { TruthBounds::UNKNOWN }
     }
 
     /// Returns the gate of a switch, or `None` if the specification never allows the fault.
-    pub fn switch(&mut self, switch: Switch) -> Option<GateId> {
+    pub(super) fn switch(&mut self, switch: Switch) -> Option<GateId> {
         let switch = self.canonical(switch);
         if !self.can_be_on(switch) {
             return None;
@@ -118,13 +118,13 @@ impl CircuitBuilder {
     }
 
     /// Whether crashed nodes take no more steps.
-    pub fn crashes_stop_nodes(&self) -> bool {
+    pub(crate) fn crashes_stop_nodes(&self) -> bool {
         self.specification.crash_mode == CrashMode::Stops
     }
 
     /// Computes the bounds of gates, simplifies them, and adds them to the order of evaluation. All
     /// gates on which they depend must be in `gates` or already settled.
-    pub fn settle(&mut self, gates: &[GateId]) {
+    pub(super) fn settle(&mut self, gates: &[GateId]) {
         let mut vertices: FxHashMap<GateId, NodeIndex> = FxHashMap::default();
         let mut graph: DiGraph<GateId, ()> = DiGraph::new();
         for &gate in gates.iter().filter(|&&gate| !self.settled[gate as usize]) {
@@ -214,7 +214,7 @@ impl CircuitBuilder {
     }
 
     /// Returns the circuit, and the new number of each settled gate.
-    pub fn finish(self) -> (Circuit, Vec<Option<GateId>>) {
+    pub(super) fn finish(self) -> (Circuit, Vec<Option<GateId>>) {
         Circuit::in_order(&self.gates, &self.order)
     }
 }

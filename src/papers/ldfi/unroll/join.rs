@@ -11,11 +11,11 @@ use itertools::Itertools as _;
 use std::cmp::Reverse;
 
 /// The value of each variable of a rule, or `None` if it is not bound yet.
-pub type PartialBinding = Vec<Option<Value>>;
+pub(super) type PartialBinding = Vec<Option<Value>>;
 
 /// One way to match all positive atoms of a rule.
 #[derive(Debug, Clone)]
-pub struct BodyMatch {
+pub(super) struct BodyMatch {
     pub binding: PartialBinding,
     /// The fact that each atom matches, in source order.
     pub entries: Vec<EntryId>,
@@ -23,7 +23,7 @@ pub struct BodyMatch {
 
 /// The order in which the atoms of a rule are joined.
 #[derive(Debug, Clone)]
-pub struct GateJoinPlan<'r> {
+pub(super) struct GateJoinPlan<'r> {
     pub rule: &'r Rule,
     /// The atom that must match the given fact, if there is one.
     start: Option<usize>,
@@ -43,12 +43,12 @@ struct Level {
 
 impl<'r> GateJoinPlan<'r> {
     /// Creates a plan that finds all matches at once, without a start fact.
-    pub fn unrestricted(rule: &'r Rule) -> Self {
+    pub(super) fn unrestricted(rule: &'r Rule) -> Self {
         Self::new(rule, None)
     }
 
     /// Creates a plan in which the positive atom with this index must match a given start fact.
-    pub fn starting_at(rule: &'r Rule, atom: usize) -> Self {
+    pub(crate) fn starting_at(rule: &'r Rule, atom: usize) -> Self {
         Self::new(rule, Some(atom))
     }
 
@@ -76,7 +76,7 @@ impl<'r> GateJoinPlan<'r> {
     }
 
     /// Returns all matches of the rule. `start_fact` is the fact for the plan's start atom.
-    pub fn matches(
+    pub(super) fn matches(
         &self,
         table: &mut PossibleFacts,
         start_fact: Option<EntryId>,

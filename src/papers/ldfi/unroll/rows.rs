@@ -11,10 +11,10 @@ const MAX_ROWS: usize = 100_000;
 
 /// The distinct tuples that a group may contain for one aggregate, with their gates. The first
 /// value of each tuple is aggregated.
-pub type GatedMembers = BTreeMap<Vec<Value>, GateId>;
+pub(super) type GatedMembers = BTreeMap<Vec<Value>, GateId>;
 
 /// A possible row of a group.
-pub struct PossibleRow {
+pub(super) struct PossibleRow {
     /// The value of each aggregate, or `None` if one fails with a runtime error.
     pub values: Option<Vec<Value>>,
     /// The group has this row if all of these hold.
@@ -31,7 +31,7 @@ struct PossibleResults {
 ///
 /// # Errors
 /// Returns [`Bound::Facts`] if there are more than [`MAX_ROWS`].
-pub fn possible_rows(
+pub(super) fn possible_rows(
     aggregates: &[(AggregateFunction, GatedMembers)],
 ) -> Result<Vec<PossibleRow>, Bound> {
     // The Cartesian product of the results of the aggregates so far.

@@ -5,11 +5,11 @@ use dedalus::program::{Fact, RelationId, Value};
 use rustc_hash::FxHashMap;
 
 /// Identifies a fact by its position in the table.
-pub type EntryId = u32;
+pub(super) type EntryId = u32;
 
 /// A fact that may hold, with the gate that says whether it does.
 #[derive(Debug, Clone)]
-pub struct PossibleFact {
+pub(super) struct PossibleFact {
     pub fact: Fact,
     pub gate: GateId,
     /// Whether the fact is known never to hold.
@@ -18,7 +18,7 @@ pub struct PossibleFact {
 
 /// The facts of one round, in the order in which they were found.
 #[derive(Debug, Clone, Default)]
-pub struct PossibleFacts {
+pub(super) struct PossibleFacts {
     entries: Vec<PossibleFact>,
     ids: FxHashMap<Fact, EntryId>,
     /// The facts of each relation, in order.
@@ -35,33 +35,33 @@ struct Index {
 }
 
 impl PossibleFacts {
-    pub fn new(relations: usize) -> Self {
+    pub(super) fn new(relations: usize) -> Self {
         PossibleFacts { extents: vec![Vec::new(); relations], ..PossibleFacts::default() }
     }
 
-    pub fn relation_count(&self) -> usize {
+    pub(super) fn relation_count(&self) -> usize {
         self.extents.len()
     }
 
-    pub fn entries(&self) -> &[PossibleFact] {
+    pub(super) fn entries(&self) -> &[PossibleFact] {
         &self.entries
     }
 
     /// The number of facts, including impossible ones.
-    pub fn len(&self) -> usize {
+    pub(super) fn len(&self) -> usize {
         self.entries.len()
     }
 
-    pub fn entry(&self, id: EntryId) -> &PossibleFact {
+    pub(super) fn entry(&self, id: EntryId) -> &PossibleFact {
         &self.entries[id as usize]
     }
 
-    pub fn find(&self, fact: &Fact) -> Option<EntryId> {
+    pub(super) fn find(&self, fact: &Fact) -> Option<EntryId> {
         self.ids.get(fact).copied()
     }
 
     /// Adds a fact, which must not be in the table yet.
-    pub fn add(&mut self, fact: Fact, gate: GateId) -> EntryId {
+    pub(super) fn add(&mut self, fact: Fact, gate: GateId) -> EntryId {
         let id = self.entries.len() as EntryId;
         self.extents[fact.relation].push(id);
         self.ids.insert(fact.clone(), id);
@@ -70,18 +70,18 @@ impl PossibleFacts {
     }
 
     /// Marks a fact that never holds, so that it is ignored from now on.
-    pub fn mark_impossible(&mut self, id: EntryId) {
+    pub(crate) fn mark_impossible(&mut self, id: EntryId) {
         self.entries[id as usize].is_impossible = true;
     }
 
     /// Returns all facts of a relation, in order.
-    pub fn extent(&self, relation: RelationId) -> &[EntryId] {
+    pub(super) fn extent(&self, relation: RelationId) -> &[EntryId] {
         &self.extents[relation]
     }
 
     /// Returns the facts of a relation that have the values `key` in `columns`, in order. The index
     /// for these columns is created or updated on demand.
-    pub fn matching(
+    pub(super) fn matching(
         &mut self,
         relation: RelationId,
         columns: ColumnSet,
@@ -105,12 +105,12 @@ impl PossibleFacts {
 /// The columns of an index, with one bit for each. Columns beyond the first 64 are left out, so
 /// whoever looks up facts must compare their values again.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
-pub struct ColumnSet(u64);
+pub(super) struct ColumnSet(u64);
 
 impl ColumnSet {
     const CAPACITY: usize = u64::BITS as usize;
 
-    pub fn new(columns: impl Iterator<Item = usize>) -> Self {
+    pub(super) fn new(columns: impl Iterator<Item = usize>) -> Self {
         let mut bits = 0;
         for column in columns {
             if column < Self::CAPACITY {
@@ -120,12 +120,12 @@ impl ColumnSet {
         ColumnSet(bits)
     }
 
-    pub fn count(self) -> usize {
+    pub(super) fn count(self) -> usize {
         self.0.count_ones() as usize
     }
 
     /// Iterates over the columns in ascending order.
-    pub fn iter(self) -> impl Iterator<Item = usize> {
+    pub(super) fn iter(self) -> impl Iterator<Item = usize> {
         let end = Self::CAPACITY - self.0.leading_zeros() as usize;
         (0..end).filter(move |column| self.0 & (1 << column) != 0)
     }

@@ -14,7 +14,7 @@ use witness::provenance::rules::firings;
 
 /// All points of a run that an explanation can refer to.
 #[derive(Debug)]
-pub struct Moments<'g> {
+pub(super) struct Moments<'g> {
     /// The facts of rounds 1 to EOT.
     pub rounds: Vec<RankedMoment<'g>>,
     /// The snapshot after the last round.
@@ -26,7 +26,7 @@ pub struct Moments<'g> {
 impl<'g> Moments<'g> {
     /// Computes the moments of a run with faults. `observed` has the snapshots of the rounds that
     /// rules name.
-    pub fn new(
+    pub(super) fn new(
         program: &Program,
         global: &'g RoundProgram,
         run: &SynchronousRun,
@@ -47,7 +47,7 @@ impl<'g> Moments<'g> {
 
     /// Returns the round whose facts observer rules see for a node, which is 0 if it takes no step.
     /// `None` stands for a location that is unknown or not a node, and gives the last round.
-    pub fn last_round(&self, node: Option<NodeId>) -> usize {
+    pub(super) fn last_round(&self, node: Option<NodeId>) -> usize {
         node.map_or(self.rounds.len(), |node| self.last_steps[node])
     }
 }

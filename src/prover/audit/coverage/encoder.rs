@@ -26,7 +26,7 @@ pub(super) struct SubjectEncoder<'e> {
 }
 
 impl<'e> SubjectEncoder<'e> {
-    pub fn new(evaluator: ClauseEvaluator<'e>, system: &'e SymbolicSystem) -> Self {
+    pub(super) fn new(evaluator: ClauseEvaluator<'e>, system: &'e SymbolicSystem) -> Self {
         let rules = evaluator.rules;
         let mut encoding = system.encoding.clone();
         let mut given = EncodedFacts::new();
@@ -42,7 +42,7 @@ impl<'e> SubjectEncoder<'e> {
     }
 
     /// Returns everything that the translation claims to describe.
-    pub fn subjects(&mut self) -> Vec<Subject> {
+    pub(super) fn subjects(&mut self) -> Vec<Subject> {
         let ClauseEvaluator { program, rules } = self.evaluator;
         let mut subjects = Vec::new();
         for (relation, items) in items_by_head(program) {

@@ -23,7 +23,7 @@ pub(super) struct ReferenceRunner<'r> {
 
 impl ReferenceRunner<'_> {
     /// Returns what some items of a relation do in a state.
-    pub fn effects(
+    pub(super) fn effects(
         &mut self,
         relation: RelationId,
         items: &[Item],

@@ -20,7 +20,7 @@ use smt::terms::{SmtOperator, SmtTerm, Sort};
 use std::collections::BTreeMap;
 
 /// The solver sees symbols as the integers from this one on, which keeps the order of values.
-pub const FIRST_SYMBOL: i64 = 1 << 60;
+pub(crate) const FIRST_SYMBOL: i64 = 1 << 60;
 
 /// Tuples and sets are nested at most this deeply.
 const MAX_DEPTH: usize = 3;
@@ -37,7 +37,7 @@ const ANY_SCALAR: &Lattice = &Lattice::Max;
 
 /// A value whose shape is fixed, and whose integers and symbols the solver chooses.
 #[derive(Clone)]
-pub enum SymbolicValue {
+pub(super) enum SymbolicValue {
     Scalar(SmtTerm),
     /// The parts of a map are its keys and values in turn.
     Compound(CompoundShape, Vec<SymbolicValue>),
@@ -69,7 +69,7 @@ impl SymbolicValue {
 }
 
 /// A fact whose first value is its location.
-pub struct SymbolicFact {
+pub(super) struct SymbolicFact {
     pub relation: RelationId,
     pub values: Vec<SymbolicValue>,
 }
@@ -118,7 +118,7 @@ struct Boundary {
 }
 
 /// One match of the body of a rule, with the constraints on its values.
-pub struct BodyConstraints<'c> {
+pub(super) struct BodyConstraints<'c> {
     evaluator: ClauseEvaluator<'c>,
     /// The number of elements in each set or map that is guessed.
     set_size: usize,
@@ -142,7 +142,7 @@ pub struct BodyConstraints<'c> {
 }
 
 impl<'c> BodyConstraints<'c> {
-    pub fn new(evaluator: ClauseEvaluator<'c>, rule: &Rule, set_size: usize) -> Self {
+    pub(super) fn new(evaluator: ClauseEvaluator<'c>, rule: &Rule, set_size: usize) -> Self {
         let actor = SmtTerm::apply("actor", Vec::new(), Sort::Int);
         let mut body = BodyConstraints {
             evaluator,
@@ -162,18 +162,18 @@ impl<'c> BodyConstraints<'c> {
         body
     }
 
-    pub fn has_comparisons(&self) -> bool {
+    pub(crate) fn has_comparisons(&self) -> bool {
         !self.comparisons.is_empty()
     }
 
     /// Returns the formulas under which the rule fires, starting with one for each comparison.
-    pub fn conditions(&self) -> Vec<SmtTerm> {
+    pub(super) fn conditions(&self) -> Vec<SmtTerm> {
         let comparisons = self.comparisons.iter().map(Comparison::formula);
         comparisons.chain(self.required.iter().cloned()).collect()
     }
 
     /// Returns variants of [`Self::conditions`] in which a [`Boundary`] replaces its comparison.
-    pub fn boundaries(&self) -> Vec<Vec<SmtTerm>> {
+    pub(crate) fn boundaries(&self) -> Vec<Vec<SmtTerm>> {
         let mut boundaries = Vec::new();
         for (index, comparison) in self.comparisons.iter().enumerate() {
             for offset in [-1, 0, 1] {

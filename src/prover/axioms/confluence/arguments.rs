@@ -23,7 +23,7 @@ use analysis::Polarity;
 use dedalus::program::{Feature, Program, RelationId};
 
 /// Returns whether the flags of temporal polarity are true of all instances of a program.
-pub fn trusts_polarity(program: &Program, polarity: &Polarity) -> bool {
+pub(crate) fn trusts_polarity(program: &Program, polarity: &Polarity) -> bool {
     program.is_supported_by(analysis::theorem::supports)
         && program.computed_facts.is_none()
         && polarity.is_valid(program)
@@ -109,7 +109,7 @@ impl Prover<'_> {
     }
 
     /// Adds the `Late` and `Ever` claims about a component that follow from proved claims.
-    pub fn draw_conclusions(&mut self, component: &[PredicateId]) {
+    pub(crate) fn draw_conclusions(&mut self, component: &[PredicateId]) {
         if let Some(premises) = self.late_agreement_on_reads(component)
             && component.iter().all(|&predicate| self.is_computed_in_each_step(predicate))
         {
@@ -177,7 +177,7 @@ impl Prover<'_> {
 
     /// Checks, for a certificate, that a claim follows from the proved ones without a query.
     /// Returns the reason if it does.
-    pub fn recheck_argument(&mut self, claim: ClaimId) -> Option<&'static str> {
+    pub(crate) fn recheck_argument(&mut self, claim: ClaimId) -> Option<&'static str> {
         let predicate = match self.entries[claim].claim {
             ProofClaim::Ever(predicate)
             | ProofClaim::Late(predicate)
@@ -226,7 +226,7 @@ impl Prover<'_> {
     }
 
     /// Returns whether the proved claims give all fair runs the same outcome.
-    pub fn is_confluent(&self) -> bool {
+    pub(crate) fn is_confluent(&self) -> bool {
         self.output_predicates().into_iter().all(|output| self.outcome_agreement(output).is_some())
     }
 }

@@ -20,7 +20,7 @@ const FIRST_COMPOUND: i64 = 1 << 61;
 
 /// A fact of a table.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-pub struct NumericRow {
+pub(crate) struct NumericRow {
     /// Its columns, as integers.
     pub values: Vec<i64>,
     /// In a run, the first step in which it holds. In a state, 0.
@@ -31,7 +31,7 @@ pub struct NumericRow {
 
 /// The facts of a run or of a state, with integers for their values.
 #[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub struct NumericFacts {
+pub(crate) struct NumericFacts {
     pub rows: BTreeMap<RelationAspect, Vec<NumericRow>>,
     /// The integers that stand for the constants of the program, if a solver has chosen them. A
     /// constant has one for each of its sorts.
@@ -46,7 +46,7 @@ pub struct NumericFacts {
 impl NumericFacts {
     /// Returns the facts that a model of the solver has in some tables. `copies` maps each table to
     /// the predicate that stands for it in the query.
-    pub fn in_model(
+    pub(crate) fn in_model(
         rules: &ClausalProgram,
         copies: &BTreeMap<RelationAspect, PredicateId>,
         model: &PartialModel,
@@ -91,7 +91,7 @@ impl NumericFacts {
 
     /// Gives each constant the same integer in all sorts, which matching needs. That is the least
     /// one, because only the values of ordered sorts are small and must keep their order.
-    pub fn with_merged_constants(mut self) -> NumericFacts {
+    pub(crate) fn with_merged_constants(mut self) -> NumericFacts {
         let rows = self.rows.values_mut().chain(self.parts.values_mut()).flatten();
         for value in rows.flat_map(|row| &mut row.values) {
             let aliases = self.constants.values().find(|aliases| aliases.contains(value));
@@ -102,7 +102,7 @@ impl NumericFacts {
 
     /// Returns the integer that stands for a simulated value. As in the language, symbols come
     /// after all integers of a reasonable size, and tuples and sets come last.
-    pub fn encode(value: Value) -> i64 {
+    pub(crate) fn encode(value: Value) -> i64 {
         match value {
             Value::Int(integer) => integer,
             Value::Symbol(_) => FIRST_SYMBOL + value.hash_word() as i64,
@@ -111,12 +111,12 @@ impl NumericFacts {
     }
 
     /// Returns the facts of a table.
-    pub fn rows_of(&self, table: RelationAspect) -> &[NumericRow] {
+    pub(crate) fn rows_of(&self, table: RelationAspect) -> &[NumericRow] {
         self.rows.get(&table).map_or(&[], Vec::as_slice)
     }
 
     /// Returns the size of a state, without its ghosts.
-    pub fn row_count(&self) -> usize {
+    pub(crate) fn row_count(&self) -> usize {
         self.rows
             .iter()
             .filter(|((aspect, _), _)| *aspect != Aspect::Ever)
@@ -125,12 +125,12 @@ impl NumericFacts {
     }
 
     /// Adds a fact whose step does not matter.
-    pub fn add(&mut self, table: RelationAspect, values: Vec<i64>) {
+    pub(crate) fn add(&mut self, table: RelationAspect, values: Vec<i64>) {
         self.add_in_step(table, values, 0);
     }
 
     /// Notes that a fact holds in a step, which becomes its last one.
-    pub fn add_in_step(&mut self, table: RelationAspect, values: Vec<i64>, step: u64) {
+    pub(crate) fn add_in_step(&mut self, table: RelationAspect, values: Vec<i64>, step: u64) {
         let rows = self.rows.entry(table).or_default();
         match rows.binary_search_by(|row| row.values.cmp(&values)) {
             Ok(index) => rows[index].last_step = step,
@@ -141,12 +141,12 @@ impl NumericFacts {
     }
 
     /// Returns the ways to take a value apart.
-    pub fn parts_of(&self, destructor: Destructor, whole: i64) -> &[NumericRow] {
+    pub(crate) fn parts_of(&self, destructor: Destructor, whole: i64) -> &[NumericRow] {
         self.parts.get(&(destructor, whole)).map_or(&[], Vec::as_slice)
     }
 
     /// Notes how a simulated value can be taken apart, at any depth.
-    pub fn add_value(&mut self, value: Value) {
+    pub(crate) fn add_value(&mut self, value: Value) {
         let whole = Self::encode(value);
         // Values share their parts, so visiting each occurrence could take exponential time.
         if whole < FIRST_SYMBOL
@@ -177,7 +177,7 @@ impl NumericFacts {
     }
 
     /// Whether some integer is so large that it could be taken for another kind of value.
-    pub fn has_huge_integer(&self) -> bool {
+    pub(crate) fn has_huge_integer(&self) -> bool {
         self.originals.values().any(|value| value.integer().is_some())
     }
 
@@ -203,13 +203,13 @@ impl NumericFacts {
     }
 
     /// Whether a cube has a match that extends a binding, which must have room for its variables.
-    pub fn satisfies(&self, cube: &Cube, binding: &mut [Option<i64>]) -> bool {
+    pub(crate) fn satisfies(&self, cube: &Cube, binding: &mut [Option<i64>]) -> bool {
         Join { facts: self, binding, visits: 0 }.has_match(cube)
     }
 }
 
 /// Finds matches of a cube.
-pub struct CubeMatcher {
+pub(crate) struct CubeMatcher {
     cube: Cube,
     /// The values of its variables, after a successful match.
     pub binding: Vec<Option<i64>>,
@@ -218,13 +218,13 @@ pub struct CubeMatcher {
 }
 
 impl CubeMatcher {
-    pub fn new(cube: &Cube) -> CubeMatcher {
+    pub(crate) fn new(cube: &Cube) -> CubeMatcher {
         let variable_count = cube.variables().into_iter().max().map_or(0, |last| last + 1);
         CubeMatcher { cube: cube.clone(), binding: vec![None; variable_count], visits: 0 }
     }
 
     /// Whether the cube has a match among some facts.
-    pub fn matches(&mut self, facts: &NumericFacts) -> bool {
+    pub(crate) fn matches(&mut self, facts: &NumericFacts) -> bool {
         self.binding.fill(None);
         let mut join = Join { facts, binding: &mut self.binding, visits: 0 };
         let has_match = join.extend(&self.cube, 0, NO_DEADLINE, OnMatch::KeepBinding);
@@ -233,7 +233,7 @@ impl CubeMatcher {
     }
 
     /// Returns the distinct values of some variables in all matches.
-    pub fn project(&self, facts: &NumericFacts, variables: &[usize]) -> Vec<Vec<i64>> {
+    pub(crate) fn project(&self, facts: &NumericFacts, variables: &[usize]) -> Vec<Vec<i64>> {
         // Each match is excluded in turn, until there is no other.
         let mut matcher =
             CubeMatcher { cube: self.cube.clone(), binding: self.binding.clone(), visits: 0 };
@@ -251,7 +251,7 @@ impl CubeMatcher {
     }
 
     /// Whether the cube has a match in one of the states. It gives up after `max_visits`.
-    pub fn matches_any(&mut self, states: &[NumericFacts], max_visits: u64) -> bool {
+    pub(crate) fn matches_any(&mut self, states: &[NumericFacts], max_visits: u64) -> bool {
         states.iter().any(|state| self.visits < max_visits && self.matches(state))
     }
 }

@@ -13,7 +13,7 @@ const STAMP_KEYWORDS: [&str; 2] = ["from", "at"];
 const STAMP_VARIABLES: [&str; 2] = ["From", "At"];
 
 /// Whether a cube is about states and names no generated relation, so that a lemma can state it.
-pub fn is_writable(cube: &Cube, rules: &ClausalProgram) -> bool {
+pub(crate) fn is_writable(cube: &Cube, rules: &ClausalProgram) -> bool {
     let has_name = |predicate: PredicateId| {
         let whole = rules.merged_from(predicate).unwrap_or(predicate);
         let is_built_in = predicate == rules.node || Some(predicate) == rules.restarted;
@@ -23,7 +23,7 @@ pub fn is_writable(cube: &Cube, rules: &ClausalProgram) -> bool {
 }
 
 /// Returns a cube as a lemma would write it, such as `flying grant(#N), notin kept token(#N)`.
-pub fn show(cube: &Cube, program: &Program, rules: &ClausalProgram) -> String {
+pub(crate) fn show(cube: &Cube, program: &Program, rules: &ClausalProgram) -> String {
     let cube = with_whole_values(cube.clone(), rules);
     show_scope(&cube, &variable_names(&cube, program, rules), program, rules)
 }
@@ -104,7 +104,7 @@ fn show_scope(
 
 /// Returns an atom as a lemma would write it, given the texts of its columns. Those of a message
 /// may be followed by its stamp, as in `sent vote(#N, X) from M at 3`.
-pub fn show_atom(
+pub(crate) fn show_atom(
     program: &Program,
     rules: &ClausalProgram,
     (aspect, predicate): RelationAspect,

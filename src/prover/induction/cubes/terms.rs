@@ -16,7 +16,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// Returns for each variable the first column, or part of a value, in which it occurs. Returns
 /// `None` if a pattern does not fit the class of its value.
-pub fn variable_columns(cube: &Cube, rules: &ClausalProgram) -> Option<BTreeMap<usize, Column>> {
+pub(crate) fn variable_columns(
+    cube: &Cube,
+    rules: &ClausalProgram,
+) -> Option<BTreeMap<usize, Column>> {
     let mut columns = BTreeMap::new();
     for (table, row) in cube.atoms() {
         add_variables(&mut columns, row, rules.columns(*table));
@@ -51,7 +54,11 @@ fn pattern_columns(
 }
 
 /// Returns the literal that a value has these fields, this member or this entry.
-pub fn destructuring(destructor: Destructor, whole: &SmtTerm, parts: &[SmtTerm]) -> ClauseLiteral {
+pub(crate) fn destructuring(
+    destructor: Destructor,
+    whole: &SmtTerm,
+    parts: &[SmtTerm],
+) -> ClauseLiteral {
     let name = match destructor {
         Destructor::Fields => {
             let tuple = overloaded("tuple", parts.to_vec(), whole.sort());
@@ -68,7 +75,7 @@ pub fn destructuring(destructor: Destructor, whole: &SmtTerm, parts: &[SmtTerm])
 }
 
 /// A cube whose columns and sorts fit a program.
-pub struct CubeTerms<'t> {
+pub(crate) struct CubeTerms<'t> {
     cube: &'t Cube,
     rules: &'t ClausalProgram,
     /// The start of the names of its variables.
@@ -78,7 +85,7 @@ pub struct CubeTerms<'t> {
 
 impl<'t> CubeTerms<'t> {
     /// Returns `None` if columns or sorts do not fit. The predicates of the cube must exist.
-    pub fn new(cube: &'t Cube, rules: &'t ClausalProgram, prefix: &str) -> Option<Self> {
+    pub(crate) fn new(cube: &'t Cube, rules: &'t ClausalProgram, prefix: &str) -> Option<Self> {
         let columns = variable_columns(cube, rules)?;
         let terms = CubeTerms { cube, rules, prefix: prefix.to_string(), columns };
         let atoms_fit = cube.atoms().all(|(table, row)| terms.row(*table, row).is_some());
@@ -87,14 +94,14 @@ impl<'t> CubeTerms<'t> {
     }
 
     /// Returns the term for a variable of the cube.
-    pub fn variable(&self, number: usize) -> SmtTerm {
+    pub(crate) fn variable(&self, number: usize) -> SmtTerm {
         let (_, sort) = &self.columns[&number];
         SmtTerm::variable(format!("{}_{number}", self.prefix), sort.clone())
     }
 
     /// Returns the cube as a body about the state whose tables `copy_of` finds. The names of its
     /// helpers start with `name`.
-    pub fn encode(
+    pub(crate) fn encode(
         &self,
         encoding: &mut StepEncoding,
         name: &str,
@@ -141,7 +148,7 @@ impl<'t> CubeTerms<'t> {
     }
 
     /// Returns the arguments of an atom.
-    pub fn row(&self, table: RelationAspect, operands: &[Operand]) -> Option<Vec<SmtTerm>> {
+    pub(crate) fn row(&self, table: RelationAspect, operands: &[Operand]) -> Option<Vec<SmtTerm>> {
         self.terms_in(operands, &self.rules.columns(table))
     }
 

@@ -17,7 +17,7 @@ use std::collections::BTreeSet;
 /// What a step derives. The copies in `facts` and `carried` may also have facts at other nodes than
 /// the one that takes the step, and these mean nothing.
 #[derive(Debug, Clone, Default)]
-pub struct EncodedStep {
+pub(crate) struct EncodedStep {
     /// The facts that hold during the step.
     pub facts: EncodedFacts,
     /// The facts that the node carries into its next step.
@@ -32,7 +32,7 @@ impl StepEncoding {
     /// Only the rules for the predicates in `cone` apply. A fact for a numbered step does not count
     /// as a rule: [`crate::induction::system`] makes it part of the first state, or replaces its
     /// number by an event.
-    pub fn step(
+    pub(crate) fn step(
         &mut self,
         guard: &ClauseAtom,
         state: &EncodedFacts,
@@ -70,7 +70,7 @@ impl StepEncoding {
     }
 
     /// Like [`Self::step`], when nothing arrives.
-    pub fn idle_step(
+    pub(crate) fn idle_step(
         &mut self,
         guard: &ClauseAtom,
         state: &EncodedFacts,
@@ -81,7 +81,7 @@ impl StepEncoding {
 
     /// Returns the copy of a history predicate after a step of `actor`. `facts` has the facts of
     /// this step, and the history before it.
-    pub fn history_after(
+    pub(crate) fn history_after(
         &mut self,
         history: PredicateId,
         actor: &SmtTerm,
@@ -97,7 +97,7 @@ impl StepEncoding {
     }
 
     /// Returns a clause of the program as `node` evaluates it, with atoms that read `facts`.
-    pub fn instantiate(
+    pub(crate) fn instantiate(
         &self,
         clause: &NormalClause,
         node: &SmtTerm,

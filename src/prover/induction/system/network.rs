@@ -27,7 +27,7 @@ fn takes_input() -> ClauseLiteral {
 impl SymbolicSystem {
     /// Returns the variables `{letter}.0`, `{letter}.1`, … for the columns of a predicate, and for
     /// its stamp if it is a message. With the letter `X`, this extends the row of the encoding.
-    pub fn stamped_row(&self, predicate: PredicateId, letter: &str) -> Vec<SmtTerm> {
+    pub(crate) fn stamped_row(&self, predicate: PredicateId, letter: &str) -> Vec<SmtTerm> {
         let columns = self.encoding.program.columns((Aspect::Flying, predicate));
         columns
             .into_iter()
@@ -159,7 +159,11 @@ impl SymbolicSystem {
     }
 
     /// Returns the literal that a timer, or a message with its stamp, arrives in the step.
-    pub fn is_delivered(&self, predicate: PredicateId, stamped: &[SmtTerm]) -> ClauseLiteral {
+    pub(crate) fn is_delivered(
+        &self,
+        predicate: PredicateId,
+        stamped: &[SmtTerm],
+    ) -> ClauseLiteral {
         self.encoding.has(self.delivered.get(&predicate), stamped)
     }
 

@@ -18,7 +18,7 @@ use std::collections::BTreeSet;
 
 impl SymbolicSystem {
     /// Whether a snapshot may show facts of a predicate from the latest step.
-    pub fn shows_latest(&self, predicate: PredicateId) -> bool {
+    pub(crate) fn shows_latest(&self, predicate: PredicateId) -> bool {
         self.snapshot.contains_key(&predicate)
             && self.snapshot_step(predicate) != SnapshotStep::Next
     }

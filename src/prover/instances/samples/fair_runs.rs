@@ -24,7 +24,7 @@ const MAX_RUN_WORK: usize = 1 << 13;
 /// For the claims `Ever`, `Late` and `Stays`, the numbers of the relations for which simulated fair
 /// runs refute them.
 #[derive(Debug, Default)]
-pub struct RefutedClaims {
+pub(crate) struct RefutedClaims {
     /// Two runs differ in the facts that hold at some time.
     pub ever: BTreeSet<PredicateId>,
     /// Two runs differ in the facts that become permanently true.
@@ -37,7 +37,11 @@ pub struct RefutedClaims {
 
 impl RefutedClaims {
     /// Simulates a few fair runs of some random instances.
-    pub fn simulate(program: &Program, rules: &ClausalProgram, budget: &Budget) -> RefutedClaims {
+    pub(crate) fn simulate(
+        program: &Program,
+        rules: &ClausalProgram,
+        budget: &Budget,
+    ) -> RefutedClaims {
         let generator = InstanceGenerator::with_rules(program, rules);
         let mut refuted = RefutedClaims::default();
         for seed in 0..INSTANCES {

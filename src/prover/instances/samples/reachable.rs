@@ -39,7 +39,7 @@ const WORK_PER_ROW: u64 = 2;
 
 /// One of two sets of sampled states.
 #[derive(Clone, Copy)]
-pub enum SampleSet {
+pub(crate) enum SampleSet {
     /// The states to which guesses are fitted.
     Training,
     /// States of other and longer runs, which test a guess before it is suggested to the user.
@@ -47,7 +47,7 @@ pub enum SampleSet {
 }
 
 /// Returns distinct states of random runs in a random order, and the work that they took.
-pub fn sample_states(
+pub(crate) fn sample_states(
     program: &Program,
     rules: &ClausalProgram,
     set: SampleSet,
@@ -128,14 +128,14 @@ fn add_states_of_run(states: &mut BTreeSet<NumericFacts>, mut recorder: Recorder
 }
 
 /// A simulated step without a fault.
-pub struct SampledStep {
+pub(crate) struct SampledStep {
     pub before: Rc<NumericFacts>,
     pub after: Rc<NumericFacts>,
     pub record: StepRecord,
 }
 
 /// Returns the steps of random runs in which the `may` rules with a limit soon stop.
-pub fn sample_steps(
+pub(crate) fn sample_steps(
     program: &Program,
     rules: &ClausalProgram,
     budget: &Budget,
@@ -189,7 +189,7 @@ pub struct SimulatedViolation {
 }
 
 /// Repeats the runs of [`SampleSet::Training`] until a state matches a cube, and shortens that run.
-pub fn find_violation(
+pub(crate) fn find_violation(
     program: &Program,
     rules: &ClausalProgram,
     cube: &Cube,

@@ -30,7 +30,7 @@ pub(super) struct Recorder<'r> {
 }
 
 impl<'r> Recorder<'r> {
-    pub fn new(
+    pub(super) fn new(
         simulation: Simulation<'r>,
         scheduler: Scheduler,
         rules: &'r ClausalProgram,
@@ -38,7 +38,7 @@ impl<'r> Recorder<'r> {
         Self::start(simulation, Steps::Random(Box::new(scheduler)), rules)
     }
 
-    pub fn replaying(
+    pub(crate) fn replaying(
         simulation: Simulation<'r>,
         steps: Vec<ScheduledStep>,
         rules: &'r ClausalProgram,
@@ -67,7 +67,7 @@ impl<'r> Recorder<'r> {
     }
 
     /// Returns `None` at the end of the run, or if the step fails.
-    pub fn take_step(&mut self) -> Option<StepRecord> {
+    pub(super) fn take_step(&mut self) -> Option<StepRecord> {
         let record = match &mut self.steps {
             Steps::Random(scheduler) => scheduler.take_step(&mut self.simulation)?,
             Steps::Given(steps) => self.simulation.deliver(&steps.next()?).ok()?,
@@ -127,7 +127,7 @@ impl<'r> Recorder<'r> {
     }
 
     /// Returns the past, along with what the nodes have now.
-    pub fn current_state(&mut self) -> NumericFacts {
+    pub(crate) fn current_state(&mut self) -> NumericFacts {
         let mut state = self.past.clone();
         for node in self.encoder.program.node_ids() {
             self.add_kept(&mut state, node);

@@ -214,7 +214,7 @@ impl ClauseBuilder<'_, '_> {
 impl Translator<'_> {
     /// Returns the term for a constant, and records it for the axioms about values. Of tuples and
     /// sets, only the contents are recorded.
-    pub fn constant(&mut self, value: Value, class: ClassIndex) -> SmtTerm {
+    pub(crate) fn constant(&mut self, value: Value, class: ClassIndex) -> SmtTerm {
         let sort = Classes::placeholder(class);
         match value.compound().map(|compound| (compound.shape(), compound.parts())) {
             Some((CompoundShape::Tuple, parts)) => {

@@ -33,7 +33,7 @@ struct AggregateColumn<'r> {
 impl ClauseBuilder<'_, '_> {
     /// Adds the clauses that derive the head from the body. With `step`, they apply only in the
     /// step with this number.
-    pub fn add_clauses(
+    pub(crate) fn add_clauses(
         mut self,
         kind: RuleKind,
         step: Option<u64>,

@@ -18,7 +18,7 @@ pub(super) enum Argument {
 }
 
 impl Argument {
-    pub fn term(&self) -> Option<SmtTerm> {
+    pub(super) fn term(&self) -> Option<SmtTerm> {
         if let Argument::Given(term) = self { Some(term.clone()) } else { None }
     }
 
@@ -29,7 +29,7 @@ impl Argument {
 
 /// What two atoms must have in common to share a projection.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
-pub struct ProjectionKey {
+pub(crate) struct ProjectionKey {
     relation: RelationId,
     /// For each argument, its number if it is a wildcard.
     wildcards: Vec<Option<u32>>,

@@ -20,7 +20,7 @@ use witness::why::readings::{MessageArrival, ReadingFinder, RuleOutcome, RuleRea
 const MAX_MOVES_PER_SIDE: usize = 6;
 
 /// The run that trials vary, with its happens-before order and the provenance of its facts.
-pub struct BaseRun<'r> {
+pub(super) struct BaseRun<'r> {
     pub program: &'r Program,
     pub records: &'r [StepRecord],
     pub causes: HappensBefore,
@@ -29,7 +29,7 @@ pub struct BaseRun<'r> {
 
 /// A variation of a run, and what must be different in it. A variation has the same steps, except
 /// that some deliveries come earlier or later.
-pub struct RaceTrial {
+pub(super) struct RaceTrial {
     /// The steps of the variation.
     pub variation: Variation,
     /// What the rule must read differently.
@@ -45,7 +45,7 @@ pub struct RaceTrial {
 /// `holding` has facts that match the positive atoms of the rule, and `pattern` is its negated atom
 /// with the variables bound.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Flip {
+pub(super) enum Flip {
     /// The rule fires in the base run. In the corresponding step of the variation, the same facts
     /// are true, but a negated literal is false.
     Blocked { holding: Vec<Fact>, pattern: FactPattern },
@@ -65,7 +65,7 @@ pub enum Flip {
 impl Flip {
     /// Returns whether the flip occurs in a simulated variation, whose step `step_index`
     /// corresponds to the examined step of the base run.
-    pub fn occurs_in(
+    pub(crate) fn occurs_in(
         &self,
         program: &Program,
         rule: &Rule,
@@ -123,7 +123,7 @@ struct Application<'a> {
 
 impl BaseRun<'_> {
     /// Returns the trials for a site, in the step in which its rule fires or fails.
-    pub fn trials(&mut self, site: &RaceSite, reading: &RuleReading) -> Vec<RaceTrial> {
+    pub(super) fn trials(&mut self, site: &RaceSite, reading: &RuleReading) -> Vec<RaceTrial> {
         let rule = &self.program.rules[reading.rule];
         let step = reading.step;
         let application = match (&reading.outcome, site) {
@@ -366,7 +366,7 @@ fn is_same_group(rule: &Rule, first: &Fact, second: &Fact) -> bool {
 }
 
 /// Returns the messages of some deliveries, each with its sender.
-pub fn messages(
+pub(super) fn messages(
     records: &[StepRecord],
     arrivals: &BTreeSet<MessageArrival>,
 ) -> BTreeSet<(LocatedFact, NodeId)> {

@@ -15,7 +15,7 @@ use verify::probe::{BodyTruth, Prober, last_step_with};
 use verify::simplify::slice::slice_for;
 
 /// Returns the limits that some run is known to reach, in the order of the source.
-pub fn reached_limits(analysis: &Analysis, prober: &Prober<'_>) -> Vec<Span> {
+pub(super) fn reached_limits(analysis: &Analysis, prober: &Prober<'_>) -> Vec<Span> {
     let (limits, probes): (Vec<Span>, Vec<Rule>) =
         limit_probes(prober.program, analysis).into_iter().unzip();
     let mut reached = BTreeSet::new();

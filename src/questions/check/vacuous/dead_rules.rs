@@ -18,7 +18,7 @@ struct Hypothesis<'p> {
 }
 
 /// Finds out whether each rule fires, and explains those that never do.
-pub fn find<'p>(
+pub(super) fn find<'p>(
     prober: &Prober<'_>,
     rules: &[&'p Rule],
     sampling: SamplingGoal,
@@ -54,7 +54,10 @@ pub fn find<'p>(
 }
 
 /// Returns the dead rules that are not known to fire in a variant of the instance.
-pub fn not_seen_firing<'p>(variant: &Prober<'_>, dead: &[DeadRule<'p>]) -> Vec<DeadRule<'p>> {
+pub(crate) fn not_seen_firing<'p>(
+    variant: &Prober<'_>,
+    dead: &[DeadRule<'p>],
+) -> Vec<DeadRule<'p>> {
     let bodies: Vec<Rule> = dead.iter().map(|dead| dead.rule.clone()).collect();
     dead.iter()
         .zip(variant.probe(&bodies))
@@ -67,7 +70,7 @@ pub fn not_seen_firing<'p>(variant: &Prober<'_>, dead: &[DeadRule<'p>]) -> Vec<D
 ///
 /// From `goal`, this goes back to the nearest dead rule. If that rule has an atom that is never
 /// true, the walk goes on from the relation of the atom, and so on.
-pub fn root_cause<'p>(
+pub(crate) fn root_cause<'p>(
     program: &'p Program,
     prober: &Prober<'_>,
     goal: RelationId,
@@ -94,7 +97,7 @@ pub fn root_cause<'p>(
 /// Combines the explanations that several instances give for one dead rule into one that is true of
 /// all. That is the literal which is evaluated last, since a longer body is false whenever a
 /// shorter one is. Each explanation is a literal, and whether it is never true even by itself.
-pub fn common_explanation<'p>(
+pub(crate) fn common_explanation<'p>(
     program: &Program,
     rule: &'p Rule,
     explanations: &BTreeSet<(Span, bool)>,

@@ -21,7 +21,7 @@ const MAX_COMBINATIONS: usize = 1 << 12;
 /// A literal is not reported if it is true in one of the `variants` of the instance, such as one
 /// that allows a restart. Neither is an atom that depends on `dead_heads`, the relations with dead
 /// rules, which are the better explanation.
-pub fn find<'p>(
+pub(super) fn find<'p>(
     property: &'p Property,
     rule: &'p Rule,
     prober: &Prober<'_>,

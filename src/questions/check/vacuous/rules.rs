@@ -12,12 +12,12 @@ use std::collections::{BTreeSet, VecDeque};
 /// Returns the written rules that nodes evaluate and that are meant to fire. That excludes the
 /// rules of ready-made properties, rules that derive or need a forbidden relation, and rules that a
 /// `const` has switched off.
-pub fn protocol_rules(program: &Program) -> Vec<&Rule> {
+pub(crate) fn protocol_rules(program: &Program) -> Vec<&Rule> {
     rules_not_forbidden_by(program, &program.properties)
 }
 
 /// Like [`protocol_rules`], but only these properties forbid relations.
-pub fn rules_not_forbidden_by<'p>(
+pub(crate) fn rules_not_forbidden_by<'p>(
     program: &'p Program,
     properties: impl IntoIterator<Item = &'p Property>,
 ) -> Vec<&'p Rule> {
@@ -36,7 +36,7 @@ pub fn rules_not_forbidden_by<'p>(
 /// Returns the written rules with several positive atoms that can violate these properties, each
 /// with its property. A rule that needs a forbidden relation is left out, because that atom is
 /// meant to be false.
-pub fn violating_joins<'p>(
+pub(crate) fn violating_joins<'p>(
     program: &'p Program,
     properties: &[&'p Property],
 ) -> Vec<(&'p Property, &'p Rule)> {
@@ -67,7 +67,7 @@ pub fn violating_joins<'p>(
 
 /// Keeps the rules whose body the user wrote, except for those that only persist facts. A rule that
 /// changes several columns of a table counts once.
-pub fn written_rules<'p>(
+pub(crate) fn written_rules<'p>(
     program: &Program,
     rules: impl IntoIterator<Item = &'p Rule>,
 ) -> Vec<&'p Rule> {
@@ -194,7 +194,7 @@ fn sole_trigger(program: &Program, rule: &Rule) -> Option<RelationId> {
 
 /// Returns the rules that can contribute to a fact of `goal` through positive atoms, in
 /// breadth-first order from `goal`.
-pub fn contributing_rules(program: &Program, goal: RelationId) -> Vec<&Rule> {
+pub(crate) fn contributing_rules(program: &Program, goal: RelationId) -> Vec<&Rule> {
     let mut queue = VecDeque::from([goal]);
     let mut visited = BTreeSet::from([goal]);
     let mut rules = Vec::new();
@@ -212,7 +212,7 @@ pub fn contributing_rules(program: &Program, goal: RelationId) -> Vec<&Rule> {
 }
 
 /// Returns a rule to probe whose body is just one atom of `rule`.
-pub fn isolate_atom(program: &Program, rule: &Rule, atom: &Atom) -> Rule {
+pub(crate) fn isolate_atom(program: &Program, rule: &Rule, atom: &Atom) -> Rule {
     let relation = program.relation(atom.relation);
     let is_merged = relation.lattice.is_some();
     let mut atom =

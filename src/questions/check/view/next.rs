@@ -11,7 +11,7 @@ use verify::answer::ReplayedViolation;
 use verify::{Basis, GoalStatus, Scope, Verdict};
 
 /// Returns the last part of the answer.
-pub fn part<'a>(case: &CheckCase<'_>) -> DocumentPart<'a> {
+pub(super) fn part<'a>(case: &CheckCase<'_>) -> DocumentPart<'a> {
     let mut steps = Vec::new();
     steps.extend(view::advice_on_false_lemma(case));
     steps.extend(advice_on_specification(case.program));

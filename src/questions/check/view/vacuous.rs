@@ -50,7 +50,7 @@ fn never_fires(sources: &SourceMap, dead: &DeadRule<'_>) -> String {
 }
 
 /// Returns the warning about rules that never fire.
-pub fn dead_rules(case: &CheckCase<'_>) -> Option<Diagnostic> {
+pub(crate) fn dead_rules(case: &CheckCase<'_>) -> Option<Diagnostic> {
     let (first, others) = case.vacuity?.dead.split_first()?;
     let label = |dead: &DeadRule<'_>| match dead.lacking {
         Some(_) => "never true",
@@ -83,7 +83,7 @@ pub fn dead_rules(case: &CheckCase<'_>) -> Option<Diagnostic> {
 }
 
 /// Returns the warning about a literal that makes a property hold.
-pub fn false_literal(
+pub(crate) fn false_literal(
     case: &CheckCase<'_>,
     FalseLiteral { property, rule, literal, values }: &FalseLiteral<'_>,
 ) -> Diagnostic {
@@ -119,7 +119,10 @@ pub fn false_literal(
 }
 
 /// Returns the warning about a property that reads a relation at a node that never has it.
-pub fn wrong_node(case: &CheckCase<'_>, WrongNode { read, holders }: &WrongNode<'_>) -> Diagnostic {
+pub(crate) fn wrong_node(
+    case: &CheckCase<'_>,
+    WrongNode { read, holders }: &WrongNode<'_>,
+) -> Diagnostic {
     let program = case.program;
     let property = program.show_property(read.property);
     let relation = program.source_name(read.relation);
@@ -134,7 +137,7 @@ pub fn wrong_node(case: &CheckCase<'_>, WrongNode { read, holders }: &WrongNode<
 }
 
 /// Returns the warning about limits that may end a livelock.
-pub fn reached_limits(case: &CheckCase<'_>) -> Option<Diagnostic> {
+pub(crate) fn reached_limits(case: &CheckCase<'_>) -> Option<Diagnostic> {
     const LABEL: &str = "stops the counter in some run";
     let limits = &case.vacuity?.limits;
     let (&first, others) = limits.split_first()?;
@@ -208,7 +211,7 @@ pub(super) fn firing_counts<'a>(case: &CheckCase<'_>) -> Option<DocumentPart<'a>
 }
 
 /// Returns the sentences that say why a `reachable` property is violated.
-pub fn why_unreached(case: &CheckCase<'_>, property: &Property) -> Vec<Text> {
+pub(crate) fn why_unreached(case: &CheckCase<'_>, property: &Property) -> Vec<Text> {
     let name = &case.program.relation(property.relation).name;
     let mut sentences = vec![format!("No run has a fact of `{name}`.").into()];
     if case.program.environment.inputs.iter().any(|input| input.limit.is_some()) {
@@ -225,7 +228,7 @@ pub fn why_unreached(case: &CheckCase<'_>, property: &Property) -> Vec<Text> {
 }
 
 /// Returns the sentences about all violated `reachable` properties.
-pub fn all_unreached(case: &CheckCase<'_>) -> Vec<Text> {
+pub(crate) fn all_unreached(case: &CheckCase<'_>) -> Vec<Text> {
     unreached(case.program, case.answer)
         .into_iter()
         .flat_map(|property| why_unreached(case, property))

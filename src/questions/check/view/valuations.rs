@@ -12,7 +12,7 @@ const MAX_CASES: usize = 20;
 
 /// Returns the start of a positive verdict, which says for which values it holds. It is empty
 /// without unknown inputs.
-pub fn scope(searched: Option<&SearchedCases>) -> &'static str {
+pub(super) fn scope(searched: Option<&SearchedCases>) -> &'static str {
     match searched {
         Some(searched) if searched.has_assumptions => {
             "for all values of the unknown inputs that satisfy the assumptions, "
@@ -23,7 +23,7 @@ pub fn scope(searched: Option<&SearchedCases>) -> &'static str {
 }
 
 /// Returns the rows that name the unknown inputs and the case of the answer, and count all cases.
-pub fn summary_rows(searched: &SearchedCases) -> Vec<LabeledRow> {
+pub(super) fn summary_rows(searched: &SearchedCases) -> Vec<LabeledRow> {
     let mut rows = vec![LabeledRow::new("unknown", searched.unknowns.as_str())];
     if let Some(case) = searched.answered() {
         rows.push(LabeledRow::new("values", case.valuation.as_str()));
@@ -54,7 +54,7 @@ fn count_by_verdict(searched: &SearchedCases) -> String {
 
 /// Returns the end of a statement that is true only of the valuation whose runs the answer shows.
 /// It is empty if there is none.
-pub fn of_one_valuation(searched: Option<&SearchedCases>) -> String {
+pub(crate) fn of_one_valuation(searched: Option<&SearchedCases>) -> String {
     match searched.and_then(SearchedCases::valuation) {
         Some(valuation) => format!(" for {valuation}"),
         None => String::new(),
@@ -62,7 +62,7 @@ pub fn of_one_valuation(searched: Option<&SearchedCases>) -> String {
 }
 
 /// Lists the merged cases with their verdicts.
-pub fn case_rows(searched: &SearchedCases) -> Vec<LabeledRow> {
+pub(crate) fn case_rows(searched: &SearchedCases) -> Vec<LabeledRow> {
     // The largest groups say the most.
     let mut groups = Vec::from_iter(&searched.groups);
     groups.sort_by_key(|group| Reverse(group.size));

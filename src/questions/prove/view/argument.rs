@@ -11,7 +11,7 @@ use verify::restriction::Restriction;
 use verify::{Goal, GoalStatus};
 
 /// Returns the parts that only a page has, if all goals are proved.
-pub fn parts<'a>(proof: &ProveCase<'a>) -> Vec<DocumentPart<'a>> {
+pub(super) fn parts<'a>(proof: &ProveCase<'a>) -> Vec<DocumentPart<'a>> {
     if !proof.is_proved() {
         return Vec::new();
     }

@@ -10,7 +10,7 @@ use prover::{CandidateCounterexample, HintStatus, Remedy};
 use verify::{Goal, GoalStatus, Verdict};
 
 /// Returns the suggestions, as clauses without a full stop.
-pub fn steps(proof: &ProveCase<'_>) -> Vec<String> {
+pub(super) fn steps(proof: &ProveCase<'_>) -> Vec<String> {
     let mut steps = Vec::from_iter(view::advice_on_false_lemma(&proof.case()));
     if may_extend_to_restarts(proof) {
         let step =

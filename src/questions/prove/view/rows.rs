@@ -15,7 +15,7 @@ use verify::restriction::{self, Restriction};
 use verify::{Goal, GoalStatus, Problem, Verdict};
 
 /// Returns the rows that are shown without `--verbose`.
-pub fn rows(proof: &ProveCase<'_>) -> Vec<LabeledRow> {
+pub(super) fn rows(proof: &ProveCase<'_>) -> Vec<LabeledRow> {
     let mut rows = basis_rows(proof);
     rows.extend(goal_rows(proof));
     rows.extend(own_instance_rows(proof));

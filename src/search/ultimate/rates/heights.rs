@@ -24,7 +24,7 @@ use semantics::budget::{Bound, Budget};
 use std::collections::VecDeque;
 
 /// The result of the search.
-pub enum HeightsResult {
+pub(super) enum HeightsResult {
     /// A height for each state of the quotient, such that (1) holds.
     Heights(Vec<i64>),
     /// For each message, the copies that a cycle sends minus those that it delivers. Their total
@@ -38,7 +38,7 @@ pub enum HeightsResult {
 ///
 /// # Errors
 /// Returns an error if a limit is reached.
-pub fn search(
+pub(super) fn search(
     quotient: &Quotient,
     prices: &[i64],
     budget: &Budget,

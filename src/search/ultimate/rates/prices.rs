@@ -25,7 +25,7 @@
 //! method terminates.
 
 /// The basis of the simplex method.
-pub struct Simplex {
+pub(super) struct Simplex {
     rows: Vec<Row>,
     /// The determinant of the basis. It is positive.
     denominator: i128,
@@ -70,7 +70,7 @@ impl Row {
 
 impl Simplex {
     /// Creates the initial basis, with no cycles. `total_gain` is the vector w.
-    pub fn new(total_gain: &[i128]) -> Self {
+    pub(super) fn new(total_gain: &[i128]) -> Self {
         let mut rows = Vec::with_capacity(total_gain.len());
         for (message, &gain) in total_gain.iter().enumerate() {
             let (variable, sign) =
@@ -88,13 +88,13 @@ impl Simplex {
     }
 
     /// Whether no copies are missing, so that w and the cycles together are balanced.
-    pub fn is_balanced(&self) -> bool {
+    pub(super) fn is_balanced(&self) -> bool {
         self.shortages().all(|row| row.value() == 0)
     }
 
     /// Pivots until all prices are between 0 and 1, and returns them scaled to integers without a
     /// common factor. Returns `None` on overflow.
-    pub fn next_prices(&mut self) -> Option<Vec<i64>> {
+    pub(crate) fn next_prices(&mut self) -> Option<Vec<i64>> {
         loop {
             let multipliers = self.multipliers()?;
             let out_of_range =
@@ -114,7 +114,7 @@ impl Simplex {
     }
 
     /// Adds a cycle with a positive gain at the current prices. Returns `None` on overflow.
-    pub fn add_cycle(&mut self, gain: &[i128]) -> Option<()> {
+    pub(crate) fn add_cycle(&mut self, gain: &[i128]) -> Option<()> {
         self.pivot(gain, Variable::Cycle)
     }
 

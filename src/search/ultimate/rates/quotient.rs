@@ -23,7 +23,7 @@ use crate::words::SetInterner;
 use rustc_hash::FxHashMap;
 
 /// The quotient of a component.
-pub struct Quotient {
+pub(super) struct Quotient {
     /// The messages that may have a price, sorted.
     pub messages: Vec<MessageNumber>,
     /// The distinct gains of transitions, each with one number per message.
@@ -38,7 +38,7 @@ pub struct Quotient {
 
 /// A transition of the quotient.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub struct QuotientArc {
+pub(super) struct QuotientArc {
     pub from: u32,
     pub to: u32,
     /// An index into [`Quotient::gains`].
@@ -48,7 +48,7 @@ pub struct QuotientArc {
 impl Quotient {
     /// Creates the quotient of `part`. `omega` contains the messages whose count is ω in some
     /// state, sorted. Returns `None` if no message can run short. Then nothing can be dropped.
-    pub fn new(
+    pub(super) fn new(
         part: &GraphComponent,
         omega: &[MessageNumber],
         message_sets: &SetInterner,
@@ -96,7 +96,7 @@ impl Quotient {
 
     /// Returns the gain of a circulation that uses every transition. It combines one closed walk
     /// for each transition: from state 0 to the transition, through it, and back to state 0.
-    pub fn full_circulation_gain(&self) -> Vec<i128> {
+    pub(crate) fn full_circulation_gain(&self) -> Vec<i128> {
         let mut uses = vec![1u64; self.arcs.len()];
         add_paths_to_sources(self.group_count, &self.arcs, &mut uses);
 
@@ -112,7 +112,10 @@ impl Quotient {
     }
 
     /// Returns the total gain of some transitions, each taken a number of times.
-    pub fn total_gain<'a>(&self, arcs: impl Iterator<Item = (&'a QuotientArc, u64)>) -> Vec<i128> {
+    pub(crate) fn total_gain<'a>(
+        &self,
+        arcs: impl Iterator<Item = (&'a QuotientArc, u64)>,
+    ) -> Vec<i128> {
         let mut totals = vec![0i128; self.messages.len()];
         for (arc, uses) in arcs {
             for (total, &gain) in totals.iter_mut().zip(&self.gains[arc.gain_index as usize]) {

@@ -29,7 +29,7 @@ impl Violations {
 impl Judge<'_> {
     /// Returns the status of each property, of which only the `never` properties are decided.
     /// `is_complete` says whether the search has expanded all states.
-    pub fn decide_never(&mut self, is_complete: bool) -> Vec<KnownStatus<Schedule>> {
+    pub(crate) fn decide_never(&mut self, is_complete: bool) -> Vec<KnownStatus<Schedule>> {
         let real = self.find_violations(GraphPart::Exact);
         let mut approximate = None;
         if self.has_approximated_counts() && is_complete {

@@ -14,7 +14,7 @@ use semantics::budget::Budget;
 use semantics::mechanism::Mechanism;
 use serde::{Deserialize, Serialize};
 
-pub const SIMULATION_BATCHES: JobKind = JobKind {
+pub(crate) const SIMULATION_BATCHES: JobKind = JobKind {
     name: "batches of random runs",
     mechanism: Mechanism::RunBatches,
     create: |_| Box::<BatchJob>::default(),

@@ -63,7 +63,7 @@ pub(super) struct Differences {
 impl Differences {
     /// Compares the endings of a program with each other, and with those in `fault_free` that have
     /// the same inputs. For such inputs, `fault_free` must have all endings of runs without faults.
-    pub fn find(
+    pub(super) fn find(
         program: &Program,
         mut groups: EndingsByInputs,
         fault_free: &EndingsByInputs,

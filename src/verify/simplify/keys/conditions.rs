@@ -10,7 +10,7 @@ use explorer::reduction::ReductionBug;
 
 /// How the facts of a relation are divided among the parts.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Division {
+pub(super) enum Division {
     /// Every part has all facts.
     Shared,
     /// Each fact is in the part of its key.
@@ -20,10 +20,10 @@ pub enum Division {
 }
 
 /// A division for each relation.
-pub type Partition = Vec<Division>;
+pub(super) type Partition = Vec<Division>;
 
 /// A rule, in the form in which we compare its keys.
-pub struct KeyedRule<'p> {
+pub(super) struct KeyedRule<'p> {
     pub rule: &'p Rule,
     pub head: Occurrence,
     positive: Vec<Occurrence>,
@@ -60,7 +60,7 @@ impl<'p> KeyedRule<'p> {
         }
     }
 
-    pub fn body(&self) -> impl Iterator<Item = &Occurrence> {
+    pub(super) fn body(&self) -> impl Iterator<Item = &Occurrence> {
         self.positive.iter().chain(&self.negative)
     }
 
@@ -70,29 +70,29 @@ impl<'p> KeyedRule<'p> {
     }
 
     /// Returns the key of a binding, if the rule has one and names it.
-    pub fn key(&self, partition: &Partition) -> Option<KeyTerm> {
+    pub(super) fn key(&self, partition: &Partition) -> Option<KeyTerm> {
         let (occurrence, position) = self.first_keyed(partition)?;
         occurrence.term_at(position)
     }
 
     /// Returns whether the rule gets its key from shared facts, so that a part has to test it.
-    pub fn is_source(&self, partition: &Partition) -> bool {
+    pub(super) fn is_source(&self, partition: &Partition) -> bool {
         self.first_keyed(partition).is_some()
             && keyed(self.positive.iter(), partition).next().is_none()
     }
 
     /// Returns an expression for the key of a binding, if the rule has one.
-    pub fn key_expr(&self, partition: &Partition) -> Option<Expr> {
+    pub(crate) fn key_expr(&self, partition: &Partition) -> Option<Expr> {
         let (occurrence, position) = self.first_keyed(partition)?;
         occurrence.expr_at(position)
     }
 
-    pub fn reads_only_shared(&self, partition: &Partition) -> bool {
+    pub(crate) fn reads_only_shared(&self, partition: &Partition) -> bool {
         self.body().all(|atom| partition[atom.relation] == Division::Shared)
     }
 
     /// Tests conditions 1 to 3.
-    pub fn fits(&self, partition: &Partition) -> bool {
+    pub(super) fn fits(&self, partition: &Partition) -> bool {
         let head = partition[self.head.relation];
         if head == Division::Shared {
             plant_bug!(
@@ -151,7 +151,7 @@ fn have_one_key<'o>(
 }
 
 /// Tests the partitions of one program.
-pub struct KeyConditions<'p> {
+pub(super) struct KeyConditions<'p> {
     pub program: &'p Program,
     /// In the order of [`Program::rules_and_observers`].
     pub rules: Vec<KeyedRule<'p>>,
@@ -161,7 +161,7 @@ pub struct KeyConditions<'p> {
 }
 
 impl<'p> KeyConditions<'p> {
-    pub fn new(program: &'p Program, mutation: Option<ReductionBug>) -> Self {
+    pub(super) fn new(program: &'p Program, mutation: Option<ReductionBug>) -> Self {
         let may_fail = !is_faultless(program);
         let rules = program.rules_and_observers().enumerate().map(|(index, rule)| {
             let is_observer = index >= program.rules.len();
@@ -180,7 +180,7 @@ impl<'p> KeyConditions<'p> {
     }
 
     /// Tests conditions 4 and 5 for one relation.
-    pub fn allows(&self, id: RelationId, division: Division) -> bool {
+    pub(super) fn allows(&self, id: RelationId, division: Division) -> bool {
         let program = self.program;
         let relation = program.relation(id);
         let must_finally_hold = program
@@ -206,7 +206,7 @@ impl<'p> KeyConditions<'p> {
     }
 
     /// Tests all conditions.
-    pub fn are_met(&self, partition: &Partition) -> bool {
+    pub(crate) fn are_met(&self, partition: &Partition) -> bool {
         let can_test_key =
             |rule: &KeyedRule<'_>| !rule.is_source(partition) || rule.key_expr(partition).is_some();
 

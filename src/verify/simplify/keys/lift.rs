@@ -19,7 +19,7 @@ const MAX_STEPS: usize = 1 << 12;
 
 /// Returns evidence about `program`, with those counterexamples of a part that could be lifted.
 /// A run that ends with a runtime error counts as one.
-pub fn counterexamples(program: &Program, of_part: &Evidence, budget: &Budget) -> Evidence {
+pub(crate) fn counterexamples(program: &Program, of_part: &Evidence, budget: &Budget) -> Evidence {
     let budget = &Budget { max_transitions: MAX_STEPS, ..budget.clone() };
     let mut evidence = Evidence::open(program);
 

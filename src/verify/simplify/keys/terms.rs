@@ -8,7 +8,7 @@ use dedalus::program::{
 
 /// Where the facts of a relation have their key.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct KeyPosition {
+pub(super) struct KeyPosition {
     /// The column, not counting the location.
     pub column: usize,
     /// The field, if the column has tuples of which only one field is the key.
@@ -17,7 +17,7 @@ pub struct KeyPosition {
 
 impl KeyPosition {
     /// Returns the key of a fact without a location, or `None` if it lacks the field.
-    pub fn key_of(self, fact: &Fact) -> Option<Value> {
+    pub(super) fn key_of(self, fact: &Fact) -> Option<Value> {
         let value = *fact.values.get(self.column)?;
         match self.field {
             None => Some(value),
@@ -28,7 +28,7 @@ impl KeyPosition {
 
 /// An atom or a head.
 #[derive(Debug)]
-pub struct Occurrence {
+pub(super) struct Occurrence {
     pub relation: RelationId,
     /// The columns without the location. Wildcards and aggregates are `None`.
     pub columns: Vec<Option<Expr>>,
@@ -36,7 +36,7 @@ pub struct Occurrence {
 
 /// In all three constructors, `skipped` is 1 if the first term is the location, and otherwise 0.
 impl Occurrence {
-    pub fn of_atom(atom: &Atom, skipped: usize) -> Self {
+    pub(super) fn of_atom(atom: &Atom, skipped: usize) -> Self {
         let columns = atom.terms.iter().skip(skipped).map(|&term| match term {
             Term::Constant(value) => Some(Expr::Constant(value)),
             Term::Variable(variable) => Some(Expr::Variable(variable)),
@@ -45,7 +45,7 @@ impl Occurrence {
         Occurrence { relation: atom.relation, columns: columns.collect() }
     }
 
-    pub fn of_negated_atom(atom: &NegatedAtom, skipped: usize) -> Self {
+    pub(crate) fn of_negated_atom(atom: &NegatedAtom, skipped: usize) -> Self {
         let columns = atom.terms.iter().skip(skipped).map(|term| match term {
             NegatedTerm::Expr(expr) => Some(expr.clone()),
             NegatedTerm::Existential(_) => None,
@@ -53,7 +53,7 @@ impl Occurrence {
         Occurrence { relation: atom.relation, columns: columns.collect() }
     }
 
-    pub fn of_head(head: &Head, skipped: usize) -> Self {
+    pub(super) fn of_head(head: &Head, skipped: usize) -> Self {
         let columns = head.terms.iter().skip(skipped).map(|term| match term {
             HeadTerm::Expr(expr) => Some(expr.clone()),
             HeadTerm::Aggregate(_) => None,
@@ -62,7 +62,7 @@ impl Occurrence {
     }
 
     /// Returns the expression that the rule writes at a position, if it writes one.
-    pub fn expr_at(&self, position: KeyPosition) -> Option<Expr> {
+    pub(crate) fn expr_at(&self, position: KeyPosition) -> Option<Expr> {
         match (self.columns.get(position.column)?.as_ref()?, position.field) {
             (expr, None) => Some(expr.clone()),
             (Expr::Apply(Function::Tuple, fields), Some(field)) => fields.get(field).cloned(),
@@ -74,7 +74,7 @@ impl Occurrence {
     }
 
     /// Returns the value at a position, or `None` if it is computed or could be anything.
-    pub fn term_at(&self, position: KeyPosition) -> Option<KeyTerm> {
+    pub(crate) fn term_at(&self, position: KeyPosition) -> Option<KeyTerm> {
         match (self.columns.get(position.column)?, position.field) {
             (Some(Expr::Variable(tuple)), Some(field)) => Some(KeyTerm::Field(*tuple, field)),
             _ => KeyTerm::of_expr(&self.expr_at(position)?),
@@ -84,7 +84,7 @@ impl Occurrence {
 
 /// A value that a binding of a rule determines.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum KeyTerm {
+pub(super) enum KeyTerm {
     Constant(Value),
     Variable(VariableId),
     /// A field of the tuple in a variable.
@@ -111,12 +111,12 @@ impl KeyTerm {
 
 /// The classes of terms that are equal in every binding that satisfies some conditions.
 #[derive(Debug, Default)]
-pub struct Equalities {
+pub(super) struct Equalities {
     classes: Vec<Vec<KeyTerm>>,
 }
 
 impl Equalities {
-    pub fn new(conditions: &[Condition]) -> Self {
+    pub(super) fn new(conditions: &[Condition]) -> Self {
         let mut equalities = Equalities::default();
         for condition in conditions {
             match condition {
@@ -164,7 +164,7 @@ impl Equalities {
     }
 
     /// Returns whether two terms are known, and equal.
-    pub fn are_equal(&self, left: Option<KeyTerm>, right: Option<KeyTerm>) -> bool {
+    pub(super) fn are_equal(&self, left: Option<KeyTerm>, right: Option<KeyTerm>) -> bool {
         let (Some(left), Some(right)) = (left, right) else { return false };
         left == right
             || self.classes.iter().any(|class| class.contains(&left) && class.contains(&right))
@@ -173,7 +173,7 @@ impl Equalities {
 
 /// Returns whether a condition can neither fail nor compute anything, apart from taking a tuple
 /// apart or building one.
-pub fn is_plain_equation(condition: &Condition) -> bool {
+pub(crate) fn is_plain_equation(condition: &Condition) -> bool {
     let is_plain = |expr: &Expr| match expr {
         Expr::Apply(Function::Tuple, fields) => !fields.iter().any(Expr::computes),
         _ => !expr.computes(),

@@ -182,7 +182,7 @@ impl Clause {
     /// Unifies the head with `wanted`, and the evaluating node with `node` if that is given.
     /// Returns the binding from which to solve the body, or `None` on a conflict. Computed columns
     /// such as `X + 1` are ignored.
-    pub fn unify_head(&self, wanted: &FactPattern, node: Option<Value>) -> Option<Binding> {
+    pub(crate) fn unify_head(&self, wanted: &FactPattern, node: Option<Value>) -> Option<Binding> {
         let mut binding = vec![None; self.variables.len()];
         let columns = self.head.iter().map(as_term).zip(wanted.values.iter().copied());
         for (term, value) in columns.chain([(self.node, node)]) {
@@ -214,14 +214,14 @@ impl Clause {
     }
 
     /// Returns its head, as far as the variables are bound.
-    pub fn head(&self, binding: &Binding) -> FactPattern {
+    pub(crate) fn head(&self, binding: &Binding) -> FactPattern {
         let values = self.head.iter().map(|expr| evaluate(expr.as_ref()?, binding)).collect();
         FactPattern { relation: self.target, values, equal: Vec::new() }
     }
 
     /// Whether `fact` has the values that the aggregates take over the matches in `group`. This is
     /// trivially true without aggregates.
-    pub fn aggregates_to(&self, group: &[Binding], fact: &Fact) -> bool {
+    pub(crate) fn aggregates_to(&self, group: &[Binding], fact: &Fact) -> bool {
         let Some(rule) = &self.aggregating_rule else { return true };
         let mut members = Vec::new();
         for binding in group {
@@ -249,7 +249,7 @@ impl Clause {
     }
 
     /// Whether it reads a snapshot of all nodes, instead of the facts of one step.
-    pub fn observes(&self) -> bool {
+    pub(crate) fn observes(&self) -> bool {
         self.node.is_none()
     }
 
@@ -262,7 +262,7 @@ impl Clause {
     }
 
     /// Whether it copies a fact to the next step, as in `p(X)@next :- p(X), notin gone(X)`.
-    pub fn is_carrying(&self) -> bool {
+    pub(crate) fn is_carrying(&self) -> bool {
         let is_copied = |(term, column): (&Term, &Option<Expr>)| as_term(column) == Some(*term);
         let is_head = |literal: &Literal| match literal {
             Literal::Positive(atom) => {
@@ -274,21 +274,21 @@ impl Clause {
     }
 
     /// Whether it has a comparison or a negation.
-    pub fn has_test(&self) -> bool {
+    pub(crate) fn has_test(&self) -> bool {
         !self.body.iter().all(Literal::is_positive)
     }
 
     /// Iterates over the relations of its positive and negated atoms.
-    pub fn reads(&self) -> impl Iterator<Item = RelationId> {
+    pub(crate) fn reads(&self) -> impl Iterator<Item = RelationId> {
         self.body.iter().filter_map(Literal::relation)
     }
 
-    pub fn positive_atoms(&self) -> impl Iterator<Item = &Literal> {
+    pub(crate) fn positive_atoms(&self) -> impl Iterator<Item = &Literal> {
         self.body.iter().filter(|literal| literal.is_positive())
     }
 
     /// Whether it has a positive atom of one of these relations.
-    pub fn needs(&self, relations: &Relations) -> bool {
+    pub(crate) fn needs(&self, relations: &Relations) -> bool {
         self.body.iter().any(|literal| literal.needs(relations))
     }
 }

@@ -36,7 +36,7 @@ impl Literal {
     }
 
     /// Returns the relation of an atom, or `None` for a test.
-    pub fn relation(&self) -> Option<RelationId> {
+    pub(crate) fn relation(&self) -> Option<RelationId> {
         match self {
             Literal::Positive(atom) => Some(atom.relation),
             Literal::Negative(atom) => Some(atom.relation),
@@ -44,25 +44,25 @@ impl Literal {
         }
     }
 
-    pub fn is_test(&self) -> bool {
+    pub(crate) fn is_test(&self) -> bool {
         matches!(self, Literal::Test(_))
     }
 
     /// Whether it is a test that binds variables, such as `Y = X + 1`.
-    pub fn is_binding_test(&self) -> bool {
+    pub(crate) fn is_binding_test(&self) -> bool {
         self.is_test() && !self.binds().is_empty()
     }
 
-    pub fn is_positive(&self) -> bool {
+    pub(crate) fn is_positive(&self) -> bool {
         matches!(self, Literal::Positive(_))
     }
 
     /// Whether it is a positive atom of one of these relations.
-    pub fn needs(&self, relations: &Relations) -> bool {
+    pub(crate) fn needs(&self, relations: &Relations) -> bool {
         matches!(self, Literal::Positive(atom) if relations.contains(&atom.relation))
     }
 
-    pub fn span(&self) -> Span {
+    pub(crate) fn span(&self) -> Span {
         match self {
             Literal::Positive(Atom { span, .. }) | Literal::Negative(NegatedAtom { span, .. }) => {
                 *span
@@ -95,12 +95,12 @@ impl Literal {
     }
 
     /// Returns the variables that it mentions, apart from the location of an atom.
-    pub fn variables(&self) -> Vec<VariableId> {
+    pub(crate) fn variables(&self) -> Vec<VariableId> {
         let location_columns = if self.is_test() { 0 } else { 1 };
         self.operands().iter().skip(location_columns).flatten().flat_map(Expr::variables).collect()
     }
 
-    pub fn mentions_any(&self, variables: &[VariableId]) -> bool {
+    pub(crate) fn mentions_any(&self, variables: &[VariableId]) -> bool {
         self.variables().iter().any(|variable| variables.contains(variable))
     }
 
@@ -117,7 +117,7 @@ impl Literal {
     }
 
     /// Returns the variables to which it can give a value.
-    pub fn binds(&self) -> Vec<VariableId> {
+    pub(crate) fn binds(&self) -> Vec<VariableId> {
         match self {
             Literal::Positive(_) => {
                 self.operands().iter().flatten().flat_map(Expr::variables).collect()
@@ -133,7 +133,7 @@ impl Literal {
 
     /// Substitutes a binding into an atom, leaving wildcards for unbound variables. Returns `None`
     /// for a test.
-    pub fn pattern(&self, binding: &Binding) -> Option<FactPattern> {
+    pub(crate) fn pattern(&self, binding: &Binding) -> Option<FactPattern> {
         let values: Vec<_> =
             self.operands().into_iter().map(|expr| evaluate(&expr?, binding)).collect();
         let unbound_variable = |column: usize| match values[column] {
@@ -162,7 +162,7 @@ impl Literal {
 
     /// Returns the extensions of a binding with which it holds. There are none if the binding lacks
     /// a value that it needs.
-    pub fn extend(&self, binding: &Binding, facts: &Facts) -> Vec<Binding> {
+    pub(crate) fn extend(&self, binding: &Binding, facts: &Facts) -> Vec<Binding> {
         match self {
             Literal::Positive(atom) => of_relation(facts, atom.relation)
                 .filter_map(|fact| match_atom(atom, fact, binding))

@@ -36,7 +36,7 @@ pub(super) enum FindingKind {
 }
 
 impl FindingKind {
-    pub fn penalty(self) -> usize {
+    pub(super) fn penalty(self) -> usize {
         match self {
             FindingKind::Obstacle => 0,
             FindingKind::Circumstance => 4,

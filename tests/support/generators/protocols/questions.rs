@@ -295,7 +295,7 @@ fn body(
 }
 
 /// Returns declarations and rules that ask questions about a protocol.
-pub fn questions(program: &Program, random: &mut ChaCha8Rng) -> String {
+pub(super) fn questions(program: &Program, random: &mut ChaCha8Rng) -> String {
     let runs: Vec<Vec<Seen>> = (0..RUNS).map(|_| run(program, random)).collect();
     let samples =
         Samples::new(program, runs.iter().flatten(), &[STATE.as_slice(), &OTHERS].concat());

@@ -12,20 +12,20 @@ use std::collections::BTreeMap;
 const MAX_COMBINATIONS: usize = 4_096;
 
 /// Values, each with the position that it comes from.
-pub type Values = BTreeMap<Value, Span>;
+pub(super) type Values = BTreeMap<Value, Span>;
 
 /// The possible values of a variable or column.
 #[derive(Clone)]
-pub enum Domain {
+pub(super) enum Domain {
     Any,
     Only(Values),
 }
 
 impl Domain {
-    pub const EMPTY: Domain = Domain::Only(Values::new());
+    pub(super) const EMPTY: Domain = Domain::Only(Values::new());
 
     /// Adds values, and returns whether the domain grew.
-    pub fn join(&mut self, added: Domain) -> bool {
+    pub(super) fn join(&mut self, added: Domain) -> bool {
         let Domain::Only(values) = self else { return false };
         let Domain::Only(added) = added else {
             *self = Domain::Any;
@@ -40,7 +40,7 @@ impl Domain {
 }
 
 /// A fact of the program text.
-pub struct GivenFact {
+pub(super) struct GivenFact {
     /// `None` if the fact holds at every node.
     pub node: Option<Value>,
     /// The columns, with `None` for an expression that has an error.
@@ -51,32 +51,32 @@ pub struct GivenFact {
 }
 
 /// No values satisfy the body of the rule.
-pub struct CannotFire;
+pub(super) struct CannotFire;
 
 fn require(is_satisfiable: bool) -> Result<(), CannotFire> {
     if is_satisfiable { Ok(()) } else { Err(CannotFire) }
 }
 
 /// The domain of each variable of a rule.
-pub struct Domains {
+pub(super) struct Domains {
     by_variable: Vec<Domain>,
 }
 
 impl Domains {
-    pub fn unrestricted(variables: usize) -> Self {
+    pub(super) fn unrestricted(variables: usize) -> Self {
         Domains { by_variable: vec![Domain::Any; variables] }
     }
 
-    pub fn get(&self, variable: VariableId) -> &Domain {
+    pub(super) fn get(&self, variable: VariableId) -> &Domain {
         &self.by_variable[variable]
     }
 
-    pub fn set(&mut self, variable: VariableId, values: Values) {
+    pub(super) fn set(&mut self, variable: VariableId, values: Values) {
         self.by_variable[variable] = Domain::Only(values);
     }
 
     /// Requires a term to have one of the `allowed` values.
-    pub fn restrict(&mut self, term: Term, allowed: &Values) -> Result<(), CannotFire> {
+    pub(super) fn restrict(&mut self, term: Term, allowed: &Values) -> Result<(), CannotFire> {
         match term {
             Term::Anonymous => Ok(()),
             Term::Constant(value) => require(allowed.contains_key(&value)),
@@ -113,7 +113,7 @@ impl Domains {
     }
 
     /// Restricts the location and the terms of an atom to the values of the facts that match it.
-    pub fn match_facts(
+    pub(crate) fn match_facts(
         &mut self,
         location: Option<Term>,
         terms: &[Term],
@@ -160,7 +160,7 @@ impl Domains {
     }
 
     /// Removes values that a condition rules out, as far as that is easy to see.
-    pub fn apply_condition(&mut self, condition: &Condition) -> Result<(), CannotFire> {
+    pub(super) fn apply_condition(&mut self, condition: &Condition) -> Result<(), CannotFire> {
         match condition {
             Condition::Bind { variable, value, span } => match self.image(value, *span) {
                 Domain::Only(image) => self.restrict(Term::Variable(*variable), &image),
@@ -200,7 +200,7 @@ impl Domains {
 
     /// Returns the possible values of an expression, or "any value" if there are too many.
     /// Constants and computed values get `span` as their origin.
-    pub fn image(&self, expr: &Expr, span: Span) -> Domain {
+    pub(super) fn image(&self, expr: &Expr, span: Span) -> Domain {
         match expr {
             Expr::Constant(value) => return Domain::Only([(*value, span)].into()),
             Expr::Variable(variable) => return self.get(*variable).clone(),

@@ -22,7 +22,7 @@ use std::collections::BTreeSet;
 
 /// Takes apart a literal such as `_Set == {X for p(X)}`, which [`isolate`] has generated. Returns
 /// the variable, the comprehension and its position.
-pub fn as_comprehension(literal: &Literal) -> Option<(&str, &Comprehension, Span)> {
+pub(crate) fn as_comprehension(literal: &Literal) -> Option<(&str, &Comprehension, Span)> {
     let LiteralKind::Comparison(left, Comparator::Eq, right) = &literal.kind else { return None };
     let ExprKind::Term(TermKind::Variable(name)) = &left.kind else { return None };
     let ExprKind::Comprehension(comprehension) = &right.kind else { return None };
@@ -35,7 +35,7 @@ pub fn as_comprehension(literal: &Literal) -> Option<(&str, &Comprehension, Span
 ///
 /// An atom with several expressions keeps only the last, because they may have to be evaluated at
 /// different times. A rule without a nested body stays as it is.
-pub fn isolate(rule: &mut Rule) {
+pub(super) fn isolate(rule: &mut Rule) {
     let mut isolated = rule.clone();
     let mut isolator = Isolator { names: VariableNames::of_rule(rule) };
     isolator.body(&mut isolated.body);
@@ -174,7 +174,7 @@ impl Isolator {
 }
 
 /// A comprehension that needs the value of a variable, which in turn needs a comprehension.
-pub struct CircularVariable {
+pub(super) struct CircularVariable {
     pub name: String,
     /// The position of the comprehension.
     pub span: Span,
@@ -186,7 +186,7 @@ pub struct CircularVariable {
 ///
 /// `given` has the variables that have values before the body is evaluated, and `shared` those that
 /// have one afterwards. All other variables of a comprehension are local to it.
-pub fn sort_for_evaluation(
+pub(crate) fn sort_for_evaluation(
     body: &mut Vec<Literal>,
     given: &BTreeSet<String>,
     shared: &BTreeSet<String>,
@@ -216,7 +216,7 @@ pub fn sort_for_evaluation(
 /// Returns a body without the conditions and expressions whose operands get no value, either from
 /// the other literals or as `given` variables. The body must consist of positive atoms and
 /// conditions, without a nested body.
-pub fn evaluable_part(body: &[Literal], given: &BTreeSet<String>) -> Vec<Literal> {
+pub(crate) fn evaluable_part(body: &[Literal], given: &BTreeSet<String>) -> Vec<Literal> {
     let shared = BTreeSet::new();
     let mut bound = given | &column_variables(body);
     loop {
@@ -240,13 +240,13 @@ pub fn evaluable_part(body: &[Literal], given: &BTreeSet<String>) -> Vec<Literal
 
 /// Returns the variables that are a whole column of a positive atom. They have values before any
 /// condition is evaluated.
-pub fn column_variables(body: &[Literal]) -> BTreeSet<String> {
+pub(super) fn column_variables(body: &[Literal]) -> BTreeSet<String> {
     variables(&Vec::from_iter(body.iter().filter_map(without_expressions)))
 }
 
 /// Returns a positive atom with `_` in place of each expression. That is the part of the atom which
 /// is evaluated before all conditions.
-pub fn without_expressions(original: &Literal) -> Option<Literal> {
+pub(crate) fn without_expressions(original: &Literal) -> Option<Literal> {
     let LiteralKind::Positive(atom) = &original.kind else { return None };
     let mut atom = atom.clone();
     for argument in atom.arguments.iter_mut().filter(|argument| as_term(argument).is_none()) {

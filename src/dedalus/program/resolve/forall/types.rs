@@ -31,7 +31,7 @@ use std::collections::{BTreeMap, BTreeSet};
 const MAX_TYPINGS: usize = 256;
 
 /// A rule with a nested body, before it is written out. No two of its variables may share a name.
-pub struct WrittenRule {
+pub(super) struct WrittenRule {
     pub span: Span,
     /// The variables of its body. The resolver adds others, whose names it reuses in each rule.
     pub variables: BTreeSet<String>,
@@ -44,7 +44,7 @@ type Typing = Vec<Option<Lattice>>;
 
 /// Returns an error if the lattice of some operator in a rule depends on which literal binds a
 /// variable. `expansion` is the program without nested bodies.
-pub fn ambiguous_order(written: &WrittenRule, expansion: &Program) -> Option<Diagnostic> {
+pub(crate) fn ambiguous_order(written: &WrittenRule, expansion: &Program) -> Option<Diagnostic> {
     let mut rules: Vec<Rule> = Vec::new();
     for rule in all_rules(expansion).filter(|rule| rule.span == written.span) {
         rules.push(with_own_names(rule, rules.len(), written));

@@ -121,7 +121,7 @@ struct HelperBody {
     columns: BTreeSet<String>,
 }
 
-pub struct ForallWriter<'p> {
+pub(super) struct ForallWriter<'p> {
     /// The resolved outline of the program.
     outline: &'p Program,
     /// The relations that are event relations in some valuations, but not in the outline.
@@ -136,7 +136,11 @@ pub struct ForallWriter<'p> {
 }
 
 impl<'p> ForallWriter<'p> {
-    pub fn new(outline: &'p Program, uncertain_events: Vec<RelationId>, trees: &[Ast]) -> Self {
+    pub(super) fn new(
+        outline: &'p Program,
+        uncertain_events: Vec<RelationId>,
+        trees: &[Ast],
+    ) -> Self {
         let ids = RelationId::enumerate(&outline.relations)
             .filter(|(_, relation)| !relation.builtin)
             .map(|(id, relation)| (relation.name.as_str(), id))
@@ -152,7 +156,7 @@ impl<'p> ForallWriter<'p> {
     }
 
     /// Writes out all rules, and returns the errors.
-    pub fn write(mut self, trees: &mut [Ast]) -> Vec<Diagnostic> {
+    pub(super) fn write(mut self, trees: &mut [Ast]) -> Vec<Diagnostic> {
         let mut errors = Vec::new();
         // A rule that changes several columns of a table has become several rules with one body,
         // which share their helpers.

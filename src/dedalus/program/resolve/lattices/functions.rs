@@ -16,7 +16,7 @@ use crate::lattice::Lattice;
 use crate::program::{Condition, Expr, HeadTerm, Pattern, Rule, Term, VariableId};
 
 /// Checks a clause against the types of its parameters and of its result.
-pub fn check_clause(
+pub(crate) fn check_clause(
     clause: &mut Rule,
     parameter_types: &[Option<Lattice>],
     result_type: Option<&Lattice>,
@@ -39,7 +39,7 @@ pub fn check_clause(
 }
 
 /// Returns whether a function with only this clause provably keeps its promise for all values.
-pub fn keeps_promise(clause: &Rule, function: &UserFunction) -> bool {
+pub(crate) fn keeps_promise(clause: &Rule, function: &UserFunction) -> bool {
     let (Some(promise), Some(result_type)) = (function.monotonicity, &function.result) else {
         return false;
     };

@@ -7,7 +7,7 @@ use crate::program::{Comparator, Condition, Expr, Pattern, Relation, Rule, Varia
 use crate::source::Span;
 
 /// Returns the type that each variable gets from the literal that binds it.
-pub fn variable_types(rule: &Rule, relations: &[Relation]) -> Vec<Option<Lattice>> {
+pub(crate) fn variable_types(rule: &Rule, relations: &[Relation]) -> Vec<Option<Lattice>> {
     let mut ignored = Vec::new();
     let mut checker = Checker::new(rule, &mut ignored);
     checker.check_positive_atoms(rule, relations);
@@ -16,7 +16,7 @@ pub fn variable_types(rule: &Rule, relations: &[Relation]) -> Vec<Option<Lattice
 }
 
 /// Returns the type of an expression whose variables have these types.
-pub fn expression_type(expr: &Expr, variables: &[Option<Lattice>]) -> Option<Lattice> {
+pub(crate) fn expression_type(expr: &Expr, variables: &[Option<Lattice>]) -> Option<Lattice> {
     let checker = Checker { types: final_types(variables), diagnostics: &mut Vec::new() };
     checker.infer(expr).ok()?.lattice
 }
@@ -27,7 +27,7 @@ fn final_types(lattices: &[Option<Lattice>]) -> Vec<ValueType> {
 
 /// A way in which a condition could give values to variables: by matching a pattern with a value,
 /// or with `each` of its elements.
-pub struct Binding<'r> {
+pub(crate) struct Binding<'r> {
     pattern: Pattern,
     pub value: &'r Expr,
     each: bool,
@@ -37,7 +37,10 @@ pub struct Binding<'r> {
 impl Binding<'_> {
     /// Returns the types of the variables that it binds, given those of the variables in its value.
     /// All other `variables` must be plain.
-    pub fn types(&self, variables: &[Option<Lattice>]) -> Vec<(VariableId, Option<Lattice>)> {
+    pub(crate) fn types(
+        &self,
+        variables: &[Option<Lattice>],
+    ) -> Vec<(VariableId, Option<Lattice>)> {
         let Binding { ref pattern, value, each, span } = *self;
         if let (Pattern::Bind(variable), false) = (pattern, each) {
             return vec![(*variable, expression_type(value, variables))];
@@ -52,7 +55,7 @@ impl Binding<'_> {
 }
 
 /// Returns the ways in which a condition binds variables, or could if they had no value yet.
-pub fn bindings(condition: &Condition) -> Vec<Binding<'_>> {
+pub(crate) fn bindings(condition: &Condition) -> Vec<Binding<'_>> {
     match *condition {
         Condition::Compare { comparator: Comparator::Eq, ref left, ref right, span, .. } => {
             let sides = [(left, right), (right, left)];

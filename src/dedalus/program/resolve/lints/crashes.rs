@@ -15,7 +15,7 @@ use std::collections::BTreeSet;
 
 /// Warns about each negated atom that a crash makes true, if that helps a `finally` or
 /// `finally never` property to hold.
-pub fn check(program: &Program, diagnostics: &mut Vec<Diagnostic>) {
+pub(crate) fn check(program: &Program, diagnostics: &mut Vec<Diagnostic>) {
     if !program.has(Feature::Crashes) {
         return;
     }

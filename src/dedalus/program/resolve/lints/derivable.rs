@@ -20,7 +20,7 @@ use crate::syntax::ast::Argument;
 const ADD_BASE_CASE: &str = "add a fact as a base case";
 
 /// Checks the outputs and properties. Outputs from `--compare` have no position, and are skipped.
-pub fn check(
+pub(crate) fn check(
     drafts: &Drafts<'_>,
     outputs: &[NamedRelation],
     properties: &[Property],

@@ -14,7 +14,7 @@ use crate::program::{
 use crate::source::Span;
 use rustc_hash::{FxHashMap, FxHashSet};
 
-pub fn check(program: &Program, diagnostics: &mut Vec<Diagnostic>) {
+pub(super) fn check(program: &Program, diagnostics: &mut Vec<Diagnostic>) {
     let mut heads = sole_heads(program);
     for rule in program.rules_and_observers() {
         for atom in &rule.positive {
@@ -73,7 +73,7 @@ fn requires_zero(rule: &Rule, term: Term) -> bool {
 
 /// Returns the warning for a rule that counts or sums, if another rule needs its result for an
 /// empty group.
-pub fn empty_group_warning(
+pub(crate) fn empty_group_warning(
     function: AggregateFunction,
     relation: &str,
     head: Span,

@@ -8,7 +8,7 @@ use crate::diagnostic::{Diagnostic, codes};
 use crate::program::{Atom, Feature, Program, RelationId, Rule, RuleKind};
 use std::collections::BTreeSet;
 
-pub fn check(program: &Program, diagnostics: &mut Vec<Diagnostic>) {
+pub(crate) fn check(program: &Program, diagnostics: &mut Vec<Diagnostic>) {
     if program.environment.inputs.is_empty() {
         return;
     }

@@ -15,7 +15,7 @@ struct Reason {
 /// Returns why one kind of declaration has no effect on a relation, or `None` if it may have one.
 type FindReason = fn(&Program, RelationId) -> Option<Reason>;
 
-pub fn check(program: &Program, drafts: &Drafts<'_>, diagnostics: &mut Vec<Diagnostic>) {
+pub(super) fn check(program: &Program, drafts: &Drafts<'_>, diagnostics: &mut Vec<Diagnostic>) {
     for declaration in &drafts.declarations {
         let (keyword, names, find_reason): (_, _, FindReason) = match declaration {
             Declaration::Choice(names) => ("choice", names, ineffective_choice),

@@ -9,7 +9,7 @@ use crate::program::{Condition, Expr, Pattern, Program, Rule, Value};
 use crate::source::Span;
 use crate::value::CompoundShape;
 
-pub fn check(program: &Program, shapes: &Shapes, diagnostics: &mut Vec<Diagnostic>) {
+pub(super) fn check(program: &Program, shapes: &Shapes, diagnostics: &mut Vec<Diagnostic>) {
     let mut given = program.facts.iter().flat_map(|given| given.fact.values.iter().copied());
     let may_have_tuple_keys = given.any(has_tuple_key)
         || all_rules(program).any(|rule| may_build_tuple_key(shapes, rule));

@@ -28,7 +28,7 @@ fn node_names<'s>(nodes: &[Value], symbols: &'s Symbols) -> Vec<&'s str> {
 }
 
 /// Warns about each new name in `--nodes` that resembles a node which the option leaves out.
-pub fn misspelled_in_option(
+pub(crate) fn misspelled_in_option(
     given: &[Value],
     in_program: &[Value],
     symbols: &Symbols,
@@ -47,7 +47,7 @@ pub fn misspelled_in_option(
 }
 
 /// Warns about an inferred node without facts whose name is almost that of another node.
-pub fn misspelled_address(
+pub(crate) fn misspelled_address(
     address: &OutsideAddress,
     nodes: &[Value],
     symbols: &Symbols,
@@ -83,7 +83,7 @@ fn may_be_typo(written: &str, node: &str) -> bool {
 }
 
 /// Returns the name of the node that an address may be a misspelling of.
-pub fn similar_node<'s>(
+pub(crate) fn similar_node<'s>(
     address: &OutsideAddress,
     nodes: &[Value],
     symbols: &'s Symbols,
@@ -92,7 +92,11 @@ pub fn similar_node<'s>(
 }
 
 /// The warning about messages to an address outside a declared network.
-pub fn lost_messages(address: &OutsideAddress, nodes: &[Value], symbols: &Symbols) -> Diagnostic {
+pub(crate) fn lost_messages(
+    address: &OutsideAddress,
+    nodes: &[Value],
+    symbols: &Symbols,
+) -> Diagnostic {
     let text = symbols.text(address.value);
     if is_stand_in(&text) {
         let message = format!("a rule can send to `{text}`, which need not be in the network");
@@ -127,7 +131,7 @@ pub fn lost_messages(address: &OutsideAddress, nodes: &[Value], symbols: &Symbol
 ///
 /// If the program lists its nodes in `node(n)` facts, every unlisted location is suspect. Otherwise
 /// we look for an integer among symbols, as in `peer(a, b); quorum(2);`.
-pub fn unintended_node(
+pub(crate) fn unintended_node(
     drafts: &Drafts<'_>,
     nodes: &[Value],
     constants: &Constants<'_>,
@@ -169,7 +173,7 @@ pub fn unintended_node(
 
 /// Warns about rules that never fire, because their location is not in the network. Each location
 /// is reported once.
-pub fn check_rule_locations(
+pub(crate) fn check_rule_locations(
     rules: &RulesByRole,
     history: &[RelationId],
     nodes: &[Value],

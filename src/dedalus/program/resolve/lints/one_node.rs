@@ -6,7 +6,7 @@ use crate::program::{Destination, HeadTerm, Program, Rule, Term};
 use itertools::Itertools;
 
 /// Warns about an operational rule such as `ups(count<N>) :- up(#N);`, whose result is always 1.
-pub fn check_aggregates(program: &Program, diagnostics: &mut Vec<Diagnostic>) {
+pub(crate) fn check_aggregates(program: &Program, diagnostics: &mut Vec<Diagnostic>) {
     if program.nodes.len() < 2 {
         return;
     }
@@ -37,7 +37,7 @@ fn counts_itself(rule: &Rule, location: &str) -> Diagnostic {
 
 /// Warns about a property that joins a relation with itself and names no location, such as
 /// `two() :- leader(X), leader(Y), X != Y;`.
-pub fn check_properties(program: &Program, diagnostics: &mut Vec<Diagnostic>) {
+pub(super) fn check_properties(program: &Program, diagnostics: &mut Vec<Diagnostic>) {
     if program.nodes.len() < 2 {
         return;
     }

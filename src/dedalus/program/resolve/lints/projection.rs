@@ -17,7 +17,7 @@ use rustc_hash::FxHashSet;
 /// is determined if it belongs to the group, if it is X, or if an equation over such variables
 /// gives its value. The atoms that stand for `comprehensions` do not count, because they only
 /// repeat other variables of the body, and add a value that these determine.
-pub fn check(
+pub(crate) fn check(
     rule: &Rule,
     comprehensions: &[ComprehensionHelpers],
     diagnostics: &mut Vec<Diagnostic>,

@@ -10,7 +10,7 @@ use crate::program::{Comparator, Condition, Expr, Program};
 use crate::source::Span;
 use crate::value::CompoundShape;
 
-pub fn check(program: &Program, shapes: &Shapes, diagnostics: &mut Vec<Diagnostic>) {
+pub(super) fn check(program: &Program, shapes: &Shapes, diagnostics: &mut Vec<Diagnostic>) {
     for rule in all_rules(program) {
         let variables = shapes.in_rule(rule);
         let may_be_set = |expr: &Expr| {

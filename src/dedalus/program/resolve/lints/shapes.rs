@@ -16,14 +16,14 @@ const ALL_SHAPES: [CompoundShape; 3] =
     [CompoundShape::Tuple, CompoundShape::Set, CompoundShape::Map];
 
 /// The shapes that the columns of a program may have.
-pub struct Shapes {
+pub(super) struct Shapes {
     /// Columns are counted from the end, because observer rules start with the location.
     columns: FxHashSet<(RelationId, usize, CompoundShape)>,
 }
 
 impl Shapes {
     /// Follows the values from the facts through the rules, up to a fixpoint.
-    pub fn infer(program: &Program) -> Self {
+    pub(super) fn infer(program: &Program) -> Self {
         let mut shapes = Shapes { columns: FxHashSet::default() };
         for given in &program.facts {
             for (column, &value) in given.fact.values.iter().rev().enumerate() {
@@ -55,7 +55,7 @@ impl Shapes {
     }
 
     /// Returns the shapes that the variables of a rule may have.
-    pub fn in_rule(&self, rule: &Rule) -> RuleShapes {
+    pub(crate) fn in_rule(&self, rule: &Rule) -> RuleShapes {
         let mut shapes = RuleShapes { variables: FxHashSet::default() };
         for atom in &rule.positive {
             for (column, term) in atom.terms.iter().rev().enumerate() {
@@ -79,13 +79,13 @@ impl Shapes {
 }
 
 /// The shapes that the variables of one rule may have.
-pub struct RuleShapes {
+pub(super) struct RuleShapes {
     variables: FxHashSet<(VariableId, CompoundShape)>,
 }
 
 impl RuleShapes {
     /// Returns whether the value of an expression may have a shape. `{}` counts as a set.
-    pub fn may_have(&self, expr: &Expr, shape: CompoundShape) -> bool {
+    pub(crate) fn may_have(&self, expr: &Expr, shape: CompoundShape) -> bool {
         match expr {
             Expr::Constant(value) => shape_of(*value) == Some(shape),
             Expr::Variable(variable) => self.variables.contains(&(*variable, shape)),

@@ -10,7 +10,7 @@ use crate::diagnostic::{Diagnostic, codes};
 use crate::program::{InitialFact, Program, RelationId, Rule, RuleKind, Term, Value, When};
 use rustc_hash::FxHashMap;
 
-pub fn check(program: &Program, diagnostics: &mut Vec<Diagnostic>) {
+pub(super) fn check(program: &Program, diagnostics: &mut Vec<Diagnostic>) {
     let mut updates = update_rules(program);
     for given in program.facts.iter().filter(|given| given.when == When::Always) {
         let Some(rules) = updates.get(&given.fact.relation) else { continue };

@@ -8,7 +8,7 @@ use crate::program::resolve::suggest::Suggestions;
 use crate::program::{Environment, Relation, Spelling};
 use crate::source::Span;
 
-pub fn check(
+pub(crate) fn check(
     drafts: &Drafts<'_>,
     relations: &[Relation],
     environment: &Environment,

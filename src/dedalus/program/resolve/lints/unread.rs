@@ -19,7 +19,11 @@ const MAX_UNREAD: usize = 64;
 const SHORT_NAME_BYTES: usize = 3;
 
 /// Warns about each unread relation, at its first rule. The program must have no errors.
-pub fn check(program: &Program, options: &ResolveOptions, diagnostics: &mut Vec<Diagnostic>) {
+pub(crate) fn check(
+    program: &Program,
+    options: &ResolveOptions,
+    diagnostics: &mut Vec<Diagnostic>,
+) {
     let uses = Uses::new(program);
     let first_rules = all_rules(program)
         .filter(|rule| !rule.is_exact_persistence())

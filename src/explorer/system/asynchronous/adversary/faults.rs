@@ -21,7 +21,7 @@ impl Adversary {
     ///
     /// # Errors
     /// Returns [`Bound::Transitions`] if there are too many.
-    pub fn with_faults(
+    pub(crate) fn with_faults(
         &self,
         state: u32,
         node: NodeId,

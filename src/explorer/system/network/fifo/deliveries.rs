@@ -38,7 +38,7 @@ impl FifoBuffers {
     ///
     /// # Errors
     /// Fails if there may be too many deliveries, or if the budget runs out.
-    pub fn deliveries(
+    pub(crate) fn deliveries(
         &mut self,
         buffer: BufferId,
         addressee: NodeId,

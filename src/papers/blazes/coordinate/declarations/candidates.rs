@@ -10,18 +10,18 @@ use std::collections::BTreeSet;
 
 /// A selection must have one of some guarantees, or lack one of some others.
 #[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Demand {
+pub(super) struct Demand {
     pub has_any: Guarantees,
     pub lacks_any: Guarantees,
 }
 
 impl Demand {
-    pub fn is_met_by(&self, selection: &Guarantees) -> bool {
+    pub(crate) fn is_met_by(&self, selection: &Guarantees) -> bool {
         !self.has_any.is_disjoint(selection) || !self.lacks_any.is_subset(selection)
     }
 
     /// Lets a selection also meet the demand by differing from `selection` in one of `guarantees`.
-    pub fn allow_changes<'g>(
+    pub(crate) fn allow_changes<'g>(
         &mut self,
         guarantees: impl IntoIterator<Item = &'g Guarantee>,
         selection: &Guarantees,
@@ -37,7 +37,7 @@ impl Demand {
 }
 
 /// What a plan can choose from.
-pub struct Candidates {
+pub(super) struct Candidates {
     /// The guarantees that the program has already.
     pub declared: Guarantees,
     /// Those that a plan may add.
@@ -52,7 +52,7 @@ pub struct Candidates {
 }
 
 impl Candidates {
-    pub fn new(program: &Program, roles: &[DeclaredRole], prices: GuaranteePrices) -> Self {
+    pub(super) fn new(program: &Program, roles: &[DeclaredRole], prices: GuaranteePrices) -> Self {
         let name = |id: RelationId| program.relation(id).name.clone();
         let messages = BTreeSet::from_iter(program.message_relations().into_iter().map(name));
         let timers = BTreeSet::from_iter(program.environment.timers.iter().copied().map(name));
@@ -80,7 +80,7 @@ impl Candidates {
     /// Returns the cheapest selection that meets all demands, and that declarations can express.
     ///
     /// There are cubically many conditions for the latter, so each is added only once it is broken.
-    pub fn cheapest<'d>(
+    pub(super) fn cheapest<'d>(
         &self,
         demands: impl IntoIterator<Item = &'d Demand>,
     ) -> Option<Guarantees> {
@@ -155,7 +155,7 @@ impl Candidates {
     }
 
     /// Returns the declarations that a program needs to have this selection.
-    pub fn plan(&self, selection: &Guarantees) -> DeclarationPlan {
+    pub(super) fn plan(&self, selection: &Guarantees) -> DeclarationPlan {
         let added = selection - &self.declared;
         let mut declarations = Vec::new();
         for (text, guarantees) in self.declarations_for(selection) {

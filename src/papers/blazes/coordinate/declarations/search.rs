@@ -38,7 +38,7 @@ const MAX_TIES: usize = 4;
 
 /// What to find declarations for.
 #[derive(Clone, Copy)]
-pub struct DeclarationQuestion<'a> {
+pub(crate) struct DeclarationQuestion<'a> {
     /// Reads the program, and has its faults and goals.
     pub settings: &'a Settings,
     pub model: &'a Model,
@@ -48,7 +48,7 @@ pub struct DeclarationQuestion<'a> {
 }
 
 /// Finds the cheapest declarations under which the goals hold. Fails as `check` does.
-pub fn find_declarations(
+pub(crate) fn find_declarations(
     question: DeclarationQuestion<'_>,
     budget: &Budget,
     watch: SeriesWatcher<'_, DeclarationAnswer>,

@@ -22,7 +22,7 @@ use std::collections::BTreeSet;
 ///
 /// # Panics
 /// Panics if that text has other guarantees than were checked, which is an internal error.
-pub fn with_plan(settings: &Settings, program: &Program, plan: &DeclarationPlan) -> String {
+pub(crate) fn with_plan(settings: &Settings, program: &Program, plan: &DeclarationPlan) -> String {
     let mut checked = program.clone();
     if !plan.declarations.is_empty() {
         checked.set_guarantees(&plan.selection);

@@ -129,7 +129,7 @@ impl ChannelGraph {
 
     /// Returns the indexes of the channels that must be sealed so that `points` can wait. This
     /// includes the channels for which other channels wait.
-    pub fn awaited_by(&self, points: &BTreeSet<usize>) -> BTreeSet<usize> {
+    pub(crate) fn awaited_by(&self, points: &BTreeSet<usize>) -> BTreeSet<usize> {
         let mut stack: Vec<usize> =
             points.iter().flat_map(|&point| self.points[point].awaits().channels).collect();
         let mut needed = BTreeSet::new();
@@ -146,14 +146,14 @@ impl ChannelGraph {
     }
 
     /// Returns whether the channel can be complete only after the events of its senders are over.
-    pub fn awaits_events(&self, channel: usize) -> bool {
+    pub(crate) fn awaits_events(&self, channel: usize) -> bool {
         self.channels[channel].awaits.events
     }
 }
 
 impl WaitPoint {
     /// Returns everything for which the rule must wait.
-    pub fn awaits(&self) -> Awaits {
+    pub(crate) fn awaits(&self) -> Awaits {
         let mut awaits = Awaits::default();
         for (_, relation_awaits) in &self.reads {
             awaits.join(relation_awaits);
@@ -164,7 +164,7 @@ impl WaitPoint {
 
 /// Returns for each relation whether its facts are given as events, in the files or in other
 /// instances. Indexed by [`RelationId`].
-pub fn given_as_events(program: &Program) -> Vec<bool> {
+pub(crate) fn given_as_events(program: &Program) -> Vec<bool> {
     let mut given: Vec<bool> =
         program.relations.iter().map(|relation| relation.kind == RelationKind::Event).collect();
     // Normalization has turned the `@1` facts of a `normalised` relation into static facts.

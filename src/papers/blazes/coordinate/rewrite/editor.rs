@@ -15,7 +15,7 @@ const NOWHERE: Span = Span { file: FileId(0), start: 0, end: 0 };
 
 /// A positive atom to add to the body of a rule. It is at the location of the body.
 #[derive(Debug, Clone)]
-pub struct SealGuard {
+pub(super) struct SealGuard {
     /// The name of the relation.
     pub relation: String,
     /// The columns, without the location.
@@ -24,7 +24,7 @@ pub struct SealGuard {
 
 /// Changes the rules of one program.
 #[derive(Debug)]
-pub struct RuleEditor<'p> {
+pub(super) struct RuleEditor<'p> {
     program: &'p Program,
     names: &'p UsedNames,
     by_head: BTreeMap<Span, RuleId>,
@@ -33,7 +33,7 @@ pub struct RuleEditor<'p> {
 impl<'p> RuleEditor<'p> {
     /// Prepares changes to a program that was resolved from syntax trees. `names` are the names
     /// that it uses.
-    pub fn new(program: &'p Program, names: &'p UsedNames) -> Self {
+    pub(super) fn new(program: &'p Program, names: &'p UsedNames) -> Self {
         let by_head = (0..)
             .map(RuleId)
             .zip(program.visible_rules())
@@ -44,12 +44,12 @@ impl<'p> RuleEditor<'p> {
 
     /// Returns the operational rule that belongs to a rule of the syntax tree. Returns `None` for
     /// observer rules, repeated rules, and rules that normalization removed.
-    pub fn rule_id(&self, rule: &Rule) -> Option<RuleId> {
+    pub(super) fn rule_id(&self, rule: &Rule) -> Option<RuleId> {
         self.by_head.get(&rule.head.span).copied()
     }
 
     /// Appends the guards to the body of a rule.
-    pub fn add_guards(&self, rule: &mut Rule, guards: &[SealGuard]) {
+    pub(crate) fn add_guards(&self, rule: &mut Rule, guards: &[SealGuard]) {
         let location_column = match self.program.spelling {
             Spelling::Hash => None,
             Spelling::FirstColumn => Some(term_expr(self.ensure_named_location(rule))),
@@ -63,7 +63,7 @@ impl<'p> RuleEditor<'p> {
 
     /// Turns an async rule into a deductive rule at the sender. For example,
     /// `p(#N, X)@async :- q(#L, N, X)` becomes `outbox(#L, N, X) :- q(#L, N, X), everyone(#L, N)`.
-    pub fn redirect_to_outbox(&self, id: RuleId, rule: &mut Rule, outbox: &str) {
+    pub(crate) fn redirect_to_outbox(&self, id: RuleId, rule: &mut Rule, outbox: &str) {
         debug_assert_eq!(self.program.rules[id].kind, RuleKind::Async);
         let here = self.ensure_named_location(rule);
 
@@ -172,7 +172,7 @@ impl<'p> RuleEditor<'p> {
 }
 
 /// Returns a generated expression that consists of one term.
-pub fn term_expr(term: TermKind) -> Expr {
+pub(crate) fn term_expr(term: TermKind) -> Expr {
     Expr { kind: ExprKind::Term(term), span: NOWHERE }
 }
 

@@ -43,7 +43,11 @@ use std::collections::BTreeSet;
 /// There is an exception: a rule that negates an event may send its first message after the last
 /// event. Then the sequencer may start too early. The plan then loses that message, and is
 /// rejected.
-pub fn supports_sequencer(program: &Program, channels: &ChannelGraph, channel: usize) -> bool {
+pub(crate) fn supports_sequencer(
+    program: &Program,
+    channels: &ChannelGraph,
+    channel: usize,
+) -> bool {
     let sending_rule = &program.rules[channels.channels[channel].rule];
     let rules_of =
         |relation| program.rules.iter().filter(move |rule| rule.head.relation == relation);
@@ -386,7 +390,7 @@ impl QueueRules<'_, '_> {
 
 /// Returns the channels that send only in steps with an input event. A queue can tell their
 /// repeated messages apart, because its clock runs until the events are over.
-pub fn clocked_channels(program: &Program, channels: &ChannelGraph) -> BTreeSet<usize> {
+pub(crate) fn clocked_channels(program: &Program, channels: &ChannelGraph) -> BTreeSet<usize> {
     let mut needs_input: Vec<bool> = RelationId::enumerate(&program.relations)
         .map(|(id, _)| program.is_event(id) && !program.is_built_in(id))
         .collect();

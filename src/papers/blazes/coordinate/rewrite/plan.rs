@@ -38,7 +38,7 @@ pub struct Sealing {
 
 impl Sealing {
     /// Returns the rules whose `@next` the plan removes.
-    pub fn made_deductive(&self, program: &Program) -> BTreeSet<RuleId> {
+    pub(crate) fn made_deductive(&self, program: &Program) -> BTreeSet<RuleId> {
         if self.keeps_next {
             return BTreeSet::new();
         }

@@ -63,7 +63,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// Returns whether seals send their messages in every step instead of once, so as to survive loss.
 /// A restart loses none of them, because they are durable, and resending cannot undo a crash.
-pub fn resends(program: &Program) -> bool {
+pub(crate) fn resends(program: &Program) -> bool {
     program.faults.omissions > 0
 }
 

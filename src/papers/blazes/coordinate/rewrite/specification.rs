@@ -68,7 +68,7 @@ impl Sealing {
     ///
     /// That can happen if it removes an `@next`, or delays a view that the property shares with the
     /// protocol.
-    pub fn can_hide_violation(
+    pub(crate) fn can_hide_violation(
         &self,
         program: &Program,
         channels: &ChannelGraph,
@@ -111,7 +111,7 @@ impl Sealing {
 
 /// Returns whether a property may hold only because seals make events and messages permanent. For
 /// example, `bad() :- seen(), notin go()` then stops firing whatever the protocol does.
-pub fn is_weakened_by_permanence(program: &Program, property: &Property) -> bool {
+pub(crate) fn is_weakened_by_permanence(program: &Program, property: &Property) -> bool {
     match changes_by_permanence(program)[property.relation] {
         Change::None => false,
         Change::MoreFacts => property.kind != PropertyKind::Never,

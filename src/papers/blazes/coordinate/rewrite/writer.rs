@@ -23,13 +23,13 @@ use std::collections::BTreeSet;
 use std::fmt::Write as _;
 
 /// Returns a variable for each column, such as `, X1, X2`.
-pub fn column_variables(arity: usize) -> String {
+pub(super) fn column_variables(arity: usize) -> String {
     (1..=arity).map(|column| format!(", X{column}")).collect()
 }
 
 /// The names of the generated relations that describe the order `<` of the nodes.
 #[derive(Debug)]
-pub struct NodeOrder {
+pub(super) struct NodeOrder {
     /// `first(X)`: `X` is the smallest node.
     pub first: String,
     /// `following(X, Y)`: `Y` is the next node after `X`.
@@ -40,7 +40,7 @@ pub struct NodeOrder {
 
 /// The text that a rewrite appends to a program.
 #[derive(Debug)]
-pub struct GeneratedText {
+pub(super) struct GeneratedText {
     /// Rules, facts, declarations and comments.
     pub text: String,
     /// The number of rules in the text.
@@ -49,7 +49,7 @@ pub struct GeneratedText {
 
 /// Collects the text of generated rules.
 #[derive(Debug)]
-pub struct CoordinationWriter<'p> {
+pub(super) struct CoordinationWriter<'p> {
     program: &'p Program,
     names: &'p UsedNames,
     text: String,
@@ -62,7 +62,7 @@ pub struct CoordinationWriter<'p> {
 
 impl<'p> CoordinationWriter<'p> {
     /// Creates an empty text for a program. `names` are the names that the program uses.
-    pub fn new(program: &'p Program, names: &'p UsedNames) -> Self {
+    pub(super) fn new(program: &'p Program, names: &'p UsedNames) -> Self {
         CoordinationWriter {
             program,
             names,
@@ -75,7 +75,7 @@ impl<'p> CoordinationWriter<'p> {
     }
 
     /// Writes an empty line and a comment, and wraps the comment.
-    pub fn comment(&mut self, text: &str) {
+    pub(super) fn comment(&mut self, text: &str) {
         self.text.push('\n');
         for line in wrap_as_comments(text) {
             let _ = writeln!(self.text, "{}", line.text);
@@ -84,7 +84,7 @@ impl<'p> CoordinationWriter<'p> {
 
     /// Writes a rule, given without its semicolon. Every atom must start with a location variable,
     /// as in `p(#L, X)`, and there must be no other parentheses.
-    pub fn rule(&mut self, rule: &str) {
+    pub(super) fn rule(&mut self, rule: &str) {
         let (head_relation, _) = rule.split_once('(').expect("a generated rule has a head");
         if rule.contains(")@next") && self.program.relation_named(head_relation).is_none() {
             self.stored.insert(head_relation.to_string());
@@ -100,7 +100,7 @@ impl<'p> CoordinationWriter<'p> {
 
     /// Writes an async rule of a seal, which fires in every step if the seal [resends]. Otherwise
     /// the atom `sent` stops it, which holds in the step after `condition`.
-    pub fn send(&mut self, rule: &str, sent: &str, condition: &str) {
+    pub(super) fn send(&mut self, rule: &str, sent: &str, condition: &str) {
         if resends(self.program) {
             self.rule(rule);
         } else {
@@ -110,19 +110,19 @@ impl<'p> CoordinationWriter<'p> {
     }
 
     /// Persists the relation that stops a rule of [`Self::send`], if there is one.
-    pub fn persist_sent(&mut self, relation: &str, columns: &str) {
+    pub(crate) fn persist_sent(&mut self, relation: &str, columns: &str) {
         if !resends(self.program) {
             self.persist(relation, columns);
         }
     }
 
     /// Says how often [`Self::send`] sends, for comments.
-    pub fn frequency(&self) -> &'static str {
+    pub(crate) fn frequency(&self) -> &'static str {
         if resends(self.program) { "in every step" } else { "once" }
     }
 
     /// Writes a declaration.
-    pub fn declare(&mut self, declaration: Declaration) {
+    pub(super) fn declare(&mut self, declaration: Declaration) {
         let span = Span::new(FileId(0), 0, 0);
         let kind = ItemKind::Declaration(declaration);
         let item = Item {
@@ -136,14 +136,14 @@ impl<'p> CoordinationWriter<'p> {
     }
 
     /// Writes the exact persistence rule of a relation. `columns` is empty or starts with a comma.
-    pub fn persist(&mut self, relation: &str, columns: &str) {
+    pub(super) fn persist(&mut self, relation: &str, columns: &str) {
         // The location variable is `L_`, because `columns` may contain `L`: with `, L, X1`, the
         // atom is `msg(#L_, L, X1)`.
         self.rule(&format!("{relation}(#L_{columns})@next :- {relation}(#L_{columns})"));
     }
 
     /// Writes a fact that every node has. `suffix` is empty, or a step such as `@1`.
-    pub fn fact_everywhere(&mut self, relation: &str, columns: &[&str], suffix: &str) {
+    pub(crate) fn fact_everywhere(&mut self, relation: &str, columns: &[&str], suffix: &str) {
         match self.program.spelling {
             Spelling::Hash => {
                 let _ = writeln!(self.text, "{relation}({}){suffix};", columns.join(", "));
@@ -157,7 +157,7 @@ impl<'p> CoordinationWriter<'p> {
     }
 
     /// Writes a fact of one node. `suffix` is empty, or a step such as `@1`.
-    pub fn fact(&mut self, node: NodeId, relation: &str, columns: &[&str], suffix: &str) {
+    pub(super) fn fact(&mut self, node: NodeId, relation: &str, columns: &[&str], suffix: &str) {
         let hash = match self.program.spelling {
             Spelling::Hash => "#",
             Spelling::FirstColumn => "",
@@ -169,13 +169,13 @@ impl<'p> CoordinationWriter<'p> {
 
     /// Returns the name of the relation that contains all nodes, at every node. [`Self::finish`]
     /// then defines it.
-    pub fn everyone(&mut self) -> String {
+    pub(crate) fn everyone(&mut self) -> String {
         self.uses_everyone = true;
         self.names.fresh("everyone")
     }
 
     /// Returns the names of the relations that order the nodes. [`Self::finish`] then defines them.
-    pub fn node_order(&mut self) -> NodeOrder {
+    pub(crate) fn node_order(&mut self) -> NodeOrder {
         self.uses_node_order = true;
         NodeOrder {
             first: self.names.fresh("first_node"),
@@ -186,7 +186,7 @@ impl<'p> CoordinationWriter<'p> {
 
     /// Returns the text. If it or the `changed` program uses `everyone` or the order of the nodes,
     /// the text starts with their definitions.
-    pub fn finish(mut self, changed: &Ast) -> GeneratedText {
+    pub(super) fn finish(mut self, changed: &Ast) -> GeneratedText {
         // This is the same name that `Self::everyone` returns.
         let everyone = self.names.fresh("everyone");
         let mut needs_everyone = self.uses_everyone || self.uses_node_order;

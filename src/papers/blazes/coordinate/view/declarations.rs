@@ -21,7 +21,7 @@ const MAX_GOALS: usize = 8;
 const MAX_OBJECTIONS: usize = 2;
 
 /// Returns the answer, without the texts of the programs.
-pub fn document<'a>(
+pub(crate) fn document<'a>(
     answer: &Coordination,
     searched: &'a DeclarationAnswer,
     shell_words: &[String],
@@ -231,7 +231,7 @@ fn durable_declarations(plan: &DeclarationPlan) -> String {
 }
 
 /// Says what goes wrong, as a clause.
-pub fn describe_objection(objection: &Objection) -> String {
+pub(crate) fn describe_objection(objection: &Objection) -> String {
     match objection {
         Objection::Refuted(counterexample) => match counterexample.valuation() {
             Some(values) => format!("{} fails for `{values}`", counterexample.quoted_goal()),

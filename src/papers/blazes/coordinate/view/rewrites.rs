@@ -39,7 +39,7 @@ fn headline(case: &CoordinateCase<'_>) -> Headline {
 }
 
 /// Returns the answer, without the texts of the programs.
-pub fn document<'a>(case: &CoordinateCase<'a>) -> Document<'a> {
+pub(super) fn document<'a>(case: &CoordinateCase<'a>) -> Document<'a> {
     let mut parts = vec![view::rows("answer", rows(case))];
     if let Some(chosen) = case.chosen() {
         parts.push(plan_part(case, chosen));

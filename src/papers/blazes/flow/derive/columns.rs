@@ -14,11 +14,11 @@ use dedalus::source::Span;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The column names of each relation that is a stream.
-pub type StreamColumns = BTreeMap<RelationId, Vec<String>>;
+pub(super) type StreamColumns = BTreeMap<RelationId, Vec<String>>;
 
 /// Names the columns of all streams. Reports `columns` of the wrong length, and seals on unknown
 /// columns.
-pub fn name_columns(
+pub(crate) fn name_columns(
     program: &Program,
     description: &ProgramDescription,
     streams: &[StreamRelation],

@@ -25,7 +25,7 @@ type Origins = Vec<BTreeSet<usize>>;
 
 /// The origins of the columns of each relation that a component derives.
 #[derive(Debug)]
-pub struct ColumnLineage<'a> {
+pub(super) struct ColumnLineage<'a> {
     program: &'a Program,
     inputs: &'a BTreeSet<RelationId>,
     /// Has the key `(relation, input)` if the input reaches the derived relation.
@@ -35,7 +35,11 @@ pub struct ColumnLineage<'a> {
 impl<'a> ColumnLineage<'a> {
     /// Traces the relations that these rules derive from these inputs. Tracing stops at each input,
     /// even if one of the rules derives it.
-    pub fn new(program: &'a Program, rules: &[RuleId], inputs: &'a BTreeSet<RelationId>) -> Self {
+    pub(super) fn new(
+        program: &'a Program,
+        rules: &[RuleId],
+        inputs: &'a BTreeSet<RelationId>,
+    ) -> Self {
         let mut lineage = ColumnLineage { program, inputs, origins: BTreeMap::new() };
         loop {
             let mut changed = false;
@@ -86,7 +90,7 @@ impl<'a> ColumnLineage<'a> {
     }
 
     /// Returns the columns of `input` from which `columns` stem, when a rule reads `relation`.
-    pub fn trace_back(
+    pub(crate) fn trace_back(
         &self,
         relation: RelationId,
         columns: &BTreeSet<usize>,
@@ -98,7 +102,11 @@ impl<'a> ColumnLineage<'a> {
 
     /// Returns, for each column of an output, the columns of `input` from which it stems. The
     /// result is empty if the input does not reach the output.
-    pub fn output_origins(&self, output: RelationId, input: RelationId) -> &[BTreeSet<usize>] {
+    pub(crate) fn output_origins(
+        &self,
+        output: RelationId,
+        input: RelationId,
+    ) -> &[BTreeSet<usize>] {
         self.origins.get(&(output, input)).map(Vec::as_slice).unwrap_or_default()
     }
 }

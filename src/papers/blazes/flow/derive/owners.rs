@@ -24,7 +24,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// The components that derive and read each relation.
 #[derive(Debug)]
-pub struct Ownership {
+pub(crate) struct Ownership {
     /// For each relation, the component that names it.
     pub relation_owners: Vec<Option<usize>>,
     /// For each rule, the component that it belongs to.
@@ -45,7 +45,7 @@ pub struct Ownership {
 
 /// A relation that flows between components, into one, or out of one.
 #[derive(Debug, Clone, Copy)]
-pub struct StreamRelation {
+pub(crate) struct StreamRelation {
     /// The relation.
     pub relation: RelationId,
     /// Whether the relation comes from outside, possibly in addition to a component.
@@ -54,7 +54,7 @@ pub struct StreamRelation {
 
 impl Ownership {
     /// Assigns rules to components. Reports relations that the description names wrongly.
-    pub fn new(
+    pub(crate) fn new(
         program: &Program,
         analysis: &Analysis,
         description: &ProgramDescription,
@@ -110,7 +110,7 @@ impl Ownership {
     }
 
     /// Returns the streams, in the order of relations.
-    pub fn streams(&self, program: &Program) -> Vec<StreamRelation> {
+    pub(crate) fn streams(&self, program: &Program) -> Vec<StreamRelation> {
         let mut is_derived_outside = vec![false; program.relations.len()];
         for id in self.outside_rules() {
             let head = program.rules[id].head.relation;
@@ -155,7 +155,7 @@ impl Ownership {
     }
 
     /// Returns the rules of a component.
-    pub fn rules(&self, component: usize) -> impl Iterator<Item = RuleId> {
+    pub(crate) fn rules(&self, component: usize) -> impl Iterator<Item = RuleId> {
         self.rule_ids().filter(move |id| self.rule_owners[*id] == Some(component))
     }
 
@@ -171,18 +171,18 @@ impl Ownership {
 
     /// Returns whether the relation of a stream is an input of a component. A relation that the
     /// component derives itself is an input only if messages carry it.
-    pub fn is_input(&self, component: usize, relation: RelationId) -> bool {
+    pub(crate) fn is_input(&self, component: usize, relation: RelationId) -> bool {
         self.readers[relation].contains(&component) && !self.is_local(component, relation)
     }
 
     /// Returns whether a component derives a relation without sending it.
-    pub fn is_local(&self, component: usize, relation: RelationId) -> bool {
+    pub(crate) fn is_local(&self, component: usize, relation: RelationId) -> bool {
         self.relation_owners[relation] == Some(component) && !self.is_message[relation]
     }
 
     /// Reports, for each stream, the first rule outside all components whose contribution may
     /// depend on message order. No path would account for such a race.
-    pub fn check_outside_rules(
+    pub(crate) fn check_outside_rules(
         &self,
         program: &Program,
         analysis: &Analysis,

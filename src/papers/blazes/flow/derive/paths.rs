@@ -66,7 +66,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// A literal that races, which Bloom would call a *point of order*.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct RacePoint {
+pub(super) struct RacePoint {
     /// The rule that contains the literal.
     pub rule: RuleId,
     /// The literal that races.
@@ -77,7 +77,7 @@ pub struct RacePoint {
 
 /// A race on a route: the last one, or an earlier one whose result was kept.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub struct RaceMark {
+pub(super) struct RaceMark {
     /// The literal that races, as an index into [`InputRoutes::points`].
     pub point: usize,
     /// Whether the result of the race is kept for a step or longer.
@@ -89,7 +89,7 @@ pub struct RaceMark {
 
 /// A route from an input to a relation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub struct InputRoute {
+pub(super) struct InputRoute {
     /// The input where the route starts.
     pub input: RelationId,
     /// Whether the data is written before the first race. Without a race: whether it is written at
@@ -101,7 +101,7 @@ pub struct InputRoute {
 
 /// All routes through a component.
 #[derive(Debug, Default)]
-pub struct InputRoutes {
+pub(super) struct InputRoutes {
     /// The literals that race.
     pub points: Vec<RacePoint>,
     /// For each relation that the component derives, the routes that lead to it.
@@ -110,7 +110,7 @@ pub struct InputRoutes {
 
 impl InputRoutes {
     /// Finds all routes from `inputs` through the rules of a component.
-    pub fn find(
+    pub(super) fn find(
         program: &Program,
         owners: &Ownership,
         races: &RaceAnalysis,
@@ -143,7 +143,7 @@ impl InputRoutes {
     }
 
     /// Returns the routes from an input to a relation that the component derives.
-    pub fn between(
+    pub(super) fn between(
         &self,
         input: RelationId,
         relation: RelationId,

@@ -49,7 +49,7 @@ use std::collections::BTreeSet;
 
 /// A literal that reads a relation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct RelationRead {
+pub(crate) struct RelationRead {
     /// The relation that the literal reads.
     pub relation: RelationId,
     /// The position of the literal in the body. Positive atoms come first, then negated atoms.
@@ -60,7 +60,7 @@ pub struct RelationRead {
 
 /// How a literal races.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum RaceScope {
+pub(crate) enum RaceScope {
     /// Order matters only within partitions. The set has the columns of the relation that the rule
     /// fixes.
     Within(BTreeSet<usize>),
@@ -71,7 +71,7 @@ pub enum RaceScope {
 /// What the type system says about the rules if all inputs, and all relations that are kept
 /// forever, are the same in every run.
 #[derive(Debug)]
-pub struct RaceAnalysis {
+pub(crate) struct RaceAnalysis {
     polarity: Polarity,
     /// For each relation, whether it is assumed to be the same in every run. These are streams, and
     /// relations that are kept forever.
@@ -83,7 +83,7 @@ pub struct RaceAnalysis {
 /// Runs the type system without assumptions. Unlike the usual analysis, it does not excuse *late*
 /// literals, such as `notin ack(X)` in a rule that resends `X`, because the labels do not excuse
 /// them either.
-pub fn strict_polarity(program: &Program, analysis: &Analysis) -> Polarity {
+pub(crate) fn strict_polarity(program: &Program, analysis: &Analysis) -> Polarity {
     polarity_assuming(program, analysis, Granted::nothing(program))
 }
 
@@ -95,7 +95,7 @@ fn polarity_assuming(program: &Program, analysis: &Analysis, granted: Granted) -
 
 impl RaceAnalysis {
     /// Types a program under the assumption at the top of this file.
-    pub fn new(
+    pub(crate) fn new(
         program: &Program,
         analysis: &Analysis,
         owners: &Ownership,
@@ -123,12 +123,12 @@ impl RaceAnalysis {
     }
 
     /// Returns whether the rule derives the same facts in every run, each at some step.
-    pub fn occurs(&self, rule: RuleId) -> bool {
+    pub(crate) fn occurs(&self, rule: RuleId) -> bool {
         self.polarity.derived(rule).occurs
     }
 
     /// Returns the literals of a rule whose relations change.
-    pub fn changing_literals(&self, rule: &Rule) -> Vec<RelationRead> {
+    pub(crate) fn changing_literals(&self, rule: &Rule) -> Vec<RelationRead> {
         let positive = rule.positive.iter().map(|atom| (atom.relation, atom.span));
         let negative = rule.negative.iter().map(|atom| (atom.relation, atom.span));
         positive
@@ -140,7 +140,11 @@ impl RaceAnalysis {
     }
 
     /// Returns the literals of a rule that race.
-    pub fn racing_literals(&self, program: &Program, id: RuleId) -> Vec<(RelationRead, RaceScope)> {
+    pub(crate) fn racing_literals(
+        &self,
+        program: &Program,
+        id: RuleId,
+    ) -> Vec<(RelationRead, RaceScope)> {
         let rule = &program.rules[id];
         if self.occurs(id) {
             return Vec::new();

@@ -30,7 +30,7 @@ type Nodes = BTreeSet<NodeId>;
 
 /// The nodes at which relations may hold, and the nodes that they may name.
 #[derive(Debug)]
-pub struct NodePlacement<'a> {
+pub(super) struct NodePlacement<'a> {
     program: &'a Program,
     owners: &'a Ownership,
     /// For each relation, the nodes at which it may hold.
@@ -41,7 +41,7 @@ pub struct NodePlacement<'a> {
 
 impl<'a> NodePlacement<'a> {
     /// Computes the least fixpoint of all rules, starting from the facts of the instance.
-    pub fn new(program: &'a Program, owners: &'a Ownership) -> Self {
+    pub(super) fn new(program: &'a Program, owners: &'a Ownership) -> Self {
         let mut locations = Vec::new();
         let mut column_values = Vec::new();
         for relation in &program.relations {
@@ -143,7 +143,7 @@ impl<'a> NodePlacement<'a> {
     }
 
     /// Returns the nodes at which a component runs: where its rules may read changing relations.
-    pub fn component_nodes(&self, component: usize) -> Nodes {
+    pub(crate) fn component_nodes(&self, component: usize) -> Nodes {
         let mut nodes = Nodes::new();
         for id in self.owners.rules(component) {
             let rule = &self.program.rules[id];
@@ -155,7 +155,7 @@ impl<'a> NodePlacement<'a> {
     }
 
     /// Returns whether a component runs at several nodes, which share one of its inputs.
-    pub fn is_replicated(&self, component: usize, inputs: &BTreeSet<RelationId>) -> bool {
+    pub(super) fn is_replicated(&self, component: usize, inputs: &BTreeSet<RelationId>) -> bool {
         let copies = self.component_nodes(component);
         copies.len() > 1 && inputs.iter().any(|&input| self.is_shared(input, component, &copies))
     }

@@ -65,7 +65,7 @@ impl InferenceRule {
     }
 
     /// Returns whether the rule creates an anomaly if the input has none.
-    pub fn is_race(self) -> bool {
+    pub(crate) fn is_race(self) -> bool {
         matches!(self, InferenceRule::UnprotectedRead | InferenceRule::RacingWrite)
     }
 }
@@ -84,7 +84,7 @@ pub(super) struct PathContext<'a> {
 impl PathContext<'_> {
     /// Returns the rule that applies to an input with this label, and the label that the path then
     /// contributes to its output.
-    pub fn apply_rules(&self, input: &StreamLabel) -> (InferenceRule, StreamLabel) {
+    pub(super) fn apply_rules(&self, input: &StreamLabel) -> (InferenceRule, StreamLabel) {
         let annotation = &self.path.annotation;
         match input {
             StreamLabel::Inst if annotation.writes => (InferenceRule::TaintedState, self.anomaly()),

@@ -22,7 +22,7 @@ enum Vertex {
 }
 
 impl Topology {
-    pub fn new(graph: &FlowGraph) -> Self {
+    pub(super) fn new(graph: &FlowGraph) -> Self {
         let vertices = interface_graph(graph);
         let mut interface_owners = Vec::new();
         let mut cycles = Vec::new();

@@ -74,7 +74,7 @@ pub struct ApartObject {
 }
 
 /// Returns the answer for each stream, or `None` if there is no program.
-pub fn contents_by_stream(
+pub(crate) fn contents_by_stream(
     described: &DescribedGraph,
     examined: &FlowAnswer,
 ) -> Option<BTreeMap<String, ContentsObject>> {

@@ -8,13 +8,13 @@ use dedalus::diagnostic::codes;
 use dedalus::source::Span;
 use std::collections::BTreeMap;
 
-pub const COMPONENT_HELP: &str =
+pub(crate) const COMPONENT_HELP: &str =
     "a component is `Name: { rep: true, paths: [{ from: in, to: out, label: CR }] }`";
 const PATH_HELP: &str =
     "a path is `{ from: in, to: out, label: OW, gate: [column], keeps: [column] }`";
 
 /// Where each input and output of a component is first named.
-pub struct PortSpans {
+pub(super) struct PortSpans {
     pub inputs: Vec<Span>,
     pub outputs: Vec<Span>,
 }
@@ -38,7 +38,7 @@ impl<'n> InterfaceTable<'n> {
 }
 
 /// Reads a component. Paths that cannot be read are reported and left out.
-pub fn read_component(
+pub(crate) fn read_component(
     name: &str,
     node: &YamlNode,
     reader: &mut YamlReader,

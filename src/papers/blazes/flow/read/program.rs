@@ -66,7 +66,7 @@ const STREAM_HELP: &str = "a stream of a program is `relation: { columns: [a, b]
 
 /// Returns the program files that a description names, each with its span. Returns `None` if it
 /// names no program.
-pub fn named_files(root: &YamlNode) -> Option<Vec<(String, Span)>> {
+pub(crate) fn named_files(root: &YamlNode) -> Option<Vec<(String, Span)>> {
     let YamlValue::Mapping(pairs) = &root.kind else { return None };
     let (_, value) = pairs.iter().find(|(key, _)| key.text() == Some("program"))?;
     // In the paper's format, `program` may be the name of a component.
@@ -79,7 +79,7 @@ pub fn named_files(root: &YamlNode) -> Option<Vec<(String, Span)>> {
 }
 
 /// Reads the description in `file`. It is incomplete if one of the diagnostics is an error.
-pub fn read_description(
+pub(crate) fn read_description(
     sources: &SourceMap,
     file: FileId,
 ) -> (ProgramDescription, Vec<Diagnostic>) {

@@ -14,18 +14,18 @@ use std::collections::BTreeMap;
 const MAX_DIAGNOSTICS: usize = 100;
 
 /// The accepted names of one field. The first is its canonical name.
-pub type Spellings = &'static [&'static str];
+pub(crate) type Spellings = &'static [&'static str];
 
 /// The field that marks a component or stream as replicated.
-pub const REPLICATED: Spellings = &["rep", "Rep", "replicated"];
+pub(crate) const REPLICATED: Spellings = &["rep", "Rep", "replicated"];
 /// The field that holds the key by which a stream is sealed.
-pub const SEAL: Spellings = &["seal", "Seal"];
+pub(crate) const SEAL: Spellings = &["seal", "Seal"];
 
 /// The values of a mapping, by canonical name.
-pub type YamlFields<'n> = BTreeMap<&'static str, &'n YamlNode>;
+pub(crate) type YamlFields<'n> = BTreeMap<&'static str, &'n YamlNode>;
 
 /// A pair `name: value` of a mapping.
-pub struct YamlEntry<'n> {
+pub(crate) struct YamlEntry<'n> {
     pub name: &'n str,
     /// The span of the name.
     pub span: Span,
@@ -33,7 +33,7 @@ pub struct YamlEntry<'n> {
 }
 
 /// Returns a help line that suggests a candidate that resembles `name`, or else `fallback`.
-pub fn suggestion_or<'a>(
+pub(crate) fn suggestion_or<'a>(
     name: &str,
     candidates: impl Iterator<Item = &'a str>,
     fallback: &str,
@@ -49,7 +49,7 @@ pub fn suggestion_or<'a>(
 /// In all methods, `expected` completes the message "expected …, found …", and `help` is the advice
 /// below it.
 #[derive(Debug, Default)]
-pub struct YamlReader {
+pub(crate) struct YamlReader {
     /// Errors and warnings, in the order of reading.
     pub diagnostics: Vec<Diagnostic>,
 }
@@ -66,18 +66,30 @@ impl YamlReader {
     }
 
     /// Adds a diagnostic with a labeled span and a help line.
-    pub fn report(&mut self, code: Code, span: Span, message: String, label: &str, help: &str) {
+    pub(crate) fn report(
+        &mut self,
+        code: Code,
+        span: Span,
+        message: String,
+        label: &str,
+        help: &str,
+    ) {
         self.push(Diagnostic::at(code, span, message, label).help(help));
     }
 
     /// Reports that a value does not have the expected structure.
-    pub fn report_wrong_shape(&mut self, node: &YamlNode, expected: &str, help: &str) {
+    pub(crate) fn report_wrong_shape(&mut self, node: &YamlNode, expected: &str, help: &str) {
         let message = format!("expected {expected}, found {}", node.describe());
         self.report(codes::WRONG_SHAPE, node.span, message, "invalid structure", help);
     }
 
     /// Reads a text that is not empty. Reports any other value.
-    pub fn text<'n>(&mut self, node: &'n YamlNode, expected: &str, help: &str) -> Option<&'n str> {
+    pub(crate) fn text<'n>(
+        &mut self,
+        node: &'n YamlNode,
+        expected: &str,
+        help: &str,
+    ) -> Option<&'n str> {
         match node.text() {
             Some(text) if text.contains(is_hidden) => {
                 let message = format!("expected {expected} in visible characters, found `{text}`");
@@ -100,7 +112,7 @@ impl YamlReader {
 
     /// Reads the pairs of a mapping whose keys are texts. Reports repeated keys. `null` is an empty
     /// mapping.
-    pub fn entries<'n>(
+    pub(crate) fn entries<'n>(
         &mut self,
         node: &'n YamlNode,
         expected: &str,
@@ -128,7 +140,7 @@ impl YamlReader {
     }
 
     /// Reports a name that was used before.
-    pub fn report_duplicate(&mut self, name: &str, span: Span, first_use: Span) {
+    pub(crate) fn report_duplicate(&mut self, name: &str, span: Span, first_use: Span) {
         let message = format!("the name `{}` is used twice", clipped(name));
         self.push(
             Diagnostic::at(codes::NAMED_TWICE, span, message, "second use")
@@ -139,7 +151,7 @@ impl YamlReader {
 
     /// Reads a mapping with a fixed set of fields, and reports unknown and repeated ones. Returns
     /// `None` if the value is not a mapping.
-    pub fn fields<'n>(
+    pub(crate) fn fields<'n>(
         &mut self,
         node: &'n YamlNode,
         expected: &str,
@@ -177,7 +189,7 @@ impl YamlReader {
     }
 
     /// Reads a set of column names.
-    pub fn columns(&mut self, node: &YamlNode, help: &str) -> ColumnSet {
+    pub(crate) fn columns(&mut self, node: &YamlNode, help: &str) -> ColumnSet {
         let mut columns = ColumnSet::new();
         for item in node.items() {
             if let Some(column) = self.text(item, "the name of a column", help) {
@@ -188,7 +200,7 @@ impl YamlReader {
     }
 
     /// Reads the field `rep`, if there is one. An invalid value is reported, and counts as `false`.
-    pub fn replicated(&mut self, fields: &YamlFields<'_>) -> Option<bool> {
+    pub(crate) fn replicated(&mut self, fields: &YamlFields<'_>) -> Option<bool> {
         let node = fields.get("rep")?;
         match node.plain_text() {
             Some("true" | "True" | "TRUE") => Some(true),
@@ -202,7 +214,7 @@ impl YamlReader {
     }
 
     /// Reads the key in the field `seal`, if there is one. An empty key is reported.
-    pub fn seal(&mut self, fields: &YamlFields<'_>) -> Option<ColumnSet> {
+    pub(crate) fn seal(&mut self, fields: &YamlFields<'_>) -> Option<ColumnSet> {
         let node = fields.get("seal")?;
         let key = self.columns(node, "`seal: [campaign]`: the columns whose values are sealed");
         if key.is_empty() {

@@ -17,7 +17,7 @@ const STREAM_HELP: &str = "a stream is `name: { from: A.out, to: B.in, seal: [co
     rep: true }`; without `from` it comes from outside, without `to` it leaves";
 
 /// A declared stream. Its interfaces are not resolved yet.
-pub struct DeclaredStream<'n> {
+pub(super) struct DeclaredStream<'n> {
     name: String,
     span: Span,
     from: &'n [YamlNode],
@@ -46,7 +46,10 @@ impl<'n> DeclaredStream<'n> {
 
 /// Reads the value of `streams`: a mapping from names to streams, or a list of streams that each
 /// have a `name`.
-pub fn read_streams<'n>(node: &'n YamlNode, reader: &mut YamlReader) -> Vec<DeclaredStream<'n>> {
+pub(crate) fn read_streams<'n>(
+    node: &'n YamlNode,
+    reader: &mut YamlReader,
+) -> Vec<DeclaredStream<'n>> {
     if let YamlValue::Sequence(items) = &node.kind {
         return read_stream_list(items, reader);
     }
@@ -90,7 +93,7 @@ fn read_fields<'n>(node: &'n YamlNode, reader: &mut YamlReader) -> Option<YamlFi
 
 /// Adds the streams to a graph that has only components so far. `port_spans` has an entry for each
 /// component.
-pub fn connect(
+pub(super) fn connect(
     graph: &mut FlowGraph,
     declarations: &[DeclaredStream<'_>],
     port_spans: &[PortSpans],

@@ -20,14 +20,14 @@ use witness::trace::{RecordedRun, TraceSubject};
 const SYNTACTIC_ONLY: &str = "the label rests on syntactic analysis alone";
 
 #[derive(Default)]
-pub struct EvidenceView<'a> {
+pub(super) struct EvidenceView<'a> {
     pub parts: Vec<DocumentPart<'a>>,
     /// A caption and a shell command for each run that the parts mention.
     pub replay_commands: Vec<(String, String)>,
 }
 
 /// Returns the evidence for all labels, which is empty for a graph without a program.
-pub fn evidence_view<'a>(
+pub(crate) fn evidence_view<'a>(
     described: &'a DescribedGraph,
     sources: &'a SourceMap,
     examined: &'a FlowAnswer,

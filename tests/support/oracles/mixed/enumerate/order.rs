@@ -21,7 +21,7 @@ struct CausalCopy {
 
 /// The causal copies in flight, and what precedes them.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Hash)]
-pub struct Causality {
+pub(super) struct Causality {
     copies: BTreeSet<CausalCopy>,
     /// For each node, the steps that precede its next one.
     pasts: [BTreeSet<Step>; 3],
@@ -30,7 +30,7 @@ pub struct Causality {
 impl Causality {
     /// Lets a step of `node` receive the oldest copies of these messages from these senders.
     /// Returns `false` if it would leave a copy that must not arrive later.
-    pub fn receive(&mut self, node: Node, arrived: &[(Node, usize)]) -> bool {
+    pub(super) fn receive(&mut self, node: Node, arrived: &[(Node, usize)]) -> bool {
         let mut received = Vec::new();
         for &(from, message) in arrived {
             let is_wanted = |copy: &&CausalCopy| copy.step.0 == from && copy.message == message;
@@ -55,7 +55,7 @@ impl Causality {
     }
 
     /// Adds a copy that the current step of `from` sends.
-    pub fn send(&mut self, from: Node, to: Node, message: usize, is_duplicate: bool) {
+    pub(super) fn send(&mut self, from: Node, to: Node, message: usize, is_duplicate: bool) {
         let past = self.pasts[from].clone();
         self.copies.insert(CausalCopy {
             step: (from, usize::MAX),
@@ -68,7 +68,7 @@ impl Causality {
 
     /// Ends the current step of a node. To keep the states finite, this forgets the steps that have
     /// no copy in flight, and numbers the others from 0 again.
-    pub fn end_step(&mut self, node: Node, crashes: bool) {
+    pub(super) fn end_step(&mut self, node: Node, crashes: bool) {
         if crashes {
             self.copies.retain(|copy| copy.to != node);
             self.pasts[node].retain(|step| step.0 == node);
@@ -90,18 +90,18 @@ impl Causality {
 
 /// The running timers that have a duration: for each step that started some, those that still run.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Hash)]
-pub struct StartedTimers(Vec<BTreeSet<usize>>);
+pub(super) struct StartedTimers(Vec<BTreeSet<usize>>);
 
 impl StartedTimers {
     /// Iterates over the running timers that started no later than this one.
-    pub fn not_after(&self, timer: usize) -> impl Iterator<Item = usize> {
+    pub(super) fn not_after(&self, timer: usize) -> impl Iterator<Item = usize> {
         let steps =
             self.0.iter().position(|started| started.contains(&timer)).map_or(0, |at| at + 1);
         self.0[..steps].iter().flatten().copied()
     }
 
     /// Takes a step in which the timers `fired` fire, and after which the timers `running` are set.
-    pub fn step(&mut self, fired: &[usize], mut running: BTreeSet<usize>) {
+    pub(super) fn step(&mut self, fired: &[usize], mut running: BTreeSet<usize>) {
         for started in &mut self.0 {
             started.retain(|timer| !fired.contains(timer) && running.remove(timer));
         }

@@ -64,7 +64,7 @@ impl Comprehension {
 }
 
 /// Returns the extensions of a binding that satisfy all literals.
-pub fn extensions(literals: &[Literal], binding: Binding, facts: &Facts) -> Vec<Binding> {
+pub(super) fn extensions(literals: &[Literal], binding: Binding, facts: &Facts) -> Vec<Binding> {
     let mut bindings = vec![binding];
     for literal in literals {
         bindings =

@@ -79,7 +79,7 @@ impl Program {
 
 /// The observer rules, with the moment at which each atom is read made explicit.
 #[derive(Default)]
-pub struct Observers {
+pub(super) struct Observers {
     /// The bodies that nodes evaluate in their steps.
     views: Vec<Rule>,
     /// The rules that are applied to a snapshot.
@@ -87,7 +87,7 @@ pub struct Observers {
 }
 
 impl Observers {
-    pub fn new(program: &Program) -> Self {
+    pub(super) fn new(program: &Program) -> Self {
         let mut observers = Observers::default();
         for (index, rule) in
             program.rules.iter().enumerate().filter(|(_, rule)| rule.kind == RuleKind::Observer)
