@@ -30,7 +30,8 @@ pub struct Domain {
     pub names: Vec<String>,
     /// For each unknown, whether it is inferred to be an integer. The others can also be symbols.
     pub is_integer: Vec<bool>,
-    /// An unknown that has another type for some goal than for the whole program, which is an error.
+    /// An unknown that has another type for some goal than for the whole program, which is an
+    /// error.
     pub disputed: Option<usize>,
     /// For tests: what the path conditions leave out.
     pub bug: Option<ConditionBug>,

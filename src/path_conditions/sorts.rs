@@ -1,6 +1,7 @@
 //! Sorts: the classes of slots whose values can be tested for equality.
 //!
-//! They are found by [unification](analysis::sorts). Uniting too much is sound, and only costs cases.
+//! They are found by [unification](analysis::sorts). Uniting too much is sound, and only costs
+//! cases.
 //!
 //! We also remember in which direction values flow, because types need that: if `reply` holds
 //! either a balance or `refused`, the two columns have one sort, but the balance is still an

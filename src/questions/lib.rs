@@ -1,7 +1,8 @@
 //! The questions that the command line and the library ask about a program.
 //!
-//! Both fill in [`Settings`], and go through the same two stages: [`load`] and [`decide`]. A command
-//! adds only what needs a process of its own, such as signals, checkpoints and other machines.
+//! Both fill in [`Settings`], and go through the same two stages: [`load`] and [`decide`]. A
+//! command adds only what needs a process of its own, such as signals, checkpoints and other
+//! machines.
 
 // From a program to an answer:
 //   settings   `Settings`: a program with its constants, faults and limits

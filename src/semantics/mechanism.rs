@@ -1,4 +1,5 @@
-//! The names by which `--without` switches off a job, a simplification, a reduction or a proof rule.
+//! The names by which `--without` switches off a job, a simplification, a reduction or a proof
+//! rule.
 //!
 //! Doing without a mechanism can cost an answer, but never changes one. Each has a row in
 //! `benchmarks/survey` that needs it, which shows that it earns its place.

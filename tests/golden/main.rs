@@ -2,9 +2,11 @@
 //! print, and their exit codes. Each file is one test:
 //!
 //! ```sh
-//! cargo test --test golden answers/two-payments                     # one file
-//! WATERSHED_BLESS=1 cargo test --test golden answers/two-payments   # update it
+//! cargo test --test golden check/traces/lost-message                     # one file
+//! WATERSHED_BLESS=1 cargo test --test golden check/traces/lost-message   # update it
 //! ```
+//!
+//! There is a folder for each command, and below `check` and `prove` one for each feature.
 //!
 //! A line that starts with `$ ` is a shell command, and any text before the first one is a comment.
 //! The commands run in a copy of their folder, with links to the project's programs. To add a
@@ -23,28 +25,28 @@ use support::seeds::is_full;
 /// The files that `make test` leaves out, because each takes seconds. Together they take longer
 /// than all the others. They run if a filter selects them, or with `WATERSHED_FULL=1`.
 const SLOW: &[&str] = &[
-    "answers/cap-is-a-symbol.out",
-    "answers/dead-rule-in-large-search.out",
-    "answers/facts-without-network.out",
-    "answers/join-with-nothing.out",
-    "answers/two-payments.out",
-    "answers/wide-message-choice.out",
-    "commands/coordinate-breaks-retry.out",
-    "environment/prove.out",
-    "proofs/bottom-is-no-fact.out",
-    "proofs/map-copies-counter.out",
-    "proofs/too-large.out",
-    "side-conditions/cell-grows-forever.out",
-    "side-conditions/history-counter.out",
-    "side-conditions/unknown-duplicated.out",
-    "unknowns/proof-before-large-cases.out",
-    "unknowns/tumbling-windows.out",
-    "verdicts/stamped-writers.out",
+    "check/environment/prove.out",
+    "check/faults/dead-rule-in-large-search.out",
+    "check/invariants/too-large.out",
+    "check/unknowns/proof-before-large-cases.out",
+    "check/unknowns/tumbling-windows.out",
+    "check/unknowns/unknown-duplicated.out",
+    "coordinate/coordinate-breaks-retry.out",
+    "coordinate/two-payments.out",
+    "prove/confluence/facts-without-network.out",
+    "prove/confluence/wide-message-choice.out",
+    "prove/lattices/bottom-is-no-fact.out",
+    "prove/lattices/cell-grows-forever.out",
+    "prove/lattices/join-with-nothing.out",
+    "prove/liveness/cap-is-a-symbol.out",
+    "prove/liveness/history-counter.out",
+    "prove/liveness/map-copies-counter.out",
+    "test/stamped-writers.out",
 ];
 
 /// The folders whose output is the same in a build without Z3. Such a build skips the others.
 const WITHOUT_SOLVER: &[&str] =
-    &["conform/", "equiv/", "faults/", "lattices/", "newcomers/", "papers/", "replay/", "why/"];
+    &["check/errors/", "check/traces/", "conform/", "equiv/", "faults/", "replay/"];
 
 fn main() -> ExitCode {
     let arguments = Arguments::from_args();
@@ -96,8 +98,7 @@ fn check(file: &Path) -> Result<(), Failed> {
 /// Checks that each program has commands, and that the lists above name existing files.
 fn no_file_is_forgotten() -> Result<(), Failed> {
     for program in files_below(&home(), "ded") {
-        // Deeper folders contain files that other programs include.
-        let is_case = program.strip_prefix(home())?.components().count() <= 2;
+        let is_case = !program.strip_prefix(home())?.iter().any(|folder| folder == "include");
         if is_case && !program.with_extension("out").exists() {
             return Err(format!("{} has no `.out` file with commands", program.display()).into());
         }

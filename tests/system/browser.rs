@@ -75,7 +75,7 @@ fn pages_in_a_browser() {
     page(&directory, "scripted.html", &["check", scripted], 1);
     page(&directory, "scripted-run.html", &["run", scripted], 0);
     page(&directory, "scripted-coordinate.html", &["coordinate", scripted], 0);
-    page(&directory, "table.html", &["faults", "tests/golden/tools/register.ded"], 1);
+    page(&directory, "table.html", &["faults", "tests/golden/equiv/register.ded"], 1);
     let kafka = "tests/corpus/faults/kafka.ded";
     page(
         &directory,
@@ -85,11 +85,16 @@ fn pages_in_a_browser() {
     );
     if is_full() {
         page(&directory, "raft.html", &["check", "examples/raft.ded", "--const", "bug=any_log"], 1);
-        page(&directory, "convergence.html", &["check", "tests/golden/bugs/04-two-deletes.ded"], 1);
+        page(
+            &directory,
+            "convergence.html",
+            &["check", "tests/golden/check/public-bugs/04-two-deletes.ded"],
+            1,
+        );
         page(
             &directory,
             "divergence.html",
-            &["check", "tests/golden/bugs/09-stale-informer.ded"],
+            &["check", "tests/golden/check/public-bugs/09-stale-informer.ded"],
             1,
         );
         let limbo = "benchmarks/search/snapshot-limbo.ded";

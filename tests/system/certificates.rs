@@ -1,5 +1,4 @@
-//! Runs the rows of `tests/proofs/README.md` and `benchmarks/proofs/README.md`, and checks each
-//! certificate with `--recheck`, which must also refuse forged ones.
+//! Checks that `--recheck` refuses forged certificates. `make survey` rechecks the real ones.
 #![cfg(feature = "z3")]
 
 use rayon::prelude::*;
@@ -9,12 +8,6 @@ use std::sync::OnceLock;
 use support::command::{binary, directory, file};
 use support::generators::proof_samples::folder;
 use support::seeds;
-
-/// If this variable is set, a missing cvc5 is a failure.
-const REQUIRE: &str = "WATERSHED_REQUIRE_CVC5";
-
-/// Outside the full campaign, a row is left out if the page gives it more seconds than this.
-const MAX_SECONDS: f64 = 0.5;
 
 /// Returns the answer of `prove --recheck`. It finds cvc5 in the Python of `.venv`.
 fn recheck(arguments: &str, certificate: &str) -> Value {
@@ -71,60 +64,6 @@ fn answer(arguments: &str, certificate: &Path) -> (Value, String) {
     let mut answer: Value = serde_json::from_slice(&output.stdout).expect("JSON");
     answer["statistics"].take();
     (answer, std::fs::read_to_string(certificate).expect("a certificate"))
-}
-
-/// A row of a table of proofs.
-struct Row {
-    /// The arguments of `prove`, with paths that start at `tests/proofs`.
-    arguments: String,
-    is_proved: bool,
-    seconds: Option<f64>,
-}
-
-/// Returns the rows of the README in `home`, which is relative to `tests/proofs`.
-fn rows_in(home: &str) -> Vec<Row> {
-    let page = std::fs::read_to_string(folder().join(home).join("README.md")).expect("a page");
-    let locate = |word: &str| {
-        if word.ends_with(".ded") { format!("{home}/{word}") } else { word.to_string() }
-    };
-    let row = |line: &str| match line.split('|').map(str::trim).collect::<Vec<_>>()[..] {
-        ["", arguments, verdict @ ("proved" | "refuted"), ..] if arguments.starts_with('`') => {
-            let words: Vec<_> = arguments.trim_matches('`').split(' ').map(locate).collect();
-            let seconds = line.split('|').nth(4).and_then(|cell| cell.trim().parse().ok());
-            Some(Row { arguments: words.join(" "), is_proved: verdict == "proved", seconds })
-        }
-        _ => None,
-    };
-    let rows: Vec<Row> = page.lines().filter_map(row).collect();
-    assert!(rows.len() > 30, "{home}/README.md has only {} rows", rows.len());
-    rows
-}
-
-#[test]
-fn each_protocol_gets_its_answer_and_only_a_proof_has_a_valid_certificate() {
-    let all = [".", "../../benchmarks/proofs"].into_iter().flat_map(rows_in);
-    let (mut rows, untimed): (Vec<_>, Vec<_>) = all.partition(|row| row.seconds.is_some());
-    rows.retain(|row| seeds::is_full() || row.seconds <= Some(MAX_SECONDS));
-    rows.extend(seeds::sample(untimed, 5));
-    assert!(rows.len() > seeds::size(15, 30));
-    rows.par_iter().for_each(|Row { arguments, is_proved, .. }| {
-        let folder = directory();
-        let file = folder.path().join("proof.smt2");
-        let (answer, certificate) = answer(arguments, &file);
-        let right = if *is_proved { ["confluent", "holds"] } else { ["diffluent", "violated"] };
-        assert!(
-            right.iter().any(|verdict| answer["verdict"] == *verdict),
-            "{arguments}: {}",
-            answer["verdict"]
-        );
-        let checked = recheck(arguments, &certificate);
-        assert_eq!(checked["verdict"] == "accepted", *is_proved, "{arguments}: {checked}");
-        let lacks_cvc5 = checked["queries"] != 0 && checked["solvers"][1] != "cvc5";
-        assert!(
-            !lacks_cvc5 || std::env::var_os(REQUIRE).is_none(),
-            "{REQUIRE} is set, but cvc5 was not asked"
-        );
-    });
 }
 
 #[test]

@@ -18,7 +18,7 @@ fn verdicts_and_refusals_are_those_of_the_command_line() {
         "nodes a; p(X) :- ;",
         "nodes a; output q; p(#a, 0); q(Y) :- p(X), Y = 1 / X;",
         "nodes a; never bad; p(#a, ?v); bad() :- p(3);",
-        include_str!("../golden/side-conditions/law-with-nothing.ded"),
+        include_str!("../golden/classify/law-with-nothing.ded"),
     ] {
         std::fs::write(&file, text).expect("a writable file");
         let checker = Checker::from_files([file.path()]);

@@ -4,6 +4,7 @@
 mod code;
 
 use code::{code_of, without_tests};
+use semantics::mechanism::Mechanism;
 use serde_json::Value;
 use std::collections::BTreeSet;
 use std::fs;
@@ -406,4 +407,14 @@ fn pages_name_existing_files() {
         }
     }
     none("the files that pages name exist", findings);
+}
+
+#[test]
+fn each_mechanism_is_needed_by_a_row_of_the_survey() {
+    let baseline = fs::read_to_string(root().join("benchmarks/survey/baseline.tsv")).expect("rows");
+    let cells = baseline.lines().filter_map(|line| line.split('\t').nth(2));
+    let needed: BTreeSet<&str> = cells.flat_map(str::split_whitespace).collect();
+    let names = Mechanism::ALL.iter().map(|mechanism| mechanism.name());
+    let findings = names.filter(|name| !needed.contains(name)).map(String::from).collect();
+    none("add a row that fails without these mechanisms, or delete them", findings);
 }

@@ -161,8 +161,11 @@ fn check_form(answer: &str, program: &str) {
 #[test]
 fn real_bugs_are_named_within_six_reasons() {
     TARGETS.par_iter().for_each(|&(arguments, max_lines, phrases)| {
-        let folder =
-            if arguments.starts_with(char::is_numeric) { "tests/golden/bugs/" } else { "" };
+        let folder = if arguments.starts_with(char::is_numeric) {
+            "tests/golden/check/public-bugs/"
+        } else {
+            ""
+        };
         let command = format!("check {folder}{arguments}");
         let arguments: Vec<&str> = command.split(' ').collect();
         let answer = watershed(&arguments).stdout;
@@ -327,7 +330,8 @@ fn traces_of_random_programs_are_well_formed() {
 
 #[test]
 fn the_second_run_moves_one_delivery() {
-    let answer = watershed(&["check", "tests/golden/bugs/09-stale-informer.ded"]).stdout;
+    let answer =
+        watershed(&["check", "tests/golden/check/public-bugs/09-stale-informer.ded"]).stdout;
     let race =
         answer.lines().find(|line| line.contains("The runs part at controller")).expect("a race");
     assert!(race.contains("takes timer work") && race.contains("takes list_event("), "{answer}");

@@ -30,14 +30,14 @@ fn warnings(text: &str) -> Vec<&'static str> {
 #[test]
 fn an_answer_has_the_warnings_that_the_program_does_not_allow() {
     assert_eq!(
-        warnings(include_str!("../../../tests/golden/answers/typo-passes-test.ded")),
+        warnings(include_str!("../../../tests/golden/test/typo-passes-test.ded")),
         ["W0213", "W0201", "W0707"]
     );
     assert_eq!(
-        warnings(include_str!("../../../tests/golden/answers/same-variable.ded")),
+        warnings(include_str!("../../../tests/golden/check/invariants/same-variable.ded")),
         ["W0709"]
     );
-    assert!(warnings(include_str!("../../../tests/golden/vacuous/allowed.ded")).is_empty());
+    assert!(warnings(include_str!("../../../tests/golden/check/vacuity/allowed.ded")).is_empty());
 }
 
 #[test]

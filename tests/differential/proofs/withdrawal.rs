@@ -14,11 +14,8 @@ fn read(text: &str) -> Sample {
 }
 
 fn case(name: &str) -> String {
-    std::fs::read_to_string(format!(
-        "{}/tests/golden/answers/{name}.ded",
-        env!("CARGO_MANIFEST_DIR")
-    ))
-    .expect("a file")
+    std::fs::read_to_string(format!("{}/tests/golden/{name}.ded", env!("CARGO_MANIFEST_DIR")))
+        .expect("a file")
 }
 
 /// Returns why the proof that a wrong analysis leads to is withdrawn.
@@ -45,7 +42,7 @@ fn withdrawal(program: &Program, wrong: &Analysis) -> String {
 
 #[test]
 fn a_proof_that_overlooks_a_fact_is_withdrawn() {
-    let Sample { program, .. } = read(&case("facts-without-network"));
+    let Sample { program, .. } = read(&case("prove/confluence/facts-without-network"));
     let mut without = program.clone();
     without.premises.facts.clear();
     let message = withdrawal(&program, &analyze(&without));
@@ -58,9 +55,10 @@ fn a_proof_that_overlooks_a_fact_is_withdrawn() {
 
 #[test]
 fn a_proof_that_overlooks_a_counter_is_withdrawn() {
-    for (name, endless, bounded) in
-        [("limit-is-a-symbol", "M <= L", "M <= 3"), ("cap-is-a-symbol", "1, C)", "1, 3)")]
-    {
+    for (name, endless, bounded) in [
+        ("check/confluence/limit-is-a-symbol", "M <= L", "M <= 3"),
+        ("prove/liveness/cap-is-a-symbol", "1, C)", "1, 3)"),
+    ] {
         let text = case(name);
         let wrong = read(&text.replace(endless, bounded)).analysis;
         let message = withdrawal(&read(&text).program, &wrong);

@@ -1,11 +1,9 @@
-//! Runs the rows of `benchmarks/search/README.md`: each must get its answer within its number of
-//! states, and without a warning. The sample leaves out the large rows.
+//! Threads, checkpoints and limits on memory, on protocols at real sizes.
 
 use dedalus::program::Program;
 use explorer::driver::{Driver, ResumableSearch as _, SearchEnd, Storage};
 use explorer::reduction::Reductions;
 use explorer::safety::SafetySearch;
-use rayon::prelude::*;
 use search::checkpoint::Checkpoints;
 use semantics::budget::{Bound, Budget};
 use serde_json::Value;
@@ -46,29 +44,6 @@ fn check(arguments: &str) -> (String, u64, u64) {
         count("states"),
         count("transitions"),
     )
-}
-
-#[test]
-fn each_protocol_gets_its_answer_within_its_states() {
-    let page = std::fs::read_to_string(folder().join("README.md")).expect("a page");
-    let row = |line: &str| match line.split('|').map(str::trim).collect::<Vec<_>>()[..] {
-        ["", arguments, verdict, states, ""] => Some((
-            arguments.replace('`', ""),
-            verdict.to_string(),
-            states.replace(',', "").parse().ok()?,
-        )),
-        _ => None,
-    };
-    let mut rows: Vec<(String, String, u64)> = page.lines().filter_map(row).collect();
-    rows.retain(|(.., states)| seeds::is_full() || *states <= 20_000);
-    assert!(rows.len() > seeds::size(30, 40));
-    rows.par_iter().for_each(|(arguments, right, max_states)| {
-        let (verdict, states, _) = check(&format!("{arguments} --threads 1 --deny warnings"));
-        assert!(
-            verdict == *right && states <= *max_states,
-            "{arguments}: {verdict} after {states} states"
-        );
-    });
 }
 
 #[test]

@@ -91,6 +91,8 @@ fn the_fields_of_the_interface_come_first_and_in_its_order() {
                 "schedules",
                 "duplicates",
                 "solver_calls",
+                "search_work",
+                "proof_work",
                 "wall_seconds",
                 "peak_bytes"
             ]

@@ -360,8 +360,8 @@ fn value_end(text: &str) -> usize {
 fn tables_and_declarations_validate() {
     for command in ["faults", "coordinate"] {
         let validator = validator(command);
-        for model in ["backup", "register-ties"] {
-            let file = format!("tests/golden/tools/{model}.ded");
+        for model in ["coordinate/backup", "equiv/register-ties"] {
+            let file = format!("tests/golden/{model}.ded");
             let json = watershed(&[command, &file, "--format", "json"]).json();
             assert!(json["verdict"].is_string(), "{json}");
             validate(&validator, &json, model);

@@ -52,7 +52,7 @@ fn the_smallest_violated_size_is_shown() {
     // The other process starts with the second size.
     for range in ["1..30", "3..30"] {
         let command =
-            format!("check tests/golden/sizes/majority.ded --format json --const n={range}");
+            format!("check tests/golden/check/roles/majority.ded --format json --const n={range}");
         assert_eq!(common_answer(&command)["sizes"]["stopped_at"][0], "n=4");
     }
 }

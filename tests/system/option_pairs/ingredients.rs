@@ -171,7 +171,7 @@ pub(super) const EXEMPT: &[(&str, &str)] = &[
     ("--timeout", "the answer would depend on the machine"),
     ("--max-memory", "the answer would depend on the machine"),
     ("--checkpoint-every", "the file would depend on the machine"),
-    ("--max-cases", "it only counts searches, which tests/golden/unknowns/endless.out shows"),
+    ("--max-cases", "it only counts searches, which tests/golden/check/unknowns/endless.out shows"),
     ("--include", "it only allows files"),
     ("--output-file", "it only redirects the answer"),
     ("--run", "it only selects a part of the answer"),

@@ -195,7 +195,8 @@ impl AssumptionReader<'_> {
 
         let program = self.program;
         let relation = program.relation(id);
-        // The facts of a derived relation are fixed anyway, and `reclaim` may derive a former input.
+        // The facts of a derived relation are fixed anyway, and `reclaim` may derive a former
+        // input.
         let has_facts = program.facts.iter().any(|given| given.fact.relation == id);
         let can_be_given = relation.is_edb() || has_facts;
         let (what, help) = if !can_be_given || relation.observer || program.is_built_in(id) {
