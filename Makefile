@@ -10,17 +10,19 @@ RANDOMIZED = WATERSHED_FULL=1 WATERSHED_SEED=$(SEED) PROPTEST_RNG_SEED=$(SEED) W
 OPTIONS = --locked $$(cat .z3/options)
 # Whole test runs use the profile for a first build. With `PROFILE=dev`, they build incrementally.
 PROFILE ?= demo
-TESTING = $(OPTIONS) --profile $(PROFILE) --config .cargo/tests.toml
+TESTING = $(OPTIONS) --profile $(PROFILE)
 FUZZ = $(CARGO) run $(TESTING) --example fuzz --
+SURVEY = python3 benchmarks/survey/survey.py
 PEERS = benchmarks/peers/target/release
 
-.PHONY: help demo setup build install dist lint test quick golden browser book fuzz examples test-all bench
+.PHONY: help demo setup build install dist lint test quick survey survey-quick survey-needs golden browser book fuzz examples test-all bench
 
 help:
 	@echo "make demo      build watershed and run two examples (about four minutes)"
 	@echo "make install   install the watershed command"
 	@echo "make quick     run the fast tests, for example after a change in the explorer (about 2 minutes)"
 	@echo "make test      run all tests with fixed seeds, and a sample of each slow campaign"
+	@echo "make survey    repeat each search and proof that we claim, and compare its work with the baseline"
 	@echo "make golden    run the slow golden files, which make test leaves out"
 	@echo "make browser   test the web pages in a headless Chromium, which is installed if possible"
 	@echo "make book      render the book into target/book with mdBook, and check its links"
@@ -39,7 +41,7 @@ setup:
 demo:
 	@.ci/setup
 	@echo "building …"
-	@$(CARGO) build --locked --quiet --profile demo --no-default-features $$([ -s .z3/options ] || echo --features z3)
+	@$(CARGO) build --locked --quiet --profile demo --config .cargo/demo.toml --no-default-features $$([ -s .z3/options ] || echo --features z3)
 	@docs/demo.sh
 
 build:
@@ -76,6 +78,17 @@ quick:
 	@.ci/setup
 	$(CARGO) test $(OPTIONS) --workspace --lib --test integration
 	$(CARGO) test $(OPTIONS) --workspace --test differential -- evaluators:: corpus::
+
+survey: build
+	$(SURVEY) target/release/watershed --recheck $(ROWS)
+
+survey-needs: build
+	$(SURVEY) target/release/watershed --needs
+
+survey-quick:
+	@.ci/setup
+	$(CARGO) test $(TESTING) --workspace --test golden --no-run
+	$(SURVEY) target/$(PROFILE:dev=debug)/watershed --quick --recheck
 
 golden:
 	@.ci/setup

@@ -170,7 +170,7 @@ impl InstanceGenerator {
     }
 
     /// Returns whether the program has roles, which its instances must keep.
-    pub fn has_roles(&self) -> bool {
+    fn has_roles(&self) -> bool {
         !self.roles.is_empty()
     }
 

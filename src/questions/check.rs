@@ -21,7 +21,6 @@ use dedalus::program::{Program, Property};
 use dedalus::source::SourceMap;
 use verify::answer::ReplayedViolation;
 use verify::read::open::OpenProgram;
-use verify::small_instances::SearchedInstances;
 use verify::valuations::SearchedCases as Cases;
 use verify::{Goal, GoalStatus, ProblemAnswer, Verdict};
 
@@ -76,8 +75,6 @@ pub struct CheckCase<'a> {
     pub vacuity: Option<&'a Vacuity<'a>>,
     /// Whether a violated property is known to hold with `timely`.
     pub needs_timely: bool,
-    /// The small instances that `prove` has searched.
-    pub instances: Option<SearchedInstances>,
     /// The text of the small instance that was found. `program` and `answer` are about this
     /// instance.
     pub instance: Option<&'a str>,
@@ -114,7 +111,6 @@ impl<'a> CheckCase<'a> {
             race: None,
             vacuity: None,
             needs_timely: false,
-            instances: None,
             instance: None,
             valuations: None,
             open: None,

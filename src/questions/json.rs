@@ -12,7 +12,6 @@ mod classification;
 mod diagnostic;
 mod equiv;
 mod explanation;
-mod instances;
 mod polarity;
 mod proof;
 mod recheck;
@@ -29,7 +28,6 @@ pub use classification::{
 pub use diagnostic::{DiagnosticObject, SpanObject};
 pub use equiv::{DifferenceObject, EquivObject};
 pub use explanation::{CodeObject, ExplanationObject};
-pub use instances::InstancesObject;
 pub use polarity::{PolarityObject, SpoilerObject, polarity};
 pub use proof::ProofObject;
 pub use recheck::RecheckObject;

@@ -25,7 +25,6 @@ use report::terminal::NEXT;
 use report::words::{counted, listed, show_bytes};
 use verify::Goal;
 use verify::answer::JobSummary;
-use verify::small_instances::SearchedInstances;
 use verify::statistics::SearchStatistics;
 
 /// The maximum length of a schedule that is printed as part of a command. A longer schedule needs a
@@ -389,26 +388,6 @@ pub fn goal_name(program: &Program, goal: Goal) -> String {
 pub fn quoted_goal(program: &Program, goal: Goal) -> String {
     let name = goal_name(program, goal);
     if goal == Goal::Outcome { name } else { format!("`{name}`") }
-}
-
-/// Returns the rows about a search of small instances. `instance` is the one that was found.
-pub fn instances(searched: SearchedInstances, instance: Option<&str>) -> Vec<LabeledRow> {
-    let count = counted(searched.instances as u64, "instance");
-    let mut text = format!("{count} within {}, up to renaming", searched.bounds);
-    if searched.with_runtime_error > 0 {
-        let failing = searched.with_runtime_error;
-        text += &format!(
-            "; a rule fails with a runtime error in {failing} of them, which are left out"
-        );
-    }
-    if searched.excluded > 0 {
-        let excluded = counted(searched.excluded as u64, "instance");
-        text += &format!("; {excluded} left out, because their facts break an assumption");
-    }
-
-    let mut rows = vec![LabeledRow::new("searched", text)];
-    rows.extend(instance.map(|instance| LabeledRow::new("instance", instance)));
-    rows
 }
 
 /// Returns the row of a property, such as `never  two: holds`.

@@ -44,8 +44,6 @@ mechanisms! {
     LastingMessages = "lasting-messages",
     /// A search without the restrictions of the network.
     RelaxedSearch = "relaxed-search",
-    /// A reference search beside the reduced one.
-    RacingReference = "racing-reference",
     /// A short proof of confluence during `check`.
     ConfluenceProof = "confluence-proof",
     /// The first attempt of `prove`.
@@ -58,8 +56,6 @@ mechanisms! {
     TinyInstances = "tiny-instances",
     /// Counterexamples on random instances.
     RandomInstances = "random-instances",
-    /// Counterexamples among all small instances.
-    SmallInstances = "small-instances",
 
     // The simplifications of a task, in `verify::simplify`.
     /// Drops the rules on which no invariant depends.

@@ -1,5 +1,5 @@
 //! Decides a problem for a *family* of instances of its program, one *case* after another. The
-//! cases are either [small instances](crate::small_instances), or [valuations](crate::valuations)
+//! cases are either [other instances](crate::other_instances), or [valuations](crate::valuations)
 //! of unknown inputs.
 //!
 //! A goal holds for the family only if it holds in every case, and it fails if it fails in one. An
@@ -22,12 +22,6 @@ use search::explore::SearchProgress;
 use semantics::budget::{Bound, Budget};
 use std::cell::RefCell;
 use tracing::{info, info_span};
-
-/// Reading and analyzing a case takes about as long as this many transitions.
-const READING_WORK: usize = 1 << 9;
-
-/// The random runs after a search that gave up take about as long as this many transitions.
-pub(crate) const SIMULATION_WORK: usize = 1 << 16;
 
 /// Callbacks for what happens while the cases of a family are decided. A closure can serve as a
 /// watcher that only receives the progress.
@@ -62,13 +56,6 @@ impl CaseWatcher for UnitWatcher {
     }
 }
 
-/// A case in which a rule fails with a runtime error.
-pub(crate) struct FailedCase {
-    pub failure: Box<RuntimeFailure>,
-    /// The latest answer with a violation, if one was confirmed before the error.
-    pub earlier_violation: Option<Box<ProblemAnswer>>,
-}
-
 /// What is known about the cases so far.
 pub(crate) struct Family<'f> {
     problem: &'f Problem<'f>,
@@ -83,8 +70,6 @@ pub(crate) struct Family<'f> {
     /// The first limit that left a goal open in some case.
     bound: Option<Bound>,
     statistics: SearchStatistics,
-    case_count: usize,
-    inconclusive_count: usize,
     /// Whether the remaining cases are left out, because the plan does not need them.
     stops_early: bool,
 }
@@ -101,8 +86,6 @@ impl<'f> Family<'f> {
             refutation: None,
             bound: None,
             statistics: SearchStatistics::default(),
-            case_count: 0,
-            inconclusive_count: 0,
             stops_early: false,
         }
     }
@@ -115,7 +98,7 @@ impl<'f> Family<'f> {
         read: &ReadResult,
         budget: &Budget,
         watcher: &mut dyn CaseWatcher,
-    ) -> Result<ProblemAnswer, FailedCase> {
+    ) -> Result<ProblemAnswer, Box<RuntimeFailure>> {
         self.decide_logged_case(text, read, None, budget, watcher)
     }
 
@@ -128,7 +111,7 @@ impl<'f> Family<'f> {
         logging: Option<&Program>,
         budget: &Budget,
         watcher: &mut dyn CaseWatcher,
-    ) -> Result<ProblemAnswer, FailedCase> {
+    ) -> Result<ProblemAnswer, Box<RuntimeFailure>> {
         let _span = info_span!("case", text).entered();
         let (program, analysis) = expect_program(read, text);
         let problem = self.problem.for_instance(logging.unwrap_or(program), analysis);
@@ -138,7 +121,6 @@ impl<'f> Family<'f> {
 
         // Both callbacks need the watcher.
         let watcher = RefCell::new(watcher);
-        let mut earlier_violation = None;
         let context = SchedulerContext {
             budget,
             storage: Storage::Memory,
@@ -148,12 +130,10 @@ impl<'f> Family<'f> {
             on_interim: Some(&mut |answer| {
                 if !answer.violations.is_empty() {
                     watcher.borrow_mut().counterexample(&self.interim_answer(answer), text, read);
-                    earlier_violation = Some(Box::new(answer.clone()));
                 }
             }),
         };
-        let result = decide_in(&problem, plan, context);
-        let (answer, _) = result.map_err(|failure| FailedCase { failure, earlier_violation })?;
+        let (answer, _) = decide_in(&problem, plan, context)?;
         info!(verdict = answer.verdict.name(), "finished a case");
 
         self.announce(&answer, text, read, watcher.into_inner());
@@ -207,17 +187,12 @@ impl<'f> Family<'f> {
     /// Adds a case in which all goals hold.
     pub(crate) fn add_verified_case(&mut self, statistics: &SearchStatistics) {
         self.statistics.add(statistics);
-        self.case_count += 1;
     }
 
     /// Adds the answer for one case.
     pub(crate) fn add_case(&mut self, text: &str, read: ReadResult, answer: ProblemAnswer) {
         let verdict = answer.verdict;
         self.statistics.add(&answer.known.statistics);
-        self.case_count += 1;
-        if verdict == Verdict::Inconclusive {
-            self.inconclusive_count += 1;
-        }
 
         self.update_holding(&answer);
         self.update_failing(&answer, text);
@@ -277,14 +252,6 @@ impl<'f> Family<'f> {
     /// Returns whether no further case is needed.
     pub(crate) fn stops_early(&self) -> bool {
         self.stops_early
-    }
-
-    /// Returns the work so far, in transitions. Reading a case, and the runs after a search that
-    /// gave up, count too.
-    pub(crate) fn work(&self) -> usize {
-        self.statistics.transitions
-            + self.case_count * READING_WORK
-            + self.inconclusive_count * SIMULATION_WORK
     }
 
     /// Returns the first limit that left a goal open in some case.

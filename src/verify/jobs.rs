@@ -8,7 +8,7 @@ mod key_search;
 mod lead_search;
 mod other_instances;
 mod proofs;
-mod racing_searches;
+mod relaxed_search;
 mod repeating_search;
 mod simulation;
 mod theorem;
@@ -19,9 +19,9 @@ use crate::task::{ExhaustiveOptions, OutcomeDetail};
 use key_search::KEY_SEARCH;
 pub use key_search::parts::PartRequest;
 use lead_search::LEAD_SEARCH;
-use other_instances::{RANDOM_INSTANCES, SMALL_INSTANCES, TINY_INSTANCES};
+use other_instances::{RANDOM_INSTANCES, TINY_INSTANCES};
 use proofs::{CONFLUENCE_PROOF, PROOF_WITH_GUESSES, SHORT_PROOF, WRITTEN_PROOF};
-use racing_searches::{REFERENCE_SEARCH, RELAXED_SEARCH};
+use relaxed_search::RELAXED_SEARCH;
 use repeating_search::REPEATING_SEARCH;
 use simulation::SIMULATION;
 pub use simulation::batches::BatchRequest;
@@ -44,7 +44,6 @@ macro_rules! with_searches {
             (KEY_SEARCH, Retried { from: 8 * K, percent: 400 }),
             (REPEATING_SEARCH, Steady { from: 64 * K, to: usize::MAX, percent: 25 }),
             (RELAXED_SEARCH, Retried { from: 16 * K, percent: 50 }),
-            (REFERENCE_SEARCH, Retried { from: 128 * K, percent: 3 }),
             (LEAD_SEARCH, Lead),
         ]
     };
@@ -86,7 +85,6 @@ const PROVE: &[(JobKind, WorkShare)] = with_searches![
     (RANDOM_INSTANCES, Once { at: 128 * K, work: 512 * K }),
     (PROOF_WITH_GUESSES, Once { at: 128 * K, work: OWN_BUDGET }),
     (RANDOM_INSTANCES, Last { percent: 0, at_least: 4 * M }),
-    (SMALL_INSTANCES, Last { percent: 0, at_least: 4 * M }),
 ];
 
 /// A user who works on lemmas wants an answer within seconds, so this leaves out the long jobs.

@@ -10,7 +10,6 @@
 //! | turn files into a checked program | [`read`] |
 //! | decide its goals | [`decide`] |
 //! | decide them for all values of unknown inputs | [`valuations`] |
-//! | look for a counterexample among small instances | [`small_instances`] |
 //! | list ultimate models, without a verdict | [`ultimate_models`], [`datalog_model`] |
 //! | spread independent work over threads and processes | [`parallel`] |
 //! | find out whether a rule ever applies | [`probe`] |
@@ -46,7 +45,6 @@ pub mod read;
 pub mod restriction;
 pub mod scheduler;
 pub mod simplify;
-pub mod small_instances;
 pub mod statistics;
 mod task;
 pub mod ultimate_models;

@@ -25,7 +25,7 @@ use support::seeds;
 
 /// Returns a line for each step of a run. It has the messages that arrive, and some or all of the
 /// facts and sent messages.
-pub fn logged(
+pub(crate) fn logged(
     program: &Program,
     records: &[StepRecord],
     has_inputs: bool,
@@ -75,7 +75,7 @@ pub fn logged(
 ///
 /// # Panics
 /// Panics if the log is not valid.
-pub fn steps(program: &Program, lines: &[Value]) -> Vec<LoggedStep> {
+pub(crate) fn steps(program: &Program, lines: &[Value]) -> Vec<LoggedStep> {
     let text: String = lines.iter().map(|line| format!("{line}\n")).collect();
     let log = ParsedLog::read("log", &text).expect("a valid log");
     log.steps(program).unwrap_or_else(|wrong| panic!("{wrong:?}\n{text}"))

@@ -35,5 +35,4 @@ mod rendering;
 mod replicated_types;
 mod sampling;
 mod simulation;
-mod small_instances;
 mod unknowns;

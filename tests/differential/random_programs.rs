@@ -426,13 +426,6 @@ fn what_is_proved_holds_in_small_instances() {
     tally.share("not proved, with a small instance that is not confluent").at_least(1, 5);
 }
 
-#[test]
-fn small_instances_are_not_missed() {
-    let tally = campaign(seeds::size(90, 300), random, instances::no_instance_is_missed);
-    tally.share("searched").at_least(1, 10);
-    tally.share("diffluent or violated instances").at_least(1, 20);
-}
-
 #[cfg(feature = "z3")]
 #[test]
 fn no_values_of_unknowns_are_missed() {

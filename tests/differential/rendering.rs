@@ -10,7 +10,7 @@ use support::load::Source;
 use verify::ProblemAnswer;
 
 /// Renders an answer as text and as a page, both briefly and with all steps and reasons.
-pub fn render(case: &CheckCase<'_>) {
+pub(crate) fn render(case: &CheckCase<'_>) {
     let verdict = case.answer.verdict.name();
     for in_depth in [false, true] {
         let document = view::document(&CheckCase { in_depth, ..*case }, &Statistics::default());
@@ -21,7 +21,7 @@ pub fn render(case: &CheckCase<'_>) {
 }
 
 /// Like [`render`], for a program that was read from this text.
-pub fn render_answer(text: &str, program: &Program, answer: &ProblemAnswer) {
+pub(crate) fn render_answer(text: &str, program: &Program, answer: &ProblemAnswer) {
     let sources = Source::text(text).parse().sources;
     let analysis = analysis::analyze(program);
     render(&CheckCase::new(CheckCommand::Check, &[], &[], &sources, program, &analysis, answer));

@@ -45,7 +45,7 @@ fn without_search() -> Plan {
 }
 
 /// Returns the answer that random runs give without a search.
-pub fn runs_only(problem: &Problem<'_>, budget: &Budget) -> ProblemAnswer {
+pub(crate) fn runs_only(problem: &Problem<'_>, budget: &Budget) -> ProblemAnswer {
     decide(problem, without_search().until(StopCondition::AllDecided), budget, &mut |_| ())
         .expect("no rule fails")
 }

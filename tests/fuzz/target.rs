@@ -234,7 +234,6 @@ fn paged((sources, program, analysis): (&SourceMap, &Program, &Analysis), answer
         race: None,
         vacuity: None,
         needs_timely: false,
-        instances: None,
         instance: None,
         valuations: None,
         open: None,

@@ -144,15 +144,6 @@ impl Source {
         verify::read::read_trees(&self.inputs, &self.options)
     }
 
-    /// Like `read`, but also returns the program without its instance. `None` if there are errors.
-    pub fn read_bare(
-        &self,
-    ) -> Option<(Program, analysis::Analysis, verify::read::bare::BareProgram)> {
-        let (read, bare) = verify::read::read_bare(&self.inputs, &self.options);
-        let (program, analysis) = read.program?;
-        Some((program, analysis, bare?))
-    }
-
     #[track_caller]
     pub fn analyzed(&self) -> (Program, analysis::Analysis) {
         let read = self.read();

@@ -212,11 +212,7 @@ impl CommandAnswer for RecheckAnswer {
 impl CommandAnswer for ProveCase<'_> {
     fn exit(&self) -> Exit {
         let found = self.found;
-        let reached_limits = [
-            found.cut,
-            found.own_answer.known.bound(),
-            found.other_instances.small.as_ref().and_then(|small| small.bound),
-        ];
+        let reached_limits = [found.cut, found.own_answer.known.bound()];
         match self.verdict() {
             Verdict::Confluent | Verdict::Holds => Exit::Yes,
             Verdict::Diffluent | Verdict::Violated => Exit::No,

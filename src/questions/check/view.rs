@@ -333,7 +333,7 @@ fn cause_of_choices(program: &Program) -> String {
 pub(crate) fn background_rows(case: &CheckCase<'_>) -> Vec<LabeledRow> {
     let program = case.program;
     let known = &case.answer.known;
-    let is_single_instance = case.instances.is_none() && case.valuations.is_none();
+    let is_single_instance = case.valuations.is_none();
     let mut rows = Vec::new();
     if let Some(certain) = &known.certain {
         let what = match program.faults.crashes {

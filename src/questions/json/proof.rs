@@ -1,8 +1,8 @@
 //! The JSON object of `prove`.
 
 use crate::json::{
-    DiagnosticObject, EdbObject, InstancesObject, PolarityObject, Statistics, TheoremObject,
-    classification, invariants, nodes, outputs, polarity, witness,
+    DiagnosticObject, EdbObject, PolarityObject, Statistics, TheoremObject, classification,
+    invariants, nodes, outputs, polarity, witness,
 };
 use crate::keywords::ClassName;
 use crate::prove::events::VariedEvents;
@@ -63,11 +63,6 @@ pub struct ProofObject {
     pub goals: Vec<GoalObject>,
     /// Whether the program's own instance is confluent. `null` if it was not explored completely.
     pub instance_confluent: Option<bool>,
-    /// The small instances that were searched for a counterexample. `null` if none were searched.
-    pub instances: Option<InstancesObject>,
-    /// The limit that ended this search, or the search of one of these instances. `null` if no
-    /// limit was reached.
-    pub instances_bound: Option<String>,
     /// The small instance that is the counterexample, as a text for `--instance`. `contested` and
     /// `witness` refer to it.
     pub instance: Option<String>,
@@ -153,8 +148,6 @@ impl ProofObject {
     ) -> Self {
         let ProveCase { program, analysis, sources, found, .. } = *proof;
         let case = proof.case();
-        let small_instances = found.other_instances.small.as_ref();
-        let instances_bound = small_instances.and_then(|small| small.bound);
         let random_counterexample = found.other_instances.counterexample.as_ref();
         let contested = if case.answer.witness.is_some() {
             Some(show_facts(case.program, &case.answer.known.contested))
@@ -200,8 +193,6 @@ impl ProofObject {
                 .filter_map(|goal| GoalObject::new(proof, goal))
                 .collect(),
             instance_confluent: proof.instance_confluence(),
-            instances: case.instances.map(InstancesObject::new),
-            instances_bound: instances_bound.map(|bound| bound.to_string()),
             instance: case.instance.map(str::to_string),
             exclusion: random_counterexample.and_then(|random| random.assumption.clone()),
             fixed_events: found.varied_events.as_ref().map(VariedEvents::assumption),

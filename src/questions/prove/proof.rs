@@ -78,10 +78,7 @@ impl<'a> ProveCase<'a> {
                 answer,
             ),
         };
-        CheckCase {
-            instances: self.found.other_instances.small.as_ref().and_then(|small| small.searched),
-            ..case
-        }
+        CheckCase { ..case }
     }
 
     /// Returns the status of a goal for all instances. A goal that holds only by a search of one

@@ -103,9 +103,7 @@ fn not_proved(proof: &ProveCase<'_>) -> String {
         format!("found no proof of {}", conjoined(&open, MAX_GOALS))
     };
     let others = &proof.found.other_instances;
-    let searched = if others.small.is_some() {
-        "this network or on small ones"
-    } else if others.random_count > 0 {
+    let searched = if others.random_count > 0 {
         "this network or on some random ones"
     } else {
         "this network"

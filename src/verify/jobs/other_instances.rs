@@ -1,17 +1,16 @@
 //! Looks for a counterexample in other instances: in tiny and random ones that satisfy the
-//! assumptions ([`InstanceGenerator`]), and in all small ones.
+//! assumptions ([`InstanceGenerator`]).
 //!
 //! An instance that refutes a goal is read again from its text, and decided like any other, so a
 //! bug in the generator cannot cause a wrong verdict.
 
-use crate::family::{Family, SIMULATION_WORK};
-use crate::other_instances::{InstanceBounds, OtherInstances, RandomCounterexample};
+use crate::family::Family;
+use crate::other_instances::{OtherInstances, RandomCounterexample};
 use crate::plan::job::{Job, JobReport, JobRequest, JobResult, Resources};
 use crate::plan::{JobKind, JobMethod, Plan};
 use crate::problem::{InputDomain, Problem};
 use crate::read::bare::BareProgram;
 use crate::scheduler::decide;
-use crate::small_instances::search_small_instances;
 use analysis::analyze;
 use prover::instances::{GeneratedInstance, InstanceGenerator};
 use semantics::assumptions::is_excluded;
@@ -30,14 +29,11 @@ const CONFIRMATION_FACTOR: usize = 16;
 /// search.
 const SETUP_WORK: usize = 1 << 10;
 
+/// The random runs after a search that gave up take about as long as this many transitions.
+const SIMULATION_WORK: usize = 1 << 16;
+
 /// The maximum work for shrinking an instance, in transitions.
 const MAX_SHRINKING_WORK: usize = 1 << 21;
-
-/// The maximum size of a small instance.
-const SMALL_BOUNDS: InstanceBounds = InstanceBounds { nodes: 2, values: 2, facts: 3, steps: 1 };
-
-/// The maximum number of states in the search of one small instance.
-const MAX_SMALL_STATES: usize = 20_000;
 
 /// Tries random instances. It supports every feature, because each instance is decided as a problem
 /// of its own.
@@ -55,14 +51,6 @@ pub(crate) const TINY_INSTANCES: JobKind = JobKind {
     name: "tiny instances",
     mechanism: Mechanism::TinyInstances,
     create: |_| Box::new(RandomInstances { size: Size::Tiny, search: None }),
-    ..RANDOM_INSTANCES
-};
-
-/// Enumerates the instances within [`SMALL_BOUNDS`] ([`crate::small_instances`]).
-pub(crate) const SMALL_INSTANCES: JobKind = JobKind {
-    name: "small instances",
-    mechanism: Mechanism::SmallInstances,
-    create: |_| Box::new(SmallInstances),
     ..RANDOM_INSTANCES
 };
 
@@ -110,50 +98,9 @@ impl<'d> Job<'d> for RandomInstances<'d> {
         let work_before = search.work_spent;
         let seen_before = search.seen.len();
         let counterexample = search.advance(request.work).map(Box::new);
-        let instances = OtherInstances {
-            counterexample,
-            random_count: search.seen.len() - seen_before,
-            small: None,
-        };
+        let instances =
+            OtherInstances { counterexample, random_count: search.seen.len() - seen_before };
         JobReport::new(JobResult::Elsewhere(instances), search.work_spent - work_before)
-    }
-}
-
-struct SmallInstances;
-
-impl Job<'_> for SmallInstances {
-    fn is_ready(&mut self, request: &JobRequest<'_, '_>) -> bool {
-        // Small instances have only integers and symbols, and neither roles nor fixed inputs.
-        let program = &request.problem.program;
-        refutable_problem(request).is_some()
-            && program.premises.fixed.is_empty()
-            && program.first_compound().is_none()
-            && !InstanceGenerator::new(program).has_roles()
-    }
-
-    fn advance(
-        &mut self,
-        request: &JobRequest<'_, '_>,
-        resources: &mut Resources<'_>,
-    ) -> JobReport {
-        let Some((problem, bare)) = refutable_problem(request) else { return JobReport::default() };
-        let plan = request.plan.without_theorems();
-        let budget = Budget {
-            max_states: request.budget.max_states.min(MAX_SMALL_STATES),
-            ..request.budget.clone()
-        };
-
-        let limits = (SMALL_BOUNDS, request.work);
-        let mut instances = OtherInstances::default();
-        let mut work = 0;
-        match search_small_instances(&problem, bare, limits, plan, &budget, &mut resources.watch) {
-            Ok(small) => {
-                work = small.answer.known.statistics.transitions;
-                instances.small = Some(Box::new(small));
-            }
-            Err(reason) => info!(?reason, "the small instances cannot be searched"),
-        }
-        JobReport::new(JobResult::Elsewhere(instances), work)
     }
 }
 

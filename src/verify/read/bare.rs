@@ -7,9 +7,7 @@
 use crate::read::{LOCATION_MARKER, ReadResult, expand_facts_and_foralls};
 use analysis::analyze;
 use dedalus::diagnostic::{Diagnostic, any_error, codes};
-use dedalus::program::{
-    Destination, Expr, Premise, Program, Relation, RelationKind, Spelling, Term, Value, resolve,
-};
+use dedalus::program::{Program, Relation, RelationKind, Spelling, resolve};
 use dedalus::source::{SourceMap, Span};
 use dedalus::syntax::ast::{Ast, Atom, Declaration, Item, ItemKind, Time};
 use dedalus::syntax::expand::{ConstDefinitions, own_node};
@@ -42,9 +40,6 @@ pub struct BareProgram {
     input_declarations: String,
     /// The relations of the program, by name.
     relations: BTreeMap<String, Relation>,
-    /// The nodes that rules, declarations, options or remaining facts name, as text. Every instance
-    /// needs them.
-    pub required_nodes: BTreeSet<String>,
 }
 
 impl BareProgram {
@@ -70,7 +65,6 @@ impl BareProgram {
 
         let needs_location_marker =
             program.spelling == Spelling::Hash && !trees.iter().any(Ast::marks_locations);
-        let required_nodes = named_nodes(program, &trees);
         let lasting = lasting_names(program);
         let relations =
             program.relations.iter().map(|relation| (relation.name.clone(), relation.clone()));
@@ -81,7 +75,6 @@ impl BareProgram {
             needs_location_marker,
             input_declarations,
             relations: relations.collect(),
-            required_nodes,
         }
     }
 
@@ -359,36 +352,4 @@ fn first_node(tree: &Ast) -> Option<Span> {
         ItemKind::Declaration(Declaration::Nodes(nodes)) => nodes.first().map(|node| node.span),
         _ => None,
     })
-}
-
-/// Returns the nodes that a program still names without its instance. `trees` is what remains.
-fn named_nodes(program: &Program, trees: &[Ast]) -> BTreeSet<String> {
-    let mut nodes: Vec<Value> = Vec::new();
-    for rule in &program.rules {
-        if let Some(Term::Constant(value)) = rule.location {
-            nodes.push(value);
-        }
-        if let Destination::At(Expr::Constant(value)) = rule.head.destination {
-            nodes.push(value);
-        }
-    }
-
-    // Proofs may assume that any other constant is no node, so counterexamples must too.
-    let of_protocol = program.nodes_named_by_protocol();
-    nodes.retain(|node| program.nodes.contains(node) || of_protocol.contains(node));
-
-    for item in trees.iter().flat_map(|tree| &tree.items) {
-        if let ItemKind::Declaration(Declaration::Serial(serial)) = &item.kind {
-            nodes.extend(serial.iter().filter_map(|node| program.value(&node.kind)));
-        }
-    }
-    for (premise, _) in &program.premises.assumptions {
-        if let Premise::Node(node) = premise {
-            nodes.push(*node);
-        }
-    }
-    nodes.extend(program.premises.facts.iter().filter_map(|fact| fact.node));
-    nodes.extend(program.faults.nodes.iter().flatten().map(|&node| program.node_value(node)));
-
-    nodes.into_iter().map(|node| program.show_value(node)).collect()
 }

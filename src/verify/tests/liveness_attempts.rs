@@ -159,7 +159,7 @@ fn an_answer_says_which_job_decided_each_goal() {
 
     let tied = "got(X + Y) :- got(X), got(Y), X == 1, Y == 2;";
     assert_eq!(deciders(&format!("fifo; {tied}"), AT_ONCE), ["relaxed search"]);
-    assert_eq!(deciders(tied, AT_ONCE), ["reference search"]);
+    assert_eq!(deciders(tied, AT_ONCE), ["search"]);
 }
 
 #[test]

@@ -56,9 +56,9 @@ impl SampleSearcher<'_> {
         let logging = instance.logging_program();
         let answer = match self.family.decide_logged_case(text, read, logging, budget, watcher) {
             Ok(answer) => answer,
-            Err(case) => {
+            Err(failure) => {
                 let read = Box::new(instance.read);
-                return Err(ValuationsError::RuntimeError(case.failure, read, instance.text));
+                return Err(ValuationsError::RuntimeError(failure, read, instance.text));
             }
         };
         if answer.basis == Basis::Bound(Bound::Law)

@@ -1,20 +1,20 @@
 //! Tiny programs, each for one feature of the language.
 
 /// A program in the spelling in which the first column is the location.
-pub const FIRST_COLUMN: &str = "r(n1, x)@1; s(n2, 1); r(S, X)@async :- r(L, X), to(L, S); to(n1, n2); p(L, X) :- r(L, X), notin s(L, 1); r(L, X)@next :- r(L, X);";
+pub(super) const FIRST_COLUMN: &str = "r(n1, x)@1; s(n2, 1); r(S, X)@async :- r(L, X), to(L, S); to(n1, n2); p(L, X) :- r(L, X), notin s(L, 1); r(L, X)@next :- r(L, X);";
 
 /// The first line of each case. It selects the hash spelling and has no other effect.
-pub const HASH: &str = "unused(#L) :- absent(#L);\n";
+pub(super) const HASH: &str = "unused(#L) :- absent(#L);\n";
 
 /// The relations that hold in no run of a case, with the name of the case.
-pub const NEVER_HOLD: [(&str, &str); 3] = [
+pub(super) const NEVER_HOLD: [(&str, &str); 3] = [
     ("nothing happens", "p"),
     ("nothing happens", "q"),
     ("counts and sums of distinct values", "none"),
 ];
 
 /// The name and the text of each case, in the hash spelling.
-pub const CASES: [(&str, &str); 39] = [
+pub(super) const CASES: [(&str, &str); 39] = [
     ("nothing happens", "nodes a; p(1) :- q(1); q(X) :- p(X);"),
     ("two idle nodes", "nodes a, b; up(); p() :- up();"),
     ("one copy, sent once", "nodes a; go()@1; m()@async :- go();"),

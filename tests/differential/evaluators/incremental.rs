@@ -16,14 +16,14 @@ use support::load::Source;
 use support::seeds;
 
 /// The incremental evaluator of a node.
-pub struct Stepper<'p> {
+pub(super) struct Stepper<'p> {
     program: &'p Program,
     evaluator: IncrementalEvaluator<'p>,
     store: FactSetStore,
 }
 
 impl<'p> Stepper<'p> {
-    pub fn new(program: &'p Program, node: NodeId, max_facts: usize) -> Self {
+    pub(super) fn new(program: &'p Program, node: NodeId, max_facts: usize) -> Self {
         let (watched, budget) = (
             vec![true; program.relations.len()],
             Budget { max_facts: 4 * max_facts + 1000, ..Budget::default() },
@@ -40,7 +40,7 @@ impl<'p> Stepper<'p> {
         }
     }
 
-    pub fn step(&mut self, input: &BTreeSet<Fact>) -> Result<StepResult, EvalError> {
+    pub(super) fn step(&mut self, input: &BTreeSet<Fact>) -> Result<StepResult, EvalError> {
         let mut builtin = self.program.static_facts(NodeId(0));
         builtin.retain(|fact| self.program.relation(fact.relation).builtin);
         let given = [self.store.set_of(input), self.store.set_of(&builtin)];

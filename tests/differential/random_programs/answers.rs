@@ -14,7 +14,7 @@ use verify::ultimate_models::{ExhaustiveOptions, OutcomeDetail, explore_instance
 
 /// A fact with the names of its relation, node and values.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Named {
+pub(super) struct Named {
     pub relation: String,
     pub node: Constant,
     pub values: Vec<Constant>,
@@ -22,7 +22,7 @@ pub struct Named {
 
 /// The part of an answer that does not depend on numbers of relations, nodes and values.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Answer {
+pub(super) struct Answer {
     pub certain: Option<BTreeSet<Named>>,
     pub contested: BTreeSet<Named>,
     pub undecided: BTreeSet<Named>,
@@ -38,18 +38,18 @@ pub struct Answer {
 }
 
 /// Parses a text, and prints it again.
-pub fn printed(text: &str) -> String {
+pub(super) fn printed(text: &str) -> String {
     Source::text(text).parse().trees.iter().map(print).collect()
 }
 
 impl Answer {
     /// Returns the part of the answer that does not depend on how copies are counted.
-    pub fn judgement(&self) -> impl PartialEq + std::fmt::Debug + '_ {
+    pub(super) fn judgement(&self) -> impl PartialEq + std::fmt::Debug + '_ {
         (&self.certain, &self.contested, &self.undecided, &self.invariants)
     }
 
     /// Returns the same answer with other symbols.
-    pub fn renamed(&self, names: &BTreeMap<String, String>) -> Answer {
+    pub(super) fn renamed(&self, names: &BTreeMap<String, String>) -> Answer {
         let other = |constant: &Constant| match constant {
             Constant::Symbol(name) => Constant::symbol(names.get(name).unwrap_or(name)),
             Constant::Int(_) => constant.clone(),
@@ -71,12 +71,12 @@ impl Answer {
 }
 
 /// A budget that random programs rarely exceed.
-pub fn budget() -> Budget {
+pub(super) fn budget() -> Budget {
     Budget { max_states: 20_000, max_transitions: 200_000, max_facts: 10_000, ..Budget::default() }
 }
 
 /// Options for a search without reductions.
-pub const WHOLE: ExhaustiveOptions = ExhaustiveOptions {
+pub(super) const WHOLE: ExhaustiveOptions = ExhaustiveOptions {
     max_models: 64,
     reductions: Reductions::NONE,
     detail: OutcomeDetail::Models,
@@ -84,12 +84,12 @@ pub const WHOLE: ExhaustiveOptions = ExhaustiveOptions {
 };
 
 /// Searches without reductions.
-pub fn explore(program: &Program) -> Evidence {
+pub(super) fn explore(program: &Program) -> Evidence {
     explore_instance(program, &budget(), WHOLE, &mut |_| ())
 }
 
 /// Converts findings to names. Returns `None` if the search was cut.
-pub fn answer(program: &Program, findings: &Evidence) -> Option<Answer> {
+pub(super) fn answer(program: &Program, findings: &Evidence) -> Option<Answer> {
     if findings.stop_reason.is_some() {
         return None;
     }
@@ -118,7 +118,7 @@ pub fn answer(program: &Program, findings: &Evidence) -> Option<Answer> {
 }
 
 /// Converts a fact to names.
-pub fn name(program: &Program, fact: &LocatedFact) -> Named {
+pub(super) fn name(program: &Program, fact: &LocatedFact) -> Named {
     let constant = |value: &Value| match *value {
         Value::Int(i) => Constant::Int(i),
         other => Constant::symbol(&program.symbols.text(other)),

@@ -10,7 +10,7 @@ use support::generators::model::Model;
 use support::load::try_program;
 
 /// Returns the result of a short attempt, if it is a proof without assumptions.
-pub fn proof(program: &Program, analysis: &Analysis) -> Option<ProofBasis> {
+pub(super) fn proof(program: &Program, analysis: &Analysis) -> Option<ProofBasis> {
     let task = ProofTask {
         program,
         analysis,
@@ -32,7 +32,7 @@ pub fn proof(program: &Program, analysis: &Analysis) -> Option<ProofBasis> {
 /// If a program is proved, although no theorem applies by the form of its rules, a complete search
 /// must find no contested fact.
 #[cfg_attr(not(feature = "z3"), expect(dead_code, reason = "its tests need a solver"))]
-pub fn what_is_proved_is_confluent(model: &Model, tally: &mut Tally) -> Result<(), String> {
+pub(super) fn what_is_proved_is_confluent(model: &Model, tally: &mut Tally) -> Result<(), String> {
     let Ok(program) = try_program(&model.text()) else {
         tally.count("refused as invalid");
         return Ok(());

@@ -19,7 +19,7 @@ use witness::provenance::FactPattern;
 use witness::why::{ExplainedStepClaim, Explainer, StepClaim, StepJustification};
 
 /// Explains both runs of a divergence, and checks the explanations.
-pub fn explanations_are_true(model: &Model, tally: &mut Tally) -> Result<(), String> {
+pub(super) fn explanations_are_true(model: &Model, tally: &mut Tally) -> Result<(), String> {
     let Ok(program) = try_program(&model.text()) else { return Ok(()) };
     let found = reductions::explore(&program, Reductions::ALL);
     let Some(divergence) = found.outcome.counterexample().cloned() else { return Ok(()) };

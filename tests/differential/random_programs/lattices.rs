@@ -33,7 +33,7 @@ fn ideals(
 /// The definition is [`support::oracles::brute_force`], which knows nothing of merged values. So
 /// each value of a cell is replaced by all values below it, and then an outcome is a plain set of
 /// facts.
-pub fn compare_with_the_definition(text: &str, tally: &mut Tally) -> Result<(), String> {
+pub(super) fn compare_with_the_definition(text: &str, tally: &mut Tally) -> Result<(), String> {
     let program =
         try_program(text).map_err(|error| format!("the program is invalid: {error:?}"))?;
     let found = answers::explore(&program);

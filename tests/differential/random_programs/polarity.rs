@@ -10,12 +10,15 @@ use support::generators::model::Model;
 use support::load::try_program;
 
 /// Searches the program of a model without reductions, and compares the result with the theorem.
-pub fn what_is_accepted_is_confluent(model: &Model, tally: &mut Tally) -> Result<(), String> {
+pub(super) fn what_is_accepted_is_confluent(
+    model: &Model,
+    tally: &mut Tally,
+) -> Result<(), String> {
     compare(&model.text(), tally)
 }
 
 /// Like [`what_is_accepted_is_confluent`], for the text of a program.
-pub fn compare(text: &str, tally: &mut Tally) -> Result<(), String> {
+pub(super) fn compare(text: &str, tally: &mut Tally) -> Result<(), String> {
     let Ok(program) = try_program(text) else {
         tally.count("refused as invalid");
         return Ok(());
@@ -62,7 +65,7 @@ pub fn compare(text: &str, tally: &mut Tally) -> Result<(), String> {
 }
 
 /// Whether the type system accepts this program only with a mutation, although it is diffluent.
-pub fn is_caught(text: &str, mutation: PolarityBug) -> bool {
+pub(super) fn is_caught(text: &str, mutation: PolarityBug) -> bool {
     try_program(text).is_ok_and(|program| {
         accepts_with(&program, mutation) && !analyze(&program).polarity.is_confluent(&program) && {
             !answers::explore(&program).contested.is_empty()
@@ -71,7 +74,7 @@ pub fn is_caught(text: &str, mutation: PolarityBug) -> bool {
 }
 
 /// Whether the type system accepts the program with a mutation.
-pub fn accepts_with(program: &Program, mutation: PolarityBug) -> bool {
+pub(super) fn accepts_with(program: &Program, mutation: PolarityBug) -> bool {
     let dependencies = Dependencies::of(program);
     let recurrence = Recurrence::of(program, &dependencies);
     let counters = analyze(program).counters;

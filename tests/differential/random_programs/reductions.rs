@@ -15,7 +15,7 @@ use verify::knowledge::KnownStatus;
 use verify::ultimate_models::{ExhaustiveOptions, OutcomeDetail, explore_instance};
 
 /// Searches a program with these reductions.
-pub fn explore(program: &Program, reductions: Reductions) -> Evidence {
+pub(super) fn explore(program: &Program, reductions: Reductions) -> Evidence {
     explore_instance(program, &answers::budget(), options(reductions), &mut |_| ())
 }
 
@@ -30,7 +30,7 @@ fn options(reductions: Reductions) -> ExhaustiveOptions {
 }
 
 /// Returns the reductions to test, with their names.
-pub fn tried() -> Vec<(String, Reductions)> {
+pub(super) fn tried() -> Vec<(String, Reductions)> {
     use Mechanism::*;
     let groups: [(&str, &[Mechanism]); 5] = [
         ("eager", &[EagerSteps, DeadMessages, EarlyFacts]),
@@ -48,13 +48,16 @@ pub fn tried() -> Vec<(String, Reductions)> {
 }
 
 /// Compares searches of a model's program with and without reductions, and replays their runs.
-pub fn reductions_change_nothing(model: &Model, tally: &mut Tally) -> Result<(), String> {
+pub(super) fn reductions_change_nothing(model: &Model, tally: &mut Tally) -> Result<(), String> {
     let Ok(program) = try_program(&model.text()) else { return Ok(()) };
     reductions_change_nothing_in(&program, tally)
 }
 
 /// Like [`reductions_change_nothing`], for a program.
-pub fn reductions_change_nothing_in(program: &Program, tally: &mut Tally) -> Result<(), String> {
+pub(super) fn reductions_change_nothing_in(
+    program: &Program,
+    tally: &mut Tally,
+) -> Result<(), String> {
     let findings = explore(program, Reductions::NONE);
     let Some(whole) = answers::answer(program, &findings) else {
         tally.count("cut without reductions");
@@ -107,7 +110,7 @@ pub fn reductions_change_nothing_in(program: &Program, tally: &mut Tally) -> Res
     limit.map_or(Ok(()), |why| tally.skip_at_limit(why))
 }
 
-pub fn replayed(program: &Program, found: &Evidence) -> Result<(), String> {
+pub(super) fn replayed(program: &Program, found: &Evidence) -> Result<(), String> {
     let budget = answers::budget();
     if let Some(divergence) = found.outcome.counterexample() {
         for (schedule, holds) in [(&divergence.holds, true), (&divergence.lacks, false)] {
@@ -130,12 +133,12 @@ pub fn replayed(program: &Program, found: &Evidence) -> Result<(), String> {
 
 /// Whether a mutation of the reductions is found. It is found if the answer is wrong, if a run does
 /// not replay, or if the search panics.
-pub fn is_caught(model: &Model, mutation: ReductionBug) -> bool {
+pub(super) fn is_caught(model: &Model, mutation: ReductionBug) -> bool {
     try_program(&model.text()).is_ok_and(|program| is_caught_in(&program, mutation))
 }
 
 /// Like [`is_caught`], for a program.
-pub fn is_caught_in(program: &Program, mutation: ReductionBug) -> bool {
+pub(super) fn is_caught_in(program: &Program, mutation: ReductionBug) -> bool {
     let whole = explore(program, Reductions::NONE);
     let mutated = std::panic::catch_unwind(|| {
         explore(program, Reductions { mutation: Some(mutation), ..Reductions::ALL })

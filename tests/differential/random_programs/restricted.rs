@@ -12,7 +12,7 @@ use support::load::try_program;
 
 /// A restriction or fault to add to a random program.
 #[derive(Clone, Copy, PartialEq)]
-pub enum Extra {
+pub(super) enum Extra {
     Serial,
     Connections,
     Drift,
@@ -29,7 +29,7 @@ fn generator(model: &Model) -> ChaCha8Rng {
 }
 
 /// Returns the program of a model with an extra. The same model gives the same program.
-pub fn with(model: &Model, extra: Extra) -> Option<Program> {
+pub(super) fn with(model: &Model, extra: Extra) -> Option<Program> {
     let mut program = try_program(&model.text()).ok()?;
     let mut rng = generator(model);
     let idb: Vec<RelationId> = (0u32..)

@@ -24,7 +24,7 @@ fn names(model: &Model, rng: &mut ChaCha8Rng) -> BTreeMap<String, String> {
 }
 
 /// Prints, shuffles and renames a program, and compares the answers.
-pub fn does_not_matter(model: &Model, tally: &mut Tally) -> Result<(), String> {
+pub(super) fn does_not_matter(model: &Model, tally: &mut Tally) -> Result<(), String> {
     let answer = |text: &str| {
         let program = try_program(text).map_err(|why| format!("{why}\n{text}"))?;
         Ok::<_, String>(answers::answer(&program, &answers::explore(&program)))

@@ -94,7 +94,7 @@ fn read_open(text: &str) -> Option<Box<OpenProgram>> {
 }
 
 /// The verdict for any values must be the verdict of some case.
-pub fn no_values_are_missed(model: &Model, tally: &mut Tally) -> Result<(), String> {
+pub(super) fn no_values_are_missed(model: &Model, tally: &mut Tally) -> Result<(), String> {
     let mut hasher = DefaultHasher::new();
     model.text().hash(&mut hasher);
     let mut rng = ChaCha8Rng::seed_from_u64(hasher.finish());

@@ -75,13 +75,10 @@ fn without_proof_and_counterexample_the_answer_is_inconclusive() {
     assert_eq!((cut.code, &cut.json()["instance_confluent"]), (Some(3), &serde_json::Value::Null));
     let shown = with_input(&["prove", "-"], &program).stdout;
     assert!(
-        shown.starts_with("not proved") && shown.contains("on this network or on small ones"),
+        shown.starts_with("not proved") && shown.contains("on this network or on some random ones"),
         "{shown}"
     );
-    assert!(
-        shown.contains("within nodes<=2, values<=2, facts<=3, steps<=1, up to renaming"),
-        "{shown}"
-    );
+    assert!(shown.contains("random instances, with up to 5 nodes"), "{shown}");
 }
 
 #[test]

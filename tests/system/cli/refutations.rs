@@ -33,10 +33,7 @@ fn a_small_instance_can_refute_a_program_that_its_own_does_not() {
         (&json["verdict"], &json["scope"], &json["basis"]),
         (&"diffluent".into(), &"this-instance".into(), &"explored".into())
     );
-    assert_eq!(
-        (&json["instance_confluent"], &json["instances_bound"]),
-        (&true.into(), &Value::Null)
-    );
+    assert_eq!(json["instance_confluent"], true);
     assert!(
         json["random_instances"].as_u64() > Some(0) && json["exclusion"].is_string(),
         "{json:#}"
@@ -89,8 +86,8 @@ fn small_instances_are_searched_only_in_place_of_the_programs_own() {
         let output = with_input(&["prove", "-", "--format", "json", given[0], given[1]], REGISTER);
         let json = output.json();
         assert_eq!(
-            (output.code, &json["instances"], &json["instance"]),
-            (Some(3), &Value::Null, &Value::Null)
+            (output.code, &json["random_instances"], &json["instance"]),
+            (Some(3), &0.into(), &Value::Null)
         );
         assert_eq!(json["instance_confluent"], true);
     }
@@ -112,7 +109,7 @@ fn an_obligation_that_fails_refutes_nothing() {
         (output.code, &json["instance_confluent"], &json["instance"]),
         (Some(3), &true.into(), &Value::Null)
     );
-    assert!(json["instances"]["checked"].as_u64() > Some(20), "{}", json["instances"]);
+    assert!(json["random_instances"].as_u64() > Some(20), "{}", json["random_instances"]);
     let goal = &json["goals"][0];
     assert!(
         goal["obligation"].is_string() && goal["story"].to_string().contains("write("),
@@ -122,12 +119,10 @@ fn an_obligation_that_fails_refutes_nothing() {
     if support::seeds::is_full() {
         let shown = with_input(&["prove", "-"], LATE).stdout;
         assert!(
-            shown.starts_with("not proved") && shown.contains("on this network or on small ones"),
+            shown.starts_with("not proved")
+                && shown.contains("on this network or on some random ones"),
             "{shown}"
         );
-        assert!(
-            shown.contains("within nodes<=2, values<=2, facts<=3, steps<=1, up to renaming"),
-            "{shown}"
-        );
+        assert!(shown.contains("random instances, with up to 5 nodes"), "{shown}");
     }
 }

@@ -10,6 +10,15 @@ fn words(command: &str) -> Vec<&str> {
     command.split_whitespace().collect()
 }
 
+/// Returns standard error without the lines of progress, which only a busy machine prints.
+fn diagnostics(output: &std::process::Output) -> Vec<String> {
+    let text = String::from_utf8_lossy(&output.stderr);
+    text.lines()
+        .filter(|line| !line.starts_with("watershed: working on"))
+        .map(String::from)
+        .collect()
+}
+
 /// Runs a command on one thread, on three, and in two processes, and returns their common answer.
 fn common_answer(command: &str) -> Value {
     let [one, three] = [1, 3].map(|threads| format!("{command} --threads {threads}"));
@@ -19,7 +28,11 @@ fn common_answer(command: &str) -> Value {
 
     for output in [&threaded, &processes[0]] {
         assert_eq!(answer(output), answer(&alone), "{command}");
-        assert_eq!((&output.stderr, output.status), (&alone.stderr, alone.status), "{command}");
+        assert_eq!(
+            (diagnostics(output), output.status),
+            (diagnostics(&alone), alone.status),
+            "{command}"
+        );
     }
     assert_eq!(processes[1].status, alone.status, "{command}");
     answer(&alone)

@@ -129,7 +129,7 @@ impl FifoBuffers {
         let no_channels = &[];
         let mut buffers = SliceInterner::starting_with(&encode(no_channels));
         let overflow = BufferId(buffers.intern(&[]));
-        debug_assert_eq!(overflow, OVERFLOW);
+        assert_eq!(overflow, OVERFLOW);
 
         let empty_inbox = [0];
         FifoBuffers {

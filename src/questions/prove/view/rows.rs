@@ -225,7 +225,7 @@ fn search_restriction_rows(proof: &ProveCase<'_>) -> Vec<LabeledRow> {
     sentences.iter().map(|sentence| LabeledRow::new("", format!("assumes: {sentence}"))).collect()
 }
 
-/// Describes the random instances that were searched, and then the enumerated small ones.
+/// Describes the random instances that were searched.
 fn other_instance_rows(proof: &ProveCase<'_>) -> Vec<LabeledRow> {
     let instances = &proof.found.other_instances;
     let mut rows = Vec::new();
@@ -240,18 +240,6 @@ fn other_instance_rows(proof: &ProveCase<'_>) -> Vec<LabeledRow> {
         rows.push(LabeledRow::new("instance", counterexample.instance.text.as_str()));
         if let Some(assumption) = &counterexample.assumption {
             rows.push(LabeledRow::new("suggestion", assumption.as_str()));
-        }
-    }
-
-    if let Some(small) = &instances.small
-        && let Some(searched) = small.searched
-    {
-        let refuting = proof.case().instance;
-        rows.extend(view::instances(searched, refuting));
-        if refuting.is_none()
-            && let Some(bound) = small.bound
-        {
-            rows.push(LabeledRow::new("", format!("not all of them completely: bound:{bound}")));
         }
     }
     rows

@@ -29,7 +29,7 @@ use support::repository::root;
 use support::seeds;
 
 /// A row of the published table, the program that was written for it, and the expected results.
-pub struct Row {
+pub(super) struct Row {
     /// The name of the row in the published table.
     pub name: &'static str,
     /// The name of the program, without directory and extension.
@@ -45,7 +45,7 @@ pub struct Row {
 }
 
 impl Row {
-    pub fn specification(&self) -> Specification {
+    pub(super) fn specification(&self) -> Specification {
         let Row { eot, eff, crashes, crash_mode, .. } = *self;
         Specification { eot, eff, crashes, crash_mode }
     }
@@ -95,7 +95,7 @@ const SLOW_TO_ENUMERATE: [&str; 3] = [SLOW, "bully-le", "paxos-synod (repaired)"
 /// Returns the rows whose fault sets the tests enumerate, each with its crash modes. The full
 /// campaign has all rows in both modes. The sample lacks the slow rows, and alternates between the
 /// modes.
-pub fn enumerated() -> Vec<(&'static Row, Vec<CrashMode>)> {
+pub(super) fn enumerated() -> Vec<(&'static Row, Vec<CrashMode>)> {
     assert!(
         SLOW_TO_ENUMERATE.iter().all(|&name| ROWS.iter().any(|row| row.name == name)),
         "a slow row is gone"
@@ -109,7 +109,7 @@ pub fn enumerated() -> Vec<(&'static Row, Vec<CrashMode>)> {
 }
 
 /// Resolves a program of the corpus for synchronous rounds.
-pub fn checked(program: &str) -> Program {
+pub(super) fn checked(program: &str) -> Program {
     let file = root().join(format!("tests/corpus/faults/{program}.ded"));
     Source::file(file).synchronous().program()
 }

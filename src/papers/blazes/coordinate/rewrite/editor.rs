@@ -64,7 +64,7 @@ impl<'p> RuleEditor<'p> {
     /// Turns an async rule into a deductive rule at the sender. For example,
     /// `p(#N, X)@async :- q(#L, N, X)` becomes `outbox(#L, N, X) :- q(#L, N, X), everyone(#L, N)`.
     pub(crate) fn redirect_to_outbox(&self, id: RuleId, rule: &mut Rule, outbox: &str) {
-        debug_assert_eq!(self.program.rules[id].kind, RuleKind::Async);
+        assert_eq!(self.program.rules[id].kind, RuleKind::Async);
         let here = self.ensure_named_location(rule);
 
         let mut addressee = self.addressee(id, &rule.head, &here);

@@ -1,10 +1,7 @@
-//! Searches that race the lead search (the main exhaustive search) on its task, because they
-//! occasionally finish much sooner.
-//!
-//! A racing search starts over each time that it is due, with more work than before. So it holds no
-//! memory in between, and if it never wins, it costs only a fixed share of the time.
+//! Races the lead search on a [relaxed](relaxation) program, which has more runs but often fewer
+//! states. Its counterexamples therefore do not count. Each attempt starts over, with more work.
 
-use super::lead_search::{LEAD_SEARCH, justifies_early_end, show_progress};
+use super::lead_search::{LEAD_SEARCH, show_progress};
 use crate::exhaustive::ExhaustiveSearch;
 use crate::knowledge::{Evidence, KnownStatus, StopReason};
 use crate::plan::JobKind;
@@ -22,29 +19,13 @@ use tracing::info;
 pub(super) const RELAXED_SEARCH: JobKind = JobKind {
     name: "relaxed search",
     mechanism: Mechanism::RelaxedSearch,
-    create: |programs| Box::new(RacingSearch::new(Strategy::Relaxed, programs)),
+    create: |programs| {
+        Box::new(RelaxedSearch { programs, variants: Vec::new(), lead_algorithm: None })
+    },
     ..LEAD_SEARCH
 };
 
-/// Searches without reductions. The liveness search lets a resent message arrive any number of
-/// times, which occasionally makes it far larger than this search, or even infinite.
-pub(super) const REFERENCE_SEARCH: JobKind = JobKind {
-    name: "reference search",
-    mechanism: Mechanism::RacingReference,
-    create: |programs| Box::new(RacingSearch::new(Strategy::Reference, programs)),
-    ..LEAD_SEARCH
-};
-
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Strategy {
-    /// Search a program with more runs, whose counterexamples therefore do not count.
-    Relaxed,
-    /// Search the same program with [`Algorithm::Reference`].
-    Reference,
-}
-
-struct RacingSearch<'d> {
-    strategy: Strategy,
+struct RelaxedSearch<'d> {
     programs: &'d ProgramArena,
     /// The variants of the lead search's task that may still win.
     variants: Vec<Task<'d>>,
@@ -62,15 +43,15 @@ enum Attempt {
     Hopeless { reason: &'static str },
 }
 
-impl<'d> Job<'d> for RacingSearch<'d> {
+impl<'d> Job<'d> for RelaxedSearch<'d> {
     fn is_ready(&mut self, request: &JobRequest<'_, 'd>) -> bool {
         let Some(task) = request.task_to_race() else { return false };
         let Some(lead_algorithm) = request.lead.algorithm else { return false };
 
-        // Neither strategy can compare outcomes up to choices.
+        // A relaxed search cannot compare outcomes up to choices.
         if task.choices.is_none() && self.lead_algorithm != Some(lead_algorithm) {
             self.lead_algorithm = Some(lead_algorithm);
-            self.variants = self.choose_variants(task, lead_algorithm);
+            self.variants = self.choose_variants(task);
         }
         !self.variants.is_empty()
     }
@@ -97,22 +78,10 @@ impl<'d> Job<'d> for RacingSearch<'d> {
     }
 }
 
-impl<'d> RacingSearch<'d> {
-    fn new(strategy: Strategy, programs: &'d ProgramArena) -> Self {
-        RacingSearch { strategy, programs, variants: Vec::new(), lead_algorithm: None }
-    }
-
-    fn choose_variants(&self, task: &Task<'d>, lead_algorithm: Algorithm) -> Vec<Task<'d>> {
-        match self.strategy {
-            Strategy::Relaxed => relaxed_programs(task)
-                .into_iter()
-                .map(|program| Task { program: self.programs.alloc(program), ..task.clone() })
-                .collect(),
-            Strategy::Reference if lead_algorithm == Algorithm::Liveness => {
-                vec![Task { algorithm: Algorithm::Reference, ..task.clone() }]
-            }
-            Strategy::Reference => Vec::new(),
-        }
+impl<'d> RelaxedSearch<'d> {
+    fn choose_variants(&self, task: &Task<'d>) -> Vec<Task<'d>> {
+        let with_program = |program| Task { program: self.programs.alloc(program), ..task.clone() };
+        relaxed_programs(task).into_iter().map(with_program).collect()
     }
 
     /// Searches a variant from the start, with the work of a request. Also returns the work done.
@@ -124,7 +93,6 @@ impl<'d> RacingSearch<'d> {
     ) -> (Attempt, usize) {
         let budget = Budget { max_states: variant.budget.max_states, ..request.limits() };
         let mut search = ExhaustiveSearch::new(Task { budget, ..variant.clone() }, self.programs);
-        let ends_at_violation = variant.is_for_verdict() || self.strategy == Strategy::Relaxed;
 
         let attempt = loop {
             let has_fallen_back =
@@ -134,13 +102,9 @@ impl<'d> RacingSearch<'d> {
             }
 
             let is_over_budget = search.work > request.work;
-            let has_found_enough = ends_at_violation && search.progress.violates_invariant;
-            let dismiss = is_over_budget || has_found_enough;
+            let dismiss = is_over_budget || search.progress.violates_invariant;
             if let Some(evidence) = search.step(&mut Storage::Memory, dismiss) {
-                break match self.strategy {
-                    Strategy::Relaxed => assess_relaxed(evidence, variant),
-                    Strategy::Reference => assess_reference(evidence, variant),
-                };
+                break assess_relaxed(evidence, variant);
             }
             show_progress(request.lead.progress.after(0, search.work), request, resources);
         };
@@ -180,21 +144,4 @@ fn assess_relaxed(evidence: Evidence, task: &Task<'_>) -> Attempt {
         }
         _ => Attempt::Hopeless { reason: "it leaves a goal open, and not for lack of work" },
     }
-}
-
-/// The reference search wins if it decides everything, or finds an error or a counterexample.
-fn assess_reference(mut evidence: Evidence, task: &Task<'_>) -> Attempt {
-    let decides_everything = evidence.stop_reason.is_none()
-        && evidence.undecided.is_empty()
-        && !evidence.has_open_property();
-    if decides_everything || evidence.has_runtime_error() {
-        return Attempt::Won(Box::new(JobResult::Finished(evidence)));
-    }
-
-    if task.is_for_verdict() && justifies_early_end(&evidence, task) {
-        // The answer must not report this job's share as if it were a limit of the user.
-        evidence.stop_reason = Some(StopReason::Dismissed);
-        return Attempt::Won(Box::new(JobResult::Dismissed(evidence)));
-    }
-    Attempt::NeedsMoreWork
 }
