@@ -26,7 +26,6 @@ use super::{Attempt, Unproved};
 use crate::translate::rules::{ArrivalKind, Predicate, PredicateId};
 use dedalus::plant_bug;
 use dedalus::program::RuleKind;
-use itertools::Itertools as _;
 use std::collections::BTreeSet;
 
 impl Attempt<'_, '_, '_> {
