@@ -15,15 +15,20 @@ FUZZ = $(CARGO) run $(TESTING) --example fuzz --
 SURVEY = python3 benchmarks/survey/survey.py
 PEERS = benchmarks/peers/target/release
 
-.PHONY: help demo setup build install dist lint test quick survey survey-quick survey-needs golden browser book fuzz examples test-all bench
+# The tests start hundreds of adapters, and the wrapper of pyenv is slower than they are.
+ifneq ($(findstring pyenv/shims,$(shell command -v python3)),)
+export PATH := $(subst $(shell pyenv root)/shims,$(dir $(shell pyenv which python3)),$(PATH))
+endif
+
+.PHONY: help demo setup build install dist lint test quick survey survey-quick survey-needs slow browser book fuzz examples test-all bench
 
 help:
 	@echo "make demo      build watershed and run two examples (about four minutes)"
 	@echo "make install   install the watershed command"
 	@echo "make quick     run the fast tests, for example after a change in the explorer (about 2 minutes)"
-	@echo "make test      run all tests with fixed seeds, and a sample of each slow campaign"
+	@echo "make test      run the tests with fixed seeds, and a sample of each slow campaign"
 	@echo "make survey    repeat each search and proof that we claim, and compare its work with the baseline"
-	@echo "make golden    run the slow golden files, which make test leaves out"
+	@echo "make slow      run the slow tests, which make test leaves out"
 	@echo "make browser   test the web pages in a headless Chromium, which is installed if possible"
 	@echo "make book      render the book into target/book with mdBook, and check its links"
 	@echo "make fuzz      run each parser of user input on thousands of mutated inputs (2 minutes)"
@@ -90,9 +95,9 @@ survey-quick:
 	$(CARGO) test $(TESTING) --workspace --test golden --no-run
 	$(SURVEY) target/$(PROFILE:dev=debug)/watershed --quick --recheck
 
-golden:
+slow:
 	@.ci/setup
-	$(CARGO) test $(TESTING) --workspace --test golden -- --ignored
+	$(CARGO) test $(TESTING) --workspace --no-fail-fast --test golden --test system --test differential -- --ignored
 
 browser:
 	@.ci/setup --browser
@@ -119,7 +124,7 @@ examples:
 test-all: lint
 	@.ci/setup --answer-sets --browser --editors
 	@echo "seed: $(SEED)"
-	$(RANDOMIZED) $(CARGO) test $(TESTING) --workspace --no-fail-fast
+	$(RANDOMIZED) $(MAKE) --keep-going test slow
 	$(FUZZ) classify --inputs $$(($(RANDOM_PROGRAMS) * 5)) --seed $(SEED)
 	$(FUZZ) check --inputs $$(($(RANDOM_PROGRAMS) / 2)) --seed $(SEED)
 	$(FUZZ) replay --inputs $$(($(RANDOM_PROGRAMS) / 2)) --seed $(SEED)

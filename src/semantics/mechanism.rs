@@ -34,10 +34,8 @@ mechanisms! {
     Search = "search",
     /// Confluence from the form of the rules.
     Theorem = "theorem",
-    /// Random runs that learn from earlier ones.
+    /// Random runs, also those that a long search takes in batches.
     RandomRuns = "random-runs",
-    /// Independent batches of random runs, late in a long search.
-    RunBatches = "run-batches",
     /// A search for each key.
     IndependentKeys = "independent-keys",
     /// A search for invariants in which messages repeat.

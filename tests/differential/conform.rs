@@ -208,6 +208,7 @@ fn a_long_log_is_followed_without_detours() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_memory_for_a_log_grows_like_its_length() {
     let peak = |orders: u64| {
         let mut log = String::new();

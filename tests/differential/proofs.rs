@@ -338,6 +338,7 @@ fn assert_detected(sample: &Sample, right: &str, wrong: &str) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn both_tests_detect_mistakes_in_the_axioms() {
     MISTAKES.par_iter().for_each(|&(right, wrong, text)| {
         let sample = Sample::read(text.to_string(), Default::default()).expect("a program");
@@ -346,6 +347,7 @@ fn both_tests_detect_mistakes_in_the_axioms() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn both_tests_detect_a_recovery_in_the_wrong_step() {
     // A node can receive a message in the step before its restart, although not in the one after.
     let text = "nodes a, b, c; serial; never interrupted; durable handled;

@@ -324,6 +324,7 @@ fn detects(protocol: &Protocol, seed: u64, mutation: ReductionBug) -> bool {
 /// Each bug has the first seed that detected it. If the generator or a search changes, a later seed
 /// may be needed.
 #[test]
+#[ignore = "slow"]
 fn random_protocols_detect_deliberate_bugs() {
     for (mutation, first) in [
         (ReductionBug::Unconfirmed, 40),

@@ -1,7 +1,7 @@
 //! Tests replicated data types. Each one is proved confluent for all instances, or refused with a
 //! counterexample that replays. If it is proved, no random instance may be diffluent.
 //!
-//! `WATERSHED_BLESS=1 cargo test --test differential replicated_types::` writes the table in
+//! `WATERSHED_BLESS=1 make slow` writes the table in
 //! `tests/corpus/replicated-types.md`.
 
 #[cfg(feature = "z3")]
@@ -145,6 +145,7 @@ fn outcome(program: &Program, analysis: &Analysis) -> ProveResult {
 // Some proofs need the solver.
 #[cfg(feature = "z3")]
 #[test]
+#[ignore = "slow"]
 fn the_table_says_what_prove_finds() {
     let mut page = String::from(
         "# Replicated data types\n\
@@ -154,7 +155,7 @@ fn the_table_says_what_prove_finds() {
          confluent for any network and input, and *refused* if two runs of its own instance end differently, in which\n\
          case the last column names a fact on which they disagree.\n\
          \n\
-         To regenerate this page, run `WATERSHED_BLESS=1 cargo test --test differential replicated_types::`.\n\
+         To regenerate this page, run `WATERSHED_BLESS=1 make slow`.\n\
          \n\
          | type | program | class | answer | by |\n\
          |---|---|---|---|---|\n",

@@ -22,25 +22,29 @@ use support::golden::compare;
 use support::repository::{files_below, root};
 use support::seeds::is_full;
 
-/// The files that `make test` leaves out, because each takes seconds. Together they take longer
-/// than all the others. They run if a filter selects them, or with `WATERSHED_FULL=1`.
+/// The files that `make test` leaves out, because each takes seconds. Together they take as long
+/// as all the others. They run if a filter selects them, or with `WATERSHED_FULL=1`.
 const SLOW: &[&str] = &[
-    "check/environment/prove.out",
-    "check/faults/dead-rule-in-large-search.out",
     "check/invariants/too-large.out",
-    "check/unknowns/proof-before-large-cases.out",
+    "check/limits/proof-during-search.out",
+    "check/limits/quorum-register.out",
+    "check/public-bugs/05-reset-then-old-key-paced.out",
     "check/unknowns/tumbling-windows.out",
-    "check/unknowns/unknown-duplicated.out",
-    "coordinate/coordinate-breaks-retry.out",
-    "coordinate/two-payments.out",
-    "prove/confluence/facts-without-network.out",
+    "coordinate/stated-restrictions.out",
+    "coordinate/tombstones.out",
+    "drive/store.out",
+    "drive/untrusted.out",
     "prove/confluence/wide-message-choice.out",
-    "prove/lattices/bottom-is-no-fact.out",
     "prove/lattices/cell-grows-forever.out",
-    "prove/lattices/join-with-nothing.out",
+    "prove/lemmas/further-lemma.out",
     "prove/liveness/cap-is-a-symbol.out",
+    "prove/liveness/endless-search.out",
     "prove/liveness/history-counter.out",
     "prove/liveness/map-copies-counter.out",
+    "prove/meaning/gated-timer-event.out",
+    "prove/meaning/property-names-stranger.out",
+    "prove/scope/observer-initial-fact.out",
+    "prove/scope/refuted-on-tiny-instance.out",
     "test/stamped-writers.out",
 ];
 

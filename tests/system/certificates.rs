@@ -67,6 +67,7 @@ fn answer(arguments: &str, certificate: &Path) -> (Value, String) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn answers_and_certificates_are_the_same_each_time() {
     let run = |threads: usize| {
         answer(
@@ -81,6 +82,7 @@ fn answers_and_certificates_are_the_same_each_time() {
 const OUTBOX: &str = "services/server-stamps-writes-outbox.ded";
 
 #[test]
+#[ignore = "slow"]
 fn saved_lemmas_repeat_a_proof_without_guesses() {
     let scratch = directory();
     let lemmas = scratch.path().join("lemmas.ded").display().to_string();

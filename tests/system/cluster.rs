@@ -169,6 +169,7 @@ const LARGE: &str =
     count(#M, O, C)@async :- count(#N, O, C), replica(#N, M), M != N;";
 
 #[test]
+#[ignore = "slow"]
 fn three_processes_of_two_workers_answer_as_one() {
     let mut file = NamedTempFile::with_suffix(".ded").expect("a temporary file");
     file.write_all(LARGE.as_bytes()).expect("written");
@@ -342,6 +343,7 @@ fn a_process_that_starts_early_stays_until_the_end() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_process_with_little_memory_names_the_limit() {
     let mut file = NamedTempFile::with_suffix(".ded").expect("a temporary file");
     write!(file, "{} output bad;", support::generators::HUGE_RING).expect("written");

@@ -366,8 +366,9 @@ fn test_command(line: &'static str, size: usize) {
 }
 
 macro_rules! commands {
-    ($($name:ident $line:literal $size:literal)*) => {
+    ($($(#[$attribute:meta])* $name:ident $line:literal $size:literal)*) => {
         $(#[test]
+        $(#[$attribute])*
         fn $name() {
             test_command($line, $size);
         })*
@@ -379,6 +380,7 @@ macro_rules! commands {
 commands! {
     check_and_replay "check --witness=witness.json" 6
     explore "explore" 6
+    #[ignore = "slow"]
     prove "prove --max-states=100" 12
     run "run" 8
     test "test" 8
@@ -389,5 +391,6 @@ commands! {
     reclaim "reclaim --max-states=100" 8
     faults "faults --eot=4 --max-states=500" 8
     conform "conform" 8
+    #[ignore = "slow"]
     drive "drive --runs=2 --same=got --witness=witness.json" 8
 }

@@ -66,6 +66,7 @@ fn chosen(artifact: &Artifact) -> Vec<String> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn every_row_stands_as_results_say() {
     let artifacts = artifacts();
     for name in SLOW {

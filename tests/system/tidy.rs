@@ -133,7 +133,7 @@ const ABSENCES: &[Absence] = &[
     },
     Absence {
         of: &[""],
-        except: &["prover/smt", "ldfi/sat", "blazes/coordinate/cheapest"],
+        except: &["smt/", "ldfi/sat", "blazes/coordinate/cheapest"],
         absent: &["z3::", "good_lp::", "batsat::"],
         reason: "only one module names each solver",
     },

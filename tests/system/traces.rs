@@ -159,6 +159,7 @@ fn check_form(answer: &str, program: &str) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn real_bugs_are_named_within_six_reasons() {
     TARGETS.par_iter().for_each(|&(arguments, max_lines, phrases)| {
         let folder = if arguments.starts_with(char::is_numeric) {
@@ -192,6 +193,7 @@ fn real_bugs_are_named_within_six_reasons() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_faulty_rule_of_a_liveness_mutant_is_named() {
     let mutants: Vec<&str> = include_str!("traces/mutants.txt").lines().skip(1).collect();
     mutants.par_iter().for_each(|mutant| {

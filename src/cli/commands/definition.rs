@@ -21,7 +21,7 @@ const GROUPS: [(&str, &[&str]); 3] = [
 ];
 
 /// The options that few users need, so that no command lists them for `-h`. `--help` lists them.
-const ADVANCED: [&str; 3] = ["reduce", "max_transitions", "max_facts"];
+const ADVANCED: [&str; 2] = ["max_transitions", "max_facts"];
 
 /// The options that `check -h` and `explore -h` list. `--help` lists all.
 const ESSENTIAL: [&str; 13] = [

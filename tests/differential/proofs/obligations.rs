@@ -266,6 +266,7 @@ fn is_needed(obligation: &'static str, text: &str) -> Result<(), String> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn each_obligation_keeps_a_wrong_program_from_being_proved() {
     let failure =
         |&(name, text): &_| is_needed(name, text).err().map(|why| format!("{name}: {why}"));

@@ -93,6 +93,17 @@ fn is_proved(sample: &Sample) -> bool {
 
 #[test]
 fn the_solver_allows_each_result_of_the_evaluator() {
+    compare_results(|body| body % 5 == 0);
+}
+
+#[test]
+#[ignore = "slow"]
+fn the_solver_allows_each_result_of_the_other_bodies() {
+    compare_results(|body| body % 5 != 0);
+}
+
+/// Compares the bodies whose indices are wanted.
+fn compare_results(is_wanted: fn(usize) -> bool) {
     let compare = |(at, body): (usize, &&str)| {
         let mut compared = 0;
         // The sample takes two values of X on which the body can be evaluated. Each body goes
@@ -123,7 +134,8 @@ fn the_solver_allows_each_result_of_the_evaluator() {
         assert!(compared >= seeds::size(2, VALUES.len()), "`{body}` has only {compared} results");
         compared
     };
-    println!("{} results", BODIES.par_iter().enumerate().map(compare).sum::<usize>());
+    let bodies = BODIES.par_iter().enumerate().filter(|&(at, _)| is_wanted(at));
+    println!("{} results", bodies.map(compare).sum::<usize>());
 }
 
 #[test]

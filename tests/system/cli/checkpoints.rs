@@ -48,6 +48,7 @@ fn kill_after(child: &mut Child, time: Duration) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_search_that_is_killed_goes_on_to_the_same_answer() {
     let directory = directory();
     let checkpoint = directory.path().join("kept").display().to_string();
@@ -226,6 +227,7 @@ fn a_search_that_is_cut_early_leaves_a_file() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_search_that_runs_out_of_memory_resumes_with_more() {
     let directory = directory();
     let checkpoint = directory.path().join("kept");

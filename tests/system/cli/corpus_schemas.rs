@@ -114,6 +114,7 @@ impl Seen {
 }
 
 #[test]
+#[ignore = "slow"]
 fn what_the_corpus_prints_validates() {
     let mut files = Vec::new();
     collect_programs(Path::new("tests/corpus"), &mut files).expect("the corpus can be read");

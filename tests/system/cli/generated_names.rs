@@ -94,6 +94,7 @@ fn mentions(line: &str, name: &str) -> bool {
 }
 
 #[test]
+#[ignore = "slow"]
 fn no_answer_names_a_generated_relation() {
     let commands = [
         ("classify FILE", "text"),

@@ -332,7 +332,7 @@ fn the_help_lists_everyday_commands_first_and_omits_those_for_packagers() {
 #[test]
 fn only_the_long_help_lists_advanced_options() {
     let tool = cli::commands::command();
-    for advanced in ["reduce", "max-transitions", "max-facts"] {
+    for advanced in ["max-transitions", "max-facts"] {
         let has_it = |command: &&clap::Command| {
             command.get_arguments().any(|one| one.get_long() == Some(advanced))
         };

@@ -223,6 +223,7 @@ fn many_facts_are_negated_in_time() {
 
 /// A search quickly finds two runs that differ. Replaying and drawing them takes seconds.
 #[test]
+#[ignore = "slow"]
 fn evidence_is_limited() {
     let race = "e(#a, x)@1; e(#a, y)@1; m(#b, X)@async :- e(#a, X); seen()@next :- m(X); seen()@next :- seen();
         first(X)@next :- m(X), notin seen(); first(X)@next :- first(X); output first; nodes b;";
@@ -272,6 +273,7 @@ fn a_timeout_says_which_sizes_are_verified() {
 
 #[cfg(target_os = "linux")]
 #[test]
+#[ignore = "slow"]
 fn each_search_uses_most_of_the_memory_but_no_more() {
     let searches = [
         ("never bad;", "--threads=1"),

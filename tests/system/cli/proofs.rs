@@ -138,6 +138,7 @@ fn state_that_is_overwritten_is_proved_if_updates_commute() {
 
 #[cfg(feature = "z3")]
 #[test]
+#[ignore = "slow"]
 fn an_obligation_that_fails_is_shown_with_a_state_and_messages() {
     let file = corpus("crdt/two-phase-set-mutant-no-memory.ded");
     let output = watershed(&["prove", &file, "--format", "json"]);

@@ -102,6 +102,7 @@ fn the_programs_own_instance_can_refute_it() {
 
 #[cfg(feature = "z3")]
 #[test]
+#[ignore = "slow"]
 fn an_obligation_that_fails_refutes_nothing() {
     let output = with_input(&["prove", "-", "--format", "json"], LATE);
     let json = output.json();

@@ -85,6 +85,7 @@ fn cases() {
 
 #[cfg(feature = "z3")]
 #[test]
+#[ignore = "slow"]
 fn postponed_cases() {
     let command = format!("{COUNTERS} {CASES} --const clients=8 --const levels=1");
     assert_eq!(common_answer(&command)["verdict"], "holds");

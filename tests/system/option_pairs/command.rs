@@ -57,7 +57,12 @@ pub(super) struct Execution {
 impl Command {
     pub(super) fn new(line: &'static str) -> Self {
         let words: Vec<_> = line.split(' ').collect();
-        Self { options: options(&watershed(&[words[0], "--help"]).stdout), words }
+        let mut options = options(&watershed(&[words[0], "--help"]).stdout);
+        // The help hides this companion of `--no-reduction`.
+        if options.contains_key("--no-reduction") {
+            options.insert("--without".to_string(), String::new());
+        }
+        Self { options, words }
     }
 
     pub(super) fn name(&self) -> &'static str {

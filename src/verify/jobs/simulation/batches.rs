@@ -11,12 +11,10 @@ use crate::problem::Goals;
 use crate::task::ProgramArena;
 use dedalus::program::Program;
 use semantics::budget::Budget;
-use semantics::mechanism::Mechanism;
 use serde::{Deserialize, Serialize};
 
 pub(crate) const SIMULATION_BATCHES: JobKind = JobKind {
     name: "batches of random runs",
-    mechanism: Mechanism::RunBatches,
     create: |_| Box::<BatchJob>::default(),
     ..SIMULATION
 };
