@@ -26,14 +26,14 @@ use verify::{Goal, Plan};
 
 /// The additions. `NAME` stands for a relation, `ATOM` for an atom of it, and `HEAD` for a new one.
 const ADDITIONS: [(&str, &str); 11] = [
-    ("never", "never asked; HEAD :- ATOM;"),
+    ("never", "never further_question; HEAD :- ATOM;"),
     ("reachable", "reachable NAME;"),
     ("finally", "finally NAME;"),
     ("converge", "converge NAME;"),
     ("key", "key KEY;"),
     ("lemma", "lemma never ATOM;"),
     ("lemma about states", "lemma never latest ATOM;"),
-    ("history", "history asked; HEAD :- ATOM;"),
+    ("history", "history further_question; HEAD :- ATOM;"),
     ("unread view", "HEAD :- ATOM;"),
     ("maybe", "maybe FACT; HEAD :- ATOM, PERHAPS;"),
     ("output", "output NAME;"),
@@ -141,7 +141,7 @@ fn addition(template: &str, program: &Program, random: &mut ChaCha8Rng) -> Optio
     let mark = if is_hash || random.random_bool(0.25) { "#" } else { "" };
 
     let text = template
-        .replace("HEAD", &format!("asked({})", first_column.unwrap_or("")))
+        .replace("HEAD", &format!("further_question({})", first_column.unwrap_or("")))
         .replace(
             "PERHAPS",
             &format!(

@@ -137,6 +137,12 @@ fn goal_without_hash(trees: &[Ast]) -> Option<Span> {
         ItemKind::Declaration(Declaration::Lemma(literals)) => {
             !literals.iter().flat_map(Literal::atoms).any(is_marked)
         }
+        // Molly's programs state their goal by the rules of `post`.
+        ItemKind::Rule(rule) => {
+            rule.head.name.text == "post"
+                && derived.contains("pre")
+                && marked.is_disjoint(&["pre", "post"].into())
+        }
         _ => false,
     });
     unmarked_goal.map(|item| item.span)

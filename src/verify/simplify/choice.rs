@@ -155,13 +155,16 @@ impl<'d> ChoiceComparison<'d> {
         }
     }
 
-    fn add_verdict(&mut self, result: Evidence, end: TaskEnd) -> NextStep<'d> {
+    fn add_verdict(&mut self, mut result: Evidence, end: TaskEnd) -> NextStep<'d> {
         let needs_fallback = matches!(result.stop_reason, Some(StopReason::NeedsFallback(_)));
         if needs_fallback && end == TaskEnd::Finished {
             info!("falling back on a list of all models: the liveness search cannot compare them");
             self.evidence.statistics.searches = result.statistics.searches;
             self.awaited = Awaited::Models;
             return Continue(self.listing_task.clone());
+        }
+        if needs_fallback {
+            result.stop_reason = Some(StopReason::Dismissed);
         }
         self.evidence = result;
         self.finish()

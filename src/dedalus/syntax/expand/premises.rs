@@ -246,7 +246,9 @@ impl<'t> Generator<'t> {
             && let Some(ring) = self.ring
         {
             atom.name.text = self.between_relation(ring);
-        } else if let Some(arity) = self.relations.arity(name) {
+        } else {
+            // No rule or fact need mention a built-in or declared event.
+            let arity = self.relations.arity(name).unwrap_or(atom.arguments.len());
             // An atom with the wrong arity keeps its name for the resolver's error.
             if !is_observer(name) && self.changing.contains(name) && arity == atom.arguments.len() {
                 atom.name.text = self.seen_relation(name, arity, atom.name.span);
