@@ -1,5 +1,5 @@
 //! The `watershed` command line. This is a library only so that the tests can inspect it: users
-//! depend on the crate [`watershed`].
+//! depend on the crate `watershed`.
 
 pub mod commands;
 pub mod schema;

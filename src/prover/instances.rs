@@ -13,7 +13,7 @@
 //! | [`repair`] | makes random inputs satisfy the assumptions |
 //! | [`build`] | turns nodes and inputs into a program, and checks it |
 //! | [`exclude`] | suggests an assumption that rules out an instance |
-//! | [`random_steps`], [`trace`] | random runs of an instance |
+//! | [`runs::sampling`], [`trace`] | random runs of an instance |
 //! | [`samples`] | what such runs tell the prover |
 #![expect(
     clippy::disallowed_fields,

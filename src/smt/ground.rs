@@ -43,6 +43,12 @@ pub struct GroundSolver {
     work: u64,
 }
 
+impl Default for GroundSolver {
+    fn default() -> Self {
+        Self::new()
+    }
+}
+
 impl GroundSolver {
     /// Creates a solver without assertions.
     pub fn new() -> Self {

@@ -1,4 +1,4 @@
-//! Simulates, shrinks, explains and saves *witnesses*: concrete runs, such as counterexamples, that
+//! Shrinks, explains and saves *witnesses*: concrete runs, such as counterexamples, that
 //! back up a verdict.
 //!
 //! A run is given by its schedule, which says which node takes each step and what it receives. An
@@ -7,7 +7,6 @@
 //!
 //! | Module | Purpose |
 //! |---|---|
-//! | [`run`] | simulates one fair run |
 //! | [`shrink`] | minimizes a schedule |
 //! | [`reorder`] | moves deliveries within a run, to isolate a race |
 //! | [`provenance`], [`why`] | find out why a fact holds, or why it does not |

@@ -286,6 +286,6 @@ impl<'p> MoveSystem<'p> {
         state.extend_from_slice(&view[self.node_count..]);
 
         let NodeStates { invariants, system, budget, .. } = &mut self.node_states;
-        Ok(invariants.test(system, state, candidates, budget)?)
+        invariants.test(system, state, candidates, budget)
     }
 }

@@ -52,7 +52,7 @@ pub struct TermArena {
 
 impl TermArena {
     /// Returns the number of terms, including subterms.
-    pub fn len(&self) -> usize {
+    pub(crate) fn len(&self) -> usize {
         self.terms.len()
     }
 
