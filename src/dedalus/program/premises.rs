@@ -132,6 +132,16 @@ impl Program {
             && !self.premises.fixed.contains(&id)
     }
 
+    /// Returns the rule with which a lemma remembers facts that a node can forget, if there is one.
+    ///
+    /// That memory is part of the node's state, so a waiting loop that adds to it would not return
+    /// to its start. The lemma would thus change which runs are `timely` (semantics §2).
+    pub fn memory_for_lemma(&self) -> Option<&Rule> {
+        let is_kept = |relation| self.rules_deriving(relation).any(Rule::is_exact_persistence);
+        let mut forgetful = self.premises.seen.iter().filter(|&&(_, read)| !is_kept(read));
+        forgetful.find_map(|&(helper, _)| self.rules_deriving(helper).next())
+    }
+
     /// Marks the relations that nodes keep, send or take as inputs, and all that these depend on.
     /// No property, lemma or output adds to them.
     pub fn protocol_relations(&self) -> Vec<bool> {

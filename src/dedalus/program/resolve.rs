@@ -167,6 +167,7 @@ pub fn resolve(
     }
     if !options.synchronous && !any_error(&diagnostics) {
         lints::impossible_inputs::check(&program, &mut diagnostics);
+        diagnostics.extend(premises::lemma_beside_timely(&program));
         hints::read(&mut program, trees, &mut diagnostics);
         moments::align(&mut program, &mut diagnostics);
         lints::crashes::check(&program, &mut diagnostics);

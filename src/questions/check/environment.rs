@@ -110,6 +110,9 @@ pub fn needs_timely(case: &CheckCase<'_>, budget: &Budget) -> bool {
         return false;
     }
 
+    if case.program.memory_for_lemma().is_some() {
+        return false;
+    }
     let mut timely = case.program.clone();
     timely.environment.timely = true;
     let transitions = (case.answer.known.statistics.transitions / 4).max(SMALL_SEARCH);

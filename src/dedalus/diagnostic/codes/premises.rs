@@ -83,4 +83,12 @@ codes! {
          cannot fail.\n\n\
          unsure: share(100 / N) :- users(N);\n\
          sure:   share(100 / N) :- users(N), N != 0;";
+
+    LEMMA_BESIDE_TIMELY = "E2212", "a lemma that could change which runs are timely",
+        "To test a lemma about whole runs, a search lets each node remember the facts that the \
+         lemma reads. But `timely`\n\
+         depends on whether the nodes can return to a state, so that memory could hide a \
+         counterexample to another goal.\n\n\
+         wrong: timely; timer t; go(#a)@1; t(1)@async :- go(); lemma never t(#_, 2);\n\
+         right: timely; timer t; go(#a)@1; t(1)@async :- go(); lemma never ever t(#_, 2);";
 }

@@ -248,3 +248,17 @@ impl AssumptionReader<'_> {
         self.diagnostics.push(error.help(help));
     }
 }
+
+/// Returns an error if a lemma could change which runs are timely.
+pub(super) fn lemma_beside_timely(program: &Program) -> Option<Diagnostic> {
+    if !program.environment.timely {
+        return None;
+    }
+    let span = program.memory_for_lemma()?.span;
+    let message = "with `timely`, a lemma about whole runs can read only relations that are kept";
+    let error = Diagnostic::at(codes::LEMMA_BESIDE_TIMELY, span, message, "can lose its facts");
+    Some(
+        error
+            .help("write `ever` before each atom that changes, so that only proofs read the lemma"),
+    )
+}
