@@ -256,7 +256,7 @@ pub(super) fn lemma_beside_timely(program: &Program) -> Option<Diagnostic> {
     }
     let span = program.memory_for_lemma()?.span;
     let message = "with `timely`, a lemma about whole runs can read only relations that are kept";
-    let error = Diagnostic::at(codes::LEMMA_BESIDE_TIMELY, span, message, "can lose its facts");
+    let error = Diagnostic::at(codes::LEMMA_BESIDE_TIMELY, span, message, "has no `keep`");
     Some(
         error
             .help("write `ever` before each atom that changes, so that only proofs read the lemma"),

@@ -9,6 +9,7 @@ use crate::program::{
     Key, Promise, Property, PropertyKind, Relation, RelationKind, Rule, RuleKind,
 };
 use crate::syntax::ast::{Ast, Helper, Name};
+use crate::syntax::expand::ConstDefinitions;
 use crate::syntax::expand::promises::{self, PromiseKind};
 
 /// The declared promises, and the rules that check them.
@@ -22,6 +23,13 @@ impl Promises {
     /// Reads the declarations in `trees`.
     pub(super) fn read(trees: &[Ast], diagnostics: &mut Vec<Diagnostic>) -> Self {
         let (promises, helpers) = promises::promises(trees, diagnostics);
+        let roles = ConstDefinitions::of(trees).roles;
+        for promise in &promises {
+            let is_role = roles.iter().any(|role| role.name.text == promise.relation.text);
+            if is_role && matches!(promise.kind, PromiseKind::Key(_)) {
+                diagnostics.push(about_network(&promise.relation));
+            }
+        }
         Promises { promises, helpers }
     }
 
@@ -47,7 +55,11 @@ impl Promises {
         let mut properties = Vec::new();
         let mut keys = Vec::new();
         for promise in &self.promises {
-            let Some(subject) = drafts.named(&promise.relation.text) else { continue };
+            let Some(subject) = drafts.named(&promise.relation.text) else {
+                // Only the built-in `node` can be read without being a named relation.
+                diagnostics.push(about_network(&promise.relation));
+                continue;
+            };
             let Some(violation) = drafts.named(&promise.broken) else { continue };
             let span = promise.relation.span;
             let resolved = match &promise.kind {
@@ -84,6 +96,12 @@ impl Promises {
         }
         (properties, keys)
     }
+}
+
+fn about_network(name: &Name) -> Diagnostic {
+    let message = format!("`{name}` describes the network, and is no relation of the program");
+    Diagnostic::at(codes::NOT_DECLARED, name.span, message, "expected a relation")
+        .help("to restrict the networks, write `assume never …`")
 }
 
 fn not_grow_only(name: &Name) -> Diagnostic {
