@@ -23,6 +23,9 @@ SMALL = {"states": 100, "search_work": 10_000, "proof_work": 100_000}
 # CI runs the rows within these amounts, each of which takes about half a second.
 QUICK = {"search_work": 400_000, "proof_work": 1_000_000}
 
+# The error of `--deny warnings`, which comes with an answer.
+DENIED_WARNING = "E0615"
+
 # Only a guard against hangs: limits on work end a row that has regressed.
 TIMEOUT_SECONDS = 300
 
@@ -61,7 +64,7 @@ def ask(binary, words):
     environment = {**os.environ, "PATH": f"{ROOT}/.venv/bin:{os.environ['PATH']}"}
     command = [binary, *words, "--format=json", f"--timeout={TIMEOUT_SECONDS}"]
     process = subprocess.run(command, cwd=ROOT, env=environment, capture_output=True, text=True)
-    if process.returncode not in (0, 1, 3):
+    if process.returncode not in (0, 1, 3) and DENIED_WARNING not in process.stderr:
         sys.exit(f"`{shlex.join(command)}` has failed:\n{process.stdout}{process.stderr}")
     return json.loads(process.stdout)
 
@@ -72,6 +75,8 @@ def measure(binary, row, options):
     verdict = answer["verdict"]
     if answer["scope"] == "all-instances":
         verdict += " everywhere"
+    if any(diagnostic["code"] == DENIED_WARNING for diagnostic in answer["diagnostics"]):
+        verdict += " with warnings"
     return replace(row, verdict=verdict, **{name: answer["statistics"][name] for name in SMALL})
 
 
