@@ -60,7 +60,7 @@ impl Command {
         let mut options = options(&watershed(&[words[0], "--help"]).stdout);
         // The help hides this companion of `--no-reduction`.
         if options.contains_key("--no-reduction") {
-            options.insert("--without".to_string(), String::new());
+            options.insert("--without".to_string(), "--without <NAMES>".to_string());
         }
         Self { options, words }
     }
