@@ -4,7 +4,7 @@
 //! direct subterms. A *formula* is a term of the sort `Bool`, and an *atom* applies a predicate.
 //!
 //! ```
-//! use prover::smt::terms::{Sort, SmtTerm};
+//! use smt::terms::{Sort, SmtTerm};
 //!
 //! let ballot = SmtTerm::variable("b", Sort::Int);
 //! let is_promised = SmtTerm::apply("promised", vec![ballot.clone()], Sort::Bool);
