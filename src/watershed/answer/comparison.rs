@@ -98,6 +98,7 @@ impl Checker {
 
         let budget = self.settings.limits.budget_from(start);
         let case = EquivCase::decide(&self.settings, subjects, requirement, &budget, &mut |_| ())?;
+        warnings.extend(render_warnings(&case.sides[0].sources, case.warning().as_slice()));
         let statistics = machine::statistics(&case.compared.search, start, unknown_peak);
         Ok(Comparison {
             verdict: case.compared.verdict(),
