@@ -1,4 +1,4 @@
-//! Selects the goals of a [`Settings`], and has `verify` decide them.
+//! Selects the goals that [`Settings`] name, and has `verify` decide them.
 //!
 //! The public methods and the commands all come through here, so they agree on verdicts and on
 //! which programs they reject.
@@ -97,7 +97,6 @@ impl<'m> DecidedInstance<'m> {
 }
 
 // The commands call these stages one by one, but they are not part of the API.
-#[doc(hidden)]
 impl Settings {
     /// Applies the settings to the plan of a command.
     pub fn plan(&self, plan: Plan) -> Plan {

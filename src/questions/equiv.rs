@@ -37,8 +37,8 @@ pub struct EquivCase {
 ///
 /// # Errors
 /// Returns the errors of both programs. Unknown inputs need values.
-pub fn load(checkers: [&Settings; 2]) -> Result<[LoadedProgram; 2], Error> {
-    let [first, second] = checkers.map(|settings| {
+pub fn load(sides: [&Settings; 2]) -> Result<[LoadedProgram; 2], Error> {
+    let [first, second] = sides.map(|settings| {
         let mut settings = settings.clone();
         // Elsewhere, `--compare` asks for confluence, which needs limits on the inputs.
         settings.options.limits_inputs = settings.options.outputs.is_some();

@@ -1,4 +1,4 @@
-//! The limits of a question, which a [`Settings`](crate::Settings) or the options of a command set.
+//! The limits of a question, which [`Settings`](crate::Settings) or the options of a command set.
 
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::program::resolve::FaultOptions;

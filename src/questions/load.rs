@@ -59,7 +59,6 @@ impl LoadedProgram {
 }
 
 // The commands call these stages one by one, but they are not part of the API.
-#[doc(hidden)]
 impl Settings {
     /// Reads the program, with the instance or the valuation that is set.
     ///
@@ -83,7 +82,7 @@ impl Settings {
         }
     }
 
-    /// Loads the program for `prove`. Unknown inputs get values, which become the valuation of this
+    /// Loads the program for `prove`. Unknown inputs get values, which become the valuation of these
     /// settings.
     pub fn load_for_proof(&mut self, budget: &Budget) -> Result<LoadedProgram, Error> {
         let user_chose_instance =

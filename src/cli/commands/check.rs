@@ -1,7 +1,7 @@
 //! `watershed check`: checks the properties of a program, and whether its outcome depends on when
 //! messages arrive.
 //!
-//! The library's [`Settings`] does the work. This module adds checkpoints, distributed searches and
+//! The crate `questions` does the work. This module adds checkpoints, distributed searches and
 //! fallback answers for the watchdog, all of which `explore` shares. The *watchdog* is the thread
 //! that ends a command which overruns its limits, and a *fallback* is the answer that it then
 //! prints.

@@ -59,16 +59,16 @@ pub(super) fn run(arguments: &EquivArguments, session: &mut Session) -> Result<E
     let limits = arguments.limits.limits()?;
     let budget = session.budget(&limits);
 
-    let checkers = programs
+    let settings = programs
         .each_ref()
         .map(|program| Settings { limits: limits.clone(), ..session.settings(program) });
-    let [first, second] = equiv::load(checkers.each_ref())?;
+    let [first, second] = equiv::load(settings.each_ref())?;
     let subjects = [session.accept(first)?, session.accept(second)?];
 
     let requirement =
         if arguments.refines { EquivRequirement::Refines } else { EquivRequirement::Same };
     let mut case =
-        EquivCase::decide(&checkers[0], subjects, requirement, &budget, &mut session.progress())?;
+        EquivCase::decide(&settings[0], subjects, requirement, &budget, &mut session.progress())?;
 
     // For `replay`, `--compare` asks for confluence, which needs limits on the inputs.
     if !unlimited_inputs(&case.sides).is_empty() {

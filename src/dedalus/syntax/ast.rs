@@ -643,9 +643,7 @@ impl Argument {
     pub fn is_unknown(&self) -> bool {
         matches!(self, Argument::Expr(Expr { kind: ExprKind::Term(TermKind::Unknown(_)), .. }))
     }
-}
 
-impl Argument {
     /// Returns the atoms of the comprehensions in the argument.
     fn atoms(&self) -> Vec<&Atom> {
         match self {

@@ -5,6 +5,7 @@
 //! missing from a program that was evidently not written for Molly, and in one that could have
 //! been, it must not come from an unrelated question.
 
+use crate::graph::reachable;
 use super::ast::{Ast, Atom, Declaration, Item, ItemKind, Literal, Shorthand, all_items};
 use super::expand::parse_generated;
 use crate::diagnostic::{Diagnostic, codes};
@@ -100,7 +101,7 @@ fn goal_without_hash(trees: &[Ast]) -> Option<Span> {
     let certain = all_items(trees).filter(|item| !is_maybe(item)).filter_map(head);
     let defined: BTreeSet<&str> = certain.map(|atom| atom.name.text.as_str()).collect();
     let needs_hash = |atom: &Atom| atom.location.is_some() || atom.arguments.is_empty();
-    let mut worklist = Vec::new();
+    let mut roots = Vec::new();
     let mut edges = Vec::new();
     for item in all_items(trees) {
         let Some(head) = head(item) else { continue };
@@ -109,16 +110,12 @@ fn goal_without_hash(trees: &[Ast]) -> Option<Span> {
             continue;
         }
         if needs_hash(head) || body(item).into_iter().any(needs_hash) {
-            worklist.push(name);
+            roots.push(name);
         }
         edges.extend(body(item).into_iter().map(|atom| (atom.name.text.as_str(), name)));
     }
     let mut readers = edges.into_iter().into_group_map();
-    let mut marked = BTreeSet::new();
-    while let Some(name) = worklist.pop() {
-        marked.insert(name);
-        worklist.extend(readers.remove(name).unwrap_or_default());
-    }
+    let marked = reachable(roots, |name| readers.remove(name).unwrap_or_default());
 
     let is_marked = |atom: &Atom| needs_hash(atom) || marked.contains(atom.name.text.as_str());
     if marked.contains(LOCATION_MARKER) || protocol().filter_map(head).any(is_marked) {

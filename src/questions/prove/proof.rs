@@ -52,7 +52,7 @@ impl<'a> ProveCase<'a> {
     pub fn case(&self) -> CheckCase<'a> {
         let ProveCase { files, shell_words, .. } = *self;
         let answer = self.found.answer();
-        let case = match self.refuting_instance() {
+        match self.refuting_instance() {
             Some(family::RefutingCase { text, read, .. }) => {
                 let (program, analysis) = expect_program(read, text);
                 CheckCase {
@@ -77,8 +77,7 @@ impl<'a> ProveCase<'a> {
                 self.analysis,
                 answer,
             ),
-        };
-        CheckCase { ..case }
+        }
     }
 
     /// Returns the status of a goal for all instances. A goal that holds only by a search of one

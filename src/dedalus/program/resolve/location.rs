@@ -12,9 +12,8 @@ use crate::source::Span;
 use crate::syntax::ast::{Argument, Expr, ExprKind, TermKind};
 
 /// The help for errors about locations in a program without `#`.
-pub(crate) const FIRST_COLUMN_HELP: &str = "no atom of this \
-    program has a `#`, so the first column is \
-                                     the location; to mark locations, write `p(#n, X)`";
+pub(crate) const FIRST_COLUMN_HELP: &str = "no atom of this program has a `#`, so the first \
+    column is the location; to mark locations, write `p(#n, X)`";
 
 /// The location of a rule body.
 #[derive(Clone, Copy)]

@@ -82,7 +82,7 @@ pub(crate) fn sample_states(
 }
 
 /// Returns the instance for the run with this seed. As in the transition system, `may` rules have
-/// no limit, and the network may have an outsider, which is a node without a role.
+/// no limit.
 fn instance_for_run(
     generator: &InstanceGenerator,
     seed: u64,

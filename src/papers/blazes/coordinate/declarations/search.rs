@@ -163,7 +163,7 @@ impl DeclarationSearch<'_, '_> {
         (self.watch)(SeriesUpdate::Started(&description, &self.answer));
     }
 
-    fn checker_with(&self, selection: &Guarantees) -> Settings {
+    fn settings_with(&self, selection: &Guarantees) -> Settings {
         let mut settings = self.question.settings.clone();
         if *selection != self.candidates.declared {
             settings.options.guarantees = Some(selection.clone());
@@ -177,7 +177,7 @@ impl DeclarationSearch<'_, '_> {
         }
 
         let added = selection - &self.candidates.declared;
-        let settings = self.checker_with(selection);
+        let settings = self.settings_with(selection);
         let subject = settings.load()?;
         let mut host = |progress| (self.watch)(SeriesUpdate::Progress(progress));
         let decided = match settings.decide(&subject, FULL_CHECK, self.budget, &mut host) {
@@ -352,7 +352,7 @@ impl DeclarationSearch<'_, '_> {
             }
 
             tracing::info!(is_causal, "looking for a counterexample on ordered channels");
-            let settings = self.checker_with(&selection);
+            let settings = self.settings_with(&selection);
             let subject = settings.load()?;
             let budget = Budget { max_transitions, ..self.budget.with_half_the_time() };
             let mut host = |progress| (self.watch)(SeriesUpdate::Progress(progress));
