@@ -159,3 +159,18 @@ fn a_replay_reports_what_it_reached_and_warns_about_a_typo() {
     assert_eq!(reached, ["ping(#b)"]);
     assert_eq!(warnings[0].code, "W0201");
 }
+
+#[test]
+fn a_refinement_without_inputs_gets_a_warning() {
+    let store = |guard: &str| {
+        Checker::from_text(format!(
+            "nodes a; output v; keep v; size(#a, 1); v(X)@next :- put(X);
+            may 1 put(X) :- size(X), {guard};"
+        ))
+    };
+    let is_warned = |guard| {
+        let answer = store(guard).refines(&store("X > 0")).expect("valid programs");
+        answer.warnings.iter().any(|warning| warning.code == "W0712")
+    };
+    assert!(is_warned("X > 1") && !is_warned("X < 2"));
+}
