@@ -45,13 +45,13 @@ impl<'g> FlowCycles<'g> {
     }
 
     /// Returns the least column of each component.
-    pub(crate) fn least_columns(&self) -> Vec<Option<Column>> {
+    pub(super) fn least_columns(&self) -> Vec<Option<Column>> {
         self.components.iter().map(|members| self.columns(members).min()).collect()
     }
 
     /// Returns for each component a column that one of its inductive rules writes, or else one that
     /// an async rule writes.
-    pub(crate) fn stored_columns(&self) -> Vec<Option<Column>> {
+    pub(super) fn stored_columns(&self) -> Vec<Option<Column>> {
         let mut stored = vec![None; self.components.len()];
         for kind in [RuleKind::Inductive, RuleKind::Async] {
             for (component, edge) in self.edges() {
@@ -64,7 +64,7 @@ impl<'g> FlowCycles<'g> {
     }
 
     /// Returns for each component whether it has an edge of an inductive or async rule.
-    pub(crate) fn are_temporal(&self) -> Vec<bool> {
+    pub(super) fn are_temporal(&self) -> Vec<bool> {
         let mut is_temporal = vec![false; self.components.len()];
         for (component, edge) in self.edges() {
             if edge.weight().kind != RuleKind::Deductive {
@@ -75,7 +75,7 @@ impl<'g> FlowCycles<'g> {
     }
 
     /// Returns for each component whether all its columns merge by `min`, or all by `max`.
-    pub(crate) fn merge_uniformly(&self, program: &Program) -> Vec<bool> {
+    pub(super) fn merge_uniformly(&self, program: &Program) -> Vec<bool> {
         let all_merge_by = |members, lattice: Lattice| {
             self.columns(members).all(|(relation, column)| {
                 let relation = program.relation(relation);
@@ -93,7 +93,7 @@ impl<'g> FlowCycles<'g> {
     /// Returns for each component whether it has a cycle that adds more levels of nesting than it
     /// removes. This is the Bellman–Ford test: only such a cycle can still lengthen a path after as
     /// many rounds as the component has nodes.
-    pub(crate) fn nest_forever(&self) -> Vec<bool> {
+    pub(super) fn nest_forever(&self) -> Vec<bool> {
         let mut nests_forever = vec![false; self.components.len()];
         let edges = Vec::from_iter(self.edges());
         if edges.iter().all(|(_, edge)| edge.weight().nesting <= 0) {

@@ -68,7 +68,7 @@ pub(super) fn literals(
 
 /// Returns the flags of a literal. `rows` and `groups` are the flags of its relation for complete
 /// rows and for the groups of an aggregate ([`super::thresholds`]).
-pub(crate) fn of_literal(
+pub(super) fn of_literal(
     literal: &PolarLiteral,
     rows: PolarityFlags,
     groups: PolarityFlags,
@@ -115,7 +115,7 @@ pub(super) fn of_body(
 }
 
 /// Returns the flags of the facts that a rule derives, given those of its body.
-pub(crate) fn of_derived(
+pub(super) fn of_derived(
     rule: &Rule,
     body: PolarityFlags,
     mutation: Option<PolarityBug>,

@@ -44,7 +44,7 @@ struct RelationShape {
 }
 
 /// Computes the flags of all relations and rules of a program.
-pub(crate) fn infer_flags(
+pub(super) fn infer_flags(
     program: &Program,
     dependencies: &Dependencies,
     granted: &Granted,
@@ -218,7 +218,7 @@ impl InferredFlags {
         }
     }
 
-    pub(crate) fn of_literal(
+    pub(super) fn of_literal(
         &self,
         literal: &PolarLiteral,
         mutation: Option<PolarityBug>,

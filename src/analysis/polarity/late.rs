@@ -63,7 +63,7 @@ struct SymbolicAtom {
 }
 
 /// Returns for each rule whether its negated literals are late.
-pub(crate) fn late_literals(
+pub(super) fn late_literals(
     program: &Program,
     dependencies: &Dependencies,
     mutation: Option<PolarityBug>,

@@ -71,7 +71,7 @@ pub(super) enum ValueUse {
 }
 
 /// Returns the value column of each relation that has one. Indexed by [`RelationId`].
-pub(crate) fn value_columns(program: &Program) -> Vec<Option<ValueColumn>> {
+pub(super) fn value_columns(program: &Program) -> Vec<Option<ValueColumn>> {
     let mut columns: Vec<Option<ValueColumn>> = vec![None; program.relations.len()];
     let mut is_excluded: Vec<bool> =
         program.relations.iter().map(|relation| relation.lattice.is_some()).collect();
@@ -122,7 +122,7 @@ fn value_column(rule: &Rule) -> Option<ValueColumn> {
 
 /// Returns how a positive atom reads its relation. `index` is the position of the atom in
 /// [`Rule::positive`].
-pub(crate) fn use_of_atom(columns: &[Option<ValueColumn>], rule: &Rule, index: usize) -> ValueUse {
+pub(super) fn use_of_atom(columns: &[Option<ValueColumn>], rule: &Rule, index: usize) -> ValueUse {
     let atom = &rule.positive[index];
     let Some(value) = columns[atom.relation] else { return ValueUse::Rows };
     match atom.terms[value.column] {
@@ -133,7 +133,7 @@ pub(crate) fn use_of_atom(columns: &[Option<ValueColumn>], rule: &Rule, index: u
 }
 
 /// Returns whether a negated atom only reads whether its group has a row.
-pub(crate) fn use_of_negated(
+pub(super) fn use_of_negated(
     columns: &[Option<ValueColumn>],
     relation: RelationId,
     terms: &[NegatedTerm],
@@ -232,7 +232,7 @@ pub(super) fn mentions(expr: &Expr, variable: VariableId) -> bool {
 
 /// Whether a condition reads a variable or assigns to it. A pattern that only binds it does not
 /// count.
-pub(crate) fn condition_mentions(condition: &Condition, variable: VariableId) -> bool {
+pub(super) fn condition_mentions(condition: &Condition, variable: VariableId) -> bool {
     let is_in = |expr: &Expr| mentions(expr, variable);
     match condition {
         Condition::Compare { left, right, .. } => is_in(left) || is_in(right),

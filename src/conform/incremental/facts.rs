@@ -56,7 +56,7 @@ impl IndexedFacts {
         self.len
     }
 
-    pub(crate) fn count_of(&self, relation: RelationId) -> usize {
+    pub(super) fn count_of(&self, relation: RelationId) -> usize {
         self.relations.get(&relation).map_or(0, |facts| facts.all.len())
     }
 
@@ -100,7 +100,7 @@ impl IndexedFacts {
 
     /// Returns the matches of a rule that a change of the fact `id` can affect: those in which a
     /// positive atom reads it, or a negated atom might. All of them extend the binding `location`.
-    pub(crate) fn affected_matches(
+    pub(super) fn affected_matches(
         &mut self,
         table: &FactTable,
         rule: &Rule,
@@ -202,7 +202,7 @@ impl IndexedFacts {
     }
 
     /// Returns whether a fact other than `hidden` matches a negated atom of a rule.
-    pub(crate) fn is_blocked_by_negation(
+    pub(super) fn is_blocked_by_negation(
         &mut self,
         table: &FactTable,
         rule: &Rule,

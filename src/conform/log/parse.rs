@@ -38,7 +38,7 @@ pub(super) struct ParsedLine {
 
 impl ParsedLine {
     /// Iterates over the lists of facts that the line has, including empty ones.
-    pub(crate) fn fact_lists(&self) -> impl Iterator<Item = &Vec<LoggedString>> {
+    pub(super) fn fact_lists(&self) -> impl Iterator<Item = &Vec<LoggedString>> {
         [&self.input, &self.received, &self.sent, &self.holds].into_iter().flatten()
     }
 }
@@ -56,7 +56,7 @@ pub(super) struct LoggedString {
 impl LoggedString {
     /// Translates a span in `text` to one in the log. Escapes shift the offsets, so if there are
     /// any, this is the whole string.
-    pub(crate) fn span_in_log(&self, inner: Span) -> Span {
+    pub(super) fn span_in_log(&self, inner: Span) -> Span {
         if !self.is_verbatim {
             return self.span;
         }

@@ -144,13 +144,13 @@ impl Lines {
     }
 
     /// Returns the restart or crash at this position, provided that its line says nothing else.
-    pub(crate) fn bare_ending(&self, node: NodeId, position: u32) -> Option<LoggedFault> {
+    pub(super) fn bare_ending(&self, node: NodeId, position: u32) -> Option<LoggedFault> {
         let line = &self[self.of_node(node, position)?];
         if line.is_only_ending { line.ending } else { None }
     }
 
     /// Returns how many copies of a message a node receives after its first `explained` lines.
-    pub(crate) fn awaited_copies(&self, node: NodeId, explained: u32, fact: FactId) -> u32 {
+    pub(super) fn awaited_copies(&self, node: NodeId, explained: u32, fact: FactId) -> u32 {
         let Some(positions) = self.receipts.get(&(node, fact)) else { return 0 };
         let received = positions.partition_point(|&position| position < explained);
         (positions.len() - received) as u32

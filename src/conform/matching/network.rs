@@ -56,7 +56,7 @@ pub(super) struct Packet {
 
 impl Packet {
     /// With causal messages, returns how many steps of the same sender come before its own.
-    pub(crate) fn causal_rank(&self) -> Option<u32> {
+    pub(super) fn causal_rank(&self) -> Option<u32> {
         self.past.get(self.from.index()).copied()
     }
 
@@ -234,7 +234,7 @@ impl Network<'_> {
 
     /// Returns the ways to choose a copy in the inbox for each of `facts`, in which equal facts
     /// must be adjacent. Some of the ways may need too many faults.
-    pub(crate) fn ways_to_receive(
+    pub(super) fn ways_to_receive(
         &self,
         inbox: &Inbox,
         left: FaultsLeft,

@@ -113,12 +113,12 @@ impl Step {
     }
 
     /// Returns whether the step receives no message or timer, and takes no offer.
-    pub(crate) fn receives_nothing(&self) -> bool {
+    pub(super) fn receives_nothing(&self) -> bool {
         self.deliveries.is_empty() && self.offer.is_none()
     }
 
     /// Returns this step with further deliveries.
-    pub(crate) fn also_receiving(&self, extra: &[Delivery]) -> Step {
+    pub(super) fn also_receiving(&self, extra: &[Delivery]) -> Step {
         Step { deliveries: [self.deliveries.as_slice(), extra].concat(), ..*self }
     }
 }
@@ -278,7 +278,7 @@ impl<'a> LogSystem<'a> {
     }
 
     /// Returns the number of distinct local steps that were evaluated.
-    pub(crate) fn evaluated_steps(&self) -> u64 {
+    pub(super) fn evaluated_steps(&self) -> u64 {
         self.cache.len() as u64
     }
 
@@ -306,7 +306,7 @@ impl<'a> LogSystem<'a> {
     }
 
     /// Returns the timers that may fire although no line says so.
-    pub(crate) fn unlogged_timers(&self, state: &State, node: NodeId) -> Vec<Delivery> {
+    pub(super) fn unlogged_timers(&self, state: &State, node: NodeId) -> Vec<Delivery> {
         if self.guarantees.has_timers {
             return Vec::new();
         }
@@ -316,7 +316,7 @@ impl<'a> LogSystem<'a> {
 
     /// Returns the messages that may arrive although no line says so, in a step that receives
     /// `batch_size` of them.
-    pub(crate) fn unlogged_messages(
+    pub(super) fn unlogged_messages(
         &mut self,
         state: &State,
         node: NodeId,
@@ -332,7 +332,7 @@ impl<'a> LogSystem<'a> {
     }
 
     /// See [`Network::ways_to_receive`].
-    pub(crate) fn ways_to_receive(
+    pub(super) fn ways_to_receive(
         &mut self,
         state: &State,
         node: NodeId,
@@ -345,7 +345,7 @@ impl<'a> LogSystem<'a> {
     }
 
     /// Returns the steps that receive the messages and take the input of a line, and nothing else.
-    pub(crate) fn steps_as_logged(&mut self, state: &State, index: LineIndex) -> Vec<Step> {
+    pub(super) fn steps_as_logged(&mut self, state: &State, index: LineIndex) -> Vec<Step> {
         let node = self.lines[index].node;
         let received = self.lines[index].received.clone().unwrap_or_default();
         let ways = self.ways_to_receive(state, node, &received);
@@ -368,7 +368,7 @@ impl<'a> LogSystem<'a> {
     }
 
     /// Returns the offers of input rules that `step` could take without exceeding their limits.
-    pub(crate) fn available_offers(
+    pub(super) fn available_offers(
         &mut self,
         state: &State,
         step: &Step,
@@ -453,7 +453,7 @@ impl<'a> LogSystem<'a> {
 
     /// Returns the number of facts and messages in which a step differs from its line. A timer that
     /// is among the `pending_timers` counts as sent.
-    pub(crate) fn count_mismatches(
+    pub(super) fn count_mismatches(
         &self,
         step: &Step,
         local: &LocalResult,

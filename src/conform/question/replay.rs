@@ -97,7 +97,7 @@ impl<'a> LogProblem<'a> {
     }
 
     /// Returns the runtime error of a run, if the reference evaluator confirms it.
-    pub(crate) fn replay_failure(&self, run: &MatchedRun) -> Option<Box<ConformFailure>> {
+    pub(super) fn replay_failure(&self, run: &MatchedRun) -> Option<Box<ConformFailure>> {
         let program = self.program_with_events(run);
         let evaluated_steps = 0;
         let ExplainingRun { mut schedule, instance, logged, .. } =
@@ -127,7 +127,7 @@ impl<'a> LogProblem<'a> {
 
     /// Replays each run, and compares its rejected step with the log. Runs that are spurious or
     /// reach a limit are left out.
-    pub(crate) fn replay_near_misses(&self, runs: &[MatchedRun]) -> Vec<NearMiss> {
+    pub(super) fn replay_near_misses(&self, runs: &[MatchedRun]) -> Vec<NearMiss> {
         runs.iter().filter_map(|run| self.replay_near_miss(run)).collect()
     }
 

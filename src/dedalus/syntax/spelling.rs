@@ -5,10 +5,10 @@
 //! missing from a program that was evidently not written for Molly, and in one that could have
 //! been, it must not come from an unrelated question.
 
-use crate::graph::reachable;
 use super::ast::{Ast, Atom, Declaration, Item, ItemKind, Literal, Shorthand, all_items};
 use super::expand::parse_generated;
 use crate::diagnostic::{Diagnostic, codes};
+use crate::graph::reachable;
 use crate::source::Span;
 use itertools::Itertools;
 use std::collections::BTreeSet;

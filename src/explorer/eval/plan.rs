@@ -139,7 +139,7 @@ pub(super) struct JoinPlan {
 
 impl JoinPlan {
     /// The number of columns whose values are known when the outermost scan starts.
-    pub(crate) fn first_key_len(&self) -> usize {
+    pub(super) fn first_key_len(&self) -> usize {
         for instruction in &self.instructions {
             if let JoinOperation::Scan { probe, .. } = &instruction.operation {
                 return probe.key.len();

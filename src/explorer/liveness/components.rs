@@ -46,7 +46,7 @@ impl Adjacency {
 
 /// Returns the number of the strongly connected component of each vertex. The numbers are in
 /// reverse topological order, so no edge leads to a greater one.
-pub(crate) fn component_numbers(vertex_count: usize, edges: &[VertexPair]) -> Vec<u32> {
+pub(super) fn component_numbers(vertex_count: usize, edges: &[VertexPair]) -> Vec<u32> {
     let graph = Adjacency::new(vertex_count, edges);
     let roots = 0..number(vertex_count);
     let successors = |vertex| graph.successors(vertex);

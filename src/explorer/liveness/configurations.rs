@@ -112,11 +112,11 @@ pub(super) struct MessageCopy {
 
 impl MessageCopy {
     /// Returns a copy that waits for no other.
-    pub(crate) fn at_front(message: MessageId) -> Self {
+    pub(super) fn at_front(message: MessageId) -> Self {
         MessageCopy { message, rank: 0 }
     }
 
-    pub(crate) fn is_at_front(&self) -> bool {
+    pub(super) fn is_at_front(&self) -> bool {
         self.rank == 0
     }
 }

@@ -22,7 +22,7 @@ impl CounterSet {
 
     /// Returns the counter of an input rule, or the empty set if the rule has no limit. If there
     /// are more rules than bits, the last rules share a counter.
-    pub(crate) fn of_input_rule(program: &Program, rule: usize) -> Self {
+    pub(super) fn of_input_rule(program: &Program, rule: usize) -> Self {
         const LAST_BIT: usize = 31;
         match program.environment.inputs[rule].limit {
             Some(_) => CounterSet(1 << (rule + 1).min(LAST_BIT)),

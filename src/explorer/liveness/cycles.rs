@@ -68,12 +68,12 @@ impl CycleAnalysis {
         }
     }
 
-    pub(crate) fn analyzed_steps_of(&self, node: NodeId) -> usize {
+    pub(super) fn analyzed_steps_of(&self, node: NodeId) -> usize {
         self.analyzed_steps_by_node.get(node.index()).copied().unwrap_or(0)
     }
 
     /// Returns whether a local state already existed at the time of the analysis.
-    pub(crate) fn has_analyzed(&self, local: LocalRef) -> bool {
+    pub(super) fn has_analyzed(&self, local: LocalRef) -> bool {
         local.index() < self.component_by_local.len()
     }
 
@@ -92,17 +92,17 @@ impl CycleAnalysis {
     }
 
     /// Returns the cyclic steps on the cycles through a local state, sorted.
-    pub(crate) fn steps_around(&self, local: LocalRef) -> &[StepId] {
+    pub(super) fn steps_around(&self, local: LocalRef) -> &[StepId] {
         self.component(local).map_or(&[], |component| self.steps_in(component))
     }
 
-    pub(crate) fn is_cyclic(&self, steps: &Steps<'_>, step: StepId) -> bool {
+    pub(super) fn is_cyclic(&self, steps: &Steps<'_>, step: StepId) -> bool {
         self.steps_around(steps[step].from).binary_search(&step).is_ok()
     }
 }
 
 /// Returns the known steps that meet the first condition for a cyclic step.
-pub(crate) fn repeatable_steps(steps: &Steps<'_>) -> Vec<StepId> {
+pub(super) fn repeatable_steps(steps: &Steps<'_>) -> Vec<StepId> {
     let is_repeatable = |&step: &StepId| {
         steps[step].action == StepAction::Evaluate
             && steps[step].used_counters.is_empty()
@@ -130,7 +130,7 @@ impl CyclicSteps {
 
     /// Removes candidates until both conditions hold up to the given classes. The class of a
     /// message must be its own number or that of its relation.
-    pub(crate) fn in_quotient(
+    pub(super) fn in_quotient(
         steps: &Steps<'_>,
         mut candidates: Vec<StepId>,
         local_class: ClassOf<'_, LocalRef>,

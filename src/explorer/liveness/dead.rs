@@ -144,7 +144,7 @@ impl DeadGuesses {
     }
 
     /// The number of distinct messages that were dropped.
-    pub(crate) fn dropped_count(&self) -> usize {
+    pub(super) fn dropped_count(&self) -> usize {
         let messages: FxHashSet<MessageId> = self.dropped.iter().map(|key| key.message).collect();
         messages.len()
     }
@@ -161,7 +161,7 @@ impl DeadGuesses {
 
     /// Returns whether a message seems dead. Nothing confirms this later, so a wrong `true` must be
     /// harmless for the caller.
-    pub(crate) fn seems_dead(
+    pub(super) fn seems_dead(
         &mut self,
         steps: &mut Steps<'_>,
         key: MessageAt,
@@ -171,7 +171,7 @@ impl DeadGuesses {
 
     /// Tests all guesses against the steps that are known now. Returns the first dropped message
     /// that is not dead after all, in which case the search must start over.
-    pub(crate) fn find_revived(
+    pub(super) fn find_revived(
         &mut self,
         steps: &mut Steps<'_>,
     ) -> Result<Option<MessageId>, SearchStop> {
@@ -189,7 +189,7 @@ impl DeadGuesses {
     }
 
     /// Forgets everything except which messages are alive, because the search starts over.
-    pub(crate) fn forget_guesses(&mut self) {
+    pub(super) fn forget_guesses(&mut self) {
         self.statuses.retain(|_, status| *status == Status::Alive);
         self.dropped.clear();
     }

@@ -69,7 +69,7 @@ struct StagedArrivals {
 
 impl<'t, 'p> PlanExecution<'t, 'p> {
     /// Executes a plan from the initial state.
-    pub(crate) fn from_plan(
+    pub(super) fn from_plan(
         tables: &'t mut FairTables<'p>,
         plan: &[PlannedStep],
     ) -> Result<Self, PlanError> {
@@ -92,7 +92,7 @@ impl<'t, 'p> PlanExecution<'t, 'p> {
     }
 
     /// Ends the run, after delivering what is still staged, because its snapshot may show that.
-    pub(crate) fn into_finite_run(mut self) -> Result<Schedule, PlanError> {
+    pub(super) fn into_finite_run(mut self) -> Result<Schedule, PlanError> {
         if self.tables.tests_every_snapshot {
             for node in NodeId::range(self.tables.node_count) {
                 let staged = self.take_staged_arrivals(node)?;

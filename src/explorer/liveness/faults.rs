@@ -40,7 +40,7 @@ pub(super) struct FaultVariant {
 
 impl FaultVariant {
     /// The index of the variant without a fault, which every step has.
-    pub(crate) const FAULTLESS_INDEX: u32 = 0;
+    pub(super) const FAULTLESS_INDEX: u32 = 0;
 
     /// Whether the node crashes at the end of the step.
     pub(super) fn crashes(&self) -> bool {

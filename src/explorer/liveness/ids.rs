@@ -37,7 +37,7 @@ pub(super) type GoalIndex = u32;
 pub(super) type SnapshotWord = u32;
 
 /// Takes the place of a snapshot that is not taken.
-pub(crate) const NO_SNAPSHOT: SnapshotWord = 0;
+pub(super) const NO_SNAPSHOT: SnapshotWord = 0;
 
 /// Identifies an interned list, whose members [`super::steps::Steps::list`] returns. Sets and
 /// multisets are sorted lists.
@@ -65,7 +65,7 @@ impl<T> List<T> {
     /// Identifies no list. It encodes `None` where an optional list has to fit into one word.
     pub(super) const NONE: Self = Self::from_word(u32::MAX);
 
-    pub(crate) const fn from_word(word: u32) -> Self {
+    pub(super) const fn from_word(word: u32) -> Self {
         List(word, PhantomData)
     }
 
@@ -74,7 +74,7 @@ impl<T> List<T> {
     }
 
     /// Decodes [`Self::NONE`].
-    pub(crate) fn into_option(self) -> Option<Self> {
+    pub(super) fn into_option(self) -> Option<Self> {
         if self.0 == Self::NONE.0 { None } else { Some(self) }
     }
 }

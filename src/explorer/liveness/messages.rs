@@ -71,7 +71,7 @@ pub(super) struct MessageInfo {
 }
 
 impl MessageInfo {
-    pub(crate) fn addressed(&self) -> AddressedFact {
+    pub(super) fn addressed(&self) -> AddressedFact {
         AddressedFact { to: self.to, fact: self.fact }
     }
 
@@ -83,7 +83,7 @@ impl MessageInfo {
         self.source == MessageSource::Timer
     }
 
-    pub(crate) fn is_staged(&self) -> bool {
+    pub(super) fn is_staged(&self) -> bool {
         self.staged_as.is_some()
     }
 }

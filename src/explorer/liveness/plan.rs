@@ -77,7 +77,7 @@ pub(super) struct RunPlanner<'t, 'p> {
 
 impl<'t, 'p> RunPlanner<'t, 'p> {
     /// Plans the path to a state of the search for stems.
-    pub(crate) fn to_stem_state(
+    pub(super) fn to_stem_state(
         tables: &'t mut FairTables<'p>,
         stems: &mut StoredStems<'_>,
         end: StemStateId,
@@ -95,7 +95,7 @@ impl<'t, 'p> RunPlanner<'t, 'p> {
     }
 
     /// Plans the path to a state of the graph of loops.
-    pub(crate) fn to_loop_state(
+    pub(super) fn to_loop_state(
         tables: &'t mut FairTables<'p>,
         stems: &mut StoredStems<'_>,
         graph: &LoopGraph,
@@ -162,7 +162,7 @@ impl<'t, 'p> RunPlanner<'t, 'p> {
     }
 
     /// Adds a transition, after the silent path that leads to it from the current state.
-    pub(crate) fn add_move(
+    pub(super) fn add_move(
         &mut self,
         transition: TransitionId,
         variant: FaultVariant,
@@ -186,7 +186,7 @@ impl<'t, 'p> RunPlanner<'t, 'p> {
 
     /// Adds a shortest silent path of a node, from the current state to a configuration that passes
     /// a test. There must be one.
-    pub(crate) fn add_silent_path(
+    pub(super) fn add_silent_path(
         &mut self,
         node: NodeId,
         is_end: &dyn Fn(&mut FairTables<'_>, ConfigurationId) -> bool,

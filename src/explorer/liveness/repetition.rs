@@ -26,7 +26,7 @@ use dedalus::program::{Program, RuleKind};
 use search::system::SearchStop;
 
 /// Returns the relations whose messages travel on the network without any order.
-pub(crate) fn unordered_messages(program: &Program) -> RelationSubset {
+pub(super) fn unordered_messages(program: &Program) -> RelationSubset {
     let mut messages = RelationSubset::empty(program);
     for rule in program.rules.iter().filter(|rule| rule.kind == RuleKind::Async) {
         let relation = rule.head.relation;

@@ -22,7 +22,7 @@ use semantics::mechanism::Mechanism;
 use std::fmt;
 
 /// The number of states at which a search is first [reviewed](FairSearch::review).
-pub(crate) const FIRST_REVIEW_STATES: usize = 1 << 6;
+pub(super) const FIRST_REVIEW_STATES: usize = 1 << 6;
 
 /// The factors by which the number of states must grow until the next review.
 const GROWTH_AFTER_RIGHT_GUESSES: usize = 4;

@@ -60,7 +60,7 @@ pub(super) struct StartSummary {
 impl StartSummary {
     /// Returns whether a sample of a complete search has the certain and the contested facts of the
     /// whole graph.
-    pub(crate) fn confirms_facts(
+    pub(super) fn confirms_facts(
         &self,
         tables: &FairTables<'_>,
         sample: &ComparedOutcomes,

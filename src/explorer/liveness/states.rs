@@ -26,7 +26,7 @@ pub(super) struct GlobalState {
 
 /// Converts an error outside the table of steps, such as that of a history rule. We
 /// cannot build a run for such an error, so we leave it to the reference search.
-pub(crate) fn error_to_stop(error: TransitionError) -> SearchStop {
+pub(super) fn error_to_stop(error: TransitionError) -> SearchStop {
     match error {
         TransitionError::Bound(bound @ (Bound::Time | Bound::Memory | Bound::Interrupt)) => {
             bound.into()

@@ -41,7 +41,7 @@ use search::words::{map_growth, number};
 use semantics::mechanism::Mechanism;
 
 /// The number of states that are read from the store at a time.
-pub(crate) const FETCHED_AT_ONCE: usize = 1 << 10;
+pub(super) const FETCHED_AT_ONCE: usize = 1 << 10;
 
 // The kinds of multisets by which states are compared, for `MonotoneSystem::multiset`.
 
@@ -101,7 +101,7 @@ fn shared_words(state: &[u32]) -> SharedWords {
 }
 
 /// Reads a state that [`TableAccess::pack`] has written.
-pub(crate) fn unpack_state(words: &[u32]) -> GlobalState {
+pub(super) fn unpack_state(words: &[u32]) -> GlobalState {
     let nodes = node_words(words).iter().map(|node| node.configuration).collect();
     let SharedWords { history, adversary, .. } = shared_words(words);
     GlobalState { nodes, history, adversary }
@@ -307,7 +307,7 @@ impl<'a> StoredStems<'a> {
     }
 
     /// Returns the same reader with a shorter lifetime.
-    pub(crate) fn reborrow(&mut self) -> StoredStems<'_> {
+    pub(super) fn reborrow(&mut self) -> StoredStems<'_> {
         StoredStems::new(self.cover, self.store)
     }
 

@@ -226,7 +226,7 @@ impl<'p> FairTables<'p> {
     }
 
     /// The number of bytes that the tables may allocate at their next growth.
-    pub(crate) fn next_growth(&self) -> usize {
+    pub(super) fn next_growth(&self) -> usize {
         self.steps.growth()
             + growth_of(&self.cache.entries)
             + growth_of(&self.cache.transitions)
@@ -247,23 +247,23 @@ impl<'p> FairTables<'p> {
     }
 
     /// Fails if the work has exceeded [`Self::max_work`].
-    pub(crate) fn check_work(&self) -> Result<(), SearchStop> {
+    pub(super) fn check_work(&self) -> Result<(), SearchStop> {
         if self.learned.work > self.max_work { Err(Bound::Transitions.into()) } else { Ok(()) }
     }
 
     /// The number of questions about the future that were computed since
     /// [`Self::analyze_known_steps`], and not just looked up.
-    pub(crate) fn computed_guesses(&self) -> usize {
+    pub(super) fn computed_guesses(&self) -> usize {
         self.cache.guesses.len()
     }
 
     /// Returns whether steps have become known since [`Self::analyze_known_steps`].
-    pub(crate) fn has_new_steps(&self) -> bool {
+    pub(super) fn has_new_steps(&self) -> bool {
         self.learned.cycles.analyzed_steps < self.steps.table.known.len()
     }
 
     /// Brings the cyclic steps up to date, and forgets the answers that came from fewer steps.
-    pub(crate) fn analyze_known_steps(&mut self) -> Result<(), SearchStop> {
+    pub(super) fn analyze_known_steps(&mut self) -> Result<(), SearchStop> {
         self.learn_images()?;
         if self.has_new_steps() {
             self.steps.update_heights();
@@ -406,12 +406,12 @@ impl<'p> TableAccess<'_, 'p> {
 
     /// Answers a query whose answer is a `bool`.
     #[inline]
-    pub(crate) fn ask_whether(&mut self, query: TableQuery) -> Result<bool, SearchStop> {
+    pub(super) fn ask_whether(&mut self, query: TableQuery) -> Result<bool, SearchStop> {
         Ok(self.ask::<u32>(query)? != 0)
     }
 
     /// Answers a query whose answer is a struct of several words.
-    pub(crate) fn ask_struct<T: Pod>(&mut self, query: TableQuery) -> Result<T, SearchStop> {
+    pub(super) fn ask_struct<T: Pod>(&mut self, query: TableQuery) -> Result<T, SearchStop> {
         let singleton: List<T> = self.ask(query)?;
         Ok(self.steps.list(singleton)[0])
     }

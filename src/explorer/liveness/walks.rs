@@ -13,7 +13,7 @@ use search::system::SearchStop;
 use std::collections::VecDeque;
 
 /// Returns the edges that leave a state. `edges` must be sorted by their sources.
-pub(crate) fn edges_from(edges: &[LoopEdge], state: LoopStateId) -> &[LoopEdge] {
+pub(super) fn edges_from(edges: &[LoopEdge], state: LoopStateId) -> &[LoopEdge] {
     let start = edges.partition_point(|edge| edge.from < state);
     let end = edges.partition_point(|edge| edge.from <= state);
     &edges[start..end]
@@ -24,7 +24,7 @@ pub(crate) fn edges_from(edges: &[LoopEdge], state: LoopStateId) -> &[LoopEdge] 
 ///
 /// # Panics
 /// Panics if the component has no wanted edge.
-pub(crate) fn extend_walk(
+pub(super) fn extend_walk(
     component: &[LoopEdge],
     walk: &mut Vec<LoopEdge>,
     is_wanted: &mut dyn FnMut(&LoopEdge) -> bool,

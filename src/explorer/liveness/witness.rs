@@ -56,7 +56,7 @@ pub(super) fn confirm_violation(
 
 /// Returns a finite run for a goal that is violated in a state, or after steps from there that no
 /// other node notices. Returns `None` if one of the three stages fails.
-pub(crate) fn finite_run(
+pub(super) fn finite_run(
     tables: &mut FairTables<'_>,
     stems: &mut StoredStems<'_>,
     state: StemStateId,
@@ -101,7 +101,7 @@ fn plan_violation(planner: &mut RunPlanner<'_, '_>, goal: GoalIndex) -> Result<(
 }
 
 /// Returns a fair run that repeats a closed walk forever, if `confirm` accepts one.
-pub(crate) fn lasso_run(
+pub(super) fn lasso_run(
     tables: &mut FairTables<'_>,
     stems: &mut StoredStems<'_>,
     graph: &LoopGraph,

@@ -68,7 +68,7 @@ impl Palette {
     }
 
     /// Returns what a word of a state adds to the colors of the values that occur in it.
-    pub(crate) fn color_shares(
+    pub(super) fn color_shares(
         &self,
         system: &dyn Parts,
         part: StatePart,

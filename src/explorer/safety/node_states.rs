@@ -49,7 +49,7 @@ const MAX_BATCHES: usize = 1 << 12;
 const WORK_BETWEEN_CHECKS: usize = 256;
 
 /// Takes the place of a node's snapshot if there is none, or if it need not be tested.
-pub(crate) const NO_SNAPSHOT: u32 = 0;
+pub(super) const NO_SNAPSHOT: u32 = 0;
 
 /// Everything that the steps of a node depend on.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -228,7 +228,7 @@ impl<'p> NodeStates<'p> {
     /// The limits on states and transitions apply here too, because an unreduced search would have
     /// at least a state for each node state of a node, and about a transition for each unit of
     /// work.
-    pub(crate) fn check_limits_with(&self, pending_work: usize) -> Result<(), Bound> {
+    pub(super) fn check_limits_with(&self, pending_work: usize) -> Result<(), Bound> {
         if self.entries.len() > self.budget.max_states.saturating_mul(self.system.nodes()) {
             return Err(Bound::States);
         }
@@ -238,7 +238,7 @@ impl<'p> NodeStates<'p> {
         self.budget.check_growth(self.growth())
     }
 
-    pub(crate) fn set_budget(&mut self, budget: &Budget) {
+    pub(super) fn set_budget(&mut self, budget: &Budget) {
         self.budget = budget.clone();
         if let Some(dead) = &mut self.dead {
             dead.budget = budget.clone();
@@ -305,7 +305,7 @@ impl<'p> NodeStates<'p> {
     }
 
     /// Returns the number in [`Self::lists`] of the set with these members.
-    pub(crate) fn intern_set(&mut self, mut members: Vec<u32>) -> u32 {
+    pub(super) fn intern_set(&mut self, mut members: Vec<u32>) -> u32 {
         members.sort_unstable();
         members.dedup();
         self.lists.intern(&members)
@@ -325,12 +325,12 @@ impl<'p> NodeStates<'p> {
     }
 
     /// The listed steps from a node state.
-    pub(crate) fn steps_from(&self, from: NodeStateId) -> &[NodeStep] {
+    pub(super) fn steps_from(&self, from: NodeStateId) -> &[NodeStep] {
         &self.steps[self.step_indices(from)]
     }
 
     /// The goals that the listed steps from a node state violate.
-    pub(crate) fn violated_from(&self, from: NodeStateId) -> &[u32] {
+    pub(super) fn violated_from(&self, from: NodeStateId) -> &[u32] {
         self.lists.get(self.entries[from].violated)
     }
 
@@ -384,7 +384,7 @@ impl<'p> NodeStates<'p> {
     }
 
     /// Takes all steps from a node state, and adds them to the table.
-    pub(crate) fn list_steps(&mut self, from: NodeStateId) -> Result<(), SearchStop> {
+    pub(super) fn list_steps(&mut self, from: NodeStateId) -> Result<(), SearchStop> {
         let before = self.entries[from].node_state;
         let node = before.node;
         let (isolated, choices) = self.choices(from)?;
@@ -523,7 +523,7 @@ impl<'p> NodeStates<'p> {
 
     /// The number of noted steps above which the search stops dropping dead messages. It is lower
     /// with many symmetric values, which give each step very many images.
-    pub(crate) fn max_noted_steps(&self) -> usize {
+    pub(super) fn max_noted_steps(&self) -> usize {
         let values = self.renaming.as_ref().map_or(0, |renaming| renaming.values().len());
         let cost_per_step = (values * values / 32).max(1);
         MAX_NOTED_STEPS / cost_per_step

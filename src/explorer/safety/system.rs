@@ -86,7 +86,7 @@ impl<'p> MoveSystem<'p> {
     }
 
     /// The number of bytes that the tables may allocate at their next growth.
-    pub(crate) fn table_growth(&self) -> usize {
+    pub(super) fn table_growth(&self) -> usize {
         self.node_states.growth()
             + map_growth(&self.appended_buffers)
             + map_growth(&self.view_violations)
@@ -182,7 +182,7 @@ impl<'p> MoveSystem<'p> {
     /// Writes the state after a move into `next`. Returns the number of the permutation with which
     /// symmetry reduction has renamed it.
     #[inline]
-    pub(crate) fn apply_move(
+    pub(super) fn apply_move(
         &self,
         state: &[u32],
         node: NodeId,
@@ -256,7 +256,7 @@ impl<'p> MoveSystem<'p> {
     }
 
     /// Returns the snapshot that a node has in a view before it takes any silent step.
-    pub(crate) fn stored_snapshot(&self, view: &[u32], node: NodeId) -> u32 {
+    pub(super) fn stored_snapshot(&self, view: &[u32], node: NodeId) -> u32 {
         view[self.node_count + node.index()]
     }
 
@@ -274,7 +274,7 @@ impl<'p> MoveSystem<'p> {
     }
 
     /// Returns the goals that some choice of a snapshot for each node violates in a view.
-    pub(crate) fn test_snapshots(
+    pub(super) fn test_snapshots(
         &mut self,
         view: &[u32],
     ) -> Result<SnapshotViolations, SearchStop> {

@@ -83,7 +83,7 @@ impl Bias {
 
     /// Adapts the limits to a run that starts with a prefix. The faults of the prefix are taken
     /// from `faults_left`, whereas its steps come on top of `max_steps`.
-    pub(crate) fn account_for_prefix(&mut self, prefix: &[Event], prefix_steps: u32) {
+    pub(super) fn account_for_prefix(&mut self, prefix: &[Event], prefix_steps: u32) {
         self.max_steps += prefix_steps;
         for event in prefix {
             let remaining = match event {

@@ -11,10 +11,10 @@ use crate::system::network::AddressedFact;
 use dedalus::program::{NodeId, Program, RelationId};
 
 /// Makes [`RandomRun::receive`] deliver all copies of a message.
-pub(crate) const ALL_COPIES: u32 = u32::MAX;
+pub(super) const ALL_COPIES: u32 = u32::MAX;
 
 /// The weight of an envelope until the random walk draws one.
-pub(crate) const UNDRAWN_WEIGHT: u64 = 0;
+pub(super) const UNDRAWN_WEIGHT: u64 = 0;
 
 /// What it means that a local step "sends" a fact, which is also how it controls timers and inputs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -55,7 +55,7 @@ impl Stamp {
     }
 
     /// The stamp of the duplicates that this step sends.
-    pub(crate) fn of_duplicates(clock: u32) -> Self {
+    pub(super) fn of_duplicates(clock: u32) -> Self {
         Stamp(2 * clock + 1)
     }
 }
@@ -100,7 +100,7 @@ impl Envelope {
     }
 
     /// The sender, if the message is ordered. Otherwise, the sender makes no difference.
-    pub(crate) fn ordered_sender(&self) -> Option<NodeId> {
+    pub(super) fn ordered_sender(&self) -> Option<NodeId> {
         self.channel().map(|channel| channel.from)
     }
 }

@@ -36,7 +36,7 @@ use semantics::budget::Bound;
 const MAX_UNFAIR_STEPS_PER_NODE: u32 = 64;
 
 /// Ends a run in which all nodes have crashed, or a timer never gets to fire.
-pub(crate) const NO_FAIR_LOOP: TransitionError = TransitionError::Bound(Bound::Timely);
+pub(super) const NO_FAIR_LOOP: TransitionError = TransitionError::Bound(Bound::Timely);
 
 /// How a round delivers the messages to a node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

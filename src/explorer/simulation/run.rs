@@ -33,7 +33,7 @@ pub(super) const MAX_STEPS: u32 = 1 << 12;
 const MAX_ENVELOPES: usize = 1 << 11;
 
 /// Ends a run that has too many steps or envelopes.
-pub(crate) const RUN_TOO_LARGE: TransitionError = TransitionError::Bound(Bound::Transitions);
+pub(super) const RUN_TOO_LARGE: TransitionError = TransitionError::Bound(Bound::Transitions);
 
 /// The number of steps between two checks of the budget.
 const STEPS_BETWEEN_CHECKS: usize = 64;
@@ -185,7 +185,7 @@ impl<'p> RandomRun<'p> {
 
     /// The work of all runs on evaluating rules. Observer rules weigh more, because their work
     /// does not count the facts that they derive.
-    pub(crate) fn evaluation_work(&self) -> usize {
+    pub(super) fn evaluation_work(&self) -> usize {
         self.system.steps.work() / 2 + 4 * self.system.observer_work
     }
 
@@ -212,7 +212,7 @@ impl<'p> RandomRun<'p> {
 
     /// Iterates over the sent facts that leave their node, and that faults can therefore affect.
     /// Each comes with its index in [`Self::sent`].
-    pub(crate) fn sent_to_others(
+    pub(super) fn sent_to_others(
         &self,
         sender: NodeId,
         sent: u32,
@@ -257,13 +257,13 @@ impl<'p> RandomRun<'p> {
     }
 
     /// Evaluates the step that a node would take if it received nothing.
-    pub(crate) fn preview_idle(&mut self, node: NodeId) -> Result<EvaluatedStep, TransitionError> {
+    pub(super) fn preview_idle(&mut self, node: NodeId) -> Result<EvaluatedStep, TransitionError> {
         self.preview(node, None)
     }
 
     /// Whether the idle step of a node sends no message, and changes neither its local state nor
     /// its timers.
-    pub(crate) fn idles_in_place(&mut self, node: NodeId) -> Result<bool, TransitionError> {
+    pub(super) fn idles_in_place(&mut self, node: NodeId) -> Result<bool, TransitionError> {
         let idle = self.preview_idle(node)?;
         if idle.result.next != idle.key.local {
             return Ok(false);
@@ -285,7 +285,7 @@ impl<'p> RandomRun<'p> {
     }
 
     /// Returns the number of the set of output facts that hold in a local step.
-    pub(crate) fn output_set(&mut self, key: StepKey) -> Result<u32, TransitionError> {
+    pub(super) fn output_set(&mut self, key: StepKey) -> Result<u32, TransitionError> {
         if let Some(set) = self.output_sets.get(key) {
             return Ok(set);
         }

@@ -31,7 +31,7 @@ const MAX_STEPS: usize = 24;
 const ANY_STEP: usize = 0;
 
 /// Returns the name of what the translation describes wrongly, if the run shows such a mistake.
-pub(crate) fn find_mistranslation(
+pub(super) fn find_mistranslation(
     program: &Program,
     rules: &ClausalProgram,
     structure: &PredicateStructure,
@@ -62,7 +62,7 @@ pub(crate) fn find_mistranslation(
 /// The axioms evaluate this clause in the step that takes the input, whereas its rule is about the
 /// idle step, in which the node has the same state but nothing arrives. So the clause for
 /// `may go() :- notin go();` must leave out `notin go()`.
-pub(crate) fn unstable_offer(
+pub(super) fn unstable_offer(
     rules: &ClausalProgram,
     structure: &PredicateStructure,
 ) -> Option<RelationId> {

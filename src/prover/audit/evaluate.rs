@@ -56,7 +56,7 @@ impl ClauseEvaluator<'_> {
 
     /// Returns the rows of a predicate among some facts, whose first value is their location. A
     /// helper has `None`.
-    pub(crate) fn rows_among(self, predicate: PredicateId, facts: &BTreeSet<Fact>) -> Option<Rows> {
+    pub(super) fn rows_among(self, predicate: PredicateId, facts: &BTreeSet<Fact>) -> Option<Rows> {
         let facts = of_relation(facts, self.relation(predicate)?);
         let rows = facts.map(|fact| self.row(predicate, &fact.values)).collect();
         self.split_into_parts(predicate, rows)
@@ -71,7 +71,7 @@ impl ClauseEvaluator<'_> {
 
     /// Turns rows of a [relation](Self::relation) into rows of the predicate. They differ only for
     /// the parts of a set column, where `(k, {1, 2})` becomes `(k, 1)` and `(k, 2)`.
-    pub(crate) fn split_into_parts(self, predicate: PredicateId, rows: Rows) -> Option<Rows> {
+    pub(super) fn split_into_parts(self, predicate: PredicateId, rows: Rows) -> Option<Rows> {
         let whole = self.relation(predicate)?.index();
         if self.rules.predicates[whole].kind
             != PredicateKind::Aggregate(AggregateKind::Collection, predicate)

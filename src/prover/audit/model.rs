@@ -85,7 +85,7 @@ impl<'m> EncodingModel<'m> {
     }
 
     /// Returns the rows of a copy. As everywhere in an encoding, `None` is the empty copy.
-    pub(crate) fn rows_of_copy(&mut self, copy: Option<PredicateId>) -> Result<Rows, Unevaluable> {
+    pub(super) fn rows_of_copy(&mut self, copy: Option<PredicateId>) -> Result<Rows, Unevaluable> {
         let Some(copy) = copy else { return Ok(Rows::new()) };
         self.rows(copy).map(Rc::unwrap_or_clone)
     }

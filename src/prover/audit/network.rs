@@ -31,7 +31,7 @@ const FIRST_VALUES: [usize; 2] = [100, 200];
 
 /// Returns what the translation describes wrongly, if random traffic on the network of `instance`
 /// shows such a mistake.
-pub(crate) fn find_mistranslation(instance: &Program, budget: &Budget) -> Option<String> {
+pub(super) fn find_mistranslation(instance: &Program, budget: &Budget) -> Option<String> {
     let program = with_random_traffic(instance)?;
     compare(&program, &program, budget)
 }
@@ -55,7 +55,7 @@ pub(super) fn compare(program: &Program, translated: &Program, budget: &Budget) 
 /// Replaces the rules of an instance. Each relation that had an `@async` rule and has no lattice
 /// column gets two new ones, which random events trigger. Returns `None` if there is no such
 /// relation.
-pub(crate) fn with_random_traffic(instance: &Program) -> Option<Program> {
+pub(super) fn with_random_traffic(instance: &Program) -> Option<Program> {
     let sending = instance.rules.iter().filter(|rule| rule.kind == RuleKind::Async);
     let mut relations: BTreeSet<RelationId> = sending.map(|rule| rule.head.relation).collect();
     // The axioms say nothing about the order in which the values of a lattice column arrive.

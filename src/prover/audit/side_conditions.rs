@@ -28,7 +28,7 @@ type SideConditions = BTreeSet<(RelationId, SideCondition)>;
 
 /// Returns the conditions that a proof of a task may rest on. `prover` is `None` if the proof uses
 /// the analysis alone.
-pub(crate) fn assumed_by(task: ProofTask<'_>, prover: Option<&Prover<'_>>) -> SideConditions {
+pub(super) fn assumed_by(task: ProofTask<'_>, prover: Option<&Prover<'_>>) -> SideConditions {
     let program = task.program;
     let mut conditions = SideConditions::new();
     if trusts_polarity(program, &task.analysis.polarity) {
@@ -116,7 +116,7 @@ impl SideCondition {
     }
 
     /// Returns false if two runs of an instance refute the condition for a relation.
-    pub(crate) fn is_consistent_with(
+    pub(super) fn is_consistent_with(
         self,
         instance: &Program,
         relation: RelationId,

@@ -103,7 +103,7 @@ impl TestState {
     /// Establishes the invariants of real states: locations are nodes, built-in relations are
     /// complete, shared facts are everywhere, and a lattice column has one value for each key.
     /// Returns `None` if such a column cannot hold the value that a fact has in it.
-    pub(crate) fn well_formed(mut self, evaluator: ClauseEvaluator<'_>) -> Option<TestState> {
+    pub(super) fn well_formed(mut self, evaluator: ClauseEvaluator<'_>) -> Option<TestState> {
         let program = evaluator.program;
         self.add_missing_nodes(program);
         self.add_built_in_facts(program);
@@ -172,7 +172,7 @@ impl TestState {
     }
 
     /// Returns the facts of the actor, without their location.
-    pub(crate) fn local_facts(&self, program: &Program) -> BTreeSet<Fact> {
+    pub(super) fn local_facts(&self, program: &Program) -> BTreeSet<Fact> {
         let is_local = |fact: &&Fact| {
             fact.values[LOCATION] == self.actor && !program.relation(fact.relation).observer
         };

@@ -57,7 +57,7 @@ impl TransitionChecker {
 
     /// Returns what the system describes wrongly, if a run shows it in its first state or in the
     /// first `max_steps` steps that are [worth comparing](is_worth_comparing).
-    pub(crate) fn find_mistranslation(
+    pub(super) fn find_mistranslation(
         &self,
         instance: &Program,
         trace: &RandomRun,

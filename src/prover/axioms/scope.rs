@@ -35,11 +35,11 @@ impl<'a, 's> PredicateScope<'a, 's> {
     }
 
     /// Returns a scope for schemas that do not mention `r`, so that any predicate will do.
-    pub(crate) fn for_run(run: &'a SymbolicRun<'s>) -> Self {
+    pub(super) fn for_run(run: &'a SymbolicRun<'s>) -> Self {
         Self::new(run, run.setting.rules.node)
     }
 
-    pub(crate) fn for_cancellation(
+    pub(super) fn for_cancellation(
         run: &'a SymbolicRun<'s>,
         timer: PredicateId,
         cancellation: usize,
@@ -47,7 +47,7 @@ impl<'a, 's> PredicateScope<'a, 's> {
         Self { cancellation, ..Self::new(run, timer) }
     }
 
-    pub(crate) fn for_sets(run: &'a SymbolicRun<'s>, set: &'a Sort, element: &'a [Sort]) -> Self {
+    pub(super) fn for_sets(run: &'a SymbolicRun<'s>, set: &'a Sort, element: &'a [Sort]) -> Self {
         Self { sets: Some(SetSorts { set, element }), ..Self::for_run(run) }
     }
 

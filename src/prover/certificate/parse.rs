@@ -28,7 +28,7 @@ pub(super) struct Command<'t> {
 }
 
 /// Splits a certificate into sections, and drops its comments.
-pub(crate) fn parse_sections(certificate: &str) -> Result<Vec<Section<'_>>, CertificateFlaw> {
+pub(super) fn parse_sections(certificate: &str) -> Result<Vec<Section<'_>>, CertificateFlaw> {
     let misplaced = |line| CertificateFlaw::in_line(line, "this line is not part of a claim");
     let mut sections: Vec<Section<'_>> = Vec::new();
     let mut open_query = Vec::new();
@@ -67,7 +67,7 @@ impl Command<'_> {
 
     /// Whether this only gives a term a name, which must start with `$` so that no axiom has it.
     /// Parameters are not allowed, because a few lines could then stand for a huge term.
-    pub(crate) fn is_abbreviation(&self, name: &str) -> bool {
+    pub(super) fn is_abbreviation(&self, name: &str) -> bool {
         name.starts_with('$')
             && self.text.starts_with(&format!("(define-fun {name} () "))
             && self.is_simple()
@@ -75,7 +75,7 @@ impl Command<'_> {
 
     /// Whether this is a single shallow command without strings, quoted symbols, attributes or
     /// comments, any of which could hide a second command or a definition.
-    pub(crate) fn is_simple(&self) -> bool {
+    pub(super) fn is_simple(&self) -> bool {
         let mut depth = 0;
         for (offset, character) in self.text.char_indices() {
             let opens_command = offset == 0 && character == '(';

@@ -46,7 +46,7 @@ impl<'m> ModelPrinter<'m> {
     }
 
     /// Returns the name of a value, and invents one if it has none yet.
-    pub(crate) fn name_value(&mut self, class: ClassIndex, value: i64) -> String {
+    pub(super) fn name_value(&mut self, class: ClassIndex, value: i64) -> String {
         if let Some(name) = self.names.get(&(class, value)) {
             return name.clone();
         }
@@ -122,7 +122,7 @@ impl<'m> ModelPrinter<'m> {
 
     /// Prints what the model says about the sets and tuples that have names so far, such as
     /// `v2 in v1` and `v3 == (n1, 4)`.
-    pub(crate) fn show_compound_values(&mut self) -> Vec<String> {
+    pub(super) fn show_compound_values(&mut self) -> Vec<String> {
         let mut texts = Vec::new();
         for ((class, value), name) in self.names.clone() {
             let Some(inner) = self.rules.compounds.get(&class) else { continue };

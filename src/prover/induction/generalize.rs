@@ -42,7 +42,7 @@ const MEMBER_COST: usize = 2;
 const ROLE_COST: usize = 2;
 
 /// The maximum cost of a cube that supports the goal, or supports a cube that the goal uses.
-pub(crate) const MAX_COST_NEAR_GOAL: usize = 22;
+pub(super) const MAX_COST_NEAR_GOAL: usize = 22;
 
 /// Skeletons are drawn from this many facts of a counterexample, or from more if they are pairs.
 const MAX_FACTS: usize = 24;
@@ -55,7 +55,7 @@ const VISITS_PER_WORK: u64 = 32;
 
 /// Returns the maximum cost of a cube that helps to prove `supported`. A simple cube that needs a
 /// complicated one is probably false, in states that the simulation has missed.
-pub(crate) fn max_cost_to_support(supported: &Cube) -> usize {
+pub(super) fn max_cost_to_support(supported: &Cube) -> usize {
     const SLACK: usize = 9;
     const ALWAYS_ALLOWED: usize = 17;
     let atoms = ATOM_COST * supported.present.len() + NEGATION_COST * supported.absent.len();
@@ -289,7 +289,7 @@ impl<'g> Generalizer<'g> {
     }
 
     /// Returns the cheapest cube that excludes one of the `states`, along with that state.
-    pub(crate) fn cheapest_cube<'b>(
+    pub(super) fn cheapest_cube<'b>(
         &mut self,
         states: &'b [BadState<'b>],
         max_cost: usize,

@@ -121,7 +121,7 @@ impl<'t> Templates<'t> {
     }
 
     /// Adds the first candidate that no state matches, and returns whether there is one.
-    pub(crate) fn add_first(&mut self, candidates: impl IntoIterator<Item = Cube>) -> bool {
+    pub(super) fn add_first(&mut self, candidates: impl IntoIterator<Item = Cube>) -> bool {
         let survivor = candidates.into_iter().find(|cube| !self.is_sampled(cube));
         let is_found = survivor.is_some();
         self.found.extend(survivor);
@@ -360,7 +360,7 @@ impl<'r> ClauseReader<'r> {
     }
 
     /// Reads the static literals of a body, and leaves out those that a cube cannot have.
-    pub(crate) fn static_part(&mut self, clause: &NormalClause) -> Cube {
+    pub(super) fn static_part(&mut self, clause: &NormalClause) -> Cube {
         let mut cube = Cube::default();
         for literal in &clause.body {
             if self.rules.time_of(literal) == TimeDomain::Static {

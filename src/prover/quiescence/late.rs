@@ -73,7 +73,7 @@ impl LateSteps {
     }
 
     /// Whether facts of a predicate may arrive in a late step, given that they can arrive at all.
-    pub(crate) fn may_arrive(&self, predicate: PredicateId) -> bool {
+    pub(super) fn may_arrive(&self, predicate: PredicateId) -> bool {
         !self.ended.contains(&predicate) && !self.drained.contains(&predicate)
     }
 }

@@ -71,7 +71,7 @@ impl Activity {
     }
 
     /// Whether it is about all facts of a predicate.
-    pub(crate) fn is_coarse(&self) -> bool {
+    pub(super) fn is_coarse(&self) -> bool {
         match self {
             Activity::Occurs(_) | Activity::Cancels(_) => true,
             Activity::Sends(traffic) | Activity::Pending(traffic) => traffic.filter.is_none(),

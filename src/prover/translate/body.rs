@@ -88,7 +88,7 @@ impl<'b, 'p> ClauseBuilder<'b, 'p> {
     }
 
     /// Like [`Self::read_body`], but weakens the body by skipping the atoms of some relations.
-    pub(crate) fn read_body_without(
+    pub(super) fn read_body_without(
         &mut self,
         ignored: &BTreeSet<RelationId>,
     ) -> Result<(), TranslationError> {
@@ -116,7 +116,7 @@ impl<'b, 'p> ClauseBuilder<'b, 'p> {
     }
 
     /// Keeps the rule from applying in a step after which its node restarts.
-    pub(crate) fn require_no_restart(&mut self) {
+    pub(super) fn require_no_restart(&mut self) {
         if let Some(restarts) = self.translator.rules.restarts
             && let Some(node) = self.location.clone()
         {

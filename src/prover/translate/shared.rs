@@ -15,7 +15,7 @@ use dedalus::program::cube::{Aspect, Cube, Operand, RelationAspect};
 use std::collections::BTreeSet;
 
 /// Removes the first column of each shared predicate, wherever the predicate occurs.
-pub(crate) fn drop_locations(rules: &mut ClausalProgram) {
+pub(super) fn drop_locations(rules: &mut ClausalProgram) {
     let shared = shared_predicates(rules);
     for &predicate in &shared {
         rules.predicates[predicate].classes.remove(0);

@@ -159,7 +159,7 @@ impl<'s> Monitor<'s> {
     }
 
     /// Notes that a node has taken an idle step, so that snapshots no longer show its events.
-    pub(crate) fn end_events(&mut self, node: NodeId) {
+    pub(super) fn end_events(&mut self, node: NodeId) {
         if let Some(real) = &mut self.system.nodes[node] {
             real.shown = real.state.clone();
         }
@@ -211,7 +211,7 @@ impl<'s> Monitor<'s> {
     }
 
     /// Fails if the latest step, which `node` has taken, contradicts `finally` or `converge`.
-    pub(crate) fn check_liveness(&mut self, node: NodeId) -> Result<(), Interruption> {
+    pub(super) fn check_liveness(&mut self, node: NodeId) -> Result<(), Interruption> {
         let mut result = self.check_current(node, |watched| !is_invariant(watched));
         if let Err(Interruption::Failed(Failure { kind: kind @ FailureKind::Value, .. })) =
             &mut result

@@ -77,7 +77,7 @@ pub struct Phase {
 }
 
 /// Returns the model's facts of a relation after some phases, or for an event, during them.
-pub(crate) fn facts_after(program: &Program, phases: &[Phase], relation: RelationId) -> Vec<Fact> {
+pub(super) fn facts_after(program: &Program, phases: &[Phase], relation: RelationId) -> Vec<Fact> {
     if program.is_event(relation) {
         let events = phases.iter().flat_map(|phase| &phase.events);
         program.join_cells(events.filter(|fact| fact.relation == relation))
@@ -271,7 +271,7 @@ impl<'m> Scripter<'m> {
     }
 
     /// Fails if a run has ended with a mistake in the model, or at one of the user's limits.
-    pub(crate) fn check_end(&self, run: &SimulatedRun) -> Result<(), Abort> {
+    pub(super) fn check_end(&self, run: &SimulatedRun) -> Result<(), Abort> {
         match &run.end {
             SimulationEnd::Closed(_)
             | SimulationEnd::Left
@@ -320,7 +320,7 @@ impl<'m> Scripter<'m> {
     }
 
     /// Returns the script for a run of an [`EventLoop`].
-    pub(crate) fn script_of(&self, run: &SimulatedRun) -> Result<Script, Abort> {
+    pub(super) fn script_of(&self, run: &SimulatedRun) -> Result<Script, Abort> {
         self.check_end(run)?;
         self.script(&run.schedule)
     }
@@ -399,7 +399,7 @@ impl<'m> Scripter<'m> {
     }
 
     /// Returns the steps that would follow if nothing came from outside, while they have an effect.
-    pub(crate) fn further_work(&self, first: &StepRecord) -> Vec<StepRecord> {
+    pub(super) fn further_work(&self, first: &StepRecord) -> Vec<StepRecord> {
         let next = |previous: &StepRecord| {
             let step = self.step_after(previous, &[])?;
             let is_idle = step.carried == previous.carried
@@ -411,7 +411,7 @@ impl<'m> Scripter<'m> {
     }
 
     /// Evaluates a step with these events. The run does not take it, so a rule may fail in it.
-    pub(crate) fn step_after(&self, previous: &StepRecord, events: &[Fact]) -> Option<StepRecord> {
+    pub(super) fn step_after(&self, previous: &StepRecord, events: &[Fact]) -> Option<StepRecord> {
         let program = &self.model.program;
         let node = previous.node;
         let facts =
@@ -483,7 +483,7 @@ impl<'m> Scripter<'m> {
     }
 
     /// Returns what a node has before the inputs of its first step, when it has nothing left to do.
-    pub(crate) fn state_after_start(&self, node: NodeId) -> FactSet {
+    pub(super) fn state_after_start(&self, node: NodeId) -> FactSet {
         let carried = initial_facts(&self.model.program, node);
         self.state_at_rest(&StepRecord { node, carried, ..StepRecord::default() })
     }
@@ -549,7 +549,7 @@ pub(super) fn outgoing(
 
 /// Returns the program on which to replay a script. The run from which that was made has justified
 /// its timeouts, with waiting loops that may no longer fit.
-pub(crate) fn without_timely(program: &Program) -> Program {
+pub(super) fn without_timely(program: &Program) -> Program {
     let mut program = program.clone();
     program.environment.timely = false;
     program

@@ -21,7 +21,7 @@ pub(super) fn rules_of(program: &Program, relation: RelationId) -> impl Iterator
 
 /// Returns whether the model changes a relation only in the first step of a handler, and not in a
 /// recovery. Each of its values is then the one before or after some request.
-pub(crate) fn is_steady(program: &Program, relation: RelationId) -> bool {
+pub(super) fn is_steady(program: &Program, relation: RelationId) -> bool {
     cone(program, relation, |_| false).into_iter().all(|read| {
         let rules =
             Vec::from_iter(rules_of(program, read).filter(|rule| rule.kind == RuleKind::Inductive));
@@ -76,7 +76,7 @@ fn copied_when_idle(program: &Program, rule: &Rule) -> Option<RelationId> {
 
 /// Returns whether facts of a relation arrive for one step only, while others are static or
 /// deduced.
-pub(crate) fn is_partly_event(program: &Program, relation: RelationId) -> bool {
+pub(super) fn is_partly_event(program: &Program, relation: RelationId) -> bool {
     let has_rule = |kind| rules_of(program, relation).any(|rule| rule.kind == kind);
     let mut facts = program.facts.iter().filter(|given| given.fact.relation == relation);
     let has_input = facts.any(
@@ -87,7 +87,7 @@ pub(crate) fn is_partly_event(program: &Program, relation: RelationId) -> bool {
 }
 
 /// Returns whether a relation that is no event gets facts from events, and does not store them.
-pub(crate) fn follows_events(program: &Program, relation: RelationId) -> bool {
+pub(super) fn follows_events(program: &Program, relation: RelationId) -> bool {
     let mut seen = BTreeSet::new();
     let mut stack = vec![relation];
     while let Some(read) = stack.pop() {
@@ -129,7 +129,7 @@ fn reacts_to_events(program: &Program, relation: RelationId) -> bool {
 /// Returns whether a relation is a *decision* of a handler: a view that reacts to an event, and on
 /// which something depends that the node stores, sends or outputs, or that history records. Any
 /// other such view only serves a property, and so is part of the specification.
-pub(crate) fn is_decision(program: &Program, relation: RelationId) -> bool {
+pub(super) fn is_decision(program: &Program, relation: RelationId) -> bool {
     if !is_computed(program, relation) || !reacts_to_events(program, relation) {
         return false;
     }

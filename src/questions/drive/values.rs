@@ -20,12 +20,12 @@ pub fn excerpt(text: &str) -> String {
     format!("{}{ellipsis}", dedalus::escape::line(&start))
 }
 
-pub(crate) fn node_name(program: &Program, node: NodeId) -> String {
+pub(super) fn node_name(program: &Program, node: NodeId) -> String {
     program.symbols.text(program.node_value(node))
 }
 
 /// Finds a relation that a node can report, or says why there is none.
-pub(crate) fn reportable_relation(program: &Program, name: &str) -> Result<RelationId, String> {
+pub(super) fn reportable_relation(program: &Program, name: &str) -> Result<RelationId, String> {
     let Some(relation) = program.relation_named(name).filter(|&id| !program.is_helper(id)) else {
         let written =
             RelationId::enumerate(&program.relations).filter(|&(id, _)| !program.is_helper(id));
@@ -56,14 +56,14 @@ pub(super) fn to_json(value: &Constant) -> Json {
 }
 
 /// Returns the name of the relation, followed by the columns.
-pub(crate) fn fact_to_json(program: &Program, fact: &Fact) -> Vec<Json> {
+pub(super) fn fact_to_json(program: &Program, fact: &Fact) -> Vec<Json> {
     let name = json!(program.relation(fact.relation).name);
     let columns = fact.values.iter().map(|&value| to_json(&program.constant(value)));
     std::iter::once(name).chain(columns).collect()
 }
 
 /// Returns `None` for JSON that stands for no value, such as `null` or `1.5`.
-pub(crate) fn from_json(json: &Json) -> Option<Constant> {
+pub(super) fn from_json(json: &Json) -> Option<Constant> {
     let read_all = |parts: &[Json]| parts.iter().map(from_json).collect::<Option<Vec<_>>>();
     match json {
         Json::Number(number) => number.as_i64().map(Constant::Int),
@@ -104,7 +104,7 @@ fn map_of(pairs: Vec<Constant>) -> Option<Constant> {
 
 /// Returns whether a label is the beginning of a fact. Since the fact tells which columns are sets,
 /// a plain array will do for them.
-pub(crate) fn is_label_of(program: &Program, label: &[Json], fact: &Fact) -> bool {
+pub(super) fn is_label_of(program: &Program, label: &[Json], fact: &Fact) -> bool {
     let Some((name, columns)) = label.split_first() else { return true };
     let is_equal = |(column, &value): (&Json, &dedalus::program::Value)| {
         let column = if column.is_array() && value.elements().is_some() {

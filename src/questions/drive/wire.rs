@@ -43,7 +43,7 @@ impl<'p, Body: Clone> Wire<'p, Body> {
     }
 
     /// Returns how many of the model's messages are in flight.
-    pub(crate) fn backlog(&self) -> usize {
+    pub(super) fn backlog(&self) -> usize {
         self.in_flight.len()
     }
 

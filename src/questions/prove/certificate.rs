@@ -25,10 +25,10 @@ const HEADER: &str = "\
     semicolons tell it what each claim is.\n";
 
 /// The start of a line that has a rule of the program.
-pub(crate) const RULE: &str = "; rule: ";
+pub(super) const RULE: &str = "; rule: ";
 
 /// What follows the name of a goal that has no queries.
-pub(crate) const WITHOUT_QUERY: &str = "no query";
+pub(super) const WITHOUT_QUERY: &str = "no query";
 
 impl ProveCase<'_> {
     /// Returns the certificate for all proved goals, in SMT-LIB.
@@ -79,7 +79,7 @@ fn resolve_places(sources: &SourceMap, line: &str) -> Option<String> {
 
 /// Returns the rules of a program and the facts of its derived relations as they are written, each
 /// on one line.
-pub(crate) fn rule_texts(program: &Program, sources: &SourceMap) -> Vec<String> {
+pub(super) fn rule_texts(program: &Program, sources: &SourceMap) -> Vec<String> {
     let facts = program.premises.facts.iter().map(|given| given.span);
     let spans: BTreeSet<Span> =
         program.rules_with_initial().map(|rule| rule.span).chain(facts).collect();

@@ -10,7 +10,7 @@ use itertools::Itertools;
 use std::collections::BTreeSet;
 
 /// Warns about each assumption that reads only facts which are the same in all instances.
-pub(crate) fn idle_assumptions(program: &Program) -> Vec<Diagnostic> {
+pub(super) fn idle_assumptions(program: &Program) -> Vec<Diagnostic> {
     let mut warnings = Vec::new();
     for (premise, span) in &program.premises.assumptions {
         let reads = premise.reads();
@@ -61,7 +61,7 @@ fn reads_varied_facts(program: &Program, relations: Vec<RelationId>) -> bool {
 }
 
 /// Warns if further nodes lack a fact that the named ones need in order to act.
-pub(crate) fn idle_nodes(program: &Program) -> Option<Diagnostic> {
+pub(super) fn idle_nodes(program: &Program) -> Option<Diagnostic> {
     let roles = prover::roles(program);
     // A model of a single node is not about the size of the network.
     if roles.is_empty() && program.nodes.len() == 1 {

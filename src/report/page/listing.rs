@@ -31,7 +31,7 @@ pub(super) fn program(sources: &SourceMap, points_of_order: &[Span]) -> Markup {
 }
 
 /// Renders a program that Watershed wrote, with a `+` before the marked lines.
-pub(crate) fn rewritten_program(text: &str, marked_lines: &[usize]) -> Markup {
+pub(super) fn rewritten_program(text: &str, marked_lines: &[usize]) -> Markup {
     let mark_of = |line| if marked_lines.contains(&line) { "+" } else { "" };
     numbered_lines(text, |line| format!("written-line-{line}"), mark_of)
 }

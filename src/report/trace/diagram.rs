@@ -115,7 +115,7 @@ impl<'t> Diagram<'t> {
     }
 
     /// Draws the slice for a step.
-    pub(crate) fn step_slice(&self, position: RowPosition) -> Markup {
+    pub(super) fn step_slice(&self, position: RowPosition) -> Markup {
         let row = self.row(position);
         let x = self.percentage(lifeline(row.node));
         let is_failing = row.effects.iter().any(|(effect, _)| *effect != StepEffectKind::Plain);
@@ -143,7 +143,7 @@ impl<'t> Diagram<'t> {
 
     /// Draws the slice for a remark just above `position`, which may be one past the end of its
     /// section. All lines pass straight through.
-    pub(crate) fn remark_slice(&self, position: RowPosition) -> Markup {
+    pub(super) fn remark_slice(&self, position: RowPosition) -> Markup {
         let passing = self
             .arrows_in(position.section)
             .filter(|arrow| arrow.sent < position && position <= arrow.received);

@@ -17,13 +17,13 @@ use crate::wrap::width_of;
 const CONTINUATION_INDENT: usize = 2;
 
 /// Wraps a single item like [`wrap_list`].
-pub(crate) fn wrap_item(prefix: &str, item: &str, width: usize) -> Vec<String> {
+pub(super) fn wrap_item(prefix: &str, item: &str, width: usize) -> Vec<String> {
     wrap_list(prefix, &[item.to_string()], "", width)
 }
 
 /// Wraps a list to `width` columns. The first line starts with `prefix`, and the others are aligned
 /// with its end. An empty list has no lines.
-pub(crate) fn wrap_list(
+pub(super) fn wrap_list(
     prefix: &str,
     items: &[String],
     separator: &str,

@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 pub(super) type Signature = [u64; 2];
 
 /// The signature that every signature includes.
-pub(crate) const NO_BITS: Signature = [0; 2];
+pub(super) const NO_BITS: Signature = [0; 2];
 const ALL_BITS: Signature = [u64::MAX; 2];
 
 /// A leaf is split at each multiple of this size, unless all its members have the same signature.
@@ -120,7 +120,7 @@ impl SignatureTree {
     }
 
     /// Returns a slot whose signature includes `query`, and for which `accept` returns true.
-    pub(crate) fn find_superset(
+    pub(super) fn find_superset(
         &self,
         query: Signature,
         accept: &impl Fn(u32) -> bool,
@@ -140,7 +140,7 @@ impl SignatureTree {
 
     /// Calls `should_remove` once for each slot whose signature is included in `query`, and removes
     /// those for which it returns true.
-    pub(crate) fn remove_subsets(
+    pub(super) fn remove_subsets(
         &mut self,
         query: Signature,
         should_remove: &mut impl FnMut(u32) -> bool,

@@ -101,14 +101,14 @@ impl CompiledAxiom {
     }
 
     /// Whether the axiom is ground, and is to be asserted from the start.
-    pub(crate) fn needs_no_trigger(&self) -> bool {
+    pub(super) fn needs_no_trigger(&self) -> bool {
         self.variable_count == 0 && self.multi_patterns.iter().any(|patterns| patterns.is_empty())
     }
 
     /// Matches a multi-pattern against one application of its function, and returns the term for
     /// each variable. This succeeds only for a single pattern such as `r(x, t)`, whose arguments
     /// are exactly the variables, because such a pattern compares no values and so needs no model.
-    pub(crate) fn match_without_model(
+    pub(super) fn match_without_model(
         &self,
         multi_pattern: usize,
         arguments: &[TermRef],

@@ -175,6 +175,6 @@ impl InstanceTable {
 
 /// Returns the cost of following an [`SmtOperator::Ask`]. It is never free, so that a limit on the
 /// cost ends each chain of causes.
-pub(crate) fn cost_of_asking(extra_cost: u8) -> u32 {
+pub(super) fn cost_of_asking(extra_cost: u8) -> u32 {
     1 + u32::from(extra_cost)
 }

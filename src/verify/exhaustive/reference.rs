@@ -35,7 +35,7 @@ use semantics::budget::Bound;
 use tracing::info;
 
 /// The cap of the first search.
-pub(crate) const FIRST_CAP: u32 = 1;
+pub(super) const FIRST_CAP: u32 = 1;
 
 /// The greatest cap on copies of a pumped message. If it is reached, facts may remain undecided.
 const MAX_CAP: u32 = 4;
@@ -88,7 +88,7 @@ impl<'d> ReferenceSearches<'d> {
         }
     }
 
-    pub(crate) fn is_between_searches(&self) -> bool {
+    pub(super) fn is_between_searches(&self) -> bool {
         self.running.is_none()
     }
 
@@ -249,7 +249,7 @@ impl<'d> ReferenceSearches<'d> {
     }
 
     /// Adds the result for a relaxed program, provided that it shows confluence.
-    pub(crate) fn add_relaxed(&mut self, mut relaxed: Evidence) {
+    pub(super) fn add_relaxed(&mut self, mut relaxed: Evidence) {
         if !relaxed.outcome.holds() || relaxed.has_runtime_error() {
             return;
         }

@@ -22,7 +22,7 @@ const TRANSITIONS_PER_STATE: usize = 8;
 
 /// Replaces the counterexamples to `never` properties by shortest ones, where it finds them. Those
 /// to `finally` stay as they are, because this search does not look for fair runs.
-pub(crate) fn shorten_violations(task: &Task<'_>, mut evidence: Evidence) -> Evidence {
+pub(super) fn shorten_violations(task: &Task<'_>, mut evidence: Evidence) -> Evidence {
     let mut properties = task.program.properties.iter().zip(&evidence.properties);
     let violates_never =
         properties.any(|(property, status)| status.fails() && !property.kind.is_eventual());

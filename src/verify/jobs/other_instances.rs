@@ -37,7 +37,7 @@ const MAX_SHRINKING_WORK: usize = 1 << 21;
 
 /// Tries random instances. It supports every feature, because each instance is decided as a problem
 /// of its own.
-pub(crate) const RANDOM_INSTANCES: JobKind = JobKind {
+pub(super) const RANDOM_INSTANCES: JobKind = JobKind {
     name: "random instances",
     mechanism: Mechanism::RandomInstances,
     method: JobMethod::Testing,
@@ -47,7 +47,7 @@ pub(crate) const RANDOM_INSTANCES: JobKind = JobKind {
 
 /// Tries the smallest random instances. Most missing assumptions already show with one node of each
 /// role, where a search takes a few milliseconds.
-pub(crate) const TINY_INSTANCES: JobKind = JobKind {
+pub(super) const TINY_INSTANCES: JobKind = JobKind {
     name: "tiny instances",
     mechanism: Mechanism::TinyInstances,
     create: |_| Box::new(RandomInstances { size: Size::Tiny, search: None }),

@@ -19,7 +19,7 @@ use semantics::mechanism::Mechanism;
 use tracing::info;
 
 /// A short attempt with the lemmas that the user wrote.
-pub(crate) const SHORT_PROOF: JobKind = JobKind {
+pub(super) const SHORT_PROOF: JobKind = JobKind {
     name: "run axioms",
     mechanism: Mechanism::ShortProof,
     method: JobMethod::Proof,
@@ -28,7 +28,7 @@ pub(crate) const SHORT_PROOF: JobKind = JobKind {
 };
 
 /// The only attempt of `prove --no-guess`.
-pub(crate) const WRITTEN_PROOF: JobKind = JobKind {
+pub(super) const WRITTEN_PROOF: JobKind = JobKind {
     name: "written lemmas",
     mechanism: Mechanism::WrittenLemmas,
     create: |_| Box::new(ProofJob { full_limits: ProofLimits::WRITTEN }),
@@ -36,7 +36,7 @@ pub(crate) const WRITTEN_PROOF: JobKind = JobKind {
 };
 
 /// A longer attempt that also guesses lemmas.
-pub(crate) const PROOF_WITH_GUESSES: JobKind = JobKind {
+pub(super) const PROOF_WITH_GUESSES: JobKind = JobKind {
     name: "guessed lemmas",
     mechanism: Mechanism::GuessedLemmas,
     create: |_| Box::new(ProofJob { full_limits: ProofLimits::LAST }),
@@ -45,7 +45,7 @@ pub(crate) const PROOF_WITH_GUESSES: JobKind = JobKind {
 
 /// A short attempt to prove confluence during the search of one instance, or to extend the search's
 /// answer to all instances.
-pub(crate) const CONFLUENCE_PROOF: JobKind = JobKind {
+pub(super) const CONFLUENCE_PROOF: JobKind = JobKind {
     name: "proof",
     mechanism: Mechanism::ConfluenceProof,
     supports: analysis::theorem::supports,

@@ -16,12 +16,12 @@ pub(super) struct FactChoices {
 
 impl FactChoices {
     /// Varies the facts on which the assumptions depend.
-    pub(crate) fn for_assumptions(open: &OpenProgram) -> Self {
+    pub(super) fn for_assumptions(open: &OpenProgram) -> Self {
         Self::new(open, Vec::new())
     }
 
     /// Also varies the facts on which a verdict can depend.
-    pub(crate) fn for_runs(open: &OpenProgram) -> Self {
+    pub(super) fn for_runs(open: &OpenProgram) -> Self {
         Self::new(open, decisive_relations(&open.program))
     }
 
@@ -42,7 +42,7 @@ impl FactChoices {
         FactChoices { varying, next: Some(vec![false; facts.len()]) }
     }
 
-    pub(crate) fn has_several(&self) -> bool {
+    pub(super) fn has_several(&self) -> bool {
         !self.varying.is_empty()
     }
 

@@ -67,7 +67,7 @@ impl<'s> Sampler<'s> {
 
     /// Returns new samples. Before the next call, each must be closed or postponed, unless it [is
     /// covered](Self::is_covered) by then. The batch is empty if only postponed samples are left.
-    pub(crate) fn next_batch(&mut self) -> Vec<Sample> {
+    pub(super) fn next_batch(&mut self) -> Vec<Sample> {
         let mut batch = Vec::new();
         let mut sampled = Vec::new();
         while batch.len() < MAX_BATCH
@@ -133,7 +133,7 @@ impl<'s> Sampler<'s> {
     }
 
     /// Returns the oldest postponed sample, which must then be closed.
-    pub(crate) fn next_postponed(&mut self) -> Option<Sample> {
+    pub(super) fn next_postponed(&mut self) -> Option<Sample> {
         if self.is_out_of_budget() {
             return None;
         }
@@ -168,7 +168,7 @@ impl<'s> Sampler<'s> {
     }
 
     /// Returns the indices of the `maybe` facts that can matter.
-    pub(crate) fn varying_facts(&self) -> &[usize] {
+    pub(super) fn varying_facts(&self) -> &[usize] {
         &self.untried.varying
     }
 
@@ -178,7 +178,7 @@ impl<'s> Sampler<'s> {
     }
 
     /// Puts off an instance until no smaller case is left.
-    pub(crate) fn postpone(&mut self, instance: &TracedInstance<'_>, condition: PathCondition) {
+    pub(super) fn postpone(&mut self, instance: &TracedInstance<'_>, condition: PathCondition) {
         let Sample { is_present, point } = instance.sample.clone();
         self.coverage_of(instance).postponed.push_back((point, condition));
         self.postponed.push_back(is_present);

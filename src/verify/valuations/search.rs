@@ -117,7 +117,7 @@ impl<'s> CaseSearch<'s> {
 
     /// Decides cases until only large ones are left, and returns the sample of the next of those.
     /// Returns `None` if no further case is needed.
-    pub(crate) fn decide_small_cases(
+    pub(super) fn decide_small_cases(
         &mut self,
         queue: &mut WorkQueue<'_, '_, CaseWork<'s>>,
     ) -> Result<Option<Sample>, ValuationsError> {
@@ -132,7 +132,7 @@ impl<'s> CaseSearch<'s> {
     }
 
     /// Decides the large case of `first`, and all further cases that are needed.
-    pub(crate) fn decide_remaining_cases(
+    pub(super) fn decide_remaining_cases(
         &mut self,
         first: Sample,
         queue: &mut WorkQueue<'_, '_, CaseWork<'s>>,

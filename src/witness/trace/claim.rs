@@ -23,7 +23,7 @@ use semantics::eval::naive::Binding;
 use semantics::snapshot::located;
 
 /// The index of the run that violates a property. Only a divergence has a second one.
-pub(crate) const ONLY_RUN: usize = 0;
+pub(super) const ONLY_RUN: usize = 0;
 
 /// The number of matches of a comprehension that a claim lists.
 const MAX_ELEMENTS: usize = 3;

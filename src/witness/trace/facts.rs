@@ -54,7 +54,7 @@ pub(super) fn matching<'f>(
     of_relation(facts, pattern.relation).filter(|fact| pattern.matches(fact))
 }
 
-pub(crate) fn first_match<'f>(
+pub(super) fn first_match<'f>(
     facts: &'f impl SortedFacts,
     pattern: &FactPattern,
 ) -> Option<&'f Fact> {
@@ -66,7 +66,7 @@ pub(super) fn has_match(facts: &Facts, pattern: &FactPattern) -> bool {
 }
 
 /// Returns the only fact that matches a pattern, or `None` if the pattern has a wildcard.
-pub(crate) fn ground_fact(pattern: &FactPattern) -> Option<Fact> {
+pub(super) fn ground_fact(pattern: &FactPattern) -> Option<Fact> {
     let values = pattern.values.iter().copied().collect::<Option<_>>()?;
     Some(Fact { relation: pattern.relation, values })
 }

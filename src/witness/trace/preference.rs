@@ -1,7 +1,7 @@
 //! Picks or orders items by a preference that each of them either meets or does not.
 
 /// Returns the first item that is preferred, or else the first of all.
-pub(crate) fn first_preferring<T>(
+pub(super) fn first_preferring<T>(
     items: impl Iterator<Item = T>,
     is_preferred: impl Fn(&T) -> bool,
 ) -> Option<T> {
@@ -10,7 +10,7 @@ pub(crate) fn first_preferring<T>(
 }
 
 /// Returns the last item that is preferred, or else the last of all.
-pub(crate) fn last_preferring<T>(
+pub(super) fn last_preferring<T>(
     items: impl Iterator<Item = T>,
     is_preferred: impl Fn(&T) -> bool,
 ) -> Option<T> {
@@ -18,6 +18,6 @@ pub(crate) fn last_preferring<T>(
 }
 
 /// Moves the preferred items before the others, and otherwise keeps the order.
-pub(crate) fn move_to_front<T>(items: &mut [T], is_preferred: impl Fn(&T) -> bool) {
+pub(super) fn move_to_front<T>(items: &mut [T], is_preferred: impl Fn(&T) -> bool) {
     items.sort_by_key(|item| !is_preferred(item));
 }

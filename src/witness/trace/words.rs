@@ -18,7 +18,7 @@ use semantics::eval::naive::{Binding, of_relation};
 use std::collections::BTreeSet;
 
 /// The names of two runs that are compared, by their index.
-pub(crate) const RUN_NAMES: [&str; 2] = ["A", "B"];
+pub(super) const RUN_NAMES: [&str; 2] = ["A", "B"];
 
 /// Returns items without repetitions, in the order in which they first occur.
 pub(super) fn distinct<T: Ord + Clone>(items: impl IntoIterator<Item = T>) -> Vec<T> {

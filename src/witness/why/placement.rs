@@ -11,7 +11,7 @@ type Nodes = BTreeSet<NodeId>;
 
 /// Returns, for each of [`Program::rules`], the nodes at which all its positive atoms can have
 /// facts. A rule that can fire nowhere gets all nodes, so that an explanation says what it lacks.
-pub(crate) fn nodes_by_rule(program: &Program) -> Vec<Nodes> {
+pub(super) fn nodes_by_rule(program: &Program) -> Vec<Nodes> {
     let by_relation = nodes_by_relation(program);
     let mut by_rule = Vec::new();
     for rule in &program.rules {

@@ -25,7 +25,7 @@ const MAX_AHEAD: usize = 64;
 
 /// Removes the ranges from the arguments of `--const`, and returns them. It is an error if one is
 /// malformed or empty.
-pub(crate) fn take_ranges(constants: &mut Vec<String>) -> Result<Vec<ConstantRange>, Error> {
+pub(super) fn take_ranges(constants: &mut Vec<String>) -> Result<Vec<ConstantRange>, Error> {
     // A quoted symbol may contain dots.
     let is_range = |text: &mut String| text.contains("..") && !text.contains('"');
     constants.extract_if(.., is_range).map(|text| parse_range(&text)).collect()
@@ -202,7 +202,7 @@ fn offer_later_sizes(mut sizes: SizeSweep, queue: &mut WorkQueue<'_, '_, SizeWor
 
 /// Removes the warnings that an earlier size had in the same place, and adds the current size to
 /// the others.
-pub(crate) fn retain_new_warnings(
+pub(super) fn retain_new_warnings(
     diagnostics: &mut Vec<Diagnostic>,
     sources: &SourceMap,
     sizes: &SizeSweep,

@@ -93,7 +93,7 @@ impl Work for SizeWork {
 }
 
 /// Returns the settings with further arguments of `--const`.
-pub(crate) fn with_constants(settings: &Settings, constants: &[String]) -> Settings {
+pub(super) fn with_constants(settings: &Settings, constants: &[String]) -> Settings {
     let mut settings = settings.clone();
     settings.inputs.extend(constants.iter().cloned().map(SourceInput::Constant));
     settings

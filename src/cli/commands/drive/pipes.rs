@@ -39,13 +39,13 @@ impl Pipes {
         self.unwritten.push_back(b'\n');
     }
 
-    pub(crate) fn close_input(&mut self) {
+    pub(super) fn close_input(&mut self) {
         self.input = None;
     }
 
     /// Waits for at most `timeout`, and returns the next line if that is complete. It lacks its
     /// newline if it is longer than [`MAX_LINE`], or if the output has ended.
-    pub(crate) fn next_line(&mut self, timeout: Duration) -> Option<Vec<u8>> {
+    pub(super) fn next_line(&mut self, timeout: Duration) -> Option<Vec<u8>> {
         self.write_some();
         if self.output.buffer().is_empty() {
             let input = if self.unwritten.is_empty() { None } else { self.input.as_ref() };
@@ -60,7 +60,7 @@ impl Pipes {
     }
 
     /// Returns whether more than a newline is still waiting for room in the pipe.
-    pub(crate) fn has_backlog(&self) -> bool {
+    pub(super) fn has_backlog(&self) -> bool {
         self.unwritten.len() > 1
     }
 

@@ -140,7 +140,7 @@ impl AdapterProcess {
     }
 
     /// Returns the last lines of standard error, after [`Self::close`].
-    pub(crate) fn into_log(self) -> Vec<String> {
+    pub(super) fn into_log(self) -> Vec<String> {
         self.log.recv_timeout(GRACE_PERIOD).unwrap_or_default()
     }
 

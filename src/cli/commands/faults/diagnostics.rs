@@ -10,7 +10,7 @@ use std::collections::BTreeSet;
 
 /// Returns an error if `pre` or `post` is missing, or else a warning if the program has properties,
 /// which this command ignores.
-pub(crate) fn check_specification(program: &Program) -> Option<Diagnostic> {
+pub(super) fn check_specification(program: &Program) -> Option<Diagnostic> {
     let missing: Vec<String> = ["pre", "post"]
         .into_iter()
         .filter(|name| program.relation_named(name).is_none())
@@ -33,7 +33,7 @@ pub(crate) fn check_specification(program: &Program) -> Option<Diagnostic> {
 }
 
 /// Returns a diagnostic for each node of `--nodes` that no fact or rule mentions.
-pub(crate) fn unmentioned_nodes(program: &Program) -> Vec<Diagnostic> {
+pub(super) fn unmentioned_nodes(program: &Program) -> Vec<Diagnostic> {
     let mentioned = mentioned_values(program);
     let mut diagnostics = Vec::new();
     for &node in program.nodes.iter().filter(|node| !mentioned.contains(node)) {
@@ -78,7 +78,7 @@ fn mentioned_values(program: &Program) -> BTreeSet<Value> {
 }
 
 /// Returns the diagnostic for a rule that fails with a runtime error in some run.
-pub(crate) fn runtime_error(program: &Program, failure: &FailedRun) -> Diagnostic {
+pub(super) fn runtime_error(program: &Program, failure: &FailedRun) -> Diagnostic {
     let EvalError::RuntimeError { error, .. } = failure.error.error else {
         unreachable!("internal error: a limit that is reported as the error of a rule")
     };
@@ -93,7 +93,7 @@ pub(crate) fn runtime_error(program: &Program, failure: &FailedRun) -> Diagnosti
 }
 
 /// Returns a warning if the specification is vacuous, or fails even without faults.
-pub(crate) fn check_failure_free_run(
+pub(super) fn check_failure_free_run(
     program: &Program,
     question: &FaultsQuestion,
     answer: &FaultsAnswer,

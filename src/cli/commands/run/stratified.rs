@@ -28,7 +28,7 @@ use verify::datalog_model::stratified_model;
 use verify::read::Model;
 
 /// Adds an error for the options and the formats that make sense only for a run.
-pub(crate) fn reject_schedule_options(
+pub(super) fn reject_schedule_options(
     arguments: &RunArguments,
     format: Format,
     errors: &mut Vec<Diagnostic>,

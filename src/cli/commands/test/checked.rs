@@ -85,7 +85,7 @@ impl<'b> CheckedProgram<'b> {
     }
 
     /// Runs `check`, and records its answer and diagnostics.
-    pub(crate) fn run_check(mut self) -> Self {
+    pub(super) fn run_check(mut self) -> Self {
         let Some(subject) = &self.subject else { return self };
         let program = &subject.model.program;
 
@@ -124,7 +124,7 @@ impl<'b> CheckedProgram<'b> {
     }
 
     /// Returns the program, if it is valid and has no unknown inputs.
-    pub(crate) fn closed_program(&self) -> Option<&Program> {
+    pub(super) fn closed_program(&self) -> Option<&Program> {
         let subject = self.subject.as_ref()?;
         if subject.open.is_none() { Some(&subject.model.program) } else { None }
     }

@@ -263,7 +263,7 @@ struct ExpectationOptions {
 
 /// Parses the options of an expectation into those of the resolver, and an
 /// [`SourceInput::Constant`] for each `--const`. Returns `None` if they are invalid.
-pub(crate) fn parse_options(text: &str) -> Option<(resolve::ResolveOptions, Vec<SourceInput>)> {
+pub(super) fn parse_options(text: &str) -> Option<(resolve::ResolveOptions, Vec<SourceInput>)> {
     let ExpectationOptions { faults, network, delivery, drift, constants } =
         ExpectationOptions::try_parse_from(text.split_whitespace()).ok()?;
     let options = resolve::ResolveOptions {

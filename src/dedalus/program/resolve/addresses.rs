@@ -79,7 +79,7 @@ pub(super) enum NetworkMode {
 }
 
 /// Finds the addresses outside `nodes` to which these rules may send.
-pub(crate) fn find_addresses(
+pub(super) fn find_addresses(
     drafts: &Drafts<'_>,
     constants: &Constants<'_>,
     operational: &[Rule],
@@ -409,7 +409,7 @@ fn widened_image(expr: &Expr, domains: &Domains, span: Span, pass: usize) -> Dom
 ///
 /// For example, `revoke(#O)@async :- lock(held, O);` never sends to the `none` in
 /// `lock(free, none)`, but the search cannot tell, because it treats each column on its own.
-pub(crate) fn unguarded_rules(rules: &[Rule]) -> Vec<Rule> {
+pub(super) fn unguarded_rules(rules: &[Rule]) -> Vec<Rule> {
     let state = state_relations(rules);
     rules.iter().filter(|rule| !is_guarded(rule, &state)).cloned().collect()
 }

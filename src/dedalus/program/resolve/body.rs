@@ -33,7 +33,7 @@ pub(super) struct RuleContext<'c, 'a> {
 
 /// Returns the checked rule, or `None` if it has errors. [`super::integers`] sets the rule's
 /// `can_err`, and the flag `checked` of its comparisons, later, when all rules are known.
-pub(crate) fn resolve_rule<'a>(
+pub(super) fn resolve_rule<'a>(
     context: &RuleContext<'_, 'a>,
     draft: &RuleDraft<'a>,
     body_location: &BodyLocation<'a>,
@@ -178,7 +178,7 @@ impl<'a> RuleResolver<'_, '_, 'a> {
     }
 
     /// Records that the body must bind a variable that is used at `span`.
-    pub(crate) fn require_bound(&mut self, variable: VariableId, span: Span) {
+    pub(super) fn require_bound(&mut self, variable: VariableId, span: Span) {
         self.uses.push((variable, span));
     }
 
@@ -405,7 +405,7 @@ impl<'a> RuleResolver<'_, '_, 'a> {
     }
 
     /// Resolves an expression and records that its variables must be bound.
-    pub(crate) fn bound_expr(&mut self, expr: &'a ast::Expr) -> Option<Expr> {
+    pub(super) fn bound_expr(&mut self, expr: &'a ast::Expr) -> Option<Expr> {
         visit_variables(expr, &mut |name, span| {
             let variable = self.variable(name);
             self.require_bound(variable, span);
@@ -608,7 +608,7 @@ fn round(atom: &AtomDraft<'_>) -> Option<u64> {
 }
 
 /// The error for an aggregate outside a head.
-pub(crate) fn misplaced_aggregate(span: Span) -> Diagnostic {
+pub(super) fn misplaced_aggregate(span: Span) -> Diagnostic {
     Diagnostic::at(
         codes::MISPLACED_AGGREGATE,
         span,

@@ -104,7 +104,7 @@ impl<'a> Constants<'a> {
     }
 
     /// Evaluates an argument of a fact. Returns `None` on an error, which [`super::facts`] reports.
-    pub(crate) fn argument_value(&self, argument: &Argument) -> Option<Value> {
+    pub(super) fn argument_value(&self, argument: &Argument) -> Option<Value> {
         match argument {
             Argument::Expr(expr) => self.evaluate(expr).ok(),
             Argument::Aggregate(_) => None,
@@ -118,7 +118,7 @@ impl<'a> Constants<'a> {
 }
 
 /// The error for arithmetic on a symbol that is written in the expression.
-pub(crate) fn symbol_operand(name: &str, expr: &Expr) -> Diagnostic {
+pub(super) fn symbol_operand(name: &str, expr: &Expr) -> Diagnostic {
     let message = format!("arithmetic on the symbol `{name}`");
     Diagnostic::at(codes::ARITHMETIC_ON_SYMBOL, expr.span, message, "not an integer")
         .help("only integers can be added, subtracted, multiplied and divided")

@@ -12,7 +12,7 @@ use rustc_hash::FxHashSet;
 
 /// Records the `event` declarations and [`ResolveOptions::lasting`], which are needed before the
 /// kinds of relations are known.
-pub(crate) fn record_events(
+pub(super) fn record_events(
     drafts: &mut Drafts<'_>,
     lasting: &[String],
     suggestions: &mut Suggestions,
@@ -52,7 +52,7 @@ pub(super) struct NamedRelation {
 
 /// Reads the outputs, choices and properties. `helpers` are the relations that shorthands have
 /// generated, which cannot be outputs.
-pub(crate) fn read_goals(
+pub(super) fn read_goals(
     drafts: &Drafts<'_>,
     relations: &[Relation],
     options: &ResolveOptions,
@@ -244,7 +244,7 @@ fn compared_outputs(
 }
 
 /// Finds the relation that a declaration names, and reports an error if there is none.
-pub(crate) fn find_relation(
+pub(super) fn find_relation(
     drafts: &Drafts<'_>,
     name: &Name,
     keyword: &str,

@@ -166,7 +166,7 @@ fn add_duration(
 
 /// Reads the column of each declaration `fifo r, s by index;`. The program must have no errors, and
 /// know the names of its columns.
-pub(crate) fn read_sorted_sends(
+pub(super) fn read_sorted_sends(
     program: &mut Program,
     trees: &[Ast],
     diagnostics: &mut Vec<Diagnostic>,

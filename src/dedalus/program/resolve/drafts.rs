@@ -57,12 +57,12 @@ pub(super) struct RelationEntry<'a> {
 impl RelationEntry<'_> {
     /// Returns the position of a fact, or of an `input` or `event` declaration, which shows that
     /// the relation can have facts that no rule derives.
-    pub(crate) fn given_at(&self) -> Option<Span> {
+    pub(super) fn given_at(&self) -> Option<Span> {
         self.first_fact.or(self.declared_input).or(self.declared_event)
     }
 
     /// Returns whether the relation has a fact with `@`.
-    pub(crate) fn has_timed_fact(&self) -> bool {
+    pub(super) fn has_timed_fact(&self) -> bool {
         self.has_first_step_fact || self.has_later_fact
     }
 }
@@ -302,7 +302,7 @@ impl<'a> Drafts<'a> {
         &self.relations[id]
     }
 
-    pub(crate) fn entry_mut(&mut self, id: RelationId) -> &mut RelationEntry<'a> {
+    pub(super) fn entry_mut(&mut self, id: RelationId) -> &mut RelationEntry<'a> {
         &mut self.relations[id]
     }
 
@@ -636,7 +636,7 @@ fn misplaced_forall(span: Span) -> Diagnostic {
 }
 
 /// The error for a comprehension that [`super::forall::write_out`] has not replaced.
-pub(crate) fn misplaced_comprehension(span: Span) -> Diagnostic {
+pub(super) fn misplaced_comprehension(span: Span) -> Diagnostic {
     let message = "a fact, a lemma, an assumption or a function cannot have a comprehension";
     Diagnostic::at(codes::MISPLACED_COMPREHENSION, span, message, "only for rules")
         .help("move it into a rule, such as `members({X for member(X)}) :- node(self);`")
@@ -668,14 +668,14 @@ pub(super) fn entangled(name: &str, span: Span) -> Diagnostic {
 }
 
 /// The error for `@name` if no `const` makes the name a step.
-pub(crate) fn unknown_step(name: &str, span: Span) -> Diagnostic {
+pub(super) fn unknown_step(name: &str, span: Span) -> Diagnostic {
     let message = format!("expected the number of a step after `@`, found `{name}`");
     Diagnostic::at(codes::BAD_SUFFIX, span, message, "expected a step number")
         .help(format!("write a positive integer, or declare the constant: `const {name} = 1;`"))
 }
 
 /// The error for `@0`.
-pub(crate) fn step_zero(span: Span) -> Diagnostic {
+pub(super) fn step_zero(span: Span) -> Diagnostic {
     Diagnostic::at(codes::NO_SUCH_STEP, span, "there is no step 0", "steps are numbered from 1")
 }
 
@@ -692,7 +692,7 @@ fn spelling(trees: &[Ast]) -> Spelling {
 
 /// Returns how many of [`ast::Atom::arguments`] come before the first column: 1 for the location in
 /// the first-column spelling, and otherwise 0.
-pub(crate) fn location_arguments(spelling: Spelling) -> usize {
+pub(super) fn location_arguments(spelling: Spelling) -> usize {
     match spelling {
         Spelling::FirstColumn => 1,
         Spelling::Hash => 0,

@@ -10,7 +10,7 @@ use rustc_hash::{FxBuildHasher, FxHashSet};
 use std::hash::BuildHasher;
 
 /// Keeps the first copy of each rule.
-pub(crate) fn remove_duplicates(rules: Vec<Rule>) -> Vec<Rule> {
+pub(super) fn remove_duplicates(rules: Vec<Rule>) -> Vec<Rule> {
     let mut seen = FxHashSet::default();
     let mut distinct = Vec::with_capacity(rules.len());
     for rule in rules {

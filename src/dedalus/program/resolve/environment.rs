@@ -102,7 +102,7 @@ pub(super) fn read(
 
 /// Finds `restarted()` or `crashed(#N)`. They are built in unless the program says where their
 /// facts come from.
-pub(crate) fn find_built_in(drafts: &Drafts<'_>, word: EnvironmentKeyword) -> Option<RelationId> {
+pub(super) fn find_built_in(drafts: &Drafts<'_>, word: EnvironmentKeyword) -> Option<RelationId> {
     drafts.named(word.name()).filter(|&relation| {
         let entry = drafts.entry(relation);
         entry.arity == 0 && entry.first_head.is_none() && entry.given_at().is_none()
@@ -211,7 +211,7 @@ fn input_limit(limit: &ast::Term, diagnostics: &mut Vec<Diagnostic>) -> u32 {
 
 /// Turns the rules of helper relations into `@async` rules. Also marks the rules that may set a
 /// timer at another node, which is a runtime error.
-pub(crate) fn adjust_rules(environment: &Environment, rules: &mut [Rule]) {
+pub(super) fn adjust_rules(environment: &Environment, rules: &mut [Rule]) {
     for rule in rules {
         let head = rule.head.relation;
         let is_helper = environment.inputs.iter().any(|input| input.offer == head)

@@ -227,7 +227,7 @@ impl FactReader<'_> {
 
 /// Returns the position of the first fact with a body, such as `term(#R, 0)@1 :- replica(R);`,
 /// that belongs to a derived relation.
-pub(crate) fn first_computed(
+pub(super) fn first_computed(
     trees: &[Ast],
     drafts: &Drafts<'_>,
     relations: &[Relation],

@@ -42,7 +42,7 @@ struct ValueType {
 ///
 /// `lemma_helpers` is [`crate::program::Premises::seen`]. Such a helper remembers the values of
 /// another relation, which keep their type but no longer merge.
-pub(crate) fn check_rule(
+pub(super) fn check_rule(
     rule: &mut Rule,
     relations: &[Relation],
     lemma_helpers: &[(RelationId, RelationId)],
@@ -227,7 +227,7 @@ fn is_max_or_min(lattice: &Lattice) -> bool {
 
 /// Returns an error if a rule reads the elements of a set, although the program has no set or map.
 /// Its author has probably written `sum(X)` for the aggregate `sum<X>`.
-pub(crate) fn elements_without_sets(program: &Program) -> Option<Diagnostic> {
+pub(super) fn elements_without_sets(program: &Program) -> Option<Diagnostic> {
     if may_have_sets(program) {
         return None;
     }
@@ -278,12 +278,12 @@ fn needless_exact(relation: &Relation, span: Span) -> Diagnostic {
 }
 
 /// The error for a value of another type than its column.
-pub(crate) fn type_mismatch(lattice: &Lattice, span: Span) -> Diagnostic {
+pub(super) fn type_mismatch(lattice: &Lattice, span: Span) -> Diagnostic {
     Diagnostic::at(codes::OTHER_TYPE, span, lattice.expected(), "mismatched type")
 }
 
 /// The warning about `{}` in a lattice column, where it is ⊥ and so derives no fact.
-pub(crate) fn empty_value(span: Span) -> Diagnostic {
+pub(super) fn empty_value(span: Span) -> Diagnostic {
     Diagnostic::at(
         codes::MERGES_NOTHING,
         span,

@@ -25,7 +25,7 @@ type ShowValue<'a> = &'a dyn Fn(Value) -> String;
 
 /// Returns an error if a join violates a law on small values, or else a warning that it was only
 /// tested.
-pub(crate) fn test_join(
+pub(super) fn test_join(
     declared: &Declared<UserLattice>,
     symbols: &Symbols,
     span: Span,
@@ -45,7 +45,7 @@ pub(crate) fn test_join(
 }
 
 /// Like [`test_join`], for the promise of a function. Returns `None` if it promises nothing.
-pub(crate) fn test_function(
+pub(super) fn test_function(
     function: &Declared<UserFunction>,
     symbols: &Symbols,
     span: Span,

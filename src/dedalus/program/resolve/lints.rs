@@ -44,7 +44,7 @@ use shapes::Shapes;
 
 /// Runs the lints for a program without errors. Their order matters only among warnings at the same
 /// position. [`Program::is_event`] is not available yet.
-pub(crate) fn check_program(
+pub(super) fn check_program(
     program: &Program,
     drafts: &Drafts<'_>,
     diagnostics: &mut Vec<Diagnostic>,

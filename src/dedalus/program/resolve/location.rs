@@ -12,7 +12,7 @@ use crate::source::Span;
 use crate::syntax::ast::{Argument, Expr, ExprKind, TermKind};
 
 /// The help for errors about locations in a program without `#`.
-pub(crate) const FIRST_COLUMN_HELP: &str = "no atom of this program has a `#`, so the first \
+pub(super) const FIRST_COLUMN_HELP: &str = "no atom of this program has a `#`, so the first \
     column is the location; to mark locations, write `p(#n, X)`";
 
 /// The location of a rule body.
@@ -50,7 +50,7 @@ impl<'a> BodyLocation<'a> {
     }
 
     /// Returns the index of the literal that names the location, if it is a negated atom.
-    pub(crate) fn negated_literal(&self, draft: &RuleDraft<'_>) -> Option<usize> {
+    pub(super) fn negated_literal(&self, draft: &RuleDraft<'_>) -> Option<usize> {
         self.naming_literal.filter(|&index| matches!(draft.body[index], LiteralDraft::Negative(_)))
     }
 }
@@ -64,7 +64,7 @@ pub(super) struct RemoteAtom<'a> {
 }
 
 /// Finds the location of each rule, and marks the rules with malformed locations as invalid.
-pub(crate) fn locate_bodies<'a>(
+pub(super) fn locate_bodies<'a>(
     drafts: &mut Drafts<'a>,
     diagnostics: &mut Vec<Diagnostic>,
 ) -> Vec<BodyLocation<'a>> {
@@ -168,7 +168,7 @@ fn check_head(draft: &RuleDraft<'_>, spelling: Spelling) -> Option<Diagnostic> {
 }
 
 /// The error for a head whose location does not identify a node.
-pub(crate) fn unclear_head_location(span: Span, message: &str) -> Diagnostic {
+pub(super) fn unclear_head_location(span: Span, message: &str) -> Diagnostic {
     Diagnostic::at(codes::HEAD_WITHOUT_LOCATION, span, message, "which node is this?")
 }
 

@@ -99,7 +99,7 @@ pub(super) struct LocatedAtom {
 }
 
 /// Returns the atoms of an observer rule, the positive ones first.
-pub(crate) fn located_atoms(rule: &Rule) -> Vec<LocatedAtom> {
+pub(super) fn located_atoms(rule: &Rule) -> Vec<LocatedAtom> {
     let positive = rule.positive.iter().map(|atom| LocatedAtom {
         relation: atom.relation,
         location: atom.terms[0],

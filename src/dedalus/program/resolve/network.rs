@@ -20,7 +20,7 @@ use rustc_hash::FxHashSet;
 
 /// Parses the names after `--nodes`. Returns `None` if the option is absent or malformed, in which
 /// case the program is checked with its own network.
-pub(crate) fn parse_nodes_option(
+pub(super) fn parse_nodes_option(
     options: &ResolveOptions,
     definitions: &ConstDefinitions,
     diagnostics: &mut Vec<Diagnostic>,
@@ -50,7 +50,7 @@ pub(crate) fn parse_nodes_option(
 
 /// Parses an integer, a `const`, or a symbol with or without quotes. A node cannot be a variable,
 /// so even `C` is a symbol.
-pub(crate) fn parse_node_name(text: &str, definitions: &ConstDefinitions) -> Option<TermKind> {
+pub(super) fn parse_node_name(text: &str, definitions: &ConstDefinitions) -> Option<TermKind> {
     let constant = if let Ok(integer) = text.parse() {
         Constant::Int(integer)
     } else if text.starts_with('"') && is_single_token(text) {
@@ -193,7 +193,7 @@ impl NetworkReader<'_> {
     }
 
     /// Returns an error if the program has roles, and `--nodes` differs from its declared network.
-    pub(crate) fn replaced_roles(
+    pub(super) fn replaced_roles(
         &self,
         given: Option<&[TermKind]>,
         definitions: &ConstDefinitions,

@@ -45,22 +45,22 @@ pub(super) enum RuleRole {
 
 impl RuleRole {
     /// Returns whether the checked body atoms have their location as first term.
-    pub(crate) fn has_located_body(self) -> bool {
+    pub(super) fn has_located_body(self) -> bool {
         self != RuleRole::Operational
     }
 
     /// Returns whether the checked head has its location as first term.
-    pub(crate) fn has_located_head(self) -> bool {
+    pub(super) fn has_located_head(self) -> bool {
         matches!(self, RuleRole::Observer | RuleRole::History)
     }
 
     /// Returns the index of the first column among the terms of a body atom.
-    pub(crate) fn first_body_column(self) -> usize {
+    pub(super) fn first_body_column(self) -> usize {
         if self.has_located_body() { 1 } else { 0 }
     }
 
     /// Returns the index of the first column among the terms of the head.
-    pub(crate) fn first_head_column(self) -> usize {
+    pub(super) fn first_head_column(self) -> usize {
         if self.has_located_head() { 1 } else { 0 }
     }
 }
@@ -246,7 +246,7 @@ fn property_names<'a>(drafts: &Drafts<'a>) -> impl Iterator<Item = &'a str> {
 
 /// Finds Molly's relation `crash(Observer, Node, Time)`, which the fault injector provides. It
 /// exists in the first-column spelling only, and has no rules or facts.
-pub(crate) fn molly_crash(drafts: &Drafts<'_>) -> Option<RelationId> {
+pub(super) fn molly_crash(drafts: &Drafts<'_>) -> Option<RelationId> {
     if drafts.spelling != Spelling::FirstColumn {
         return None;
     }
@@ -453,7 +453,7 @@ fn mixed_relation(name: &str, draft: &RuleDraft<'_>, observer_head: Option<Span>
 
 /// Reports the properties that depend on the facts of a numbered step or on Molly's `crash`, which
 /// exist only in the synchronous rounds of `watershed faults`.
-pub(crate) fn reject_round_features(
+pub(super) fn reject_round_features(
     program: &Program,
     crash: Option<RelationId>,
     diagnostics: &mut Vec<Diagnostic>,

@@ -72,7 +72,7 @@ impl<'a> Occurrences<'a> {
     }
 
     /// Returns whether a variable is existential in the literal with this index in the body.
-    pub(crate) fn is_existential(&self, name: &str, index: usize) -> bool {
+    pub(super) fn is_existential(&self, name: &str, index: usize) -> bool {
         self.get(name).is_some_and(|usage| usage.context == Context::Negation(index))
     }
 
@@ -139,7 +139,7 @@ impl<'a> Occurrences<'a> {
 }
 
 /// Calls `visit` for each occurrence of a variable in an expression, from left to right.
-pub(crate) fn visit_variables<'a>(expr: &'a Expr, visit: &mut impl FnMut(&'a str, Span)) {
+pub(super) fn visit_variables<'a>(expr: &'a Expr, visit: &mut impl FnMut(&'a str, Span)) {
     match &expr.kind {
         ExprKind::Term(TermKind::Variable(name)) => visit(name, expr.span),
         // A comprehension is an error by now, and its variables would only cause more.
@@ -157,7 +157,7 @@ pub(crate) fn visit_variables<'a>(expr: &'a Expr, visit: &mut impl FnMut(&'a str
     }
 }
 
-pub(crate) fn as_variable(argument: &Argument) -> Option<&str> {
+pub(super) fn as_variable(argument: &Argument) -> Option<&str> {
     match argument {
         Argument::Expr(Expr { kind: ExprKind::Term(TermKind::Variable(name)), .. }) => Some(name),
         _ => None,

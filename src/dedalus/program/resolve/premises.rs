@@ -96,7 +96,7 @@ fn add_lemmas(
 
 /// Returns pairs `(helper, original)`, where the helper remembers the facts of the original for
 /// lemmas. This is the order of `Premises::seen`, whereas `generated.seen` has the original first.
-pub(crate) fn lemma_helpers(
+pub(super) fn lemma_helpers(
     drafts: &Drafts<'_>,
     generated: Option<&PremiseRules>,
 ) -> Vec<(RelationId, RelationId)> {

@@ -91,7 +91,7 @@ impl RulesByRole {
 
 /// Builds [`crate::program::Program::relations`]. `is_normalized` comes from
 /// [`super::persistence::normalize`], and `restarted` is the built-in relation of that name.
-pub(crate) fn checked_relations(
+pub(super) fn checked_relations(
     drafts: &Drafts<'_>,
     roles: &Roles,
     is_normalized: &[bool],

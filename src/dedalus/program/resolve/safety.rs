@@ -228,7 +228,7 @@ impl ConditionOrder {
 
     /// Returns the unbound variables of the stuck conditions, with the positions of these
     /// conditions.
-    pub(crate) fn unbound_uses(&self, pending: &[PendingCondition]) -> Vec<(VariableId, Span)> {
+    pub(super) fn unbound_uses(&self, pending: &[PendingCondition]) -> Vec<(VariableId, Span)> {
         let mut uses = Vec::new();
         for &index in &self.stuck {
             for variable in pending[index].variables() {

@@ -12,7 +12,7 @@ use crate::syntax::ast::Name;
 use std::collections::BTreeMap;
 
 /// The maximum number of parts of a type, with all declared types in it written out.
-pub(crate) const MAX_TYPE_PARTS: usize = 256;
+pub(super) const MAX_TYPE_PARTS: usize = 256;
 
 /// The maximum number of operations of a join or a function, with all calls in it written out.
 const MAX_OPERATIONS: usize = 10_000;
@@ -21,7 +21,7 @@ const MAX_OPERATIONS: usize = 10_000;
 const MAX_NESTED_CALLS: usize = 64;
 
 /// Returns the number of parts of a type.
-pub(crate) fn type_parts(lattice: &Lattice) -> usize {
+pub(super) fn type_parts(lattice: &Lattice) -> usize {
     1 + component_types(lattice).into_iter().map(type_parts).sum::<usize>()
 }
 
@@ -38,7 +38,7 @@ fn component_types(lattice: &Lattice) -> Vec<&Lattice> {
 }
 
 /// The error for a type with too many parts.
-pub(crate) fn large_type(name: &Name) -> Diagnostic {
+pub(super) fn large_type(name: &Name) -> Diagnostic {
     let message =
         format!("the type `{}` is too large: expected at most {MAX_TYPE_PARTS} parts", name.text);
     Diagnostic::at(codes::TOO_LARGE, name.span, message, "nested types count in full at each use")
@@ -77,7 +77,7 @@ struct Cost {
 }
 
 /// Returns an error for the first join or function that is recursive or too large.
-pub(crate) fn check_calls(callees: &Callees<'_>) -> Option<Diagnostic> {
+pub(super) fn check_calls(callees: &Callees<'_>) -> Option<Diagnostic> {
     let mut cache = BTreeMap::new();
     for &callee in callees.keys() {
         if let Err(error) = cost(callee, callees, &mut Vec::new(), &mut cache) {

@@ -39,7 +39,7 @@ enum Strict {
 /// Returns the stratum of each relation for the deductive rules among `rules`. The lowest stratum
 /// is 0. Reports one cycle for each component with a strict edge. A negated atom within one of the
 /// `comprehensions` stands in for an atom of that comprehension, and is reported as aggregated.
-pub(crate) fn stratify<'r>(
+pub(super) fn stratify<'r>(
     relations: &[RelationEntry<'_>],
     rules: impl IntoIterator<Item = &'r Rule>,
     comprehensions: &[Span],

@@ -59,7 +59,7 @@ impl<'a> Switch<'a> {
 
     /// Returns whether the switch is false, and not just because two symbols differ by a typo.
     /// Numbered ones, such as `v1` and `v2`, are alternatives.
-    pub(crate) fn is_off_on_purpose(&self) -> bool {
+    pub(super) fn is_off_on_purpose(&self) -> bool {
         if self.comparator == Comparator::Ne {
             return self.value == self.operand;
         }
@@ -73,7 +73,7 @@ impl<'a> Switch<'a> {
 
 /// Warns if `--const` has replaced the `declared` value of `name` by one that looks misspelled,
 /// because the program uses that name only in switches, and none of them has the new value.
-pub(crate) fn unknown_override(
+pub(super) fn unknown_override(
     trees: &[Ast],
     switches: &[Switch<'_>],
     name: &str,

@@ -30,7 +30,7 @@ pub(super) struct JoinPlanner<'a> {
 
 impl JoinPlanner<'_> {
     /// Returns the plans for [`super::PlannedRule::full_plans`].
-    pub(crate) fn full_plans(&mut self) -> Vec<JoinPlan> {
+    pub(super) fn full_plans(&mut self) -> Vec<JoinPlan> {
         let atom_count = self.rule.positive.len();
         let read_all = |_| ScanRange::All;
         if (1..=MAX_FULL_PLANS).contains(&atom_count) {
@@ -41,7 +41,7 @@ impl JoinPlanner<'_> {
     }
 
     /// Returns the plans for [`super::PlannedRule::delta_plans`].
-    pub(crate) fn delta_plans(&mut self, recursive_atoms: &[usize]) -> Vec<JoinPlan> {
+    pub(super) fn delta_plans(&mut self, recursive_atoms: &[usize]) -> Vec<JoinPlan> {
         if recursive_atoms.len() > MAX_DELTA_PLANS {
             return Vec::new();
         }

@@ -85,7 +85,7 @@ impl LatticeCells {
 
     /// Starts afresh, and returns `facts` with those of each cell joined into one. A fact that
     /// cannot be joined is left out, and sets `last_error`.
-    pub(crate) fn merge_all(
+    pub(super) fn merge_all(
         &mut self,
         table: &mut FactTable,
         facts: &[FactId],
@@ -107,7 +107,7 @@ impl LatticeCells {
     }
 
     /// Returns the facts that have become outdated since the last call.
-    pub(crate) fn take_outdated(&mut self) -> FxHashSet<FactId> {
+    pub(super) fn take_outdated(&mut self) -> FxHashSet<FactId> {
         std::mem::take(&mut self.outdated)
     }
 }

@@ -48,7 +48,7 @@ impl AggregateGroups {
 
     /// Calls `visit` with the key of each group and the values of its aggregates, in the order of
     /// the head. If some aggregates fail, `visit` gets the smallest error instead of the values.
-    pub(crate) fn for_each_group<E>(
+    pub(super) fn for_each_group<E>(
         &mut self,
         head: &Head,
         key_len: usize,

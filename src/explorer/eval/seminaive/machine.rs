@@ -96,7 +96,7 @@ impl StepMachine {
     }
 
     /// Makes room for the registers and loops of a rule. Must be called before it is applied.
-    pub(crate) fn reserve_for(&mut self, rule: &PlannedRule) {
+    pub(super) fn reserve_for(&mut self, rule: &PlannedRule) {
         if self.registers.len() < rule.register_count {
             self.registers.resize(rule.register_count, Value::Int(0));
         }
@@ -110,7 +110,7 @@ impl StepMachine {
     }
 
     /// Forgets the previous step, and starts one in which `input` holds.
-    pub(crate) fn begin_step<'a>(
+    pub(super) fn begin_step<'a>(
         &mut self,
         node: NodeId,
         input: impl Iterator<Item = &'a FactId>,
@@ -132,7 +132,7 @@ impl StepMachine {
     }
 
     /// Writes the result of the step, after all rules have been applied.
-    pub(crate) fn finish_step(&mut self, result: &mut InternedStepResult) -> Result<(), EvalError> {
+    pub(super) fn finish_step(&mut self, result: &mut InternedStepResult) -> Result<(), EvalError> {
         self.merge_kept_and_sent();
         self.raise_deferred_error()?;
 
@@ -147,7 +147,7 @@ impl StepMachine {
     }
 
     /// Applies a rule once to all facts that are derived so far.
-    pub(crate) fn apply_to_all_facts(&mut self, rule: &PlannedRule) -> Result<(), EvalError> {
+    pub(super) fn apply_to_all_facts(&mut self, rule: &PlannedRule) -> Result<(), EvalError> {
         let sizes = rule.positive.iter().map(|&relation| self.facts.extent(relation).size());
         self.deltas.clear();
         self.deltas.extend(sizes.map(|end| Delta { start: 0, end }));
@@ -164,14 +164,14 @@ impl StepMachine {
 
     /// Whether a recursive atom of a rule has more facts than `read_counts` says it has read.
     #[inline]
-    pub(crate) fn has_new_facts(&self, rule: &PlannedRule, read_counts: &[u32]) -> bool {
+    pub(super) fn has_new_facts(&self, rule: &PlannedRule, read_counts: &[u32]) -> bool {
         let size = |atom: usize| self.facts.extent(rule.positive[atom]).size();
         rule.recursive_atoms.iter().any(|&atom| size(atom) > read_counts[atom])
     }
 
     /// Applies a rule to the bindings in which some recursive atom matches a fact beyond its entry
     /// in `read_counts`.
-    pub(crate) fn apply_to_new_facts(
+    pub(super) fn apply_to_new_facts(
         &mut self,
         rule: &PlannedRule,
         read_counts: &[u32],
@@ -198,7 +198,7 @@ impl StepMachine {
 
     /// Writes how many facts each atom of the most recently applied rule has now read.
     #[inline]
-    pub(crate) fn update_read_counts(&self, read_counts: &mut [u32]) {
+    pub(super) fn update_read_counts(&self, read_counts: &mut [u32]) {
         for (count, delta) in read_counts.iter_mut().zip(&self.deltas) {
             *count = delta.end;
         }
@@ -282,7 +282,7 @@ impl StepMachine {
     }
 
     /// Removes the facts whose lattice values have been superseded.
-    pub(crate) fn remove_outdated_facts(&mut self) {
+    pub(super) fn remove_outdated_facts(&mut self) {
         self.facts.remove(&self.cells.take_outdated());
     }
 
@@ -330,7 +330,7 @@ impl StepMachine {
         }
     }
 
-    pub(crate) fn raise_deferred_error(&self) -> Result<(), EvalError> {
+    pub(super) fn raise_deferred_error(&self) -> Result<(), EvalError> {
         match self.deferred_error {
             Some((rule, error)) => Err(EvalError::RuntimeError { rule, error }),
             None => Ok(()),

@@ -30,7 +30,7 @@ use std::collections::BTreeMap;
 const MAX_SNAPSHOT_TESTS: usize = 1 << 8;
 
 /// Returns a graph of loops that has the wanted starts, and no edges yet.
-pub(crate) fn graph_of_starts(
+pub(super) fn graph_of_starts(
     tables: &mut FairTables<'_>,
     stems: &mut StoredStems<'_>,
     wanted: WantedLoops,

@@ -16,7 +16,7 @@ pub(super) struct StepPolarities {
 }
 
 /// Returns the relations with the rule `r(X)@next :- r(X);`.
-pub(crate) fn kept_relations(program: &Program) -> RelationSubset {
+pub(super) fn kept_relations(program: &Program) -> RelationSubset {
     let mut kept = RelationSubset::empty(program);
     for rule in program.rules.iter().filter(|rule| rule.is_exact_persistence()) {
         kept.insert(rule.head.relation);
@@ -70,7 +70,7 @@ impl StepPolarities {
         }
     }
 
-    pub(crate) fn body_grows(&self, rule: &Rule) -> bool {
+    pub(super) fn body_grows(&self, rule: &Rule) -> bool {
         is_monotonic(rule, &self.growing, &self.shrinking)
     }
 

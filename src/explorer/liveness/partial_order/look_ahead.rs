@@ -34,7 +34,7 @@ pub(super) struct LookAhead {
 
 impl LookAhead {
     /// Starts with the buffers of a state. The first node to be visited is the one after `node`.
-    pub(crate) fn starting_after(
+    pub(super) fn starting_after(
         access: &mut TableAccess<'_, '_>,
         state: &GlobalState,
         node: NodeId,
@@ -50,7 +50,7 @@ impl LookAhead {
 
     /// Returns the next node to visit, or `None` at the fixed point. Going round-robin lets a node
     /// collect mail from all others between two visits, so there are few different queries.
-    pub(crate) fn next_sender(&mut self) -> Option<NodeId> {
+    pub(super) fn next_sender(&mut self) -> Option<NodeId> {
         let first = self.last_sender.index() + 1;
         let mut round_robin = (first..self.is_pending.len()).chain(0..first);
         let sender = round_robin.find(|&node| self.is_pending[node])?;
@@ -60,7 +60,7 @@ impl LookAhead {
     }
 
     /// Returns what a node can send with the messages that are available to it so far.
-    pub(crate) fn mail_from(
+    pub(super) fn mail_from(
         &self,
         access: &mut TableAccess<'_, '_>,
         state: &GlobalState,
@@ -80,7 +80,7 @@ impl LookAhead {
     }
 
     /// Makes mail available to its addressees. Those to which it is new need another visit.
-    pub(crate) fn make_available(
+    pub(super) fn make_available(
         &mut self,
         access: &mut TableAccess<'_, '_>,
         mail: Mail,

@@ -54,7 +54,7 @@ impl Width {
 
     /// Returns the width of the violations of a program's invariants across nodes, and of the
     /// runtime errors of its observer rules.
-    pub(crate) fn of_violations(program: &Program, mutation: Option<ReductionBug>) -> Width {
+    pub(super) fn of_violations(program: &Program, mutation: Option<ReductionBug>) -> Width {
         if may_recurse_forever(program) {
             return Width::ALL_NODES;
         }

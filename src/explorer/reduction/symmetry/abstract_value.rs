@@ -10,25 +10,25 @@ use dedalus::value::CompoundShape;
 /// A set of classes of symbols, in which bit i stands for the class with index i.
 pub(super) type ClassSet = u64;
 
-pub(crate) const NO_CLASSES: ClassSet = 0;
-pub(crate) const ALL_CLASSES: ClassSet = ClassSet::MAX;
+pub(super) const NO_CLASSES: ClassSet = 0;
+pub(super) const ALL_CLASSES: ClassSet = ClassSet::MAX;
 
 /// The maximum number of classes that the analysis can track.
-pub(crate) const MAX_CLASSES: usize = ClassSet::BITS as usize;
+pub(super) const MAX_CLASSES: usize = ClassSet::BITS as usize;
 
 /// Returns the set that has only the class with this index.
-pub(crate) fn single_class(index: usize) -> ClassSet {
+pub(super) fn single_class(index: usize) -> ClassSet {
     1 << index
 }
 
 /// The index of the part that stands for all elements of a set, or all keys of a map.
-pub(crate) const MEMBERS: usize = 0;
+pub(super) const MEMBERS: usize = 0;
 
 /// The index of the part that stands for all values of a map.
-pub(crate) const MAP_VALUES: usize = 1;
+pub(super) const MAP_VALUES: usize = 1;
 
 /// The index of the part for the first field of a tuple, which the other fields follow.
-pub(crate) const FIRST_FIELD: usize = 2;
+pub(super) const FIRST_FIELD: usize = 2;
 
 // Parts beyond these limits are merged into the value around them, which keeps the domain finite.
 const MAX_PARTS: usize = 10;
@@ -45,7 +45,7 @@ pub(super) struct AbstractValue {
 
 impl AbstractValue {
     /// Describes a value that can have symbols of these classes anywhere.
-    pub(crate) fn containing(classes: ClassSet) -> Self {
+    pub(super) fn containing(classes: ClassSet) -> Self {
         AbstractValue { anywhere: classes, parts: Vec::new() }
     }
 
@@ -115,7 +115,7 @@ impl AbstractValue {
     }
 
     /// Returns the classes whose members a lattice can tell apart when it merges such values.
-    pub(crate) fn distinguished_by(&self, lattice: &Lattice) -> ClassSet {
+    pub(super) fn distinguished_by(&self, lattice: &Lattice) -> ClassSet {
         match lattice {
             // These compare values only for equality, with each other or with named symbols.
             Lattice::Set | Lattice::Bool(_) | Lattice::Finite(_) => NO_CLASSES,

@@ -45,7 +45,7 @@ pub(super) struct AsymmetricUse {
 
 /// Returns for each class an operation that can tell its members apart, if there is one. The
 /// classes must fit into a [`ClassSet`], and no rule may name their members.
-pub(crate) fn asymmetric_uses(
+pub(super) fn asymmetric_uses(
     program: &Program,
     classes: &[Vec<Value>],
     overlooked: Option<SymbolDifference>,

@@ -24,7 +24,7 @@ struct SymbolCollector<'p> {
 }
 
 /// Returns the named symbols, each with a place that names it.
-pub(crate) fn named_symbols(program: &Program) -> FxHashMap<Value, Span> {
+pub(super) fn named_symbols(program: &Program) -> FxHashMap<Value, Span> {
     let mut collector = SymbolCollector::default();
     for rule in program.rules_and_observers() {
         collector.visit_rule(rule);

@@ -26,7 +26,7 @@ const MAX_ATOMS: usize = 16;
 
 /// Returns whether a rule has exactly one comparison that orders values, and can be shown to derive
 /// the same facts with `!=` in its place.
-pub(crate) fn uses_order_as_inequality(rule: &Rule) -> bool {
+pub(super) fn uses_order_as_inequality(rule: &Rule) -> bool {
     if rule.positive.len() > MAX_ATOMS {
         return false;
     }

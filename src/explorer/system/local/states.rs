@@ -54,7 +54,7 @@ pub(super) struct LocalStateTable {
 
 impl LocalStateTable {
     /// Returns a table for each node, and interns the facts of the program.
-    pub(crate) fn for_all_nodes(program: &Program, facts: &mut FactTable) -> Vec<Self> {
+    pub(super) fn for_all_nodes(program: &Program, facts: &mut FactTable) -> Vec<Self> {
         let mut tables: Vec<Self> = program.nodes.iter().map(|_| Self::default()).collect();
         for given in &program.facts {
             let fact = facts.intern(&given.fact);
@@ -108,7 +108,7 @@ impl LocalStateTable {
     }
 
     /// Overwrites `input` with the facts from which an idle step starts.
-    pub(crate) fn write_input(&mut self, local: LocalId, input: &mut Vec<FactId>) {
+    pub(super) fn write_input(&mut self, local: LocalId, input: &mut Vec<FactId>) {
         input.clear();
         if self.is_booting(local) {
             input.extend_from_slice(&self.boot_facts);

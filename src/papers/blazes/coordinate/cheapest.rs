@@ -28,7 +28,7 @@ impl SelectionConstraint {
 ///
 /// # Panics
 /// Panics if the solver fails, which must not look like an impossible selection.
-pub(crate) fn cheapest_selection(
+pub(super) fn cheapest_selection(
     costs: &[u64],
     constraints: &[SelectionConstraint],
 ) -> Option<Vec<bool>> {

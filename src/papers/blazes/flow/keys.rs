@@ -17,7 +17,7 @@ use crate::flow::graph::{ColumnSet, InjectiveDependency, PathGate};
 
 /// Returns whether `key` completes the partitions of `gate`. No key completes the partitions of an
 /// unknown gate.
-pub(crate) fn is_compatible(
+pub(super) fn is_compatible(
     gate: &PathGate,
     key: &ColumnSet,
     injective: &[InjectiveDependency],

@@ -13,7 +13,7 @@ use rustc_hash::FxHashMap;
 use semantics::rounds::specification::{Crash, CrashMode, Omission, Specification};
 
 /// The gate that always holds.
-pub(crate) const ALWAYS: GateId = 0;
+pub(super) const ALWAYS: GateId = 0;
 
 /// A gate whose only rule has an empty body.
 fn constant_true() -> CircuitGate {
@@ -58,7 +58,7 @@ impl CircuitBuilder {
     }
 
     /// Adds a gate without rules.
-    pub(crate) fn add_disjunction(&mut self) -> GateId {
+    pub(super) fn add_disjunction(&mut self) -> GateId {
         self.add(CircuitGate::Rules(Vec::new()))
     }
 
@@ -118,7 +118,7 @@ impl CircuitBuilder {
     }
 
     /// Whether crashed nodes take no more steps.
-    pub(crate) fn crashes_stop_nodes(&self) -> bool {
+    pub(super) fn crashes_stop_nodes(&self) -> bool {
         self.specification.crash_mode == CrashMode::Stops
     }
 

@@ -48,7 +48,7 @@ impl<'r> GateJoinPlan<'r> {
     }
 
     /// Creates a plan in which the positive atom with this index must match a given start fact.
-    pub(crate) fn starting_at(rule: &'r Rule, atom: usize) -> Self {
+    pub(super) fn starting_at(rule: &'r Rule, atom: usize) -> Self {
         Self::new(rule, Some(atom))
     }
 

@@ -70,7 +70,7 @@ impl PossibleFacts {
     }
 
     /// Marks a fact that never holds, so that it is ignored from now on.
-    pub(crate) fn mark_impossible(&mut self, id: EntryId) {
+    pub(super) fn mark_impossible(&mut self, id: EntryId) {
         self.entries[id as usize].is_impossible = true;
     }
 

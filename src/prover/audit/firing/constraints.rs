@@ -20,7 +20,7 @@ use smt::terms::{SmtOperator, SmtTerm, Sort};
 use std::collections::BTreeMap;
 
 /// The solver sees symbols as the integers from this one on, which keeps the order of values.
-pub(crate) const FIRST_SYMBOL: i64 = 1 << 60;
+pub(super) const FIRST_SYMBOL: i64 = 1 << 60;
 
 /// Tuples and sets are nested at most this deeply.
 const MAX_DEPTH: usize = 3;
@@ -162,7 +162,7 @@ impl<'c> BodyConstraints<'c> {
         body
     }
 
-    pub(crate) fn has_comparisons(&self) -> bool {
+    pub(super) fn has_comparisons(&self) -> bool {
         !self.comparisons.is_empty()
     }
 
@@ -173,7 +173,7 @@ impl<'c> BodyConstraints<'c> {
     }
 
     /// Returns variants of [`Self::conditions`] in which a [`Boundary`] replaces its comparison.
-    pub(crate) fn boundaries(&self) -> Vec<Vec<SmtTerm>> {
+    pub(super) fn boundaries(&self) -> Vec<Vec<SmtTerm>> {
         let mut boundaries = Vec::new();
         for (index, comparison) in self.comparisons.iter().enumerate() {
             for offset in [-1, 0, 1] {

@@ -38,7 +38,7 @@ impl<'r> Recorder<'r> {
         Self::start(simulation, Steps::Random(Box::new(scheduler)), rules)
     }
 
-    pub(crate) fn replaying(
+    pub(super) fn replaying(
         simulation: Simulation<'r>,
         steps: Vec<ScheduledStep>,
         rules: &'r ClausalProgram,
@@ -127,7 +127,7 @@ impl<'r> Recorder<'r> {
     }
 
     /// Returns the past, along with what the nodes have now.
-    pub(crate) fn current_state(&mut self) -> NumericFacts {
+    pub(super) fn current_state(&mut self) -> NumericFacts {
         let mut state = self.past.clone();
         for node in self.encoder.program.node_ids() {
             self.add_kept(&mut state, node);

@@ -65,7 +65,7 @@ pub(super) enum Flip {
 impl Flip {
     /// Returns whether the flip occurs in a simulated variation, whose step `step_index`
     /// corresponds to the examined step of the base run.
-    pub(crate) fn occurs_in(
+    pub(super) fn occurs_in(
         &self,
         program: &Program,
         rule: &Rule,

@@ -16,7 +16,7 @@ use verify::read::open::OpenProgram;
 use verify::valuations::DecidedCase;
 
 /// Returns the rules of `check.program` that are dead in each of these cases.
-pub(crate) fn dead_rules<'p>(
+pub(super) fn dead_rules<'p>(
     check: &CheckCase<'p>,
     open: &OpenProgram,
     cases: &[DecidedCase],

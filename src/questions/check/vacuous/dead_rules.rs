@@ -54,7 +54,7 @@ pub(super) fn find<'p>(
 }
 
 /// Returns the dead rules that are not known to fire in a variant of the instance.
-pub(crate) fn not_seen_firing<'p>(
+pub(super) fn not_seen_firing<'p>(
     variant: &Prober<'_>,
     dead: &[DeadRule<'p>],
 ) -> Vec<DeadRule<'p>> {
@@ -70,7 +70,7 @@ pub(crate) fn not_seen_firing<'p>(
 ///
 /// From `goal`, this goes back to the nearest dead rule. If that rule has an atom that is never
 /// true, the walk goes on from the relation of the atom, and so on.
-pub(crate) fn root_cause<'p>(
+pub(super) fn root_cause<'p>(
     program: &'p Program,
     prober: &Prober<'_>,
     goal: RelationId,
@@ -97,7 +97,7 @@ pub(crate) fn root_cause<'p>(
 /// Combines the explanations that several instances give for one dead rule into one that is true of
 /// all. That is the literal which is evaluated last, since a longer body is false whenever a
 /// shorter one is. Each explanation is a literal, and whether it is never true even by itself.
-pub(crate) fn common_explanation<'p>(
+pub(super) fn common_explanation<'p>(
     program: &Program,
     rule: &'p Rule,
     explanations: &BTreeSet<(Span, bool)>,

@@ -54,7 +54,7 @@ fn count_by_verdict(searched: &SearchedCases) -> String {
 
 /// Returns the end of a statement that is true only of the valuation whose runs the answer shows.
 /// It is empty if there is none.
-pub(crate) fn of_one_valuation(searched: Option<&SearchedCases>) -> String {
+pub(super) fn of_one_valuation(searched: Option<&SearchedCases>) -> String {
     match searched.and_then(SearchedCases::valuation) {
         Some(valuation) => format!(" for {valuation}"),
         None => String::new(),
@@ -62,7 +62,7 @@ pub(crate) fn of_one_valuation(searched: Option<&SearchedCases>) -> String {
 }
 
 /// Lists the merged cases with their verdicts.
-pub(crate) fn case_rows(searched: &SearchedCases) -> Vec<LabeledRow> {
+pub(super) fn case_rows(searched: &SearchedCases) -> Vec<LabeledRow> {
     // The largest groups say the most.
     let mut groups = Vec::from_iter(&searched.groups);
     groups.sort_by_key(|group| Reverse(group.size));

@@ -94,7 +94,7 @@ impl Simplex {
 
     /// Pivots until all prices are between 0 and 1, and returns them scaled to integers without a
     /// common factor. Returns `None` on overflow.
-    pub(crate) fn next_prices(&mut self) -> Option<Vec<i64>> {
+    pub(super) fn next_prices(&mut self) -> Option<Vec<i64>> {
         loop {
             let multipliers = self.multipliers()?;
             let out_of_range =
@@ -114,7 +114,7 @@ impl Simplex {
     }
 
     /// Adds a cycle with a positive gain at the current prices. Returns `None` on overflow.
-    pub(crate) fn add_cycle(&mut self, gain: &[i128]) -> Option<()> {
+    pub(super) fn add_cycle(&mut self, gain: &[i128]) -> Option<()> {
         self.pivot(gain, Variable::Cycle)
     }
 

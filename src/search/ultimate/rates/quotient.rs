@@ -96,7 +96,7 @@ impl Quotient {
 
     /// Returns the gain of a circulation that uses every transition. It combines one closed walk
     /// for each transition: from state 0 to the transition, through it, and back to state 0.
-    pub(crate) fn full_circulation_gain(&self) -> Vec<i128> {
+    pub(super) fn full_circulation_gain(&self) -> Vec<i128> {
         let mut uses = vec![1u64; self.arcs.len()];
         add_paths_to_sources(self.group_count, &self.arcs, &mut uses);
 
@@ -112,7 +112,7 @@ impl Quotient {
     }
 
     /// Returns the total gain of some transitions, each taken a number of times.
-    pub(crate) fn total_gain<'a>(
+    pub(super) fn total_gain<'a>(
         &self,
         arcs: impl Iterator<Item = (&'a QuotientArc, u64)>,
     ) -> Vec<i128> {

@@ -82,12 +82,12 @@ impl<'p> KeyedRule<'p> {
     }
 
     /// Returns an expression for the key of a binding, if the rule has one.
-    pub(crate) fn key_expr(&self, partition: &Partition) -> Option<Expr> {
+    pub(super) fn key_expr(&self, partition: &Partition) -> Option<Expr> {
         let (occurrence, position) = self.first_keyed(partition)?;
         occurrence.expr_at(position)
     }
 
-    pub(crate) fn reads_only_shared(&self, partition: &Partition) -> bool {
+    pub(super) fn reads_only_shared(&self, partition: &Partition) -> bool {
         self.body().all(|atom| partition[atom.relation] == Division::Shared)
     }
 
@@ -206,7 +206,7 @@ impl<'p> KeyConditions<'p> {
     }
 
     /// Tests all conditions.
-    pub(crate) fn are_met(&self, partition: &Partition) -> bool {
+    pub(super) fn are_met(&self, partition: &Partition) -> bool {
         let can_test_key =
             |rule: &KeyedRule<'_>| !rule.is_source(partition) || rule.key_expr(partition).is_some();
 

@@ -18,7 +18,7 @@ const MAX_RULE_TESTS: usize = 1 << 19;
 
 /// Returns the partitions that divide at least half of the relations that make up a state, starting
 /// with the one that divides most.
-pub(crate) fn promising_partitions(conditions: &KeyConditions<'_>) -> Vec<Partition> {
+pub(super) fn promising_partitions(conditions: &KeyConditions<'_>) -> Vec<Partition> {
     let program = conditions.program;
     let mut inference = Inference { conditions, tests_left: MAX_RULE_TESTS };
     let mut partitions: Vec<Partition> = Vec::new();

@@ -45,7 +45,7 @@ impl Occurrence {
         Occurrence { relation: atom.relation, columns: columns.collect() }
     }
 
-    pub(crate) fn of_negated_atom(atom: &NegatedAtom, skipped: usize) -> Self {
+    pub(super) fn of_negated_atom(atom: &NegatedAtom, skipped: usize) -> Self {
         let columns = atom.terms.iter().skip(skipped).map(|term| match term {
             NegatedTerm::Expr(expr) => Some(expr.clone()),
             NegatedTerm::Existential(_) => None,
@@ -62,7 +62,7 @@ impl Occurrence {
     }
 
     /// Returns the expression that the rule writes at a position, if it writes one.
-    pub(crate) fn expr_at(&self, position: KeyPosition) -> Option<Expr> {
+    pub(super) fn expr_at(&self, position: KeyPosition) -> Option<Expr> {
         match (self.columns.get(position.column)?.as_ref()?, position.field) {
             (expr, None) => Some(expr.clone()),
             (Expr::Apply(Function::Tuple, fields), Some(field)) => fields.get(field).cloned(),
@@ -74,7 +74,7 @@ impl Occurrence {
     }
 
     /// Returns the value at a position, or `None` if it is computed or could be anything.
-    pub(crate) fn term_at(&self, position: KeyPosition) -> Option<KeyTerm> {
+    pub(super) fn term_at(&self, position: KeyPosition) -> Option<KeyTerm> {
         match (self.columns.get(position.column)?, position.field) {
             (Some(Expr::Variable(tuple)), Some(field)) => Some(KeyTerm::Field(*tuple, field)),
             _ => KeyTerm::of_expr(&self.expr_at(position)?),
@@ -173,7 +173,7 @@ impl Equalities {
 
 /// Returns whether a condition can neither fail nor compute anything, apart from taking a tuple
 /// apart or building one.
-pub(crate) fn is_plain_equation(condition: &Condition) -> bool {
+pub(super) fn is_plain_equation(condition: &Condition) -> bool {
     let is_plain = |expr: &Expr| match expr {
         Expr::Apply(Function::Tuple, fields) => !fields.iter().any(Expr::computes),
         _ => !expr.computes(),

@@ -113,7 +113,7 @@ impl Domains {
     }
 
     /// Restricts the location and the terms of an atom to the values of the facts that match it.
-    pub(crate) fn match_facts(
+    pub(super) fn match_facts(
         &mut self,
         location: Option<Term>,
         terms: &[Term],

@@ -22,7 +22,7 @@ use std::collections::BTreeSet;
 
 /// Takes apart a literal such as `_Set == {X for p(X)}`, which [`isolate`] has generated. Returns
 /// the variable, the comprehension and its position.
-pub(crate) fn as_comprehension(literal: &Literal) -> Option<(&str, &Comprehension, Span)> {
+pub(super) fn as_comprehension(literal: &Literal) -> Option<(&str, &Comprehension, Span)> {
     let LiteralKind::Comparison(left, Comparator::Eq, right) = &literal.kind else { return None };
     let ExprKind::Term(TermKind::Variable(name)) = &left.kind else { return None };
     let ExprKind::Comprehension(comprehension) = &right.kind else { return None };
@@ -186,7 +186,7 @@ pub(super) struct CircularVariable {
 ///
 /// `given` has the variables that have values before the body is evaluated, and `shared` those that
 /// have one afterwards. All other variables of a comprehension are local to it.
-pub(crate) fn sort_for_evaluation(
+pub(super) fn sort_for_evaluation(
     body: &mut Vec<Literal>,
     given: &BTreeSet<String>,
     shared: &BTreeSet<String>,
@@ -216,7 +216,7 @@ pub(crate) fn sort_for_evaluation(
 /// Returns a body without the conditions and expressions whose operands get no value, either from
 /// the other literals or as `given` variables. The body must consist of positive atoms and
 /// conditions, without a nested body.
-pub(crate) fn evaluable_part(body: &[Literal], given: &BTreeSet<String>) -> Vec<Literal> {
+pub(super) fn evaluable_part(body: &[Literal], given: &BTreeSet<String>) -> Vec<Literal> {
     let shared = BTreeSet::new();
     let mut bound = given | &column_variables(body);
     loop {
@@ -246,7 +246,7 @@ pub(super) fn column_variables(body: &[Literal]) -> BTreeSet<String> {
 
 /// Returns a positive atom with `_` in place of each expression. That is the part of the atom which
 /// is evaluated before all conditions.
-pub(crate) fn without_expressions(original: &Literal) -> Option<Literal> {
+pub(super) fn without_expressions(original: &Literal) -> Option<Literal> {
     let LiteralKind::Positive(atom) = &original.kind else { return None };
     let mut atom = atom.clone();
     for argument in atom.arguments.iter_mut().filter(|argument| as_term(argument).is_none()) {

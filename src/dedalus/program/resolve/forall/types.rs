@@ -44,7 +44,7 @@ type Typing = Vec<Option<Lattice>>;
 
 /// Returns an error if the lattice of some operator in a rule depends on which literal binds a
 /// variable. `expansion` is the program without nested bodies.
-pub(crate) fn ambiguous_order(written: &WrittenRule, expansion: &Program) -> Option<Diagnostic> {
+pub(super) fn ambiguous_order(written: &WrittenRule, expansion: &Program) -> Option<Diagnostic> {
     let mut rules: Vec<Rule> = Vec::new();
     for rule in all_rules(expansion).filter(|rule| rule.span == written.span) {
         rules.push(with_own_names(rule, rules.len(), written));

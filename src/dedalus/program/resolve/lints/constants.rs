@@ -14,7 +14,7 @@ const MAX_WARNINGS: usize = 8;
 
 /// Warns about symbols in a body that no fact can have, if they look like a misspelled symbol or a
 /// variable.
-pub(crate) fn check_unknown_symbols(program: &Program, diagnostics: &mut Vec<Diagnostic>) {
+pub(super) fn check_unknown_symbols(program: &Program, diagnostics: &mut Vec<Diagnostic>) {
     let possible = possible_symbols(program);
     let introduced: FxHashSet<SymbolId> = all_rules(program).flat_map(introduced_symbols).collect();
 
@@ -153,7 +153,7 @@ fn introduced_symbols(rule: &Rule) -> Vec<SymbolId> {
 }
 
 /// Warns about the first symbol such as `"1"` in a program that also has the integer 1.
-pub(crate) fn check_quoted_integers(program: &Program, diagnostics: &mut Vec<Diagnostic>) {
+pub(super) fn check_quoted_integers(program: &Program, diagnostics: &mut Vec<Diagnostic>) {
     let constants = all_constants(program);
     let integers: FxHashSet<i64> =
         constants.iter().filter_map(|(value, _)| value.integer()).collect();

@@ -73,7 +73,7 @@ fn requires_zero(rule: &Rule, term: Term) -> bool {
 
 /// Returns the warning for a rule that counts or sums, if another rule needs its result for an
 /// empty group.
-pub(crate) fn empty_group_warning(
+pub(super) fn empty_group_warning(
     function: AggregateFunction,
     relation: &str,
     head: Span,

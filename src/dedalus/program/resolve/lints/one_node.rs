@@ -6,7 +6,7 @@ use crate::program::{Destination, HeadTerm, Program, Rule, Term};
 use itertools::Itertools;
 
 /// Warns about an operational rule such as `ups(count<N>) :- up(#N);`, whose result is always 1.
-pub(crate) fn check_aggregates(program: &Program, diagnostics: &mut Vec<Diagnostic>) {
+pub(super) fn check_aggregates(program: &Program, diagnostics: &mut Vec<Diagnostic>) {
     if program.nodes.len() < 2 {
         return;
     }

@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// Warns once if all messages go to their own senders. Otherwise, warns about each message that its
 /// receivers cannot read.
-pub(crate) fn check_destinations(program: &Program, diagnostics: &mut Vec<Diagnostic>) {
+pub(super) fn check_destinations(program: &Program, diagnostics: &mut Vec<Diagnostic>) {
     if program.nodes.len() < 2 || async_rules(program).next().is_none() {
         return;
     }
@@ -117,7 +117,7 @@ fn show_nodes(program: &Program, nodes: NodeMask) -> String {
 
 /// Reports each relation whose messages all go to their sender, if a restart or `fifo` would treat
 /// a timer differently.
-pub(crate) fn check_undeclared_timers(program: &Program, diagnostics: &mut Vec<Diagnostic>) {
+pub(super) fn check_undeclared_timers(program: &Program, diagnostics: &mut Vec<Diagnostic>) {
     let has_restarts = program.has(Feature::Restarts);
     if !has_restarts && !program.has(Feature::Fifo) {
         return;

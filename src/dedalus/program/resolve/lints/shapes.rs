@@ -55,7 +55,7 @@ impl Shapes {
     }
 
     /// Returns the shapes that the variables of a rule may have.
-    pub(crate) fn in_rule(&self, rule: &Rule) -> RuleShapes {
+    pub(super) fn in_rule(&self, rule: &Rule) -> RuleShapes {
         let mut shapes = RuleShapes { variables: FxHashSet::default() };
         for atom in &rule.positive {
             for (column, term) in atom.terms.iter().rev().enumerate() {
@@ -85,7 +85,7 @@ pub(super) struct RuleShapes {
 
 impl RuleShapes {
     /// Returns whether the value of an expression may have a shape. `{}` counts as a set.
-    pub(crate) fn may_have(&self, expr: &Expr, shape: CompoundShape) -> bool {
+    pub(super) fn may_have(&self, expr: &Expr, shape: CompoundShape) -> bool {
         match expr {
             Expr::Constant(value) => shape_of(*value) == Some(shape),
             Expr::Variable(variable) => self.variables.contains(&(*variable, shape)),

@@ -16,12 +16,12 @@ pub(super) struct Demand {
 }
 
 impl Demand {
-    pub(crate) fn is_met_by(&self, selection: &Guarantees) -> bool {
+    pub(super) fn is_met_by(&self, selection: &Guarantees) -> bool {
         !self.has_any.is_disjoint(selection) || !self.lacks_any.is_subset(selection)
     }
 
     /// Lets a selection also meet the demand by differing from `selection` in one of `guarantees`.
-    pub(crate) fn allow_changes<'g>(
+    pub(super) fn allow_changes<'g>(
         &mut self,
         guarantees: impl IntoIterator<Item = &'g Guarantee>,
         selection: &Guarantees,

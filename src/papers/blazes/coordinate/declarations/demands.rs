@@ -31,7 +31,7 @@ use verify::Goal;
 const MAX_COMBINED: usize = 6;
 
 /// Returns what any selection has to meet to escape a counterexample of `selection`.
-pub(crate) fn demands_of(
+pub(super) fn demands_of(
     counterexample: &Counterexample,
     selection: &Guarantees,
     candidates: &Candidates,

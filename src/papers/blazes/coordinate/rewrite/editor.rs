@@ -49,7 +49,7 @@ impl<'p> RuleEditor<'p> {
     }
 
     /// Appends the guards to the body of a rule.
-    pub(crate) fn add_guards(&self, rule: &mut Rule, guards: &[SealGuard]) {
+    pub(super) fn add_guards(&self, rule: &mut Rule, guards: &[SealGuard]) {
         let location_column = match self.program.spelling {
             Spelling::Hash => None,
             Spelling::FirstColumn => Some(term_expr(self.ensure_named_location(rule))),
@@ -63,7 +63,7 @@ impl<'p> RuleEditor<'p> {
 
     /// Turns an async rule into a deductive rule at the sender. For example,
     /// `p(#N, X)@async :- q(#L, N, X)` becomes `outbox(#L, N, X) :- q(#L, N, X), everyone(#L, N)`.
-    pub(crate) fn redirect_to_outbox(&self, id: RuleId, rule: &mut Rule, outbox: &str) {
+    pub(super) fn redirect_to_outbox(&self, id: RuleId, rule: &mut Rule, outbox: &str) {
         assert_eq!(self.program.rules[id].kind, RuleKind::Async);
         let here = self.ensure_named_location(rule);
 
@@ -172,7 +172,7 @@ impl<'p> RuleEditor<'p> {
 }
 
 /// Returns a generated expression that consists of one term.
-pub(crate) fn term_expr(term: TermKind) -> Expr {
+pub(super) fn term_expr(term: TermKind) -> Expr {
     Expr { kind: ExprKind::Term(term), span: NOWHERE }
 }
 

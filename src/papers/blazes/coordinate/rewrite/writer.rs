@@ -110,14 +110,14 @@ impl<'p> CoordinationWriter<'p> {
     }
 
     /// Persists the relation that stops a rule of [`Self::send`], if there is one.
-    pub(crate) fn persist_sent(&mut self, relation: &str, columns: &str) {
+    pub(super) fn persist_sent(&mut self, relation: &str, columns: &str) {
         if !resends(self.program) {
             self.persist(relation, columns);
         }
     }
 
     /// Says how often [`Self::send`] sends, for comments.
-    pub(crate) fn frequency(&self) -> &'static str {
+    pub(super) fn frequency(&self) -> &'static str {
         if resends(self.program) { "in every step" } else { "once" }
     }
 
@@ -143,7 +143,7 @@ impl<'p> CoordinationWriter<'p> {
     }
 
     /// Writes a fact that every node has. `suffix` is empty, or a step such as `@1`.
-    pub(crate) fn fact_everywhere(&mut self, relation: &str, columns: &[&str], suffix: &str) {
+    pub(super) fn fact_everywhere(&mut self, relation: &str, columns: &[&str], suffix: &str) {
         match self.program.spelling {
             Spelling::Hash => {
                 let _ = writeln!(self.text, "{relation}({}){suffix};", columns.join(", "));
@@ -169,13 +169,13 @@ impl<'p> CoordinationWriter<'p> {
 
     /// Returns the name of the relation that contains all nodes, at every node. [`Self::finish`]
     /// then defines it.
-    pub(crate) fn everyone(&mut self) -> String {
+    pub(super) fn everyone(&mut self) -> String {
         self.uses_everyone = true;
         self.names.fresh("everyone")
     }
 
     /// Returns the names of the relations that order the nodes. [`Self::finish`] then defines them.
-    pub(crate) fn node_order(&mut self) -> NodeOrder {
+    pub(super) fn node_order(&mut self) -> NodeOrder {
         self.uses_node_order = true;
         NodeOrder {
             first: self.names.fresh("first_node"),

@@ -18,7 +18,7 @@ pub(super) type StreamColumns = BTreeMap<RelationId, Vec<String>>;
 
 /// Names the columns of all streams. Reports `columns` of the wrong length, and seals on unknown
 /// columns.
-pub(crate) fn name_columns(
+pub(super) fn name_columns(
     program: &Program,
     description: &ProgramDescription,
     streams: &[StreamRelation],

@@ -90,7 +90,7 @@ impl<'a> ColumnLineage<'a> {
     }
 
     /// Returns the columns of `input` from which `columns` stem, when a rule reads `relation`.
-    pub(crate) fn trace_back(
+    pub(super) fn trace_back(
         &self,
         relation: RelationId,
         columns: &BTreeSet<usize>,
@@ -102,7 +102,7 @@ impl<'a> ColumnLineage<'a> {
 
     /// Returns, for each column of an output, the columns of `input` from which it stems. The
     /// result is empty if the input does not reach the output.
-    pub(crate) fn output_origins(
+    pub(super) fn output_origins(
         &self,
         output: RelationId,
         input: RelationId,

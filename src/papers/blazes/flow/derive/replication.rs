@@ -143,7 +143,7 @@ impl<'a> NodePlacement<'a> {
     }
 
     /// Returns the nodes at which a component runs: where its rules may read changing relations.
-    pub(crate) fn component_nodes(&self, component: usize) -> Nodes {
+    pub(super) fn component_nodes(&self, component: usize) -> Nodes {
         let mut nodes = Nodes::new();
         for id in self.owners.rules(component) {
             let rule = &self.program.rules[id];

@@ -8,7 +8,7 @@ use dedalus::diagnostic::codes;
 use dedalus::source::Span;
 use std::collections::BTreeMap;
 
-pub(crate) const COMPONENT_HELP: &str =
+pub(super) const COMPONENT_HELP: &str =
     "a component is `Name: { rep: true, paths: [{ from: in, to: out, label: CR }] }`";
 const PATH_HELP: &str =
     "a path is `{ from: in, to: out, label: OW, gate: [column], keeps: [column] }`";
@@ -38,7 +38,7 @@ impl<'n> InterfaceTable<'n> {
 }
 
 /// Reads a component. Paths that cannot be read are reported and left out.
-pub(crate) fn read_component(
+pub(super) fn read_component(
     name: &str,
     node: &YamlNode,
     reader: &mut YamlReader,

@@ -46,7 +46,7 @@ impl<'n> DeclaredStream<'n> {
 
 /// Reads the value of `streams`: a mapping from names to streams, or a list of streams that each
 /// have a `name`.
-pub(crate) fn read_streams<'n>(
+pub(super) fn read_streams<'n>(
     node: &'n YamlNode,
     reader: &mut YamlReader,
 ) -> Vec<DeclaredStream<'n>> {

@@ -27,7 +27,7 @@ pub(super) struct EvidenceView<'a> {
 }
 
 /// Returns the evidence for all labels, which is empty for a graph without a program.
-pub(crate) fn evidence_view<'a>(
+pub(super) fn evidence_view<'a>(
     described: &'a DescribedGraph,
     sources: &'a SourceMap,
     examined: &'a FlowAnswer,
