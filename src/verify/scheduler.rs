@@ -18,6 +18,7 @@ use crate::task::{ProgramArena, Task, TaskEnd};
 pub use explorer::driver::Storage;
 use search::explore::SearchProgress;
 use semantics::budget::{Bound, Budget};
+use semantics::mechanism::Mechanism;
 use std::collections::BTreeMap;
 use tracing::{debug, info, info_span};
 
@@ -233,6 +234,12 @@ impl<'d, 'c: 'd> Scheduler<'d, 'c> {
         debug!(work = self.lead_work, "nothing is left to search, so the last round begins");
         self.clock = WorkClock { work: self.lead_work, has_ended: true };
         self.run_round();
+
+        // Callers take a search for complete unless a limit has ended it.
+        if !self.plan.mechanisms().contains(Mechanism::Search) {
+            let stop_reason = Some(StopReason::Bound(Bound::Transitions));
+            self.known.merge(Evidence { stop_reason, ..Evidence::open(&self.problem.program) });
+        }
     }
 
     /// Lets each job that is due do its share. Returns whether the lead search had a task.
