@@ -82,8 +82,8 @@ impl Settings {
         }
     }
 
-    /// Loads the program for `prove`. Unknown inputs get values, which become the valuation of these
-    /// settings.
+    /// Loads the program for `prove`. Unknown inputs get values, which become the valuation of
+    /// these settings.
     pub fn load_for_proof(&mut self, budget: &Budget) -> Result<LoadedProgram, Error> {
         let user_chose_instance =
             self.instance.is_some() || self.options.nodes.is_some() || self.valuation.is_some();

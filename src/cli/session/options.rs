@@ -258,6 +258,7 @@ impl ProgramOptions {
             symbols: reading.symbols.clone(),
             replaces_events: reading.replaces_events,
             lasting: Vec::new(),
+            fixed: Vec::new(),
             order: reading.network,
             serial: reading.delivery.as_ref().map(|delivery| delivery == "one"),
             drift: reading.drift,

@@ -98,6 +98,9 @@ pub struct ResolveOptions {
     /// snapshots would read them as events in some instances only, and a proof about one reading
     /// would not cover the other.
     pub lasting: Vec<String>,
+    /// Input relations to treat as [fixed](Premises::fixed). The same caller lists those of the
+    /// original, because it removes their facts with a body.
+    pub fixed: Vec<String>,
     /// Whether the caller replaces the input events, as `conform` does with those of a log. An
     /// inferred network must then suit any events.
     pub replaces_events: bool,
@@ -267,7 +270,7 @@ fn build_program(
     let mut types = UserTypes::collect(trees, &constants, diagnostics);
     let mut drafts = Drafts::collect(trees, &constants, &mut types, diagnostics);
     let suggestions = &mut Suggestions::default();
-    declarations::record_events(&mut drafts, &options.lasting, suggestions, diagnostics);
+    declarations::record_inputs(&mut drafts, options, suggestions, diagnostics);
 
     // Rules.
     let mut environment =

@@ -66,12 +66,14 @@ impl BareProgram {
         let needs_location_marker =
             program.spelling == Spelling::Hash && !trees.iter().any(Ast::marks_locations);
         let lasting = lasting_names(program);
+        let fixed = program.premises.fixed.iter();
+        let fixed = fixed.map(|&id| program.relation(id).name.clone()).collect();
         let relations =
             program.relations.iter().map(|relation| (relation.name.clone(), relation.clone()));
         BareProgram {
             sources: loaded.sources.clone(),
             trees,
-            options: resolve::ResolveOptions { nodes: None, lasting, ..options.clone() },
+            options: resolve::ResolveOptions { nodes: None, lasting, fixed, ..options.clone() },
             needs_location_marker,
             input_declarations,
             relations: relations.collect(),

@@ -10,18 +10,17 @@ use crate::syntax::ast::{Declaration, Name};
 use itertools::Itertools;
 use rustc_hash::FxHashSet;
 
-/// Records the `event` declarations and [`ResolveOptions::lasting`], which are needed before the
-/// kinds of relations are known.
-pub(super) fn record_events(
+/// Records the `event` declarations, and what the options say about inputs. Both are needed before
+/// the kinds of relations are known.
+pub(super) fn record_inputs(
     drafts: &mut Drafts<'_>,
-    lasting: &[String],
+    options: &ResolveOptions,
     suggestions: &mut Suggestions,
     diagnostics: &mut Vec<Diagnostic>,
 ) {
     for entry in &mut drafts.relations {
-        if lasting.iter().any(|name| name == entry.name) {
-            entry.has_static_fact = true;
-        }
+        entry.has_static_fact |= options.lasting.iter().any(|name| name == entry.name);
+        entry.is_fixed |= options.fixed.iter().any(|name| name == entry.name);
     }
 
     for declaration in drafts.declarations.clone() {
