@@ -11,6 +11,9 @@ OPTIONS = --locked $$(cat .z3/options)
 # Whole test runs use the profile for a first build. With `PROFILE=dev`, they build incrementally.
 PROFILE ?= demo
 TESTING = $(OPTIONS) --profile $(PROFILE)
+# The longest campaigns. `make test` checks one sample of each, and `make slow` another.
+CAMPAIGNS = what_is_proved_of random_programs::the_explorer_agrees mixed::tools:: declarations::each_plan \
+	keyed::random unknowns::random::all_valuations no_answer_of_a_random_program
 FUZZ = $(CARGO) run $(TESTING) --example fuzz --
 SURVEY = python3 benchmarks/survey/survey.py
 PEERS = benchmarks/peers/target/release
@@ -85,10 +88,10 @@ quick:
 	$(CARGO) test $(OPTIONS) --workspace --test differential -- evaluators:: corpus::
 
 survey: build
-	$(SURVEY) target/release/watershed --recheck $(ROWS)
+	$(SURVEY) target/release/watershed '$(ROWS)' --recheck $(FLAGS)
 
 survey-needs: build
-	$(SURVEY) target/release/watershed --needs
+	$(SURVEY) target/release/watershed '$(ROWS)' --needs
 
 survey-quick:
 	@.ci/setup
@@ -98,6 +101,7 @@ survey-quick:
 slow:
 	@.ci/setup
 	$(CARGO) test $(TESTING) --workspace --no-fail-fast --test golden --test system --test differential -- --ignored
+	WATERSHED_SEED=1000 $(CARGO) test $(TESTING) --workspace --test differential -- $(CAMPAIGNS)
 
 browser:
 	@.ci/setup --browser
@@ -124,7 +128,7 @@ examples:
 test-all: lint
 	@.ci/setup --answer-sets --browser --editors
 	@echo "seed: $(SEED)"
-	$(RANDOMIZED) $(MAKE) --keep-going test slow
+	$(RANDOMIZED) $(CARGO) test $(TESTING) --workspace --no-fail-fast -- --include-ignored
 	$(FUZZ) classify --inputs $$(($(RANDOM_PROGRAMS) * 5)) --seed $(SEED)
 	$(FUZZ) check --inputs $$(($(RANDOM_PROGRAMS) / 2)) --seed $(SEED)
 	$(FUZZ) replay --inputs $$(($(RANDOM_PROGRAMS) / 2)) --seed $(SEED)

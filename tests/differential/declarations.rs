@@ -61,7 +61,7 @@ fn check(seed: u64, tally: &mut Tally) -> Result<(), String> {
 
 #[test]
 fn each_plan_passes_check_and_no_selection_is_cheaper() {
-    let tally = each_seed(seeds::size(90, 2000), check);
+    let tally = each_seed(seeds::size(45, 2000), check);
     tally.share("found").at_least(1, 5);
     tally.share("impossible").at_least(1, 20);
     for keyword in KEYWORDS {

@@ -103,7 +103,7 @@ fn check(protocol: &Protocol, seed: u64, bug: Option<ReductionBug>) -> Result<Ve
 
 #[test]
 fn random_stores_have_the_answers_of_the_reference_search() {
-    let count = seeds::count(seeds::size(300, 3_000));
+    let count = seeds::count(seeds::size(150, 3_000));
     let events_of = |seed| {
         check(&keyed(seed), seed, None).unwrap_or_else(|what| {
             println!("seed {seed}: {what}\n{}", keyed(seed).command());

@@ -9,6 +9,9 @@
     clippy::print_stderr
 )]
 
+// The allocator of the command saves these tests a tenth of their time.
+use allocator as _;
+
 mod answer_sets;
 mod benchmark_families;
 mod confluent_outputs;

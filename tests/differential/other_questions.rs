@@ -258,7 +258,7 @@ fn random_program(seed: u64) -> (String, FaultOptions) {
 
 #[test]
 fn another_question_changes_no_answer_of_a_random_program() {
-    let programs = seeds::range(seeds::count(seeds::size(48, 400))).into_par_iter().map(|seed| {
+    let programs = seeds::range(seeds::count(seeds::size(24, 400))).into_par_iter().map(|seed| {
         let (text, faults) = random_program(seed);
         ask_more(&SourceInput::Text { name: "random.ded".to_string(), text }, faults, seed)
     });

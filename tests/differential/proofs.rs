@@ -277,7 +277,7 @@ fn compare_family(sample: fn(u64) -> Sample, work: u64, kind: &str, share: u64) 
         )
         .map_err(|wrong| format!("seed {seed}: {wrong}"))
     };
-    let results: Result<Vec<_>, String> = parallel_seeds(seeds::size(48, 400)).map(check).collect();
+    let results: Result<Vec<_>, String> = parallel_seeds(seeds::size(24, 400)).map(check).collect();
     let results = results.unwrap_or_else(|wrong| panic!("{wrong}"));
     let mut counts = BTreeMap::new();
     results.iter().flatten().for_each(|&kind| *counts.entry(kind).or_insert(0) += 1);
@@ -304,7 +304,7 @@ fn no_search_refutes_what_is_proved_of_fixed_inputs() {
         let kinds = compare(&with_fixed_inputs(seed)?, RUNS, limits(PROOF_WORK));
         Some(!kinds.unwrap_or_else(|wrong| panic!("seed {seed}: {wrong}")).is_empty())
     };
-    let results: Vec<bool> = parallel_seeds(seeds::size(24, 300)).filter_map(check).collect();
+    let results: Vec<bool> = parallel_seeds(seeds::size(12, 300)).filter_map(check).collect();
     let proved = results.iter().filter(|&&is_proved| is_proved).count();
     println!("{proved} of {} programs have a proof", results.len());
     seeds::share("proved", proved as u64, results.len() as u64).at_least(1, 10);

@@ -41,6 +41,7 @@ use support::generators::model::Model;
 use support::generators::{general, guarded, overwriting, relays, retries, symmetric};
 use support::load::try_program;
 use support::oracles::brute_force::{self, Excess, Explored, Limits, Refused, Ultimate};
+use support::seeds;
 use support::{campaign, seeds};
 use verify::knowledge::{DivergentRuns, KnownStatus};
 use verify::{Evidence, Verdict, datalog_model};
@@ -303,7 +304,7 @@ fn the_definition_counts_copies() {
 
 #[test]
 fn the_explorer_agrees_with_the_definition() {
-    let tally = campaign(300, random, compare_with_the_definition);
+    let tally = campaign(seeds::size(150, 300), random, compare_with_the_definition);
     tally.share("diffluent").at_least(1, 4);
     tally.share("undecided").at_most(1, 1000);
     tally.share("refused as invalid").at_most(1, 50);
@@ -534,7 +535,11 @@ fn what_is_proved_by_meaning_is_confluent() {
 #[cfg(feature = "z3")]
 #[test]
 fn what_is_proved_of_guarded_programs_is_confluent() {
-    let tally = campaign(200, guarded::program, confluence_proofs::what_is_proved_is_confluent);
+    let tally = campaign(
+        seeds::size(100, 200),
+        guarded::program,
+        confluence_proofs::what_is_proved_is_confluent,
+    );
     tally.share("proved, explored to the end").at_least(1, 40);
 }
 

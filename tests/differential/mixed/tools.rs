@@ -127,7 +127,7 @@ fn check_equiv(seed: u64, tally: &mut Tally) -> Result<(), String> {
 
 #[test]
 fn equiv_agrees_with_an_enumeration_of_inputs_and_outcomes() {
-    let tally = each_seed(seeds::size(80, 3000), check_equiv);
+    let tally = each_seed(seeds::size(40, 3000), check_equiv);
     for verdict in ["same", "refines", "different"] {
         tally.share(verdict).at_least(1, 20);
     }
@@ -166,7 +166,7 @@ fn check_table(seed: u64, tally: &mut Tally) -> Result<(), String> {
 
 #[test]
 fn each_column_of_faults_agrees_with_the_enumeration() {
-    let tally = each_seed(seeds::size(30, 1000), check_table);
+    let tally = each_seed(seeds::size(15, 1000), check_table);
     assert!(tally.of("yes").min(tally.of("no")) > 5 * tally.of("open"), "{tally}");
 }
 
@@ -203,7 +203,7 @@ fn check_plan(seed: u64, tally: &mut Tally) -> Result<(), String> {
 
 #[test]
 fn plans_for_programs_with_any_features_pass_check() {
-    let tally = each_seed(seeds::size(80, 2000), check_plan);
+    let tally = each_seed(seeds::size(40, 2000), check_plan);
     tally.share("printed").at_least(1, 10);
     tally.share("impossible").at_least(1, 20);
 }

@@ -264,7 +264,7 @@ fn agrees(claim: Verdict, truth: &Truth) -> bool {
 
 #[test]
 fn all_valuations_of_a_case_have_its_verdict() {
-    let tally = each_seed(60, |seed, tally| {
+    let tally = each_seed(seeds::size(30, 60), |seed, tally| {
         let (text, open) = read(seed);
         compare(&open, seed, tally).map_err(|why| format!("{why}\n{text}"))
     });
