@@ -18,7 +18,7 @@ BASELINE = Path(__file__).resolve().with_name("baseline.tsv")
 ROOT = BASELINE.parents[2]
 
 # Up to these amounts, which take a few milliseconds, a row may grow by any factor.
-SMALL = {"states": 100, "search_work": 10_000, "proof_work": 100_000}
+TINY = {"states": 100, "search_work": 10_000, "proof_work": 100_000}
 
 # CI runs the rows within these amounts, each of which takes about half a second.
 QUICK = {"search_work": 400_000, "proof_work": 1_000_000}
@@ -32,7 +32,7 @@ TIMEOUT_SECONDS = 300
 
 @dataclass
 class Row:
-    """A command, which runs in the root of the repository, with its answer and its counted work."""
+    """A `check` or `prove`, which runs in the root of the repository, with its answer and its counted work."""
 
     command: str
     verdict: str
@@ -40,18 +40,20 @@ class Row:
     states: int = 0
     search_work: int = 0
     proof_work: int = 0
+    decided: int = 0
+    assumptions: int = 0
 
     def is_quick(self):
         return all(getattr(self, measure) <= limit for measure, limit in QUICK.items())
 
     def allowed(self, measure):
-        return max(2 * getattr(self, measure), SMALL[measure])
+        return max(2 * getattr(self, measure), TINY[measure])
 
 
 def read_baseline():
     with BASELINE.open() as file:
         lines = list(csv.reader(file, delimiter="\t", quoting=csv.QUOTE_NONE))
-    return [Row(*cells[:3], *map(int, cells[3:])) for cells in lines[1:]]
+    return [Row(*cells[:3], *map(int, cells[3:])) for cells in lines[1:] if cells]
 
 
 def write_baseline(rows):
@@ -77,7 +79,11 @@ def measure(binary, row, options):
         verdict += " everywhere"
     if any(diagnostic["code"] == DENIED_WARNING for diagnostic in answer["diagnostics"]):
         verdict += " with warnings"
-    return replace(row, verdict=verdict, **{name: answer["statistics"][name] for name in SMALL})
+
+    results = [answer["confluent"], *(goal["holds"] for goal in answer["invariants"])]
+    decided = sum(1 for result in results if result is not None)
+    work = {name: answer["statistics"][name] for name in TINY}
+    return replace(row, verdict=verdict, decided=decided, assumptions=len(answer["assumptions"]), **work)
 
 
 def limits(row):
@@ -91,7 +97,11 @@ def loss(recorded, found):
     """Returns what a row has lost, or None."""
     if found.verdict != recorded.verdict:
         return f"{found.verdict} instead of {recorded.verdict}"
-    for name in SMALL:
+    if found.decided < recorded.decided:
+        return f"{found.decided} decided goals instead of {recorded.decided}"
+    if found.assumptions > recorded.assumptions:
+        return f"{found.assumptions} assumptions instead of {recorded.assumptions}"
+    for name in TINY:
         if getattr(found, name) >= recorded.allowed(name):
             return f"{name} {getattr(found, name):,} instead of {getattr(recorded, name):,}"
     return None
@@ -124,7 +134,7 @@ def survey(row, arguments):
     else:
         found = measure(binary, row, options)
 
-    # Recording accepts other amounts of work, but never another verdict.
+    # Recording accepts other counts, but never another verdict.
     expected = replace(found, verdict=row.verdict) if arguments.record else row
     complaints.append(loss(expected, found))
 
@@ -140,6 +150,8 @@ def survey(row, arguments):
     complaints = [complaint for complaint in complaints if complaint]
     for complaint in complaints:
         print(f"FAILED: {row.command}: {complaint}", flush=True)
+    if not complaints and found != row:
+        print(f"changed: {row.command}", flush=True)
     return found, complaints
 
 
@@ -147,12 +159,13 @@ def parse_arguments():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("binary", type=os.path.abspath)
     parser.add_argument("pattern", nargs="?", default="", help="only the commands that match this regular expression")
-    parser.add_argument("--quick", action="store_true", help="only the small rows, and those that need a mechanism")
+    parser.add_argument("--quick", action="store_true", help="only the quick rows, and those that need a mechanism")
     parser.add_argument("--recheck", action="store_true", help="also check the certificate of each proof")
+    parser.add_argument("--jobs", type=int, default=os.cpu_count(), help="how many rows run at once")
     mode = parser.add_mutually_exclusive_group()
     mode.add_argument("--needs", action="store_true", help="check that each mechanism is needed by its row")
     mode.add_argument("--without", metavar="NAMES", help="switch these mechanisms off in every row")
-    mode.add_argument("--record", action="store_true", help="write today's work into the baseline")
+    mode.add_argument("--record", action="store_true", help="write today's counts into the baseline")
     return parser.parse_args()
 
 
@@ -167,7 +180,7 @@ def main():
     if not rows:
         sys.exit("no row matches")
 
-    with ThreadPoolExecutor(os.cpu_count()) as pool:
+    with ThreadPoolExecutor(arguments.jobs) as pool:
         results = list(pool.map(lambda row: survey(row, arguments), rows))
     passed = {found.command: found for found, complaints in results if not complaints}
     if arguments.record:
