@@ -41,7 +41,6 @@ use support::generators::model::Model;
 use support::generators::{general, guarded, overwriting, relays, retries, symmetric};
 use support::load::try_program;
 use support::oracles::brute_force::{self, Excess, Explored, Limits, Refused, Ultimate};
-use support::seeds;
 use support::{campaign, seeds};
 use verify::knowledge::{DivergentRuns, KnownStatus};
 use verify::{Evidence, Verdict, datalog_model};
