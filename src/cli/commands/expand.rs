@@ -62,7 +62,7 @@ pub(super) fn run(arguments: &ExpandArguments, session: &mut Session) -> Result<
 /// Returns the items of all files, without shorthands and includes.
 fn plain_items(program: &Program, trees: &[Ast]) -> Vec<Item> {
     let is_input =
-        |name: &str| program.relation_named(name).is_some_and(|id| program.is_free_input(id));
+        |name: &str| program.relation_named(name).is_some_and(|id| program.relation(id).is_edb());
     let mut items = Vec::from_iter(output_declaration(program, trees));
     items.extend(promises::desugared_items(trees, is_input));
     items.extend(trees.iter().flat_map(|tree| tree.deferred_facts.clone()));
