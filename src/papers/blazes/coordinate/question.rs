@@ -17,6 +17,7 @@ use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::program::Feature;
 use dedalus::schedule::parse::parse_fact;
 use dedalus::syntax::load::pin_sources;
+use explorer::reduction::Reductions;
 use itertools::Itertools;
 use questions::load::LoadedProgram;
 use questions::series::{SeriesUpdate, SeriesWatcher};
@@ -342,7 +343,10 @@ impl Coordination {
         let rewrites = self.search_rewrites(settings, budget, watch)?;
 
         // If no declarations help, the rules have to change, whether or not we find out how.
-        let is_optional = self.declarations.is_some() && settings.limits.max_transitions.is_none();
+        // But if an option of the user may have cost us a rewrite, we name the limit.
+        let limits = &settings.limits;
+        let has_defaults = limits.max_transitions.is_none() && limits.reductions == Reductions::ALL;
+        let is_optional = self.declarations.is_some() && has_defaults;
         let bound = match (&rewrites.answered.outcome, &rewrites.full) {
             (PlanResult::NotFound(Some(Bound::Transitions | Bound::Copies)), _) if is_optional => {
                 None
