@@ -158,7 +158,7 @@ impl Settings {
     /// Decides the goals for the program's own instance, or for all values of its unknown inputs.
     ///
     /// # Errors
-    /// Fails as [`Self::check`] does after it has read the program.
+    /// Fails as `check` does after it has read the program.
     pub fn decide<'m>(
         &self,
         subject: &'m LoadedProgram,

@@ -179,6 +179,14 @@ impl BareProgram {
             (RelationKind::Static, Some((Time::At(step), _))) => {
                 check_step_of_static_fact(relation, *step, span)
             }
+            // With such a fact, the relation would count as derived, and proofs would not vary it.
+            (RelationKind::Static, None) if relation.normalised => {
+                let message = format!(
+                    "the program gives `{name}` in the first step and keeps it, but this fact has \
+                     no step"
+                );
+                Some(not_an_instance(span, &message).help("write `@1`"))
+            }
             (RelationKind::Event, None) if !self.options.lasting.contains(name) => {
                 let message = format!(
                     "`{name}` is an event relation of the program, \
