@@ -628,6 +628,14 @@ pub struct Atom {
     pub span: Span,
 }
 
+impl Atom {
+    /// Returns whether it is the built-in `node(N)`, if the program is in the hash spelling. Any
+    /// other atom with that name belongs to an ordinary relation.
+    pub fn is_built_in_node(&self) -> bool {
+        self.name.text == "node" && self.location.is_none() && self.arguments.len() == 1
+    }
+}
+
 /// An argument of an atom.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Argument {

@@ -7,7 +7,7 @@
 use crate::read::{LOCATION_MARKER, ReadResult, expand_facts_and_foralls};
 use analysis::analyze;
 use dedalus::diagnostic::{Diagnostic, any_error, codes};
-use dedalus::program::{Program, Relation, RelationKind, Spelling, resolve};
+use dedalus::program::{Program, Relation, RelationId, RelationKind, Spelling, resolve};
 use dedalus::source::{SourceMap, Span};
 use dedalus::syntax::ast::{Ast, Atom, Declaration, Item, ItemKind, Time};
 use dedalus::syntax::expand::{ConstDefinitions, own_node};
@@ -38,8 +38,10 @@ pub struct BareProgram {
     /// Declarations that preserve what the resolver had learned from the removed facts: which
     /// relations exist, and which are event relations.
     input_declarations: String,
-    /// The relations of the program, by name.
+    /// The relations of the program by name, except for the built-in `node`.
     relations: BTreeMap<String, Relation>,
+    /// The result of [`kinds`], which no instance may change.
+    kinds: BTreeMap<String, &'static str>,
 }
 
 impl BareProgram {
@@ -68,8 +70,8 @@ impl BareProgram {
         let lasting = lasting_names(program);
         let fixed = program.premises.fixed.iter();
         let fixed = fixed.map(|&id| program.relation(id).name.clone()).collect();
-        let relations =
-            program.relations.iter().map(|relation| (relation.name.clone(), relation.clone()));
+        let named = program.relations.iter().filter(|relation| !relation.builtin);
+        let relations = named.map(|relation| (relation.name.clone(), relation.clone()));
         BareProgram {
             sources: loaded.sources.clone(),
             trees,
@@ -77,6 +79,7 @@ impl BareProgram {
             needs_location_marker,
             input_declarations,
             relations: relations.collect(),
+            kinds: kinds(program),
         }
     }
 
@@ -108,13 +111,35 @@ impl BareProgram {
         let read = self.read(text, &definitions);
         diagnostics.extend(read.diagnostics);
         if let Some((program, _)) = &read.program {
-            if let Some(broken_assumption) = assumptions::breach_diagnostic(program) {
-                diagnostics.push(broken_assumption);
+            let changed_kind = self.check_kinds(program, Span::new(file, 0, text.len()));
+            if let Some(error) = changed_kind.or_else(|| assumptions::breach_diagnostic(program)) {
+                diagnostics.push(error);
                 return ReadResult::failed(read.sources, diagnostics);
             }
             diagnostics.extend(empty_role_warnings(program));
         }
         ReadResult { diagnostics, ..read }
+    }
+
+    /// Returns an error if a relation has another kind with an instance than in the original.
+    ///
+    /// The resolver infers kinds from facts too, so other facts could change what the rules mean or
+    /// what a proof varies. We compare its results instead of predicting them.
+    fn check_kinds(&self, with_instance: &Program, span: Span) -> Option<Diagnostic> {
+        for (name, kind) in kinds(with_instance) {
+            if let Some(&original) = self.kinds.get(&name)
+                && original != kind
+            {
+                let message =
+                    format!("`{name}` is {original}, but these facts would make it {kind}");
+                let error =
+                    Diagnostic::at(codes::NOT_AN_INSTANCE, span, message, "in this instance");
+                return Some(
+                    error.help("give facts only to inputs, and with `@1` if the program does"),
+                );
+            }
+        }
+        None
     }
 
     fn uses_hash(&self) -> bool {
@@ -146,6 +171,7 @@ impl BareProgram {
     fn check_item(&self, item: &Item) -> Option<Diagnostic> {
         match &item.kind {
             ItemKind::Declaration(Declaration::Nodes(_)) => None,
+            ItemKind::Fact(fact) if self.uses_hash() && fact.atom.is_built_in_node() => None,
             ItemKind::Fact(fact) => self.check_fact(&fact.atom, item.span),
             ItemKind::Declaration(Declaration::Roles(_)) => {
                 let help = "list its nodes and its facts, \
@@ -178,14 +204,6 @@ impl BareProgram {
             }
             (RelationKind::Static, Some((Time::At(step), _))) => {
                 check_step_of_static_fact(relation, *step, span)
-            }
-            // With such a fact, the relation would count as derived, and proofs would not vary it.
-            (RelationKind::Static, None) if relation.normalised => {
-                let message = format!(
-                    "the program gives `{name}` in the first step and keeps it, but this fact has \
-                     no step"
-                );
-                Some(not_an_instance(span, &message).help("write `@1`"))
             }
             (RelationKind::Event, None) if !self.options.lasting.contains(name) => {
                 let message = format!(
@@ -259,15 +277,34 @@ impl BareProgram {
     }
 }
 
+/// Describes where the facts of each named relation come from.
+fn kinds(program: &Program) -> BTreeMap<String, &'static str> {
+    let mut kinds = BTreeMap::new();
+    for (id, relation) in RelationId::enumerate(&program.relations) {
+        let kind = match relation.kind {
+            _ if relation.builtin => continue,
+            _ if program.is_built_in(id) => "built in",
+            _ if relation.observer => "a view of the network",
+            RelationKind::Static => "a static input",
+            RelationKind::Event => "an input event",
+            RelationKind::Idb => "a derived relation",
+        };
+        kinds.insert(relation.name.clone(), kind);
+    }
+    kinds
+}
+
 /// Returns whether an item declares the network, or gives facts of an input relation.
 fn is_part_of_instance(item: &Item, program: &Program) -> bool {
-    let is_input = |name: &str| {
-        program.relations.iter().any(|relation| relation.is_edb() && relation.name == name)
+    let is_input = |atom: &Atom| {
+        let relation = program.relation_named(&atom.name.text);
+        (program.spelling == Spelling::Hash && atom.is_built_in_node())
+            || relation.is_some_and(|id| program.relation(id).is_edb())
     };
     match &item.kind {
         ItemKind::Declaration(Declaration::Nodes(_)) => true,
-        ItemKind::Fact(fact) => is_input(&fact.atom.name.text),
-        _ => item.fact_with_body().is_some_and(|rule| is_input(&rule.head.name.text)),
+        ItemKind::Fact(fact) => is_input(&fact.atom),
+        _ => item.fact_with_body().is_some_and(|rule| is_input(&rule.head)),
     }
 }
 
@@ -275,7 +312,7 @@ fn is_part_of_instance(item: &Item, program: &Program) -> bool {
 fn check_step_of_static_fact(relation: &Relation, step: u64, span: Span) -> Option<Diagnostic> {
     // A normalized relation counts as static because its facts all have `@1` and persist.
     let max_step = if relation.normalised { 1 } else { 0 };
-    if step <= max_step || relation.builtin {
+    if step <= max_step {
         return None;
     }
 

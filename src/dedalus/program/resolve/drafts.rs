@@ -480,10 +480,7 @@ impl<'a> Drafts<'a> {
         let (location, location_span) = self.location_of(atom, constants);
         let columns = atom.arguments.get(location_arguments(self.spelling)..).unwrap_or_default();
 
-        let is_built_in = self.spelling == Spelling::Hash
-            && atom.location.is_none()
-            && atom.name.text == "node"
-            && atom.arguments.len() == 1;
+        let is_built_in = self.spelling == Spelling::Hash && atom.is_built_in_node();
         let namespace = if is_built_in { Namespace::BuiltIn } else { Namespace::User };
         let relation = self.intern(&atom.name, namespace, columns.len());
 
