@@ -38,6 +38,7 @@ pub(super) fn read(
     let Some(generated) = generated else { return };
     move_initial_rules(program, drafts, generated);
     program.premises.between = generated.between.as_ref().and_then(|name| drafts.named(name));
+    diagnostics.extend(second_between(program, drafts));
 
     for ExpandedAssumption { premise, span, head } in &generated.assumptions {
         let rule = head.as_ref().and_then(|head| take_observer_rule(program, drafts, head));
@@ -47,6 +48,16 @@ pub(super) fn read(
         }
     }
     add_lemmas(program, drafts, generated, diagnostics);
+}
+
+/// Returns an error if a lemma reads the `between` of a ring, and a relation has that name too.
+fn second_between(program: &Program, drafts: &Drafts<'_>) -> Option<Diagnostic> {
+    let built_in = program.premises.between?;
+    let other = drafts.named("between").filter(|&id| id != built_in)?;
+    let message = "with `assume ring`, `between` is built in, and only lemmas can read it";
+    let span = drafts.entry(other).span;
+    let error = Diagnostic::at(codes::WRONG_ASSUMPTION, span, message, "has the same name");
+    Some(error.help("rename this relation"))
 }
 
 /// Removes the rule with this generated head from the program.

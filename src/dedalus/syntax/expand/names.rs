@@ -17,8 +17,6 @@ pub struct RelationCatalog {
     /// The number of arguments of each relation. A location that is written with `#` does not
     /// count.
     arities: BTreeMap<String, usize>,
-    /// The relations that have a fact, a rule or a declaration, as opposed to only being read.
-    defined: BTreeSet<String>,
     /// The relations whose last column merges.
     merging: BTreeSet<String>,
     /// Whether the first column of each relation is its location.
@@ -54,13 +52,11 @@ impl RelationCatalog {
 
     fn record_item(&mut self, item: &Item) {
         match &item.kind {
-            ItemKind::Fact(fact) => {
-                self.record_definition(&fact.atom.name, fact.atom.arguments.len())
-            }
+            ItemKind::Fact(fact) => self.record_arity(&fact.atom.name, fact.atom.arguments.len()),
             ItemKind::Rule(rule) => {
                 // A head with `delete` or named columns need not list all columns.
                 if !has_update_syntax(rule) {
-                    self.record_definition(&rule.head.name, rule.head.arguments.len());
+                    self.record_arity(&rule.head.name, rule.head.arguments.len());
                 }
                 for atom in rule.atoms_read() {
                     self.record_arity(&atom.name, atom.arguments.len());
@@ -68,27 +64,18 @@ impl RelationCatalog {
             }
             ItemKind::Declaration(Declaration::Input(inputs)) => {
                 for (name, columns) in inputs {
-                    self.record_definition(name, columns.len());
+                    self.record_arity(name, columns.len());
                 }
             }
             ItemKind::Declaration(Declaration::Table(table)) => {
-                self.record_definition(&table.name, table.keys.len() + table.columns.len());
+                self.record_arity(&table.name, table.keys.len() + table.columns.len());
             }
             ItemKind::Declaration(Declaration::Lattice(lattice)) => {
-                self.record_definition(&lattice.name, lattice.keys.len() + 1);
+                self.record_arity(&lattice.name, lattice.keys.len() + 1);
                 self.merging.insert(lattice.name.text.clone());
             }
             ItemKind::Declaration(_) | ItemKind::Include(_) => {}
         }
-    }
-
-    fn record_definition(&mut self, name: &Name, arity: usize) {
-        self.defined.insert(name.text.clone());
-        self.record_arity(name, arity);
-    }
-
-    pub(super) fn is_defined(&self, name: &str) -> bool {
-        self.defined.contains(name)
     }
 
     /// Records the arity of a relation's first use. The resolver reports uses that disagree.

@@ -242,7 +242,6 @@ impl<'t> Generator<'t> {
     fn redirect_lemma_atom(&mut self, atom: &mut Atom, is_observer: &dyn Fn(&str) -> bool) {
         let name = atom.name.text.as_str();
         if name == "between"
-            && !self.relations.is_defined(name)
             && let Some(ring) = self.ring
         {
             atom.name.text = self.between_relation(ring);
