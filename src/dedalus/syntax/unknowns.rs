@@ -359,10 +359,7 @@ impl Collector {
     fn add_fact(&mut self, fact: &Fact) {
         let atom = &fact.atom;
         // In the hash spelling, `node(a);` adds `a` to the network.
-        let declares_node = !self.first_column
-            && atom.location.is_none()
-            && atom.name.text == "node"
-            && atom.arguments.len() == 1;
+        let declares_node = !self.first_column && atom.is_built_in_node();
 
         if fact.maybe {
             if declares_node {

@@ -41,8 +41,6 @@ impl UsedNames {
 /// locations with `#`.
 pub(crate) fn is_node_fact(program: &Program, atom: &Atom) -> bool {
     program.spelling == Spelling::Hash
-        && atom.name.text == "node"
-        && atom.location.is_none()
-        && atom.arguments.len() == 1
+        && atom.is_built_in_node()
         && program.relations.iter().any(|relation| relation.builtin)
 }

@@ -25,7 +25,7 @@ pub(super) const CASES: [(&str, &str); 39] = [
     ("a resend to another node", "nodes a, b; up(#a); m(#b)@async :- up(#a); got() :- m(); got()@next :- got();"),
     ("to every node, the sender too", "nodes a, b; go(#a)@2; m(#N)@async :- go(#a);"),
     ("a built-in network", "node(a); node(b); go(#a)@1; m(#N, M)@async :- go(#a), node(N), node(M), N != M;"),
-    ("a located relation named node", "nodes a, b; node(#a, b); m(#N)@async :- node(#a, N); p(#L, N) :- node(#L, N);"),
+    ("a located relation named node", "nodes a, b; node(#a, b, 1); m(#N)@async :- node(#a, N, 1); p(#L, N) :- node(#L, N, 1);"),
     ("an addressee outside the network", "nodes a; go()@1; to(a); to(z); m(#N)@async :- go(), to(N); p(X)@next :- to(X), m();"),
     ("a rule at one node", "nodes a, b; up(); p() :- up(#a); q(#b, X) :- up(#b), v(#b, X); v(3);"),
     ("a rule that copies its location", "nodes a, b; up(); at(#L, L) :- up(#L); m(#b, L)@async :- go(#L); go(#a)@1; go(#b)@2;"),

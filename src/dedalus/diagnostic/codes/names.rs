@@ -59,8 +59,8 @@ codes! {
 
     LOCATED_NODE = "E0209", "a location on the built-in `node/1`",
         "`node(P)` is true for every node P, at every node, \
-         so it has no location. `node(#N, P)` is another\n\
-         relation, which nothing derives here.\n\n\
+         so it has no location. A relation of your own\n\
+         with one column needs another name.\n\n\
          wrong:  heard(#P, X)@async :- news(#N, X), node(#N, P);\n\
          right:  heard(#P, X)@async :- news(#N, X), node(P);";
 

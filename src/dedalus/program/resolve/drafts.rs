@@ -621,9 +621,8 @@ fn show_columns(columns: usize) -> String {
 
 fn derived_built_in(head: Span) -> Diagnostic {
     let message = "a rule derives the built-in `node/1`";
-    Diagnostic::at(codes::BUILT_IN_RELATION, head, message, "derived here").help(
-        "`node(N)` is true for every node, at every node; use another name, or write `node(#X, N)`",
-    )
+    Diagnostic::at(codes::BUILT_IN_RELATION, head, message, "derived here")
+        .help("`node(N)` is true for every node, at every node; use another name")
 }
 
 fn misplaced_forall(span: Span) -> Diagnostic {

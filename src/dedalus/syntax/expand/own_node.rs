@@ -123,10 +123,8 @@ fn spell_out_in_rule(rule: &mut Rule) {
         return;
     }
     let fresh = TermKind::Variable(VariableNames::of_rule(rule).fresh("Self"));
-    let is_built_in = |atom: &Atom| {
-        atom.name.text == "node" && atom.location.is_none() && atom.arguments.len() == 1
-    };
-    let atoms = rule.body.iter_mut().flat_map(Literal::atoms_mut).filter(|atom| !is_built_in(atom));
+    let atoms =
+        rule.body.iter_mut().flat_map(Literal::atoms_mut).filter(|atom| !atom.is_built_in_node());
     // This prefers the first atom that names a location.
     let Some(atom) = atoms.min_by_key(|atom| named_location(atom).is_none()) else { return };
 

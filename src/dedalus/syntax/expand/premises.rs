@@ -322,11 +322,10 @@ fn make_location_explicit(rule: &mut Rule) {
     };
 
     for literal in &mut rule.body {
-        if let LiteralKind::Positive(atom) | LiteralKind::Negative(atom) = &mut literal.kind {
-            let is_built_in = atom.name.text == "node" && atom.arguments.len() == 1;
-            if !is_built_in {
-                atom.location = Some(location.clone());
-            }
+        if let LiteralKind::Positive(atom) | LiteralKind::Negative(atom) = &mut literal.kind
+            && !atom.is_built_in_node()
+        {
+            atom.location = Some(location.clone());
         }
     }
 

@@ -632,8 +632,7 @@ impl<'p> ForallWriter<'p> {
 
     /// Returns the relation of an atom, unless it is generated or the built-in `node`.
     fn id(&self, atom: &Atom) -> Option<RelationId> {
-        let is_unary = atom.location.is_none() && atom.arguments.len() == 1;
-        let is_built_in = !self.relations.first_column && atom.name.text == "node" && is_unary;
+        let is_built_in = !self.relations.first_column && atom.is_built_in_node();
         if is_built_in { None } else { self.ids.get(atom.name.text.as_str()).copied() }
     }
 

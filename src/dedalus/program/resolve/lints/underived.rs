@@ -18,6 +18,14 @@ pub(crate) fn check(
     let fault_relations = [molly_crash(drafts), environment.crashed, environment.restarted];
     for id in drafts.ids() {
         let entry = drafts.entry(id);
+        // Generated rules leave out locations, and would confuse it with the built-in relation.
+        let resembles_node =
+            entry.name == "node" && !entry.builtin && drafts.spelling == Spelling::Hash;
+        if resembles_node && entry.arity == 1 {
+            diagnostics.push(located_node(entry.first_read.unwrap_or(entry.span)));
+            continue;
+        }
+
         let Some(span) = entry.first_read else { continue };
         // A persistence rule alone derives nothing.
         let is_derived = entry.first_head.is_some() && !relations[id].normalised;
@@ -26,7 +34,7 @@ pub(crate) fn check(
             continue;
         }
 
-        if entry.name == "node" && entry.arity <= 1 && drafts.spelling == Spelling::Hash {
+        if resembles_node && entry.arity == 0 {
             diagnostics.push(located_node(span));
         } else {
             let warning = always_empty(entry.name, span, drafts.spelling);
@@ -39,6 +47,7 @@ fn located_node(span: Span) -> Diagnostic {
     let message = "the built-in `node(P)` has no location";
     Diagnostic::at(codes::LOCATED_NODE, span, message, "not the built-in")
         .help("write `node(P)`: it is true for every node P, at every node")
+        .help("if you mean a relation of your own, give it another name")
 }
 
 fn always_empty(name: &str, span: Span, spelling: Spelling) -> Diagnostic {
