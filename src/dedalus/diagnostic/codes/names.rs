@@ -60,7 +60,7 @@ codes! {
     LOCATED_NODE = "E0209", "a location on the built-in `node/1`",
         "`node(P)` is true for every node P, at every node, \
          so it has no location. A relation of your own\n\
-         with one column needs another name.\n\n\
+         needs another name if it has one column, or if the program uses both.\n\n\
          wrong:  heard(#P, X)@async :- news(#N, X), node(#N, P);\n\
          right:  heard(#P, X)@async :- news(#N, X), node(P);";
 

@@ -76,7 +76,7 @@ fn the_built_in_node_relation() {
     assert_eq!(findings("node(n)@1;\np(#n, 1);"), [("E0207", 1)]);
     // With a location or another number of columns, `node` is an ordinary relation. The same is
     // true in the first-column spelling.
-    assert_eq!(findings("node(n); node(#n, m, 1); q(#X) :- node(#X, Y, 1), node(X);"), []);
+    assert_eq!(findings("nodes n; node(#n, m, 1); q(#X) :- node(#X, Y, 1);"), []);
     assert_eq!(findings("node(n, m); node(X, Y)@next :- node(X, Y);"), []);
 }
 

@@ -18,11 +18,17 @@ pub(crate) fn check(
     let fault_relations = [molly_crash(drafts), environment.crashed, environment.restarted];
     for id in drafts.ids() {
         let entry = drafts.entry(id);
-        // Generated rules leave out locations, and would confuse it with the built-in relation.
+        // Shorthands and lemmas know relations only by name, and their rules leave out locations.
         let resembles_node =
             entry.name == "node" && !entry.builtin && drafts.spelling == Spelling::Hash;
         if resembles_node && entry.arity == 1 {
             diagnostics.push(located_node(entry.first_read.unwrap_or(entry.span)));
+            continue;
+        }
+        if resembles_node
+            && let Some(built_in) = drafts.relations.iter().find(|other| other.builtin)
+        {
+            diagnostics.push(second_node(entry.span, built_in.span));
             continue;
         }
 
@@ -48,6 +54,13 @@ fn located_node(span: Span) -> Diagnostic {
     Diagnostic::at(codes::LOCATED_NODE, span, message, "not the built-in")
         .help("write `node(P)`: it is true for every node P, at every node")
         .help("if you mean a relation of your own, give it another name")
+}
+
+fn second_node(span: Span, built_in: Span) -> Diagnostic {
+    let message = "two relations are called `node`";
+    Diagnostic::at(codes::LOCATED_NODE, span, message, "not the built-in")
+        .with_label(built_in, "this needs the built-in `node(P)`")
+        .help("give your own relation another name")
 }
 
 fn always_empty(name: &str, span: Span, spelling: Spelling) -> Diagnostic {
