@@ -74,7 +74,7 @@ fn aggregates_stand_in_heads() {
 fn the_built_in_node_relation() {
     assert_eq!(findings("node(n);\nnode(X) :- p(#N, X); p(#n, 1);"), [("E0207", 2)]);
     assert_eq!(findings("node(n)@1;\np(#n, 1);"), [("E0207", 1)]);
-    // With a location or another number of columns, `node` is an ordinary relation. The same is
+    // With another number of columns, `node` is an ordinary relation. The same is
     // true in the first-column spelling.
     assert_eq!(findings("nodes n; node(#n, m, 1); q(#X) :- node(#X, Y, 1);"), []);
     assert_eq!(findings("node(n, m); node(X, Y)@next :- node(X, Y);"), []);
