@@ -75,17 +75,22 @@ fn meaning(inputs: Vec<SourceInput>, options: ResolveOptions, renders: bool) -> 
     let program = case.program;
     let mut goals = BTreeMap::new();
     for goal in case.answer.goals.iter() {
-        let (name, roots) = match goal {
+        let (name, observers) = match goal {
             Goal::Outcome if !program.outputs_declared => continue,
-            Goal::Outcome => ("confluence".to_string(), program.outputs.clone()),
+            Goal::Outcome => ("confluence".to_string(), observers(program, &program.outputs)),
             Goal::Property(index) => {
                 let property = &program.properties[index];
-                (program.show_property(property), vec![property.relation])
+                let mut observers = observers(program, &[property.relation]);
+                // `never` and `reachable` can leave the reading of their own relation open.
+                if !property.kind.is_eventual() {
+                    observers.remove(&program.relation(property.relation).name);
+                }
+                (program.show_property(property), observers)
             }
         };
         let holds = case.answer.goal_status(goal).holds();
         // A second key of a relation has the name of the first.
-        goals.entry(name).or_insert(GoalMeaning { holds, observers: observers(program, &roots) });
+        goals.entry(name).or_insert(GoalMeaning { holds, observers });
     }
     Some(Meaning {
         program: program.clone(),
@@ -96,7 +101,7 @@ fn meaning(inputs: Vec<SourceInput>, options: ResolveOptions, renders: bool) -> 
 
 fn observers(program: &Program, roots: &[RelationId]) -> BTreeSet<String> {
     let is_read = program.cone_of_influence(roots.iter().copied());
-    let read = written_relations(program).filter(|&id| is_read[id] && !roots.contains(&id));
+    let read = written_relations(program).filter(|&id| is_read[id]);
     let observers = read.map(|id| program.relation(id)).filter(|relation| relation.observer);
     observers.map(|relation| relation.name.clone()).collect()
 }

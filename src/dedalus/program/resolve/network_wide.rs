@@ -7,7 +7,7 @@
 //! **Why another question changes no answer.** The reading that a goal selects follows from the
 //! rules on which that goal depends, and from the protocol. No use can overrule another, so a new
 //! declaration either agrees with all earlier uses or is rejected. The only use that selects
-//! nothing is a property for which [both readings agree](Views::is_true_at_some_node).
+//! nothing is a `never` or `reachable` on which [both readings agree](Views::is_true_at_some_node).
 //!
 //! Only the text of the program counts, so an option such as `--compare` never changes what a
 //! property means.
@@ -16,7 +16,7 @@ use super::drafts::{AtomDraft, Drafts, LiteralDraft, LocationTerm, RuleDraft};
 use super::location::BodyLocation;
 use super::occurrences::as_variable;
 use crate::diagnostic::{Diagnostic, codes};
-use crate::program::{Environment, PropertyKind, RelationId, RuleKind, Spelling};
+use crate::program::{Environment, RelationId, RuleKind, Spelling};
 use crate::source::Span;
 use crate::syntax::ast::{Argument, Declaration};
 use crate::syntax::expand::premises;
@@ -115,7 +115,7 @@ impl<'a> Views<'_, 'a> {
             for name in names {
                 let relation = self.drafts.named(&name.text).filter(has_own_rules);
                 let Some(relation) = relation else { continue };
-                if !self.is_true_at_some_node(relation, *kind) {
+                if kind.is_eventual() || !self.is_true_at_some_node(relation) {
                     readers.entry(relation).or_insert(name.span);
                 }
                 worklist.push(relation);
@@ -135,21 +135,17 @@ impl<'a> Views<'_, 'a> {
         readers
     }
 
-    /// Returns whether the relation of a property has a fact in the whole network exactly if it has
-    /// one at some node, like `bad() :- red(#N), blue(#N);`. That is all that the property asks, so
-    /// each node can check it in its own steps, which needs no snapshots.
+    /// Returns whether a relation ever has a fact in the whole network exactly if it ever has one
+    /// at some node, like `bad() :- red(#N), blue(#N);`. That is all that `never` and `reachable`
+    /// ask, so each node can check them in its own steps, which needs no snapshots. `finally` also
+    /// asks *when* there is a fact, and on that the two readings can disagree.
     ///
-    /// The equivalence fails for an aggregate, and for `notin p(#_)`. It also fails for `finally`
-    /// with several rules, because a snapshot can show each body at a different moment. And a rule
-    /// with `self` must not escape the error that it gets as an observer rule.
-    fn is_true_at_some_node(&self, relation: RelationId, kind: PropertyKind) -> bool {
-        let mixes_moments = kind.is_eventual() && self.derivers[relation].len() != 1;
-        !mixes_moments
-            && self.rules(relation).all(|(draft, location)| {
-                selects_one_node(draft, location)
-                    && !is_aggregated(draft)
-                    && draft.own_node.is_none()
-            })
+    /// The equivalence fails for an aggregate, and for `notin p(#_)`. And a rule with `self` must
+    /// not escape the error that it gets as an observer rule.
+    fn is_true_at_some_node(&self, relation: RelationId) -> bool {
+        self.rules(relation).all(|(draft, location)| {
+            selects_one_node(draft, location) && !is_aggregated(draft) && draft.own_node.is_none()
+        })
     }
 
     /// Returns the relations that nodes keep, send or take as inputs.
