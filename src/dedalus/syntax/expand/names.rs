@@ -8,7 +8,7 @@ use crate::source::Span;
 use crate::syntax::ast::{
     Ast, Atom, Declaration, Helper, HelperKind, Item, ItemKind, Name, Rule, all_items,
 };
-use crate::syntax::visit::read::{Part, Visitor, parts};
+use crate::syntax::visit::read::{Part, Visitor};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// What shorthands need to know about the relations of a program.
@@ -34,13 +34,18 @@ impl RelationCatalog {
     /// Collects the relations of a program.
     pub fn collect(trees: &[Ast]) -> Self {
         let mut taken = BTreeSet::new();
-        parts(all_items(trees), |part| {
+        let mut visitor = Visitor(|part| {
             if let Part::Relation(name) = part
                 && !taken.contains(name)
             {
                 taken.insert(name.clone());
             }
         });
+        for tree in trees {
+            // A fact with a body is no longer an item, but proofs and valuations still read it.
+            tree.items.iter().chain(&tree.deferred_facts).for_each(|item| visitor.item(item));
+            tree.facts_with_body.iter().for_each(|rule| visitor.rule(rule));
+        }
 
         let first_column = !trees.iter().any(Ast::marks_locations);
         let mut relations = RelationCatalog { first_column, taken, ..Self::default() };
