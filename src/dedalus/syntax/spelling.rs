@@ -6,7 +6,7 @@
 //! been, it must not come from an unrelated question.
 
 use super::ast::{Ast, Atom, Declaration, Item, ItemKind, Literal, Shorthand, all_items};
-use super::expand::parse_generated;
+use super::expand::{RelationCatalog, parse_generated};
 use crate::diagnostic::{Diagnostic, codes};
 use crate::graph::reachable;
 use crate::source::Span;
@@ -16,6 +16,9 @@ use std::collections::BTreeSet;
 /// The relation of a generated fact whose only purpose is to show the hash spelling. We add one
 /// whenever we remove items that may have been the only ones to show it.
 pub const LOCATION_MARKER: &str = "watershed_located";
+
+/// The relations with which a program asks Molly's question (semantics §5).
+const MOLLYS_GOAL: [&str; 2] = ["pre", "post"];
 
 /// Adds a fact of [`LOCATION_MARKER`] to a rewritten program with a `#`, if it would otherwise be
 /// rejected because it has lost its shorthands.
@@ -121,6 +124,10 @@ fn goal_without_hash(trees: &[Ast]) -> Option<Span> {
     if marked.contains(LOCATION_MARKER) || protocol().filter_map(head).any(is_marked) {
         return None;
     }
+
+    let relations = RelationCatalog::collect(trees);
+    let asks_like_molly =
+        MOLLYS_GOAL.iter().all(|name| relations.arity(name).is_some() && !marked.contains(name));
     let unmarked_goal = all_items(trees).find(|item| match &item.kind {
         ItemKind::Declaration(
             Declaration::Property(_, names)
@@ -134,13 +141,11 @@ fn goal_without_hash(trees: &[Ast]) -> Option<Span> {
         ItemKind::Declaration(Declaration::Lemma(literals)) => {
             !literals.iter().flat_map(Literal::atoms).any(is_marked)
         }
-        // Molly's programs state their goal by the rules of `post`.
-        ItemKind::Rule(rule) => {
-            rule.head.name.text == "post"
-                && derived.contains("pre")
-                && marked.is_disjoint(&["pre", "post"].into())
+        // Molly's programs state their goal with `pre` and `post`.
+        _ => {
+            let mut atoms = head(item).into_iter().chain(body(item));
+            asks_like_molly && atoms.any(|atom| MOLLYS_GOAL.contains(&&*atom.name.text))
         }
-        _ => false,
     });
     unmarked_goal.map(|item| item.span)
 }
