@@ -137,7 +137,9 @@ impl Program {
     /// That memory is part of the node's state, so a waiting loop that adds to it would not return
     /// to its start. The lemma would thus change which runs are `timely` (semantics §2).
     pub fn memory_for_lemma(&self) -> Option<&Rule> {
-        let is_kept = |relation| self.rules_deriving(relation).any(Rule::is_exact_persistence);
+        let is_kept = |id| {
+            self.relation(id).normalised || self.rules_deriving(id).any(Rule::is_exact_persistence)
+        };
         let mut forgetful = self.premises.seen.iter().filter(|&&(_, read)| !is_kept(read));
         forgetful.find_map(|&(helper, _)| self.rules_deriving(helper).next())
     }
