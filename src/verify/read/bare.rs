@@ -369,6 +369,7 @@ pub(super) fn input_declarations(program: &Program, needs_event: impl Fn(&str) -
     for relation in &program.relations {
         let name = &relation.name;
         let is_built_in = relation.builtin
+            || relation.observer
             || program.relation_named(name).is_some_and(|id| program.is_built_in(id));
         // A normalized relation stays known through its persistence rule.
         if !relation.is_edb() || is_built_in || relation.normalised {

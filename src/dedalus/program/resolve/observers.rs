@@ -245,14 +245,14 @@ fn property_names<'a>(drafts: &Drafts<'a>) -> impl Iterator<Item = &'a str> {
 }
 
 /// Finds Molly's relation `crash(Observer, Node, Time)`, which the fault injector provides. It
-/// exists in the first-column spelling only, and has no rules or facts.
+/// exists in the first-column spelling only, unless the program says where its facts come from.
 pub(super) fn molly_crash(drafts: &Drafts<'_>) -> Option<RelationId> {
     if drafts.spelling != Spelling::FirstColumn {
         return None;
     }
     drafts.named("crash").filter(|&id| {
         let entry = drafts.entry(id);
-        entry.arity == 2 && entry.first_head.is_none() && entry.first_fact.is_none()
+        entry.arity == 2 && entry.first_head.is_none() && entry.given_at().is_none()
     })
 }
 
