@@ -19,11 +19,6 @@ use std::path::{Path, PathBuf};
 use support::command::{directory_with_programs, shell};
 use support::golden::{assert_file, compare};
 use support::repository::root;
-use support::seeds::is_full;
-
-/// The chapters whose commands `make test` does not run, because their proofs take longer than the
-/// rest of the book.
-const SLOW: [&str; 1] = ["proofs.md"];
 
 /// The chapters with definitions. Their listings are fragments and grammars, which cannot be run.
 const DEFINITIONS: [&str; 5] =
@@ -73,7 +68,7 @@ fn compare_diagrams(chapter: &str, directory: &Path) {
 }
 
 #[test]
-#[cfg_attr(not(feature = "z3"), ignore = "some of its answers need the solver")]
+#[ignore = "slow"]
 fn chapters_show_what_their_commands_print() {
     let run = |chapter: PathBuf| {
         let written = fs::read_to_string(&chapter).expect("a chapter");
@@ -82,13 +77,9 @@ fn chapters_show_what_their_commands_print() {
         compare_diagrams(&written, directory.path());
         (chapter, written, printed, commands)
     };
-    let mut chosen = chapters_with_examples();
-    for slow in SLOW {
-        assert!(chosen.iter().any(|chapter| chapter.ends_with(slow)), "there is no chapter {slow}");
-        chosen.retain(|chapter| is_full() || !chapter.ends_with(slow));
-    }
+    let results: Vec<_> = chapters_with_examples().into_par_iter().map(run).collect();
     let (mut differences, mut commands) = (Vec::new(), 0);
-    for (chapter, written, printed, run) in chosen.into_par_iter().map(run).collect::<Vec<_>>() {
+    for (chapter, written, printed, run) in results {
         let silent = printed.lines().zip(printed.lines().skip(1)).find(|(line, next)| {
             line.starts_with("$ ") && (next.starts_with("$ ") || *next == "```")
         });

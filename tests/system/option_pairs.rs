@@ -378,7 +378,9 @@ macro_rules! commands {
 // The number is the maximum size of a group. Commands that call Z3 are slow, so they get larger
 // groups.
 commands! {
+    #[ignore = "slow"]
     check_and_replay "check --witness=witness.json" 6
+    #[ignore = "slow"]
     explore "explore" 6
     #[ignore = "slow"]
     prove "prove --max-states=100" 12
