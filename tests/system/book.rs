@@ -19,6 +19,7 @@ use std::path::{Path, PathBuf};
 use support::command::{directory_with_programs, shell};
 use support::golden::{assert_file, compare};
 use support::repository::root;
+use support::seeds::is_full;
 
 /// The chapters with definitions. Their listings are fragments and grammars, which cannot be run.
 const DEFINITIONS: [&str; 5] =
