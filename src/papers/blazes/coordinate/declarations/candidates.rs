@@ -63,7 +63,7 @@ impl Candidates {
         for (short, long) in iproduct!(&timers, &timers).filter(|(short, long)| short != long) {
             all.insert(Guarantee::Shorter(short.clone(), long.clone()));
         }
-        if !timers.is_empty() && program.memory_for_lemma().is_none() {
+        if !timers.is_empty() {
             all.insert(Guarantee::Timely);
         }
         if program.has(Feature::Restarts) {
