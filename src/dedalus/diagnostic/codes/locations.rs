@@ -52,7 +52,7 @@ codes! {
          right:  post(N, M) :- log(N, M), notin crash(N, N, _);";
 
     OBSERVED_OUTPUT = "E0307", "an output that observer rules derive",
-        "`output`, `choice` and `converge` need a relation that each node computes, \
+        "`output`, `choice`, `converge` and `seal` need a relation that each node computes, \
          whereas history, and a rule that\n\
          reads several nodes, describe the whole network. \
          Only `never`, `finally` and `reachable` can ask about those.\n\n\

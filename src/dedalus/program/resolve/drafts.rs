@@ -298,6 +298,14 @@ impl<'a> Drafts<'a> {
         (0..self.relations.len() as u32).map(RelationId)
     }
 
+    /// Iterates over the rules with which the protocol keeps or sends a fact. Those that only
+    /// remember something for a seal or a lemma do not count, so no question adds to them.
+    pub(super) fn acting_rules(&self) -> impl Iterator<Item = &RuleDraft<'a>> {
+        self.rules.iter().filter(|rule| {
+            rule.kind != RuleKind::Deductive && !self.entry(rule.head.relation).checks_declaration
+        })
+    }
+
     pub(super) fn entry(&self, id: RelationId) -> &RelationEntry<'a> {
         &self.relations[id]
     }

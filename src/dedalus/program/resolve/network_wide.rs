@@ -152,10 +152,8 @@ impl<'a> Views<'_, 'a> {
     fn uses_by_protocol(&self) -> Vec<(RelationId, LocalUse)> {
         let description = "this rule of the protocol";
         let mut uses = Vec::new();
-        for draft in self.drafts.rules.iter().filter(|draft| draft.kind != RuleKind::Deductive) {
-            if !self.drafts.entry(draft.head.relation).checks_declaration {
-                uses.push((draft.head.relation, LocalUse { span: draft.span, description }));
-            }
+        for draft in self.drafts.acting_rules() {
+            uses.push((draft.head.relation, LocalUse { span: draft.span, description }));
         }
         for input in &self.environment.inputs {
             uses.push((input.relation, LocalUse { span: input.span, description }));

@@ -144,6 +144,7 @@ pub(super) fn assign_roles<'a>(
     graph.spread_observers(drafts, network_wide, &mut roles);
 
     reject_mixed_relations(drafts, &roles, &graph, diagnostics);
+    reject_sealed_observers(drafts, &roles, diagnostics);
     roles
 }
 
@@ -169,8 +170,7 @@ impl RuleGraph {
     /// Returns for each needed relation the position of a rule that makes it needed.
     fn needed_relations(&self, drafts: &Drafts<'_>) -> Vec<Option<Span>> {
         let mut needed_by = vec![None; drafts.relations.len()];
-        let mut queue: VecDeque<_> =
-            drafts.rules.iter().filter(|rule| rule.kind != RuleKind::Deductive).collect();
+        let mut queue: VecDeque<_> = drafts.acting_rules().collect();
         while let Some(reader) = queue.pop_front() {
             for relation in reader.atoms().map(|atom| atom.relation) {
                 if needed_by[relation].is_some() {
@@ -432,6 +432,33 @@ fn reject_mixed_relations(
                 diagnostics.push(mixed_relation(name, draft, observer_head));
                 draft.is_valid = false;
             }
+        }
+    }
+}
+
+/// Reports each seal that reads an observer relation. A node checks a seal by remembering its
+/// facts, which makes these the only rules of a node that can still read such a relation.
+fn reject_sealed_observers(
+    drafts: &mut Drafts<'_>,
+    roles: &Roles,
+    diagnostics: &mut Vec<Diagnostic>,
+) {
+    for index in 0..drafts.rules.len() {
+        let draft = &drafts.rules[index];
+        if roles.rules[index] != RuleRole::Operational || !draft.is_valid {
+            continue;
+        }
+        let Some(atom) = draft.atoms().find(|atom| roles.is_observer[atom.relation]) else {
+            continue;
+        };
+
+        let name = drafts.entry(atom.relation).name;
+        let message = format!("observer rules derive `{name}`, so a seal cannot read it");
+        let seal = draft.span;
+        let error = Diagnostic::at(codes::OBSERVED_OUTPUT, seal, message, "checked at each node");
+        diagnostics.push(error.help("name the relations that its rules read instead"));
+        for generated in drafts.rules.iter_mut().filter(|rule| rule.span == seal) {
+            generated.is_valid = false;
         }
     }
 }

@@ -80,6 +80,7 @@ impl Promises {
                     for name in [&promise.relation, condition] {
                         if let Some(id) = drafts.named(&name.text)
                             && !is_grow_only[id]
+                            && !relations[id].observer
                         {
                             diagnostics.push(not_grow_only(name));
                         }

@@ -41,10 +41,11 @@ pub(crate) fn fill_in_locations<'a>(
             RuleRole::Observer => locator.locate_observer_rule(draft, location),
         }
         locator.set_dummy_locations(draft, &mut errors);
-        if !errors.is_empty() {
+        // In a rule that was rejected already, these errors would only follow from the first.
+        if draft.is_valid && !errors.is_empty() {
             draft.is_valid = false;
+            diagnostics.extend(errors);
         }
-        diagnostics.extend(errors);
         if spelling == Spelling::Hash && role == RuleRole::Observer {
             diagnostics.extend(negated_everywhere(draft, location));
         }
