@@ -41,11 +41,10 @@ pub(crate) fn fill_in_locations<'a>(
             RuleRole::Observer => locator.locate_observer_rule(draft, location),
         }
         locator.set_dummy_locations(draft, &mut errors);
-        // In a rule that was rejected already, these errors would only follow from the first.
-        if draft.is_valid && !errors.is_empty() {
+        if !errors.is_empty() {
             draft.is_valid = false;
-            diagnostics.extend(errors);
         }
+        diagnostics.extend(errors);
         if spelling == Spelling::Hash && role == RuleRole::Observer {
             diagnostics.extend(negated_everywhere(draft, location));
         }
@@ -148,10 +147,14 @@ impl Locator<'_> {
         let is_hash = self.spelling == Spelling::Hash;
         if is_hash && self.lacks_default_node(draft, location) {
             // Any node will do if all nodes have the same facts of the relation, which
-            // `ambiguous_locations` checks once the facts are known.
+            // `ambiguous_locations` checks once the facts are known, unless the rule has an error.
+            let is_valid = draft.is_valid;
             for atom in atoms_mut(draft) {
-                if self.omits_location(atom) {
-                    atom.location = LocationTerm::Anonymous;
+                if !self.omits_location(atom) {
+                    continue;
+                }
+                atom.location = LocationTerm::Anonymous;
+                if is_valid {
                     self.environment.anywhere.push((atom.relation, atom.span));
                 }
             }
