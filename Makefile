@@ -101,6 +101,7 @@ survey-quick:
 slow:
 	@.ci/setup
 	$(CARGO) test $(TESTING) --workspace --no-fail-fast --test golden --test system --test differential -- --ignored
+	$(CARGO) test $(TESTING) --workspace --lib
 	WATERSHED_SEED=1000 $(CARGO) test $(TESTING) --workspace --test differential -- $(CAMPAIGNS)
 
 browser:
@@ -129,6 +130,7 @@ test-all: lint
 	@.ci/setup --answer-sets --browser --editors
 	@echo "seed: $(SEED)"
 	$(RANDOMIZED) $(CARGO) test $(TESTING) --workspace --no-fail-fast -- --include-ignored
+	$(CARGO) test $(TESTING) --workspace --lib
 	$(FUZZ) classify --inputs $$(($(RANDOM_PROGRAMS) * 5)) --seed $(SEED)
 	$(FUZZ) check --inputs $$(($(RANDOM_PROGRAMS) / 2)) --seed $(SEED)
 	$(FUZZ) replay --inputs $$(($(RANDOM_PROGRAMS) / 2)) --seed $(SEED)
