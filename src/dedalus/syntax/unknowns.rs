@@ -9,6 +9,7 @@ use super::ast::{
     Argument, Assumption, Ast, Atom, BinaryOperator, Comparator, Declaration, Expr, ExprKind, Fact,
     Item, ItemKind, LiteralKind, TermKind, Time, all_items,
 };
+use super::expand::{ConstDefinitions, DeclaredRole};
 use super::visit::{change, read};
 use crate::diagnostic::{Diagnostic, codes};
 use crate::source::Span;
@@ -50,6 +51,7 @@ impl Unknowns {
     pub fn collect(trees: &[Ast]) -> (Self, Vec<Diagnostic>) {
         let mut collector = Collector {
             first_column: !trees.iter().any(Ast::marks_locations),
+            roles: ConstDefinitions::of(trees).roles,
             unknowns: Unknowns::default(),
             names: BTreeSet::new(),
             diagnostics: Vec::new(),
@@ -349,6 +351,7 @@ impl From<&Constant> for Scalar {
 struct Collector {
     /// Whether the first column of each relation is its location.
     first_column: bool,
+    roles: Vec<DeclaredRole>,
     unknowns: Unknowns,
     /// The names in `unknowns.constants`, for fast lookup.
     names: BTreeSet<String>,
@@ -361,11 +364,18 @@ impl Collector {
         // In the hash spelling, `node(a);` adds `a` to the network.
         let declares_node = !self.first_column && atom.is_built_in_node();
 
+        // A proof takes the roles from one valuation, so they must be the same in all.
+        let describes_network =
+            declares_node || self.roles.iter().any(|role| role.name.text == atom.name.text);
+
+        if describes_network && (fact.maybe || atom.arguments.iter().any(Argument::is_unknown)) {
+            let message = format!("`{}` describes the network, so it cannot be unknown", atom.name);
+            let error =
+                Diagnostic::at(codes::MISPLACED_UNKNOWN, atom.span, message, "must be given");
+            self.diagnostics.push(error.help("give the unknown fact to another relation"));
+        }
+
         if fact.maybe {
-            if declares_node {
-                let message = "a `node` fact cannot be `maybe`, because the network is known";
-                self.report(atom.span, message, "must be given");
-            }
             if !matches!(atom.time, None | Some((Time::At(_), _))) {
                 // The resolver reports the wrong suffix.
                 return;
@@ -381,8 +391,7 @@ impl Collector {
         for (column, argument) in atom.arguments.iter().enumerate() {
             let Argument::Expr(expr) = argument else { continue };
             if let ExprKind::Term(TermKind::Unknown(name)) = &expr.kind {
-                let is_node = declares_node || (self.first_column && column == 0);
-                if is_node {
+                if self.first_column && column == 0 {
                     self.report_unknown_location(expr.span);
                 } else if self.names.insert(name.clone()) {
                     self.unknowns.constants.push((name.clone(), expr.span));

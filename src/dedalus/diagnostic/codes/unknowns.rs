@@ -5,7 +5,7 @@
 codes! {
     MISPLACED_UNKNOWN = "E1201", "a misplaced unknown constant",
         "An unknown constant `?v` is the whole value of a column in a fact. \
-         It cannot be a location, because the\n\
+         It cannot be a location or a member of a role, because the\n\
          network is known. Rules compute with variables instead. \
          State what is known about an unknown constant\n\
          with `assume`.\n\n\
