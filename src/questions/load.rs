@@ -8,6 +8,7 @@ use crate::limits::faulty_without_faults;
 use crate::prove::question::choose_values;
 use crate::{Error, Settings};
 use dedalus::diagnostic::{Diagnostic, codes};
+use dedalus::program::{Key, Program, Promise};
 use semantics::assumptions;
 use semantics::budget::Budget;
 use verify::read::bare::BareProgram;
@@ -84,7 +85,20 @@ impl Settings {
 
     /// Loads the program for `prove`. Unknown inputs get values, which become the valuation of
     /// these settings.
+    ///
+    /// # Errors
+    /// Fails if the instance breaks the key of an input. A proof assumes such keys, and only the
+    /// instance shows that its assumptions have a model.
     pub fn load_for_proof(&mut self, budget: &Budget) -> Result<LoadedProgram, Error> {
+        let subject = self.load_with_values(budget)?;
+        let Model { sources, program, .. } = &subject.model;
+        match program.broken_key() {
+            Some(key) => Err(Error::new(sources, [broken_key(program, key)])),
+            None => Ok(subject),
+        }
+    }
+
+    fn load_with_values(&mut self, budget: &Budget) -> Result<LoadedProgram, Error> {
         let user_chose_instance =
             self.instance.is_some() || self.options.nodes.is_some() || self.valuation.is_some();
         if user_chose_instance {
@@ -172,4 +186,15 @@ fn with_valuation(mut read: ReadResult, text: &str) -> ReadResult {
         closed.diagnostics = vec![error];
     }
     ReadResult { diagnostics: [read.diagnostics, closed.diagnostics].concat(), ..closed }
+}
+
+fn broken_key(program: &Program, key: &Key) -> Diagnostic {
+    let mut properties = program.properties.iter();
+    let declared = properties.find(|property| property.promise == Some(Promise::Key(key.relation)));
+    let span = declared.expect("each key has a property").span;
+
+    let name = &program.relation(key.relation).name;
+    let message = format!("the instance violates an assumption: its facts break a key of `{name}`");
+    Diagnostic::at(codes::ASSUMPTION_BROKEN, span, message, "`prove` assumes the keys of inputs")
+        .help("change the facts or the key; `watershed check` shows the facts that break it")
 }

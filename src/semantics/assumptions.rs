@@ -13,7 +13,7 @@ use std::collections::BTreeSet;
 /// Returns whether the answers about all instances leave this one out, because it breaks an
 /// assumption or the key of an input.
 pub fn is_excluded(program: &Program) -> bool {
-    program.breaks_key() || breach_diagnostic(program).is_some()
+    program.broken_key().is_some() || breach_diagnostic(program).is_some()
 }
 
 /// Why an instance does not satisfy an assumption.

@@ -165,11 +165,11 @@ impl Program {
         matches!(property.promise, Some(Promise::Key(_))) && keys.all(|key| key.is_implicit)
     }
 
-    /// Returns whether input facts break a declared key. That of a free input is an assumption, so
-    /// answers about all instances leave such an instance out.
-    pub fn breaks_key(&self) -> bool {
+    /// Returns a key of a free input that the given facts break. Such a key is an assumption, so
+    /// answers about all instances leave this instance out.
+    pub fn broken_key(&self) -> Option<&Key> {
         let mut input_keys = self.keys.iter().filter(|key| self.is_free_input(key.relation));
-        input_keys.any(|key| self.given_facts_break(key))
+        input_keys.find(|key| self.given_facts_break(key))
     }
 
     /// Returns whether some step of some node is given two facts that agree on the key.

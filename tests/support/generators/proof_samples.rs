@@ -52,7 +52,7 @@ impl Sample {
         let (program, analysis) = Source::text(&text).with_faults(faults.clone()).read().program?;
         let text = format!("{text}\n// {faults:?}");
         let properties = (0..program.properties.len()).collect();
-        (!program.breaks_key()).then_some(Sample {
+        program.broken_key().is_none().then_some(Sample {
             text,
             program,
             analysis,

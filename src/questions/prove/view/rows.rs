@@ -207,9 +207,6 @@ fn own_instance_rows(proof: &ProveCase<'_>) -> Vec<LabeledRow> {
     if let Some(values) = proof.valuation {
         rows.push(LabeledRow::new("values", values));
     }
-    if proof.program.breaks_key() {
-        rows.push(LabeledRow::new("this input", "left out, because its facts break a `key`"));
-    }
     rows
 }
 
