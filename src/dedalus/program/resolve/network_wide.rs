@@ -5,9 +5,10 @@
 //! selects a reading, and if two uses disagree, the program has an error.
 //!
 //! **Why another question changes no answer.** The reading that a goal selects follows from the
-//! rules on which that goal depends, and from the protocol. No use can overrule another, so a new
-//! declaration either agrees with all earlier uses or is rejected. The only use that selects
-//! nothing is a `never` or `reachable` on which [both readings agree](Views::is_true_at_some_node).
+//! rules on which that goal depends, and from nothing else. No use can overrule another, not even
+//! one by the protocol, so a new reader either agrees with all earlier uses or is rejected. The
+//! only use that selects nothing is a `never` or `reachable` on which
+//! [both readings agree](Views::is_true_at_some_node).
 //!
 //! Only the text of the program counts, so an option such as `--compare` never changes what a
 //! property means.
@@ -49,12 +50,11 @@ impl<'a> Views<'_, 'a> {
         if self.drafts.spelling == Spelling::FirstColumn {
             return Vec::new();
         }
-        let protocol = self.with_dependencies(self.uses_by_protocol());
-        let others = self.with_dependencies(self.other_local_uses());
+        let local_uses = self.with_dependencies(self.local_uses());
 
         let mut views = Vec::new();
-        for (view, reader) in self.read_across_network(&protocol) {
-            match protocol.get(&view).or(others.get(&view)) {
+        for (view, reader) in self.read_across_network() {
+            match local_uses.get(&view) {
                 Some(local) => diagnostics.push(self.two_readings(view, reader, local)),
                 None => views.push(view),
             }
@@ -74,15 +74,19 @@ impl<'a> Views<'_, 'a> {
         self.rules(relation).flat_map(|(draft, _)| draft.atoms())
     }
 
-    /// Returns whether a node could deduce a relation, and none of its heads has a `#`.
+    /// Returns whether deductive rules alone define a relation, so that it is neither kept, sent,
+    /// nor offered as an input.
+    fn is_view(&self, relation: RelationId) -> bool {
+        self.environment.inputs.iter().all(|input| input.relation != relation)
+            && !self.environment.history.contains(&relation)
+            && self.rules(relation).all(|(draft, _)| draft.kind == RuleKind::Deductive)
+    }
+
+    /// Returns whether a node could deduce a view, and none of its heads has a `#`.
     fn has_plain_heads(&self, relation: RelationId) -> bool {
-        let is_plain = |draft: &RuleDraft<'_>| {
-            draft.kind == RuleKind::Deductive && !draft.head.location.is_written()
-        };
-        let is_input = self.environment.inputs.iter().any(|input| input.relation == relation);
-        !self.is_observer[relation]
-            && !is_input
-            && self.rules(relation).all(|(draft, _)| is_plain(draft))
+        self.is_view(relation)
+            && !self.is_observer[relation]
+            && self.rules(relation).all(|(draft, _)| !draft.head.location.is_written())
     }
 
     /// Returns a rule that gives a view two readings, because only its body names a location.
@@ -97,15 +101,10 @@ impl<'a> Views<'_, 'a> {
     }
 
     /// Returns the views with two readings that properties read without `#`, each with such a
-    /// place. The rules of the `protocol` and of history do not belong to a property.
-    fn read_across_network(
-        &self,
-        protocol: &BTreeMap<RelationId, LocalUse>,
-    ) -> BTreeMap<RelationId, Span> {
-        let has_own_rules = |relation: &RelationId| {
-            !protocol.contains_key(relation)
-                && !self.environment.history.contains(relation)
-                && !self.drafts.entry(*relation).checks_declaration
+    /// place. A property reads through views, and stops at all other relations.
+    fn read_across_network(&self) -> BTreeMap<RelationId, Span> {
+        let reads_through = |relation: &RelationId| {
+            self.is_view(*relation) && !self.drafts.entry(*relation).checks_declaration
         };
 
         let mut readers = BTreeMap::new();
@@ -113,7 +112,7 @@ impl<'a> Views<'_, 'a> {
         for declaration in &self.drafts.declarations {
             let Declaration::Property(kind, names) = declaration else { continue };
             for name in names {
-                let relation = self.drafts.named(&name.text).filter(has_own_rules);
+                let relation = self.drafts.named(&name.text).filter(reads_through);
                 let Some(relation) = relation else { continue };
                 if kind.is_eventual() || !self.is_true_at_some_node(relation) {
                     readers.entry(relation).or_insert(name.span);
@@ -126,7 +125,7 @@ impl<'a> Views<'_, 'a> {
         while let Some(relation) = worklist.pop() {
             for atom in self.atoms_of(relation).filter(|atom| !self.locates_relation(atom)) {
                 readers.entry(atom.relation).or_insert(atom.span);
-                if has_own_rules(&atom.relation) && visited.insert(atom.relation) {
+                if reads_through(&atom.relation) && visited.insert(atom.relation) {
                     worklist.push(atom.relation);
                 }
             }
@@ -148,25 +147,19 @@ impl<'a> Views<'_, 'a> {
         })
     }
 
-    /// Returns the relations that nodes keep, send or take as inputs.
-    fn uses_by_protocol(&self) -> Vec<(RelationId, LocalUse)> {
-        let description = "this rule of the protocol";
-        let mut uses = Vec::new();
-        for draft in self.drafts.acting_rules() {
-            uses.push((draft.head.relation, LocalUse { span: draft.span, description }));
-        }
-        for input in &self.environment.inputs {
-            uses.push((input.relation, LocalUse { span: input.span, description }));
-        }
-        uses
-    }
-
-    /// Returns all other uses that read the steps of single nodes.
-    fn other_local_uses(&self) -> Vec<(RelationId, LocalUse)> {
+    /// Returns the uses that read the steps of single nodes.
+    fn local_uses(&self) -> Vec<(RelationId, LocalUse)> {
         let drafts = self.drafts;
         let mut uses = Vec::new();
         let mut add =
             |relation, span, description| uses.push((relation, LocalUse { span, description }));
+
+        for draft in drafts.acting_rules() {
+            add(draft.head.relation, draft.span, "this rule of the protocol");
+        }
+        for input in &self.environment.inputs {
+            add(input.relation, input.span, "this rule of the protocol");
+        }
 
         for declaration in &drafts.declarations {
             let (Declaration::Output(names) | Declaration::Choice(names)) = declaration else {
