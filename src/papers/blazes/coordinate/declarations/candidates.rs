@@ -63,7 +63,10 @@ impl Candidates {
         for (short, long) in iproduct!(&timers, &timers).filter(|(short, long)| short != long) {
             all.insert(Guarantee::Shorter(short.clone(), long.clone()));
         }
-        if !timers.is_empty() {
+        // `timely` excludes no finite run, so it cannot help an invariant.
+        let judges_fair_runs = program.asks_for_confluence()
+            || program.properties.iter().any(|property| property.kind.is_eventual());
+        if !timers.is_empty() && judges_fair_runs {
             all.insert(Guarantee::Timely);
         }
         if program.has(Feature::Restarts) {
