@@ -73,13 +73,10 @@ fn plain_items(program: &Program, trees: &[Ast]) -> Vec<Item> {
     let checks = program.helpers.iter().copied();
     let checks = checks.filter(|&id| program.helper_kind(id) == Some(HelperKind::Property));
     let is_checked = program.cone_of_influence(checks);
-    let is_protocol = program.protocol_relations();
     for item in &mut items {
         if let ItemKind::Rule(rule) = &item.kind
             && rule.head.time.is_none()
-            && program
-                .relation_named(&rule.head.name.text)
-                .is_some_and(|id| is_checked[id] && !is_protocol[id])
+            && program.relation_named(&rule.head.name.text).is_some_and(|id| is_checked[id])
         {
             questions::rewrite::locate_heads(program, std::slice::from_mut(item));
         }
