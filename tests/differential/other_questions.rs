@@ -75,22 +75,17 @@ fn meaning(inputs: Vec<SourceInput>, options: ResolveOptions, renders: bool) -> 
     let program = case.program;
     let mut goals = BTreeMap::new();
     for goal in case.answer.goals.iter() {
-        let (name, observers) = match goal {
+        let (name, roots) = match goal {
             Goal::Outcome if !program.outputs_declared => continue,
-            Goal::Outcome => ("confluence".to_string(), observers(program, &program.outputs)),
+            Goal::Outcome => ("confluence".to_string(), program.outputs.clone()),
             Goal::Property(index) => {
                 let property = &program.properties[index];
-                let mut observers = observers(program, &[property.relation]);
-                // `never` and `reachable` can leave the reading of their own relation open.
-                if !property.kind.is_eventual() {
-                    observers.remove(&program.relation(property.relation).name);
-                }
-                (program.show_property(property), observers)
+                (program.show_property(property), vec![property.relation])
             }
         };
         let holds = case.answer.goal_status(goal).holds();
         // A second key of a relation has the name of the first.
-        goals.entry(name).or_insert(GoalMeaning { holds, observers });
+        goals.entry(name).or_insert(GoalMeaning { holds, observers: observers(program, &roots) });
     }
     Some(Meaning {
         program: program.clone(),

@@ -71,11 +71,12 @@ codes! {
          right:  never two;   two() :- leader(#M, M), leader(#N, N), M != N;";
 
     TWO_READINGS = "E0309", "a view that is read both across the network and at one node",
-        "A property reads `won() :- leader(#N);` as \"some node leads\", because the head drops \
-         the location. The protocol,\n\
-         an output, a lemma, a history rule or an atom `won(#N)` reads it as \"this node leads\". \
-         One view cannot mean both,\n\
-         so write its location in the head and wherever it is read, or define two views.\n\n\
+        "The rule of a property reads `won() :- leader(#N);` as \"some node leads\", because the \
+         head drops the location.\n\
+         The protocol, an output, a lemma, a history rule, `reachable won` or an atom `won(#N)` \
+         reads it as \"this node leads\".\n\
+         One view cannot mean both, so write its location in the head and wherever it is read, \
+         or define two views.\n\n\
          wrong:  output won; never bad; leader(#a); lost(#b); \
          won() :- leader(#N); bad() :- won(), lost(#M);\n\
          right:  output won; never bad; leader(#a); lost(#b); \

@@ -6,9 +6,11 @@
 //!
 //! **Why another question changes no answer.** The reading that a goal selects follows from the
 //! rules on which that goal depends, and from nothing else. No use can overrule another, not even
-//! one by the protocol, so a new reader either agrees with all earlier uses or is rejected. The
-//! only use that selects nothing is a `never` or `reachable` on which
-//! [both readings agree](Views::is_true_at_some_node).
+//! one by the protocol, so a new reader either agrees with all earlier uses or is rejected.
+//!
+//! No use leaves the choice open, although `never bad; bad() :- red(#N), blue(#N);` seems to mean
+//! the same either way. It does not on a single run, because a snapshot can show a fact before a
+//! step has it.
 //!
 //! Only the text of the program counts, so an option such as `--compare` never changes what a
 //! property means.
@@ -21,7 +23,8 @@ use crate::program::{Environment, RelationId, RuleKind, Spelling};
 use crate::source::Span;
 use crate::syntax::ast::{Argument, Declaration};
 use crate::syntax::expand::premises;
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::btree_map::Entry;
+use std::collections::{BTreeMap, VecDeque};
 
 /// A part of the program that needs each node to have a relation of its own.
 #[derive(Clone, Copy)]
@@ -50,10 +53,26 @@ impl<'a> Views<'_, 'a> {
         if self.drafts.spelling == Spelling::FirstColumn {
             return Vec::new();
         }
-        let local_uses = self.with_dependencies(self.local_uses());
 
+        let mut local_uses = self.local_uses();
+        let mut readers = BTreeMap::new();
+        for (view, span) in self.property_views() {
+            let mut reads = self.read_across_network(view);
+            if self.ambiguous_rule(view).is_some() {
+                if reads.is_empty() && self.is_about_one_node(view) {
+                    local_uses.push((view, LocalUse { span, description: "this property" }));
+                } else {
+                    reads.insert(view, span);
+                }
+            }
+            for (relation, reader) in reads {
+                readers.entry(relation).or_insert(reader);
+            }
+        }
+
+        let local_uses = self.with_dependencies(local_uses);
         let mut views = Vec::new();
-        for (view, reader) in self.read_across_network() {
+        for (view, reader) in readers {
             match local_uses.get(&view) {
                 Some(local) => diagnostics.push(self.two_readings(view, reader, local)),
                 None => views.push(view),
@@ -100,33 +119,39 @@ impl<'a> Views<'_, 'a> {
         atom.location.is_written() && self.has_plain_heads(atom.relation)
     }
 
-    /// Returns the views with two readings that properties read without `#`, each with such a
-    /// place. A property reads through views, and stops at all other relations.
-    fn read_across_network(&self) -> BTreeMap<RelationId, Span> {
-        let reads_through = |relation: &RelationId| {
-            self.is_view(*relation) && !self.drafts.entry(*relation).checks_declaration
-        };
+    /// Returns whether a property that reads a relation also reads the atoms of its rules.
+    fn is_transparent(&self, relation: RelationId) -> bool {
+        self.is_view(relation) && !self.drafts.entry(relation).checks_declaration
+    }
 
-        let mut readers = BTreeMap::new();
-        let mut worklist = Vec::new();
+    /// Returns the views that `never`, `finally` and `reachable` name, each with that place.
+    fn property_views(&self) -> Vec<(RelationId, Span)> {
+        let mut views = Vec::new();
         for declaration in &self.drafts.declarations {
-            let Declaration::Property(kind, names) = declaration else { continue };
+            let Declaration::Property(_, names) = declaration else { continue };
             for name in names {
-                let relation = self.drafts.named(&name.text).filter(reads_through);
-                let Some(relation) = relation else { continue };
-                if kind.is_eventual() || !self.is_true_at_some_node(relation) {
-                    readers.entry(relation).or_insert(name.span);
+                if let Some(relation) = self.drafts.named(&name.text)
+                    && self.is_transparent(relation)
+                {
+                    views.push((relation, name.span));
                 }
-                worklist.push(relation);
             }
         }
+        views
+    }
 
-        let mut visited = BTreeSet::from_iter(worklist.clone());
+    /// Returns the views with two readings that the rules of a property read without `#`, each with
+    /// such an atom.
+    fn read_across_network(&self, property: RelationId) -> BTreeMap<RelationId, Span> {
+        let mut readers = BTreeMap::new();
+        let mut worklist = vec![property];
         while let Some(relation) = worklist.pop() {
             for atom in self.atoms_of(relation).filter(|atom| !self.locates_relation(atom)) {
-                readers.entry(atom.relation).or_insert(atom.span);
-                if reads_through(&atom.relation) && visited.insert(atom.relation) {
-                    worklist.push(atom.relation);
+                if let Entry::Vacant(entry) = readers.entry(atom.relation) {
+                    entry.insert(atom.span);
+                    if self.is_transparent(atom.relation) {
+                        worklist.push(atom.relation);
+                    }
                 }
             }
         }
@@ -134,20 +159,16 @@ impl<'a> Views<'_, 'a> {
         readers
     }
 
-    /// Returns whether a relation ever has a fact in the whole network exactly if it ever has one
-    /// at some node, like `bad() :- red(#N), blue(#N);`. That is all that `never` and `reachable`
-    /// ask, so each node can check them in its own steps, which needs no snapshots. `finally` also
-    /// asks *when* there is a fact, and on that the two readings can disagree.
-    ///
-    /// The equivalence fails for an aggregate, and for `notin p(#_)`. And a rule with `self` must
-    /// not escape the error that it gets as an observer rule.
-    fn is_true_at_some_node(&self, relation: RelationId) -> bool {
-        self.rules(relation).all(|(draft, location)| {
+    /// Returns whether each fact of a view comes from a single node. That is not so with an
+    /// aggregate, or with `notin p(#_)`. And `self` beside another location is probably a mistake,
+    /// which is reported for an observer rule.
+    fn is_about_one_node(&self, view: RelationId) -> bool {
+        self.rules(view).all(|(draft, location)| {
             selects_one_node(draft, location) && !is_aggregated(draft) && draft.own_node.is_none()
         })
     }
 
-    /// Returns the uses that read the steps of single nodes.
+    /// Returns the uses that read the steps of single nodes, other than those by properties.
     fn local_uses(&self) -> Vec<(RelationId, LocalUse)> {
         let drafts = self.drafts;
         let mut uses = Vec::new();
