@@ -26,7 +26,7 @@ fn each_shorthand_stands_for_rules() {
             "output t; table t(k -> v); t(K, 0)@next :- add(#a, K); delete t(K)@next :- drop(K);",
             "output t;\nt(K, V)@next :- t_row(K, V), notin t_deleted(K);\n\
              t(K, V)@next :- t(K, V), notin t_row(K, _), notin t_deleted(K);\n\
-             t_key(K) :- t(K, A), t(K, B), A != B;\nnever t_key;\nt_row(K, 0) :- add(#a, K);\nt_deleted(K) :- drop(K);\n",
+             t_key(K) :- t(K, A), t(K, B), A != B;\nnever t_key;\nt_row(#a, K, 0) :- add(#a, K);\nt_deleted(K) :- drop(K);\n",
         ),
         (
             "never p; key p(K, _); p(K, V) :- q(K, V);",
