@@ -84,6 +84,11 @@ impl ScheduledStep {
     pub fn with_faults(self, faults: Vec<Fault>) -> Self {
         ScheduledStep { faults, ..self }
     }
+
+    /// Returns whether the step receives several messages, or several copies of one.
+    pub fn is_batch(&self) -> bool {
+        self.deliver.len() > 1 || self.deliver.iter().any(|delivered| delivered.copies > 1)
+    }
 }
 
 /// A finite run, or an infinite run that repeats a loop forever (a lasso).

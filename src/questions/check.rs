@@ -1,11 +1,10 @@
 //! Explains the verdict of `check` and `explore`, after [`decide`](crate::decide) has found it.
 //!
-//! Nothing here changes a verdict. [`race`] finds the messages behind a divergence, [`vacuous`]
-//! finds properties that hold for the wrong reason, [`warnings`] chooses what to warn about, and
-//! [`view`] puts the answer into words. A [`CheckCase`] bundles what they need.
+//! Nothing here changes a verdict. [`vacuous`] finds properties that hold for the wrong reason,
+//! [`warnings`] chooses what to warn about, and [`view`] puts the answer into words. A
+//! [`CheckCase`] bundles what they need.
 
 pub mod environment;
-pub mod race;
 mod replicas;
 pub mod sizes;
 pub mod vacuous;
@@ -13,7 +12,6 @@ pub mod view;
 pub mod warnings;
 pub mod wrong_node;
 
-use crate::check::race::MessageRace;
 use crate::check::sizes::SizeSweep;
 use crate::check::vacuous::Vacuity;
 use analysis::Analysis;
@@ -68,9 +66,8 @@ pub struct CheckCase<'a> {
     pub answer: &'a ProblemAnswer,
     /// Whether `--why` asks for all reasons.
     pub in_depth: bool,
-    /// A rule in which message order matters, and the messages that race there. `None` if it was
-    /// not searched or not found.
-    pub race: Option<&'a MessageRace>,
+    /// Whether to mention `--witness` below a counterexample.
+    pub suggests_saving: bool,
     /// The rules that never fire and the limits that runs reach, if they were looked for.
     pub vacuity: Option<&'a Vacuity<'a>>,
     /// Whether a violated property is known to hold with `timely`.
@@ -108,7 +105,7 @@ impl<'a> CheckCase<'a> {
             analysis,
             answer,
             in_depth: false,
-            race: None,
+            suggests_saving: false,
             vacuity: None,
             needs_timely: false,
             instance: None,

@@ -52,7 +52,7 @@ use std::collections::BTreeMap;
 use verify::statistics::SearchStatistics;
 use verify::{Basis, Goal, GoalStatus, Scope, Verdict};
 use witness::file::restrictions::FaultLimitsObject;
-use witness::file::{InvariantObject, WitnessObject};
+use witness::file::{DecisionObject, InvariantObject, WitnessObject};
 
 /// The version of the format of all objects.
 const SCHEMA: u32 = 1;
@@ -372,7 +372,12 @@ fn checked_sizes(case: &CheckCase<'_>) -> Option<SizesObject> {
 pub fn witness(case: &CheckCase<'_>) -> Option<WitnessObject> {
     let witness = case.answer.witness.as_ref()?;
     let [holds, lacks] = &witness.runs;
-    Some(WitnessObject::new(case.program, &witness.fact, [holds, lacks]))
+    let decision =
+        DecisionObject::new(&view::runs::divergence(case.program, case.sources, witness));
+    Some(WitnessObject {
+        decision,
+        ..WitnessObject::new(case.program, &witness.fact, [holds, lacks])
+    })
 }
 
 /// Returns the answer for each property.

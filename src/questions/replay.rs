@@ -28,6 +28,8 @@ pub struct ReplayedSchedule {
     /// The facts that violate a property. The property itself is listed instead if a missing fact
     /// or a generated one violates it.
     pub violations: Vec<String>,
+    /// The properties that the run violates.
+    pub violated: Vec<Property>,
     /// The facts that show `reachable` properties.
     pub reached: Vec<String>,
     /// Why the schedule does not prove the claim.
@@ -62,6 +64,7 @@ pub fn replay_without_claim(
         property: None,
         lasso: None,
         violations: Vec::new(),
+        violated: Vec::new(),
         reached: Vec::new(),
         failure: None,
     };
@@ -112,7 +115,11 @@ impl ReplayedSchedule {
 
         if declared.kind == PropertyKind::Reachable {
             self.reached.extend(violation.facts);
-        } else if violation.facts.is_empty() || program.helpers.contains(&property.relation) {
+            return Ok(());
+        }
+
+        self.violated.push(*declared);
+        if violation.facts.is_empty() || program.helpers.contains(&property.relation) {
             self.violations.push(program.show_property(property));
         } else {
             self.violations.extend(violation.facts);

@@ -2,8 +2,8 @@
 //!
 //! These are the places of the results:
 //!
-//! - `diffluent`: the points of order that the contested fact depends on, or the first place of its
-//!   relation if there are none
+//! - `diffluent`: the rule at which the decision between the runs matters, and the points of order
+//!   that the contested fact depends on, or else the first place of its relation
 //! - `violated` and `unreachable`: the declaration of the property
 //! - an expectation that is not met: its line
 
@@ -12,7 +12,7 @@ use crate::check::sizes::SizeSweep;
 use crate::check::vacuous::unreached;
 use crate::check::view::vacuous::why_unreached;
 use crate::json::{DiagnosticObject, SpanObject, TestedProgram};
-use crate::view::advice;
+use crate::view::{advice, runs};
 use dedalus::diagnostic::Code;
 use dedalus::escape::uri;
 use dedalus::program::Property;
@@ -22,6 +22,7 @@ use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use verify::answer::{ReplayedDivergence, ReplayedViolation};
 use verify::{Basis, Verdict};
+use witness::trace::TraceDecision;
 
 const SCHEMA: &str =
     "https://docs.oasis-open.org/sarif/sarif/v2.1.0/errata01/os/schemas/sarif-schema-2.1.0.json";
@@ -137,7 +138,9 @@ fn divergence_finding(case: &CheckCase<'_>, witness: &ReplayedDivergence) -> Sar
     let CheckCase { program, analysis, sources, .. } = *case;
     let contested = witness.fact.fact.relation;
     let feeds_contested = analysis.dependencies.read_by([contested]);
-    let mut places = Vec::new();
+    let decision = runs::divergence(program, sources, witness).describe_decision();
+    let cause = decision.as_ref().and_then(|decision| decision.cause.as_ref());
+    let mut places = Vec::from_iter(cause.map(|cause| SpanObject::new(sources, cause.rule.span)));
     for point in &analysis.points_of_order {
         let head = program.rules[point.rule].head.relation;
         if feeds_contested[head] {
@@ -149,16 +152,20 @@ fn divergence_finding(case: &CheckCase<'_>, witness: &ReplayedDivergence) -> Sar
     }
 
     let fact = program.show_fact(witness.fact.node, &witness.fact.fact);
-    let [with, without] = &witness.schedules;
+    let [with, without] = witness.schedules.each_ref().map(|schedule| schedule.show(program));
+    let mut sentences = vec![runs::dependence(program, Some(witness))];
+    if let Some(TraceDecision { choices: [a, b], .. }) = &decision {
+        sentences.push(format!("Run A: {a}. Run B: {b}"));
+    }
+    sentences.extend(cause.map(|cause| cause.text.clone()));
+    sentences.push(format!(
+        "{fact} becomes permanently true in the fair run {with}, but not in the fair run {without}"
+    ));
     SarifFinding {
         rule: "diffluent",
         title: "the outcome depends on when messages arrive".to_string(),
         level: "error",
-        message: format!(
-            "{fact} becomes permanently true in the fair run {}, but not in the fair run {}",
-            with.show(program),
-            without.show(program)
-        ),
+        message: sentences.join(". "),
         places,
     }
 }

@@ -11,12 +11,13 @@ pub mod runs;
 pub mod scope;
 
 use crate::check::CheckCase;
+use crate::check::view::named_violations;
 use crate::json::Statistics;
 use analysis::Theorem;
 use analysis::theorem::TheoremGround;
 use dedalus::escape;
 use dedalus::program::{
-    DeliveryOrder, FaultKind, FaultLimits, Feature, Program, Promise, Property, RelationId,
+    DeliveryOrder, FaultKind, FaultLimits, Feature, Program, Property, RelationId,
 };
 use explorer::reduction::Savings;
 use itertools::Itertools;
@@ -50,6 +51,16 @@ pub fn network(program: &Program) -> Option<LabeledRow> {
 /// Returns the rows about how messages arrive and nodes take steps, and about faults. Nothing is
 /// said about defaults.
 pub fn environment(program: &Program) -> Vec<LabeledRow> {
+    [scheduling(program), limits(program)].concat()
+}
+
+/// Returns the rows of [`environment`] about the numbers of inputs and faults.
+pub(crate) fn limits(program: &Program) -> Vec<LabeledRow> {
+    may_row(program).into_iter().chain(faults_row(program)).collect()
+}
+
+/// Returns the other rows of [`environment`].
+pub(crate) fn scheduling(program: &Program) -> Vec<LabeledRow> {
     let mut rows = delivery(program);
     if program.environment.timely {
         rows.push(LabeledRow::new(
@@ -57,9 +68,7 @@ pub fn environment(program: &Program) -> Vec<LabeledRow> {
             "eventually, timers fire only if the system is quiescent or could stay busy forever",
         ));
     }
-    rows.extend(may_row(program));
     rows.extend(must_row(program));
-    rows.extend(faults_row(program));
     rows
 }
 
@@ -275,6 +284,22 @@ pub fn next<'a>(commands: Vec<(String, String)>, steps: &[String]) -> DocumentPa
     DocumentPart::new(NEXT, blocks)
 }
 
+/// Returns the part with the commands that replay runs. These repeat the steps of a trace in
+/// another notation, so they need `--verbose`.
+pub fn replays<'a>(commands: Vec<(String, String)>) -> DocumentPart<'a> {
+    next(commands, &[]).with_visibility(PartVisibility::Verbose)
+}
+
+/// Says how to get at the counterexample of an answer, unless the user already has.
+pub(crate) fn advice_on_saving(case: &CheckCase<'_>) -> Option<String> {
+    let runs = case.answer.violations.len() + 2 * case.answer.witness.iter().len();
+    if runs == 0 || !case.suggests_saving {
+        return None;
+    }
+    let noun = if runs == 1 { "run" } else { "runs" };
+    Some(format!("`--witness FILE` saves the {noun} for `watershed replay`"))
+}
+
 /// Returns the number of states and transitions, the time, and the memory, in one line.
 pub fn statistics(statistics: &Statistics, search: Option<&SearchStatistics>) -> String {
     let mut parts = Vec::new();
@@ -402,6 +427,30 @@ pub fn rows<'a>(name: &'static str, rows: Vec<LabeledRow>) -> DocumentPart<'a> {
     DocumentPart::new(name, if rows.is_empty() { Vec::new() } else { vec![Block::Rows(rows)] })
 }
 
+/// The rows of an answer, divided into its news and the details that need `--verbose`.
+#[derive(Default)]
+pub(crate) struct AnswerRows {
+    news: Vec<LabeledRow>,
+    details: Vec<LabeledRow>,
+}
+
+impl AnswerRows {
+    pub(crate) fn add(&mut self, is_news: bool, rows: impl IntoIterator<Item = LabeledRow>) {
+        let list = if is_news { &mut self.news } else { &mut self.details };
+        list.extend(rows);
+    }
+
+    pub(crate) fn into_parts<'a>(self) -> [DocumentPart<'a>; 2] {
+        let details = rows("answer", self.details).with_visibility(PartVisibility::Verbose);
+        [rows("answer", self.news), details]
+    }
+}
+
+/// Returns whether a goal is the key of a table, which the user has not asked about.
+pub(crate) fn is_implicit_key(program: &Program, goal: Goal) -> bool {
+    goal.property().is_some_and(|index| program.is_implicit_key(&program.properties[index]))
+}
+
 /// Returns a row for each text. Only the first one has the label.
 pub fn labeled(
     label: &'static str,
@@ -420,10 +469,9 @@ pub fn facts(facts: Vec<String>, what: &str) -> Text {
     }
 }
 
-/// Returns a next step if a run violates a lemma.
+/// Returns a next step if only lemmas are violated. Otherwise, the protocol needs a fix first.
 pub(crate) fn advice_on_false_lemma(case: &CheckCase<'_>) -> Option<String> {
-    let mut violated = case.answer.violations.iter().map(|run| &run.property);
-    let lemma = violated.find(|property| property.promise == Some(Promise::Lemma))?;
+    let lemma = named_violations(case).into_iter().find(|property| property.is_lemma())?;
     let name = case.program.show_property(lemma);
     let place = case.sources.file_and_line(lemma.span);
     let mut advice =

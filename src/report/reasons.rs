@@ -4,10 +4,6 @@
 //! *premises*. To print it as a tree, a shared claim is expanded only where it first appears. There
 //! it gets a label such as `(1)`, and later occurrences say `(see 1)`.
 
-mod asynchronous;
-
-pub use asynchronous::brief;
-
 use crate::document::Text;
 use dedalus::program::{Program, RuleKind, Spelling};
 use std::collections::BTreeMap;

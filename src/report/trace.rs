@@ -15,7 +15,9 @@ use crate::wrap::{pad, width_of};
 use lists::{wrap_item, wrap_list};
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
-use witness::trace::{RuleQuote, StepEffectKind, Trace, TraceReason, TraceRow};
+use witness::trace::{
+    RUN_NAMES, RuleQuote, StepEffectKind, Trace, TraceDecision, TraceReason, TraceRow,
+};
 
 /// The number of steps of a run that a page or a picture shows at most.
 pub const MAX_STEPS: usize = 800;
@@ -60,19 +62,46 @@ fn join_lines(lines: Vec<String>) -> String {
     lines.into_iter().map(|line| line + "\n").collect()
 }
 
-fn claim_lines(trace: &Trace, width: usize) -> Vec<String> {
+/// Returns the opening of a trace, wrapped to `width` columns.
+pub fn claim_lines(trace: &Trace, width: usize) -> Vec<String> {
     let mut lines = crate::wrap::wrap(&trace.title, width);
     if let Some(rule) = &trace.rule {
         lines.extend(quote_lines("  ", rule, width));
     }
     lines.extend(wrap_list("  ", &trace.conditions, ";", width));
-    lines.extend(wrap_list("  ", &trace.race, ";", width));
+    if let Some(decision) = &trace.decision {
+        lines.extend(decision_lines(decision, width));
+    }
+    lines.extend(wrap_list("  ", &trace.remarks, "", width));
+    lines
+}
+
+fn decision_lines(decision: &TraceDecision, width: usize) -> Vec<String> {
+    let TraceDecision { choices, outcomes, cause, .. } = decision;
+    let widest = |texts: &[String; 2]| width_of(&texts[0]).max(width_of(&texts[1]));
+    let fits = "  A    ".len() + widest(choices) + widest(outcomes) <= width;
+    let choice_width = if fits { widest(choices) } else { 0 };
+
+    let mut lines = Vec::new();
+    for (run, name) in RUN_NAMES.iter().enumerate() {
+        lines.extend(named_list(
+            &format!("  {name}  "),
+            &choices[run],
+            choice_width,
+            &outcomes[run..=run],
+            width,
+        ));
+    }
+    if let Some(cause) = cause {
+        lines.extend(wrap_item("  ", &format!("{}:", cause.text), width));
+        lines.extend(quote_lines("    ", &cause.rule, width));
+    }
     lines
 }
 
 fn step_lines(trace: &Trace, layout: Layout, style: Style) -> Vec<String> {
     let mut lines = Vec::new();
-    for section in &trace.sections {
+    for section in trace.sections.iter().filter(|section| !section.is_empty()) {
         if !section.title.is_empty() {
             lines.push(style.paint(Tone::Strong, &section.title));
         }
@@ -114,10 +143,14 @@ fn reason_lines(trace: &Trace, layout: Layout, style: Style) -> Vec<String> {
             lines.push(style.paint(Tone::Strong, &line));
         }
         for reason in &topic.reasons {
-            let prefix = format!("  {:>label_width$} ", reason.label);
-            lines.extend(wrap_item(&prefix, &sentence(reason), style.width));
+            let mut prefix = format!("  {:>label_width$} ", reason.label);
+            if !reason.text.is_empty() {
+                lines.extend(wrap_item(&prefix, &sentence(reason), style.width));
+                prefix.clone_from(&quote_indent);
+            }
             for rule in &reason.quoted {
-                lines.extend(quote_lines(&quote_indent, rule, style.width));
+                lines.extend(quote_lines(&prefix, rule, style.width));
+                prefix = " ".repeat(prefix.len());
             }
         }
     }
@@ -186,9 +219,8 @@ impl Layout {
 
     fn row_lines(self, trace: &Trace, row: &TraceRow) -> Vec<String> {
         let Layout { label_width, node_width, trigger_width, line_width } = self;
-        let mark = if row.is_cited { '*' } else { ' ' };
         let node = pad(&trace.nodes[row.node], node_width);
-        let prefix = format!("{mark} {:>label_width$} {node}  ", row.label);
+        let prefix = format!("  {:>label_width$} {node}  ", row.label);
         named_list(&prefix, &row.trigger, trigger_width, &effect_texts(row), line_width)
     }
 }

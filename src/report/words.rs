@@ -1,6 +1,7 @@
 //! Formats lists, facts and numbers for use in sentences.
 
 use dedalus::program::{LocatedFact, Program};
+use witness::trace::spell_fact;
 
 /// Returns a number with its noun: `1 step`, `2 steps`.
 pub fn counted(count: u64, noun: &str) -> String {
@@ -35,7 +36,20 @@ pub fn conjoined(items: &[impl ToString], max: usize) -> String {
     }
 }
 
-/// Returns facts as the program spells them, sorted.
+/// Returns facts in the notation of traces, such as `owner(shard: 1) at a`, sorted.
+pub fn describe_facts<'a>(
+    program: &Program,
+    facts: impl IntoIterator<Item = &'a LocatedFact>,
+) -> Vec<String> {
+    let describe = |LocatedFact { node, fact }: &LocatedFact| {
+        format!("{} at {}", spell_fact(program, fact), program.show_node(*node))
+    };
+    let mut texts: Vec<String> = facts.into_iter().map(describe).collect();
+    texts.sort_unstable();
+    texts
+}
+
+/// Returns facts as programs, schedules and JSON spell them, sorted.
 pub fn show_facts<'a>(
     program: &Program,
     facts: impl IntoIterator<Item = &'a LocatedFact>,

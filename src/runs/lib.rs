@@ -1,20 +1,22 @@
 //! Simulates one fair run of a program until it repeats itself.
 //!
-//! The first steps are [`random`], or come from a [`Chooser`]. Then [`round_robin`] finishes the
-//! run in *rounds*, in which each node in turn receives everything in flight to it. An
-//! [`EventLoop`] does the same for nodes that behave like real code.
+//! The first steps are [`random`], come from a [`Chooser`], or follow [`priorities`]. Then
+//! [`round_robin`] finishes the run in *rounds*, in which each node in turn receives everything in
+//! flight to it. An [`EventLoop`] does the same for nodes that behave like real code.
 //!
 //! Callers that need many short runs take their steps from [`sampling`], which is cheaper.
 
 mod event_loop;
+mod priorities;
 mod random;
 mod round_robin;
 pub mod sampling;
 pub mod shrink;
 
 pub use event_loop::{EventLoop, MAX_STEPS_PER_HANDLER, SendOrder};
+pub use priorities::{Continuation, run_by_priority};
 
-use dedalus::program::{DeliveryOrder, Fact, Feature, NodeId, Program};
+use dedalus::program::{Fact, Feature, NodeId, Program};
 use dedalus::schedule::{Delivered, Schedule, ScheduledStep};
 use semantics::budget::{Bound, Budget};
 use semantics::channels::MessageCopy;
@@ -89,7 +91,10 @@ impl NodeChoices {
         if !self.serial || self.in_flight.is_empty() {
             return vec![ScheduledStep::new(self.node, self.in_flight.clone())];
         }
+        self.deliver_each_copy()
+    }
 
+    fn deliver_each_copy(&self) -> Vec<ScheduledStep> {
         let mut copies = Vec::from_iter(self.queue.iter().map(MessageCopy::delivery));
         for message in self.unordered() {
             for _ in 0..message.copies {
@@ -104,11 +109,16 @@ impl NodeChoices {
         self.in_flight.iter().filter(|message| message.from.is_none())
     }
 
-    /// Returns an idle step, and then one step for each message with all its copies.
+    /// Returns an idle step, and then one step for each message with all its copies. With ordered
+    /// channels, each copy has a step.
     fn deliver_separately(&self) -> Vec<ScheduledStep> {
         if self.serial || self.crashed {
             return self.deliver_together();
         }
+        if !self.queue.is_empty() {
+            return self.deliver_each_copy();
+        }
+
         let mut steps = vec![ScheduledStep::new(self.node, [])];
         for message in &self.in_flight {
             steps.push(ScheduledStep::new(self.node, [message.clone()]));
@@ -124,12 +134,6 @@ pub enum SchedulingChoice {
     Step(ScheduledStep),
     /// Continue in rounds until the run repeats itself.
     Finish,
-    /// Like [`SchedulingChoice::Finish`], but with several steps in each round. Every node takes an
-    /// empty step, and then one step for each message in flight to it, with all copies.
-    ///
-    /// With ordered channels, this is the same as [`SchedulingChoice::Finish`], because the number
-    /// of copies would grow.
-    FinishApart,
     /// End the run here.
     Leave,
 }
@@ -226,10 +230,7 @@ impl<'p> Runner<'p> {
                     Err(StepFailure::End(end)) => return self.into_run(end),
                     Err(StepFailure::Refused(_)) => chooser.refused(),
                 },
-                SchedulingChoice::FinishApart if program.order == DeliveryOrder::Any => {
-                    return round_robin::finish(self, NodeChoices::deliver_separately);
-                }
-                SchedulingChoice::Finish | SchedulingChoice::FinishApart => {
+                SchedulingChoice::Finish => {
                     return round_robin::finish(self, NodeChoices::deliver_together);
                 }
                 SchedulingChoice::Leave => return self.into_run(SimulationEnd::Left),

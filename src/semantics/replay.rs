@@ -123,6 +123,13 @@ impl LassoRun {
         self.ultimate.contains(fact)
     }
 
+    /// Returns the choices that determine the run.
+    pub fn schedule(&self) -> Schedule {
+        let mut stem = Vec::from_iter(self.records.iter().map(StepRecord::scheduled));
+        let cycle = stem.split_off(self.stem);
+        Schedule { stem, cycle }
+    }
+
     /// Returns the ultimate model of the run: the facts of output relations that become permanently
     /// true.
     pub fn ultimate_model(&self, program: &Program) -> BTreeSet<LocatedFact> {

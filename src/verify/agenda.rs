@@ -107,7 +107,7 @@ impl<'d> Agenda<'d> {
             return Some("a rule fails with a runtime error");
         }
 
-        if self.plan.until.stops_at_violation() && known.has_violation() {
+        if self.plan.until.stops_at_violation() && self.ends_at_violation(known) {
             return Some("a property is violated");
         }
         if known.outcome.fails() && self.ends_at_divergence(known) {
@@ -122,6 +122,20 @@ impl<'d> Agenda<'d> {
             return Some("a single step derives too many facts");
         }
         None
+    }
+
+    /// Returns whether a violation is a reason to give up on the other goals. A false lemma is not
+    /// while a property is open, since a bug often breaks both, and the property is what matters.
+    fn ends_at_violation(&self, known: &Knowledge) -> bool {
+        let program = &self.problem.program;
+        let mut required = self.problem.goals.properties.clone();
+        required.retain(|&index| !program.properties[index].is_lemma());
+        let fails = |&index: &usize| known.properties[index].fails();
+        let is_open = |&index: &usize| {
+            known.properties[index].is_open()
+                && !program.is_implicit_key(&program.properties[index])
+        };
+        known.has_violation() && (required.iter().any(fails) || !required.iter().any(is_open))
     }
 
     /// Returns whether a divergence is a reason to give up on the properties that are still open.

@@ -138,7 +138,9 @@ impl ProblemAnswer {
         }
 
         violations.sort_by_key(|violation| {
-            program.properties.iter().position(|property| *property == violation.property)
+            let position =
+                program.properties.iter().position(|property| *property == violation.property);
+            (violation.property.is_lemma(), position)
         });
         let Judgment { verdict, scope, basis } = judge(problem, &known, budget);
         ProblemAnswer {

@@ -6,7 +6,7 @@ pub(crate) mod comparison;
 pub(crate) mod driven;
 pub(crate) mod tolerance;
 
-use crate::{Basis, Bound, Scope, Statistics, Step, Verdict};
+use crate::{Basis, Bound, Decision, Scope, Statistics, Step, Verdict};
 use dedalus::diagnostic::render::render;
 use dedalus::diagnostic::{Diagnostic, Severity};
 use dedalus::program::Program;
@@ -95,6 +95,9 @@ pub struct Divergence {
     pub with: Run,
     /// The run in which it does not.
     pub without: Run,
+    /// The one choice in which the runs differ, and the rule at which it matters. `None` if they
+    /// could not be narrowed that far.
+    pub decision: Option<Decision>,
 }
 
 /// A run that the reference evaluator has replayed.
@@ -229,7 +232,10 @@ impl Answer {
             scope: answer.scope,
             basis: answer.basis,
             properties,
-            divergence: answer.witness.as_ref().map(|witness| Divergence::new(program, witness)),
+            divergence: answer
+                .witness
+                .as_ref()
+                .map(|witness| Divergence::new(program, sources, witness)),
             outcomes: show_models(program, &answer.known.models),
             has_all_outcomes: answer.known.models_complete,
             certain: answer.known.certain.as_ref().map(|certain| show_facts(program, certain)),
@@ -306,13 +312,14 @@ impl PropertyResult {
 }
 
 impl Divergence {
-    fn new(program: &Program, witness: &ReplayedDivergence) -> Self {
+    fn new(program: &Program, sources: &SourceMap, witness: &ReplayedDivergence) -> Self {
         let [schedule_with, schedule_without] = &witness.schedules;
         let [with, without] = &witness.runs;
         Divergence {
             fact: program.show_fact(witness.fact.node, &witness.fact.fact),
             with: Run::new(program, schedule_with, &with.records, with.stem),
             without: Run::new(program, schedule_without, &without.records, without.stem),
+            decision: Decision::new(&questions::view::runs::divergence(program, sources, witness)),
         }
     }
 }

@@ -272,6 +272,7 @@ impl Checker {
             program,
             analysis,
             found: &found,
+            suggests_saving: false,
         };
         let obstacles = obstacles::warnings(&settings.proof_problem(program, analysis)?);
         let warnings = [subject.warnings, obstacles, proof.warnings(&budget)].concat();

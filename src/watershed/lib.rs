@@ -45,4 +45,5 @@ pub use questions::json::Statistics;
 pub use questions::keywords::{EquivVerdict, Survival, ToleranceVerdict};
 pub use semantics::budget::Bound;
 pub use verify::{Basis, Scope, Verdict};
-pub use witness::file::StepObject as Step;
+pub use witness::decision::DecisionKind;
+pub use witness::file::{DecidingRule, DecisionObject as Decision, StepObject as Step};

@@ -4,17 +4,17 @@
 use crate::offers::{StepOffer, faults, offers, step_receiving};
 use crate::reach::current_facts;
 use dedalus::escape::line as visible;
-use dedalus::program::{Fact, Fault, NodeId, Program, Property, PropertyKind, RelationKind};
-use dedalus::schedule::{ScheduledStep, show_input, show_message};
+use dedalus::program::{Fault, NodeId, Program, Property, PropertyKind};
+use dedalus::schedule::ScheduledStep;
 use dedalus::source::SourceMap;
-use itertools::Itertools as _;
+
 use maud::{Markup, html};
-use report::reasons::brief;
-use report::words::{counted, listed, show_facts};
+use report::trace::page::effects;
+use report::words::{counted, listed};
 use semantics::eval::EvalError;
-use semantics::snapshot::located;
+
 use semantics::{Simulation, StepError, StepRecord};
-use witness::why::Explainer;
+use witness::trace::{ExplainedFact, Inspector, RecordedRun, spell_fact};
 
 /// The maximum number of facts or messages in a list.
 pub(crate) const MAX_LISTED: usize = 200;
@@ -25,9 +25,6 @@ const MAX_PREVIEWS: usize = 16;
 /// The maximum number of facts that are listed for a violated invariant.
 const MAX_VIOLATIONS: usize = 8;
 
-/// The maximum number of facts for each kind of change in a preview.
-const MAX_CHANGES: usize = 3;
-
 /// Returns the state of a simulation that has taken the steps in `records`.
 pub(crate) fn show(
     simulation: &mut Simulation<'_>,
@@ -35,6 +32,8 @@ pub(crate) fn show(
     records: &[StepRecord],
 ) -> Markup {
     let program = simulation.program();
+    let run = RecordedRun::new(records, records.len());
+    let inspector = &Inspector::new(program, sources, &run);
     html! {
         @for property in &program.properties {
             @if property.kind == PropertyKind::Never { (invariant_status(simulation, property)) }
@@ -46,24 +45,23 @@ pub(crate) fn show(
                     (visible(&program.show_node(node)))
                     span .note { " after " (counted(simulation.steps_taken(node), "step")) }
                 }
+                (node_facts(simulation, inspector, node))
                 @if simulation.has_crashed(node) {
                     p .bad { "crashed" }
                 } @else {
-                    (step_buttons(simulation, records, node))
+                    (step_buttons(simulation, inspector, records, node))
                 }
-                (node_facts(simulation, sources, records, node))
             }
         }
     }
 }
 
+/// Reports an invariant unless it holds in this state.
 fn invariant_status(simulation: &mut Simulation<'_>, invariant: &Property) -> Markup {
     let program = simulation.program();
     let name = html! { code { (visible(&program.show_property(invariant))) } };
     match current_facts(simulation, invariant.relation) {
-        Ok(facts) if facts.is_empty() => {
-            html! { p .property { (name) " is not violated in this state" } }
-        }
+        Ok(facts) if facts.is_empty() => html! {},
         Ok(facts) => {
             let facts: Vec<String> =
                 facts.iter().map(|fact| program.show_global_fact(fact)).collect();
@@ -87,50 +85,31 @@ fn history(simulation: &Simulation<'_>) -> Markup {
     }
 }
 
-/// Returns whether a fact can change, and belongs to a relation that the user wrote.
-fn is_shown(program: &Program, fact: &Fact) -> bool {
-    program.relation(fact.relation).kind != RelationKind::Static
-        && !program.helpers.contains(&fact.relation)
-}
-
-/// Returns the facts of the latest step of a node, and the further facts that it carries to its
-/// next step.
-fn node_facts(
-    simulation: &Simulation<'_>,
-    sources: &SourceMap,
-    records: &[StepRecord],
-    node: NodeId,
-) -> Markup {
-    let program = simulation.program();
-    let Some(last_step) = records.iter().rposition(|record| record.node == node) else {
-        return html! {};
-    };
-    let derived = &records[last_step].derived;
-    let present = derived.with(simulation.carried(node));
-    let facts: Vec<&Fact> = present.iter().filter(|fact| is_shown(program, fact)).collect();
-    let mut explainer = Explainer::new(program, records);
+/// Returns the state of a node. Each fact opens to show its reason.
+fn node_facts(simulation: &mut Simulation<'_>, inspector: &Inspector<'_>, node: NodeId) -> Markup {
+    let facts = inspector.facts(simulation, node);
+    let omitted = facts.len().saturating_sub(MAX_LISTED);
     html! {
-        @for fact in facts.iter().copied().take(MAX_LISTED) {
-            @let text = visible(&program.show_fact(node, fact));
-            @if derived.contains(fact) {
-                @let (how, parts) =
-                    explainer.explain_presence(&located(program, node, fact), last_step);
-                details .fact {
-                    summary title="Why is this true?" { code { (text) } }
-                    p .note { (visible(&brief(program, sources, records, how, &parts))) }
+        @for ExplainedFact { text, reason, rules } in facts.take(MAX_LISTED) {
+            details .fact {
+                summary title="Why is this true?" { code { (visible(&text)) } }
+                p .note { (visible(&reason)) }
+                @for rule in rules {
+                    p .note { (visible(&rule.line)) ": " code { (visible(&rule.text)) } }
                 }
-            } @else if !simulation.has_crashed(node) {
-                p .next { code { (text) } span .note { " in the next step" } }
             }
         }
-        @if facts.len() > MAX_LISTED {
-            p .note { "and " (facts.len() - MAX_LISTED) " more facts" }
-        }
+        @if omitted > 0 { p .note { "and " (omitted) " more facts" } }
     }
 }
 
 /// Returns the buttons for the next step of a node.
-fn step_buttons(simulation: &mut Simulation<'_>, records: &[StepRecord], node: NodeId) -> Markup {
+fn step_buttons(
+    simulation: &mut Simulation<'_>,
+    inspector: &Inspector<'_>,
+    records: &[StepRecord],
+    node: NodeId,
+) -> Markup {
     let program = simulation.program();
     let offers = offers(simulation, node);
     let faults = faults(program, records, node);
@@ -141,7 +120,7 @@ fn step_buttons(simulation: &mut Simulation<'_>, records: &[StepRecord], node: N
     html! {
         ul .offers {
             @for (index, offer) in offers.iter().enumerate().take(MAX_LISTED) {
-                @let (verb, text) = button_label(program, node, offer);
+                @let (verb, text) = button_label(program, offer);
                 li {
                     @if can_batch && !offer.is_input {
                         input type="checkbox" value=(index) aria-label=(format!("Select {text}"));
@@ -152,9 +131,7 @@ fn step_buttons(simulation: &mut Simulation<'_>, records: &[StepRecord], node: N
                         span .note { "with " (offer.ahead.len()) " ahead of it" }
                     }
                     @if index < MAX_PREVIEWS {
-                        span .effect {
-                            (preview(simulation, &step_receiving(node, &offers, &[index])))
-                        }
+                        (preview(simulation, inspector, &step_receiving(node, &offers, &[index])))
                     }
                 }
             }
@@ -169,7 +146,7 @@ fn step_buttons(simulation: &mut Simulation<'_>, records: &[StepRecord], node: N
             }
             li {
                 button value="none" { (idle_label) }
-                span .effect { (preview(simulation, &ScheduledStep::new(node, []))) }
+                (preview(simulation, inspector, &ScheduledStep::new(node, [])))
             }
             @if !faults.is_empty() { li { (fault_menu(program, &faults)) } }
         }
@@ -177,15 +154,18 @@ fn step_buttons(simulation: &mut Simulation<'_>, records: &[StepRecord], node: N
 }
 
 /// Returns the verb and the fact on the button of an offer.
-fn button_label(program: &Program, node: NodeId, offer: &StepOffer) -> (&'static str, String) {
+fn button_label(program: &Program, offer: &StepOffer) -> (&'static str, String) {
     let fact = &offer.message.fact;
-    if offer.is_input {
-        ("Take the input ", visible(&show_input(program, node, fact)))
+    let (verb, text) = if offer.is_input {
+        ("Take the input ", spell_fact(program, &program.input_of(fact)))
     } else if program.is_timer(fact.relation) {
-        ("Fire ", visible(&program.show_fact(node, fact)))
+        ("Fire ", spell_fact(program, fact))
+    } else if let Some(sender) = offer.message.from {
+        ("Deliver ", format!("{} from {}", spell_fact(program, fact), program.show_node(sender)))
     } else {
-        ("Deliver ", visible(&show_message(program, node, &offer.message)))
-    }
+        ("Deliver ", spell_fact(program, fact))
+    };
+    (verb, visible(&text))
 }
 
 fn fault_menu(program: &Program, faults: &[Fault]) -> Markup {
@@ -208,44 +188,24 @@ pub(crate) fn describe_error(error: EvalError) -> String {
     }
 }
 
-/// Returns what a step would change, without taking it.
-fn preview(simulation: &mut Simulation<'_>, step: &ScheduledStep) -> String {
-    let program = simulation.program();
-    let node = step.node;
-    let saved = simulation.save();
-    let before = simulation.latest(node).cloned().unwrap_or_default();
-    let record = match simulation.deliver(step) {
-        Ok(record) => record,
-        Err(StepError::Eval(EvalError::Stopped(bound))) => {
-            return format!("no preview: a limit was reached ({bound})");
+/// Returns what a step would do, without taking it.
+fn preview(
+    simulation: &mut Simulation<'_>,
+    inspector: &Inspector<'_>,
+    step: &ScheduledStep,
+) -> Markup {
+    html! {
+        span .effect {
+            @match inspector.preview(simulation, step) {
+                Ok(row) => (effects(&row)),
+                Err(StepError::Eval(EvalError::Stopped(bound))) => {
+                    "no preview: a limit was reached (" (bound) ")"
+                },
+                Err(StepError::Eval(error) | StepError::Observe(error)) => {
+                    "fails: " (describe_error(error))
+                },
+                Err(_) => "not enabled",
+            }
         }
-        Err(StepError::Eval(error) | StepError::Observe(error)) => {
-            return format!("fails: {}", describe_error(error));
-        }
-        Err(_) => return "not enabled".to_string(),
-    };
-
-    let texts = |facts: &mut dyn Iterator<Item = &Fact>| -> Vec<String> {
-        facts
-            .filter(|fact| is_shown(program, fact))
-            .map(|fact| program.show_fact(node, fact))
-            .collect()
-    };
-    let is_derived = |fact: &&Fact| step.deliver.iter().all(|message| message.fact != **fact);
-    let changes = [
-        ("+", texts(&mut record.derived.difference(&before).filter(is_derived))),
-        ("−", texts(&mut before.difference(&record.derived))),
-        ("next", texts(&mut simulation.carried(node).difference(&record.derived))),
-        ("sends", show_facts(program, &record.sent)),
-        ("cancels", texts(&mut record.cancelled.iter())),
-        ("history:", record.recorded.iter().map(|fact| program.show_global_fact(fact)).collect()),
-    ];
-    simulation.rewind(saved);
-
-    let summary = changes
-        .iter()
-        .filter(|(_, facts)| !facts.is_empty())
-        .map(|(label, facts)| format!("{label} {}", listed(facts, MAX_CHANGES)))
-        .join(" · ");
-    visible(&summary)
+    }
 }

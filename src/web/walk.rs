@@ -11,7 +11,7 @@ use dedalus::schedule::{Schedule, ScheduledStep, show_input, show_message};
 use dedalus::source::SourceMap;
 use maud::{Markup, html};
 use report::trace::{MAX_STEPS, page};
-use report::words::{counted, listed, show_facts};
+use report::words::{counted, describe_facts, listed};
 use runs::{ScriptedChooser, SimulationEnd, run_with_chooser};
 use semantics::budget::Budget;
 use semantics::eval::EvalError;
@@ -206,7 +206,7 @@ impl Walker<'_> {
         }
         let facts = match check_lasso(self.program, schedule, self.budget) {
             Ok(run) => listed(
-                &show_facts(self.program, &run.ultimate_model(self.program)),
+                &describe_facts(self.program, &run.ultimate_model(self.program)),
                 MAX_OUTCOME_FACTS,
             ),
             Err(error) => return Err(Box::new(error.diagnostic(self.program))),

@@ -14,8 +14,10 @@ pub mod restrictions;
 pub use claims::{CheckedClaims, ClaimedWitness, WitnessClaims, check_claimed_violation};
 pub use reader::read;
 
+use crate::decision::DecisionKind;
+use crate::trace::{TraceCause, TraceDecision, TraceSubject};
 use dedalus::program::{DeliveryOrder, Fact, LocatedFact, Program, Property, PropertyKind};
-use dedalus::schedule::{Schedule, common_prefix_length, show_input, show_steps};
+use dedalus::schedule::{common_prefix_length, show_input, show_steps};
 use restrictions::FaultLimitsObject;
 use schemars::JsonSchema;
 use semantics::replay::LassoRun;
@@ -102,6 +104,70 @@ pub struct WitnessObject {
     /// The number of steps after which the runs first differ. Steps are counted over the stem and
     /// then the loop.
     pub critical: usize,
+    /// The one choice in which the runs differ. `null` if they could not be narrowed that far.
+    pub decision: Option<DecisionObject>,
+}
+
+/// The one choice of the scheduler that gives two runs different outcomes.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
+#[non_exhaustive]
+pub struct DecisionObject {
+    /// What is decided.
+    pub kind: DecisionKind,
+    /// The number of steps before it, which are identical in both runs.
+    pub step: usize,
+    /// The node that takes the next step in both runs, unless the decision is between two loops.
+    pub node: Option<String>,
+    /// What the outcome depends on, in words.
+    pub question: String,
+    /// What each run does there, in words. The run with the contested fact comes first.
+    pub choices: [String; 2],
+    /// How each run ends, in words.
+    pub outcomes: [String; 2],
+    /// The rule at which the decision matters, if one was found.
+    pub rule: Option<DecidingRule>,
+}
+
+/// A rule that behaves differently in two runs, and so decides their outcomes.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
+#[non_exhaustive]
+pub struct DecidingRule {
+    /// The source file, as the user wrote it.
+    pub file: String,
+    /// The first line of the rule, counted from 1.
+    pub line: usize,
+    /// The rule, on one line.
+    pub text: String,
+    /// What it does differently, in words. The first run is called A, and the second B.
+    pub difference: String,
+}
+
+impl DecisionObject {
+    /// Describes the decision between the runs of a subject, if it has one.
+    pub fn new(subject: &TraceSubject<'_>) -> Option<Self> {
+        let TraceSubject { program, sources, runs, .. } = subject;
+        let TraceDecision { decision, choices, outcomes, cause } = subject.describe_decision()?;
+        let node = match decision.kind {
+            DecisionKind::Loop => None,
+            _ => Some(program.show_node(runs[0].records[decision.step].node)),
+        };
+        let rule = cause.map(|TraceCause { text, rule }| DecidingRule {
+            file: sources.file(rule.span.file).name.clone(),
+            line: sources.line_column(rule.span).0,
+            text: rule.text,
+            difference: text,
+        });
+        let question = decision.question(program, [runs[0].records, runs[1].records]);
+        Some(DecisionObject {
+            kind: decision.kind,
+            step: decision.step,
+            node,
+            question,
+            choices,
+            outcomes,
+            rule,
+        })
+    }
 }
 
 /// A run that repeats a loop forever.
@@ -259,16 +325,13 @@ impl LassoObject {
 }
 
 impl WitnessObject {
-    /// Converts two checked runs. `fact` is the contested fact.
+    /// Converts two checked runs, without naming a decision. `fact` is the contested fact.
     pub fn new(program: &Program, fact: &LocatedFact, runs: [&LassoRun; 2]) -> Self {
-        let schedule = |run: &LassoRun| Schedule {
-            stem: run.records.iter().map(StepRecord::scheduled).collect(),
-            cycle: Vec::new(),
-        };
         WitnessObject {
             fact: program.show_fact(fact.node, &fact.fact),
             schedules: runs.iter().map(|run| LassoObject::new(program, run, fact)).collect(),
-            critical: common_prefix_length(&schedule(runs[0]), &schedule(runs[1])),
+            critical: common_prefix_length(&runs[0].schedule(), &runs[1].schedule()),
+            decision: None,
         }
     }
 }

@@ -8,15 +8,16 @@
 //! | Module | Purpose |
 //! |---|---|
 //! | [`shrink`] | minimizes a schedule |
-//! | [`reorder`] | moves deliveries within a run, to isolate a race |
-//! | [`provenance`], [`why`] | find out why a fact holds, or why it does not |
+//! | [`narrow`], [`decision`] | make the two runs of a divergence differ in one choice |
+//! | [`provenance`] | finds the rules that derive a fact from others, or fail to |
 //! | [`trace`] | picks the steps and reasons that a reader needs |
 //! | [`mod@file`] | writes, reads and checks witness files |
 
+pub mod decision;
 pub mod file;
+pub mod narrow;
 pub mod provenance;
-pub mod reorder;
+mod senders;
 pub mod shrink;
 pub mod trace;
 pub mod unblock;
-pub mod why;

@@ -1,7 +1,7 @@
 //! Provenance: which rules and facts derive a fact, and which literals fail if no rule derives it.
 //!
 //! Everything here refers to one *moment*, a set of facts that hold at the same time. A moment is a
-//! round of a synchronous run with faults, a local step of a run ([`crate::why`]), or the snapshot
+//! round of a synchronous run with faults, a local step of a run, or the snapshot
 //! that observer rules see.
 
 mod failures;

@@ -10,7 +10,7 @@
 //! removing deliveries leaves `a ; b{m}`.
 
 use dedalus::program::{LocatedFact, Program, Property, RelationId};
-use dedalus::schedule::{Schedule, ScheduledStep};
+use dedalus::schedule::{Delivered, Schedule, ScheduledStep};
 use runs::shrink::remove_chunks;
 use semantics::budget::Budget;
 use semantics::replay::{check_claim_in, check_lasso_in};
@@ -76,25 +76,73 @@ pub fn shrink_schedule(
         ScheduleClaim::Lasso { .. } | ScheduleClaim::Model { .. } => Some(schedule.inputs(program)),
         ScheduleClaim::Violation(_) => None,
     };
-    let mut shrinker = Shrinker {
-        simulation: Simulation::memoizing(program, budget),
-        claim,
-        required_inputs,
-        budget,
-        steps_left: MAX_STEPS,
+    let mut simulation = Simulation::memoizing(program, budget);
+    let mut steps_taken = 0;
+    let mut shows_claim = |candidate: &Schedule| {
+        for step in candidate.steps() {
+            steps_taken += 1 + step.waiting_loops.iter().flatten().count();
+        }
+        steps_taken <= MAX_STEPS
+            && budget.check().is_ok()
+            && required_inputs.as_ref().is_none_or(|inputs| *inputs == candidate.inputs(program))
+            && claim.is_shown_by(&mut simulation, candidate)
     };
 
     let mut best = schedule.clone();
-    if !shrinker.shows_claim(&best) {
-        return best;
+    if shows_claim(&best) {
+        shrink_while(&mut best, &mut shows_claim);
     }
+    best
+}
+
+/// Decides whether a changed schedule replaces the best one so far.
+type Acceptance<'a> = &'a mut dyn FnMut(&Schedule) -> bool;
+
+/// Removes steps and deliveries for as long as the result is accepted.
+pub(crate) fn shrink_while(best: &mut Schedule, accepts: Acceptance<'_>) {
+    let mut shrinker = Shrinker { accepts };
     loop {
         let previous = best.clone();
-        shrinker.run_pass(&mut best);
-        if best == previous {
-            return best;
+        shrinker.run_pass(best);
+        if *best == previous {
+            return;
         }
     }
+}
+
+/// Gives the messages of batches their own steps, wherever the result is accepted.
+pub(crate) fn split_batches(best: &mut Schedule, accepts: Acceptance<'_>) {
+    for segment in [Segment::Stem, Segment::Cycle] {
+        let mut index = 0;
+        while let Some(step) = segment.steps_in(best).get(index) {
+            let mut candidates = splits(step).into_iter().map(|split| {
+                let mut candidate = best.clone();
+                segment.steps_in(&mut candidate).splice(index..=index, split);
+                candidate
+            });
+            match candidates.find(|candidate| accepts(candidate)) {
+                Some(candidate) => *best = candidate,
+                None => index += 1,
+            }
+        }
+    }
+}
+
+/// Returns all ways to take one message out of a batch, and deliver it just before or after.
+pub(crate) fn splits(step: &ScheduledStep) -> Vec<[ScheduledStep; 2]> {
+    if !step.is_batch() {
+        return Vec::new();
+    }
+
+    let mut splits = Vec::new();
+    for (index, message) in step.deliver.iter().enumerate() {
+        let single = ScheduledStep::new(step.node, [Delivered { copies: 1, ..message.clone() }]);
+        let mut rest = step.clone();
+        rest.deliver[index].copies -= 1;
+        rest.deliver.retain(|delivered| delivered.copies > 0);
+        splits.extend([[single.clone(), rest.clone()], [rest, single]]);
+    }
+    splits
 }
 
 /// One of the lists of steps in a schedule.
@@ -121,12 +169,7 @@ impl Segment {
 }
 
 struct Shrinker<'a> {
-    simulation: Simulation<'a>,
-    claim: &'a ScheduleClaim,
-    /// The inputs that every candidate must have, or `None` if inputs may be removed too.
-    required_inputs: Option<Vec<LocatedFact>>,
-    budget: &'a Budget,
-    steps_left: usize,
+    accepts: Acceptance<'a>,
 }
 
 impl Shrinker<'_> {
@@ -145,29 +188,11 @@ impl Shrinker<'_> {
         self.remove_deliveries(best, Segment::Stem);
     }
 
-    /// Replays a candidate. Once a limit is reached, candidates are rejected without a replay.
-    fn shows_claim(&mut self, candidate: &Schedule) -> bool {
-        let cost: usize =
-            candidate.steps().map(|step| 1 + step.waiting_loops.iter().flatten().count()).sum();
-        if cost > self.steps_left || self.budget.check().is_err() {
-            self.steps_left = 0;
-            return false;
-        }
-        self.steps_left -= cost;
-
-        if let Some(inputs) = &self.required_inputs
-            && *inputs != candidate.inputs(self.simulation.program())
-        {
-            return false;
-        }
-        self.claim.is_shown_by(&mut self.simulation, candidate)
-    }
-
     fn remove_steps(&mut self, best: &mut Schedule, segment: Segment) {
         remove_chunks(segment.steps_in(best).len(), |chunk| {
             let mut candidate = best.clone();
             segment.steps_in(&mut candidate).drain(chunk);
-            if self.shows_claim(&candidate) {
+            if (self.accepts)(&candidate) {
                 *best = candidate;
             }
             segment.steps_in(best).len()
@@ -180,12 +205,12 @@ impl Shrinker<'_> {
             for index in (0..segment.steps_in(best)[step].deliver.len()).rev() {
                 let mut without_delivery = best.clone();
                 let removed = segment.steps_in(&mut without_delivery)[step].deliver.remove(index);
-                if self.shows_claim(&without_delivery) {
+                if (self.accepts)(&without_delivery) {
                     *best = without_delivery;
                 } else if removed.copies > 1 {
                     let mut with_one_copy = best.clone();
                     segment.steps_in(&mut with_one_copy)[step].deliver[index].copies = 1;
-                    if self.shows_claim(&with_one_copy) {
+                    if (self.accepts)(&with_one_copy) {
                         *best = with_one_copy;
                     }
                 }

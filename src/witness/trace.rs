@@ -8,11 +8,11 @@
 //! | [`steps`] | what each step receives, writes and sends |
 //! | [`support`], [`refusal`] | why a rule fires in a step, or why it does not |
 //! | [`claim`] | the conditions of the property |
-//! | [`reasons`] | the steps that brought them about |
-//! | [`liveness`] | the reasons for `finally` and `converge`: mostly what did not happen |
-//! | [`comparison`] | which steps two runs share, and where they part |
+//! | [`reasons`], [`explanation`] | the rules that brought them about, or failed to prevent them |
+//! | [`decision`], [`cause`] | where two runs part, and the rule at which that matters |
 //! | [`selection`] | which steps get a row |
 //! | [`rows`], [`words`] | the text |
+//! | [`inspector`] | the state at the end, and previews of further steps |
 //!
 //! In all these files, the first value of a fact or pattern is its location.
 //!
@@ -30,11 +30,13 @@
 //! - The *slot* of a stored fact is its node and key, under which a write would replace it.
 //! - An *observer* is a rule that reads a *snapshot*, which has the facts of all nodes.
 
+mod cause;
 mod claim;
 mod clauses;
-mod comparison;
+mod decision;
+mod explanation;
 mod facts;
-mod liveness;
+mod inspector;
 mod preference;
 mod reasons;
 mod refusal;
@@ -44,6 +46,10 @@ mod steps;
 mod support;
 mod words;
 
+pub use inspector::{ExplainedFact, Inspector};
+pub use words::{RUN_NAMES, spell_fact};
+
+use crate::decision::Decision;
 use dedalus::program::{LocatedFact, Program, Property};
 use dedalus::source::{SourceMap, Span};
 use semantics::StepRecord;
@@ -64,7 +70,7 @@ pub struct RecordedRun<'a> {
     /// The property that the run violates or reaches, with the index of the step after which it
     /// does.
     pub property: Option<(Property, usize)>,
-    /// Whether even idle steps get a row, because a headline counts them.
+    /// Whether even idle steps before the loop get a row, because a headline counts them.
     pub shows_idle_steps: bool,
     /// The simulator with which to recompute the state between the steps.
     pub simulator: Simulator,
@@ -122,10 +128,11 @@ pub struct TraceSubject<'a> {
     pub program: &'a Program,
     /// Its text, from which rules are quoted.
     pub sources: &'a SourceMap,
-    /// One or two runs.
+    /// One run, or two of which the first ends with the contested fact.
     pub runs: Vec<RecordedRun<'a>>,
-    /// Whether to give all reasons instead of six, and to quote every rule between a trigger and
-    /// its effect (`--why`).
+    /// The one choice in which two runs differ, if they have been narrowed to it.
+    pub decision: Option<Decision>,
+    /// Whether to give all reasons in full, even where they repeat a step (`--why`).
     pub in_depth: bool,
 }
 
@@ -152,7 +159,16 @@ impl<'a> TraceSubject<'a> {
         sources: &'a SourceMap,
         runs: impl Into<Vec<RecordedRun<'a>>>,
     ) -> Self {
-        TraceSubject { program, sources, runs: runs.into(), in_depth: false }
+        TraceSubject { program, sources, runs: runs.into(), decision: None, in_depth: false }
+    }
+
+    /// Returns [`Trace::decision`] alone.
+    pub fn describe_decision(&self) -> Option<TraceDecision> {
+        let decision = self.decision?;
+        let clauses = clauses::Clauses::new(self.program, self.sources);
+        let runs = Vec::from_iter(self.runs.iter().map(|run| steps::Run::new(&clauses, run)));
+        let cause = cause::find(&clauses, &runs, decision);
+        Some(decision::describe(&clauses, &runs, decision, cause.as_ref()))
     }
 
     /// Explains the runs, and returns their trace.
@@ -161,20 +177,25 @@ impl<'a> TraceSubject<'a> {
         let runs: Vec<steps::Run<'_>> =
             self.runs.iter().map(|run| steps::Run::new(&clauses, run)).collect();
 
-        let mut explanation = reasons::Explanation::new(&clauses, &runs, self.in_depth);
+        let cause = self.decision.and_then(|decision| cause::find(&clauses, &runs, decision));
+        let decision = self
+            .decision
+            .map(|decision| decision::describe(&clauses, &runs, decision, cause.as_ref()));
+
+        let mut explanation = explanation::Explanation::new(&clauses, &runs, self.in_depth);
         let claim = claim::Claim::formulate(&mut explanation);
-        if claim.is_liveness {
-            liveness::explain(&mut explanation, &claim);
-        } else {
-            explanation.answer_questions();
+        match &cause {
+            Some(cause) if !self.in_depth => reasons::explain_cause(&mut explanation, cause),
+            _ => reasons::explain(&mut explanation, &claim),
         }
 
         let all_steps = steps == ShownSteps::All;
-        let selection = selection::Selection::new(&mut explanation, &claim, all_steps);
+        let selection =
+            selection::Selection::new(&mut explanation, &claim, self.decision, all_steps);
         if clauses.is_over_work_limit() {
             tracing::info!("the trace has fewer reasons, because explaining it is too much work");
         }
-        rows::TraceWriter::new(&explanation, &claim, &selection).trace()
+        rows::TraceWriter::new(&explanation, &claim, &selection).trace(decision)
     }
 }
 
@@ -187,22 +208,56 @@ pub struct Trace {
     pub nodes: Vec<String>,
     /// The rule of the property.
     pub rule: Option<RuleQuote>,
-    /// Its conditions with their values, or the fact on which two runs differ.
+    /// Its conditions with their values. For two runs without a decision, the fact on which they
+    /// differ.
     pub conditions: Vec<String>,
-    /// Where two runs part, and what each of them takes there. Empty for one run.
-    pub race: Vec<String>,
-    /// The index of the step at which they part, by run.
-    pub parting: Option<[usize; 2]>,
-    /// One run, or else the steps that two runs share followed by the rest of each.
+    /// The one choice in which two runs differ.
+    pub decision: Option<TraceDecision>,
+    /// Sentences that qualify the claim.
+    pub remarks: Vec<String>,
+    /// One run, or else three parts: the steps that two runs share, and the rest of each.
     pub sections: Vec<TraceSection>,
-    /// The node and the relation of each column in the table of state.
-    pub columns: Vec<(usize, String)>,
+    /// The columns of the table of state, grouped by their relations.
+    pub columns: Vec<TraceColumn>,
     /// The heading of the final state, which says whether facts that all nodes share are left out.
     pub final_heading: String,
-    /// Nodes with equal final states, and their facts.
+    /// Nodes with equal final states, and their facts, unless the conditions have given those.
     pub final_state: Vec<(String, Vec<String>)>,
     /// The conditions for which there are reasons.
     pub topics: Vec<TraceTopic>,
+}
+
+/// The decision between two runs, in words. The first run is called A, and the second B.
+#[derive(Debug, Clone)]
+pub struct TraceDecision {
+    /// Its kind and its position in the runs.
+    pub decision: Decision,
+    /// What each run does there, such as `seal(2) from a first`.
+    pub choices: [String; 2],
+    /// How each run ends, such as `s ends with freed(x)` and `it does not`.
+    pub outcomes: [String; 2],
+    /// The rule at which it matters, if one was found.
+    pub cause: Option<TraceCause>,
+}
+
+/// A rule that behaves differently in two runs, and so decides their outcomes.
+#[derive(Debug, Clone)]
+pub struct TraceCause {
+    /// A sentence about the difference, without a full stop. It calls the rule "this rule".
+    pub text: String,
+    /// The rule.
+    pub rule: RuleQuote,
+}
+
+/// A column of the table of state, which has the facts of one relation at one node.
+#[derive(Debug, Clone)]
+pub struct TraceColumn {
+    /// The index of the node.
+    pub node: usize,
+    /// The name of the relation.
+    pub relation: String,
+    /// Whether it is shown until the reader chooses other columns.
+    pub is_default: bool,
 }
 
 /// A rule as the program has it.
@@ -230,6 +285,13 @@ pub struct TraceSection {
     pub last: Vec<StateCell>,
 }
 
+impl TraceSection {
+    /// Returns whether it has nothing to show, as when two runs part at once.
+    pub fn is_empty(&self) -> bool {
+        self.rows.is_empty() && self.ending.is_empty()
+    }
+}
+
 /// The description of one step.
 #[derive(Debug, Clone, Default)]
 pub struct TraceRow {
@@ -247,6 +309,8 @@ pub struct TraceRow {
     pub effects: Vec<(StepEffectKind, String)>,
     /// Whether a reason cites it.
     pub is_cited: bool,
+    /// Whether it takes a choice of the decision, or handles the event that has lost the race.
+    pub is_racing: bool,
     /// Whether it is the first row of the loop.
     pub starts_loop: bool,
     /// The state after it by [`Trace::columns`], in which its changes are marked.
@@ -294,7 +358,8 @@ pub struct TraceReason {
     pub step: Option<usize>,
     /// The label of its row, or a dash.
     pub label: String,
-    /// A sentence, which starts with the node if there is a step.
+    /// A sentence, which starts with the node if there is a step. It is empty if the row of
+    /// the step says it all.
     pub text: String,
     /// The rules to quote. No rule is quoted twice in a trace.
     pub quoted: Vec<RuleQuote>,

@@ -20,6 +20,7 @@ mod consistency_models;
 mod coordination;
 mod corpus;
 mod datalog_model;
+mod decisions;
 mod declarations;
 mod drive;
 mod evaluators;

@@ -11,14 +11,12 @@ mod confluence_proofs;
 mod coordination;
 mod datalog_models;
 mod equivalence;
-mod explanations;
 mod fifo;
 mod flow;
 mod instances;
 mod lattices;
 mod parallel_searches;
 mod polarity;
-mod races;
 mod reclamation;
 mod reductions;
 mod resending;
@@ -61,7 +59,7 @@ fn fragment(seed: u64) -> Fragment {
     }
 }
 
-fn random(seed: u64) -> Model {
+pub(crate) fn random(seed: u64) -> Model {
     general::program(seed, fragment(seed))
 }
 
@@ -433,14 +431,6 @@ fn no_values_of_unknowns_are_missed() {
     tally.share("searched").at_least(1, 2);
     tally.share("several verdicts").at_least(1, 20);
     tally.share("values assumed").at_least(1, 1);
-}
-
-#[test]
-fn explanations_are_true_and_enough() {
-    let tally = campaign(1000, random, explanations::explanations_are_true);
-    tally.share("diffluent").at_least(1, 5);
-    tally.share("with deliveries").at_least(1, 5);
-    tally.share("over ten reasons").at_least(1, 20);
 }
 
 #[test]

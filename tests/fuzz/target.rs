@@ -231,7 +231,7 @@ fn paged((sources, program, analysis): (&SourceMap, &Program, &Analysis), answer
         answer,
         in_depth: true,
         sizes: None,
-        race: None,
+        suggests_saving: false,
         vacuity: None,
         needs_timely: false,
         instance: None,

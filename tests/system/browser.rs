@@ -145,9 +145,13 @@ fn serve_in_a_browser() {
         .arg("-B")
         .arg(root().join("tests/system/browser/serve.py"))
         .arg(directory(temporary.path()));
-    let sample =
-        ["edit_and_check", "programs_and_links_inject_nothing", "other_origins_are_refused"];
-    passes(script.args([&example.host, &marriage.host]), &sample, 8);
+    let sample = [
+        "edit_and_check",
+        "programs_and_links_inject_nothing",
+        "other_origins_are_refused",
+        "the_state_and_its_columns",
+    ];
+    passes(script.args([&example.host, &marriage.host]), &sample, 10);
 }
 
 /// Runs the checks of a script that `sample` names, or in a full run all of them, which must be at

@@ -96,13 +96,22 @@ pub(super) fn run(arguments: &ProveArguments, session: &mut Session) -> Result<E
     session.set_open_goals(&problem.program, problem.goals.iter());
 
     let valuation = settings.valuation.as_deref();
+    let suggests_saving = arguments.witness.is_none();
     let saves_proof = arguments.certificate.is_some() || arguments.save_lemmas.is_some();
     // Interim results go to the watchdog, the thread that prints an answer if the command overruns
     // a limit. `found.cut` is the limit that such a result names.
     let on_interim = &mut |found: &ProveResult| {
         let shell_words = &replay_arguments(&options, found);
-        let proof =
-            ProveCase { files: &names, shell_words, valuation, sources, program, analysis, found };
+        let proof = ProveCase {
+            files: &names,
+            shell_words,
+            valuation,
+            sources,
+            program,
+            analysis,
+            found,
+            suggests_saving,
+        };
         match found.cut {
             Some(bound) => session.set_partial_fallback(&proof, bound),
             // Exit code 0 promises that the proof was saved, so `write_files` hands over
@@ -122,6 +131,7 @@ pub(super) fn run(arguments: &ProveArguments, session: &mut Session) -> Result<E
         program,
         analysis,
         found: &found,
+        suggests_saving,
     };
     write_files(arguments, &proof, session);
     session.report(sources, &proof.warnings(&budget));

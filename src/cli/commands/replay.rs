@@ -15,6 +15,7 @@ use dedalus::diagnostic::Diagnostic;
 use dedalus::program::{Program, Property, PropertyKind};
 use dedalus::schedule::Schedule;
 use dedalus::source::SourceMap;
+use itertools::Itertools;
 use questions::json::{DiagnosticObject, ReplayObject, ReplayedRun, Statistics, nodes, outputs};
 use questions::keywords::ReplayVerdict;
 use questions::replay::{ReplayStop, ReplayedSchedule, replay_without_claim, stop_reason};
@@ -24,13 +25,14 @@ use questions::{Error, view};
 use report::document::{Document, Headline, LabeledRow, Text};
 use report::formats::DrawableRuns;
 use report::style::Tone;
-use report::words::{listed, show_facts};
+use report::words::{conjoined, describe_facts, listed, show_facts};
 use semantics::budget::{Bound, Budget};
 use semantics::divergence::check_faults;
 use semantics::replay::{ClaimError, LassoRun, check_claim};
 use serde::Serialize;
 use std::ffi::OsString;
 use verify::read::Model;
+use witness::decision::Decision;
 use witness::file::StepObject;
 use witness::file::{ClaimedWitness, WitnessClaims, check_claimed_violation};
 use witness::trace::{RecordedRun, TraceSubject};
@@ -62,9 +64,10 @@ pub(super) fn run(arguments: &ReplayArguments, session: &mut Session) -> Result<
     let mut model =
         session.load_instance(&given_runs::program_options(&arguments.program, &given))?;
     let input = given_runs::parse(&arguments.program, &given, &mut model.program, session)?;
+    let is_narrowed = matches!(&input, GivenRuns::Claims(claims) if claims.witness.as_ref().is_some_and(|pair| pair.is_narrowed));
     let replayed = match input {
         GivenRuns::Schedule(schedule) => {
-            replay_without_claim(&model.program, &schedule, &budget).map(|replayed| vec![replayed])
+            replay_schedule(&model.program, &schedule, &budget).map(|replayed| vec![replayed])
         }
         GivenRuns::Claims(claims) => replay_claims(&model.program, &claims, &budget),
     };
@@ -78,7 +81,24 @@ pub(super) fn run(arguments: &ReplayArguments, session: &mut Session) -> Result<
 
     let failures: Vec<_> = runs.iter().filter_map(|run| run.failure.clone()).collect();
     session.report(&model.sources, &failures);
-    Ok(session.print_answer(&ReplayAnswer { files: names, model, runs, bound }))
+    Ok(session.print_answer(&ReplayAnswer { files: names, model, runs, is_narrowed, bound }))
+}
+
+/// Replays a schedule about which nothing is claimed, and says which properties it violates.
+fn replay_schedule(
+    program: &Program,
+    schedule: &Schedule,
+    budget: &Budget,
+) -> Result<ReplayedSchedule, ReplayStop> {
+    let mut run = replay_without_claim(program, schedule, budget)?;
+    if run.failure.is_none() && !run.violated.is_empty() {
+        let lemmas_last = run.violated.iter().sorted_by_key(|property| property.is_lemma());
+        let names = Vec::from_iter(
+            lemmas_last.map(|property| format!("`{}`", program.show_property(property))),
+        );
+        run.claim += &format!(" that violates {}", conjoined(&names, MAX_LISTED));
+    }
+    Ok(run)
 }
 
 /// Replays all schedules of a witness file and checks what the file claims about them.
@@ -95,7 +115,7 @@ fn replay_claims(
         runs.push(replay_violation(program, property, schedule, budget)?);
     }
     if let Some((schedule, _)) = &claims.driven {
-        runs.push(replay_without_claim(program, schedule, budget)?);
+        runs.push(replay_schedule(program, schedule, budget)?);
     }
     Ok(runs)
 }
@@ -107,7 +127,7 @@ fn replay_divergence(
     budget: &Budget,
 ) -> Result<Vec<ReplayedSchedule>, ReplayStop> {
     let contested = &witness.fact;
-    let name = program.show_fact(contested.node, &contested.fact);
+    let name = describe_facts(program, [contested]).concat();
     let span = program.relation(contested.fact.relation).span;
 
     let mut runs = Vec::new();
@@ -185,6 +205,8 @@ struct ReplayAnswer {
     files: Vec<String>,
     model: Model,
     runs: Vec<ReplayedSchedule>,
+    /// Whether the file says that the runs of its divergence differ in one decision.
+    is_narrowed: bool,
     bound: Option<Bound>,
 }
 
@@ -206,7 +228,8 @@ impl ReplayAnswer {
         let program = &self.model.program;
         let mut rows = Vec::new();
         for run in &self.runs {
-            if !run.violations.is_empty() {
+            let is_in_trace = run.property.is_some_and(|(property, _)| run.violated == [property]);
+            if !run.violations.is_empty() && !is_in_trace {
                 rows.push(LabeledRow::new("violated", Text::facts(run.violations.clone())));
             }
             if !run.reached.is_empty() {
@@ -214,7 +237,7 @@ impl ReplayAnswer {
                 rows.push(LabeledRow::new("reached", facts));
             }
             if let Some(lasso) = &run.lasso {
-                let outcome = show_facts(program, &lasso.ultimate_model(program));
+                let outcome = describe_facts(program, &lasso.ultimate_model(program));
                 let facts = view::facts(outcome, "permanently true at the end of this run");
                 rows.push(LabeledRow::new("outcome", facts));
             }
@@ -234,18 +257,43 @@ impl ReplayAnswer {
         let mut subjects = Vec::new();
         for group in self.runs.chunk_by(have_same_fact) {
             for pair in group.chunks(2) {
-                let runs: Vec<_> = pair.iter().map(|run| self.recorded(run)).collect();
-                subjects.push(TraceSubject::new(&self.model.program, &self.model.sources, runs));
+                subjects.push(self.subject(pair));
             }
         }
         subjects
+    }
+
+    /// Returns the trace of one run or two. Two are a divergence if only one has the fact.
+    fn subject<'a>(&'a self, runs: &'a [ReplayedSchedule]) -> TraceSubject<'a> {
+        let Model { program, sources, .. } = &self.model;
+        let has_fact = |run: &ReplayedSchedule| {
+            run.lasso.as_ref().zip(run.fact.as_ref()).is_some_and(|(lasso, fact)| lasso.holds(fact))
+        };
+        let runs = Vec::from_iter(runs.iter().sorted_by_key(|run| !has_fact(run)));
+        let mut subject = TraceSubject::new(
+            program,
+            sources,
+            Vec::from_iter(runs.iter().map(|run| self.recorded(run))),
+        );
+
+        if let [a, b] = runs[..]
+            && self.all_claims_hold()
+            && has_fact(a) != has_fact(b)
+        {
+            for recorded in &mut subject.runs {
+                recorded.fact = a.fact.as_ref();
+            }
+            if self.is_narrowed {
+                subject.decision = Decision::between(&a.schedule, &b.schedule);
+            }
+        }
+        subject
     }
 
     fn recorded<'a>(&self, run: &'a ReplayedSchedule) -> RecordedRun<'a> {
         let stem_length = run.lasso.as_ref().map_or(run.records.len(), |lasso| lasso.stem);
         RecordedRun {
             title: if self.runs.len() > 1 { run.claim.clone() } else { String::new() },
-            fact: if self.all_claims_hold() { run.fact.as_ref() } else { None },
             property: run.property,
             ..RecordedRun::new(&run.records, stem_length)
         }

@@ -22,7 +22,7 @@ use questions::{Error, view};
 use report::document::{Document, Headline, LabeledRow};
 use report::formats::DrawableRuns;
 use report::style::Tone;
-use report::words::{counted, listed, show_facts};
+use report::words::{counted, describe_facts, listed, show_facts};
 use runs::{SchedulingPolicy, SimulatedRun, SimulationEnd, run_with};
 use search::system::TransitionError;
 use semantics::budget::{Bound, Budget};
@@ -292,6 +292,7 @@ impl RunAnswer<'_> {
 
     fn whole_run(&self) -> RecordedRun<'_> {
         RecordedRun {
+            shows_idle_steps: true,
             simulator: self.simulator.clone(),
             max_facts: self.max_facts,
             ..RecordedRun::new(&self.run.records, self.stem_length())
@@ -310,7 +311,7 @@ impl RunAnswer<'_> {
         let mut runs = Vec::new();
         for violation in &self.violations {
             runs.push(RecordedRun {
-                shows_idle_steps: false,
+                shows_idle_steps: true,
                 ..view::runs::violation(program, violation)
             });
         }
@@ -365,7 +366,8 @@ impl RunAnswer<'_> {
     fn rows(&self) -> Vec<LabeledRow> {
         let program = &self.model.program;
         let mut rows = Vec::new();
-        if let Some(facts) = self.outcome() {
+        if let SimulationEnd::Closed(lasso) = &self.run.end {
+            let facts = describe_facts(program, &lasso.ultimate_model(program));
             let facts = view::facts(facts, "permanently true at the end of this run");
             rows.push(LabeledRow::new("outcome", facts));
         }

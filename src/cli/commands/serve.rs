@@ -8,16 +8,17 @@ pub(super) mod answer;
 
 use crate::commands::Exit;
 use crate::session::limits::ResourceOptions;
+use crate::session::options::{FaultArguments, ProgramOptions, ReadingOptions};
 use crate::session::{Session, quantity};
 use clap::Args;
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::syntax::load::{SourceInput, load};
 use dedalus::syntax::ready_made::is_ready_made;
 use questions::Error;
+use serde_json::json;
 use std::ffi::OsString;
 use std::io::{self, IsTerminal as _};
 use std::net::{Ipv4Addr, TcpListener};
-use std::path::PathBuf;
 use std::process::{Command, Stdio};
 use web::page::EXAMPLE;
 use web::server::WebServer;
@@ -25,12 +26,14 @@ use web::server::WebServer;
 /// The arguments of `watershed serve`.
 #[derive(Debug, Clone, Args)]
 pub struct ServeArguments {
-    /// Program to open. The file is never modified [default: an example]
+    /// Files that make up the program to open, which are never modified [default: an example]
     #[arg(value_name = "FILE")]
-    file: Option<OsString>,
-    /// Allow the file to include files below this directory. Can be repeated
-    #[arg(long, value_name = "DIR")]
-    include: Vec<PathBuf>,
+    files: Vec<OsString>,
+    /// Compare the facts of these relations instead of the declared outputs, such as `r,s`
+    #[arg(long, value_name = "RELATIONS")]
+    compare: Option<String>,
+    #[command(flatten)]
+    reading: ReadingOptions,
     /// Listen on this port of 127.0.0.1. With 0, the system chooses a free port
     #[arg(long, default_value_t = 3330)]
     port: u16,
@@ -58,6 +61,8 @@ pub struct ServeArguments {
     /// Answer one request from standard input. The server starts such a process for each request
     #[arg(long, hide = true)]
     pub(super) answer: bool,
+    #[command(flatten)]
+    faults: FaultArguments,
 }
 
 /// Runs `watershed serve` until a signal ends it.
@@ -71,22 +76,48 @@ pub(super) fn run(arguments: &ServeArguments, session: &mut Session) -> Result<E
         return Ok(answer::run(&limit_options, &budget, session));
     }
 
-    let files = read_files(arguments)?;
-    serve(arguments, &files, &limit_options, session).map_err(|error| {
+    let ServeArguments { files, compare, reading, faults, .. } = arguments.clone();
+    let program = faults.apply(&ProgramOptions { files, compare, reading })?;
+    let start = json!({
+        "files": read_files(&program)?,
+        "following": program.names().get(1..).unwrap_or_default(),
+        "options": page_options(arguments),
+    });
+    serve(arguments, start.to_string(), &limit_options, session).map_err(|error| {
         let message = format!("cannot serve on 127.0.0.1:{port}: {error}");
         let help = "use another port, or `--port 0` for any free port";
         Diagnostic::new(codes::CANNOT_SERVE, message).help(help).into()
     })
 }
 
-/// Returns the names and texts of the file and its includes. Syntax errors are accepted, because
+/// Returns the values with which the fields of the page start.
+fn page_options(arguments: &ServeArguments) -> serde_json::Value {
+    let ServeArguments { compare, reading, faults, .. } = arguments;
+    json!({
+        "const": reading.constants.join("\n"),
+        "nodes": reading.nodes,
+        "instance": reading.instance,
+        "valuation": reading.valuation,
+        "compare": compare,
+        "network": reading.network.map(|order| order.name()),
+        "delivery": reading.delivery,
+        "drift": reading.drift.map(|steps| steps.to_string()),
+        "omissions": faults.omissions,
+        "crashes": faults.crashes,
+        "restarts": faults.restarts,
+        "duplications": faults.duplications,
+        "faulty": faults.faulty,
+    })
+}
+
+/// Returns the names and texts of the files and their includes. Syntax errors are accepted, because
 /// the page shows them.
-fn read_files(arguments: &ServeArguments) -> Result<Vec<(String, String)>, Error> {
-    let Some(file) = &arguments.file else {
+fn read_files(program: &ProgramOptions) -> Result<Vec<(String, String)>, Error> {
+    if program.files.is_empty() {
         return Ok(vec![("example.ded".to_string(), EXAMPLE.to_string())]);
-    };
-    let mut inputs = vec![SourceInput::from_argument(file)];
-    inputs.extend(arguments.include.iter().cloned().map(SourceInput::Includes));
+    }
+    let mut inputs = program.inputs();
+    inputs.retain(|input| !matches!(input, SourceInput::Constant(_)));
     let loaded = load(&inputs);
 
     // Ready-made files are built into the executable, so the page need not hold their text.
@@ -102,7 +133,7 @@ fn read_files(arguments: &ServeArguments) -> Result<Vec<(String, String)>, Error
 #[expect(clippy::disallowed_methods, reason = "this only asks whether a person is watching")]
 fn serve(
     arguments: &ServeArguments,
-    files: &[(String, String)],
+    start: String,
     limit_options: &[String],
     session: &mut Session,
 ) -> io::Result<Exit> {
@@ -110,7 +141,7 @@ fn serve(
         .into_iter()
         .chain(limit_options.iter().map(String::as_str));
     let server = WebServer {
-        start: serde_json::json!({ "files": files }).to_string(),
+        start,
         executable: std::env::current_exe()?,
         arguments: worker_arguments.map(OsString::from).collect(),
         timeout: quantity::seconds(&arguments.timeout).unwrap_or_default(),

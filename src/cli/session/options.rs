@@ -193,11 +193,11 @@ fn order_parser() -> impl TypedValueParser<Value = DeliveryOrder> {
 impl ProgramOptions {
     /// Returns the files and directories to load.
     pub fn inputs(&self) -> Vec<SourceInput> {
+        let constants = self.reading.constants.iter().cloned().map(SourceInput::Constant);
         if let Some(served) = &self.reading.served {
-            return vec![served.clone()];
+            return [served.clone()].into_iter().chain(constants).collect();
         }
         let includes = self.reading.include.iter().cloned().map(SourceInput::Includes);
-        let constants = self.reading.constants.iter().cloned().map(SourceInput::Constant);
         self.files.iter().map(SourceInput::from_argument).chain(includes).chain(constants).collect()
     }
 

@@ -34,6 +34,11 @@ impl Property {
         }
     }
 
+    /// Returns whether it is only a hint for the prover, and nothing that the user requires.
+    pub fn is_lemma(&self) -> bool {
+        self.promise == Some(Promise::Lemma)
+    }
+
     /// Returns the relation that the declaration names. For `key r(K, _);`, this is `r`, and not
     /// the generated relation of its violations.
     pub fn declared_relation(&self) -> RelationId {

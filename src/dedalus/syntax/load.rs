@@ -64,6 +64,8 @@ pub enum SourceInput {
         text: String,
         /// The names and texts of the only files that it can include.
         others: Vec<(String, String)>,
+        /// The names of those among them that follow it on the command line.
+        following: Vec<String>,
     },
 }
 
@@ -281,8 +283,8 @@ impl<'a> Loader<'a> {
             SourceInput::Includes(_) | SourceInput::Edited { .. } | SourceInput::Constant(_) => {
                 return;
             }
-            SourceInput::Isolated { name, text, others } => {
-                self.add_isolated(name, text, others, precedence);
+            SourceInput::Isolated { name, text, others, following } => {
+                self.add_isolated(name, text, others, following, index);
                 return;
             }
             SourceInput::Stdin if self.has_read_stdin => return,
@@ -362,45 +364,52 @@ impl<'a> Loader<'a> {
         }
     }
 
-    /// Like [`Loader::add_with_includes`], but finds includes among the names and texts in
-    /// `others`, and never uses the file system.
+    /// Like [`Loader::add_with_includes`], but finds includes and the `following` files among the
+    /// names and texts in `others`, and never uses the file system.
     fn add_isolated(
         &mut self,
         name: &str,
         text: &str,
         others: &[(String, String)],
-        precedence: ConstPrecedence,
+        following: &[String],
+        index: usize,
     ) {
-        let mut available = BTreeMap::new();
-        for (name, text) in others {
-            available.insert(without_dots(Path::new(name)), (name, text));
+        let mut unread = BTreeMap::new();
+        let others = others.iter().map(|(name, text)| (name.as_str(), text.as_str()));
+        for (name, text) in others.chain([(name, text)]) {
+            unread.insert(without_dots(Path::new(name)), (name, text));
         }
-        let mut seen = BTreeSet::from([without_dots(Path::new(name))]);
+        let available = BTreeSet::from_iter(unread.keys().cloned());
         let first_directory = parent(Path::new(name));
 
-        let mut stack =
-            self.add_file(name.to_string(), &first_directory, text.to_string(), precedence);
-        stack.reverse();
-        while let Some(PendingInclude { include, directory, precedence }) = stack.pop() {
-            let path = [&directory, &first_directory]
-                .into_iter()
-                .map(|directory| without_dots(&directory.join(&include.value)))
-                .find(|path| seen.contains(path) || available.contains_key(path));
-            let Some(path) = path else {
-                let error =
-                    ReadError::Isolated.diagnostic(&clip(&include.value), Some(include.span));
-                self.loaded.diagnostics.push(error);
-                continue;
-            };
-            if seen.contains(&path) {
-                continue;
+        let mut add_once = |loader: &mut Self, path: &Path, precedence| {
+            let Some((name, text)) = unread.remove(path) else { return Vec::new() };
+            let mut includes = loader.add_file(
+                name.to_string(),
+                &parent(Path::new(name)),
+                text.to_string(),
+                precedence,
+            );
+            includes.reverse();
+            includes
+        };
+        let roots = [name].into_iter().chain(following.iter().map(String::as_str));
+        for (index, root) in (index..).zip(roots) {
+            let mut stack =
+                add_once(self, &without_dots(Path::new(root)), top_level_precedence(index));
+            while let Some(PendingInclude { include, directory, precedence }) = stack.pop() {
+                let path = [&directory, &first_directory]
+                    .into_iter()
+                    .map(|directory| without_dots(&directory.join(&include.value)))
+                    .find(|path| available.contains(path));
+                if let Some(path) = path {
+                    stack.extend(add_once(self, &path, precedence));
+                } else {
+                    let error =
+                        ReadError::Isolated.diagnostic(&clip(&include.value), Some(include.span));
+                    self.loaded.diagnostics.push(error);
+                }
             }
-
-            let (name, text) = available[&path];
-            seen.insert(path);
-            let includes =
-                self.add_file(name.clone(), &parent(Path::new(name)), text.clone(), precedence);
-            stack.extend(includes.into_iter().rev());
         }
     }
 

@@ -146,8 +146,12 @@ fn long_chains_of_includes_are_followed() {
 #[test]
 fn a_text_without_files_can_include_ready_made_properties() {
     let text = "include \"watershed/monotonic-reads\"; begins_read(#a, 1, x)@1;".to_string();
-    let loaded =
-        load(&[SourceInput::Isolated { name: "page.ded".to_string(), text, others: Vec::new() }]);
+    let loaded = load(&[SourceInput::Isolated {
+        name: "page.ded".to_string(),
+        text,
+        others: Vec::new(),
+        following: Vec::new(),
+    }]);
     assert_eq!(loaded.diagnostics, []);
     let names: Vec<&str> = loaded.sources.files().map(|(_, file)| file.name.as_str()).collect();
     assert_eq!(

@@ -2,22 +2,22 @@
 
 mod headline;
 mod next;
-pub mod race;
 mod size;
 pub(crate) mod vacuous;
 mod valuations;
 
+pub(crate) use headline::named_violations;
 pub use headline::{headline, violated_properties};
 
-use crate::check::{CheckCase, CheckCommand, properties_with_status, sizes};
+use crate::check::{CheckCase, CheckCommand, sizes};
 use crate::json::Statistics;
 use crate::view;
-use crate::view::{advice, classification, runs, scope};
+use crate::view::{AnswerRows, advice, classification, runs, scope};
 use dedalus::program::{Program, Property, PropertyKind};
 use itertools::Itertools;
 use prover::ProofAssumption;
 use report::document::{Block, Document, DocumentPart, LabeledRow, PartVisibility, Text};
-use report::words::{conjoined, show_facts, show_models};
+use report::words::{conjoined, describe_facts};
 use verify::knowledge::HoldsBy;
 use verify::restriction::Restriction;
 use verify::statistics::SearchStatistics;
@@ -33,7 +33,7 @@ pub fn document<'a>(case: &CheckCase<'a>, statistics: &Statistics) -> Document<'
     let CheckCase { program, sources, analysis, answer, .. } = *case;
     let is_about_outcome = is_about_outcome(case);
     let mut parts = traces(case);
-    parts.push(view::rows("answer", rows(case)));
+    parts.extend(rows(case).into_parts());
 
     // Listing outcomes is the purpose of `explore`, but only a detail for `check`.
     let visibility = if case.command == CheckCommand::Explore {
@@ -66,7 +66,7 @@ pub fn document<'a>(case: &CheckCase<'a>, statistics: &Statistics) -> Document<'
     }
     let listing = Block::Program(sources, highlighted);
     parts.push(DocumentPart::new("program", vec![listing]).with_visibility(PartVisibility::OnPage));
-    parts.push(next::part(case));
+    parts.extend(next::parts(case));
 
     Document {
         headline: headline(case),
@@ -82,12 +82,6 @@ pub fn document<'a>(case: &CheckCase<'a>, statistics: &Statistics) -> Document<'
 fn is_about_outcome(case: &CheckCase<'_>) -> bool {
     case.answer.goal_status(Goal::Outcome) != GoalStatus::NotAsked
         && case.answer.verdict != Verdict::Violated
-}
-
-fn divergence_has_faults(case: &CheckCase<'_>) -> bool {
-    let Some(witness) = &case.answer.witness else { return false };
-    let mut steps = witness.schedules.iter().flat_map(|schedule| schedule.steps());
-    steps.any(|step| !step.faults.is_empty())
 }
 
 /// Returns what a sentence calls these properties.
@@ -122,9 +116,7 @@ fn summary(case: &CheckCase<'_>) -> Vec<Text> {
 
     if !case.answer.violations.is_empty() {
         sentences.extend(violation_summary(case));
-    } else if case.answer.witness.is_some() {
-        sentences.extend(divergence_summary(case));
-    } else {
+    } else if case.answer.witness.is_none() {
         sentences.extend(frontier_summary(case));
     }
     sentences
@@ -143,40 +135,6 @@ fn violation_summary(case: &CheckCase<'_>) -> Vec<Text> {
     sentences
 }
 
-/// Names the race behind a divergence. Also sums up the properties, because their rows come only
-/// after the two runs, which fill a screen.
-fn divergence_summary(case: &CheckCase<'_>) -> Vec<Text> {
-    let CheckCase { program, answer, .. } = *case;
-    let mut sentences = Vec::new();
-    if let Some(race) = case.race {
-        let start = Text::from("The order matters at ").and(Text::place(case.sources, race.span));
-        sentences.push(start.and(format!(": {}.", race::describe(program, race))));
-    }
-
-    let mut holding =
-        properties_with_status(program, answer, |status| matches!(status, GoalStatus::Holds(_)));
-    holding.retain(|property| !program.is_implicit_key(property));
-    if !holding.is_empty() {
-        let noun = property_noun(&holding);
-        let names = property_names(program, &holding);
-        let verb = if holding.len() == 1 { "holds" } else { "hold" };
-        sentences.push(format!("The {noun} {names} {verb}.").into());
-    }
-
-    let mut open = properties_with_status(program, answer, |status| status == GoalStatus::Open);
-    open.retain(|property| !program.is_implicit_key(property));
-    if !open.is_empty() {
-        let noun = property_noun(&open);
-        let names = property_names(program, &open);
-        let why = match answer.known.bound() {
-            Some(bound) => format!(", because {}", advice::meaning(bound)),
-            None => String::new(),
-        };
-        sentences.push(format!("There is no answer for the {noun} {names}{why}.").into());
-    }
-    sentences
-}
-
 /// Says how many states were left to explore when the search reached a limit.
 fn frontier_summary(case: &CheckCase<'_>) -> Option<Text> {
     let SearchStatistics { frontier, states, .. } = case.answer.known.statistics;
@@ -192,44 +150,64 @@ fn frontier_summary(case: &CheckCase<'_>) -> Option<Text> {
     Some(format!("{frontier} of the {states} states {are} not explored yet, {consequence}.").into())
 }
 
-/// Returns the traces. A divergence comes last, and needs `--verbose` if there is another trace.
+/// Returns the traces. A divergence needs `--verbose` if there is another trace, and so does a
+/// false lemma if a property is violated.
 fn traces<'a>(case: &CheckCase<'a>) -> Vec<DocumentPart<'a>> {
-    let mut parts: Vec<DocumentPart<'a>> =
-        runs::case_traces(case).into_iter().map(runs::part).collect();
-    if case.answer.witness.is_some()
-        && let [_, .., divergence] = &mut parts[..]
-    {
-        divergence.shown = PartVisibility::Verbose;
+    let mut parts = Vec::new();
+    for subject in runs::case_traces(case) {
+        let is_secondary = match subject.runs[0].property {
+            Some((property, _)) => {
+                !headline::named_violations(case).contains(&&property) && property.is_lemma()
+            }
+            None => !parts.is_empty(),
+        };
+        let shown = if is_secondary { PartVisibility::Verbose } else { PartVisibility::Always };
+        parts.push(runs::part(subject).with_visibility(shown));
     }
     parts
 }
 
-/// Returns what is known about the outcomes, and on what the answer rests.
-pub fn rows(case: &CheckCase<'_>) -> Vec<LabeledRow> {
+/// Returns what is known about the goals, and on what the answer rests. A row is news unless the
+/// headline or a trace has said it. The scope only matters for goals that hold.
+fn rows(case: &CheckCase<'_>) -> AnswerRows {
+    let CheckCase { program, sources, answer, .. } = *case;
     let mut rows = goal_rows(case);
-    rows.extend(outcome_rows(case));
+    let lists_outcomes =
+        case.command == CheckCommand::Explore || answer.verdict != Verdict::Diffluent;
+    rows.add(lists_outcomes, outcome_rows(case));
 
-    rows.extend(view::network(case.program));
-    rows.extend(view::environment(case.program));
+    let holds = |goal| {
+        answer.goal_status(goal).holds() == Some(true) && !view::is_implicit_key(program, goal)
+    };
+    let has_scope = case.is_verified() || answer.goals.iter().any(holds);
+    let headline_has_limits =
+        case.is_verified() && answer.scope == Scope::ThisInstance && case.sizes.is_none();
+    rows.add(true, view::network(program));
+    rows.add(has_scope, view::scheduling(program));
+    rows.add(has_scope && !headline_has_limits, view::limits(program));
+
     if let Some(searched) = case.valuations {
-        rows.extend(valuations::summary_rows(searched));
-        if case.command == CheckCommand::Explore || case.answer.verdict == Verdict::Inconclusive {
-            rows.extend(valuations::case_rows(searched));
+        rows.add(true, valuations::summary_rows(searched));
+        if case.command == CheckCommand::Explore || answer.verdict == Verdict::Inconclusive {
+            rows.add(true, valuations::case_rows(searched));
         }
     }
-    rows.push(LabeledRow::new("basis", basis(case)));
-    if case.answer.scope == Scope::AllInstances {
-        rows.push(LabeledRow::new("inputs", classification::inputs(case.program)));
+    let is_basis_news = match answer.basis {
+        Basis::Theorem(_) | Basis::Bound(_) => true,
+        Basis::Runs => case.command == CheckCommand::Explore,
+        Basis::Explored => false,
+    };
+    rows.add(is_basis_news, [LabeledRow::new("basis", basis(case))]);
+    if answer.scope == Scope::AllInstances {
+        rows.add(true, [LabeledRow::new("inputs", classification::inputs(program))]);
     }
 
-    let restrictions =
-        case.answer.restrictions.iter().filter(|restriction| !has_own_row(restriction));
-    rows.extend(scope::rows(case.program, case.sources, restrictions));
-    rows.extend(scope::audit_row(&scope::unexamined(
-        case.sources,
-        &case.answer.known.unaudited_rules,
-    )));
-
+    let restrictions = answer.restrictions.iter().filter(|restriction| !has_own_row(restriction));
+    rows.add(has_scope, scope::rows(program, sources, restrictions));
+    rows.add(
+        has_scope,
+        scope::audit_row(&scope::unexamined(sources, &answer.known.unaudited_rules)),
+    );
     rows
 }
 
@@ -251,23 +229,65 @@ fn has_own_row(restriction: &Restriction) -> bool {
 }
 
 /// Returns a row for each goal. If confluence is the only one, the headline says it all.
-fn goal_rows(case: &CheckCase<'_>) -> Vec<LabeledRow> {
+fn goal_rows(case: &CheckCase<'_>) -> AnswerRows {
     let program = case.program;
-    let mut rows = Vec::new();
+    let mut rows = AnswerRows::default();
     for (index, property) in program.properties.iter().enumerate() {
-        let status = describe_status(case, Goal::Property(index));
-        rows.push(view::property(program, property, &status));
+        let goal = Goal::Property(index);
+        rows.add(
+            is_news(case, goal),
+            [view::property(program, property, &describe_status(case, goal))],
+        );
     }
     let unchecked = program.premises.hints.len();
     if unchecked > 0 {
         let text =
             format!("{unchecked} not checked, because only `prove` reads lemmas about states");
-        rows.push(LabeledRow::new("lemmas", text));
+        rows.add(case.is_verified(), [LabeledRow::new("lemmas", text)]);
     }
     if program.asks_for_confluence() && !program.properties.is_empty() {
-        rows.push(LabeledRow::new("outcome", describe_status(case, Goal::Outcome)));
+        rows.add(
+            is_news(case, Goal::Outcome),
+            [LabeledRow::new("outcome", describe_status(case, Goal::Outcome))],
+        );
     }
     rows
+}
+
+/// Returns whether the status of a goal adds something to the headline.
+fn is_news(case: &CheckCase<'_>, goal: Goal) -> bool {
+    let CheckCase { program, answer, .. } = *case;
+    let status = answer.goal_status(goal);
+    let Goal::Property(index) = goal else {
+        let is_in_headline = matches!(answer.verdict, Verdict::Confluent | Verdict::Diffluent);
+        return !is_in_headline || is_more_general(case, status);
+    };
+
+    let property = &program.properties[index];
+    let is_among = |named: Vec<&Property>| named.iter().take(MAX_NAMES).contains(&property);
+    match status {
+        GoalStatus::Fails => !is_among(headline::named_violations(case)),
+        GoalStatus::FailsFor(_) => true,
+        // An open key is worth a row only if it is all that stands in the way of a verdict.
+        GoalStatus::Open if program.is_implicit_key(property) => {
+            let mut open =
+                answer.goals.iter().filter(|&goal| answer.goal_status(goal) == GoalStatus::Open);
+            answer.verdict == Verdict::Inconclusive
+                && open.all(|goal| view::is_implicit_key(program, goal))
+        }
+        _ if program.is_implicit_key(property) => false,
+        GoalStatus::Holds(_) if answer.verdict == Verdict::Holds => {
+            !is_among(headline::named_holding(case)) || is_more_general(case, status)
+        }
+        GoalStatus::Holds(_) | GoalStatus::Open | GoalStatus::NotAsked => true,
+    }
+}
+
+/// Returns whether a goal is known for more instances than the headline covers.
+fn is_more_general(case: &CheckCase<'_>, status: GoalStatus<'_>) -> bool {
+    let headline_covers_all =
+        case.answer.verdict == Verdict::Confluent && case.answer.scope == Scope::AllInstances;
+    matches!(status, GoalStatus::Holds(HoldsBy::Theorem(_))) && !headline_covers_all
 }
 
 fn describe_status(case: &CheckCase<'_>, goal: Goal) -> String {
@@ -277,7 +297,12 @@ fn describe_status(case: &CheckCase<'_>, goal: Goal) -> String {
     };
     match case.answer.goal_status(goal) {
         GoalStatus::NotAsked => "not checked, because `--property` does not select it".to_string(),
-        GoalStatus::Open => "open".to_string(),
+        GoalStatus::Open => match case.answer.known.bound() {
+            Some(bound) if case.answer.verdict != Verdict::Inconclusive => {
+                format!("open, because {}", advice::meaning(bound))
+            }
+            _ => "open".to_string(),
+        },
         GoalStatus::Holds(HoldsBy::Explored) => holds.to_string(),
         GoalStatus::Holds(HoldsBy::Theorem(theorem @ prover::THEOREM)) => {
             format!("{holds} ({})", theorem.basis())
@@ -300,14 +325,17 @@ pub(crate) fn outcome_rows(case: &CheckCase<'_>) -> Vec<LabeledRow> {
 
     let mut rows = Vec::new();
     if !known.contested.is_empty() {
-        rows.push(LabeledRow::new("contested", Text::facts(show_facts(program, &known.contested))));
+        rows.push(LabeledRow::new(
+            "contested",
+            Text::facts(describe_facts(program, &known.contested)),
+        ));
     }
     if !known.chosen.is_empty() {
-        let facts = show_facts(program, &known.chosen);
+        let facts = describe_facts(program, &known.chosen);
         rows.push(LabeledRow::new("chosen", view::facts(facts, &cause_of_choices(program))));
     }
     if !known.undecided.is_empty() {
-        let facts = show_facts(program, &known.undecided);
+        let facts = describe_facts(program, &known.undecided);
         rows.push(LabeledRow::new("undecided", view::facts(facts, "perhaps contested")));
     }
     rows
@@ -341,7 +369,7 @@ pub(crate) fn background_rows(case: &CheckCase<'_>) -> Vec<LabeledRow> {
             _ => "permanently true in every fair run in which its node does not crash",
         };
         let what = format!("{what}{}", valuations::of_one_valuation(case.valuations));
-        rows.push(LabeledRow::new("certain", view::facts(show_facts(program, certain), &what)));
+        rows.push(LabeledRow::new("certain", view::facts(describe_facts(program, certain), &what)));
     } else if case.answer.verdict == Verdict::Confluent && is_single_instance {
         let reason = if program.choices.is_empty() && !program.compares_inputs() {
             "the outcome is too large for the limits"
@@ -371,7 +399,9 @@ fn models<'a>(case: &CheckCase<'_>) -> Option<DocumentPart<'a>> {
     if known.models.len() < 2 {
         return None;
     }
-    let models = show_models(case.program, &known.models);
+    let models = Vec::from_iter(
+        known.models.iter().map(|model| describe_facts(case.program, model)).sorted(),
+    );
     let omitted = models.len().saturating_sub(MAX_MODELS);
     let mut items: Vec<Text> = models.into_iter().take(MAX_MODELS).map(Text::facts).collect();
     if omitted > 0 {

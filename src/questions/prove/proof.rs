@@ -39,6 +39,8 @@ pub struct ProveCase<'a> {
     pub analysis: &'a Analysis,
     /// The proofs and counterexamples that were found.
     pub found: &'a ProveResult,
+    /// Whether to mention `--witness` below a counterexample.
+    pub suggests_saving: bool,
 }
 
 impl<'a> ProveCase<'a> {

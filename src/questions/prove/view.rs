@@ -79,7 +79,8 @@ fn refuted(proof: &ProveCase<'_>) -> String {
         "on the program's own network"
     };
     if proof.verdict() == Verdict::Diffluent {
-        format!("{instance}, the outcome depends on when messages arrive")
+        let case = proof.case();
+        format!("{instance}, {}", runs::dependence(case.program, case.answer.witness.as_ref()))
     } else {
         format!("{instance}, {}", violated_properties(&proof.case()))
     }
@@ -114,7 +115,7 @@ fn not_proved(proof: &ProveCase<'_>) -> String {
 /// Returns the whole answer, including the parts that only `--verbose` or a web page shows.
 pub fn document<'a>(proof: &ProveCase<'a>, statistics: &Statistics) -> Document<'a> {
     let ProveCase { program, sources, analysis, found: result, .. } = *proof;
-    let case = proof.case();
+    let case = CheckCase { suggests_saving: proof.suggests_saving, ..proof.case() };
     let mut summary = all_unreached(&case);
     if let Some(varied) = &result.varied_events {
         let line = varied.assumption();
@@ -136,7 +137,7 @@ pub fn document<'a>(proof: &ProveCase<'a>, statistics: &Statistics) -> Document<
     parts.extend(false_lemma_part(proof));
     parts.extend(story_parts(proof));
     parts.extend(argument::parts(proof));
-    parts.push(view::rows("answer", rows::rows(proof)));
+    parts.extend(rows::rows(proof).into_parts());
 
     // What the rules alone say matters only for confluence.
     let asks_confluence = result.own_answer.goals.outcome;
@@ -146,17 +147,17 @@ pub fn document<'a>(proof: &ProveCase<'a>, statistics: &Statistics) -> Document<
     }
     parts.push(view::rows("answer", background).with_visibility(PartVisibility::Verbose));
     let is_by_prover = result.theorem() == Some(prover::THEOREM);
-    if asks_confluence && !is_by_prover && result.other_instances.counterexample.is_none() {
+    if asks_confluence && !is_by_prover && schedules.is_empty() {
         parts.push(classification::polarities(program, sources, analysis));
     }
 
     parts.extend(view::jobs(program, &result.own_answer.jobs));
     let listing = Block::Program(sources, Vec::new());
     parts.push(DocumentPart::new("program", vec![listing]).with_visibility(PartVisibility::OnPage));
-    parts.push(view::next(
-        view::replay_commands(case.shell_words, None, &schedules),
-        &next::steps(proof),
-    ));
+    parts.push(view::replays(view::replay_commands(case.shell_words, None, &schedules)));
+    let mut steps = next::steps(proof);
+    steps.extend(view::advice_on_saving(&case));
+    parts.push(view::next(Vec::new(), &steps));
     Document {
         headline: headline(proof),
         summary,
@@ -224,12 +225,7 @@ fn false_lemma_part<'a>(proof: &ProveCase<'a>) -> Option<DocumentPart<'a>> {
         shows_idle_steps: true,
         ..RecordedRun::new(&run.records, run.records.len())
     };
-    Some(runs::part(TraceSubject {
-        program: &run.program,
-        sources: proof.sources,
-        runs: vec![recorded],
-        in_depth: false,
-    }))
+    Some(runs::part(TraceSubject::new(&run.program, proof.sources, [recorded])))
 }
 
 /// Explains the failed proofs, or the likely cause of a counterexample.

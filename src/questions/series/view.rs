@@ -5,6 +5,7 @@ use crate::view::{self, runs};
 use dedalus::escape;
 use schemars::JsonSchema;
 use serde::Serialize;
+use witness::file::DecisionObject;
 use witness::trace::TraceSubject;
 
 /// Runs that refute a goal.
@@ -16,6 +17,8 @@ pub struct RefutationObject {
     pub schedules: Vec<String>,
     /// For confluence, the fact that becomes permanently true in the first run only.
     pub fact: Option<String>,
+    /// For confluence, the one choice in which the runs differ, if they could be narrowed to it.
+    pub decision: Option<DecisionObject>,
     /// The values of the unknown inputs, for `--valuation`.
     pub valuation: Option<String>,
 }
@@ -34,11 +37,12 @@ impl Counterexample {
     /// Returns the runs with their explanation.
     pub fn trace(&self) -> TraceSubject<'_> {
         let Counterexample { program, sources, .. } = self;
-        let runs = match &self.runs {
-            CounterexampleRuns::Violation(run) => vec![runs::violation(program, run)],
-            CounterexampleRuns::Divergence(pair) => runs::divergent_runs(program, pair).into(),
-        };
-        TraceSubject::new(program, sources, runs)
+        match &self.runs {
+            CounterexampleRuns::Violation(run) => {
+                TraceSubject::new(program, sources, [runs::violation(program, run)])
+            }
+            CounterexampleRuns::Divergence(pair) => runs::divergence(program, sources, pair),
+        }
     }
 
     /// Returns labeled commands that replay the runs on the program that `shell_words` name.
@@ -49,7 +53,22 @@ impl Counterexample {
         {
             words.extend(["--valuation".to_string(), escape::shell(valuation)]);
         }
-        view::replay_commands(&words, None, &self.object().schedules)
+        view::replay_commands(&words, None, &self.schedules())
+    }
+
+    fn schedules(&self) -> Vec<String> {
+        self.runs.schedules().iter().map(|run| run.show(&self.program)).collect()
+    }
+
+    /// Returns the end of a sentence that names the race of a divergence without faults. It is
+    /// empty for any other counterexample.
+    pub fn race(&self) -> String {
+        match &self.runs {
+            CounterexampleRuns::Divergence(pair) if self.runs.faulty_runs() == 0 => {
+                format!(": {}", runs::dependence(&self.program, Some(pair)))
+            }
+            _ => String::new(),
+        }
     }
 
     /// Returns the JSON object.
@@ -61,8 +80,9 @@ impl Counterexample {
         };
         RefutationObject {
             goal: view::goal_name(program, self.goal),
-            schedules: self.runs.schedules().iter().map(|run| run.show(program)).collect(),
+            schedules: self.schedules(),
             fact: fact.map(|fact| program.show_fact(fact.node, &fact.fact)),
+            decision: DecisionObject::new(&self.trace()),
             valuation: self.valuation().map(str::to_string),
         }
     }

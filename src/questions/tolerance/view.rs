@@ -102,8 +102,9 @@ pub fn document<'a>(case: &ToleranceCase<'a>, statistics: &Statistics) -> Docume
     for (_, failure) in failures(table) {
         let commands = Block::Commands(failure.replay_commands(case.shell_words));
         let cause = Block::Text(format!("{}.", describe(failure)).into());
-        parts.push(DocumentPart::new("runs", vec![cause, commands]));
-        parts.push(view::runs::part(failure.trace()).with_visibility(shown));
+        parts.push(DocumentPart::new("runs", vec![cause]));
+        let evidence = vec![Block::Trace(failure.trace()), commands];
+        parts.push(DocumentPart::new("runs", evidence).with_visibility(shown));
     }
 
     let listing = Block::Program(&table.model.sources, Vec::new());
@@ -199,7 +200,7 @@ fn describe(failure: &Counterexample) -> String {
     let goal = failure.quoted_goal();
     let values = failure.valuation().map(|text| format!(" for `{text}`")).unwrap_or_default();
     if faults.is_empty() {
-        format!("Even without faults, {goal} can fail{values}")
+        format!("Even without faults, {goal} can fail{values}{}", failure.race())
     } else {
         format!("If {}, {goal} can fail{values}", conjoined(&faults, MAX_NAMES))
     }

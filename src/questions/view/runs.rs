@@ -1,6 +1,7 @@
 //! Prepares the runs of an answer for display.
 
 use crate::check::CheckCase;
+use crate::check::view::named_violations;
 use analysis::Analysis;
 use dedalus::program::{Program, PropertyKind};
 use dedalus::source::SourceMap;
@@ -19,14 +20,15 @@ pub fn case_traces<'a>(case: &CheckCase<'a>) -> Vec<TraceSubject<'a>> {
     for run in property_runs {
         let mut recorded = violation(program, run);
         // A single counterexample needs no title, because the headline introduces it.
-        if property_runs.len() == 1 && run.property.kind != PropertyKind::Reachable {
+        if (property_runs.len() == 1 || named_violations(case) == [&run.property])
+            && run.property.kind != PropertyKind::Reachable
+        {
             recorded.title.clear();
         }
-        traces.push(TraceSubject { program, sources, runs: vec![recorded], in_depth });
+        traces.push(TraceSubject { in_depth, ..TraceSubject::new(program, sources, [recorded]) });
     }
     if let Some(witness) = &answer.witness {
-        let runs = divergent_runs(program, witness).into();
-        traces.push(TraceSubject { program, sources, runs, in_depth });
+        traces.push(TraceSubject { in_depth, ..divergence(program, sources, witness) });
     }
     traces
 }
@@ -47,10 +49,11 @@ pub fn violation<'a>(program: &Program, run: &'a ReplayedViolation) -> RecordedR
 }
 
 /// Returns the two runs of a divergence, first the one with the contested fact.
-pub fn divergent_runs<'a>(
-    program: &Program,
+pub fn divergence<'a>(
+    program: &'a Program,
+    sources: &'a SourceMap,
     witness: &'a ReplayedDivergence,
-) -> [RecordedRun<'a>; 2] {
+) -> TraceSubject<'a> {
     let fact = program.show_fact(witness.fact.node, &witness.fact.fact);
     let titled = |run: &'a LassoRun, title: String| RecordedRun {
         title,
@@ -58,10 +61,25 @@ pub fn divergent_runs<'a>(
         ..RecordedRun::new(&run.records, run.stem)
     };
     let [with, without] = &witness.runs;
-    [
+    let runs = [
         titled(with, format!("Run A: {fact} becomes permanently true")),
         titled(without, "Run B: it does not".to_string()),
-    ]
+    ];
+    TraceSubject { decision: witness.decision, ..TraceSubject::new(program, sources, runs) }
+}
+
+/// Returns a clause that says what the outcome of a diffluent program depends on.
+pub fn dependence(program: &Program, witness: Option<&ReplayedDivergence>) -> String {
+    let question = match witness {
+        Some(ReplayedDivergence { decision: Some(decision), runs: [a, b], .. }) => {
+            &decision.question(program, [&a.records, &b.records])
+        }
+        Some(witness) if witness.runs.iter().any(LassoRun::has_faults) => {
+            "faults and message timing"
+        }
+        _ => "when messages arrive",
+    };
+    format!("the outcome depends on {question}")
 }
 
 /// Returns the part of an answer that shows a trace.
@@ -90,12 +108,11 @@ pub struct RequestedRuns<'a> {
 pub fn document<'a>(requested: &RequestedRuns<'a>) -> Document<'a> {
     let RequestedRuns { sources, analysis, .. } = *requested;
     let points = analysis.points_of_order.iter().map(|point| point.span).collect();
-    let no_suggestions = &[];
     let details = [
         super::rows("answer", requested.rows.clone()),
         DocumentPart::new("program", vec![Block::Program(sources, points)])
             .with_visibility(PartVisibility::OnPage),
-        super::next(requested.commands.clone(), no_suggestions),
+        super::replays(requested.commands.clone()),
     ];
     let parts = requested.runs.iter().cloned().map(part).chain(details).collect();
     Document { headline: requested.headline.clone(), parts, ..Document::default() }

@@ -46,7 +46,7 @@ pub(super) struct Diagram<'t> {
 pub fn markers() -> Markup {
     html! {
         defs {
-            @for id in ["tip", "cited-tip"] {
+            @for id in ["tip", "cited-tip", "racing-tip"] {
                 marker id=(id) markerUnits="userSpaceOnUse" markerWidth="8" markerHeight="8"
                     refX="19" refY="4" orient="auto"
                 {
@@ -108,7 +108,9 @@ impl<'t> Diagram<'t> {
         if is_delayed(sent, received) {
             class.push_str(" delayed");
         }
-        if self.row(sent).is_cited && self.row(received).is_cited {
+        if self.row(received).is_racing {
+            class.push_str(" racing");
+        } else if self.row(sent).is_cited && self.row(received).is_cited {
             class.push_str(" cited");
         }
         class
@@ -134,7 +136,7 @@ impl<'t> Diagram<'t> {
                 }
             }
             @for &addressee in &row.lost_to { (self.lost_message(row.node, addressee)) }
-            g .bead .cited[row.is_cited] .failing[is_failing] {
+            g .bead .cited[row.is_cited] .failing[is_failing] .racing[row.is_racing] {
                 circle cx=(x) cy=(STEP_Y) r="11" {}
                 text x=(x) y=(STEP_Y + 4) { (row.label) }
             }

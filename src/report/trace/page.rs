@@ -9,7 +9,10 @@ use crate::trace::MAX_STEPS;
 use dedalus::escape;
 use dedalus::source::SourceMap;
 use maud::{Markup, html};
-use witness::trace::{RuleQuote, StateCell, StepEffectKind, Trace, TraceReason, TraceRow};
+use witness::trace::{
+    RUN_NAMES, RuleQuote, StateCell, StepEffectKind, Trace, TraceColumn, TraceDecision,
+    TraceReason, TraceRow,
+};
 
 /// With more nodes than this, their names are written vertically to save space.
 const MAX_HORIZONTAL_NAMES: usize = 5;
@@ -19,6 +22,8 @@ const MAX_HORIZONTAL_NAME_LENGTH: usize = 10;
 const MAX_SHORT_NAME_LENGTH: usize = 2;
 /// With more nodes than this, the table may scroll sideways.
 const MAX_NODES_WITHOUT_SCROLLING: usize = 7;
+/// The number of relations whose columns the reader can choose. `trace.css` has a rule for each.
+const MAX_RELATIONS: usize = 24;
 
 /// Renders the claim, the steps, the reasons and the final state. `trace_index` distinguishes the
 /// traces of one page.
@@ -28,6 +33,7 @@ pub(crate) fn with_explanation(trace: &Trace, sources: &SourceMap, trace_index: 
         (steps(trace, trace_index))
         p .note .key {
             "Filled: cited below. Red: refused, or a fault. Dashed: delayed. Cross: lost. "
+            @if trace.decision.is_some() { "Purple: the decision. " }
             span .state { "Yellow: changed by this step." }
         }
         div .topics {
@@ -49,7 +55,25 @@ fn claim(trace: &Trace, sources: &SourceMap) -> Markup {
         ul .conditions {
             @for condition in &trace.conditions { li { (escape::lines(condition)) } }
         }
-        @if !trace.race.is_empty() { p .rule { (escape::lines(&trace.race.join("; "))) "." } }
+        @if let Some(decision) = &trace.decision { (choices(decision, sources)) }
+        @for remark in &trace.remarks { p .rule { (prose(remark)) } }
+    }
+}
+
+fn choices(decision: &TraceDecision, sources: &SourceMap) -> Markup {
+    html! {
+        div .decision {
+            @for (run, name) in RUN_NAMES.iter().enumerate() {
+                p {
+                    b { (name) } " " code { (escape::lines(&decision.choices[run])) }
+                    " → " (escape::lines(&decision.outcomes[run]))
+                }
+            }
+        }
+        @if let Some(cause) = &decision.cause {
+            p .rule { (prose(&cause.text)) ":" }
+            (quote(&cause.rule, sources))
+        }
     }
 }
 
@@ -96,7 +120,8 @@ pub(crate) fn anchor(trace_index: usize, label: &str) -> String {
     format!("trace-{}-step-{label}", trace_index + 1)
 }
 
-/// Renders the table of steps, with at most [`MAX_STEPS`] of each section. `trace_index`
+/// Renders the table of steps, with at most [`MAX_STEPS`] of each section, and a checkbox for each
+/// relation of the state. Two runs stand side by side below their shared steps. `trace_index`
 /// distinguishes the traces of one page, which must also contain the [`markers`].
 pub fn steps(trace: &Trace, trace_index: usize) -> Markup {
     let has_long_name =
@@ -104,15 +129,32 @@ pub fn steps(trace: &Trace, trace_index: usize) -> Markup {
     let is_crowded = trace.nodes.len() > MAX_HORIZONTAL_NAMES || has_long_name;
     let is_huge = trace.nodes.len() > MAX_NODES_WITHOUT_SCROLLING;
 
-    let table = StepTable { trace, trace_index, diagram: Diagram::new(trace) };
+    let relations = trace.columns.chunk_by(|left, right| left.relation == right.relation);
+    let relations = relations.take(MAX_RELATIONS).collect();
+    let table = StepTable { trace, trace_index, relations, diagram: Diagram::new(trace) };
+    let sheet = |section| {
+        html! {
+            div .sheet .crowded[is_crowded] .huge[is_huge] {
+                table .trace { thead { (table.header_rows()) } tbody { (table.section_rows(section)) } }
+            }
+        }
+    };
     html! {
-        div .sheet .crowded[is_crowded] .huge[is_huge] {
-            table .trace {
-                thead { (table.header_rows()) }
-                @for section in 0..trace.sections.len() { tbody { (table.section_rows(section)) } }
+        div .viewer {
+            @if !table.relations.is_empty() { (table.checkboxes()) }
+            @if let [shared, _, _] = &trace.sections[..] {
+                @if !shared.is_empty() { div .prefix { (sheet(0)) } }
+                div .fork { (sheet(1)) (sheet(2)) }
+            } @else {
+                (sheet(0))
             }
         }
     }
+}
+
+/// Returns the class of the checkbox and the cells of the relation with this index.
+fn relation_class(index: usize) -> String {
+    format!("r{index}")
 }
 
 /// A table with a column for the diagram, one for the text of the steps, and then the *state
@@ -120,15 +162,42 @@ pub fn steps(trace: &Trace, trace_index: usize) -> Markup {
 struct StepTable<'t> {
     trace: &'t Trace,
     trace_index: usize,
+    /// The state columns of each relation.
+    relations: Vec<&'t [TraceColumn]>,
     diagram: Diagram<'t>,
 }
 
 impl StepTable<'_> {
-    /// Renders two rows: state columns have their node in the first, and their relation in the
+    fn checkboxes(&self) -> Markup {
+        html! {
+            p .columns {
+                "State: "
+                @for (index, columns) in self.relations.iter().enumerate() {
+                    @let TraceColumn { relation, is_default, .. } = &columns[0];
+                    label {
+                        input .(relation_class(index)) type="checkbox" checked[*is_default];
+                        (escape::lines(relation))
+                    }
+                    " "
+                }
+            }
+        }
+    }
+
+    /// Iterates over the state columns, each with its classes.
+    fn state_columns(&self) -> impl Iterator<Item = (&TraceColumn, String)> {
+        self.relations.iter().enumerate().flat_map(|(index, columns)| {
+            columns.iter().enumerate().map(move |(position, column)| {
+                let first = if position == 0 { " first" } else { "" };
+                (column, format!("state {}{first}", relation_class(index)))
+            })
+        })
+    }
+
+    /// Renders two rows: state columns have their relation in the first, and their node in the
     /// second.
     fn header_rows(&self) -> Markup {
         let trace = self.trace;
-        let columns_by_node = trace.columns.chunk_by(|(left, _), (right, _)| left == right);
         html! {
             tr {
                 th .lanes rowspan="2" {
@@ -140,14 +209,15 @@ impl StepTable<'_> {
                     }
                 }
                 th .what rowspan="2" { "Step" }
-                @for columns in columns_by_node {
-                    @let (node, _) = columns[0];
-                    th .state .first colspan=(columns.len()) { (escape::lines(&trace.nodes[node])) }
+                @for (index, columns) in self.relations.iter().enumerate() {
+                    th .state .first .(relation_class(index)) colspan=(columns.len()) {
+                        (escape::lines(&columns[0].relation))
+                    }
                 }
             }
             tr {
-                @for (column, (_, relation)) in trace.columns.iter().enumerate() {
-                    td .state .first[self.is_first_of_node(column)] { (escape::lines(relation)) }
+                @for (column, classes) in self.state_columns() {
+                    td .(classes) { (escape::lines(&trace.nodes[column.node])) }
                 }
             }
         }
@@ -189,11 +259,11 @@ impl StepTable<'_> {
         let id = anchor(self.trace_index, &row.label);
         let node = &self.trace.nodes[row.node];
         html! {
-            tr .step .cited[row.is_cited] id=(id) data-step=(position.row) {
+            tr .step .cited[row.is_cited] .racing[row.is_racing] id=(id) data-step=(position.row) {
                 td .lanes { svg .diagram { (self.diagram.step_slice(position)) } }
                 td .what {
                     p { b { (escape::lines(node)) } " " (escape::lines(&row.trigger)) }
-                    p .effects { (effects(row)) }
+                    p .effects { (effects(&row.effects)) }
                 }
                 (self.state_cells(&row.cells))
             }
@@ -204,31 +274,27 @@ impl StepTable<'_> {
         html! {
             tr .remark {
                 td .lanes { svg .diagram { (self.diagram.remark_slice(position)) } }
-                td colspan=(1 + self.trace.columns.len()) { (escape::lines(remark)) }
+                td colspan=(1 + self.trace.columns.len()) { (prose(remark)) }
             }
         }
     }
 
     fn state_cells(&self, cells: &[StateCell]) -> Markup {
         html! {
-            @for (column, cell) in cells.iter().enumerate() {
-                td .state .first[self.is_first_of_node(column)] .marked[cell.is_marked] {
+            @for ((_, classes), cell) in self.state_columns().zip(cells) {
+                td .(classes) .marked[cell.is_marked] {
                     @if cell.facts.is_empty() { "·" }
                     @for fact in &cell.facts { p { (escape::lines(fact)) } }
                 }
             }
         }
     }
-
-    fn is_first_of_node(&self, column: usize) -> bool {
-        let node_of = |column: usize| self.trace.columns[column].0;
-        column == 0 || node_of(column - 1) != node_of(column)
-    }
 }
 
-fn effects(row: &TraceRow) -> Markup {
+/// Renders what a step does.
+pub fn effects(effects: &[(StepEffectKind, String)]) -> Markup {
     html! {
-        @for (index, (effect, words)) in row.effects.iter().enumerate() {
+        @for (index, (effect, words)) in effects.iter().enumerate() {
             @if index > 0 { "; " }
             span .refusal[*effect == StepEffectKind::Refusal]
                 .fault[*effect == StepEffectKind::Fault] {

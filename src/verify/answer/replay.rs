@@ -7,11 +7,13 @@
 use crate::knowledge::{DivergentRuns, StopReason};
 use dedalus::program::{Feature, LocatedFact, Program, Property};
 use dedalus::schedule::Schedule;
+use explorer::eval::fast_simulator;
 use semantics::budget::{Bound, Budget};
 use semantics::divergence::{check_divergence, check_faults};
 use semantics::replay::{ClaimError, HISTORY, LassoError, LassoRun, check_claim, check_lasso};
 use semantics::violation::{Violation, check_violation};
-use witness::reorder::{are_close, neighbors};
+use witness::decision::Decision;
+use witness::narrow::{NarrowedRuns, narrow};
 use witness::shrink::{ScheduleClaim, shrink_schedule};
 
 /// Two replayed fair runs with different outcomes, which refute confluence.
@@ -23,6 +25,8 @@ pub struct ReplayedDivergence {
     pub schedules: [Schedule; 2],
     /// The runs, as the reference evaluator replayed them.
     pub runs: [LassoRun; 2],
+    /// The one choice in which they differ, unless they could not be narrowed that far.
+    pub decision: Option<Decision>,
 }
 
 /// A replayed run that violates a property, or that is the example for a `reachable` property.
@@ -62,7 +66,7 @@ pub(crate) fn replay_violation(
     Ok(ReplayedViolation { property: program.properties[index], schedule, violation })
 }
 
-/// Shortens and replays two runs with different outcomes, and tries to make them similar.
+/// Shortens and replays two runs with different outcomes, and narrows them to one decision.
 ///
 /// # Errors
 /// Returns the limit or the runtime error that ended the replay.
@@ -85,8 +89,9 @@ pub(super) fn replay_divergence(
         fact: fact.clone(),
         schedules: [holds, lacks],
         runs: [holding_run, lacking_run],
+        decision: None,
     };
-    Ok(replayer.find_closer_runs(&witness).unwrap_or(witness))
+    Ok(replayer.narrow(&witness).unwrap_or(witness))
 }
 
 /// One of the two runs of a divergence.
@@ -96,16 +101,6 @@ enum Side {
     Holds,
     /// The run in which it does not.
     Lacks,
-}
-
-impl Side {
-    /// Returns the position of this run in the arrays of a [`ReplayedDivergence`].
-    fn index(self) -> usize {
-        match self {
-            Side::Holds => 0,
-            Side::Lacks => 1,
-        }
-    }
 }
 
 /// Replays runs that are claimed to differ in `fact`.
@@ -143,61 +138,22 @@ impl DivergenceReplayer<'_> {
         Ok((shortened, run))
     }
 
-    /// Tries to replace one run by a small variation of the other, because two runs that differ in
-    /// a single delivery show the race and nothing else.
-    fn find_closer_runs(&self, witness: &ReplayedDivergence) -> Option<ReplayedDivergence> {
-        if self.are_easy_to_compare(witness) {
-            return None;
-        }
-
-        for (kept, replaced) in [(Side::Holds, Side::Lacks), (Side::Lacks, Side::Holds)] {
-            let kept_run = &witness.runs[kept.index()];
-            for variation in neighbors(self.program, kept_run, &self.budget.with_half_the_time()) {
-                if let Some(closer) = self.replace_run(witness, replaced, &variation) {
-                    return Some(closer);
-                }
-            }
-        }
-        None
-    }
-
-    fn are_easy_to_compare(&self, witness: &ReplayedDivergence) -> bool {
-        let [holds, lacks] = &witness.schedules;
-        let has_faults = |schedule: &Schedule| schedule.steps().any(|step| !step.faults.is_empty());
-        match (has_faults(holds), has_faults(lacks)) {
-            (false, false) => are_close(self.program, holds, lacks),
-            // The faults are the difference to show.
-            (true, false) | (false, true) => true,
-            (true, true) => false,
-        }
-    }
-
-    /// Returns `witness` with another schedule for one side, if that is still a divergence.
-    fn replace_run(
-        &self,
-        witness: &ReplayedDivergence,
-        side: Side,
-        schedule: &Schedule,
-    ) -> Option<ReplayedDivergence> {
+    /// Returns two replayed runs that differ in one decision, if there is time to find them.
+    fn narrow(&self, witness: &ReplayedDivergence) -> Option<ReplayedDivergence> {
         let Self { program, fact, budget } = *self;
-        let run = check_claim(program, schedule, fact, side == Side::Holds, budget).ok()?;
+        let NarrowedRuns { runs, decision } =
+            narrow(&fast_simulator(), program, fact, &witness.runs, &budget.with_half_the_time())?;
 
-        // `check_divergence` does not compare choices if only one run has faults.
-        let old_inputs = witness.schedules[side.index()].inputs(program);
-        let old_choices = witness.runs[side.index()].ultimate_of(&program.choices);
-        if schedule.inputs(program) != old_inputs
-            || run.ultimate_of(&program.choices) != old_choices
-        {
-            return None;
-        }
-
-        let (shortened, run) = self.shorten(schedule, side).ok()?;
-        let mut closer = witness.clone();
-        closer.schedules[side.index()] = shortened;
-        closer.runs[side.index()] = run;
-        let [holding, lacking] = &closer.runs;
-        check_divergence(program, fact, holding, lacking).ok()?;
-        Some(closer)
+        let schedules = runs.each_ref().map(LassoRun::schedule);
+        let holding = self.replay(&schedules[0], Side::Holds).ok()?;
+        let lacking = self.replay(&schedules[1], Side::Lacks).ok()?;
+        check_divergence(program, fact, &holding, &lacking).ok()?;
+        Some(ReplayedDivergence {
+            fact: fact.clone(),
+            schedules,
+            runs: [holding, lacking],
+            decision: Some(decision),
+        })
     }
 }
 

@@ -6,6 +6,7 @@
 
 pub(super) mod parts;
 
+use super::lead_search::show_progress;
 use super::lead_search::{LEAD_SEARCH, justifies_early_end};
 use crate::knowledge::{Evidence, KnownStatus, StopReason, UltimateModel};
 use crate::parallel::remote::is_self_contained;
@@ -16,7 +17,6 @@ use crate::simplify::keys::{self, Part, lift};
 use crate::task::{LARGE_SEARCH, Task};
 use dedalus::program::{Feature, Program};
 use parts::{PartResult, PartSearches, PartSummary};
-use search::explore::SearchProgress;
 use semantics::budget::{Bound, Budget};
 use semantics::mechanism::Mechanism;
 use tracing::info;
@@ -124,24 +124,20 @@ fn search_parts(
         }
 
         let mut results = Vec::new();
-        let mut earlier = request.lead.progress;
         for index in 0..parts.len() {
-            results.push(queue.take(&index, &mut |update| show(update, earlier, resources)));
-            let Ok(PartSummary { is_verified: true, statistics, .. }) = &results[index] else {
+            results.push(queue.take(&index, &mut |update| show(update, request, resources)));
+            if !matches!(results[index], Ok(PartSummary { is_verified: true, .. })) {
                 break;
-            };
-            earlier = earlier.after(statistics.states, statistics.transitions);
+            }
         }
         results
     })
 }
 
-/// Shows the progress of a part, added to that of the `earlier` searches.
-fn show(update: UnitUpdate, earlier: SearchProgress, resources: &mut Resources<'_>) {
-    if let UnitUpdate::Progress(progress) = update {
-        // A violation in a part need not be one in the program.
-        let progress = SearchProgress { violates_invariant: false, ..progress };
-        (resources.watch)(progress.after(earlier.states, earlier.transitions));
+/// Keeps the progress line alive. It counts the states of the lead search, as an answer would.
+fn show(update: UnitUpdate, request: &JobRequest<'_, '_>, resources: &mut Resources<'_>) {
+    if let UnitUpdate::Progress(part) = update {
+        show_progress(request.lead.progress.after(0, part.transitions), request, resources);
     }
 }
 

@@ -17,6 +17,8 @@ const options = () => Object.fromEntries(fields.filter((field) => field.value).m
 const valuationField = fields.find((field) => field.name === "valuation");
 let loadedValuation = ""; // the values of unknown inputs that came with the run of a verdict
 let files = []; // pairs of a name and a text
+let following = []; // the names of the files that follow the first on the command line
+const columns = new Map(); // whether to show the state of a relation, if the user has chosen
 let place = { schedule: "", at: 0 };
 let earlier = [], later = []; // places for undo and redo
 const file = () => files[$("file").selectedIndex];
@@ -43,7 +45,7 @@ const ask = async (panel, walk, show) => {
   const { signal } = (pending[panel] = new AbortController());
   // A run needs values for unknown inputs, but the verdict is always about all values.
   const { valuation, ...others } = options();
-  const answer = await post("/ask", { files, options: walk ? { valuation, ...others } : others, walk }, signal);
+  const answer = await post("/ask", { files, following, options: walk ? { valuation, ...others } : others, walk }, signal);
   if (signal.aborted) return;
   await show(answer);
   if (!signal.aborted) $(panel).setAttribute("aria-busy", "false");
@@ -124,6 +126,7 @@ const showVerdict = ({ verdict, diagnostics, failure }) => {
 const showRun = (view) => {
   const hadFocus = document.activeElement.closest(".card")?.dataset.node;
   for (const part of ["notes", "state", "picture"]) $(part).innerHTML = view[part];
+  for (const box of $("picture").querySelectorAll(".columns input")) box.checked = columns.get(box.parentNode.textContent) ?? box.checked;
   if (hadFocus) $("state").querySelector(`[data-node="${hadFocus}"] button`)?.focus({ preventScroll: true });
   $("relations").replaceChildren(...view.relations.map((name) => new Option(name)));
   $("schedule").value = view.schedule;
@@ -189,7 +192,7 @@ const refresh = (pause) => {
 let saves = 0;
 const saveLink = async () => {
   const turn = ++saves;
-  const json = new Blob([JSON.stringify({ files, options: options(), ...place })]);
+  const json = new Blob([JSON.stringify({ files, following, options: options(), ...place })]);
   const bytes = await new Response(json.stream().pipeThrough(new CompressionStream("deflate"))).arrayBuffer();
   const text = btoa(Array.from(new Uint8Array(bytes), (byte) => String.fromCharCode(byte)).join(""));
   if (turn === saves) history.replaceState(null, "", `#${text.replaceAll("+", "-").replaceAll("/", "_").replaceAll("=", "")}`);
@@ -216,6 +219,7 @@ const start = async () => {
   $("notice").textContent = given.files ? (link === null ? "The link is damaged or too large, so it was ignored." : "") : given.failure;
   if (!given.files) return;
   [files, earlier, later, place] = [given.files, [], [], { schedule: given.schedule ?? "", at: given.at }];
+  following = given.following ?? [];
   for (const field of fields) field.value = given.options?.[field.name] ?? "";
   $("options").open = fields.some((field) => field.value);
   $("file").replaceChildren(...files.map(([name]) => new Option(name.split("/").slice(-2).join("/"))));
@@ -250,6 +254,7 @@ $("picture").onclick = ({ target }) => {
   const row = target.closest(".step");
   if (row) jump(Number(row.dataset.step) + 1);
 };
+$("picture").onchange = ({ target }) => columns.set(target.parentNode.textContent, target.checked);
 $("undo").onclick = () => restore(earlier, later);
 $("redo").onclick = () => restore(later, earlier);
 $("reset").onclick = () => change({ schedule: "" });

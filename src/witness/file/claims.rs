@@ -28,6 +28,8 @@ pub struct ClaimedWitness {
     pub fact: LocatedFact,
     /// For each run, whether the fact becomes permanently true according to the file.
     pub schedules: Vec<(bool, Schedule)>,
+    /// Whether the file says that the runs differ in one decision.
+    pub is_narrowed: bool,
 }
 
 /// The results of replaying all claims of a witness file.

@@ -45,6 +45,7 @@ struct RawWitness<'a> {
     fact: Raw<'a>,
     #[serde(borrow)]
     schedules: Vec<RawLasso<'a>>,
+    decision: Option<serde::de::IgnoredAny>,
 }
 
 #[derive(Deserialize)]
@@ -197,7 +198,7 @@ impl<'a> Reader<'a> {
                 Schedule { stem: self.steps(&lasso.stem), cycle: self.steps(&lasso.cycle) };
             schedules.push((lasso.holds, schedule));
         }
-        Some(ClaimedWitness { fact: fact?, schedules })
+        Some(ClaimedWitness { fact: fact?, schedules, is_narrowed: raw.decision.is_some() })
     }
 
     fn violation(&mut self, raw: &RawInvariant<'a>) -> Option<(Property, Schedule)> {

@@ -80,11 +80,6 @@ impl<'g> RankedMoment<'g> {
         self.first_derivation(fact, rules, &self.facts)
     }
 
-    /// Returns the first inductive rule that derives a fact for the next step, with its derivation.
-    pub(crate) fn inductive_derivation(&self, fact: &Fact) -> Option<(&'g Rule, Firing)> {
-        self.first_derivation(fact, self.rules_of_kind(RuleKind::Inductive), &self.facts)
-    }
-
     fn rules_of_kind(&self, kind: RuleKind) -> impl Iterator<Item = &'g Rule> + use<'g> {
         self.rules.iter().filter(move |rule| rule.kind == kind)
     }

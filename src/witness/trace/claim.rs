@@ -1,4 +1,4 @@
-//! States what the runs show, and asks the first question about each of its conditions.
+//! States what the runs show, as conditions that reasons can explain.
 //!
 //! For example, if a run violates `never two`, whose rule finds two nodes with `leader()`, the
 //! *claim* quotes that rule and has the *conditions* "a has leader" and "b has leader". Each of
@@ -9,12 +9,12 @@
 //! all nodes.
 
 use super::clauses::{BodyFailure, Clause, Clauses, Literal};
+use super::decision::outcomes;
+use super::explanation::{Explanation, Presence};
 use super::facts::{Located, first_match, ground_fact, has_match, matching};
-use super::preference::move_to_front;
-use super::reasons::{Explanation, Presence, Question, SearchRange};
 use super::steps::Run;
 use super::support::{Derivation, Scope};
-use super::words::{RUN_NAMES, distinct};
+use super::words::distinct;
 use crate::provenance::FactPattern;
 use dedalus::program::{Fact, LocatedFact, Program, Promise, Property, RelationId, Value};
 use dedalus::source::Span;
@@ -41,15 +41,15 @@ pub(crate) struct Claim {
     pub nodes: Vec<Value>,
     /// The relations of the conditions, and the stored ones behind them.
     pub watched: Vec<RelationId>,
-    /// Of two runs, the one that needs no reasons because only the other has a fault.
-    pub faultless_run: Option<usize>,
+    /// The facts that the conditions spell out.
+    pub stated: Vec<Fact>,
     /// Whether the conditions hold forever or infinitely often, as opposed to at one moment.
-    is_lasting: bool,
+    pub is_lasting: bool,
     /// Whether a `finally` or `converge` property is violated.
     pub is_liveness: bool,
-    /// For such a property, the facts that hold but should not.
+    /// The facts that hold but should not.
     pub unwanted: Vec<UnwantedFact>,
-    /// For such a property, the facts that should hold but do not.
+    /// The facts that should hold but do not.
     pub wanted: Vec<WantedFact>,
     /// The values that the tests of the property compare.
     pub compared: Vec<Value>,
@@ -80,16 +80,32 @@ enum Verb {
 }
 
 impl Claim {
-    /// States the claim, and adds its topics and first questions to the explanation.
+    /// States the claim, and adds its topics to the explanation.
     pub(crate) fn formulate(explanation: &mut Explanation<'_>) -> Claim {
         let Explanation { clauses, runs, .. } = *explanation;
         let mut builder = ClaimBuilder { clauses, runs, explanation, claim: Claim::default() };
         match (runs[0].recorded.property, runs[0].recorded.fact) {
             (Some((property, _)), _) => builder.state_violation(property),
             (_, Some(fact)) if runs.len() == 2 => builder.state_divergence(fact),
-            _ => builder.claim.watched.extend(&clauses.stored),
+            _ => return Claim::none(clauses),
         }
         builder.finish()
+    }
+
+    /// Returns the claim of a run that shows nothing in particular. It watches all stored
+    /// relations, starting with those that the goals read.
+    pub(super) fn none(clauses: &Clauses<'_>) -> Claim {
+        let program = clauses.program;
+        let declared = program.properties.iter().filter(|property| property.promise.is_none());
+        let goals =
+            declared.map(|property| property.relation).chain(program.outputs.iter().copied());
+        let read = goals.flat_map(|goal| {
+            if clauses.is_stored(goal) { vec![goal] } else { clauses.dependencies(goal) }
+        });
+
+        let mut watched = distinct(read.chain(clauses.stored.iter().copied()));
+        watched.retain(|&id| clauses.is_stored(id) && !clauses.is_observer(id));
+        Claim { watched, ..Claim::default() }
     }
 }
 
@@ -126,53 +142,24 @@ impl<'a> ClaimBuilder<'_, 'a> {
         claim
     }
 
-    /// States that only one of two runs ends with the contested fact.
+    /// States that only the first of two runs ends with the contested fact.
     fn state_divergence(&mut self, contested: &LocatedFact) {
         let ClaimBuilder { clauses, runs, .. } = *self;
         let fact = located(clauses.program, contested.node, &contested.fact);
-        let is_only_in_second =
-            !runs[0].final_facts.contains(&fact) && runs[1].final_facts.contains(&fact);
-        let run_with = if is_only_in_second { 1 } else { 0 };
-        let run_without = 1 - run_with;
-        self.claim.faultless_run = match (runs[0].has_faults(), runs[1].has_faults()) {
-            (false, true) => Some(0),
-            (true, false) => Some(1),
-            _ => None,
-        };
-        let explains_absence = self.claim.faultless_run != Some(run_without);
-        let explains_presence = self.claim.faultless_run != Some(run_with);
-
-        // The run without the contested fact may have a rival fact instead. Only the origin of the
-        // rival matters, and not why it lasts, so we add it before setting `is_lasting`.
-        if explains_absence {
-            let similar = clauses.wildcard(fact.relation, Some(fact.location()));
-            let mut candidates = matching(&runs[run_without].final_facts, &similar);
-            if let Some(rival) =
-                candidates.find(|rival| !runs[run_with].final_facts.contains(rival))
-            {
-                self.add_present(run_without, runs[run_without].snapshot(), rival);
-            }
-        }
         self.claim.is_lasting = true;
-        if explains_absence {
-            self.add_absent(run_without, FactPattern::from_fact(&fact));
+
+        // If only one run has a fault, the other needs no reasons.
+        let has_faults = [runs[0].has_faults(), runs[1].has_faults()];
+        if has_faults != [false, true] {
+            self.add_present(0, runs[0].snapshot(), &fact);
         }
-        if explains_presence {
-            self.add_present(run_with, runs[run_with].snapshot(), &fact);
+        if has_faults != [true, false] {
+            self.add_absent(1, FactPattern::from_fact(&fact));
         }
 
         // The topics remain, but a single sentence replaces their conditions.
-        let node = clauses.program.show_node(contested.node);
-        let comes_and_goes = runs[run_without].loop_steps().any(|step| {
-            step.node == fact.location() && step.record.derived.contains(&contested.fact)
-        });
-        let contrast = if comes_and_goes { "it comes and goes forever" } else { "not" };
-        self.claim.conditions = vec![format!(
-            "{node} ends with {} in run {}, but {contrast} in run {}",
-            clauses.show_fact(&fact),
-            RUN_NAMES[run_with],
-            RUN_NAMES[run_without]
-        )];
+        let [with, without] = outcomes(clauses, runs, &fact);
+        self.claim.conditions = vec![format!("In run A, {with}, but in run B, {without}.")];
     }
 
     /// States why the relation of a property is true, or false, in the last snapshot.
@@ -239,6 +226,7 @@ impl<'a> ClaimBuilder<'_, 'a> {
         }
         self.claim.rule = Some(clause.span);
         self.claim.conditions.append(&mut closest.conditions);
+        self.claim.stated.append(&mut closest.stated);
         self.claim.closest = Some(Box::new(closest));
     }
 
@@ -369,14 +357,20 @@ impl<'a> ClaimBuilder<'_, 'a> {
         }
     }
 
-    /// Adds a condition such as `T > U with T = 2, U = 1`.
+    /// Adds a condition such as `N > 2 with N = 3`, unless the facts of other conditions already
+    /// show its operands.
     fn add_test(&mut self, clause: &Clause, test: &Literal, binding: &Binding) {
         self.record_compared(test, binding);
         let text = self.clauses.quote(test.span()).text;
         let operands = self.clauses.show_operands(clause, test, binding);
         // A test that `converge` generates has the span of a relation's name.
         let shows_variable = text.contains(char::is_uppercase) || text.contains(" for ");
-        if has_own_text(clause, test) && shows_variable && !operands.is_empty() {
+        let is_in_fact = |variable| {
+            let mut atoms = clause.positive_atoms().filter(|atom| atom.binds().contains(&variable));
+            atoms.any(|atom| atom.relation().is_some_and(|read| !self.clauses.is_generated(read)))
+        };
+        let is_news = !operands.is_empty() && !test.variables().into_iter().all(is_in_fact);
+        if has_own_text(clause, test) && shows_variable && is_news {
             self.claim.conditions.push(format!("{text} with {operands}"));
         }
     }
@@ -409,16 +403,14 @@ impl<'a> ClaimBuilder<'_, 'a> {
     fn add_generated_negation(&mut self, clause: &Clause, literal: &Literal, pattern: FactPattern) {
         if has_own_text(clause, literal) {
             let text = self.clauses.quote(literal.span()).text;
-            if self.claim.is_liveness {
-                let topic = self.explanation.start_topic(ONLY_RUN, &text, Presence::Present);
-                self.claim.wanted.push(WantedFact { topic, pattern: pattern.clone() });
-            }
+            let topic = self.explanation.start_topic(ONLY_RUN, &text, Presence::Present);
+            self.claim.wanted.push(WantedFact { topic, pattern: pattern.clone() });
             self.claim.conditions.push(text);
         }
         self.claim.patterns.push(pattern);
     }
 
-    /// Adds a condition, and returns the index of its topic, to which the next questions belong.
+    /// Adds a condition, and returns the index of its topic.
     fn add_condition(&mut self, run_index: usize, pattern: &FactPattern, verb: Verb) -> usize {
         let program = self.clauses.program;
         let holds = matches!(verb, Verb::Has | Verb::Had);
@@ -444,11 +436,14 @@ impl<'a> ClaimBuilder<'_, 'a> {
         let presence = if holds { Presence::Present } else { Presence::Absent };
         let topic = self.explanation.start_topic(run_index, &condition, presence);
         self.claim.conditions.push(condition);
+        if holds {
+            self.claim.stated.extend(ground_fact(pattern));
+        }
         self.claim.patterns.push(pattern.clone());
         topic
     }
 
-    /// Adds the condition that no fact matches a pattern, and asks why.
+    /// Adds the condition that no fact matches a pattern.
     fn add_absent(&mut self, run_index: usize, pattern: FactPattern) {
         let clauses = self.clauses;
         let run = &self.runs[run_index];
@@ -471,16 +466,9 @@ impl<'a> ClaimBuilder<'_, 'a> {
         {
             let node = clauses.show_location(rival);
             *condition = format!("{node} has {} instead", clauses.show_fact(rival));
+            self.claim.stated.push(rival.clone());
         }
-
-        let is_lasting = self.claim.is_lasting;
-        if self.claim.is_liveness {
-            self.claim.wanted.push(WantedFact { topic, pattern });
-        } else if is_lasting || !clauses.is_observer(pattern.relation) {
-            let range =
-                SearchRange { begin: 0, end: run.steps.len(), follows_premises: is_lasting };
-            self.explanation.ask(Question::Lacks { pattern, range });
-        }
+        self.claim.wanted.push(WantedFact { topic, pattern });
     }
 
     /// Returns the fact with the same key or group that a run ends with in place of a missing one.
@@ -490,60 +478,11 @@ impl<'a> ClaimBuilder<'_, 'a> {
         matching(&run.final_facts, &slot).find(|rival| !missing.matches(rival))
     }
 
-    /// Adds the condition that a fact holds, and asks why.
+    /// Adds the condition that a fact holds.
     fn add_present(&mut self, run_index: usize, scope: Scope<'_>, fact: &Fact) {
         let verb = if scope.facts.contains(fact) { Verb::Has } else { Verb::Had };
         let topic = self.add_condition(run_index, &FactPattern::from_fact(fact), verb);
-        if self.claim.is_liveness {
-            self.claim.unwanted.push(UnwantedFact { topic, fact: fact.clone() });
-        } else {
-            self.ask_why_present(&self.runs[run_index], scope, fact);
-        }
-    }
-
-    /// Asks about the step that derives a transient fact, or else about the stored and absent facts
-    /// on which it rests.
-    fn ask_why_present(&mut self, run: &Run<'_>, scope: Scope<'_>, fact: &Fact) {
-        let clauses = self.clauses;
-        let is_lasting = self.claim.is_lasting;
-        let end = run.steps.len();
-        let support = clauses.support_of_fact(scope, fact);
-        let is_stored = clauses.is_stored(fact.relation);
-
-        let lasts_through_state = is_lasting && !support.facts.is_empty();
-        let is_transient = clauses.is_event(fact.relation) && !lasts_through_state;
-        let follows_from_state = is_stored || (scope.facts.contains(fact) && support.reads_state());
-        if (is_transient || !follows_from_state)
-            && let Some(step) = run.latest_with(fact)
-        {
-            self.explanation.ask(Question::Derives { step, fact: fact.clone() });
-            return;
-        }
-        if !support.absent.is_empty() && !lasts_through_state {
-            self.explanation
-                .ask(Question::View { fact: fact.clone(), follows_premises: is_lasting });
-        }
-
-        // Prefer rows that a step wrote to those of the initial state.
-        let mut rows = if is_stored { vec![fact.clone()] } else { support.facts };
-        move_to_front(&mut rows, |row| run.writer(row, end).is_some());
-        let max_rows = if is_lasting { 1 } else { 2 };
-        for row in rows.into_iter().take(max_rows) {
-            self.claim.nodes.push(row.location());
-            self.explanation.ask(Question::Has { fact: row.clone(), end });
-            if is_lasting {
-                self.explanation.ask(Question::Stays { fact: row, view: fact.relation });
-            }
-        }
-
-        // A view with `notin deleted(X)` stays true if the tombstone `deleted(X)` was never written
-        // or was removed, so ask why it is missing.
-        for pattern in support.absent {
-            if is_lasting && clauses.is_stored(pattern.relation) {
-                let range = SearchRange { begin: 0, end, follows_premises: false };
-                self.explanation.ask(Question::Lacks { pattern, range });
-            }
-        }
+        self.claim.unwanted.push(UnwantedFact { topic, fact: fact.clone() });
     }
 }
 

@@ -1,423 +1,440 @@
-//! Chooses the reasons for an invariant or a divergence, breadth first from all conditions at once.
+//! Finds the reasons for a claim: the rules that brought its facts about, and the guards that kept
+//! others from coming about.
 //!
-//! The answer to a [`Question`] cites a few steps, each with the rule that acted or refused there,
-//! and raises further questions. For example, "which step wrote `leader`?" cites the step that
-//! received the last vote, and asks why that vote was sent. This file has the queue and the
-//! citations, while [`presence`] and [`absence`] have the answers.
+//! The latter is negative provenance, as in Wu et al., [Diagnosing Missing Events in Distributed
+//! Systems with Negative
+//! Provenance](https://doi.org/10.1145/2619239.2626335). For example, a client waits
+//! because it gets no grant, the server sends none because it still has a holder, and it has one
+//! because a guard turned the release away.
 //!
-//! A *condition* is a part of what the runs show, such as "a has leader", and each has a *topic*
-//! that collects its reasons. A *trigger* is a message, timer or input that a step handles. A rule
-//! *refuses* a trigger if one of its atoms matches the trigger, but another literal fails.
+//! Following all such questions gives a tree of *findings*, which are all true but too many to
+//! read. So each question has a *distance* from the property, each finding adds a penalty for how
+//! ordinary it is, and the findings with the lowest sums become the reasons.
+//!
+//! The questions are the same for all claims, but what is ordinary depends on the [`Suspect`]. A
+//! run that is stuck has usually left something undone, whereas one that breaks an invariant has
+//! done something that it should not.
+//!
+//! | File | Question |
+//! |---|---|
+//! | [`replicas`] | On which rows do two replicas differ, and which of them is behind? |
+//! | [`updates`] | Does a replica tell the others what it has written? |
+//! | [`presence`] | Why does a node have this fact, or get this message? |
+//! | [`absence`] | Why does it lack this fact, or wait for this message in vain? |
+//! | [`rules`] | Why does this rule not have that effect? |
+//! | [`guards`] | Which of its guards fails, and why? |
+//! | [`firings`] | If it does fire, why is that in vain? |
+//! | [`findings`] | Which of the findings are worth showing? |
+//!
+//! A *guard* is a literal in the body of a rule. An *obstacle* is a
+//! finding that something goes wrong, such as a guard that fails. A *topic* is a condition, such as
+//! "a has no grant", under which the trace lists reasons.
 
 mod absence;
+mod findings;
+mod firings;
+mod guards;
 mod presence;
+mod replicas;
+mod rules;
+mod updates;
 
-use super::TraceTopic;
-use super::clauses::{Action, Clause, Clauses};
-use super::facts::{Located, Relations};
-use super::preference::{first_preferring, move_to_front};
-use super::refusal::Refusal;
+use super::cause::Cause;
+use super::claim::{Claim, UnwantedFact, WantedFact};
+use super::clauses::{Action, Clauses};
+use super::explanation::{Citation, Explanation, Presence};
+use super::facts::{Located, Relations, matching};
 use super::steps::{Received, Run, Step};
 use super::support::Support;
-use super::words::RUN_NAMES;
 use crate::provenance::FactPattern;
-use dedalus::program::{Fact, RelationId};
-use dedalus::source::Span;
-use itertools::Itertools;
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use dedalus::program::{Fact, Value};
+use findings::{Finding, FindingKind};
+use std::collections::btree_map::Entry;
+use std::collections::{BTreeMap, BTreeSet};
 
-/// The number of reasons in a short explanation.
-pub(super) const MAX_REASONS: usize = 6;
+// What a question adds to the distance. The less likely it is to lead to the cause, the larger the
+// detour.
+const SMALL_DETOUR: usize = 1;
+const MEDIUM_DETOUR: usize = 3;
+const LARGE_DETOUR: usize = 6;
 
-/// No more questions than these are answered, even for `--why`.
-const MAX_QUESTIONS: usize = 2_000;
+/// Questions at a greater distance are dropped.
+const MAX_DISTANCE: usize = 24;
 
-/// Where to look for the reason why something is missing.
+/// No more questions than these are answered.
+const MAX_QUESTIONS: usize = 400;
+
+/// A backward search through the run looks at this many steps.
+const MAX_STEPS: usize = 300;
+
+/// The steps from `begin` up to but excluding `end`.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct SearchRange {
-    /// The index of the first step.
-    pub begin: usize,
-    /// The index of the step after the last.
-    pub end: usize,
-    /// Whether to go on to what the rules for the missing fact need, such as a message from another
-    /// node.
-    pub follows_premises: bool,
+struct Window {
+    begin: usize,
+    end: usize,
 }
 
-/// Something to explain. A `step` is an index into the run, and `end` limits the search to the
-/// steps before that index.
+/// Something to explain. A `moment` is the index of a step, or the number of steps for the final
+/// state. Questions at the same distance are answered in the order of these variants.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Question {
+enum Question {
+    /// Why does this fact hold, and why has nothing removed it?
+    Has { fact: Fact, moment: usize },
     /// Which step wrote this fact?
-    Has { fact: Fact, end: usize },
-    /// How does this step get this event?
-    Derives { step: usize, fact: Fact },
-    /// Why does this step send this message?
-    Sends { step: usize, message: Fact },
-    /// Which missing facts make this view true? See also [`SearchRange::follows_premises`].
-    View { fact: Fact, follows_premises: bool },
-    /// Why does nothing replace this stored fact, which `view` reads?
-    Stays { fact: Fact, view: RelationId },
-    /// Did a step keep this row, although it changed state that the rules for the row read?
-    Spared { row: Fact, end: usize },
-    /// Did a `delete` rule remove such a fact, which could have kept a rule from firing?
-    Deleted { pattern: FactPattern, end: usize },
-    /// Was such a fact lost, removed or refused?
-    Lacks { pattern: FactPattern, range: SearchRange },
-    /// Did a restart erase such a fact?
-    Forgot { pattern: FactPattern, end: usize },
-    /// Was the fact that blocked this step corrected afterwards?
-    Late { step: usize, blocker: Fact },
+    Wrote { fact: Fact, moment: usize },
+    /// Why has no rule deleted or replaced this stored fact?
+    Stays { fact: Fact, moment: usize },
+    /// Why is there no such fact, or no further one?
+    Lacks { pattern: FactPattern, moment: usize },
+    /// Why is there no such message, timer or action?
+    Misses { event: FactPattern, window: Window },
+    /// Why does this step get this message or timer?
+    Receives { message: Fact, step: usize },
 }
 
-/// Whether a topic says that there is a fact, or that there is none.
+/// How the search got to a question.
+#[derive(Clone, Copy)]
+struct Path {
+    topic: usize,
+    distance: usize,
+    /// The index of the finding that raised it.
+    parent: Option<usize>,
+}
+
+impl Path {
+    fn root(topic: usize) -> Path {
+        Path { topic, distance: 0, parent: None }
+    }
+
+    /// Caps the distance, for a finding that is almost always a mistake however the search got
+    /// there.
+    fn promoted(self) -> Path {
+        Path { distance: self.distance.min(MEDIUM_DETOUR), ..self }
+    }
+
+    fn demoted_by(self, distance: usize) -> Path {
+        Path { distance: self.distance + distance, ..self }
+    }
+}
+
+/// Where the cause of a claim is most likely to be.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Presence {
-    Present,
-    Absent,
+enum Suspect {
+    /// A rule that fires. What has not happened yet may only be late.
+    Action,
+    /// A rule that does not fire, although the run goes on forever.
+    Omission,
 }
 
-/// A reason, before its step has a label.
-#[derive(Clone)]
-pub(crate) struct Citation<'a> {
-    /// An index into [`Explanation::topics`].
-    pub topic: usize,
-    /// `None` if it is about how the run ends.
-    pub step: Option<usize>,
-    pub text: String,
-    /// The clause to quote, followed by the others between the trigger and the effect.
-    pub clauses: Vec<&'a Clause>,
-    /// Whether it reports a crash, a restart, or a lost or duplicated message.
-    pub is_fault: bool,
+/// A best-first search through the questions about one run.
+struct Search<'a> {
+    clauses: &'a Clauses<'a>,
+    run: &'a Run<'a>,
+    suspect: Suspect,
+    /// The moment of the final state.
+    final_moment: usize,
+    /// Whether the claim is that two nodes disagree. For `converge`, that is known from the start,
+    /// whereas [`Search::compare_replicas`] has to recognize a handwritten property.
+    is_convergence: bool,
+    /// The steps in which a replica, without a message, has written or deleted a row on which it
+    /// differs from another.
+    updates: Vec<&'a Step<'a>>,
+    /// The keys of the rows whose final value is being explained. Asking why such a row has no
+    /// other value would lead in a circle.
+    slots_being_explained: Vec<FactPattern>,
+    /// The open questions, by their distance.
+    open: BTreeMap<(usize, Question), Path>,
+    answered: BTreeSet<Question>,
+    findings: Vec<Finding<'a>>,
 }
 
-impl Citation<'_> {
-    /// Returns the position of the rule to quote.
-    pub(super) fn rule(&self) -> Option<Span> {
-        self.clauses.first().map(|clause| clause.span)
+/// Adds the reasons for a claim to an explanation.
+pub(super) fn explain(explanation: &mut Explanation<'_>, claim: &Claim) {
+    let runs = explanation.runs;
+    for (run_index, run) in runs.iter().enumerate() {
+        let Some(first_topic) = explanation.topics.iter().position(|topic| topic.run == run_index)
+        else {
+            continue;
+        };
+        // The second run of a divergence is the one that never gets the contested fact.
+        let is_stuck = claim.is_liveness || run_index == 1;
+        let suspect = if is_stuck { Suspect::Omission } else { Suspect::Action };
+
+        let mut search = Search::new(explanation.clauses, run, suspect);
+        if !claim.is_liveness || !search.explain_disagreement(explanation, claim) {
+            search.ask_about_conditions(claim, &|topic| explanation.topics[topic].run == run_index);
+            search.answer_questions();
+        }
+        search.note_anomalies(first_topic);
+        search.answer_questions();
+
+        search.cite(explanation, run_index);
     }
 }
 
-/// The reasons that have been found so far, and the open questions.
-pub(crate) struct Explanation<'a> {
-    pub clauses: &'a Clauses<'a>,
-    pub runs: &'a [Run<'a>],
-    /// Whether to go beyond [`MAX_REASONS`], as `--why` does.
-    pub in_depth: bool,
-    pub topics: Vec<TraceTopic>,
-    pub citations: Vec<Citation<'a>>,
-    /// The refusals to show, by the indices of their run and their step.
-    pub refusals: BTreeMap<(usize, usize), Refusal<'a>>,
-    /// The topic to which new questions and citations belong: the one that was started last, or
-    /// later the topic of the question that is being answered.
-    current_topic: usize,
-    /// The open questions, each with the index of its topic.
-    queue: VecDeque<(usize, Question)>,
-    /// The questions that wait until `queue` is empty.
-    deferred: VecDeque<(usize, Question)>,
-    /// The answered questions, each with the index of its run.
-    answered: BTreeSet<(usize, Question)>,
+/// Adds the reasons why the rule that decides between two runs fires.
+pub(super) fn explain_cause<'a>(explanation: &mut Explanation<'a>, cause: &Cause<'a>) {
+    let Explanation { clauses, runs, .. } = *explanation;
+    let condition = format!("{} fires", clauses.show_line(cause.clause));
+    let topic = explanation.start_topic(cause.run, &condition, Presence::Present);
+
+    let mut search = Search::new(clauses, &runs[cause.run], Suspect::Action);
+    let step = &search.run.steps[cause.step];
+    let support =
+        search.support_of_firing(step, cause.clause, &FactPattern::from_fact(&cause.head));
+    search.ask_about_premises(Path::root(topic), step, support);
+    search.answer_questions();
+    search.cite(explanation, cause.run);
 }
 
-impl<'a> Explanation<'a> {
-    pub(super) fn new(clauses: &'a Clauses<'a>, runs: &'a [Run<'a>], in_depth: bool) -> Self {
-        Explanation {
+/// Returns the most direct reason why a run ends with a stored fact.
+pub(super) fn origin<'a>(
+    clauses: &'a Clauses<'a>,
+    run: &'a Run<'a>,
+    fact: &Fact,
+) -> Option<Citation<'a>> {
+    let mut search = Search::new(clauses, run, Suspect::Action);
+    search.explain_write(Path::root(0), fact, search.final_moment);
+    search.findings.into_iter().next().map(|finding| finding.citation)
+}
+
+impl<'a> Search<'a> {
+    fn new(clauses: &'a Clauses<'a>, run: &'a Run<'a>, suspect: Suspect) -> Self {
+        let property = run.recorded.property;
+        let convergence =
+            property.and_then(|(property, _)| clauses.program.convergence(property.relation));
+        Search {
             clauses,
-            runs,
-            in_depth,
-            topics: Vec::new(),
-            citations: Vec::new(),
-            refusals: BTreeMap::new(),
-            current_topic: 0,
-            queue: VecDeque::new(),
-            deferred: VecDeque::new(),
+            run,
+            suspect,
+            final_moment: run.steps.len(),
+            is_convergence: convergence.is_some(),
+            updates: Vec::new(),
+            slots_being_explained: Vec::new(),
+            open: BTreeMap::new(),
             answered: BTreeSet::new(),
+            findings: Vec::new(),
         }
     }
 
-    /// Adds a topic to which the next questions belong, and returns its index.
-    pub(crate) fn start_topic(&mut self, run: usize, condition: &str, presence: Presence) -> usize {
-        let condition = if self.runs.len() == 2 {
-            format!("{condition} in run {}", RUN_NAMES[run])
+    fn ask(&mut self, path: Path, question: Question) {
+        self.open.entry((path.distance, question)).or_insert(path);
+    }
+
+    /// Adds the best findings to an explanation.
+    fn cite(&self, explanation: &mut Explanation<'a>, run_index: usize) {
+        let limit = if explanation.in_depth {
+            None
         } else {
-            condition.to_string()
+            Some(self.suspect.max_reasons() / explanation.runs.len())
         };
-        let holds = presence == Presence::Present;
-        self.current_topic = self.topics.len();
-        self.topics.push(TraceTopic { condition, holds, run, reasons: Vec::new() });
-        self.current_topic
-    }
-
-    pub(crate) fn citations_in(&self, run_index: usize) -> impl Iterator<Item = &Citation<'a>> {
-        self.citations.iter().filter(move |citation| self.topics[citation.topic].run == run_index)
-    }
-
-    fn run_index(&self) -> usize {
-        self.topics[self.current_topic].run
-    }
-
-    /// Returns the run of the current topic.
-    fn run(&self) -> &'a Run<'a> {
-        &self.runs[self.run_index()]
-    }
-
-    pub(super) fn ask(&mut self, question: Question) {
-        self.queue.push_back((self.current_topic, question));
-    }
-
-    fn ask_first(&mut self, question: Question) {
-        self.queue.push_front((self.current_topic, question));
-    }
-
-    /// Reopens the current question, to be answered once there are no others.
-    fn defer(&mut self, question: Question) {
-        self.answered.remove(&(self.run_index(), question.clone()));
-        self.deferred.push_back((self.current_topic, question));
-    }
-
-    fn is_full(&self) -> bool {
-        !self.in_depth && self.citations.len() == MAX_REASONS
-    }
-
-    /// Answers questions until there are none left or a limit is reached.
-    pub(crate) fn answer_questions(&mut self) {
-        while let Some((topic, question)) =
-            self.queue.pop_front().or_else(|| self.deferred.pop_front())
-        {
-            if self.is_full()
-                || self.answered.len() >= MAX_QUESTIONS
-                || self.clauses.is_over_work_limit()
+        for index in self.select(limit) {
+            let Finding { citation, refusal, .. } = &self.findings[index];
+            let mut citation = citation.clone();
+            if let (Some(step), Some(refusal)) = (citation.step, refusal)
+                && let Entry::Vacant(row) = explanation.refusals.entry((run_index, step))
             {
-                break;
+                row.insert(refusal.clone());
+                citation.is_in_row = true;
             }
-            self.current_topic = topic;
-            let is_new = self.answered.insert((self.run_index(), question.clone()));
-            if is_new {
-                self.answer(question);
-            }
-        }
-        for run_index in 0..self.runs.len() {
-            self.ensure_fault_is_cited(run_index);
+            explanation.citations.push(citation);
         }
     }
 
-    fn answer(&mut self, question: Question) {
-        let steps = &self.run().steps;
-        match question {
-            Question::Has { fact, end } => self.explain_write(&fact, end),
-            Question::Derives { step, fact } => self.explain_event(&steps[step], &fact),
-            Question::Sends { step, message } => self.explain_send(&steps[step], &message),
-            Question::View { fact, follows_premises } => self.explain_view(&fact, follows_premises),
-            Question::Stays { fact, view } => self.explain_persistence(&fact, view),
-            Question::Spared { row, end } => self.cite_spared_row(&row, end),
-            Question::Deleted { pattern, end } => self.cite_last_deletion(&pattern, end),
-            Question::Lacks { pattern, range } => self.explain_absence(&pattern, range),
-            Question::Forgot { pattern, end } => self.cite_erasing_restarts(&pattern, end),
-            Question::Late { step, blocker } => self.cite_late_correction(&steps[step], &blocker),
+    /// If the claim is that two replicas end with different rows, explains those and returns true.
+    fn explain_disagreement(&mut self, explanation: &mut Explanation<'_>, claim: &Claim) -> bool {
+        let claim = claim.closest.as_deref().unwrap_or(claim);
+        let rows = self.compare_replicas(explanation, claim);
+        self.answer_questions();
+        let Some(first) = rows.first() else { return false };
+
+        self.note_reused_counter(first.path);
+        // Fall back on weaker guesses for as long as there is no convincing cause.
+        if !self.has_near_obstacle() {
+            self.note_unused_message(&rows);
         }
+        if !self.has_near_obstacle() {
+            self.note_views(claim);
+        }
+        self.answer_questions();
+
+        for row in &rows {
+            self.note_spared(row);
+        }
+        self.answer_questions();
+        true
     }
 
-    /// A fault is rarely irrelevant, so this cites one even if no question has led to it, in place
-    /// of the last reason if necessary.
-    fn ensure_fault_is_cited(&mut self, run_index: usize) {
-        let Explanation { clauses, runs, .. } = *self;
-        let Some(topic) = self.topics.iter().position(|topic| topic.run == run_index) else {
-            return;
-        };
-        if self.citations_in(run_index).any(|citation| citation.is_fault) {
-            return;
-        }
-
-        let faulty_steps = runs[run_index].steps.iter().filter(|step| step.has_fault());
-        let Some(step) = first_preferring(faulty_steps, |step| step.first_loss().is_some()) else {
-            return;
-        };
-
-        self.current_topic = topic;
-        if self.is_full() {
-            // The last reason may be the fault of the other run.
-            let last_other = self.citations.iter().rposition(|citation| !citation.is_fault);
-            self.citations.remove(last_other.unwrap_or(self.citations.len() - 1));
-        }
-        if let Some(fact) = step.first_loss() {
-            self.cite_loss(step, fact);
-        } else if step.record.crashes() {
-            self.cite_fault(step, "crashes".to_string(), Vec::new());
-        } else if step.restarts() {
-            self.cite_fault(step, clauses.describe_restart(step), Vec::new());
-        } else {
-            for message in step.duplicated_messages() {
-                let text = format!("sends {}, and it is duplicated", clauses.show_fact(message));
-                self.cite_fault(step, text, Vec::new());
+    /// Asks about the conditions whose topics belong to this run.
+    fn ask_about_conditions(&mut self, claim: &Claim, is_ours: &dyn Fn(usize) -> bool) {
+        let moment = self.final_moment;
+        for UnwantedFact { topic, fact } in claim.unwanted.iter().filter(|fact| is_ours(fact.topic))
+        {
+            let path = Path::root(*topic);
+            self.ask(path, Question::Has { fact: fact.clone(), moment });
+            if claim.is_liveness && !self.is_convergence && !self.clauses.is_replaceable(fact) {
+                self.note_missing_delete(path.demoted_by(MEDIUM_DETOUR), fact);
+                self.note_unconditional_persistence(path, fact);
             }
         }
-    }
-
-    /// Cites a lost message, or the restart that erases a fact.
-    fn cite_loss(&mut self, step: &Step<'_>, fact: &Fact) {
-        let clauses = self.clauses;
-        if fact.location() == step.node {
-            self.cite_fault(step, clauses.describe_restart(step), Vec::new());
-        } else {
-            let chain = self.support(step, fact, &[Action::Send]).unwrap_or_default().chain;
-            self.cite_fault(step, clauses.describe_loss(step, fact), chain);
+        for WantedFact { topic, pattern } in claim.wanted.iter().filter(|fact| is_ours(fact.topic))
+        {
+            self.ask(Path::root(*topic), Question::Lacks { pattern: pattern.clone(), moment });
         }
     }
 
-    /// Cites a step under the current topic.
-    fn cite(&mut self, step: &Step<'_>, text: String, clauses: Vec<&'a Clause>) {
-        let step = Some(step.index);
-        self.add_citation(Citation {
-            topic: self.current_topic,
-            step,
-            text,
-            clauses,
-            is_fault: false,
-        });
-    }
-
-    fn cite_fault(&mut self, step: &Step<'_>, text: String, clauses: Vec<&'a Clause>) {
-        let step = Some(step.index);
-        self.add_citation(Citation {
-            topic: self.current_topic,
-            step,
-            text,
-            clauses,
-            is_fault: true,
-        });
-    }
-
-    /// Adds a citation, unless there is no room or it repeats another.
-    fn add_citation(&mut self, new: Citation<'a>) {
-        let is_repetition = self.citations_in(self.run_index()).any(|old| self.repeats(&new, old));
-        if !self.is_full() && !is_repetition {
-            self.citations.push(new);
-        }
-    }
-
-    /// Whether `new` adds nothing to `old`.
-    fn repeats(&self, new: &Citation<'_>, old: &Citation<'_>) -> bool {
-        if new.step != old.step || new.rule() != old.rule() {
-            return false;
-        }
-        if new.text == old.text {
-            return true;
-        }
-        if new.rule().is_none() {
-            return false;
-        }
-        // A second citation of a rule in one step is useful only if the two explain different
-        // facts.
-        let explain_different_facts =
-            new.topic != old.topic && self.topics[new.topic].holds && self.topics[old.topic].holds;
-        !explain_different_facts
-    }
-
-    /// Cites an effect with the nearest clause that tests something, and asks what led to it.
-    fn cite_effect(&mut self, step: &Step<'_>, text: &str, support: &Support<'a>) {
-        let mut chain = support.chain.clone();
-        move_to_front(&mut chain, |clause| clause.has_test());
-        let on = self.clauses.on_triggers(&support.triggers);
-
-        // Members of a quorum that all do the same would crowd out the step that made them do it.
-        let is_same_at_peer = |old: &Citation<'_>| {
-            old.topic == self.current_topic
-                && old.rule() == Some(chain[0].span)
-                && old.text.ends_with(&on)
-                && old.step.is_some_and(|index| self.run().steps[index].node != step.node)
-        };
-        let echoes_peer = !on.is_empty() && self.citations.iter().any(is_same_at_peer);
-        if self.in_depth || !echoes_peer {
-            self.cite(step, format!("{text}{on}"), chain);
-        }
-        self.ask_about_support(step, support);
-    }
-
-    /// Asks about the messages and the state that made a rule fire in a step.
-    fn ask_about_support(&mut self, step: &Step<'_>, support: &Support<'a>) {
-        let clauses = self.clauses;
-        self.ask_about_lost_state(step, support);
-
-        // A message can also act through a negation, as when the last vote makes
-        // `notin missing_vote()` true. The support then has no trigger, so we take those of the
-        // step.
-        let is_untriggered = support.triggers.is_empty();
-        let messages = if is_untriggered { &step.triggers } else { &support.triggers };
-        self.ask_senders(step, messages);
-
-        for pattern in &support.absent {
-            let may_be_late = is_untriggered && clauses.is_arriving(pattern.relation);
-            if clauses.is_stored(pattern.relation) || may_be_late {
-                let range = SearchRange { begin: 0, end: step.index, follows_premises: false };
-                self.ask(Question::Lacks { pattern: pattern.clone(), range });
+    /// Answers the open questions and those that they raise, the nearest first.
+    fn answer_questions(&mut self) {
+        while let Some(((distance, question), path)) = self.open.pop_first() {
+            let is_within_limits = distance <= MAX_DISTANCE
+                && self.answered.len() < MAX_QUESTIONS
+                && !self.clauses.is_over_work_limit();
+            if !is_within_limits || self.answered.contains(&question) {
+                continue;
             }
-        }
+            self.answered.insert(question.clone());
 
-        let asks_all =
-            is_untriggered || self.in_depth || clauses.program.is_history(support.chain[0].target);
-        // If the step completes a quorum, such as a set of votes, its earlier members matter as
-        // much.
-        let new_facts = support.facts.iter().filter(|fact| !step.before.contains(fact));
-        let grown: Relations = new_facts.map(|fact| fact.relation).collect();
-        for fact in &support.facts {
-            let is_earlier_member = step.before.contains(fact) && grown.contains(&fact.relation);
-            if asks_all || is_earlier_member {
-                // A deductive rule may have stored the fact in this very step.
-                self.ask(Question::Has { fact: fact.clone(), end: step.index + 1 });
-            }
-        }
-    }
-
-    /// Asks whether a deletion or a restart has removed state that a rule reads, and which might
-    /// have stopped it.
-    fn ask_about_lost_state(&mut self, step: &Step<'_>, support: &Support<'a>) {
-        let clauses = self.clauses;
-        let end = step.index;
-        let at_node = |relation| clauses.wildcard(relation, Some(step.node));
-        let negated = support.absent.iter().map(|pattern| pattern.relation);
-
-        for helper in negated.clone().filter(|&relation| !clauses.is_stored(relation)) {
-            for relation in clauses.dependencies(helper) {
-                if clauses.is_table(relation) {
-                    self.ask(Question::Deleted { pattern: at_node(relation), end });
+            match question {
+                Question::Has { fact, moment } => self.explain_presence(path, &fact, moment),
+                Question::Wrote { fact, moment } => self.explain_write(path, &fact, moment),
+                Question::Stays { fact, moment } => self.explain_persistence(path, &fact, moment),
+                Question::Lacks { pattern, moment } => self.explain_absence(path, &pattern, moment),
+                Question::Misses { event, window } => {
+                    self.explain_missing_event(path, &event, window)
+                }
+                Question::Receives { message, step } => {
+                    self.explain_arrival(path, &message, &self.run.steps[step])
                 }
             }
         }
+    }
 
-        let under_negation = negated.flat_map(|relation| clauses.dependencies(relation));
-        for relation in support.facts.iter().map(|fact| fact.relation).chain(under_negation) {
-            self.ask_first(Question::Forgot { pattern: at_node(relation), end });
+    /// Adds what is rarely irrelevant, even if no question leads to it: faults, and messages
+    /// without a handler.
+    fn note_anomalies(&mut self, default_topic: usize) {
+        let clauses = self.clauses;
+        let first_topic = self.findings.first().map_or(default_topic, |finding| finding.path.topic);
+        let path = Path::root(first_topic).demoted_by(LARGE_DETOUR);
+        let rules = clauses.program.rules_and_observers();
+        let mut read: Relations = rules.flat_map(|rule| rule.reads()).collect();
+        read.extend(clauses.program.properties.iter().map(|property| property.relation));
+        if clauses.program.asks_for_confluence() {
+            read.extend(&clauses.program.outputs);
+        }
+
+        let mut noted = Relations::new();
+        for step in &self.run.steps {
+            for Received { message, .. } in &step.received {
+                if !read.contains(&message.relation) && noted.insert(message.relation) {
+                    let text =
+                        format!("receives {}, which no rule reads", clauses.show_fact(message));
+                    self.note(path, FindingKind::Obstacle, Some(step), text, Vec::new());
+                }
+            }
+            self.note_faults_of(path, step);
         }
     }
 
-    /// Asks why `messages`, which a step receives, were sent. Among them may be timers. A timer is
-    /// only worth a question if it has arguments, whose values need explaining.
-    fn ask_senders(&mut self, step: &Step<'_>, messages: &[Fact]) {
-        let run = self.run();
-        for Received { message, sending_step } in &step.received {
-            if !messages.contains(message) {
-                continue;
-            }
-            let sender = &run.steps[*sending_step];
-            let sends_as_message = |candidate: &Step<'_>| {
-                candidate.node == sender.node && candidate.messages().contains(message)
-            };
-            let is_timer = !sends_as_message(sender);
-            let has_arguments = !message.arguments().is_empty();
-            let is_worth_asking = !is_timer || (sender.sets_new_timer() && has_arguments);
+    fn note_faults_of(&mut self, path: Path, step: &Step<'_>) {
+        // If a question leads to the same loss or restart, its finding should win.
+        let last_resort = path.demoted_by(MAX_DISTANCE);
+        if let Some(message) = step.lost_messages().next() {
+            self.note_loss(last_resort, step, message);
+            let window = Window { begin: step.index, end: self.final_moment };
+            self.ask(path, Question::Misses { event: FactPattern::from_fact(message), window });
+        } else if step.record.crashes() {
+            self.note_fault(path, step, "crashes".to_string(), Vec::new());
+            self.mark_as_in_row();
+        }
 
-            // The copy that the loop sends says why the message keeps coming.
-            if step.in_loop
-                && let Some(resender) = run.loop_steps().find(|step| sends_as_message(step))
-            {
-                self.ask(Question::Sends { step: resender.index, message: message.clone() });
-            } else if is_worth_asking {
-                self.ask(Question::Sends { step: sender.index, message: message.clone() });
+        for message in step.duplicated_messages() {
+            let text = format!("{}, and it is duplicated", self.clauses.describe_send(message));
+            self.note_fault(path, step, text, Vec::new());
+            self.mark_as_in_row();
+        }
+        if step.restarts() {
+            let after_restart = self.note_restart(last_resort, step);
+            self.ask_about_recovery(Path { distance: 0, ..after_restart }, step);
+        }
+    }
+
+    /// Asks about what a node tells others after a restart, which shows what it has failed to
+    /// record.
+    fn ask_about_recovery(&mut self, path: Path, restart: &Step<'_>) {
+        let clauses = self.clauses;
+        let mut later = self.run.steps[restart.index + 1..].iter();
+        let Some(step) = later.find(|step| step.node == restart.node) else { return };
+        for message in step.messages() {
+            let Some(support) = self.support_of_send(step, message) else { continue };
+            if support.triggers.iter().any(|trigger| clauses.is_recovery(trigger)) {
+                let read = support.facts.clone();
+                let text = clauses.describe_send(message);
+                let path =
+                    self.note_visible_effect(path, FindingKind::Circumstance, step, &text, support);
+                for fact in read {
+                    self.ask(
+                        path.demoted_by(MEDIUM_DETOUR),
+                        Question::Stays { fact, moment: step.index },
+                    );
+                }
             }
         }
     }
 
     fn support(&self, step: &Step<'_>, fact: &Fact, actions: &[Action]) -> Option<Support<'a>> {
-        self.clauses.support_of_effect(self.run(), step, fact, actions)
+        self.clauses.support_of_effect(self.run, step, fact, actions)
+    }
+
+    fn support_of_send(&self, step: &Step<'_>, message: &Fact) -> Option<Support<'a>> {
+        self.support(step, message, &[Action::Send])
+    }
+
+    /// Iterates backward over at most [`MAX_STEPS`] steps before `end`.
+    fn steps_back_from(&self, end: usize) -> impl Iterator<Item = &'a Step<'a>> + use<'a> {
+        self.run.steps[..end].iter().rev().take(MAX_STEPS)
+    }
+
+    /// Returns the moment at which to ask about a pattern. If the facts that match it stay the same
+    /// from `moment` on, that is the end of the run, because asking there also finds out why they
+    /// never change. Otherwise, and for an event, it is `moment` itself.
+    fn moment_to_ask(&self, moment: usize, pattern: &FactPattern) -> usize {
+        let run = self.run;
+        let mut later =
+            run.steps[moment..].iter().filter(|step| step.node == run.steps[moment].node);
+        let is_stable = later.all(|step| {
+            !step.changes().any(|fact| pattern.matches(fact))
+                && matching(run.facts_in(step), pattern).eq(matching(&run.final_facts, pattern))
+        });
+        if is_stable
+            && self.suspect == Suspect::Omission
+            && !self.clauses.is_event(pattern.relation)
+        {
+            self.final_moment
+        } else {
+            moment
+        }
+    }
+
+    /// Whether a pattern is about a row whose final value is already being explained.
+    fn is_being_explained(&self, pattern: &FactPattern) -> bool {
+        self.slots_being_explained.iter().any(|slot| {
+            let mut columns = slot.values.iter().zip(&pattern.values);
+            slot.relation == pattern.relation
+                && columns.all(|(key, value)| key.is_none() || key == value)
+        })
+    }
+
+    /// Whether a fact is a row of a table whose only value is a number.
+    fn is_counter(&self, row: &Fact) -> bool {
+        let Some(keys) = self.clauses.key_count(row.relation) else { return false };
+        matches!(row.arguments()[keys..], [Value::Int(_)])
+    }
+
+    /// Whether the `may` or `must` rule that a step takes reads a fact.
+    fn enables_input(&self, step: &Step<'_>, fact: &Fact) -> bool {
+        step.triggers
+            .iter()
+            .filter_map(|input| self.clauses.support_of_input(self.run.scope(step.index), input))
+            .any(|offer| offer.facts.contains(fact))
     }
 }

@@ -1,19 +1,20 @@
 //! Writes the selected steps, the final state and the reasons as a [`Trace`]. This file lays out
 //! sections and rows, which [`effects`] and [`state`] fill in, and [`topics`] lists the reasons.
 
-mod effects;
+pub(super) mod effects;
 mod state;
 mod topics;
 
 use super::claim::Claim;
 use super::clauses::Clauses;
+use super::explanation::Explanation;
 use super::facts::{Facts, Located};
-use super::reasons::Explanation;
 use super::selection::{Selection, Visibility};
 use super::steps::{Received, Run, Step};
 use super::words::{RUN_NAMES, distinct};
-use super::{Trace, TraceRow, TraceSection};
+use super::{Trace, TraceColumn, TraceDecision, TraceRow, TraceSection};
 use dedalus::program::{NodeId, RelationId};
+use effects::EffectWriter;
 use itertools::Itertools;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -31,6 +32,7 @@ pub(crate) struct TraceWriter<'w> {
 struct StateColumn {
     node: NodeId,
     relation: RelationId,
+    is_default: bool,
 }
 
 /// Groups values by their keys, in the order in which these first occur.
@@ -56,49 +58,55 @@ impl<'w> TraceWriter<'w> {
         writer
     }
 
-    pub(super) fn trace(&self) -> Trace {
+    pub(super) fn trace(&self, decision: Option<TraceDecision>) -> Trace {
         let clauses = self.clauses;
         let program = clauses.program;
-        let columns = self
-            .columns
-            .iter()
-            .map(|column| (column.node.index(), clauses.name(column.relation).to_string()));
+        let columns = self.columns.iter().map(|column| TraceColumn {
+            node: column.node.index(),
+            relation: clauses.name(column.relation).to_string(),
+            is_default: column.is_default,
+        });
+        let cause = decision.as_ref().and_then(|decision| decision.cause.as_ref());
+        let topics = self.topics(self.claim.rule.or(cause.map(|cause| cause.rule.span)));
         let final_state = self.final_state();
         Trace {
             title: if let [only] = self.runs { only.recorded.title.clone() } else { String::new() },
             nodes: program.node_ids().map(|node| program.show_node(node)).collect(),
             rule: self.claim.rule.map(|span| clauses.quote(span)),
-            conditions: self.claim.conditions.clone(),
-            race: self.describe_race(),
-            parting: self.selection.comparison.race,
+            conditions: if decision.is_some() { Vec::new() } else { self.claim.conditions.clone() },
+            decision,
+            remarks: Vec::from_iter(self.remark_on_batches()),
             sections: self.sections(),
             columns: columns.collect(),
             final_heading: final_state.heading,
             final_state: final_state.lines,
-            topics: self.topics(),
+            topics,
         }
     }
 
-    fn describe_race(&self) -> Vec<String> {
-        let Some(race) = self.selection.comparison.race else { return Vec::new() };
-        let step = |run_index: usize| &self.runs[run_index].steps[race[run_index]];
-        let node = self.clauses.program.show_value(step(0).node);
-        let in_a = self.describe_triggers(0, step(0));
-        let in_b = self.describe_triggers(1, step(1));
-        vec![format!("The runs part at {node}: A takes {in_a}"), format!("B takes {in_b}")]
+    /// Many readers expect nodes to handle one message at a time.
+    fn remark_on_batches(&self) -> Option<String> {
+        let has_batch = |run: &Run<'_>| run.steps.iter().any(|step| step.received.len() > 1);
+        let [a, b] = self.runs else { return None };
+        let subject = match (has_batch(a), has_batch(b)) {
+            (false, false) => return None,
+            (true, false) => "Run A has",
+            (false, true) => "Run B has",
+            (true, true) => "Both runs have",
+        };
+        Some(format!("{subject} a step with several messages, which `serial;` would rule out."))
     }
 
     fn sections(&self) -> Vec<TraceSection> {
         let mut sections = Vec::new();
         for (run_index, run) in self.runs.iter().enumerate() {
-            let shared = self.selection.comparison.shared_in(run_index);
             let (shared_steps, remaining_steps): (Vec<_>, Vec<_>) =
-                run.steps.iter().partition(|step| shared.contains(&step.index));
+                run.steps.iter().partition(|step| step.index < self.selection.shared);
 
             // The shared steps are shown once, but advance the states of both runs.
             let mut states: Vec<&Facts> = run.initial.iter().collect();
             let rows = self.rows(run_index, &shared_steps, &mut states);
-            if run_index == 0 && !rows.is_empty() {
+            if run_index == 0 && self.runs.len() == 2 {
                 sections.push(TraceSection {
                     title: "Both runs".to_string(),
                     rows,
@@ -132,6 +140,8 @@ impl<'w> TraceWriter<'w> {
         states: &mut [&'w Facts],
     ) -> Vec<TraceRow> {
         let program = self.clauses.program;
+        let run = &self.runs[run_index];
+        let writer = EffectWriter { clauses: self.clauses, run, claim: self.claim };
         let labels = &self.selection.labels[run_index];
         let mut rows = Vec::new();
         let mut has_entered_loop = false;
@@ -147,19 +157,24 @@ impl<'w> TraceWriter<'w> {
                 self.describe_triggers(run_index, step)
             };
             let messages =
-                step.received.iter().filter(|received| !self.is_timer(run_index, received));
+                step.received.iter().filter(|received| !self.clauses.is_timer(run, received));
             let senders =
                 messages.filter_map(|received| labels.get(&received.sending_step).cloned());
             let lost_to =
                 step.lost_messages().filter_map(|message| program.node_of(message.location()));
 
+            // A reason in either run can cite a shared step.
+            let last_run = if step.index < self.selection.shared { 1 } else { run_index };
+            let refusal = (run_index..=last_run)
+                .find_map(|run| self.explanation.refusals.get(&(run, step.index)));
             rows.push(TraceRow {
                 label: label.clone(),
                 node,
                 trigger,
                 senders: distinct(senders),
                 lost_to: distinct(lost_to.map(|node| node.index())),
-                effects: self.effects(run_index, step),
+                effects: writer.effects(step, refusal),
+                is_racing: self.selection.racing[run_index].contains(&step.index),
                 is_cited: self.selection.visibility[run_index][step.index] == Visibility::Cited,
                 starts_loop: step.in_loop && !has_entered_loop,
                 cells: self.cells_after(step, states),
@@ -167,12 +182,6 @@ impl<'w> TraceWriter<'w> {
             has_entered_loop = step.in_loop;
         }
         rows
-    }
-
-    fn is_timer(&self, run_index: usize, received: &Received) -> bool {
-        let sender = &self.runs[run_index].steps[received.sending_step];
-        sender.node == received.message.location()
-            && self.clauses.acts_as_timer(received.message.relation)
     }
 
     /// Returns `vote from a [3] + timer retry`, where 3 is the label of the sending step.
@@ -219,15 +228,11 @@ impl<'w> TraceWriter<'w> {
     }
 
     fn describe_received(&self, run_index: usize, received: &Received) -> String {
-        let what = self.clauses.show_fact(&received.message);
-        if self.is_timer(run_index, received) {
-            return format!("timer {what}");
-        }
-        let sender = &self.runs[run_index].steps[received.sending_step];
-        let node = self.clauses.program.show_value(sender.node);
-        match self.selection.labels[run_index].get(&sender.index) {
-            Some(label) => format!("{what} from {node} [{label}]"),
-            None => format!("{what} from {node}"),
+        let run = &self.runs[run_index];
+        let what = self.clauses.describe_received(run, received);
+        match self.selection.labels[run_index].get(&received.sending_step) {
+            Some(label) if !self.clauses.is_timer(run, received) => format!("{what} [{label}]"),
+            _ => what,
         }
     }
 
@@ -254,7 +259,7 @@ impl<'w> TraceWriter<'w> {
 
         let mut sentences = Vec::new();
         if !in_stem.is_empty() {
-            sentences.push(format!("Not shown: {}.", self.summarize(&in_stem)));
+            sentences.push(format!("Not shown without `-v`: {}.", self.summarize(&in_stem)));
         }
 
         let has_loop = run.loop_steps().next().is_some();
@@ -263,7 +268,7 @@ impl<'w> TraceWriter<'w> {
             let lead = if is_loop_hidden { "Then forever" } else { "The loop also has" };
             let remark = if run.loop_changes_state() { "" } else { "; no state changes" };
             sentences.push(format!("{lead}: {}{remark}.", self.summarize(&in_loop)));
-        } else if has_loop && is_loop_hidden {
+        } else if has_loop && is_loop_hidden && self.runs.len() == 1 {
             sentences.push("Then nothing more happens.".to_string());
         }
 

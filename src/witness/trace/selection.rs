@@ -6,11 +6,13 @@
 
 use super::claim::Claim;
 use super::clauses::{Action, Clause, Clauses};
-use super::comparison::RunComparison;
+use super::explanation::Explanation;
 use super::facts::Relations;
 use super::preference::move_to_front;
-use super::reasons::Explanation;
+use super::refusal::Refusal;
 use super::steps::{Run, Step};
+use crate::decision::{Decision, DecisionKind};
+use dedalus::program::Fact;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// A run is short if at most this many of its steps are not idle.
@@ -42,7 +44,10 @@ pub(crate) struct Selection {
     pub visibility: Vec<Vec<Visibility>>,
     /// The label of each step that is not hidden, such as `7` or `7a`, by run and step.
     pub labels: Vec<BTreeMap<usize, String>>,
-    pub comparison: RunComparison,
+    /// The number of steps with which two runs begin alike. It is 0 for a single run.
+    pub shared: usize,
+    /// The steps of the decision, by run.
+    pub racing: Vec<Vec<usize>>,
 }
 
 impl Selection {
@@ -51,6 +56,7 @@ impl Selection {
     pub(super) fn new(
         explanation: &mut Explanation<'_>,
         claim: &Claim,
+        decision: Option<Decision>,
         all_steps: bool,
     ) -> Selection {
         let runs = explanation.runs;
@@ -60,22 +66,18 @@ impl Selection {
             visibility.push(relevant_steps(explanation, run_index, claim, all_steps));
         }
 
-        let mut comparison = RunComparison::new(runs, claim);
+        let racing = Vec::from_iter(
+            (0..runs.len()).map(|run_index| racing_steps(runs, run_index, decision)),
+        );
         for (run_index, visibility) in visibility.iter_mut().enumerate() {
-            if let Some(race) = comparison.race {
-                let rival_index = 1 - run_index;
-                let rival = &runs[rival_index].steps[race[rival_index]];
-                reveal_race(&runs[run_index], race[run_index], rival, visibility);
+            for &step in &racing[run_index] {
+                visibility[step].reveal();
             }
             reveal_causes(&runs[run_index], visibility);
         }
-        if all_steps {
-            // With idle steps among the rows, each run is shown on its own.
-            comparison.shared.clear();
-        }
 
-        let mut selection =
-            Selection { visibility, labels: vec![BTreeMap::new(); runs.len()], comparison };
+        let labels = vec![BTreeMap::new(); runs.len()];
+        let mut selection = Selection { visibility, labels, shared: shared_steps(runs), racing };
         selection.label_shared_steps();
         selection.label_remaining_steps();
         selection
@@ -83,14 +85,14 @@ impl Selection {
 
     /// Gives each shared step the same visibility and label in both runs.
     fn label_shared_steps(&mut self) {
-        for (&in_a, &in_b) in &self.comparison.shared {
-            let visibility = self.visibility[0][in_a].max(self.visibility[1][in_b]);
-            self.visibility[0][in_a] = visibility;
-            self.visibility[1][in_b] = visibility;
+        for step in 0..self.shared {
+            let visibility = self.visibility[0][step].max(self.visibility[1][step]);
+            self.visibility[0][step] = visibility;
+            self.visibility[1][step] = visibility;
             if visibility != Visibility::Hidden {
                 let label = (self.labels[0].len() + 1).to_string();
-                self.labels[0].insert(in_a, label.clone());
-                self.labels[1].insert(in_b, label);
+                self.labels[0].insert(step, label.clone());
+                self.labels[1].insert(step, label);
             }
         }
     }
@@ -112,7 +114,24 @@ impl Selection {
 /// For each step that has a trigger but no effect, records the guard that is to blame.
 fn record_refusals(explanation: &mut Explanation<'_>, run_index: usize, claim: &Claim) {
     let Explanation { clauses, runs, .. } = *explanation;
-    let run = &runs[run_index];
+    for step in &runs[run_index].steps {
+        if let Some(refusal) = blamed_guard(clauses, &runs[run_index], step, claim) {
+            explanation.refusals.entry((run_index, step.index)).or_insert(refusal);
+        }
+    }
+}
+
+/// Returns the guard that keeps a step from having any effect, although it has a trigger.
+pub(super) fn blamed_guard<'c>(
+    clauses: &'c Clauses<'_>,
+    run: &Run<'_>,
+    step: &Step<'_>,
+    claim: &Claim,
+) -> Option<Refusal<'c>> {
+    if step.triggers.is_empty() || step.has_effect() || clauses.is_over_work_limit() {
+        return None;
+    }
+
     let is_handler = |clause: &&Clause| {
         let outlasts_step = clause.action != Action::Derive || clauses.is_stored(clause.target);
         outlasts_step
@@ -123,16 +142,8 @@ fn record_refusals(explanation: &mut Explanation<'_>, run_index: usize, claim: &
     // Of equally close refusals the first one wins, so start with what the claim watches.
     move_to_front(&mut handlers, |clause| claim.watched.contains(&clause.target));
 
-    for step in &run.steps {
-        if step.triggers.is_empty() || step.has_effect() || clauses.is_over_work_limit() {
-            continue;
-        }
-        let effects =
-            handlers.iter().map(|&clause| (clause, clauses.wildcard(clause.target, None)));
-        if let Some(refusal) = clauses.closest_refusal(run.scope(step.index), effects) {
-            explanation.refusals.entry((run_index, step.index)).or_insert(refusal);
-        }
-    }
+    let effects = handlers.iter().map(|&clause| (clause, clauses.wildcard(clause.target, None)));
+    clauses.closest_refusal(run.scope_of(step), effects)
 }
 
 /// Returns the visibility that each step deserves in itself, and not as the cause of another.
@@ -147,6 +158,11 @@ fn relevant_steps(
     let cited: BTreeSet<usize> =
         explanation.citations_in(run_index).filter_map(|citation| citation.step).collect();
     let is_short = run.steps.iter().filter(|step| !step.is_idle()).count() <= MAX_SHORT_RUN;
+    // The loops of a divergence only matter if they keep the contested fact from settling.
+    let is_settled = runs.len() == 2
+        && shared_steps(runs) < run.recorded.stem
+        && !runs.iter().any(Run::loop_changes_state)
+        && run.contested().is_some_and(|fact| !reads_events(clauses, &fact));
     // Without reasons, nothing says which steps matter.
     let can_abridge = !is_short && !cited.is_empty();
 
@@ -155,17 +171,25 @@ fn relevant_steps(
     let inputs = clauses.with_sources(inputs.collect());
 
     let visibility = |step: &Step<'_>| {
-        let matters = if can_abridge {
+        let matters = if step.in_loop && is_settled {
+            false
+        } else if can_abridge {
             step.has_fault()
                 || step.changes().any(|fact| read.contains(&fact.relation))
                 || step.triggers.iter().any(|fact| inputs.contains(&fact.relation))
         } else {
-            !step.is_idle() || (claim.is_liveness && step.sets_new_timer())
+            !step.is_idle()
+                || (claim.is_lasting && step.sets_new_timer())
+                || interrupts_contested(run, step)
         };
         let is_last = !step.in_loop && step.index + 1 == run.steps.len();
         if cited.contains(&step.index) {
             Visibility::Cited
-        } else if matters || is_last || all_steps || run.recorded.shows_idle_steps {
+        } else if matters
+            || is_last
+            || all_steps
+            || (run.recorded.shows_idle_steps && !step.in_loop)
+        {
             Visibility::Shown
         } else {
             Visibility::Hidden
@@ -180,15 +204,48 @@ fn read_by_claim(clauses: &Clauses<'_>, claim: &Claim, run: &Run<'_>) -> Relatio
     clauses.with_sources(claim.watched.iter().copied().chain(property).collect())
 }
 
-/// Shows the step `parting`, in place of which the other run takes the step `rival`. Also shows the
-/// step in which this run catches up, by handling a message or input of `rival`.
-fn reveal_race(run: &Run<'_>, parting: usize, rival: &Step<'_>, visibility: &mut [Visibility]) {
-    visibility[parting].reveal();
-    let catches_up = |step: &&Step<'_>| {
-        !step.in_loop && step.triggers.iter().any(|trigger| rival.triggers.contains(trigger))
+/// Whether the contested fact is an event, which this step of the loop keeps from being permanent.
+fn interrupts_contested(run: &Run<'_>, step: &Step<'_>) -> bool {
+    let Some(contested) = run.recorded.fact else { return false };
+    let has_it = |step: &Step<'_>| {
+        step.record.node == contested.node && step.record.derived.contains(&contested.fact)
     };
-    if let Some(step) = run.steps[parting..].iter().find(catches_up) {
-        visibility[step.index].reveal();
+    step.in_loop
+        && step.record.node == contested.node
+        && !has_it(step)
+        && run.loop_steps().any(has_it)
+}
+
+fn reads_events(clauses: &Clauses<'_>, fact: &Fact) -> bool {
+    !clauses.is_stored(fact.relation)
+        && clauses.dependencies(fact.relation).iter().any(|&read| clauses.is_event(read))
+}
+
+fn shared_steps(runs: &[Run<'_>]) -> usize {
+    let [a, b] = runs else { return 0 };
+    let pairs = a.steps.iter().zip(&b.steps);
+    pairs
+        .take_while(|(a, b)| {
+            !a.in_loop && !b.in_loop && a.record.scheduled() == b.record.scheduled()
+        })
+        .count()
+}
+
+/// Returns the step in which a run takes its choice, and the one in which it catches up with the
+/// choice of the other run.
+fn racing_steps(runs: &[Run<'_>], run_index: usize, decision: Option<Decision>) -> Vec<usize> {
+    let Some(Decision { kind, step }) = decision else { return Vec::new() };
+    let rival = &runs[1 - run_index].steps[step];
+    let catches_up =
+        |next: &Step<'_>| next.triggers.iter().any(|fact| rival.triggers.contains(fact));
+    match kind {
+        DecisionKind::Loop => Vec::new(),
+        DecisionKind::Order | DecisionKind::Batch
+            if runs[run_index].steps.get(step + 1).is_some_and(catches_up) =>
+        {
+            vec![step, step + 1]
+        }
+        DecisionKind::Order | DecisionKind::Batch | DecisionKind::Fault => vec![step],
     }
 }
 

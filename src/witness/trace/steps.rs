@@ -10,7 +10,7 @@ use super::facts::{Facts, Located};
 use super::preference::last_preferring;
 use super::support::Scope;
 use crate::provenance::rules::firings;
-use crate::reorder::received_by_step;
+use crate::senders::received_by_step;
 use dedalus::program::{Fact, Fault, NodeId, Program, RelationKind, RuleKind, Value, When};
 use semantics::facts::FactSet;
 use semantics::snapshot::{VisibleNodes, located};
@@ -63,7 +63,39 @@ pub(crate) struct Step<'a> {
     facts: OnceCell<Facts>,
 }
 
-impl Step<'_> {
+impl<'a> Step<'a> {
+    fn new(
+        clauses: &Clauses<'_>,
+        index: usize,
+        record: &'a StepRecord,
+        received: Vec<Received>,
+        before: Facts,
+        next: NextState,
+    ) -> Self {
+        let program = clauses.program;
+        let (sent, timers) = messages_and_timers(clauses, record);
+        let stopped_timers =
+            record.cancelled.iter().map(|timer| located(program, record.node, timer));
+        let (erased_timers, cancelled_timers) =
+            stopped_timers.partition(|timer| is_erased(clauses, record, timer));
+        Step {
+            index,
+            record,
+            node: program.node_value(record.node),
+            in_loop: false,
+            triggers: collect_triggers(clauses, record, &received),
+            received,
+            before,
+            after_writes: next.after_writes.with(&record.recorded),
+            after: next.after,
+            sent,
+            timers,
+            cancelled_timers,
+            erased_timers,
+            facts: OnceCell::new(),
+        }
+    }
+
     /// Iterates over the stored facts that its rules add or remove.
     pub(super) fn changes(&self) -> impl Iterator<Item = &Fact> {
         self.before.symmetric_difference(&self.after_writes)
@@ -141,11 +173,6 @@ impl Step<'_> {
             .difference(&self.after)
             .filter(|fact| !self.record.recorded.contains(fact))
     }
-
-    /// Returns a fact that its restart erases, or else a message that is lost.
-    pub(crate) fn first_loss(&self) -> Option<&Fact> {
-        self.forgotten().chain(self.lost_messages()).next()
-    }
 }
 
 /// A recorded run, with the state between its steps.
@@ -171,55 +198,64 @@ impl<'a> Run<'a> {
         let mut steps = Vec::new();
         let records = recorded.records.iter().zip(received_by_step(recorded.records));
         for (index, (record, copies)) in records.enumerate() {
-            let locate = |fact: &Fact| located(program, record.node, fact);
-            let received: Vec<Received> = copies
-                .into_iter()
-                .map(|copy| Received {
-                    message: locate(copy.message),
-                    sending_step: copy.sending_step,
-                })
-                .collect();
-            let (sent, timers) = messages_and_timers(clauses, record);
-            let stopped_timers = record.cancelled.iter().map(locate);
-            let (erased_timers, cancelled_timers) =
-                stopped_timers.partition(|timer| is_erased(clauses, record, timer));
-
-            let state = &mut states[record.node];
-            let next = carried_state(clauses, record, &mut carried[record.node]);
-            let NextState { after_writes, after } =
-                replay_step(clauses, &mut simulation, record, state, next);
-            let before = std::mem::replace(state, after.clone());
-
-            steps.push(Step {
-                index,
-                record,
-                node: program.node_value(record.node),
-                in_loop: index >= recorded.stem,
-                triggers: collect_triggers(clauses, record, &received),
-                received,
-                before,
-                after_writes: after_writes.with(&record.recorded),
-                after,
-                sent,
-                timers,
-                cancelled_timers,
-                erased_timers,
-                facts: OnceCell::new(),
+            let received = copies.into_iter().map(|copy| Received {
+                message: located(program, record.node, copy.message),
+                sending_step: copy.sending_step,
             });
+            let before = states[record.node].clone();
+            let mut next = carried_state(clauses, record, &mut carried[record.node]);
+            if simulation.deliver(&record.scheduled()).is_ok() {
+                next = with_rederived(clauses, &mut simulation, record, &before, next);
+            }
+
+            states[record.node] = next.after.clone();
+            let step = Step::new(clauses, index, record, received.collect(), before, next);
+            steps.push(Step { in_loop: index >= recorded.stem, ..step });
         }
         Run { program, recorded, steps, initial, final_facts: final_facts(program, recorded) }
     }
 
-    /// Returns what the rules see in a step.
+    /// Returns the facts that a node has stored after its last step.
+    pub(super) fn last_state(&self, node: NodeId) -> &Facts {
+        let last = self.steps.iter().rfind(|step| step.record.node == node);
+        last.map_or(&self.initial[node], |step| &step.after)
+    }
+
+    /// Describes a step that could follow the run, and that the simulation has just taken.
+    pub(super) fn further_step<'r>(
+        &self,
+        clauses: &Clauses<'_>,
+        simulation: &mut Simulation<'_>,
+        record: &'r StepRecord,
+    ) -> Step<'r> {
+        let mut received = Vec::new();
+        for delivered in &record.delivered {
+            let message = located(self.program, record.node, &delivered.fact);
+            let sender =
+                self.steps.iter().rposition(|step| step.outgoing().any(|sent| *sent == message));
+            received.extend(sender.map(|sending_step| Received { message, sending_step }));
+        }
+
+        let before = self.last_state(record.node).clone();
+        let carried = carried_state(clauses, record, &mut CarriedFacts::default());
+        let next = with_rederived(clauses, simulation, record, &before, carried);
+        Step::new(clauses, self.steps.len(), record, received, before, next)
+    }
+
+    /// Returns what the rules see in the step with this index.
     pub(super) fn scope(&self, index: usize) -> Scope<'_> {
-        let Step { record, facts, triggers, node, before, .. } = &self.steps[index];
+        self.scope_of(&self.steps[index])
+    }
+
+    pub(super) fn scope_of<'s>(&self, step: &'s Step<'_>) -> Scope<'s> {
+        let &Step { index, record, node, ref facts, ref triggers, ref before, .. } = step;
         let facts = facts.get_or_init(|| {
             let local = record.derived.iter().map(|fact| located(self.program, record.node, fact));
             let history =
                 self.recorded.records[..index].iter().flat_map(|earlier| &earlier.recorded);
             local.chain(history.cloned()).collect()
         });
-        Scope { facts, triggers, node: Some(*node), stored_before: before }
+        Scope { facts, triggers, node: Some(node), stored_before: before }
     }
 
     /// Returns all facts that hold during a step.
@@ -270,6 +306,11 @@ impl<'a> Run<'a> {
 
     pub(super) fn has_faults(&self) -> bool {
         self.steps.iter().any(Step::has_fault)
+    }
+
+    /// Returns the fact on which this run and another differ.
+    pub(super) fn contested(&self) -> Option<Fact> {
+        self.recorded.fact.map(|contested| located(self.program, contested.node, &contested.fact))
     }
 
     /// Returns the last step before `end` that stores a fact, by a rule or by a restart.
@@ -380,9 +421,9 @@ struct NextState {
     after: Facts,
 }
 
-/// Advances the simulation by a step, whose node has stored the facts `before`, and completes what
-/// the step carries.
-fn replay_step(
+/// Completes what a step carries, whose node had stored the facts `before`. The simulation has just
+/// taken the step.
+fn with_rederived(
     clauses: &Clauses<'_>,
     simulation: &mut Simulation<'_>,
     record: &StepRecord,
@@ -390,8 +431,7 @@ fn replay_step(
     carried: NextState,
 ) -> NextState {
     let dropped: Vec<&Fact> = before.difference(&carried.after).collect();
-    let delivery = simulation.deliver(&record.scheduled());
-    if delivery.is_err() || dropped.is_empty() {
+    if dropped.is_empty() {
         return carried;
     }
 

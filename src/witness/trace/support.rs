@@ -55,6 +55,8 @@ pub(crate) struct Support<'c> {
     /// or absent fact sets a provisional chain, the first trigger replaces it, and an input appends
     /// its `may` or `must` rule if that reads state.
     pub chain: Vec<&'c Clause>,
+    /// Each fact that a helper or an offer derives on the way, with its clause, the outer ones first.
+    pub helpers: Vec<(Fact, &'c Clause)>,
     visited: BTreeSet<Fact>,
 }
 
@@ -238,6 +240,8 @@ impl Clauses<'_> {
             {
                 support.facts.extend(offer.facts);
                 support.absent.extend(offer.absent);
+                support.helpers.push((fact.clone(), offer.chain[0]));
+                support.helpers.extend(offer.helpers);
                 support.chain.extend(offer.chain);
             }
             return;
@@ -252,6 +256,7 @@ impl Clauses<'_> {
         }
 
         if let Some(Derivation { clause, bindings }) = self.deduction(scope, fact) {
+            support.helpers.push((fact.clone(), clause));
             path.push(clause);
             for binding in &bindings {
                 self.visit_literals(scope, &clause.body, binding, path, support);
@@ -262,11 +267,15 @@ impl Clauses<'_> {
 
     /// Returns what enables an input from a `may` or `must` rule.
     pub(crate) fn support_of_input(&self, scope: Scope<'_>, input: &Fact) -> Option<Support<'_>> {
+        Some(self.support(Scope { triggers: &[], ..scope }, &self.offer_of(scope, input)?))
+    }
+
+    /// Returns how a `may` or `must` rule offers an input.
+    pub(super) fn offer_of(&self, scope: Scope<'_>, input: &Fact) -> Option<Derivation<'_>> {
         for clause in self.offers.iter().filter(|clause| clause.target == input.relation) {
             for binding in self.solutions(scope, clause, &FactPattern::from_fact(input)) {
                 if clause.head(&binding).matches(input) {
-                    let derivation = Derivation { clause, bindings: vec![binding] };
-                    return Some(self.support(Scope { triggers: &[], ..scope }, &derivation));
+                    return Some(Derivation { clause, bindings: vec![binding] });
                 }
             }
         }

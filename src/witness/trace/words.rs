@@ -8,9 +8,9 @@ use super::RuleQuote;
 use super::clauses::{Action, Clause, Clauses, Literal};
 use super::facts::{Facts, Located, first_match, matching};
 use super::refusal::Refusal;
-use super::steps::Step;
+use super::steps::{Received, Run, Step};
 use crate::provenance::FactPattern;
-use dedalus::program::{Fact, RelationId, Term, Value, VariableId};
+use dedalus::program::{Fact, Program, RelationId, Term, Value, VariableId};
 use dedalus::source::Span;
 use dedalus::syntax::lexer::lex;
 use itertools::Itertools;
@@ -18,12 +18,36 @@ use semantics::eval::naive::{Binding, of_relation};
 use std::collections::BTreeSet;
 
 /// The names of two runs that are compared, by their index.
-pub(super) const RUN_NAMES: [&str; 2] = ["A", "B"];
+pub const RUN_NAMES: [&str; 2] = ["A", "B"];
 
 /// Returns items without repetitions, in the order in which they first occur.
 pub(super) fn distinct<T: Ord + Clone>(items: impl IntoIterator<Item = T>) -> Vec<T> {
     let mut seen = std::collections::BTreeSet::new();
     items.into_iter().filter(|item| seen.insert(item.clone())).collect()
+}
+
+/// Spells a fact as all answers do, such as `ask(term: 2)`, `log(1, x)` or `leader`. The fact has
+/// no location among its values.
+pub fn spell_fact(program: &Program, fact: &Fact) -> String {
+    let values = fact.values.iter().map(|&value| Some(program.show_value(value)));
+    spell_atom(program, fact.relation, values.collect())
+}
+
+/// An unknown column is left out if columns have names, and is `_` otherwise.
+fn spell_atom(program: &Program, relation: RelationId, columns: Vec<Option<String>>) -> String {
+    let name = &program.relation(relation).name;
+    if columns.iter().all(Option::is_none) {
+        return name.clone();
+    }
+
+    let arguments = match program.columns.get(&relation) {
+        Some(declared) => {
+            let named = declared.names.iter().zip(columns);
+            named.filter_map(|(name, value)| Some(format!("{name}: {}", value?))).join(", ")
+        }
+        None => columns.iter().map(|value| value.as_deref().unwrap_or("_")).join(", "),
+    };
+    format!("{name}({arguments})")
 }
 
 impl Clauses<'_> {
@@ -50,33 +74,17 @@ impl Clauses<'_> {
         self.show_values(FactPattern::from_fact(fact).arguments())
     }
 
-    /// Returns `term: 2, vote: a` for the known columns of a pattern, from the one with the index
-    /// `first` on.
-    fn show_named_columns(&self, pattern: &FactPattern, first: usize) -> String {
-        let names = &self.program.columns[&pattern.relation].names;
-        let mut texts = Vec::new();
-        for (name, value) in names.iter().zip(pattern.arguments()).skip(first) {
-            if let Some(value) = *value {
-                texts.push(format!("{name}: {}", self.program.show_value(value)));
-            }
-        }
-        texts.join(", ")
-    }
-
-    /// Returns `log(1, _)`, `ask(term: 2)`, or for a table `cell[a] = (version: 2, value: x)`.
+    /// Returns `log(1, _)`, or `ask(term: 2)`.
     pub(super) fn show_pattern(&self, pattern: &FactPattern) -> String {
-        let name = self.name(pattern.relation);
         if !pattern.equal.is_empty() {
-            format!("{name}({})", self.show_equal_columns(pattern))
-        } else if pattern.arguments().iter().all(Option::is_none) {
-            name.to_string()
-        } else if let Some(keys) = self.key_count(pattern.relation) {
-            self.show_row(pattern, keys)
-        } else if self.program.columns.contains_key(&pattern.relation) {
-            format!("{name}({})", self.show_named_columns(pattern, 0))
-        } else {
-            format!("{name}({})", self.show_values(pattern.arguments()))
+            return format!(
+                "{}({})",
+                self.name(pattern.relation),
+                self.show_equal_columns(pattern)
+            );
         }
+        let show = |value: &Option<Value>| Some(self.program.show_value((*value)?));
+        spell_atom(self.program, pattern.relation, pattern.arguments().iter().map(show).collect())
     }
 
     /// Returns `X1, X1, _` if the first two arguments must be equal. One that must equal the
@@ -91,25 +99,6 @@ impl Clauses<'_> {
             }
         };
         (1..pattern.values.len()).map(show_column).join(", ")
-    }
-
-    /// Returns `cell[a] = 2` for a row of a table with this many key columns.
-    fn show_row(&self, row: &FactPattern, keys: usize) -> String {
-        let (key, values) = row.arguments().split_at(keys);
-        let slot = self.show_slot(row.relation, key);
-        if values.iter().all(Option::is_none) {
-            slot
-        } else if values.len() == 1 {
-            format!("{slot} = {}", self.show_values(values))
-        } else {
-            format!("{slot} = ({})", self.show_named_columns(row, keys))
-        }
-    }
-
-    /// Returns `cell[a]`, or `cell` for an empty key.
-    fn show_slot(&self, relation: RelationId, key: &[Option<Value>]) -> String {
-        let name = self.name(relation);
-        if key.is_empty() { name.to_string() } else { format!("{name}[{}]", self.show_values(key)) }
     }
 
     pub(super) fn show_fact(&self, fact: &Fact) -> String {
@@ -129,7 +118,7 @@ impl Clauses<'_> {
         }
     }
 
-    /// Returns the differences between two states, such as `term 1→2`, `+leader` and `−row[a]`.
+    /// Returns the differences between two states, such as `term(1→2)`, `+leader` and `−row(a)`.
     pub(crate) fn show_changes(&self, before: &Facts, after: &Facts) -> Vec<String> {
         let mut removed: BTreeSet<Fact> = before.difference(after).cloned().collect();
         let mut texts = Vec::new();
@@ -152,7 +141,10 @@ impl Clauses<'_> {
             if let Some(replaced) = &replaced {
                 removed.remove(replaced);
             }
-            texts.push(self.show_write(&slot, replaced.as_ref(), fact));
+            texts.push(match &replaced {
+                Some(old) => self.show_replacement(old, fact),
+                None => format!("+{}", self.show_fact(fact)),
+            });
         }
         removed.retain(|fact| !self.program.is_helper(fact.relation));
         texts
@@ -160,33 +152,42 @@ impl Clauses<'_> {
         texts
     }
 
-    /// Returns `term 1→2`, `cell[a] = 2` or `+leader` for a fact that is written to a slot.
-    fn show_write(&self, slot: &FactPattern, old: Option<&Fact>, new: &Fact) -> String {
-        let arity = new.arguments().len();
-        let keys = slot.arguments().iter().flatten().count();
-        if let Some(old) = old
-            && arity == keys + 1
-        {
-            let slot = self.show_slot(new.relation, &slot.arguments()[..keys]);
-            let from = self.program.show_value(old.arguments()[keys]);
-            let to = self.program.show_value(new.arguments()[keys]);
-            return format!("{slot} {from}→{to}");
-        }
-
-        let is_assignment = self.key_count(new.relation).is_some_and(|keys| keys < arity);
-        if is_assignment { self.show_fact(new) } else { format!("+{}", self.show_fact(new)) }
+    /// Returns `cell(key: a, value: 1→2)` for two facts with the same key.
+    fn show_replacement(&self, old: &Fact, new: &Fact) -> String {
+        let show = |(&old, &new): (&Value, &Value)| {
+            Some(
+                [old, new]
+                    .into_iter()
+                    .dedup()
+                    .map(|value| self.program.show_value(value))
+                    .join("→"),
+            )
+        };
+        spell_atom(
+            self.program,
+            new.relation,
+            old.arguments().iter().zip(new.arguments()).map(show).collect(),
+        )
     }
 
-    /// Returns `changes hold from freed to held` for two facts with the same key.
+    /// Returns `changes hold(freed→held)` for two facts with the same key.
     pub(crate) fn describe_replacement(&self, old: &Fact, new: &Fact) -> String {
-        let Some(keys) = self.key_count(old.relation) else {
-            return format!("replaces {} with {}", self.show_fact(old), self.show_fact(new));
-        };
-        let [from, to] = [old, new].map(|row| match row.values[1 + keys..] {
-            [only] => self.program.show_value(only),
-            _ => format!("({})", self.show_named_columns(&FactPattern::from_fact(row), keys)),
-        });
-        format!("changes {} from {from} to {to}", self.show_pattern(&self.slot(old)))
+        format!("changes {}", self.show_replacement(old, new))
+    }
+
+    /// Whether a step receives a timer, as opposed to a message.
+    pub(super) fn is_timer(&self, run: &Run<'_>, received: &Received) -> bool {
+        let Received { message, sending_step } = received;
+        run.steps[*sending_step].node == message.location() && self.acts_as_timer(message.relation)
+    }
+
+    /// Returns `vote(1) from a`, or `timer retry`.
+    pub(super) fn describe_received(&self, run: &Run<'_>, received: &Received) -> String {
+        let what = self.show_fact(&received.message);
+        if self.is_timer(run, received) {
+            return format!("timer {what}");
+        }
+        format!("{what} from {}", self.program.show_value(run.steps[received.sending_step].node))
     }
 
     /// Returns a part of the program on one line, without its comments.

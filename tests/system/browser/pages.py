@@ -68,11 +68,18 @@ def two_runs_and_their_reasons(browser):
     assert page.page.title().startswith("diffluent: "), page.page.title()
     assert page.texts(".trace .part") == ["Both runs", "Run A", "Run B"], page.texts(".trace .part")
     assert page.texts(".bead") == ["1", "2a", "3a", "4a", "2b", "3b"], page.texts(".bead")
-    assert set(page.texts(".bead.cited")) == set(page.texts(".badge"))
+    assert set(page.texts(".bead.cited")) >= set(page.texts(".badge"))
+    left, right = (sheet.bounding_box() for sheet in page.page.locator(".fork .sheet").all())
+    assert left["y"] == right["y"] and left["x"] + left["width"] <= right["x"], (left, right)
+    assert page.page.locator(".fork .sheet:has(.arrow.racing)").count() == 2
+    column = page.page.locator(".fork th.state", has_text="runaway").first
+    assert column.is_visible()
+    page.page.get_by_label("runaway").uncheck()
+    assert not column.is_visible()
     page.is_legible()
     page.shot("marriage", whole=True)
-    page.page.locator(".badge", has_text="2a").first.click()
-    assert "+runaway" in page.texts(".step:target .effects")[0]
+    page.page.locator("a.badge").first.click()
+    assert page.texts(".step:target .bead") == page.texts("a.badge")[:1]
     page.page.locator(".reason .rule a").first.click()
     assert page.texts(".reason .rule code")[0] in page.texts(".line:target")[0]
     page.settled()
@@ -121,12 +128,12 @@ def header_has_the_command(browser):
 def rounds_with_and_without_faults(browser):
     page = Page(browser, "faults.html")
     assert page.texts(".trace .part")[1] == "Without faults", page.texts(".trace .part")
-    for run in [".sheet:first-child", ".sheet:last-child"]:
+    for run in [".viewer:first-child", ".viewer:last-child"]:
         assert {label.split(".")[0] for label in page.texts(f"{run} .bead")} == set("123456"), run
         assert 0 < len(page.texts(f"{run} .bead.cited")) < len(page.texts(f"{run} .bead")), run
-    faults = page.texts(".sheet:first-child .fault")
+    faults = page.texts(".viewer:first-child .fault")
     assert "CRASHES" in faults and any(fault.startswith("LOST") for fault in faults), faults
-    assert not page.texts(".sheet:last-child .fault")
+    assert not page.texts(".viewer:last-child .fault")
     for width in [1440, 390]:
         page.page.set_viewport_size({"width": width, "height": 900})
         page.is_legible()
@@ -144,7 +151,8 @@ def dark_and_light_differ(browser):
         return (Math.max(ink, paper) + 0.05) / (Math.min(ink, paper) + 0.05);
     }"""
     for name, selectors in [
-        ("marriage", ["body", "h1", "a", ".note", ".conditions li", ".cited .effects", ".refusal", ".last .marked", ".badge"]),
+        ("marriage", ["body", "h1", "a", ".note", ".decision p", ".cited .effects", ".last .marked", ".badge"]),
+        ("convergence", [".conditions li", ".refusal"]),
         ("faults", [".trace .part", ".cited .fault"]),
     ]:
         page = Page(browser, f"{name}.html")
@@ -202,13 +210,13 @@ def nothing_else_may_run(browser):
 
 def long_runs_on_six_nodes(browser):
     page = Page(browser, "wide.html")
-    nodes, steps = len(page.texts("th.lanes span")), len(page.texts("tr.step"))
+    nodes, steps = len(page.texts(".fork > :last-child th.lanes span")), len(page.texts("tr.step"))
     assert nodes == 6 and steps >= 40, (nodes, steps)
     for width in [390, 1280, 1920]:
         page.page.set_viewport_size({"width": width, "height": 900})
         page.is_legible()
     page.page.locator("tr.step").last.scroll_into_view_if_needed()
-    assert abs(page.page.locator(".trace thead").bounding_box()["y"]) <= 1, "the names of the nodes scroll away"
+    assert abs(page.page.locator(".trace thead").last.bounding_box()["y"]) <= 1, "the names of the nodes scroll away"
     page.shot("wide")
     page.settled()
 

@@ -9,6 +9,7 @@ import base64
 import http.server
 import json
 import pathlib
+import random
 import sys
 import threading
 import zlib
@@ -94,15 +95,15 @@ def step_undo_and_jump(browser):
     page = Explorer(browser)
     page.click("Step without", "[data-node='0']")
     page.click("Step without", "[data-node='1']")
-    page.shows(".effect", "next value(#reg, red)")
-    page.click("Deliver write(#reg, red)")
+    page.shows(".effect", "+value(red)")
+    page.click("Deliver write(red)")
     page.has_run("c1 ; c2 ; reg{write(#reg, red)}")
-    page.shows(".fact", "sent in step 1 at c1 by rule example.ded:9")
+    page.shows(".fact", "step 3: reg sets value(red) on write(red)")
     page.click("Undo")
     page.has_run("c1 ; c2")
     page.click("Redo")
     page.click("Finish the run")
-    page.shows(".outcome", "Permanently true: value(#reg, blue)")
+    page.shows(".outcome", "Permanently true: value(blue) at reg")
     page.page.click("#picture .step[data-step='1'] .bead")
     page.wait()
     page.shows("#where", "step 2 of")
@@ -131,14 +132,14 @@ def runs_of_a_verdict_and_what_must_arrive(browser):
     page = Explorer(browser, OTHER, color_scheme="dark")
     assert page.report().title().startswith("diffluent: ")
     page.click("Load run A")
-    page.shows(".outcome", "runaway(#n1)")
+    page.shows(".outcome", "runaway at n1")
     page.click("Load run B")
     page.reach("runaway(#n1)")
     page.shows("#notes", "impossible: ")
     page.click("Start over")
     page.reach("runaway(#n1)")
     page.shows("#notes li", "n1 gets i_do(#n1, bride)")
-    page.shows(".fact", "runaway(#n1)")
+    page.shows(".fact", "runaway")
     page.shot("serve-reach")
     page.settled()
 
@@ -180,10 +181,43 @@ def violations_load_with_their_inputs(browser):
     page.click("Load the run that violates")
     page.shows(".property.bad", "is violated: bad(#a)")
     page.fill("#text", "nodes a; never bad; p(#a, ?v); bad() :- p(8);")
-    page.shows(".property", "is not violated")
+    assert not page.texts(".property")
     page.shows("#verdict h2", "violated: ")
     page.fill("#text", "nodes a; never bad; p(#a, 8); bad() :- p(8);")
     page.shows(".property.bad", "is violated: bad(#a)")
+    page.settled()
+
+
+def previews_equal_the_steps(browser):
+    for seed in range(20):
+        name = ["raft", "cache", "job-queue", "garbage-collector", "two-phase-commit"][seed % 5]
+        # No run needs the verdict, whose search can take long.
+        page = Explorer(browser)
+        page.page.route("**/ask", lambda route: route.continue_() if route.request.post_data_json["walk"] else route.fulfill(json={"failure": ""}))
+        page.fill("#text", (ROOT / f"examples/{name}.ded").read_text())
+        choose = random.Random(seed).choice
+        for step in range(12):
+            previewed = page.page.locator(".offers li:has(.effect)")
+            offer = choose(previewed.all() + 3 * previewed.filter(has_text="Deliver").all())
+            preview = offer.locator(".effect").text_content()
+            offer.locator("button").click()
+            page.wait()
+            assert page.texts(f"[data-step='{step}'] .effects") == [preview], (name, seed, step, preview)
+        page.settled()
+
+
+def the_state_and_its_columns(browser):
+    page = Explorer(browser, link((ROOT / "examples/raft.ded").read_text(), options={"const": "bug=any_log"}))
+    page.shows("[data-node='0'] .fact", "role(name: follower)")
+    assert not page.texts(".property.bad")
+    page.shot("serve-raft-start")
+    page.click("Load the run that violates")
+    voted = page.page.locator("#picture th", has_text="voted")
+    assert not voted.is_visible()
+    page.shot("serve-raft")
+    page.page.get_by_label("voted").check()
+    page.click("◀")
+    assert voted.is_visible()
     page.settled()
 
 
@@ -244,5 +278,5 @@ def other_origins_are_refused(browser):
 sys.exit(pages.main([
     edit_and_check, step_undo_and_jump, runs_of_a_verdict_and_what_must_arrive, a_link_opens_on_another_server,
     violations_load_with_their_inputs, programs_and_links_inject_nothing, damaged_links_are_ignored,
-    other_origins_are_refused,
+    other_origins_are_refused, previews_equal_the_steps, the_state_and_its_columns,
 ], sys.argv[4:]))

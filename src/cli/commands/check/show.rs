@@ -11,7 +11,6 @@ use crate::session::options::ProgramOptions;
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::source::SourceMap;
 use questions::check::environment::needs_timely;
-use questions::check::race::first_race;
 use questions::check::vacuous::{examine, possibly_vacuous, unreached};
 use questions::check::warnings::warnings;
 use questions::check::{CheckCase, view};
@@ -48,12 +47,11 @@ pub(crate) fn show(
     let files = request.program.names();
     let shell_words = instance_options(&decided, &request.program).shell_words();
     let case = decided.case(command, &files, &shell_words);
-    let CheckCase { program, analysis, answer, .. } = case;
+    let answer = case.answer;
     let sizes = request.sizes.as_ref();
     session.keep_plain_answer(&CheckCase { sizes, ..case });
     if matches!(answer.verdict, Verdict::Diffluent | Verdict::Violated) {
-        // The verdict stands, even if a limit ends the command while it looks for the race, that
-        // is, the deliveries whose order made the difference.
+        // The verdict stands, even if a limit ends the command while it explains the runs.
         session.set_verdict(&CheckCase { sizes, ..case }, Exit::No);
     }
 
@@ -70,11 +68,6 @@ pub(crate) fn show(
 
     let shows_prose = matches!(question.page.format, Format::Text | Format::Html)
         && session.verbosity > Verbosity::Quiet;
-    let race = if shows_prose && case.valuations.is_none() {
-        first_race(program, analysis, answer, budget)
-    } else {
-        None
-    };
     let vacuity = if checks_vacuity {
         Some(examine(&case, request.settings.limits.reductions, is_verbose, budget))
     } else {
@@ -84,7 +77,7 @@ pub(crate) fn show(
     let explained = CheckCase {
         in_depth: question.why,
         sizes,
-        race: race.as_ref(),
+        suggests_saving: question.witness.is_none(),
         vacuity: vacuity.as_ref(),
         needs_timely: shows_prose && needs_timely(&case, budget),
         ..case

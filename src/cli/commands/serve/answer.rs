@@ -9,11 +9,13 @@ use dedalus::escape;
 use dedalus::program::PropertyKind;
 use dedalus::schedule::Schedule;
 use dedalus::syntax::load::SourceInput;
+use itertools::Itertools;
 use questions::Error;
 use questions::check::{CheckCase, view};
 use questions::json::Statistics;
 use report::document::Document;
 use report::style::Tone;
+use report::trace::claim_lines;
 use semantics::budget::Budget;
 use serde::Deserialize;
 use serde_json::json;
@@ -23,8 +25,21 @@ use web::walk::{WalkRequest, walk};
 use witness::trace::{ShownSteps, Trace};
 
 /// The options of `check` that a request can have. None of them names a file or raises a limit.
-const ALLOWED_OPTIONS: [&str; 7] =
-    ["network", "delivery", "valuation", "omissions", "crashes", "restarts", "duplications"];
+const ALLOWED_OPTIONS: [&str; 13] = [
+    "const",
+    "nodes",
+    "instance",
+    "compare",
+    "drift",
+    "faulty",
+    "network",
+    "delivery",
+    "valuation",
+    "omissions",
+    "crashes",
+    "restarts",
+    "duplications",
+];
 
 /// The maximum number of facts in each list of the summary.
 const MAX_LISTED_FACTS: usize = 8;
@@ -33,6 +48,10 @@ const MAX_LISTED_FACTS: usize = 8;
 struct PageRequest {
     /// The names and texts of the files. The first file can include the others.
     files: Vec<(String, String)>,
+    /// The names of the files that follow the first on the command line.
+    #[serde(default)]
+    following: Vec<String>,
+    /// The value of `const` has one constant in each line.
     options: BTreeMap<String, String>,
     /// The run to show. Without it, the request is for the verdict.
     walk: Option<WalkRequest>,
@@ -103,20 +122,29 @@ fn read_request(limit_options: &[String]) -> Result<ParsedRequest, String> {
 
     let mut words = vec!["check".to_string(), "--format=html".to_string()];
     words.extend_from_slice(limit_options);
-    let mut title = format!("check {}", escape::shell(&name));
+    let names = [std::slice::from_ref(&name), &request.following].concat();
+    let mut title = format!("check {}", names.iter().map(|name| escape::shell(name)).join(" "));
     for (option, value) in &request.options {
         if !ALLOWED_OPTIONS.contains(&option.as_str()) {
             return Err(format!("the page has no option `{option}`"));
         }
-        words.push(format!("--{option}={value}"));
-        title.push_str(&format!(" --{option} {}", escape::shell(value)));
+        let values = if option == "const" { value.lines().collect() } else { vec![value.as_str()] };
+        for value in values.into_iter().filter(|value| !value.trim().is_empty()) {
+            words.push(format!("--{option}={value}"));
+            title.push_str(&format!(" --{option} {}", escape::shell(value)));
+        }
     }
-    words.extend(["--".to_string(), name.clone()]);
+    words.push("--".to_string());
+    words.extend(names);
 
     let CheckCommandLine { mut arguments } =
         CheckCommandLine::try_parse_from(words).map_err(|error| error.kind().to_string())?;
-    arguments.program.reading.served =
-        Some(SourceInput::Isolated { name, text, others: files.collect() });
+    arguments.program.reading.served = Some(SourceInput::Isolated {
+        name,
+        text,
+        others: files.collect(),
+        following: request.following,
+    });
     arguments.question.is_served = true;
     let question = request.walk.map_or(PageQuestion::Verdict, PageQuestion::Walk);
     Ok(ParsedRequest { arguments, title, question })
@@ -132,7 +160,7 @@ pub(crate) fn verdict_response(
     let trace = questions::view::runs::case_traces(case)
         .first()
         .map(|subject| subject.trace(ShownSteps::Relevant));
-    let runs = loadable_runs(case, trace.as_ref());
+    let runs = loadable_runs(case);
     let document = view::document(case, statistics);
     let headline = format!("{}: {}", document.headline.verdict, document.headline.meaning);
     let tone = match document.headline.tone {
@@ -155,7 +183,7 @@ pub(crate) fn verdict_response(
 
 /// Returns the runs that the page offers to load: those for properties, or else the two runs of a
 /// divergence.
-fn loadable_runs(case: &CheckCase<'_>, trace: Option<&Trace>) -> Vec<serde_json::Value> {
+fn loadable_runs(case: &CheckCase<'_>) -> Vec<serde_json::Value> {
     let button = |label: &str, schedule: &Schedule, steps_taken: Option<usize>| {
         let schedule = schedule.show(case.program);
         json!({ "label": label, "schedule": schedule, "at": steps_taken })
@@ -173,9 +201,8 @@ fn loadable_runs(case: &CheckCase<'_>, trace: Option<&Trace>) -> Vec<serde_json:
         && let Some(divergence) = &case.answer.witness
     {
         // Each run opens just after the step in which the two part ways.
-        let parting = trace.and_then(|trace| trace.parting);
+        let steps_taken = divergence.decision.map(|decision| decision.step + 1);
         for (index, label) in ["Load run A", "Load run B"].into_iter().enumerate() {
-            let steps_taken = parting.map(|steps| steps[index] + 1);
             buttons.push(button(label, &divergence.schedules[index], steps_taken));
         }
     }
@@ -186,12 +213,8 @@ fn loadable_runs(case: &CheckCase<'_>, trace: Option<&Trace>) -> Vec<serde_json:
 fn summary(document: &Document<'_>, trace: Option<&Trace>) -> Vec<String> {
     let mut sentences = Vec::new();
     if let Some(trace) = trace {
-        sentences.extend(trace.rule.iter().map(|rule| rule.text.clone()));
-        for clauses in [&trace.conditions, &trace.race] {
-            if !clauses.is_empty() {
-                sentences.push(clauses.join("; "));
-            }
-        }
+        let unwrapped = usize::MAX / 2;
+        sentences.extend(claim_lines(trace, unwrapped).iter().map(|line| line.trim().to_string()));
     }
     sentences.extend(document.summary.iter().map(|sentence| sentence.plain(MAX_LISTED_FACTS)));
     sentences.iter().map(|sentence| escape::line(sentence)).collect()

@@ -44,6 +44,7 @@ use semantics::budget::{Bound, Budget};
 use semantics::replay::{LassoRun, check_lasso};
 use verify::statistics::SearchStatistics;
 use verify::{Basis, Plan, Problem, ProblemAnswer, RuntimeFailure, Verdict, decide};
+use witness::decision::Decision;
 
 /// The result of exploring the contents of a stream.
 #[derive(Debug, Clone)]
@@ -86,6 +87,8 @@ pub struct ContentsDifference {
     pub schedules: [Schedule; 2],
     /// The runs, replayed with the reference evaluator.
     pub runs: [LassoRun; 2],
+    /// The one choice in which they differ, if they could be narrowed to it.
+    pub decision: Option<Decision>,
 }
 
 impl ContentsComparison {
@@ -229,7 +232,13 @@ fn replay_witness(
         claim.holds(program, &runs[0], &fact) && !claim.holds(program, &runs[1], &fact),
         "internal error: two runs do not differ in the contents of a stream as claimed"
     );
-    ContentsDifference { claim, fact, schedules: witness.schedules, runs }
+    ContentsDifference {
+        claim,
+        fact,
+        schedules: witness.schedules,
+        runs,
+        decision: witness.decision,
+    }
 }
 
 /// Returns the program with `relation` as its only output, and without properties and observers.

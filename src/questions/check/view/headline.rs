@@ -1,11 +1,11 @@
 //! The first line of the answer of `check` and `explore`: the verdict, what it means, and its
 //! scope.
 
-use super::{MAX_NAMES, divergence_has_faults, property_names, property_noun, valuations};
+use super::{MAX_NAMES, property_names, property_noun, valuations};
 use crate::check::sizes::{self, SizeSweep};
 use crate::check::{CheckCase, properties_with_status};
 use crate::view::{self, advice, scope};
-use dedalus::program::{Promise, PropertyKind};
+use dedalus::program::{Promise, Property, PropertyKind};
 use itertools::Itertools;
 use report::document::Headline;
 use report::style::Tone;
@@ -19,11 +19,8 @@ pub fn headline(case: &CheckCase<'_>) -> Headline {
     let (tone, mut meaning) = match verdict {
         Verdict::Confluent => (Tone::Good, confluence(case)),
         Verdict::Holds => (Tone::Good, holding_properties(case)),
-        Verdict::Diffluent if divergence_has_faults(case) => {
-            (Tone::Bad, "the outcome depends on faults and message timing".to_string())
-        }
         Verdict::Diffluent => {
-            (Tone::Bad, "the outcome depends on when messages arrive".to_string())
+            (Tone::Bad, view::runs::dependence(case.program, case.answer.witness.as_ref()))
         }
         Verdict::Violated => {
             let inputs = if case.valuations.is_some() { "for some inputs, " } else { "" };
@@ -70,24 +67,42 @@ fn confluence(case: &CheckCase<'_>) -> String {
     format!("{text}all fair runs have the same outcome{}", scope_suffix(case))
 }
 
-/// Returns a clause that names the properties that hold. The implicit keys of tables are named only
-/// if there is nothing else.
-fn holding_properties(case: &CheckCase<'_>) -> String {
+/// Returns the properties that hold. The implicit keys of tables count only if there is nothing
+/// else.
+pub(super) fn named_holding<'a>(case: &CheckCase<'a>) -> Vec<&'a Property> {
     let CheckCase { program, answer, .. } = *case;
     let mut holding =
         properties_with_status(program, answer, |status| matches!(status, GoalStatus::Holds(_)));
     if holding.iter().any(|property| !program.is_implicit_key(property)) {
         holding.retain(|property| !program.is_implicit_key(property));
     }
+    holding
+}
+
+/// Returns the violated properties. Lemmas count only if there is nothing else.
+pub(crate) fn named_violations<'a>(case: &CheckCase<'a>) -> Vec<&'a Property> {
+    let mut violated =
+        properties_with_status(case.program, case.answer, |status| status == GoalStatus::Fails);
+    if violated.iter().any(|property| !property.is_lemma()) {
+        violated.retain(|property| !property.is_lemma());
+    }
+    violated
+}
+
+fn holding_properties(case: &CheckCase<'_>) -> String {
     let scope = valuations::scope(case.valuations);
-    format!("{scope}verified {}{}", property_names(program, &holding), scope_suffix(case))
+    format!(
+        "{scope}verified {}{}",
+        property_names(case.program, &named_holding(case)),
+        scope_suffix(case)
+    )
 }
 
 /// Returns a clause that says what can go wrong, or that lists the violated properties if there are
 /// several.
 pub fn violated_properties(case: &CheckCase<'_>) -> String {
     let CheckCase { program, answer, .. } = *case;
-    let violated = properties_with_status(program, answer, |status| status == GoalStatus::Fails);
+    let violated = named_violations(case);
     let [property] = violated[..] else {
         let names = property_names(program, &violated);
         return format!("the {} {names} do not hold", property_noun(&violated));

@@ -1,17 +1,17 @@
 //! The end of the answer of `check` and `explore`: replay commands, and what to try next.
 
-use super::divergence_has_faults;
 use crate::check::{CheckCase, CheckCommand};
 use crate::view::{self, advice};
-use dedalus::program::{Program, Promise};
+use analysis::Class;
+use dedalus::program::{Fault, Program, Promise};
 use itertools::Itertools;
 use report::document::DocumentPart;
 use report::words::counted;
 use verify::answer::ReplayedViolation;
 use verify::{Basis, GoalStatus, Scope, Verdict};
 
-/// Returns the last part of the answer.
-pub(super) fn part<'a>(case: &CheckCase<'_>) -> DocumentPart<'a> {
+/// Returns the last parts of the answer.
+pub(super) fn parts<'a>(case: &CheckCase<'_>) -> [DocumentPart<'a>; 2] {
     let mut steps = Vec::new();
     steps.extend(view::advice_on_false_lemma(case));
     steps.extend(advice_on_specification(case.program));
@@ -23,7 +23,8 @@ pub(super) fn part<'a>(case: &CheckCase<'_>) -> DocumentPart<'a> {
         steps.push(step.to_string());
     }
     steps.extend(useful_options(case));
-    view::next(replay_commands(case), &steps)
+    steps.extend(view::advice_on_saving(case));
+    [view::replays(replay_commands(case)), view::next(Vec::new(), &steps)]
 }
 
 /// Returns labeled commands that replay the runs about properties, or else those of a divergence.
@@ -83,7 +84,7 @@ fn advice_on_verdict(case: &CheckCase<'_>) -> Option<&'static str> {
             "without a declaration such as `output result;`, even messages count as \
              outcome, so name the relations that matter",
         ),
-        Verdict::Diffluent if !divergence_has_faults(case) => {
+        Verdict::Diffluent if coordinate_may_help(case) => {
             Some("`watershed coordinate` looks for a fix")
         }
         Verdict::Violated if case.answer.violations.iter().any(breaks_key_in_batch) => Some(
@@ -95,6 +96,25 @@ fn advice_on_verdict(case: &CheckCase<'_>) -> Option<&'static str> {
         }
         _ => None,
     }
+}
+
+/// Returns whether `coordinate` has a remedy for this kind of divergence: it can make stratified
+/// negation wait, order the messages of one sender, and keep state across a restart.
+fn coordinate_may_help(case: &CheckCase<'_>) -> bool {
+    let Some(witness) = &case.answer.witness else { return false };
+    let mut faults = witness
+        .schedules
+        .iter()
+        .flat_map(|run| run.steps())
+        .flat_map(|step| &step.faults)
+        .peekable();
+    if faults.peek().is_some() {
+        return faults.all(|fault| *fault == Fault::Restart);
+    }
+    let overtakes = witness
+        .decision
+        .is_some_and(|decision| decision.is_overtaking(case.program, &witness.runs));
+    overtakes || case.analysis.classification.class != Class::Dedalus
 }
 
 /// Returns whether a run violates a key, and has a step that receives several messages.
@@ -118,14 +138,6 @@ fn prove_may_help(case: &CheckCase<'_>) -> bool {
 fn useful_options(case: &CheckCase<'_>) -> Vec<String> {
     let CheckCase { program, answer, .. } = *case;
     let mut steps = Vec::new();
-    let has_trace = answer.witness.is_some()
-        || answer.violations.iter().any(|run| !run.violation.records.is_empty());
-    if has_trace && !case.in_depth {
-        let step =
-            "`-v` shows every step, and `--why` any further reasons (explained steps have a *)";
-        steps.push(step.to_string());
-    }
-
     if case.is_verified() && expects_restarts(program) && program.faults.restarts == 0 {
         let step = "add `--restarts 1 --omissions 1` to test recovery, since no node restarted in \
             this search";
@@ -139,8 +151,9 @@ fn useful_options(case: &CheckCase<'_>) -> Vec<String> {
         steps.push(format!("`--verbose` lists {rules} that may never fire"));
     }
 
-    let has_open_goal =
-        answer.goals.iter().any(|goal| answer.goal_status(goal) == GoalStatus::Open);
+    let has_open_goal = answer.goals.iter().any(|goal| {
+        answer.goal_status(goal) == GoalStatus::Open && !view::is_implicit_key(program, goal)
+    });
     let is_refuted = matches!(answer.verdict, Verdict::Violated | Verdict::Diffluent);
     if is_refuted
         && case.command == CheckCommand::Check

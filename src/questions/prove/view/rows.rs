@@ -1,9 +1,9 @@
 //! The rows of the answer of `prove`: what the proofs rest on, the status of each goal, and the
 //! instances that were searched for a counterexample.
 
-use crate::check::view::outcome_rows;
+use crate::check::view::{named_violations, outcome_rows};
 use crate::prove::proof::{ProveCase, covered_faults};
-use crate::view::{self, MAX_NAMES, classification, labeled, scope};
+use crate::view::{self, AnswerRows, MAX_GOALS, MAX_NAMES, classification, labeled, scope};
 use dedalus::program::Promise;
 use prover::HintStatus;
 use report::document::{LabeledRow, Text};
@@ -14,18 +14,26 @@ use verify::problem::Goals;
 use verify::restriction::{self, Restriction};
 use verify::{Goal, GoalStatus, Problem, Verdict};
 
-/// Returns the rows that are shown without `--verbose`.
-pub(super) fn rows(proof: &ProveCase<'_>) -> Vec<LabeledRow> {
-    let mut rows = basis_rows(proof);
-    rows.extend(goal_rows(proof));
-    rows.extend(own_instance_rows(proof));
-    rows.extend(other_instance_rows(proof));
+/// Returns all rows. Those that repeat the headline, or are only about the keys of tables, are
+/// details.
+pub(super) fn rows(proof: &ProveCase<'_>) -> AnswerRows {
+    let mut rows = AnswerRows::default();
+    let has_proof = proof.is_proved()
+        || proof.found.theorem().is_some()
+        || proof.proofs().any(|(goal, _)| !view::is_implicit_key(proof.program, goal));
+    rows.add(has_proof, basis_rows(proof));
+    add_goal_rows(proof, &mut rows);
 
     let case = proof.case();
     let is_refuted_elsewhere = case.instance.is_some();
+    let is_diffluent = proof.verdict() == Verdict::Diffluent;
+    rows.add(!is_diffluent || is_refuted_elsewhere, own_instance_rows(proof));
+    rows.add(true, proof.valuation.map(|values| LabeledRow::new("values", values)));
+    rows.add(true, other_instance_rows(proof));
+
     let asks_confluence = proof.found.own_answer.goals.outcome;
     if searched_for_divergence(proof) || is_refuted_elsewhere || !asks_confluence {
-        rows.extend(outcome_rows(&case));
+        rows.add(!is_diffluent, outcome_rows(&case));
     }
     rows
 }
@@ -90,7 +98,8 @@ fn agreement_row(proof: &ProveCase<'_>) -> Option<LabeledRow> {
     Some(LabeledRow::new("because", format!("all runs agree on {}", listed(&names, MAX_NAMES))))
 }
 
-/// Says which faults each proof covers, except for those of lemmas.
+/// Says which faults each proof covers, except for those of lemmas, and those of the keys of tables
+/// that cover as much as some other proof.
 fn coverage_rows(proof: &ProveCase<'_>) -> Vec<LabeledRow> {
     let mut texts = Vec::new();
     for (goal, goal_proof) in proof.proofs() {
@@ -100,6 +109,16 @@ fn coverage_rows(proof: &ProveCase<'_>) -> Vec<LabeledRow> {
             continue;
         }
         let kinds = covered_faults(goal_proof.coverage);
+        let mut declared =
+            proof.proofs().filter(|&(goal, _)| !view::is_implicit_key(proof.program, goal));
+        if view::is_implicit_key(proof.program, goal)
+            && declared.any(|(_, other)| {
+                covered_faults(other.coverage).iter().all(|kind| kinds.contains(kind))
+            })
+        {
+            continue;
+        }
+
         let faults = if kinds.is_empty() {
             "no faults".to_string()
         } else {
@@ -110,25 +129,42 @@ fn coverage_rows(proof: &ProveCase<'_>) -> Vec<LabeledRow> {
     labeled("covers", texts).collect()
 }
 
-/// Returns a row for each property and lemma, and for confluence unless it is the only goal.
-fn goal_rows(proof: &ProveCase<'_>) -> Vec<LabeledRow> {
+/// Adds a row for each property and lemma, and for confluence unless it is the only goal.
+fn add_goal_rows(proof: &ProveCase<'_>, rows: &mut AnswerRows) {
     let program = proof.program;
     let default_goals = Problem::new(program, proof.analysis).for_any_inputs().goals;
-    let mut rows = Vec::new();
     for (index, property) in program.properties.iter().enumerate() {
         let status = describe_status(proof, Goal::Property(index), &default_goals);
-        rows.push(view::property(program, property, status));
+        rows.add(is_news(proof, index), [view::property(program, property, status)]);
     }
 
-    rows.extend(hint_rows(proof));
+    let is_refuted = matches!(proof.verdict(), Verdict::Violated | Verdict::Diffluent);
+    rows.add(!is_refuted, hint_rows(proof));
 
     if default_goals.outcome && !default_goals.properties.is_empty() {
-        rows.push(LabeledRow::new(
-            "outcome",
-            describe_status(proof, Goal::Outcome, &default_goals),
-        ));
+        let is_in_headline = matches!(proof.verdict(), Verdict::Confluent | Verdict::Diffluent);
+        let status = describe_status(proof, Goal::Outcome, &default_goals);
+        rows.add(!is_in_headline, [LabeledRow::new("outcome", status)]);
     }
-    rows
+}
+
+/// Returns whether the status of the property with this index adds something to the headline.
+fn is_news(proof: &ProveCase<'_>, index: usize) -> bool {
+    let properties = &proof.program.properties;
+    let property = &properties[index];
+    match proof.goal_status(Goal::Property(index)) {
+        GoalStatus::Fails => {
+            !named_violations(&proof.case()).iter().any(|named| named.span == property.span)
+        }
+        GoalStatus::FailsFor(_) => true,
+        GoalStatus::Open if proof.verdict() == Verdict::Inconclusive => true,
+        _ if proof.program.is_implicit_key(property) => false,
+        GoalStatus::Holds(HoldsBy::Theorem(_)) if proof.is_proved() => {
+            let declared = properties.iter().filter(|other| other.promise.is_none());
+            property.promise.is_some() || declared.count() > MAX_GOALS
+        }
+        GoalStatus::Holds(_) | GoalStatus::Open | GoalStatus::NotAsked => true,
+    }
 }
 
 /// Returns a row for each lemma that only proofs read. There can be dozens, so the proved ones
@@ -203,9 +239,6 @@ fn own_instance_rows(proof: &ProveCase<'_>) -> Vec<LabeledRow> {
         if proof.instance_confluence() == Some(true) {
             rows.extend(search_restriction_rows(proof));
         }
-    }
-    if let Some(values) = proof.valuation {
-        rows.push(LabeledRow::new("values", values));
     }
     rows
 }

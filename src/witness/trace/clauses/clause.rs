@@ -239,7 +239,7 @@ impl Clause {
 
     /// Replaces the aggregated columns of a fact by wildcards. Returns `None` if the head has no
     /// aggregate.
-    pub(super) fn group_of(&self, fact: &Fact) -> Option<FactPattern> {
+    pub(crate) fn group_of(&self, fact: &Fact) -> Option<FactPattern> {
         self.aggregating_rule.as_ref()?;
         let mut values = vec![Some(fact.location())];
         for (&value, expr) in fact.values.iter().zip(&self.head).skip(1) {

@@ -4,24 +4,31 @@
 //! A *refusal* is a failed literal that keeps a rule from reacting to the *trigger* of the step,
 //! which is its message, timer or input.
 
-use super::{TraceWriter, grouped};
+use super::grouped;
 use crate::provenance::FactPattern;
 use crate::trace::StepEffectKind;
-use crate::trace::clauses::Action;
+use crate::trace::claim::Claim;
+use crate::trace::clauses::{Action, Clauses};
 use crate::trace::facts::{first_match, has_match};
+use crate::trace::refusal::Refusal;
 use crate::trace::steps::{Run, Sent, Step};
 use dedalus::program::Property;
 
-impl TraceWriter<'_> {
-    pub(super) fn effects(
+pub(crate) struct EffectWriter<'w> {
+    pub clauses: &'w Clauses<'w>,
+    pub run: &'w Run<'w>,
+    pub claim: &'w Claim,
+}
+
+impl EffectWriter<'_> {
+    pub(crate) fn effects(
         &self,
-        run_index: usize,
         step: &Step<'_>,
+        refusal: Option<&Refusal<'_>>,
     ) -> Vec<(StepEffectKind, String)> {
-        let clauses = self.clauses;
-        let run = &self.runs[run_index];
+        let EffectWriter { clauses, run, .. } = *self;
         let mut effects = Vec::new();
-        for change in clauses.show_changes(&step.before, &step.after_writes) {
+        for change in self.describe_changes(step) {
             effects.push((StepEffectKind::Plain, change));
         }
         effects.extend(self.describe_messages(step));
@@ -34,7 +41,7 @@ impl TraceWriter<'_> {
             effects.push((StepEffectKind::Plain, format!("cancels {timers}")));
         }
 
-        if let Some(refusal) = self.explanation.refusals.get(&(run_index, step.index)) {
+        if let Some(refusal) = refusal {
             let lead = if !effects.is_empty() {
                 clauses.describe_omission(step, refusal)
             } else if self.is_observed(run, step) {
@@ -72,6 +79,20 @@ impl TraceWriter<'_> {
                 .push((StepEffectKind::Plain, remark.unwrap_or_else(|| "no change".to_string())));
         }
         effects
+    }
+
+    /// Lists the writes of a step. Messages that it keeps are not spelled out a second time.
+    fn describe_changes(&self, step: &Step<'_>) -> Vec<String> {
+        let clauses = self.clauses;
+        let mut changes = clauses.show_changes(&step.before, &step.after_writes);
+        let kept = Vec::from_iter(
+            step.triggers.iter().map(|fact| format!("+{}", clauses.show_fact(fact))),
+        );
+        if !kept.is_empty() && kept.iter().all(|write| changes.contains(write)) {
+            changes.retain(|change| !kept.contains(change));
+            changes.insert(0, "stored".to_string());
+        }
+        changes
     }
 
     /// Combines messages with the same destinations and the same fate, as in
@@ -150,7 +171,7 @@ impl TraceWriter<'_> {
         for clause in &clauses.ordinary {
             if clause.action == Action::Delete
                 && clause.needs(&clauses.events)
-                && let Some(row) = clauses.heads(run.scope(step.index), clause).first()
+                && let Some(row) = clauses.heads(run.scope_of(step), clause).first()
                 && !has_match(&step.before, row)
             {
                 let line = clauses.show_line(clause);

@@ -10,18 +10,20 @@ use crate::trace::StateCell;
 use crate::trace::facts::{Facts, Located, matching};
 use crate::trace::selection::Visibility;
 use crate::trace::steps::{Run, Step};
-use crate::trace::words::{RUN_NAMES, distinct};
+use crate::trace::words::distinct;
 use dedalus::program::{Fact, NodeId, RelationId};
 use itertools::Itertools;
 use std::collections::BTreeSet;
 
-/// The number of characters in a row of the table.
-const MAX_WIDTH: usize = 80;
+/// The number of characters in the default columns of a single run.
+const MAX_WIDTH: usize = 72;
+/// The same for two runs, which stand side by side.
+const MAX_FORK_WIDTH: usize = 26;
 
 /// The number of characters between two columns.
 const COLUMN_GAP: usize = 2;
 
-/// A relation is left out of the table if some node ever has more facts of it.
+/// The number of facts that a cell lists.
 const MAX_CELL_FACTS: usize = 6;
 
 /// If the final state has more facts for each node on average, it shows only the differences.
@@ -41,37 +43,34 @@ struct NodeSummary {
 }
 
 impl TraceWriter<'_> {
-    /// Chooses as many relations as fit: first those that the claim watches, and then those that
-    /// block a cited step.
+    /// Returns a column for each stored relation at each node that has it. The defaults are as many
+    /// as fit: first those that the claim watches, and then those that block a cited step.
     pub(super) fn choose_columns(&self) -> Vec<StateColumn> {
-        let mut relations = self.claim.watched.clone();
+        let clauses = self.clauses;
+        let mut preferred = self.claim.watched.clone();
         for (&(run_index, step), refusal) in &self.explanation.refusals {
             if self.selection.visibility[run_index][step] == Visibility::Cited {
                 let blocking = refusal.blockers.first().map(|fact| fact.relation);
-                relations.extend(blocking.or(refusal.guard().relation()));
+                preferred.extend(blocking.or(refusal.guard().relation()));
             }
         }
 
         let mut columns = Vec::new();
-        let mut table_width = 0;
-        for relation in distinct(relations) {
-            if self.clauses.program.node_ids().any(|node| self.has_too_many_facts(node, relation)) {
-                continue;
+        let mut room = if self.runs.len() == 1 { MAX_WIDTH } else { MAX_FORK_WIDTH };
+        for &relation in distinct(preferred.iter().chain(&clauses.stored)) {
+            let with_width = |node| Some((node, self.column_width(node, relation)?));
+            let widths = Vec::from_iter(clauses.program.node_ids().filter_map(with_width));
+            let width = widths.iter().map(|&(_, width)| width).sum();
+            let is_default = preferred.contains(&relation) && (width <= room || columns.is_empty());
+            if is_default {
+                room = room.saturating_sub(width);
             }
-            let mut new_columns = Vec::new();
-            let mut new_width = table_width;
-            for node in self.clauses.program.node_ids() {
-                if let Some(width) = self.column_width(node, relation) {
-                    new_columns.push(StateColumn { node, relation });
-                    new_width += width;
-                }
-            }
-            if new_width <= MAX_WIDTH {
-                table_width = new_width;
-                columns.extend(new_columns);
-            }
+            columns.extend(widths.iter().map(|&(node, _)| StateColumn {
+                node,
+                relation,
+                is_default,
+            }));
         }
-        columns.sort_by_key(|column| column.node);
         columns
     }
 
@@ -83,17 +82,13 @@ impl TraceWriter<'_> {
         own_steps.map(|step| &step.after).chain([&self.runs[0].initial[node]])
     }
 
-    fn has_too_many_facts(&self, node: NodeId, relation: RelationId) -> bool {
-        let column = self.clauses.wildcard(relation, Some(self.clauses.program.node_value(node)));
-        self.states_of(node).any(|state| matching(state, &column).count() > MAX_CELL_FACTS)
-    }
-
     /// Returns the characters that a column needs, or `None` if the node never stores this relation
     /// and no condition asks for it.
     fn column_width(&self, node: NodeId, relation: RelationId) -> Option<usize> {
         let TraceWriter { clauses, claim, .. } = *self;
         let column = clauses.wildcard(relation, Some(clauses.program.node_value(node)));
-        let facts = self.states_of(node).flat_map(|state| matching(state, &column));
+        let facts =
+            self.states_of(node).flat_map(|state| matching(state, &column).take(MAX_CELL_FACTS));
         let widest_fact = facts.map(|fact| clauses.show_arguments(fact).len()).max();
         let is_about_column = |pattern: &FactPattern| {
             pattern.relation == relation && pattern.location() == column.location()
@@ -110,7 +105,7 @@ impl TraceWriter<'_> {
     /// Returns the table row for the `states` of all nodes after a step, and marks what the step
     /// has changed.
     pub(super) fn cells_after(&self, step: &Step<'_>, states: &[&Facts]) -> Vec<StateCell> {
-        let cell = |&StateColumn { node, relation }| {
+        let cell = |&StateColumn { node, relation, .. }| {
             let mut changes = step.before.symmetric_difference(&step.after);
             StateCell {
                 facts: self.cell_facts(states[node], node, relation),
@@ -127,7 +122,7 @@ impl TraceWriter<'_> {
         if run.loop_changes_state() {
             return Vec::new();
         }
-        let cell = |&StateColumn { node, relation }| StateCell {
+        let cell = |&StateColumn { node, relation, .. }| StateCell {
             facts: self.cell_facts(&run.final_facts, node, relation),
             is_marked: self.is_read_by_condition(node, relation),
         };
@@ -144,7 +139,12 @@ impl TraceWriter<'_> {
                 clauses.show_arguments(fact)
             }
         };
-        matching(state, &column).map(show).collect()
+        let mut facts = matching(state, &column);
+        let mut texts = Vec::from_iter(facts.by_ref().take(MAX_CELL_FACTS).map(show));
+        if facts.next().is_some() {
+            texts.push("and more".to_string());
+        }
+        texts
     }
 
     /// Whether a condition is about this relation at this node, directly or through a local view.
@@ -163,10 +163,11 @@ impl TraceWriter<'_> {
     }
 
     pub(super) fn final_state(&self) -> FinalState {
-        let (mut running, crashed) = self.summarize_nodes();
+        let relations = self.unstated_relations();
+        let (mut running, crashed) = self.summarize_nodes(&relations);
         let omitted = facts_to_omit(&running);
         let placeholder = if omitted.is_empty() {
-            let mut names = self.claim.watched.iter().map(|&relation| self.clauses.name(relation));
+            let mut names = relations.iter().map(|&relation| self.clauses.name(relation));
             format!("no {}", names.join(", no "))
         } else {
             "no other facts".to_string()
@@ -190,37 +191,48 @@ impl TraceWriter<'_> {
         FinalState { heading, lines }
     }
 
-    /// Returns the watched facts of the running nodes that matter, and those of the crashed nodes.
-    fn summarize_nodes(&self) -> (Vec<NodeSummary>, Vec<NodeSummary>) {
+    /// Returns the watched relations with final facts that no condition states. For two runs, the
+    /// opening says all that matters about their ends.
+    fn unstated_relations(&self) -> Vec<RelationId> {
+        let [run] = self.runs else { return Vec::new() };
+        let is_stated =
+            |fact: &Fact| self.claim.stated.contains(fact) || self.clauses.is_event(fact.relation);
+        let mut relations = self.claim.watched.clone();
+        // A fair run without a claim comes with its outcome.
+        let is_settled = run.loop_steps().next().is_some() && !run.loop_changes_state();
+        if self.claim.conditions.is_empty() && is_settled {
+            relations.retain(|relation| !self.clauses.program.outputs.contains(relation));
+        }
+        relations.retain(|&relation| {
+            !matching(&run.final_facts, &self.clauses.wildcard(relation, None)).all(is_stated)
+        });
+        relations
+    }
+
+    /// Returns the facts of some relations at the running nodes that matter, and at crashed nodes.
+    fn summarize_nodes(&self, relations: &[RelationId]) -> (Vec<NodeSummary>, Vec<NodeSummary>) {
         let TraceWriter { clauses, claim, runs, .. } = *self;
-        // Two runs are compared only at the node on which they differ.
-        let only_node = if runs.len() == 1 { None } else { claim.nodes.first() };
         let mut running = Vec::new();
         let mut crashed = Vec::new();
-        for (run_index, run) in runs.iter().enumerate() {
-            for &node in &clauses.program.nodes {
-                if only_node.is_some_and(|&only| only != node) {
-                    continue;
-                }
-                let mut name = clauses.program.show_value(node);
-                if runs.len() == 2 {
-                    name = format!("{name} in {}", RUN_NAMES[run_index]);
-                }
-                let mut facts = Vec::new();
-                for &relation in &claim.watched {
-                    let pattern = clauses.wildcard(relation, Some(node));
-                    facts.extend(
-                        matching(&run.final_facts, &pattern).map(|fact| clauses.show_fact(fact)),
-                    );
-                }
+        if relations.is_empty() {
+            return (running, crashed);
+        }
 
-                let absence_matters = claim.nodes.contains(&node) && !claim.watched.is_empty();
-                if run.has_crashed(node) {
-                    facts.insert(0, "crashed".to_string());
-                    crashed.push(NodeSummary { name, facts });
-                } else if !facts.is_empty() || absence_matters {
-                    running.push(NodeSummary { name, facts });
-                }
+        for &node in &clauses.program.nodes {
+            let name = clauses.program.show_value(node);
+            let mut facts = Vec::new();
+            for &relation in relations {
+                let pattern = clauses.wildcard(relation, Some(node));
+                facts.extend(
+                    matching(&runs[0].final_facts, &pattern).map(|fact| clauses.show_fact(fact)),
+                );
+            }
+
+            if runs[0].has_crashed(node) {
+                facts.insert(0, "crashed".to_string());
+                crashed.push(NodeSummary { name, facts });
+            } else if !facts.is_empty() || claim.nodes.contains(&node) {
+                running.push(NodeSummary { name, facts });
             }
         }
         (running, crashed)

@@ -1,32 +1,43 @@
 //! Lists the reasons under their conditions, and decides which rules to quote in full.
 
 use super::TraceWriter;
+use crate::trace::explanation::Citation;
 use crate::trace::preference::move_to_front;
-use crate::trace::reasons::Citation;
 use crate::trace::words::distinct;
 use crate::trace::{TraceReason, TraceTopic};
 use dedalus::source::Span;
 use std::collections::BTreeSet;
 
 impl TraceWriter<'_> {
-    /// Returns the topics that have reasons. No reason appears twice, and no rule is quoted twice.
-    pub(super) fn topics(&self) -> Vec<TraceTopic> {
+    /// Returns the topics that have reasons. No reason appears twice, and no rule is quoted twice,
+    /// counting the one with which the trace opens.
+    pub(super) fn topics(&self, opening_rule: Option<Span>) -> Vec<TraceTopic> {
         let TraceWriter { explanation, claim, .. } = *self;
         // If a run is stuck, the missing facts say more than the facts that are present.
-        let is_missing = |index: usize| claim.wanted.iter().any(|wanted| wanted.topic == index);
+        let is_missing = |index: usize| {
+            claim.is_liveness && claim.wanted.iter().any(|wanted| wanted.topic == index)
+        };
         let mut order = Vec::from_iter(0..explanation.topics.len());
         move_to_front(&mut order, |&index| is_missing(index));
 
         let mut topics = Vec::new();
-        let mut quoted_rules = BTreeSet::from_iter(claim.rule);
+        let mut quoted_rules = BTreeSet::from_iter(opening_rule);
         let mut listed = BTreeSet::new();
         for index in order {
             let mut topic = explanation.topics[index].clone();
             for citation in explanation.citations.iter().filter(|cited| cited.topic == index) {
                 let mut reason = self.reason(topic.run, citation);
                 let is_new = listed.insert((reason.label.clone(), &citation.text));
-                if is_new {
-                    self.attach_rules(&mut reason, citation, &mut quoted_rules);
+                if !is_new {
+                    continue;
+                }
+
+                self.attach_rules(&mut reason, citation, &mut quoted_rules);
+                if citation.is_in_row && !explanation.in_depth {
+                    reason.text.clear();
+                    reason.mentioned.clear();
+                }
+                if !reason.text.is_empty() || !reason.quoted.is_empty() {
                     topic.reasons.push(reason);
                 }
             }
@@ -71,8 +82,7 @@ impl TraceWriter<'_> {
                 citation.clauses.iter().any(|clause| clause.span == span && clause.body.len() > 1);
             let is_main = citation.rule() == Some(span);
             let replaces_main = reason.quoted.is_empty() && has_conditions;
-            let decides =
-                self.claim.is_liveness && deciding_helper.is_some_and(|helper| helper.span == span);
+            let decides = deciding_helper.is_some_and(|helper| helper.span == span);
             let deserves_quote = is_main || replaces_main || decides || self.explanation.in_depth;
 
             if deserves_quote && !quoted_rules.contains(&span) {

@@ -196,7 +196,11 @@ fn objection_part<'a>(
     rejected: &'a RejectedDeclarations,
     shell_words: &[String],
 ) -> DocumentPart<'a> {
-    let sentence = format!("{condition}, {}.", describe_objection(&rejected.objection));
+    let race = match &rejected.objection {
+        Objection::Refuted(counterexample) => counterexample.race(),
+        _ => String::new(),
+    };
+    let sentence = format!("{condition}, {}{race}.", describe_objection(&rejected.objection));
     let mut blocks = vec![Block::Text(sentence.into())];
     if let Objection::Refuted(counterexample) = &rejected.objection {
         // A run with more restrictions is also one of the user's program, unlike one with more on

@@ -165,32 +165,19 @@ fn rejected_plans<'a>(case: &CoordinateCase<'_>) -> Option<DocumentPart<'a>> {
     Some(DocumentPart::new("cheaper plans", vec![Block::List(items)]).heading(heading))
 }
 
-/// Returns the two runs of the program without the plan.
+/// Returns the two runs of the program without the plan. A terminal only names their race.
 fn diverging_runs<'a>(case: &CoordinateCase<'a>) -> Vec<DocumentPart<'a>> {
     let Some(witness) = &case.answered.before.witness else { return Vec::new() };
-    let schedules =
-        witness.schedules.each_ref().map(|schedule: &Schedule| schedule.show(case.program));
-
-    let fact = case.program.show_fact(witness.fact.node, &witness.fact.fact);
-    let endings = ["becomes permanently true", "does not"].iter().zip(&schedules);
-    let items =
-        endings.map(|(ends, schedule)| format!("{fact} {ends}: {schedule}").into()).collect();
-    let heading = "Two runs of the program without the plan";
-    let text = DocumentPart::new("runs", vec![Block::List(items)])
-        .heading(heading)
+    let race = format!("Without the plan, {}.", runs::dependence(case.program, Some(witness)));
+    let text = DocumentPart::new("runs", vec![Block::Text(race.into())])
         .with_visibility(PartVisibility::InTerminal);
 
-    let pictures = Block::Trace(witness::trace::TraceSubject::new(
-        case.program,
-        case.sources,
-        runs::divergent_runs(case.program, witness),
-    ));
-    let commands =
-        Block::Commands(view::replay_commands(case.shell_words, Some("check"), &schedules));
-    vec![
-        text,
-        DocumentPart::new("runs", vec![pictures, commands])
-            .heading(heading)
-            .with_visibility(PartVisibility::OnPage),
-    ]
+    let schedules =
+        witness.schedules.each_ref().map(|schedule: &Schedule| schedule.show(case.program));
+    let pictures = Block::Trace(runs::divergence(case.program, case.sources, witness));
+    let commands = view::replay_commands(case.shell_words, Some("check"), &schedules);
+    let page = DocumentPart::new("runs", vec![pictures])
+        .heading("Two runs of the program without the plan")
+        .with_visibility(PartVisibility::OnPage);
+    vec![text, page, view::replays(commands)]
 }

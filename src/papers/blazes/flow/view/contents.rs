@@ -57,6 +57,11 @@ pub(super) fn evidence_view<'a>(
                 let run_numbers = schedules.map(|schedule| runs.intern(schedule.show(program)));
                 let summary = describe_difference(program, label, difference, run_numbers);
                 rows.push(LabeledRow::new(name, summary));
+                if let Some(decision) = difference.decision {
+                    let [a, b] = &difference.runs;
+                    let question = decision.question(program, [&a.records, &b.records]);
+                    rows.push(LabeledRow::new("", format!("this depends on {question}")));
+                }
                 for line in describe_replicas(program, label, evidence, run_numbers) {
                     rows.push(LabeledRow::new("", line));
                 }
@@ -164,7 +169,8 @@ fn traces_part<'a>(
         .iter()
         .zip(titles)
         .map(|(run, title)| RecordedRun { title, ..RecordedRun::new(&run.records, run.stem) });
-    view::runs::part(TraceSubject::new(program, sources, Vec::from_iter(runs)))
+    let subject = TraceSubject::new(program, sources, Vec::from_iter(runs));
+    view::runs::part(TraceSubject { decision: difference.decision, ..subject })
 }
 
 /// Describes how replicas differ within each run, if the label (`Inst` or `Diverge`) says they may.

@@ -5,13 +5,14 @@
 //! trace. A finding's penalty grows with its *distance*, which estimates how unlikely the questions
 //! that led to it are to reach the cause.
 
-use super::{LARGE_DETOUR, Path, Search};
-use crate::trace::clauses::Clause;
+use super::{LARGE_DETOUR, MEDIUM_DETOUR, Path, SMALL_DETOUR, Search, Suspect};
+use crate::trace::clauses::{Action, Clause};
+use crate::trace::explanation::Citation;
 use crate::trace::preference::move_to_front;
-use crate::trace::reasons::{Citation, MAX_REASONS};
 use crate::trace::refusal::Refusal;
 use crate::trace::steps::Step;
 use dedalus::program::Fact;
+use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 /// The penalty for each reason that already cites the same rule.
@@ -45,6 +46,17 @@ impl FindingKind {
     }
 }
 
+impl Suspect {
+    /// Returns the number of reasons in a short explanation. Those for actions mostly take a single
+    /// line, since the steps show the rest.
+    pub(super) fn max_reasons(self) -> usize {
+        match self {
+            Suspect::Action => 10,
+            Suspect::Omission => 6,
+        }
+    }
+}
+
 /// A true statement about the run, which may become a reason.
 pub(super) struct Finding<'a> {
     pub path: Path,
@@ -55,7 +67,11 @@ pub(super) struct Finding<'a> {
 }
 
 impl Finding<'_> {
-    fn penalty(&self) -> usize {
+    fn penalty(&self, suspect: Suspect) -> usize {
+        if suspect == Suspect::Action && self.kind != FindingKind::Link {
+            return self.path.distance / 2 + self.ordinariness();
+        }
+
         // The step that wrote an offending fact is where a reader starts.
         if self.path.distance == 0 && self.kind == FindingKind::Circumstance {
             return 0;
@@ -71,15 +87,32 @@ impl Finding<'_> {
         if self.cites_same_rule(other) { same_step || same_text } else { same_step && same_text }
     }
 
+    /// Rates how little a rule has to decide in an action that should not have happened. Decisions
+    /// lie in tests, and in helpers, which the steps of a trace do not show.
+    fn ordinariness(&self) -> usize {
+        let Some(rule) = self.citation.clauses.first() else { return LARGE_DETOUR };
+        match (rule.action, rule.has_test()) {
+            (Action::Derive, true) => 0,
+            (Action::Derive, false) => SMALL_DETOUR,
+            // Most guards that fail only do their job.
+            (_, true) if self.kind != FindingKind::Obstacle => SMALL_DETOUR,
+            _ if rule.body.len() > 1 => MEDIUM_DETOUR,
+            _ => LARGE_DETOUR,
+        }
+    }
+
     fn cites_same_rule(&self, other: &Finding<'_>) -> bool {
         let rule = self.citation.rule();
         rule.is_some() && rule == other.citation.rule()
     }
 
     /// Returns the extra penalty of this finding once `chosen` is shown.
-    fn repetition_penalty(&self, chosen: &Finding<'_>) -> usize {
+    fn repetition_penalty(&self, chosen: &Finding<'_>, suspect: Suspect) -> usize {
         if !self.cites_same_rule(chosen) || chosen.citation.is_fault {
             return 0;
+        }
+        if suspect == Suspect::Action {
+            return MAX_EXCESS + 1;
         }
         let makes_same_point = self.refusal.is_some() == chosen.refusal.is_some()
             && self.path.topic == chosen.path.topic;
@@ -98,13 +131,19 @@ impl<'a> Search<'a> {
         clauses: Vec<&'a Clause>,
     ) -> Path {
         let step = step.map(|step| step.index);
-        let citation = Citation { topic: path.topic, step, text, clauses, is_fault: false };
+        let citation =
+            Citation { topic: path.topic, step, text, clauses, is_fault: false, is_in_row: false };
         self.findings.push(Finding { path, kind, citation, refusal: None });
         Path { parent: Some(self.findings.len() - 1), ..path }
     }
 
     pub(super) fn latest_finding(&mut self) -> &mut Finding<'a> {
         self.findings.last_mut().expect("a finding has just been noted")
+    }
+
+    /// Records that the row of a step says as much as the latest finding.
+    pub(super) fn mark_as_in_row(&mut self) {
+        self.latest_finding().citation.is_in_row = true;
     }
 
     pub(super) fn note_fault(
@@ -126,7 +165,9 @@ impl<'a> Search<'a> {
     pub(super) fn note_loss(&mut self, path: Path, step: &Step<'_>, message: &Fact) -> Path {
         let support = self.support_of_send(step, message).unwrap_or_default();
         let rules = self.rules_to_cite(support.chain);
-        self.note_fault(path, step, self.clauses.describe_loss(step, message), rules)
+        let path = self.note_fault(path, step, self.clauses.describe_loss(step, message), rules);
+        self.mark_as_in_row();
+        path
     }
 
     /// Selects and orders the rules of a `chain`, in which the rule with the effect is followed by
@@ -137,6 +178,7 @@ impl<'a> Search<'a> {
         {
             chain.truncate(may);
         }
+        chain.retain(|clause| !self.clauses.is_generated(clause.target));
         if let Some(helpers) = chain.get_mut(1..) {
             move_to_front(helpers, |clause| clause.has_test());
         }
@@ -163,18 +205,22 @@ impl<'a> Search<'a> {
     }
 
     /// Returns the indices of the findings to show, each followed by those that explain it.
-    pub(super) fn select(&self, in_depth: bool) -> Vec<usize> {
-        let nearest_obstacle = self.obstacles().map(Finding::penalty).min();
+    /// Without a `limit` on their number, these are all but the duplicates.
+    pub(super) fn select(&self, limit: Option<usize>) -> Vec<usize> {
+        let penalty = |finding: &Finding<'_>| finding.penalty(self.suspect);
+        let nearest_obstacle = match self.suspect {
+            Suspect::Action => Some(0),
+            Suspect::Omission => self.obstacles().map(penalty).min(),
+        };
         let max_penalty = nearest_obstacle.unwrap_or(LARGE_DETOUR) + MAX_EXCESS;
 
         let mut chosen = Vec::new();
         let mut penalties: BTreeMap<usize, usize> =
-            self.findings.iter().map(Finding::penalty).enumerate().collect();
+            self.findings.iter().map(penalty).enumerate().collect();
         while let Some(best) = self.best_candidate(&penalties) {
             let is_worthwhile =
                 self.findings[best].citation.is_fault || penalties[&best] <= max_penalty;
-            let has_enough = chosen.len() == MAX_REASONS || !is_worthwhile;
-            if has_enough && !in_depth {
+            if limit.is_some_and(|limit| chosen.len() == limit || !is_worthwhile) {
                 break;
             }
             chosen.push(best);
@@ -195,7 +241,11 @@ impl<'a> Search<'a> {
     fn best_candidate(&self, penalties: &BTreeMap<usize, usize>) -> Option<usize> {
         let candidates = penalties.keys().copied();
         let faults = candidates.clone().filter(|&index| self.findings[index].citation.is_fault);
-        let penalty = |index: &usize| penalties[index];
+        // Of two actions, the later one is closer to the violation.
+        let penalty = |index: &usize| match self.suspect {
+            Suspect::Action => (penalties[index], Reverse(self.findings[*index].citation.step)),
+            Suspect::Omission => (penalties[index], Reverse(None)),
+        };
         faults.min_by_key(penalty).or_else(|| candidates.min_by_key(penalty))
     }
 
@@ -209,11 +259,14 @@ impl<'a> Search<'a> {
         let mut adjusted = BTreeMap::new();
         for (index, mut penalty) in penalties {
             let finding = &self.findings[index];
-            if finding.path.parent == Some(chosen) && finding.kind == FindingKind::Circumstance {
+            if self.suspect == Suspect::Omission
+                && finding.path.parent == Some(chosen)
+                && finding.kind == FindingKind::Circumstance
+            {
                 penalty = penalty.saturating_sub(CONTINUATION_BONUS);
             }
             if !finding.duplicates(&self.findings[chosen]) {
-                let extra = finding.repetition_penalty(&self.findings[chosen]);
+                let extra = finding.repetition_penalty(&self.findings[chosen], self.suspect);
                 adjusted.insert(index, penalty + extra);
             }
         }

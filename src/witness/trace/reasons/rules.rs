@@ -8,7 +8,7 @@
 //! final state.
 
 use super::findings::FindingKind;
-use super::{LARGE_DETOUR, MEDIUM_DETOUR, Path, Question, SMALL_DETOUR, Search, Window};
+use super::{LARGE_DETOUR, MEDIUM_DETOUR, Path, Question, SMALL_DETOUR, Search, Suspect, Window};
 use crate::provenance::FactPattern;
 use crate::trace::clauses::{Action, Clause, Literal};
 use crate::trace::facts::{Facts, Located, has_match, matching};
@@ -79,6 +79,11 @@ impl<'a> Search<'a> {
             Some(event) => self.explain_not_handled(path, clause, wanted, &event, window),
             None => self.explain_not_enabled(path, clause, wanted, window.end),
         }
+    }
+
+    /// Whether what does not happen within a window will never happen.
+    fn is_forever(&self, window: Window) -> bool {
+        self.suspect == Suspect::Omission && window.end >= self.final_moment
     }
 
     /// Returns a relation that a rule needs, although it has neither rules nor facts.
@@ -224,7 +229,7 @@ impl<'a> Search<'a> {
     ) -> usize {
         let Search { clauses, run, .. } = *self;
         let is_arriving = clauses.is_arriving(event.relation);
-        if window.end < self.final_moment {
+        if !self.is_forever(window) {
             return if is_arriving { LARGE_DETOUR } else { 0 };
         }
 
@@ -388,7 +393,7 @@ impl<'a> Search<'a> {
         let Search { clauses, run, .. } = *self;
         let Some(node) = event.location() else { return path };
         let is_sent = clauses.with_head(event.relation).any(|source| source.action == Action::Send);
-        if window.end < self.final_moment || !is_sent || clauses.is_generated(event.relation) {
+        if !self.is_forever(window) || !is_sent || clauses.is_generated(event.relation) {
             return path;
         }
 
@@ -413,7 +418,10 @@ impl<'a> Search<'a> {
     ) {
         let clauses = self.clauses;
         let is_may_rule = clauses.is_may_input(clause.target);
-        if is_may_rule && (!self.could_offer_help(clause) || moment < self.final_moment) {
+        if is_may_rule
+            && (!self.could_offer_help(clause)
+                || !self.is_forever(Window { begin: 0, end: moment }))
+        {
             return;
         }
 

@@ -5,7 +5,7 @@
 //! more likely. The *support* of a firing is the messages, inputs and state on which it rests.
 
 use super::findings::FindingKind;
-use super::{LARGE_DETOUR, MEDIUM_DETOUR, Path, Question, SMALL_DETOUR, Search, Window};
+use super::{LARGE_DETOUR, MEDIUM_DETOUR, Path, Question, SMALL_DETOUR, Search, Suspect, Window};
 use crate::provenance::FactPattern;
 use crate::trace::clauses::{Action, Clause};
 use crate::trace::facts::{Located, has_match, matching};
@@ -102,6 +102,7 @@ impl<'a> Search<'a> {
             }
             Action::Write if !is_written => self.note_discarded_write(path, firing),
             Action::Write | Action::Delete => path.demoted_by(LARGE_DETOUR),
+            Action::Send if self.suspect == Suspect::Action => path.demoted_by(LARGE_DETOUR),
             Action::Send => self.note_last_send(path, firing, wanted, window),
             Action::Derive => path,
         }

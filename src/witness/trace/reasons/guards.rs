@@ -7,7 +7,9 @@
 //! it. A `moment` is the index of a step, or `final_moment` for the final state.
 
 use super::findings::FindingKind;
-use super::{LARGE_DETOUR, MAX_DISTANCE, MEDIUM_DETOUR, Path, Question, SMALL_DETOUR, Search};
+use super::{
+    LARGE_DETOUR, MAX_DISTANCE, MEDIUM_DETOUR, Path, Question, SMALL_DETOUR, Search, Suspect,
+};
 use crate::provenance::FactPattern;
 use crate::trace::clauses::{Action, BodyFailure, Clause, Literal};
 use crate::trace::facts::{Located, first_match, ground_fact, has_match, matching};
@@ -240,6 +242,11 @@ impl<'a> Search<'a> {
         let is_ground_write = clause.action == Action::Write && !effect.values.contains(&None);
         if is_ground_write && (has_match(scope.facts, effect) || missing.as_ref() == Some(effect)) {
             return None;
+        }
+        // A helper that would have stopped an action is suspect if only its last guard fails.
+        let is_last_guard = refusal.guard_index > 0 && refusal.guard_index + 1 == clause.body.len();
+        if self.suspect == Suspect::Action && clause.action == Action::Derive {
+            return Some(if is_last_guard { 0 } else { 2 * SMALL_DETOUR });
         }
         if self.ignores_state(refusal) {
             return self.distance_to_stateless_refusal(refusal, node);

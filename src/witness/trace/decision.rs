@@ -1,0 +1,157 @@
+//! Puts the decision between two runs into words: the two choices, what each leads to, and the rule
+//! at which it matters.
+
+use super::cause::Cause;
+use super::clauses::Clauses;
+use super::facts::{Located, matching};
+use super::steps::{Run, Step};
+use super::words::distinct;
+use super::{TraceCause, TraceDecision};
+use crate::decision::{Decision, DecisionKind};
+use dedalus::program::{Fact, Fault, Program};
+use itertools::Itertools;
+use semantics::StepRecord;
+
+impl Decision {
+    /// Returns what the outcome depends on, such as "whether `seal` or `data` reaches s first".
+    /// `runs` has the steps of the two runs between which this is the decision.
+    pub fn question(self, program: &Program, runs: [&[StepRecord]; 2]) -> String {
+        let [a, b] = runs.map(|records| &records[self.step]);
+        let node = program.show_node(a.node);
+        match self.kind {
+            DecisionKind::Order => order_question(program, a, b),
+            DecisionKind::Batch => format!("whether messages reach {node} in the same step"),
+            DecisionKind::Loop => "which steps repeat forever".to_string(),
+            DecisionKind::Fault => match extra_fault(a, b).or(extra_fault(b, a)) {
+                Some(Fault::Omission(to, _)) => {
+                    format!("whether a message from {node} to {} is lost", program.show_node(*to))
+                }
+                Some(Fault::Duplication(to, _)) => format!(
+                    "whether a message from {node} to {} is duplicated",
+                    program.show_node(*to)
+                ),
+                Some(Fault::Restart) => format!("whether {node} restarts"),
+                Some(Fault::Crash(_)) => format!("whether {node} crashes"),
+                None => format!("a fault at {node}"),
+            },
+        }
+    }
+}
+
+fn extra_fault<'r>(step: &'r StepRecord, other: &StepRecord) -> Option<&'r Fault> {
+    step.faults.iter().find(|fault| !other.faults.contains(fault))
+}
+
+fn order_question(program: &Program, a: &StepRecord, b: &StepRecord) -> String {
+    let node = program.show_node(a.node);
+    let event = |step: &StepRecord| {
+        let input = step.input.as_ref().map(|offer| program.input_of(offer).relation);
+        let relation = input.or(step.delivered.first().map(|delivered| delivered.fact.relation))?;
+        Some(&program.relation(relation).name)
+    };
+    match (event(a), event(b)) {
+        (Some(x), Some(y)) if x == y => format!("which `{x}` {node} handles first"),
+        (Some(x), Some(y)) => format!("whether {node} handles `{x}` or `{y}` first"),
+        (Some(x), None) | (None, Some(x)) => {
+            format!("whether {node} takes a step before it handles `{x}`")
+        }
+        (None, None) => format!("the order of two steps of {node}"),
+    }
+}
+
+/// Describes the decision between two runs, of which the first has the contested fact.
+pub(super) fn describe(
+    clauses: &Clauses<'_>,
+    runs: &[Run<'_>],
+    decision: Decision,
+    cause: Option<&Cause<'_>>,
+) -> TraceDecision {
+    TraceDecision {
+        decision,
+        choices: [0, 1].map(|side| choice(clauses, &runs[side], &runs[1 - side], decision)),
+        outcomes: match &runs[0].contested() {
+            Some(fact) => outcomes(clauses, runs, fact),
+            None => [0, 1].map(|side| runs[side].recorded.title.clone()),
+        },
+        cause: cause.map(|cause| TraceCause {
+            text: cause.text.clone(),
+            rule: clauses.quote(cause.clause.span),
+        }),
+    }
+}
+
+fn choice(clauses: &Clauses<'_>, run: &Run<'_>, other: &Run<'_>, decision: Decision) -> String {
+    let (step, rival) = (&run.steps[decision.step], &other.steps[decision.step]);
+    let handled = events(clauses, run, step);
+    match decision.kind {
+        DecisionKind::Batch if step.received.len() > rival.received.len() => {
+            format!("{handled} together")
+        }
+        DecisionKind::Order | DecisionKind::Batch if step.has_fault() => {
+            format!("{handled} first, with its fault")
+        }
+        DecisionKind::Order | DecisionKind::Batch => format!("{handled} first"),
+        DecisionKind::Fault => fault(clauses, step, rival),
+        DecisionKind::Loop => {
+            let node = run.recorded.fact.map(|fact| fact.node);
+            let steps =
+                run.loop_steps().filter(|step| node.is_none_or(|node| step.record.node == node));
+            format!(
+                "forever: {}",
+                steps.map(|step| events(clauses, run, step)).dedup().join(", then ")
+            )
+        }
+    }
+}
+
+/// Returns `vote(1) from a and timer retry`.
+fn events(clauses: &Clauses<'_>, run: &Run<'_>, step: &Step<'_>) -> String {
+    if step.takes_input() {
+        let word = if step.takes_obligation(clauses.program) { "must" } else { "input" };
+        return format!("{word} {}", clauses.show_fact(&step.triggers[step.received.len()]));
+    }
+    if step.received.is_empty() {
+        return format!("a step without messages{}", clauses.on_triggers(&step.triggers));
+    }
+    step.received.iter().map(|received| clauses.describe_received(run, received)).join(" and ")
+}
+
+/// Says which fault a step has beyond those of its rival.
+fn fault(clauses: &Clauses<'_>, step: &Step<'_>, rival: &Step<'_>) -> String {
+    let affected = step.sent.iter().filter(|sent| !rival.sent.contains(sent));
+    let messages = distinct(affected.map(|sent| clauses.show_fact(&sent.message)));
+    let verb = if messages.len() == 1 { "is" } else { "are" };
+    let messages = messages.join(", ");
+    let on = clauses.on_triggers(&step.triggers);
+    match extra_fault(step.record, rival.record) {
+        None => "no such fault".to_string(),
+        Some(Fault::Omission(..)) => format!("{messages} {verb} lost"),
+        Some(Fault::Duplication(..)) => format!("{messages} {verb} duplicated"),
+        Some(Fault::Restart) => format!("a restart after its step{on}"),
+        Some(Fault::Crash(_)) => format!("a crash in its step{on}"),
+    }
+}
+
+/// Says that only the first run ends with a fact, and what the second has instead.
+pub(super) fn outcomes(clauses: &Clauses<'_>, runs: &[Run<'_>], fact: &Fact) -> [String; 2] {
+    let (with, without) = (&runs[0], &runs[1]);
+    let slot = clauses.aggregate_group(fact).unwrap_or_else(|| clauses.slot(fact));
+    let similar = clauses.wildcard(fact.relation, Some(fact.location()));
+    let is_permanent = |fact: &Fact| {
+        let mut steps = without.loop_steps().filter(|step| step.node == fact.location());
+        steps.all(|step| without.facts_in(step).contains(fact))
+    };
+    let mut rivals =
+        matching(&without.final_facts, &slot).chain(matching(&without.final_facts, &similar));
+
+    let contrast = if without.loop_steps().any(|step| without.facts_in(step).contains(fact)) {
+        "that fact comes and goes forever".to_string()
+    } else if let Some(rival) =
+        rivals.find(|rival| !with.final_facts.contains(rival) && is_permanent(rival))
+    {
+        format!("it ends with {} instead", clauses.show_fact(rival))
+    } else {
+        "it does not".to_string()
+    };
+    [format!("{} ends with {}", clauses.show_location(fact), clauses.show_fact(fact)), contrast]
+}
