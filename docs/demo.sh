@@ -16,7 +16,7 @@ else
   say() { plain "$@"; }
 fi
 
-# Runs watershed as a newcomer would type it, and shows the answer up to the end of its trace. $1 is its exit code.
+# Runs watershed as a newcomer would type it. $1 is its exit code.
 answers() {
   local expected=$1 code=0
   shift
@@ -25,7 +25,7 @@ answers() {
     case $word in *[\ \;\#\{]*) words+=("'$word'") ;; *) words+=("$word") ;; esac
   done
   say "\$ watershed ${words[*]}"
-  "$binary" "$@" | sed '/^Final state/,$d' || code=$?
+  "$binary" "$@" || code=$?
   echo "(exit code $code)"
   if [ "$code" != "$expected" ]; then
     echo "demo: exit code $code where $expected was expected" >&2

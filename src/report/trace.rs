@@ -148,9 +148,9 @@ fn reason_lines(trace: &Trace, layout: Layout, style: Style) -> Vec<String> {
                 lines.extend(wrap_item(&prefix, &sentence(reason), style.width));
                 prefix.clone_from(&quote_indent);
             }
-            for rule in &reason.quoted {
-                lines.extend(quote_lines(&prefix, rule, style.width));
-                prefix = " ".repeat(prefix.len());
+            let verb = if reason.is_refusal && reason.text.is_empty() { "refused by " } else { "" };
+            for RuleQuote { line, text, .. } in &reason.quoted {
+                lines.extend(wrap_item(&prefix, &format!("{verb}{line}: {text}"), style.width));
             }
         }
     }

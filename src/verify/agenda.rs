@@ -11,6 +11,7 @@ use crate::plan::{Plan, StopCondition, WorkClock};
 use crate::problem::{Goal, Goals, InputDomain, Problem};
 use crate::simplify::choice::ChoiceComparison;
 use crate::simplify::{history, invariants, simplified};
+use crate::task::LARGE_SEARCH;
 use crate::task::{OutcomeDetail, ProgramArena, Task, TaskAim, TaskEnd};
 use dedalus::program::{Feature, Program};
 use semantics::budget::{Bound, Budget};
@@ -102,12 +103,16 @@ impl<'d> Agenda<'d> {
 
     /// Returns why no more work is wanted or possible although goals may be open, in words for the
     /// log. Returns `None` if the work should go on.
-    pub(crate) fn reason_to_stop(&self, known: &Knowledge) -> Option<&'static str> {
+    pub(crate) fn reason_to_stop(
+        &self,
+        known: &Knowledge,
+        clock: WorkClock,
+    ) -> Option<&'static str> {
         if known.has_runtime_error() {
             return Some("a rule fails with a runtime error");
         }
 
-        if self.plan.until.stops_at_violation() && self.ends_at_violation(known) {
+        if self.plan.until.stops_at_violation() && self.ends_at_violation(known, clock) {
             return Some("a property is violated");
         }
         if known.outcome.fails() && self.ends_at_divergence(known) {
@@ -124,9 +129,9 @@ impl<'d> Agenda<'d> {
         None
     }
 
-    /// Returns whether a violation is a reason to give up on the other goals. A false lemma is not
-    /// while a property is open, since a bug often breaks both, and the property is what matters.
-    fn ends_at_violation(&self, known: &Knowledge) -> bool {
+    /// Returns whether a violation is a reason to give up on the other goals. A bug often breaks
+    /// a lemma before the property that matters, so after a false lemma, a small search goes on.
+    fn ends_at_violation(&self, known: &Knowledge, clock: WorkClock) -> bool {
         let program = &self.problem.program;
         let mut required = self.problem.goals.properties.clone();
         required.retain(|&index| !program.properties[index].is_lemma());
@@ -135,7 +140,8 @@ impl<'d> Agenda<'d> {
             known.properties[index].is_open()
                 && !program.is_implicit_key(&program.properties[index])
         };
-        known.has_violation() && (required.iter().any(fails) || !required.iter().any(is_open))
+        let goes_on = required.iter().any(is_open) && !clock.has_ended && clock.work < LARGE_SEARCH;
+        known.has_violation() && (required.iter().any(fails) || !goes_on)
     }
 
     /// Returns whether a divergence is a reason to give up on the properties that are still open.

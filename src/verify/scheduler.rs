@@ -334,7 +334,7 @@ impl<'d, 'c: 'd> Scheduler<'d, 'c> {
         if self.elsewhere.refuting().is_some() {
             return Some("another instance refutes a goal");
         }
-        self.agenda.reason_to_stop(&self.known)
+        self.agenda.reason_to_stop(&self.known, self.clock)
     }
 
     /// Returns why the current task is no longer needed, or `None` if it still is.

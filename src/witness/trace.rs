@@ -49,7 +49,7 @@ mod words;
 pub use inspector::{ExplainedFact, Inspector};
 pub use words::{RUN_NAMES, spell_fact};
 
-use crate::decision::Decision;
+use crate::decision::{Decision, DecisionKind};
 use dedalus::program::{LocatedFact, Program, Property};
 use dedalus::source::{SourceMap, Span};
 use semantics::StepRecord;
@@ -184,8 +184,12 @@ impl<'a> TraceSubject<'a> {
 
         let mut explanation = explanation::Explanation::new(&clauses, &runs, self.in_depth);
         let claim = claim::Claim::formulate(&mut explanation);
+        // A fault leaves no doubt about what it destroys, but about why that matters.
+        let is_fault = self.decision.is_some_and(|decision| decision.kind == DecisionKind::Fault);
         match &cause {
-            Some(cause) if !self.in_depth => reasons::explain_cause(&mut explanation, cause),
+            Some(cause) if !self.in_depth && !is_fault => {
+                reasons::explain_cause(&mut explanation, cause)
+            }
             _ => reasons::explain(&mut explanation, &claim),
         }
 
@@ -361,6 +365,8 @@ pub struct TraceReason {
     /// A sentence, which starts with the node if there is a step. It is empty if the row of
     /// the step says it all.
     pub text: String,
+    /// Whether the row of the step shows why the rule does not fire.
+    pub is_refusal: bool,
     /// The rules to quote. No rule is quoted twice in a trace.
     pub quoted: Vec<RuleQuote>,
     /// The other rules that take part.

@@ -31,7 +31,7 @@ fn two_runs_are_identical_up_to_their_decision_and_take_its_choices() {
 }
 
 fn check(source: Source, tally: &mut Tally) -> Result<(), String> {
-    let Ok(Model { sources, program, analysis }) = &source.read().into_model() else {
+    let Some(Model { sources, program, analysis }) = &source.read().into_model() else {
         return Ok(());
     };
     if !program.asks_for_confluence() {
@@ -90,7 +90,7 @@ fn takes_choices(program: &Program, decision: &DecisionObject, a: &Schedule, b: 
         DecisionKind::Fault => {
             let extra_faults = step.faults.iter().filter(|fault| !rival.faults.contains(fault));
             step.clone().with_faults(rival.faults.clone()) == *rival
-                && extra_faults.count() == usize::from(text != "no such fault")
+                && extra_faults.count() == usize::from(!text.starts_with("no "))
         }
         DecisionKind::Batch => {
             names_events(program, text, step) && (step.is_batch() || !text.ends_with("together"))

@@ -409,7 +409,7 @@ fn the_code_lens_opens_the_answer() {
         .and_then(|uri| uri.strip_prefix("file://"))
         .map(PathBuf::from);
     let page = page.expect("a file");
-    assert!(fs::read_to_string(&page).expect("a page").contains("value(#reg, blue)"));
+    assert!(fs::read_to_string(&page).expect("a page").contains("write(blue) from c2 first"));
     assert_eq!(
         fs::read_to_string(&file).expect("the file"),
         "nodes n;\n",

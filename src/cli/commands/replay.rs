@@ -64,7 +64,10 @@ pub(super) fn run(arguments: &ReplayArguments, session: &mut Session) -> Result<
     let mut model =
         session.load_instance(&given_runs::program_options(&arguments.program, &given))?;
     let input = given_runs::parse(&arguments.program, &given, &mut model.program, session)?;
-    let is_narrowed = matches!(&input, GivenRuns::Claims(claims) if claims.witness.as_ref().is_some_and(|pair| pair.is_narrowed));
+    let choices = match &input {
+        GivenRuns::Claims(claims) => claims.witness.as_ref().and_then(|pair| pair.choices.clone()),
+        GivenRuns::Schedule(_) => None,
+    };
     let replayed = match input {
         GivenRuns::Schedule(schedule) => {
             replay_schedule(&model.program, &schedule, &budget).map(|replayed| vec![replayed])
@@ -81,7 +84,7 @@ pub(super) fn run(arguments: &ReplayArguments, session: &mut Session) -> Result<
 
     let failures: Vec<_> = runs.iter().filter_map(|run| run.failure.clone()).collect();
     session.report(&model.sources, &failures);
-    Ok(session.print_answer(&ReplayAnswer { files: names, model, runs, is_narrowed, bound }))
+    Ok(session.print_answer(&ReplayAnswer { files: names, model, runs, choices, bound }))
 }
 
 /// Replays a schedule about which nothing is claimed, and says which properties it violates.
@@ -205,8 +208,8 @@ struct ReplayAnswer {
     files: Vec<String>,
     model: Model,
     runs: Vec<ReplayedSchedule>,
-    /// Whether the file says that the runs of its divergence differ in one decision.
-    is_narrowed: bool,
+    /// See [`ClaimedWitness::choices`].
+    choices: Option<[String; 2]>,
     bound: Option<Bound>,
 }
 
@@ -283,8 +286,10 @@ impl ReplayAnswer {
             for recorded in &mut subject.runs {
                 recorded.fact = a.fact.as_ref();
             }
-            if self.is_narrowed {
-                subject.decision = Decision::between(&a.schedule, &b.schedule);
+            // In an edited file, the runs may first differ in something that does not matter.
+            subject.decision = Decision::between(&a.schedule, &b.schedule);
+            if subject.describe_decision().map(|decision| decision.choices) != self.choices {
+                subject.decision = None;
             }
         }
         subject

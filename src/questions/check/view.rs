@@ -168,7 +168,7 @@ fn traces<'a>(case: &CheckCase<'a>) -> Vec<DocumentPart<'a>> {
 }
 
 /// Returns what is known about the goals, and on what the answer rests. A row is news unless the
-/// headline or a trace has said it. The scope only matters for goals that hold.
+/// headline or a trace has said it. The scope only matters for claims about all runs.
 fn rows(case: &CheckCase<'_>) -> AnswerRows {
     let CheckCase { program, sources, answer, .. } = *case;
     let mut rows = goal_rows(case);
@@ -176,10 +176,13 @@ fn rows(case: &CheckCase<'_>) -> AnswerRows {
         case.command == CheckCommand::Explore || answer.verdict != Verdict::Diffluent;
     rows.add(lists_outcomes, outcome_rows(case));
 
-    let holds = |goal| {
-        answer.goal_status(goal).holds() == Some(true) && !view::is_implicit_key(program, goal)
+    let is_about_all_runs = |goal: Goal| {
+        answer.goal_status(goal).holds() == Some(!goal.is_reachability(program))
+            && !view::is_implicit_key(program, goal)
     };
-    let has_scope = case.is_verified() || answer.goals.iter().any(holds);
+    let has_scope = case.is_verified()
+        || case.command == CheckCommand::Explore
+        || answer.goals.iter().any(is_about_all_runs);
     let headline_has_limits =
         case.is_verified() && answer.scope == Scope::ThisInstance && case.sizes.is_none();
     rows.add(true, view::network(program));

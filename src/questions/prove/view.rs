@@ -147,8 +147,14 @@ pub fn document<'a>(proof: &ProveCase<'a>, statistics: &Statistics) -> Document<
     }
     parts.push(view::rows("answer", background).with_visibility(PartVisibility::Verbose));
     let is_by_prover = result.theorem() == Some(prover::THEOREM);
-    if asks_confluence && !is_by_prover && schedules.is_empty() {
-        parts.push(classification::polarities(program, sources, analysis));
+    if asks_confluence && !is_by_prover && result.other_instances.counterexample.is_none() {
+        let part = classification::polarities(program, sources, analysis);
+        // A counterexample names its rule, which says more.
+        parts.push(if schedules.is_empty() {
+            part
+        } else {
+            part.with_visibility(PartVisibility::Verbose)
+        });
     }
 
     parts.extend(view::jobs(program, &result.own_answer.jobs));

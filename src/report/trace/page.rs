@@ -88,6 +88,7 @@ fn reason_item(reason: &TraceReason, sources: &SourceMap, trace_index: usize) ->
             div {
                 p {
                     (escape::lines(&reason.text))
+                    @if reason.is_refusal && reason.text.is_empty() { "refused by" }
                     @for rule in &reason.mentioned { " · " (link(rule, sources)) }
                 }
                 @for rule in &reason.quoted { (quote(rule, sources)) }
@@ -135,7 +136,10 @@ pub fn steps(trace: &Trace, trace_index: usize) -> Markup {
     let sheet = |section| {
         html! {
             div .sheet .crowded[is_crowded] .huge[is_huge] {
-                table .trace { thead { (table.header_rows()) } tbody { (table.section_rows(section)) } }
+                table .trace {
+                    thead { (table.header_rows()) }
+                    tbody { (table.section_rows(section)) }
+                }
             }
         }
     };

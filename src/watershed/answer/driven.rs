@@ -98,8 +98,7 @@ fn claims_of(answer: &Answer, program: &Program) -> Result<WitnessClaims, Error>
     if let Some(divergence) = &answer.divergence {
         let fact = parse_fact(program, "<counterexample>", &divergence.fact, None)?;
         let schedules = vec![(true, read(&divergence.with)?), (false, read(&divergence.without)?)];
-        claims.witness =
-            Some(ClaimedWitness { is_narrowed: divergence.decision.is_some(), fact, schedules });
+        claims.witness = Some(ClaimedWitness { fact, schedules, choices: None });
     }
 
     if claims == WitnessClaims::default() {

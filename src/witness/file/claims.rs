@@ -28,8 +28,8 @@ pub struct ClaimedWitness {
     pub fact: LocatedFact,
     /// For each run, whether the fact becomes permanently true according to the file.
     pub schedules: Vec<(bool, Schedule)>,
-    /// Whether the file says that the runs differ in one decision.
-    pub is_narrowed: bool,
+    /// The choices of the one decision in which the runs differ, if the file names one.
+    pub choices: Option<[String; 2]>,
 }
 
 /// The results of replaying all claims of a witness file.

@@ -45,7 +45,12 @@ struct RawWitness<'a> {
     fact: Raw<'a>,
     #[serde(borrow)]
     schedules: Vec<RawLasso<'a>>,
-    decision: Option<serde::de::IgnoredAny>,
+    decision: Option<RawDecision>,
+}
+
+#[derive(Deserialize)]
+struct RawDecision {
+    choices: [String; 2],
 }
 
 #[derive(Deserialize)]
@@ -198,7 +203,8 @@ impl<'a> Reader<'a> {
                 Schedule { stem: self.steps(&lasso.stem), cycle: self.steps(&lasso.cycle) };
             schedules.push((lasso.holds, schedule));
         }
-        Some(ClaimedWitness { fact: fact?, schedules, is_narrowed: raw.decision.is_some() })
+        let choices = raw.decision.as_ref().map(|decision| decision.choices.clone());
+        Some(ClaimedWitness { fact: fact?, schedules, choices })
     }
 
     fn violation(&mut self, raw: &RawInvariant<'a>) -> Option<(Property, Schedule)> {

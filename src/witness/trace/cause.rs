@@ -9,8 +9,13 @@
 //! For example, `freed(X) :- sealed(), object(X), notin live(X)` fires only in the run in which the
 //! seal comes first. Both runs derive `live(X)` in the end, so this rule is the cause.
 //!
+//! If the blame does not get back to the racing steps, a rule that fires differently in them is a
+//! better answer ([`forward`]).
+//!
 //! A *moment* is a step of one of the runs, and its *counterpart* is the step of the same node in
 //! the other run with which it is compared.
+
+mod forward;
 
 use super::clauses::{Action, Clause, Clauses, Literal};
 use super::facts::{Facts, Located, first_match, has_match, matching};
@@ -44,8 +49,14 @@ pub(super) fn find<'a>(
     decision: Decision,
 ) -> Option<Cause<'a>> {
     let contested = &runs[0].contested()?;
-    let mut search =
-        CauseSearch { clauses, runs, decision, visited: BTreeSet::new(), last_resort: None };
+    let mut search = CauseSearch {
+        clauses,
+        runs,
+        decision,
+        visited: BTreeSet::new(),
+        last_resort: None,
+        horizon: usize::MAX,
+    };
     let node = contested.location();
     // A lattice cell can be above the contested value.
     let slot = clauses.slot(contested);
@@ -55,7 +66,13 @@ pub(super) fn find<'a>(
     let mut others = search.moments(1).filter(|moment| moment.step.node == node);
     let lacking = others.rfind(|moment| !moment.facts().contains(fact))?;
     let cause = search.blame_fact(fact, holding, lacking);
-    cause.or_else(|| search.blame_sender(fact, holding)).or(search.last_resort)
+    let cause = cause.or_else(|| search.blame_sender(fact, holding)).or(search.last_resort.take());
+
+    let is_racing = |cause: &Cause<'_>| search.is_racing(search.moment(cause.run, cause.step));
+    if cause.as_ref().is_some_and(is_racing) {
+        return cause;
+    }
+    search.first_difference(contested).or(cause)
 }
 
 #[derive(Clone, Copy)]
@@ -132,6 +149,8 @@ struct CauseSearch<'a> {
     clauses: &'a Clauses<'a>,
     runs: &'a [Run<'a>],
     decision: Decision,
+    /// The number of steps of each run that are compared, from the decision on.
+    horizon: usize,
     /// The facts that have been followed, each with the indices of its run and its step.
     visited: BTreeSet<(usize, usize, Fact)>,
     /// The latest helper that has passed the blame on.
@@ -142,7 +161,15 @@ impl<'a> CauseSearch<'a> {
     /// Iterates over the steps of a run from the decision on.
     fn moments(&self, side: usize) -> impl DoubleEndedIterator<Item = Moment<'a>> + use<'a> {
         let run = &self.runs[side];
-        run.steps[self.decision.step..].iter().map(move |step| Moment { side, run, step })
+        run.steps[self.decision.step..].iter().take(self.horizon).map(move |step| Moment {
+            side,
+            run,
+            step,
+        })
+    }
+
+    fn moment(&self, side: usize, step: usize) -> Moment<'a> {
+        Moment { side, run: &self.runs[side], step: &self.runs[side].steps[step] }
     }
 
     /// Finds out why a fact holds `here` but not `there`. Returns `None` if no rule for the fact is
@@ -266,9 +293,10 @@ impl<'a> CauseSearch<'a> {
             return origin.blame(clause, fact, text);
         }
 
+        let other = RUN_NAMES[1 - here.side];
         // Both runs may well apply the rule, although only one does so after the fact was written.
         if let Some(deletion) = clauses.derivations(here.scope(), fact, &[Action::Delete]).next() {
-            let text = format!("In {run}, this rule comes last, and deletes {what}");
+            let text = format!("In {run}, this rule deletes {what}, whereas {other} keeps it");
             return self.blame_firing(&deletion, fact, here).or(here.blame(
                 deletion.clause,
                 fact,
@@ -280,7 +308,8 @@ impl<'a> CauseSearch<'a> {
                 let write = clauses
                     .derivations(here.scope(), new, &[Action::Write, Action::Derive])
                     .next()?;
-                let text = format!("In {run}, this rule comes last, and overwrites {what}");
+                let text =
+                    format!("In {run}, this rule overwrites {what}, whereas {other} keeps it");
                 here.blame(write.clause, new, text)
             });
         }
@@ -334,8 +363,17 @@ impl<'a> CauseSearch<'a> {
             let fires_too = differences.is_empty() && !derivation.clause.combines_matches;
             let shares_trigger =
                 here.step.triggers.iter().any(|fact| there.step.triggers.contains(fact));
-            (!fires_too, lacks_trigger, !shares_trigger, differences.len())
+            let lacks_premise = differences.iter().any(|found| found.literal.is_positive());
+            (!fires_too, lacks_trigger, lacks_premise, !shares_trigger, differences.len())
         })?;
+
+        // Other premises do not matter if they lead to the same effect.
+        let clause = derivation.clause;
+        let actions = [clause.action];
+        let mut alike = self.clauses.derivations(counterpart.scope(), head, &actions);
+        if !clause.combines_matches && alike.any(|other| other.clause.span == clause.span) {
+            return None;
+        }
         self.blame_premises(derivation, head, here, counterpart)
     }
 
@@ -393,14 +431,20 @@ impl<'a> CauseSearch<'a> {
         differences.iter().find_map(|Difference { literal, fact, .. }| {
             let (with, without) = if literal.is_positive() { (here, there) } else { (there, here) };
             let is_event = self.clauses.is_event(fact.relation);
+            let is_helper = literal.is_positive() && !self.clauses.is_stored(fact.relation);
             let is_racing = self.is_racing(here) || self.is_racing(there);
+            let is_lost_later = self.moments(with.side).any(|Moment { step, .. }| {
+                step.index >= with.step.index
+                    && step.before.contains(fact)
+                    && !step.after.contains(fact)
+            });
             let comes_at_another_time = self.moments(without.side).any(|moment| {
                 let is_later = moment.step.index > without.step.index && !without.step.in_loop;
-                (is_later || is_racing) && moment.facts().contains(fact)
+                (is_later || is_racing || is_lost_later) && moment.facts().contains(fact)
             });
             // What blocks a racing step is the effect of its rival.
             let is_rival = is_racing && !literal.is_positive();
-            if !is_event && (comes_at_another_time || is_rival) {
+            if !is_event && !is_helper && (comes_at_another_time || is_rival) {
                 return None;
             }
             self.blame_fact(fact, with, without)
@@ -430,7 +474,18 @@ impl<'a> CauseSearch<'a> {
 
         if clauses.is_generated(fact.relation) {
             let shorthand = clauses.quote(literal.span()).text;
-            return format!("{fires} while `{shorthand}` has another value than in {other}");
+            let mut slot = FactPattern::from_fact(fact);
+            slot.values[fact.values.len() - 1] = None;
+            let value =
+                |fact: &Fact| clauses.program.show_value(fact.values[fact.values.len() - 1]);
+            return match first_match(there.facts(), &slot) {
+                Some(rival) if clauses.program.is_comprehension_value(fact.relation) => format!(
+                    "{fires} with `{shorthand}` = {}, but in {other} it sees {}",
+                    value(fact),
+                    value(rival)
+                ),
+                _ => format!("{fires} with `{shorthand}`, which fails at that point in {other}"),
+            };
         }
         let what = clauses.show_fact(fact);
         if !literal.is_positive() {
@@ -444,7 +499,10 @@ impl<'a> CauseSearch<'a> {
             Some(rival) => {
                 format!("{fires} with {what}, but in {other} it sees {}", clauses.show_fact(rival))
             }
-            None => format!("{fires} with {what}, which it does not see in {other}"),
+            None if here.step.in_loop => {
+                format!("{fires} with {what}, which is missing again and again in {other}")
+            }
+            None => format!("{fires} with {what}, which is missing at that point in {other}"),
         }
     }
 }

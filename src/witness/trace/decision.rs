@@ -49,6 +49,15 @@ fn order_question(program: &Program, a: &StepRecord, b: &StepRecord) -> String {
         let relation = input.or(step.delivered.first().map(|delivered| delivered.fact.relation))?;
         Some(&program.relation(relation).name)
     };
+    // A fault moves with its step, and may be all that matters about it.
+    for (step, other) in [(a, b), (b, a)] {
+        if !step.faults.is_empty()
+            && let Some(event) = event(other)
+        {
+            return format!("whether {node} handles `{event}` before or after a step with a fault");
+        }
+    }
+
     match (event(a), event(b)) {
         (Some(x), Some(y)) if x == y => format!("which `{x}` {node} handles first"),
         (Some(x), Some(y)) => format!("whether {node} handles `{x}` or `{y}` first"),
@@ -122,13 +131,23 @@ fn fault(clauses: &Clauses<'_>, step: &Step<'_>, rival: &Step<'_>) -> String {
     let messages = distinct(affected.map(|sent| clauses.show_fact(&sent.message)));
     let verb = if messages.len() == 1 { "is" } else { "are" };
     let messages = messages.join(", ");
-    let on = clauses.on_triggers(&step.triggers);
+    let when = match (&step.triggers[..], step.is_first_of_node()) {
+        ([], true) => "its first step".to_string(),
+        ([], false) => "a step without messages".to_string(),
+        (triggers, _) => format!("its step{}", clauses.on_triggers(triggers)),
+    };
     match extra_fault(step.record, rival.record) {
-        None => "no such fault".to_string(),
+        None => match extra_fault(rival.record, step.record) {
+            Some(Fault::Omission(..)) => "no loss",
+            Some(Fault::Duplication(..)) => "no duplicate",
+            Some(Fault::Restart) => "no restart",
+            Some(Fault::Crash(_)) | None => "no crash",
+        }
+        .to_string(),
         Some(Fault::Omission(..)) => format!("{messages} {verb} lost"),
         Some(Fault::Duplication(..)) => format!("{messages} {verb} duplicated"),
-        Some(Fault::Restart) => format!("a restart after its step{on}"),
-        Some(Fault::Crash(_)) => format!("a crash in its step{on}"),
+        Some(Fault::Restart) => format!("a restart after {when}"),
+        Some(Fault::Crash(_)) => format!("a crash in {when}"),
     }
 }
 

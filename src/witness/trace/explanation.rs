@@ -30,6 +30,8 @@ pub(crate) struct Citation<'a> {
     pub clauses: Vec<&'a Clause>,
     /// Whether it reports a crash, a restart, or a lost or duplicated message.
     pub is_fault: bool,
+    /// Whether the row of its step shows the guard of this rule that fails.
+    pub is_refusal: bool,
     /// Whether the row of its step says as much as the text, so that only the rules are news.
     pub is_in_row: bool,
 }

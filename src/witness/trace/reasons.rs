@@ -174,6 +174,10 @@ pub(super) fn explain(explanation: &mut Explanation<'_>, claim: &Claim) {
 
 /// Adds the reasons why the rule that decides between two runs fires.
 pub(super) fn explain_cause<'a>(explanation: &mut Explanation<'a>, cause: &Cause<'a>) {
+    // A rule that only keeps a fact needs no reason to do so.
+    if cause.clause.is_carrying() {
+        return;
+    }
     let Explanation { clauses, runs, .. } = *explanation;
     let condition = format!("{} fires", clauses.show_line(cause.clause));
     let topic = explanation.start_topic(cause.run, &condition, Presence::Present);
@@ -235,6 +239,7 @@ impl<'a> Search<'a> {
                 && let Entry::Vacant(row) = explanation.refusals.entry((run_index, step))
             {
                 row.insert(refusal.clone());
+                citation.is_refusal = true;
                 citation.is_in_row = true;
             }
             explanation.citations.push(citation);

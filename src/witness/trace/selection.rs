@@ -12,7 +12,7 @@ use super::preference::move_to_front;
 use super::refusal::Refusal;
 use super::steps::{Run, Step};
 use crate::decision::{Decision, DecisionKind};
-use dedalus::program::Fact;
+use dedalus::program::{Fact, When};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// A run is short if at most this many of its steps are not idle.
@@ -181,6 +181,7 @@ fn relevant_steps(
             !step.is_idle()
                 || (claim.is_lasting && step.sets_new_timer())
                 || interrupts_contested(run, step)
+                || precedes_event(clauses, step)
         };
         let is_last = !step.in_loop && step.index + 1 == run.steps.len();
         if cited.contains(&step.index) {
@@ -214,6 +215,12 @@ fn interrupts_contested(run: &Run<'_>, step: &Step<'_>) -> bool {
         && step.record.node == contested.node
         && !has_it(step)
         && run.loop_steps().any(has_it)
+}
+
+/// Whether the node has yet to get a fact such as `tick()@3`, so that each of its steps counts.
+fn precedes_event(clauses: &Clauses<'_>, step: &Step<'_>) -> bool {
+    let mut given = clauses.program.facts.iter().filter(|given| given.node == step.record.node);
+    given.any(|given| matches!(given.when, When::Step(due) if due > step.record.step))
 }
 
 fn reads_events(clauses: &Clauses<'_>, fact: &Fact) -> bool {

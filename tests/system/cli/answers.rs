@@ -147,10 +147,7 @@ fn a_violation_has_a_schedule_and_goes_before_a_divergence() {
 fn text_starts_with_the_verdict_and_ends_with_figures() {
     let text = watershed(&["check", &corpus(MARRIAGE)]).stdout;
     assert!(text.starts_with("diffluent: "), "{text}");
-    assert!(
-        text.contains("watershed replay tests/corpus/papers/marriage.ded --schedule 'n1"),
-        "{text}"
-    );
+    assert!(text.contains("`--witness FILE` saves the runs"), "{text}");
     assert!(
         text.lines()
             .last()
@@ -168,7 +165,7 @@ fn text_starts_with_the_verdict_and_ends_with_figures() {
 
 #[test]
 fn the_printed_commands_replay() {
-    let text = watershed(&["check", &corpus(MARRIAGE)]).stdout;
+    let text = watershed(&["check", &corpus(MARRIAGE), "-v"]).stdout;
     let commands: Vec<&str> = text
         .lines()
         .filter_map(|line| line.split_once(": watershed replay "))

@@ -34,7 +34,7 @@ fn the_network_decides_the_verdict_and_is_named() {
 fn a_witness_names_its_network_and_the_senders() {
     let directory = directory();
     let path = directory.path().join("w.json").to_str().expect("UTF-8").to_string();
-    let output = watershed(&["check", &corpus(TWO), "--network", "fifo", "--witness", &path]);
+    let output = watershed(&["check", &corpus(TWO), "--network", "fifo", "--witness", &path, "-v"]);
     assert_eq!(output.code, Some(1));
     assert!(
         output.stdout.contains(" from p") && output.stdout.contains("--network fifo"),

@@ -318,7 +318,7 @@ fn output_has_no_hidden_characters() {
     check(&["check", "--no\u{1b}[2J\n\u{202e}option"]);
     check(&["check", NAME, "-o", &format!("out{NAME}")]);
     // The suggested command is quoted for a shell, so that the shell finds the file with this name.
-    let text = run_in(at, &["check", NAME]).stdout;
+    let text = run_in(at, &["check", NAME, "-v"]).stdout;
     let command = text
         .lines()
         .find_map(|line| Some(line.split_once(": watershed replay ")?.1))

@@ -47,9 +47,9 @@ fn every_command_that_has_something_to_look_at_writes_a_page() {
     let checked = page(&["check", &marriage]);
     for part in [
         "diffluent",
-        "n1 ends with runaway in run A, but not in run B",
-        "Why n1 has runaway in run A",
-        "watershed replay ",
+        "n1 ends with runaway",
+        "Why line 17 fires in run A",
+        "watershed replay",
         "point of order",
     ] {
         assert!(checked.contains(part), "{part}");

@@ -105,7 +105,7 @@ fn traces_are_what_the_format_says() {
                 let grows = trace["#meta"]["description"]
                     .as_str()
                     .expect("text")
-                    .contains("the buffer grows");
+                    .contains("messages in flight grows");
                 assert_eq!(
                     (states.len(), grows),
                     (1 + stem + cycle, cycle > 0),

@@ -57,7 +57,7 @@ fn refuted_programs_have_two_runs_that_replay() {
     let text = watershed(&["prove", &file]).stdout;
     assert!(
         text.starts_with("refuted: on the program's own network")
-            && text.contains("`bell` is kept forever"),
+            && text.contains("chair ends with bell"),
         "{text}"
     );
 }

@@ -52,7 +52,7 @@ fn a_small_instance_can_refute_a_program_that_its_own_does_not() {
     let code = watershed(&["replay", program, "--schedule", other.to_str().expect("UTF-8")]).code;
     assert_ne!(code, Some(0));
 
-    let text = watershed(&["prove", program]).stdout;
+    let text = watershed(&["prove", program, "-v"]).stdout;
     assert!(text.starts_with("refuted: on a small network"), "{text}");
     let row = |name: &str| {
         text.lines().find(|line| line.trim_start().starts_with(name)).expect("a row").to_string()

@@ -27,7 +27,7 @@ fn an_answer_for_some_values_names_them_and_replays() {
     let closed = watershed(&["check", &file, "--valuation", valuation, "--format", "json"]);
     assert_eq!(closed.code, Some(1));
     assert_eq!(closed.json()["contested"], json["contested"]);
-    let text = watershed(&["check", &file]).stdout;
+    let text = watershed(&["check", &file, "-v"]).stdout;
     assert!(
         text.contains("\n  values     ?t1 == 1") && text.contains("--valuation '?t1 == 1"),
         "{text}"

@@ -53,6 +53,11 @@ impl Literal {
         self.is_test() && !self.binds().is_empty()
     }
 
+    /// Whether it is a test such as `X in S`.
+    pub(crate) fn is_membership(&self) -> bool {
+        matches!(self, Literal::Test(rule) if matches!(rule.conditions[0], Condition::Member { .. }))
+    }
+
     pub(crate) fn is_positive(&self) -> bool {
         matches!(self, Literal::Positive(_))
     }

@@ -52,7 +52,7 @@ impl Suspect {
     pub(super) fn max_reasons(self) -> usize {
         match self {
             Suspect::Action => 10,
-            Suspect::Omission => 6,
+            Suspect::Omission => 8,
         }
     }
 }
@@ -108,8 +108,15 @@ impl Finding<'_> {
 
     /// Returns the extra penalty of this finding once `chosen` is shown.
     fn repetition_penalty(&self, chosen: &Finding<'_>, suspect: Suspect) -> usize {
-        if !self.cites_same_rule(chosen) || chosen.citation.is_fault {
+        if chosen.citation.is_fault {
             return 0;
+        }
+        if !self.cites_same_rule(chosen) {
+            // The helpers of one step must not crowd out the decisions of other nodes.
+            let is_crowded = suspect == Suspect::Action
+                && self.citation.step == chosen.citation.step
+                && self.path.topic == chosen.path.topic;
+            return if is_crowded { SMALL_DETOUR } else { 0 };
         }
         if suspect == Suspect::Action {
             return MAX_EXCESS + 1;
@@ -131,8 +138,15 @@ impl<'a> Search<'a> {
         clauses: Vec<&'a Clause>,
     ) -> Path {
         let step = step.map(|step| step.index);
-        let citation =
-            Citation { topic: path.topic, step, text, clauses, is_fault: false, is_in_row: false };
+        let citation = Citation {
+            topic: path.topic,
+            step,
+            text,
+            clauses,
+            is_fault: false,
+            is_refusal: false,
+            is_in_row: false,
+        };
         self.findings.push(Finding { path, kind, citation, refusal: None });
         Path { parent: Some(self.findings.len() - 1), ..path }
     }
@@ -159,15 +173,17 @@ impl<'a> Search<'a> {
     }
 
     pub(super) fn note_restart(&mut self, path: Path, step: &Step<'_>) -> Path {
-        self.note_fault(path, step, self.clauses.describe_restart(step), Vec::new())
+        let path = self.note_fault(path, step, self.clauses.describe_restart(step), Vec::new());
+        if step.forgotten().next().is_none() && step.erased_timers.is_empty() {
+            self.mark_as_in_row();
+        }
+        path
     }
 
     pub(super) fn note_loss(&mut self, path: Path, step: &Step<'_>, message: &Fact) -> Path {
         let support = self.support_of_send(step, message).unwrap_or_default();
         let rules = self.rules_to_cite(support.chain);
-        let path = self.note_fault(path, step, self.clauses.describe_loss(step, message), rules);
-        self.mark_as_in_row();
-        path
+        self.note_fault(path, step, self.clauses.describe_loss(step, message), rules)
     }
 
     /// Selects and orders the rules of a `chain`, in which the rule with the effect is followed by
@@ -233,6 +249,11 @@ impl<'a> Search<'a> {
             lineage.reverse();
             lineage
         });
+        if self.suspect == Suspect::Action {
+            chosen.sort_by_key(|&index| {
+                Reverse(self.findings[index].citation.step.unwrap_or(self.final_moment))
+            });
+        }
         chosen
     }
 

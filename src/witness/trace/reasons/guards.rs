@@ -290,7 +290,11 @@ impl<'a> Search<'a> {
             let is_computed = self.clauses.with_head(role.relation).any(Clause::has_test);
             !is_computed && self.never_has(node, &self.clauses.wildcard(role.relation, None))
         });
-        if lacks_role || refusal.guard().is_binding_test() {
+        let guard = refusal.guard();
+        if guard.is_membership() && !refusal.effect.arguments().iter().all(Option::is_none) {
+            // The message is there, but leaves out the element that matters.
+            Some(0)
+        } else if lacks_role || guard.is_binding_test() {
             Some(2 * LARGE_DETOUR)
         } else {
             Some(MEDIUM_DETOUR + SMALL_DETOUR)

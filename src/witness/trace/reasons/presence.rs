@@ -167,14 +167,11 @@ impl<'a> Search<'a> {
             for literal in clause.body.iter().filter(|literal| !literal.is_positive()) {
                 let Some(pattern) = literal.pattern(&bindings[0]) else { continue };
                 let text = format!("keeps {}", clauses.show_fact(fact));
-                let path = self.note_at(
-                    path,
-                    FindingKind::Circumstance,
-                    moment,
-                    fact.location(),
-                    text,
-                    clause,
-                );
+                let kind = match self.suspect {
+                    Suspect::Action => FindingKind::Link,
+                    Suspect::Omission => FindingKind::Circumstance,
+                };
+                let path = self.note_at(path, kind, moment, fact.location(), text, clause);
                 if clauses.is_event(pattern.relation) {
                     self.ask(path, Question::Misses { event: pattern, window });
                 } else {

@@ -195,6 +195,10 @@ impl TraceWriter<'_> {
     /// opening says all that matters about their ends.
     fn unstated_relations(&self) -> Vec<RelationId> {
         let [run] = self.runs else { return Vec::new() };
+        if self.is_judged_during_step() {
+            return self.claim.watched.clone();
+        }
+
         let is_stated =
             |fact: &Fact| self.claim.stated.contains(fact) || self.clauses.is_event(fact.relation);
         let mut relations = self.claim.watched.clone();
@@ -218,7 +222,8 @@ impl TraceWriter<'_> {
             return (running, crashed);
         }
 
-        for &node in &clauses.program.nodes {
+        for id in clauses.program.node_ids() {
+            let node = clauses.program.node_value(id);
             let name = clauses.program.show_value(node);
             let mut facts = Vec::new();
             for &relation in relations {
@@ -231,7 +236,10 @@ impl TraceWriter<'_> {
             if runs[0].has_crashed(node) {
                 facts.insert(0, "crashed".to_string());
                 crashed.push(NodeSummary { name, facts });
-            } else if !facts.is_empty() || claim.nodes.contains(&node) {
+            } else if !facts.is_empty()
+                || (claim.nodes.contains(&node)
+                    && relations.iter().any(|&relation| self.is_read_by_condition(id, relation)))
+            {
                 running.push(NodeSummary { name, facts });
             }
         }
@@ -239,22 +247,26 @@ impl TraceWriter<'_> {
     }
 
     fn final_heading(&self) -> &'static str {
+        if self.runs.iter().any(Run::loop_changes_state) {
+            "A state in the loop"
+        } else if self.is_judged_during_step() {
+            "State during the last step"
+        } else {
+            "Final state"
+        }
+    }
+
+    /// Whether the last step writes something that the claim does not see yet. A property of one
+    /// node is judged during a step, before its writes take effect.
+    fn is_judged_during_step(&self) -> bool {
         let run = &self.runs[0];
-        // A property of one node is judged during a step, before its writes take effect.
         let has_unseen_write = |step: &Step<'_>| {
             step.before
                 .symmetric_difference(&step.after)
                 .filter(|fact| self.claim.watched.contains(&fact.relation))
                 .any(|fact| run.final_facts.contains(fact) != step.after.contains(fact))
         };
-        if self.runs.iter().any(Run::loop_changes_state) {
-            "A state in the loop"
-        } else if run.recorded.property.is_some() && run.steps.last().is_some_and(has_unseen_write)
-        {
-            "State during the last step"
-        } else {
-            "Final state"
-        }
+        run.recorded.property.is_some() && run.steps.last().is_some_and(has_unseen_write)
     }
 }
 

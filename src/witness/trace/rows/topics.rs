@@ -57,7 +57,14 @@ impl TraceWriter<'_> {
             label = self.selection.labels[run_index][&step].clone();
             text = format!("{} {text}", self.clauses.program.show_value(node));
         }
-        TraceReason { step: citation.step, label, text, quoted: Vec::new(), mentioned: Vec::new() }
+        TraceReason {
+            step: citation.step,
+            label,
+            text,
+            is_refusal: citation.is_refusal,
+            quoted: Vec::new(),
+            mentioned: Vec::new(),
+        }
     }
 
     /// Quotes the rules of a citation that deserve it and are not among `quoted_rules` yet, and
@@ -68,22 +75,13 @@ impl TraceWriter<'_> {
         citation: &Citation<'_>,
         quoted_rules: &mut BTreeSet<Span>,
     ) {
-        // The decision to fire may lie with the second clause, a deductive rule that feeds the main
-        // one.
-        let deciding_helper = citation
-            .clauses
-            .get(1)
-            .filter(|helper| helper.has_test() && !self.clauses.is_offer(helper));
-
         for span in distinct(citation.clauses.iter().map(|clause| clause.span)) {
-            // If an earlier reason has quoted the main rule, we quote the next rule that has
-            // several literals instead. A rule with a single literal only passes a fact on.
+            // The decision to fire may lie with any rule between the trigger and the effect, unless
+            // it has a single literal, and so only passes a fact on.
             let has_conditions =
                 citation.clauses.iter().any(|clause| clause.span == span && clause.body.len() > 1);
             let is_main = citation.rule() == Some(span);
-            let replaces_main = reason.quoted.is_empty() && has_conditions;
-            let decides = deciding_helper.is_some_and(|helper| helper.span == span);
-            let deserves_quote = is_main || replaces_main || decides || self.explanation.in_depth;
+            let deserves_quote = is_main || has_conditions || self.explanation.in_depth;
 
             if deserves_quote && !quoted_rules.contains(&span) {
                 quoted_rules.insert(span);
