@@ -2,8 +2,8 @@
 //!
 //! These are the places of the results:
 //!
-//! - `diffluent`: the rule at which the decision between the runs matters, and the points of order
-//!   that the contested fact depends on, or else the first place of its relation
+//! - `diffluent`: the rule at which the decision between the runs matters. Failing that, the points
+//!   of order that the contested fact depends on, or else the first place of its relation
 //! - `violated` and `unreachable`: the declaration of the property
 //! - an expectation that is not met: its line
 
@@ -143,7 +143,7 @@ fn divergence_finding(case: &CheckCase<'_>, witness: &ReplayedDivergence) -> Sar
     let mut places = Vec::from_iter(cause.map(|cause| SpanObject::new(sources, cause.rule.span)));
     for point in &analysis.points_of_order {
         let head = program.rules[point.rule].head.relation;
-        if feeds_contested[head] {
+        if feeds_contested[head] && cause.is_none() {
             places.push(SpanObject::new(sources, point.span));
         }
     }

@@ -35,7 +35,8 @@ pub struct Decision {
 
 impl Decision {
     /// Classifies the first difference between two schedules. Returns `None` if it is not a choice
-    /// at one node. Only for runs from [`crate::narrow`] is it known to be what changes the outcome.
+    /// at one node. Only for runs from [`crate::narrow`] is it known to be what changes the
+    /// outcome.
     pub fn between(first: &Schedule, second: &Schedule) -> Option<Decision> {
         if first.stem == second.stem {
             return Some(Decision { kind: DecisionKind::Loop, step: first.stem.len() });

@@ -29,6 +29,7 @@ const SLOW: &[&str] = &[
     "check/limits/proof-during-search.out",
     "check/limits/quorum-register.out",
     "check/public-bugs/05-reset-then-old-key-paced.out",
+    "check/traces/property-before-lemma.out",
     "check/unknowns/tumbling-windows.out",
     "coordinate/stated-restrictions.out",
     "coordinate/tombstones.out",

@@ -176,6 +176,30 @@ fn requests_neither_read_nor_write_files() {
 }
 
 #[test]
+fn the_page_starts_with_the_files_and_options_of_the_command_line() {
+    let directory = tempfile::tempdir().expect("a directory");
+    let path = |name: &str| directory.path().join(name).display().to_string();
+    let (model, goal) = (path("model.ded"), path("goal.ded"));
+    let rules = "nodes a, b; const n = 1; go(#a)@1; m(#b, n)@async :- go(); keep m;";
+    std::fs::write(&model, rules).expect("written");
+    std::fs::write(&goal, "finally got; got() :- m(#b, 2);").expect("written");
+
+    for (options, verdict) in [
+        (&[][..], "violated"),
+        (&["--const=n=2"], "holds"),
+        (&["--const=n=2", "--omissions=1"], "violated"),
+    ] {
+        let served = Served::new(&[&[model.as_str(), &goal], options].concat());
+        let start: Value = serde_json::from_str(&served.send(&post("/start", "")).1).expect("JSON");
+        let answer = served.ask(&json!({
+            "files": start["files"], "following": start["following"], "options": start["options"],
+        }));
+        let headline = answer["verdict"]["headline"].as_str().unwrap_or_default();
+        assert!(headline.starts_with(verdict), "{options:?}: {answer}");
+    }
+}
+
+#[test]
 fn limits_end_a_request_but_not_the_server() {
     for (limits, word) in [
         (["--timeout=1", "--max-memory=4G"], "time"),

@@ -25,7 +25,8 @@ const TARGETS: [(&str, usize, &[&str]); 25] = [
     ("06-stale-transfer-paced.ded", 70, &["ends with shown(dot: 1)", "line 45: admits(D)"]),
     ("07-changelog-shuffle.ded", 45, &["line 26: delete stored(K)"]),
     (
-        "08-watermark-after-restart.ded --restarts 1 --faulty reader", 105,
+        "08-watermark-after-restart.ded --restarts 1 --faulty reader",
+        105,
         &["the restart erases mark(", "line 32: result("],
     ),
     (

@@ -41,6 +41,25 @@ impl Program {
             .any(|property| property.relation == head && self.is_implicit_key(property))
     }
 
+    /// Writes an atom as traces do: `entry(key: k, time: 1)` if its columns have names, and else
+    /// `entry(k, 1)`. The `values` exclude the location. One that is `None` is left out in the
+    /// first form, and is `_` in the second.
+    pub fn spell_atom(&self, relation: RelationId, values: Vec<Option<String>>) -> String {
+        let name = &self.relation(relation).name;
+        if values.iter().all(Option::is_none) {
+            return name.clone();
+        }
+
+        let arguments: Vec<String> = match self.columns.get(&relation) {
+            Some(declared) => {
+                let named = declared.names.iter().zip(values);
+                named.filter_map(|(name, value)| Some(format!("{name}: {}", value?))).collect()
+            }
+            None => values.into_iter().map(|value| value.unwrap_or_else(|| "_".into())).collect(),
+        };
+        format!("{name}({})", arguments.join(", "))
+    }
+
     /// Describes a column to the user, as in "column `time` of `entry`" or "column 2 of
     /// `update`". `column` is counted from 0, without the location.
     pub fn show_column(&self, relation: RelationId, column: usize) -> String {

@@ -2,13 +2,13 @@
 //!
 //! ```text
 //! State
-//!   n1  cache = 0
-//!   db  row = 0
+//!   n1  cache(version: 0)
+//!   db  row(version: 0)
 //! Step
-//!   db  input set  −row = 0; +row = 1
+//!   db  input set  −row(version: 0); +row(version: 1)
 //! State after it
-//!   n1  cache = 0
-//!   db  row = 1
+//!   n1  cache(version: 0)
+//!   db  row(version: 1)
 //! ```
 
 use super::printer::ModelPrinter;
@@ -20,8 +20,8 @@ use crate::induction::{Induction, Obligation};
 use crate::translate::rules::{
     AggregateKind, ArrivalKind, ClausalProgram, PredicateId, PredicateKind, predicate_of,
 };
+use dedalus::program::Program;
 use dedalus::program::cube::{Aspect, RelationAspect};
-use dedalus::program::{Program, RelationId};
 use itertools::Itertools as _;
 use smt::instantiation::PartialModel;
 use std::collections::BTreeMap;
@@ -230,32 +230,10 @@ impl TraceWriter<'_, '_> {
             *element = format!("{{{element}}}");
         }
 
-        let fact = self.with_columns(relation, &values);
+        let fact = self.program.spell_atom(relation, values.into_iter().map(Some).collect());
         Some(match row[declaration.classes.len()..] {
             [sender, position] => format!("{fact} from {} [{position}]", self.node(sender)),
             _ => fact,
         })
-    }
-
-    /// Returns `name(a, b)`, or for a table `name[a] = b`.
-    fn with_columns(&self, relation: RelationId, values: &[String]) -> String {
-        let name = &self.program.relation(relation).name;
-        let enclosed = |open, values: &[String], close| {
-            if values.is_empty() {
-                String::new()
-            } else {
-                format!("{open}{}{close}", values.join(", "))
-            }
-        };
-        if !self.program.table_writes.values().any(|(table, _)| *table == relation) {
-            return format!("{name}{}", enclosed("(", values, ")"));
-        }
-
-        let declared =
-            self.program.keys.iter().find(|key| key.relation == relation && key.is_implicit);
-        let (key, value) = values.split_at(declared.map_or(values.len(), |key| key.columns.len()));
-        let value =
-            if value.len() > 1 { enclosed(" = (", value, ")") } else { enclosed(" = ", value, "") };
-        format!("{name}{}{value}", enclosed("[", key, "]"))
     }
 }

@@ -18,7 +18,8 @@ fn negations_aggregates_and_joins_are_named() {
         ("counting/by-box", DecisionKind::Batch, "count<V>"),
         ("papers/pingpong", DecisionKind::Loop, "@async"),
     ] {
-        let found = decision(Checker::from_files([root().join(format!("tests/corpus/{name}.ded"))]));
+        let found =
+            decision(Checker::from_files([root().join(format!("tests/corpus/{name}.ded"))]));
         let has_literal = found.rule.as_ref().is_some_and(|rule| rule.text.contains(literal));
         assert!(found.kind == kind && has_literal, "{name}: {found:?}");
     }

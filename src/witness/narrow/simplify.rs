@@ -125,7 +125,8 @@ impl Narrower<'_> {
         // The event that loses the race stays, even if the loop would deliver it too.
         let choice = narrowed.decision.step;
         let is_loser = |step: &ScheduledStep| step.node == start[choice].node && !is_idle(step);
-        let kept = if start.get(choice + 1).is_some_and(is_loser) { 2 } else { 1 };
+        let has_loser = !start[choice].is_batch() && start.get(choice + 1).is_some_and(is_loser);
+        let kept = if has_loser { 2 } else { 1 };
         let mut ending = Schedule { stem: start.split_off(choice + kept), cycle };
 
         let mut try_ending = |ending: &Schedule| {

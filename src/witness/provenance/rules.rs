@@ -99,66 +99,10 @@ pub(super) fn head_fact(rule: &Rule, values: Vec<Value>) -> Fact {
     Fact { relation: rule.head.relation, values: values.into() }
 }
 
-/// One way to satisfy the body of a rule.
-#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-pub struct InstantiatedBody {
-    /// The facts that match the positive atoms, in the order of the atoms.
-    pub positive: Vec<Fact>,
-    /// The facts that must not hold, for each negated atom in order.
-    pub denied: Vec<FactPattern>,
-}
-
-/// Returns all ways to satisfy the body of a rule. The parameters are those of [`firings`], but
-/// each member of an aggregate's group has an entry of its own.
-pub fn bodies(
-    rule: &Rule,
-    location: Option<Value>,
-    for_positive: &impl SortedFacts,
-    for_negated: &impl SortedFacts,
-) -> Vec<InstantiatedBody> {
-    let matches = match_body(rule, location, for_positive, for_negated);
-    matches.into_iter().filter_map(|matched| matched.into_body(rule)).collect()
-}
-
-/// Returns the bodies that would derive a fact that matches `wanted`, if a negated atom did not
-/// block them. `wanted` has no location. For rules with aggregates, the result is empty.
-pub fn blocked_bodies(
-    rule: &Rule,
-    location: Option<Value>,
-    wanted: &FactPattern,
-    facts: &impl SortedFacts,
-) -> Vec<InstantiatedBody> {
-    if rule.head.is_aggregated() {
-        return Vec::new();
-    }
-
-    // Checking the negated atoms against the empty set makes all of them hold.
-    let ignoring_negation = match_body(rule, location, facts, &BTreeSet::new());
-    let mut bodies = Vec::new();
-    for matched in ignoring_negation {
-        if is_forbidden(rule, facts, &matched.binding) != Ok(true) {
-            continue;
-        }
-        let Ok((_, values)) = group_key(rule, &matched.binding) else { continue };
-        if wanted.matches(&head_fact(rule, values)) {
-            bodies.extend(matched.into_body(rule));
-        }
-    }
-    bodies
-}
-
 /// A binding of variables, with the facts that have matched the positive atoms so far.
 pub(super) struct BodyMatch {
     pub binding: Binding,
     positive: Vec<Fact>,
-}
-
-impl BodyMatch {
-    /// Instantiates the negated atoms too. Returns `None` after a runtime error in one of them.
-    fn into_body(self, rule: &Rule) -> Option<InstantiatedBody> {
-        let patterns = rule.negative.iter().map(|atom| forbidden_pattern(atom, &self.binding));
-        Some(InstantiatedBody { positive: self.positive, denied: patterns.collect::<Option<_>>()? })
-    }
 }
 
 /// Returns the matches with which the whole body holds. The parameters are those of [`firings`].

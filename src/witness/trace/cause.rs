@@ -409,7 +409,8 @@ impl<'a> CauseSearch<'a> {
             return None;
         }
 
-        // A helper that tests nothing leaves the blame to the rule that acts on it, if there is one.
+        // A helper that tests nothing leaves the blame to the rule that acts on it, if there is
+        // one.
         let cause = here.blame(clause, head, text);
         let is_helper = clause.action == Action::Derive && !clauses.is_stored(clause.target);
         let only_passes_on =

@@ -269,7 +269,13 @@ impl<'w> TraceWriter<'w> {
             let remark = if run.loop_changes_state() { "" } else { "; no state changes" };
             sentences.push(format!("{lead}: {}{remark}.", self.summarize(&in_loop)));
         } else if has_loop && is_loop_hidden && self.runs.len() == 1 {
-            sentences.push("Then nothing more happens.".to_string());
+            let is_empty = sentences.is_empty() && run.steps.iter().all(is_hidden);
+            let ending = if is_empty {
+                "The nodes stay in their initial state."
+            } else {
+                "Then nothing more happens."
+            };
+            sentences.push(ending.to_string());
         }
 
         if self.clauses.is_over_work_limit() {

@@ -55,7 +55,8 @@ pub(crate) struct Support<'c> {
     /// or absent fact sets a provisional chain, the first trigger replaces it, and an input appends
     /// its `may` or `must` rule if that reads state.
     pub chain: Vec<&'c Clause>,
-    /// Each fact that a helper or an offer derives on the way, with its clause, the outer ones first.
+    /// Each fact that a helper or an offer derives on the way, with its clause, the outer ones
+    /// first.
     pub helpers: Vec<(Fact, &'c Clause)>,
     visited: BTreeSet<Fact>,
 }

@@ -30,24 +30,7 @@ pub(super) fn distinct<T: Ord + Clone>(items: impl IntoIterator<Item = T>) -> Ve
 /// no location among its values.
 pub fn spell_fact(program: &Program, fact: &Fact) -> String {
     let values = fact.values.iter().map(|&value| Some(program.show_value(value)));
-    spell_atom(program, fact.relation, values.collect())
-}
-
-/// An unknown column is left out if columns have names, and is `_` otherwise.
-fn spell_atom(program: &Program, relation: RelationId, columns: Vec<Option<String>>) -> String {
-    let name = &program.relation(relation).name;
-    if columns.iter().all(Option::is_none) {
-        return name.clone();
-    }
-
-    let arguments = match program.columns.get(&relation) {
-        Some(declared) => {
-            let named = declared.names.iter().zip(columns);
-            named.filter_map(|(name, value)| Some(format!("{name}: {}", value?))).join(", ")
-        }
-        None => columns.iter().map(|value| value.as_deref().unwrap_or("_")).join(", "),
-    };
-    format!("{name}({arguments})")
+    program.spell_atom(fact.relation, values.collect())
 }
 
 impl Clauses<'_> {
@@ -84,7 +67,7 @@ impl Clauses<'_> {
             );
         }
         let show = |value: &Option<Value>| Some(self.program.show_value((*value)?));
-        spell_atom(self.program, pattern.relation, pattern.arguments().iter().map(show).collect())
+        self.program.spell_atom(pattern.relation, pattern.arguments().iter().map(show).collect())
     }
 
     /// Returns `X1, X1, _` if the first two arguments must be equal. One that must equal the
@@ -163,8 +146,7 @@ impl Clauses<'_> {
                     .join("→"),
             )
         };
-        spell_atom(
-            self.program,
+        self.program.spell_atom(
             new.relation,
             old.arguments().iter().zip(new.arguments()).map(show).collect(),
         )

@@ -55,7 +55,8 @@ impl Literal {
 
     /// Whether it is a test such as `X in S`.
     pub(crate) fn is_membership(&self) -> bool {
-        matches!(self, Literal::Test(rule) if matches!(rule.conditions[0], Condition::Member { .. }))
+        let Literal::Test(rule) = self else { return false };
+        matches!(rule.conditions[0], Condition::Member { .. })
     }
 
     pub(crate) fn is_positive(&self) -> bool {

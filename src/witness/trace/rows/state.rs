@@ -19,6 +19,8 @@ use std::collections::BTreeSet;
 const MAX_WIDTH: usize = 72;
 /// The same for two runs, which stand side by side.
 const MAX_FORK_WIDTH: usize = 26;
+/// The further characters that a single run has for relations that a condition names.
+const EXTRA_WIDTH: usize = 36;
 
 /// The number of characters between two columns.
 const COLUMN_GAP: usize = 2;
@@ -56,15 +58,13 @@ impl TraceWriter<'_> {
         }
 
         let mut columns = Vec::new();
-        let mut room = if self.runs.len() == 1 { MAX_WIDTH } else { MAX_FORK_WIDTH };
+        let mut total_width = 0;
         for &relation in distinct(preferred.iter().chain(&clauses.stored)) {
             let with_width = |node| Some((node, self.column_width(node, relation)?));
             let widths = Vec::from_iter(clauses.program.node_ids().filter_map(with_width));
-            let width = widths.iter().map(|&(_, width)| width).sum();
-            let is_default = preferred.contains(&relation) && (width <= room || columns.is_empty());
-            if is_default {
-                room = room.saturating_sub(width);
-            }
+            total_width += widths.iter().map(|&(_, width)| width).sum::<usize>();
+            let fits = total_width <= self.max_width_with(relation) || columns.is_empty();
+            let is_default = preferred.contains(&relation) && fits;
             columns.extend(widths.iter().map(|&(node, _)| StateColumn {
                 node,
                 relation,
@@ -72,6 +72,17 @@ impl TraceWriter<'_> {
             }));
         }
         columns
+    }
+
+    /// Returns how wide the default columns may become by including a relation.
+    fn max_width_with(&self, relation: RelationId) -> usize {
+        if self.runs.len() > 1 {
+            MAX_FORK_WIDTH
+        } else if self.claim.patterns.iter().any(|pattern| pattern.relation == relation) {
+            MAX_WIDTH + EXTRA_WIDTH
+        } else {
+            MAX_WIDTH
+        }
     }
 
     /// Iterates over the stored facts that a node has initially or after a step, in any of the
