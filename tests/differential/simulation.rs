@@ -76,12 +76,11 @@ fn a_register_with_more_writes_than_can_be_ordered_is_diffluent() {
         assert_eq!(answer.known.contested.len(), writes);
         assert!(answer.known.certain.is_none() && !answer.known.models_complete);
         let witness = answer.witness.expect("two runs");
-        assert!(
-            witness
-                .schedules
-                .iter()
-                .all(|schedule| schedule.stem.len() + schedule.cycle.len() <= 6)
-        );
+        // No run needs a batch, so each write has a step of its own.
+        assert!(witness.decision.is_some());
+        for schedule in &witness.schedules {
+            assert_eq!((schedule.stem.len(), schedule.cycle.len()), (1 + writes, 2));
+        }
     }
 }
 
