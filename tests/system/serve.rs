@@ -191,8 +191,14 @@ fn the_page_starts_with_the_files_and_options_of_the_command_line() {
     ] {
         let served = Served::new(&[&[model.as_str(), &goal], options].concat());
         let start: Value = serde_json::from_str(&served.send(&post("/start", "")).1).expect("JSON");
+        // The page sends only the fields that are filled in, as text.
+        let mut fields = start["options"].as_object().expect("options").clone();
+        fields.retain(|_, value| !value.is_null() && *value != "");
+        for value in fields.values_mut().filter(|value| value.is_number()) {
+            *value = json!(value.to_string());
+        }
         let answer = served.ask(&json!({
-            "files": start["files"], "following": start["following"], "options": start["options"],
+            "files": start["files"], "following": start["following"], "options": fields,
         }));
         let headline = answer["verdict"]["headline"].as_str().unwrap_or_default();
         assert!(headline.starts_with(verdict), "{options:?}: {answer}");

@@ -5,6 +5,7 @@ use dedalus::source::SourceMap;
 use report::style::Style;
 use semantics::check_lasso;
 use support::load::program;
+use witness::decision::Decision;
 use witness::trace::{RecordedRun, ShownSteps, TraceSubject};
 
 /// Prints one or two lassos.
@@ -21,8 +22,11 @@ fn draw(source: &str, schedules: &[&str], contested: Option<&str>, width: usize)
         fact: contested.as_ref(),
         ..RecordedRun::new(&run.records, run.stem)
     });
-    let trace =
-        TraceSubject::new(&p, &sources, Vec::from_iter(recorded)).trace(ShownSteps::Relevant);
+    let mut subject = TraceSubject::new(&p, &sources, Vec::from_iter(recorded));
+    if let [a, b] = &runs[..] {
+        subject.decision = Decision::between(&a.schedule(), &b.schedule());
+    }
+    let trace = subject.trace(ShownSteps::Relevant);
     report::trace::text(&trace, Style { width, color: false }).concat()
 }
 
@@ -33,13 +37,13 @@ fn two_runs_share_their_first_steps_and_name_the_race() {
         "n1 ; n1{i_do(bride), i_do(groom)} loop: n1",
     ];
     let text = draw(MARRIAGE, &runs, Some("runaway(#n1)"), 120);
-    assert!(text.contains("n1 ends with runaway in run A, but not in run B"), "{text}");
-    assert!(
-        text.contains(
-            "A takes i_do(bride) from n1 [1]; B takes i_do(bride) from n1 [1] + i_do(groom)"
-        ),
-        "{text}"
-    );
+    for phrase in [
+        "n1 ends with runaway",
+        "A  i_do(bride) from n1 first",
+        "B  i_do(bride) from n1 and i_do(groom) from n1 together",
+    ] {
+        assert!(text.contains(phrase), "{text}");
+    }
     let headings: Vec<&str> = text.lines().filter(|line| line.starts_with(['B', 'R'])).collect();
     assert_eq!(headings, ["Both runs", "Run A", "Run B"]);
     assert_eq!(text.matches("input says(bride)").count(), 1, "{text}");
@@ -76,9 +80,8 @@ fn long_facts_are_wrapped_and_never_cut() {
         let (source, schedule) = crowd(n);
         for width in [60, 100, 200] {
             let text = draw(&source, &[&schedule], None, width);
-            // The word is sent once, received and stored by each node, and listed in the final
-            // state.
-            assert_eq!(text.matches("日本語").count(), 12 * (2 * n + 2), "{text}");
+            // The word is sent once, and then received and stored by each node.
+            assert_eq!(text.matches("日本語").count(), 12 * (2 * n + 1), "{text}");
             assert!(
                 text.lines().all(|line| unicode_width::UnicodeWidthStr::width(line) <= width),
                 "{text}"
