@@ -6,14 +6,14 @@
 mod replay;
 mod verdict;
 
+use crate::confirm::Replays;
 use crate::knowledge::{Evidence, HoldsBy, Knowledge, KnownStatus, StopReason};
 use crate::problem::{Goal, Goals, InputDomain, Problem};
 use crate::restriction::{self, Restriction};
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::schedule::Schedule;
-use replay::replay_divergence;
-pub(crate) use replay::replay_violation;
 pub use replay::{ReplayedDivergence, ReplayedViolation, settle_history};
+pub(crate) use replay::{replay_divergence, replay_violation};
 use search::system::TransitionError;
 use semantics::budget::{Bound, Budget};
 use std::collections::BTreeSet;
@@ -103,12 +103,11 @@ impl GoalStatus<'_> {
 
 impl ProblemAnswer {
     /// Replays the divergence of `known` (two runs with different outcomes), if it has one, and
-    /// derives the verdict. `violations` has the violations of `known`, which must have been
-    /// replayed already.
+    /// derives the verdict. `replays` must already have the runs of `known` for its properties.
     pub(crate) fn new(
         problem: &Problem<'_>,
         mut known: Evidence,
-        mut violations: Vec<ReplayedViolation>,
+        replays: &mut Replays,
         budget: &Budget,
     ) -> ProblemAnswer {
         let program = &*problem.program;
@@ -116,7 +115,7 @@ impl ProblemAnswer {
         if problem.goals.outcome
             && let Some(divergence) = known.outcome.counterexample()
         {
-            match replay_divergence(program, divergence, budget) {
+            match replays.confirm_divergence(divergence, program, budget) {
                 Ok(replayed) => witness = Some(replayed),
                 Err(reason) => {
                     info!(%reason, "discarding a divergence whose replay did not finish");
@@ -126,6 +125,7 @@ impl ProblemAnswer {
             }
         }
 
+        let mut violations = replays.violations.clone();
         if program.broken_law().is_some() {
             info!("discarding all evidence: a program that breaks a lattice law has no meaning");
             known = Evidence {
@@ -142,6 +142,9 @@ impl ProblemAnswer {
                 program.properties.iter().position(|property| *property == violation.property);
             (violation.property.is_lemma(), position)
         });
+        let mut examples = replays.examples.clone();
+        examples.sort_by_key(|example| example.property.span);
+
         let Judgment { verdict, scope, basis } = judge(problem, &known, budget);
         ProblemAnswer {
             verdict,
@@ -152,7 +155,7 @@ impl ProblemAnswer {
             known: Knowledge::new(known),
             witness,
             violations,
-            examples: Vec::new(),
+            examples,
             failing_cases: Vec::new(),
             jobs: Vec::new(),
         }

@@ -4,23 +4,47 @@
 //! A divergence (two runs with different outcomes) is replayed later, when the answer is created,
 //! because only the shortest is shown.
 
-use crate::answer::{ReplayedViolation, replay_violation};
-use crate::knowledge::{Evidence, KnownStatus, StopReason};
+use crate::answer::{ReplayedDivergence, ReplayedViolation, replay_divergence, replay_violation};
+use crate::knowledge::{DivergentRuns, Evidence, KnownStatus, StopReason};
 use crate::problem::{Goals, Problem};
 use dedalus::program::{Program, PropertyKind};
 use prover::audit::{ProofOrigin, audit_proof};
 use semantics::budget::Budget;
 use tracing::{debug, info};
 
-/// The replayed runs so far, at most one for each property.
+/// The replayed runs so far, at most one counterexample for each goal.
 #[derive(Debug, Default)]
 pub(crate) struct Replays {
     pub violations: Vec<ReplayedViolation>,
     /// The runs that show `reachable` properties.
     pub examples: Vec<ReplayedViolation>,
+    /// The latest divergence, as it was found and as it is shown.
+    divergence: Option<(DivergentRuns, ReplayedDivergence)>,
 }
 
 impl Replays {
+    /// Replays and narrows a divergence, unless an interim answer has done so. Once the budget is
+    /// spent, an earlier divergence takes its place, because there was time to narrow that one.
+    ///
+    /// # Errors
+    /// Returns the limit or the runtime error that ended the replay.
+    pub(crate) fn confirm_divergence(
+        &mut self,
+        found: &DivergentRuns,
+        program: &Program,
+        budget: &Budget,
+    ) -> Result<ReplayedDivergence, StopReason> {
+        if let Some((earlier, replayed)) = &self.divergence
+            && (earlier == found || budget.check().is_err())
+        {
+            return Ok(replayed.clone());
+        }
+
+        let replayed = replay_divergence(program, found, budget)?;
+        self.divergence = Some((found.clone(), replayed.clone()));
+        Ok(replayed)
+    }
+
     /// Replays the runs for properties in `evidence`. Removes from it those that add nothing to the
     /// earlier ones, and those whose replay hits a limit or a runtime error. Returns whether a new
     /// violation was confirmed.

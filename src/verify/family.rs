@@ -7,6 +7,7 @@
 //! first one with a divergence.
 
 use crate::answer::{Basis, GoalStatus, ProblemAnswer, RuntimeFailure, Verdict};
+use crate::confirm::Replays;
 use crate::knowledge::{ErrorFree, Evidence, Knowledge, KnownStatus, StopReason};
 pub use crate::other_instances::RefutingCase;
 use crate::parallel::{RemoteWorkers, UnitUpdate, UnitWatcher};
@@ -300,7 +301,7 @@ impl<'f> Family<'f> {
                 Goal::Property(index) => known.properties[index] = KnownStatus::EXPLORED,
             }
         }
-        ProblemAnswer::new(self.problem, known, Vec::new(), self.budget)
+        ProblemAnswer::new(self.problem, known, &mut Replays::default(), self.budget)
     }
 }
 

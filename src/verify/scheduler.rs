@@ -289,7 +289,7 @@ impl<'d, 'c: 'd> Scheduler<'d, 'c> {
         // The process may end while the job works, so first hand over what is known.
         if self.has_news
             && let Some(on_interim) = &mut self.on_interim
-            && let Some(replays) = &self.replays
+            && let Some(replays) = &mut self.replays
         {
             self.has_news = false;
             on_interim(&interim_answer(self.problem, &self.known, replays, self.budget));
@@ -476,14 +476,12 @@ impl<'d, 'c: 'd> Scheduler<'d, 'c> {
         known.statistics.search_work = self.summaries.iter().map(|job| job.work as u64).sum();
         known.limit_models(self.plan.search.max_models);
 
-        let Replays { violations, mut examples } = self.replays.unwrap_or_default();
-        examples.sort_by_key(|example| example.property.span);
-
         // Creating the answer replays the divergence, if there is one, which can reveal an error.
-        let answer = ProblemAnswer::new(self.problem, known, violations, self.budget);
+        let mut replays = self.replays.unwrap_or_default();
+        let answer = ProblemAnswer::new(self.problem, known, &mut replays, self.budget);
         ensure_no_runtime_error(&answer.known)?;
         debug!(verdict = answer.verdict.name(), basis = %answer.basis, "all jobs have ended");
-        Ok((ProblemAnswer { examples, jobs: self.summaries, ..answer }, self.elsewhere))
+        Ok((ProblemAnswer { jobs: self.summaries, ..answer }, self.elsewhere))
     }
 }
 
@@ -491,13 +489,12 @@ impl<'d, 'c: 'd> Scheduler<'d, 'c> {
 fn interim_answer(
     problem: &Problem<'_>,
     known: &Evidence,
-    replays: &Replays,
+    replays: &mut Replays,
     budget: &Budget,
 ) -> ProblemAnswer {
     let mut known = known.clone();
     known.record_stop(StopReason::Dismissed);
-    let answer = ProblemAnswer::new(problem, known, replays.violations.clone(), budget);
-    ProblemAnswer { examples: replays.examples.clone(), ..answer }
+    ProblemAnswer::new(problem, known, replays, budget)
 }
 
 fn ensure_no_runtime_error(known: &Evidence) -> Result<(), Box<RuntimeFailure>> {

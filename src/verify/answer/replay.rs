@@ -70,7 +70,7 @@ pub(crate) fn replay_violation(
 ///
 /// # Errors
 /// Returns the limit or the runtime error that ended the replay.
-pub(super) fn replay_divergence(
+pub(crate) fn replay_divergence(
     program: &Program,
     divergence: &DivergentRuns,
     budget: &Budget,
