@@ -15,6 +15,7 @@ use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::program::FaultKind;
 use dedalus::program::resolve::FaultOptions;
 use dedalus::syntax::load::pin_sources;
+use search::explore::SearchProgress;
 use semantics::budget::{Bound, Budget};
 use std::time::Instant;
 pub use table::{FaultCell, FaultColumn, FaultTable};
@@ -127,7 +128,10 @@ impl TableSearch<'_> {
         while table.needs_check(column) {
             watch(SeriesUpdate::Started(&table.columns[column].heading(), table));
             let goals = table.open_goals(column);
-            let mut host = |progress| watch(SeriesUpdate::Progress(progress));
+            let earlier = table.statistics;
+            let mut host = |progress: SearchProgress| {
+                watch(SeriesUpdate::Progress(progress.after(earlier.states, earlier.transitions)));
+            };
             let asked = table.goals_in(&subject.model.program, &goals);
             let decided = settings.decide_goals(&subject, asked, plan, share, &mut host)?;
             table.record(column, &decided);

@@ -300,11 +300,20 @@ pub(crate) fn advice_on_saving(case: &CheckCase<'_>) -> Option<String> {
     Some(format!("`--witness FILE` saves the {noun} for `watershed replay`"))
 }
 
+/// An abandoned search with fewer states is over before the progress line appears.
+const MIN_ABANDONED_STATES: usize = 10_000;
+
 /// Returns the number of states and transitions, the time, and the memory, in one line.
 pub fn statistics(statistics: &Statistics, search: Option<&SearchStatistics>) -> String {
     let mut parts = Vec::new();
-    if search.is_some_and(|search| search.searches > 0) {
-        parts.push(counted(statistics.states as u64, "state"));
+    if let Some(search) = search
+        && search.searches > 0
+    {
+        let mut states = counted(statistics.states as u64, "state");
+        if search.abandoned_states >= MIN_ABANDONED_STATES {
+            states += &format!(" (after {} in an abandoned search)", search.abandoned_states);
+        }
+        parts.push(states);
         parts.push(counted(statistics.transitions as u64, "transition"));
     }
     parts.push(format!("{:.2} s", statistics.wall_seconds));

@@ -178,6 +178,8 @@ struct Scheduler<'d, 'c> {
     lead_work_before_task: usize,
     /// The work of all searches that have raced the lead search.
     racing_work: usize,
+    /// The states of the lead searches that other searches have replaced.
+    abandoned_states: usize,
 
     known: Knowledge,
     /// `None` if no verdict follows, so that runs need no replay.
@@ -211,6 +213,7 @@ impl<'d, 'c: 'd> Scheduler<'d, 'c> {
             lead_work: 0,
             lead_work_before_task: 0,
             racing_work: 0,
+            abandoned_states: 0,
             known: Knowledge::new(Evidence::open(&problem.program)),
             replays: Some(Replays::default()),
             elsewhere: OtherInstances::default(),
@@ -396,7 +399,10 @@ impl<'d, 'c: 'd> Scheduler<'d, 'c> {
     fn add_result(&mut self, result: JobResult) {
         match result {
             JobResult::Nothing => {}
-            JobResult::Paused(lead) => self.lead = lead,
+            JobResult::Paused(lead) => {
+                self.note_states(lead.progress.states);
+                self.lead = lead;
+            }
             JobResult::Evidence(mut evidence) => {
                 if self.plan.audits_proofs {
                     evidence = audit_proofs(evidence, self.problem, self.budget);
@@ -407,6 +413,14 @@ impl<'d, 'c: 'd> Scheduler<'d, 'c> {
             JobResult::Finished(evidence) => self.end_task(evidence, TaskEnd::Finished),
             JobResult::Dismissed(evidence) => self.end_task(evidence, TaskEnd::Dismissed),
             JobResult::Elsewhere(instances) => self.elsewhere.merge(instances),
+        }
+    }
+
+    /// Takes note of the new count of states for the current task. It only drops if another search
+    /// has replaced the one that the progress line was showing.
+    fn note_states(&mut self, states: usize) {
+        if states < self.lead.progress.states {
+            self.abandoned_states += self.lead.progress.states;
         }
     }
 
@@ -439,6 +453,7 @@ impl<'d, 'c: 'd> Scheduler<'d, 'c> {
             row.last_used = None;
         }
         self.lead_work_before_task = self.lead_work;
+        self.note_states(about_task.statistics.states);
         self.lead = LeadStatus::default();
 
         if let Some(limit) = about_task.bound() {
@@ -474,6 +489,7 @@ impl<'d, 'c: 'd> Scheduler<'d, 'c> {
         let mut known = self.known.into_evidence();
         ensure_no_runtime_error(&known)?;
         known.statistics.search_work = self.summaries.iter().map(|job| job.work as u64).sum();
+        known.statistics.abandoned_states = self.abandoned_states;
         known.limit_models(self.plan.search.max_models);
 
         // Creating the answer replays the divergence, if there is one, which can reveal an error.

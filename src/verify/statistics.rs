@@ -14,6 +14,8 @@ pub struct SearchStatistics {
     /// The number of distinct states of the last search, including the initial state and the
     /// frontier.
     pub states: usize,
+    /// The further states of searches that were given up for a better one.
+    pub abandoned_states: usize,
     /// The number of these states that were not expanded.
     pub frontier: usize,
     /// The number of transitions of the last search, including self-loops.
@@ -84,6 +86,7 @@ impl SearchStatistics {
     /// Adds the statistics of another instance.
     pub fn add(&mut self, other: &SearchStatistics) {
         self.states += other.states;
+        self.abandoned_states += other.abandoned_states;
         self.transitions += other.transitions;
         self.duplicates += other.duplicates;
         self.local_steps += other.local_steps;
