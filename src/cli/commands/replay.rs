@@ -12,7 +12,7 @@ use crate::session::given_runs::{self, GivenRuns, GivenText};
 use crate::session::limits::StepLimitOptions;
 use crate::session::options::{ProgramOptions, collect_errors};
 use dedalus::diagnostic::Diagnostic;
-use dedalus::program::{Program, Property, PropertyKind};
+use dedalus::program::{LocatedFact, Program, Property, PropertyKind};
 use dedalus::schedule::Schedule;
 use dedalus::source::SourceMap;
 use itertools::Itertools;
@@ -226,6 +226,27 @@ impl ReplayAnswer {
         }
     }
 
+    /// Returns the contested fact, if the runs begin with two that really disagree on it.
+    fn contested(&self) -> Option<&LocatedFact> {
+        let [a, b, others @ ..] = &self.runs[..] else { return None };
+        let is_pair = a.fact == b.fact && others.iter().all(|run| run.fact.is_none());
+        let diverges = is_pair && self.all_claims_hold() && has_fact(a) != has_fact(b);
+        if diverges { a.fact.as_ref() } else { None }
+    }
+
+    /// Returns what a row calls a run.
+    fn name_of<'r>(&self, run: &'r ReplayedSchedule) -> &'r str {
+        if self.runs.len() == 1 {
+            "this run"
+        } else if run.fact.is_none() || self.contested().is_none() {
+            &run.claim
+        } else if has_fact(run) {
+            "run A"
+        } else {
+            "run B"
+        }
+    }
+
     /// Returns what each run shows, followed by the claims that failed.
     fn rows(&self) -> Vec<LabeledRow> {
         let program = &self.model.program;
@@ -235,13 +256,14 @@ impl ReplayAnswer {
             if !run.violations.is_empty() && !is_in_trace {
                 rows.push(LabeledRow::new("violated", Text::facts(run.violations.clone())));
             }
-            if !run.reached.is_empty() {
+            if !run.reached.is_empty() && self.runs.len() == 1 {
                 let facts = view::facts(run.reached.clone(), "shows a `reachable` property");
                 rows.push(LabeledRow::new("reached", facts));
             }
             if let Some(lasso) = &run.lasso {
                 let outcome = describe_facts(program, &lasso.ultimate_model(program));
-                let facts = view::facts(outcome, "permanently true at the end of this run");
+                let name = self.name_of(run);
+                let facts = view::facts(outcome, &format!("permanently true at the end of {name}"));
                 rows.push(LabeledRow::new("outcome", facts));
             }
         }
@@ -269,9 +291,7 @@ impl ReplayAnswer {
     /// Returns the trace of one run or two. Two are a divergence if only one has the fact.
     fn subject<'a>(&'a self, runs: &'a [ReplayedSchedule]) -> TraceSubject<'a> {
         let Model { program, sources, .. } = &self.model;
-        let has_fact = |run: &ReplayedSchedule| {
-            run.lasso.as_ref().zip(run.fact.as_ref()).is_some_and(|(lasso, fact)| lasso.holds(fact))
-        };
+
         let runs = Vec::from_iter(runs.iter().sorted_by_key(|run| !has_fact(run)));
         let mut subject = TraceSubject::new(
             program,
@@ -280,11 +300,10 @@ impl ReplayAnswer {
         );
 
         if let [a, b] = runs[..]
-            && self.all_claims_hold()
-            && has_fact(a) != has_fact(b)
+            && let Some(fact) = self.contested()
         {
             for recorded in &mut subject.runs {
-                recorded.fact = a.fact.as_ref();
+                recorded.fact = Some(fact);
             }
             // In an edited file, the runs may first differ in something that does not matter.
             subject.decision = Decision::between(&a.schedule, &b.schedule);
@@ -354,7 +373,11 @@ impl CommandAnswer for ReplayAnswer {
             Some(_) => format!("not {}", run.claim),
             None => run.claim.clone(),
         };
-        let results: Vec<String> = self.runs.iter().map(describe).collect();
+        let mut results: Vec<String> = self.runs.iter().map(describe).collect();
+        if let Some(fact) = self.contested() {
+            let fact = describe_facts(&self.model.program, [fact]).concat();
+            results.splice(..2, [format!("two fair runs that disagree on {fact}")]);
+        }
         let tone = if self.all_claims_hold() { Tone::Good } else { Tone::Bad };
         Headline::new(self.verdict(), tone, listed(&results, MAX_LISTED))
     }
@@ -366,6 +389,11 @@ impl CommandAnswer for ReplayAnswer {
     fn sources(&self) -> Option<&SourceMap> {
         Some(&self.model.sources)
     }
+}
+
+/// Whether a run ends with the fact that its claim is about.
+fn has_fact(run: &ReplayedSchedule) -> bool {
+    run.lasso.as_ref().zip(run.fact.as_ref()).is_some_and(|(lasso, fact)| lasso.holds(fact))
 }
 
 fn run_object(program: &Program, run: &ReplayedSchedule) -> ReplayedRun {
