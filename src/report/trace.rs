@@ -148,7 +148,11 @@ fn reason_lines(trace: &Trace, layout: Layout, style: Style) -> Vec<String> {
                 lines.extend(wrap_item(&prefix, &sentence(reason), style.width));
                 prefix.clone_from(&quote_indent);
             }
-            let verb = if reason.is_refusal && reason.text.is_empty() { "refused by " } else { "" };
+            let verb = match (reason.text.is_empty(), reason.is_refusal) {
+                (true, true) => "refused by ",
+                (true, false) => "uses ",
+                (false, _) => "",
+            };
             for RuleQuote { line, text, .. } in &reason.quoted {
                 lines.extend(wrap_item(&prefix, &format!("{verb}{line}: {text}"), style.width));
             }

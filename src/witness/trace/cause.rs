@@ -471,7 +471,14 @@ impl<'a> CauseSearch<'a> {
         } else {
             String::new()
         };
-        let fires = format!("In {run}, this rule fires{place}");
+        // If the racing events are alike, the other run may well fire the rule on the other event.
+        let [first, second] =
+            [0, 1].map(|side| self.moment(side, self.decision.step).step.triggers.first());
+        let are_alike = first.zip(second).is_some_and(|(a, b)| a != b && a.relation == b.relation);
+        let names_event =
+            are_alike && self.is_racing(here) && here.step.triggers == there.step.triggers;
+        let on = if names_event { clauses.on_triggers(&here.step.triggers) } else { String::new() };
+        let fires = format!("In {run}, this rule fires{place}{on}");
 
         if clauses.is_generated(fact.relation) {
             let shorthand = clauses.quote(literal.span()).text;

@@ -243,8 +243,11 @@ fn shared_steps(runs: &[Run<'_>]) -> usize {
 fn racing_steps(runs: &[Run<'_>], run_index: usize, decision: Option<Decision>) -> Vec<usize> {
     let Some(Decision { kind, step }) = decision else { return Vec::new() };
     let rival = &runs[1 - run_index].steps[step];
-    let catches_up =
-        |next: &Step<'_>| next.triggers.iter().any(|fact| rival.triggers.contains(fact));
+    let has_whole_batch = kind == DecisionKind::Batch
+        && runs[run_index].steps[step].received.len() > rival.received.len();
+    let catches_up = |next: &Step<'_>| {
+        !has_whole_batch && next.triggers.iter().any(|fact| rival.triggers.contains(fact))
+    };
     match kind {
         DecisionKind::Loop => Vec::new(),
         DecisionKind::Order | DecisionKind::Batch

@@ -198,6 +198,8 @@ impl TraceWriter<'_> {
         let mut heading = self.final_heading().to_string();
         if !omitted.is_empty() {
             heading += ", where it differs";
+        } else if !self.claim.conditions.is_empty() {
+            heading += ", in part";
         }
         FinalState { heading, lines }
     }
