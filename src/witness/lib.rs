@@ -13,6 +13,7 @@
 //! | [`trace`] | picks the steps and reasons that a reader needs |
 //! | [`mod@file`] | writes, reads and checks witness files |
 
+mod allowance;
 pub mod decision;
 pub mod file;
 pub mod narrow;

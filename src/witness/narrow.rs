@@ -17,8 +17,8 @@
 
 mod simplify;
 
+use crate::allowance::Allowance;
 use crate::decision::{Decision, DecisionKind};
-
 use crate::shrink::{split_batches, splits};
 use dedalus::program::{LocatedFact, Program};
 use dedalus::schedule::{Schedule, ScheduledStep};
@@ -28,7 +28,6 @@ use semantics::budget::Budget;
 use semantics::divergence::{check_divergence, check_faults};
 use semantics::replay::check_lasso_in;
 use semantics::simulate::Simulator;
-use std::cell::Cell;
 
 /// The number of steps that may be simulated to narrow one divergence.
 const MAX_STEPS: usize = 60_000;
@@ -62,7 +61,7 @@ pub fn narrow(
         original: runs,
         continuation: Continuation::OneByOne,
         budget: Budget { max_transitions, max_states: max_transitions, ..budget.clone() },
-        steps_taken: Cell::new(0),
+        allowance: Allowance::new(MAX_STEPS, budget),
     };
 
     for continuation in [
@@ -145,7 +144,7 @@ struct Narrower<'a> {
     /// How all runs end, so that the ending cannot be what makes two of them differ.
     continuation: Continuation<'a>,
     budget: Budget,
-    steps_taken: Cell<usize>,
+    allowance: Allowance<'a>,
 }
 
 impl Narrower<'_> {
@@ -166,7 +165,9 @@ impl Narrower<'_> {
     fn plain_stem(&self, schedule: &Schedule, side: usize) -> Option<Steps> {
         let stem = self.stem_on_side(&schedule.stem, side)?;
         let mut plain = Schedule { stem, cycle: Vec::new() };
-        split_batches(&mut plain, &mut |split| self.stem_on_side(&split.stem, side).is_some());
+        split_batches(&mut plain, &self.allowance, &mut |split| {
+            self.stem_on_side(&split.stem, side).is_some()
+        });
         self.stem_on_side(&plain.stem, side)
     }
 
@@ -190,14 +191,14 @@ impl Narrower<'_> {
     fn find_batch(&self, stem: &[ScheduledStep]) -> Option<Candidate> {
         stem.iter().enumerate().find_map(|(index, batch)| {
             let fork = |split| Fork::at(stem, index, [vec![batch.clone()], Vec::from(split)]);
-            splits(batch).into_iter().find_map(|split| self.try_fork(fork(split)))
+            self.affordable(splits(batch)).find_map(|split| self.try_fork(fork(split)))
         })
     }
 
     /// Extends the common prefix of two stems until that changes an outcome. The stem on the side
     /// `yielding` adopts the steps of the other wherever it can.
     fn find_swap(&self, mut stems: [Steps; 2], yielding: usize) -> Option<Candidate> {
-        'prefix: for common in 0..self.budget.max_transitions {
+        'prefix: for common in self.affordable(0..self.budget.max_transitions) {
             for side in [yielding, 1 - yielding] {
                 let Some(step) = stems[1 - side].get(common).cloned() else { continue };
                 let mut others = stems[side].clone();
@@ -217,7 +218,7 @@ impl Narrower<'_> {
                     continue 'prefix;
                 }
 
-                for index in rivals {
+                for index in self.affordable(rivals) {
                     let fork = Fork::at(&others, index, both_orders(&step, &others[index]));
                     if let Some(candidate) = self.try_fork(fork) {
                         return Some(candidate);
@@ -246,10 +247,14 @@ impl Narrower<'_> {
         })
     }
 
+    /// Iterates over some attempts until the allowance is spent.
+    fn affordable<I: IntoIterator>(&self, attempts: I) -> impl Iterator<Item = I::Item> {
+        attempts.into_iter().take_while(|_| self.allowance.lasts())
+    }
+
     /// Counts simulated steps, and fails once there have been too many.
     fn spend(&self, steps: usize) -> Option<()> {
-        self.steps_taken.set(self.steps_taken.get() + steps);
-        if self.steps_taken.get() > MAX_STEPS { None } else { self.budget.check().ok() }
+        if self.allowance.spend(steps) { Some(()) } else { None }
     }
 
     /// Returns the fair run with these priorities, if it has the original inputs.

@@ -9,6 +9,7 @@
 //! when it receives `m`. Removing steps turns `b ; a ; a ; b{m, n}` into `a ; b{m, n}`, and
 //! removing deliveries leaves `a ; b{m}`.
 
+use crate::allowance::Allowance;
 use dedalus::program::{LocatedFact, Program, Property, RelationId};
 use dedalus::schedule::{Delivered, Schedule, ScheduledStep};
 use runs::shrink::remove_chunks;
@@ -77,20 +78,17 @@ pub fn shrink_schedule(
         ScheduleClaim::Violation(_) => None,
     };
     let mut simulation = Simulation::memoizing(program, budget);
-    let mut steps_taken = 0;
+    let allowance = &Allowance::new(MAX_STEPS, budget);
     let mut shows_claim = |candidate: &Schedule| {
-        for step in candidate.steps() {
-            steps_taken += 1 + step.waiting_loops.iter().flatten().count();
-        }
-        steps_taken <= MAX_STEPS
-            && budget.check().is_ok()
+        let lengths = candidate.steps().map(|step| 1 + step.waiting_loops.iter().flatten().count());
+        allowance.spend(lengths.sum())
             && required_inputs.as_ref().is_none_or(|inputs| *inputs == candidate.inputs(program))
             && claim.is_shown_by(&mut simulation, candidate)
     };
 
     let mut best = schedule.clone();
     if shows_claim(&best) {
-        shrink_while(&mut best, &mut shows_claim);
+        shrink_while(&mut best, allowance, &mut shows_claim);
     }
     best
 }
@@ -99,8 +97,12 @@ pub fn shrink_schedule(
 type Acceptance<'a> = &'a mut dyn FnMut(&Schedule) -> bool;
 
 /// Removes steps and deliveries for as long as the result is accepted.
-pub(crate) fn shrink_while(best: &mut Schedule, accepts: Acceptance<'_>) {
-    let mut shrinker = Shrinker { accepts };
+pub(crate) fn shrink_while(
+    best: &mut Schedule,
+    allowance: &Allowance<'_>,
+    accepts: Acceptance<'_>,
+) {
+    let mut shrinker = Shrinker { allowance, accepts };
     loop {
         let previous = best.clone();
         shrinker.run_pass(best);
@@ -111,16 +113,20 @@ pub(crate) fn shrink_while(best: &mut Schedule, accepts: Acceptance<'_>) {
 }
 
 /// Gives the messages of batches their own steps, wherever the result is accepted.
-pub(crate) fn split_batches(best: &mut Schedule, accepts: Acceptance<'_>) {
+pub(crate) fn split_batches(
+    best: &mut Schedule,
+    allowance: &Allowance<'_>,
+    accepts: Acceptance<'_>,
+) {
     for segment in [Segment::Stem, Segment::Cycle] {
         let mut index = 0;
-        while let Some(step) = segment.steps_in(best).get(index) {
-            let mut candidates = splits(step).into_iter().map(|split| {
+        while let Some(step) = &segment.steps_in(best).get(index).cloned() {
+            let accepted = splits(step).take_while(|_| allowance.lasts()).find_map(|split| {
                 let mut candidate = best.clone();
                 segment.steps_in(&mut candidate).splice(index..=index, split);
-                candidate
+                if accepts(&candidate) { Some(candidate) } else { None }
             });
-            match candidates.find(|candidate| accepts(candidate)) {
+            match accepted {
                 Some(candidate) => *best = candidate,
                 None => index += 1,
             }
@@ -129,20 +135,15 @@ pub(crate) fn split_batches(best: &mut Schedule, accepts: Acceptance<'_>) {
 }
 
 /// Returns all ways to take one message out of a batch, and deliver it just before or after.
-pub(crate) fn splits(step: &ScheduledStep) -> Vec<[ScheduledStep; 2]> {
-    if !step.is_batch() {
-        return Vec::new();
-    }
-
-    let mut splits = Vec::new();
-    for (index, message) in step.deliver.iter().enumerate() {
+pub(crate) fn splits(step: &ScheduledStep) -> impl Iterator<Item = [ScheduledStep; 2]> {
+    let batch = if step.is_batch() { &step.deliver[..] } else { &[] };
+    batch.iter().enumerate().flat_map(|(index, message)| {
         let single = ScheduledStep::new(step.node, [Delivered { copies: 1, ..message.clone() }]);
         let mut rest = step.clone();
         rest.deliver[index].copies -= 1;
         rest.deliver.retain(|delivered| delivered.copies > 0);
-        splits.extend([[single.clone(), rest.clone()], [rest, single]]);
-    }
-    splits
+        [[single.clone(), rest.clone()], [rest, single]]
+    })
 }
 
 /// One of the lists of steps in a schedule.
@@ -169,6 +170,7 @@ impl Segment {
 }
 
 struct Shrinker<'a> {
+    allowance: &'a Allowance<'a>,
     accepts: Acceptance<'a>,
 }
 
@@ -195,7 +197,7 @@ impl Shrinker<'_> {
             if (self.accepts)(&candidate) {
                 *best = candidate;
             }
-            segment.steps_in(best).len()
+            if self.allowance.lasts() { segment.steps_in(best).len() } else { 0 }
         });
     }
 
@@ -203,6 +205,10 @@ impl Shrinker<'_> {
     fn remove_deliveries(&mut self, best: &mut Schedule, segment: Segment) {
         for step in (0..segment.steps_in(best).len()).rev() {
             for index in (0..segment.steps_in(best)[step].deliver.len()).rev() {
+                if !self.allowance.lasts() {
+                    return;
+                }
+
                 let mut without_delivery = best.clone();
                 let removed = segment.steps_in(&mut without_delivery)[step].deliver.remove(index);
                 if (self.accepts)(&without_delivery) {

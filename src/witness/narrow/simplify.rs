@@ -37,14 +37,16 @@ impl Narrower<'_> {
             let forks = (decision.step + 2..stem.len())
                 .rev()
                 .flat_map(|index| swaps_with_next(&stem, index));
-            forks.filter_map(|fork| self.try_fork(fork)).find(|later| later.rank <= Rank::TwoEvents)
+            self.affordable(forks)
+                .filter_map(|fork| self.try_fork(fork))
+                .find(|later| later.rank <= Rank::TwoEvents)
         })
     }
 
     /// Moves steps from the suffix to the prefix, where a trace shows them only once.
     fn postpone_decision(&self, best: &mut Candidate) {
         let mut index = 0;
-        while index < best.fork.suffix.len() {
+        while index < best.fork.suffix.len() && self.allowance.lasts() {
             let mut fork = best.fork.clone();
             fork.prefix.push(fork.suffix.remove(index));
             match self.try_fork(fork) {
@@ -59,7 +61,7 @@ impl Narrower<'_> {
     /// plainest with the one that overtakes its own data.
     fn exchange_rival(&self, best: &mut Candidate) {
         let original = best.fork.clone();
-        for (index, earlier) in original.prefix.iter().enumerate().rev() {
+        for (index, earlier) in self.affordable(original.prefix.iter().enumerate().rev()) {
             for branch in &original.branches {
                 let [kept, replaced] = &branch[..] else { continue };
                 if earlier.node != kept.node || best.rank == Rank::Overtaking {
@@ -107,11 +109,11 @@ impl Narrower<'_> {
             {
                 *best = shorter;
             }
-            best.fork.prefix.len()
+            if self.allowance.lasts() { best.fork.prefix.len() } else { 0 }
         });
 
         let mut prefix = Schedule { stem: best.fork.prefix.clone(), cycle: Vec::new() };
-        split_batches(&mut prefix, &mut |split| {
+        split_batches(&mut prefix, &self.allowance, &mut |split| {
             let fork = Fork { prefix: split.stem.clone(), ..best.fork.clone() };
             let Some(plainer) = self.try_fork(fork) else { return false };
             *best = plainer;
@@ -124,7 +126,9 @@ impl Narrower<'_> {
         let Schedule { stem: mut start, cycle } = narrowed.runs[side].schedule();
         // The event that loses the race stays, even if the loop would deliver it too.
         let choice = narrowed.decision.step;
-        let is_loser = |step: &ScheduledStep| step.node == start[choice].node && !is_idle(step);
+        let is_loser = |step: &ScheduledStep| {
+            step.node == start[choice].node && !is_idle(step) && !step.is_batch()
+        };
         let has_loser = !start[choice].is_batch() && start.get(choice + 1).is_some_and(is_loser);
         let kept = if has_loser { 2 } else { 1 };
         let mut ending = Schedule { stem: start.split_off(choice + kept), cycle };
@@ -140,8 +144,8 @@ impl Narrower<'_> {
             }
             still_diverges
         };
-        shrink_while(&mut ending, &mut try_ending);
-        split_batches(&mut ending, &mut try_ending);
+        shrink_while(&mut ending, &self.allowance, &mut try_ending);
+        split_batches(&mut ending, &self.allowance, &mut try_ending);
     }
 }
 
