@@ -9,8 +9,8 @@
 //! For example, `freed(X) :- sealed(), object(X), notin live(X)` fires only in the run in which the
 //! seal comes first. Both runs derive `live(X)` in the end, so this rule is the cause.
 //!
-//! If the blame does not get back to the racing steps, a rule that fires differently in them is a
-//! better answer ([`forward`]).
+//! If the blame does not get back to the racing steps, a rule that fires differently in them and
+//! feeds the blamed rule is a better answer ([`forward`]).
 //!
 //! A *moment* is a step of one of the runs, and its *counterpart* is the step of the same node in
 //! the other run with which it is compared.
@@ -72,7 +72,8 @@ pub(super) fn find<'a>(
     if cause.as_ref().is_some_and(is_racing) {
         return cause;
     }
-    search.first_difference(contested).or(cause)
+    let affected = cause.as_ref().map_or(contested.relation, |cause| cause.clause.target);
+    search.first_difference(affected).or(cause)
 }
 
 #[derive(Clone, Copy)]

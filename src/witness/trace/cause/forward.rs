@@ -1,19 +1,19 @@
 //! Looks for the cause right at the decision: the first rule that fires differently there, among
-//! those on which the contested fact can depend.
+//! those on which an affected relation can depend.
 
 use super::{Cause, CauseSearch, Moment};
 use crate::decision::DecisionKind;
 use crate::trace::clauses::Action;
 use crate::trace::facts::Relations;
 use dedalus::graph::reachable;
-use dedalus::program::Fact;
+use dedalus::program::RelationId;
 
 const EFFECTS: [Action; 3] = [Action::Write, Action::Derive, Action::Send];
 
 impl<'a> CauseSearch<'a> {
-    pub(super) fn first_difference(&mut self, contested: &Fact) -> Option<Cause<'a>> {
+    pub(super) fn first_difference(&mut self, affected: RelationId) -> Option<Cause<'a>> {
         let clauses = self.clauses;
-        let relevant: Relations = reachable([contested.relation], |relation| {
+        let relevant: Relations = reachable([affected], |relation| {
             let rules =
                 clauses.with_head(relation).chain(&clauses.offers).chain(&clauses.cancellations);
             rules.filter(move |rule| rule.target == relation).flat_map(|rule| rule.reads())
