@@ -185,9 +185,13 @@ impl<'a> TraceSubject<'a> {
         let mut explanation = explanation::Explanation::new(&clauses, &runs, self.in_depth);
         let claim = claim::Claim::formulate(&mut explanation);
         // A fault leaves no doubt about what it destroys, but about why that matters.
-        let is_fault = self.decision.is_some_and(|decision| decision.kind == DecisionKind::Fault);
+        let destroys = self.decision.is_some_and(|Decision { kind, step }| {
+            let duplicates =
+                runs.iter().any(|run| run.steps[step].duplicated_messages().next().is_some());
+            kind == DecisionKind::Fault && !duplicates
+        });
         match &cause {
-            Some(cause) if !self.in_depth && !is_fault => {
+            Some(cause) if !self.in_depth && !destroys => {
                 reasons::explain_cause(&mut explanation, cause)
             }
             _ => reasons::explain(&mut explanation, &claim),

@@ -22,19 +22,25 @@ impl Decision {
             DecisionKind::Order => order_question(program, a, b),
             DecisionKind::Batch => format!("whether messages reach {node} in the same step"),
             DecisionKind::Loop => "which steps repeat forever".to_string(),
-            DecisionKind::Fault => match extra_fault(a, b).or(extra_fault(b, a)) {
-                Some(Fault::Omission(to, _)) => {
-                    format!("whether a message from {node} to {} is lost", program.show_node(*to))
-                }
-                Some(Fault::Duplication(to, _)) => format!(
-                    "whether a message from {node} to {} is duplicated",
-                    program.show_node(*to)
-                ),
-                Some(Fault::Restart) => format!("whether {node} restarts"),
-                Some(Fault::Crash(_)) => format!("whether {node} crashes"),
-                None => format!("a fault at {node}"),
-            },
+            DecisionKind::Fault => {
+                let has_faults =
+                    |run: &&[StepRecord]| run.iter().any(|step| !step.faults.is_empty());
+                let further = if runs.iter().all(has_faults) { "one more fault: " } else { "" };
+                format!("{further}{}", fault_question(program, a, b))
+            }
         }
+    }
+}
+
+fn fault_question(program: &Program, a: &StepRecord, b: &StepRecord) -> String {
+    let node = program.show_node(a.node);
+    let message = |to| format!("a message from {node} to {}", program.show_node(to));
+    match extra_fault(a, b).or(extra_fault(b, a)) {
+        Some(Fault::Omission(to, _)) => format!("whether {} is lost", message(*to)),
+        Some(Fault::Duplication(to, _)) => format!("whether {} is duplicated", message(*to)),
+        Some(Fault::Restart) => format!("whether {node} restarts"),
+        Some(Fault::Crash(_)) => format!("whether {node} crashes"),
+        None => format!("a fault at {node}"),
     }
 }
 
@@ -100,7 +106,7 @@ fn choice(clauses: &Clauses<'_>, run: &Run<'_>, other: &Run<'_>, decision: Decis
             format!("{handled} first, with its fault")
         }
         DecisionKind::Order | DecisionKind::Batch => format!("{handled} first"),
-        DecisionKind::Fault => fault(clauses, step, rival),
+        DecisionKind::Fault => fault(clauses, run, step, rival),
         DecisionKind::Loop => {
             let node = run.recorded.fact.map(|fact| fact.node);
             let steps =
@@ -126,7 +132,7 @@ fn events(clauses: &Clauses<'_>, run: &Run<'_>, step: &Step<'_>) -> String {
 }
 
 /// Says which fault a step has beyond those of its rival.
-fn fault(clauses: &Clauses<'_>, step: &Step<'_>, rival: &Step<'_>) -> String {
+fn fault(clauses: &Clauses<'_>, run: &Run<'_>, step: &Step<'_>, rival: &Step<'_>) -> String {
     let affected = step.sent.iter().filter(|sent| !rival.sent.contains(sent));
     let messages = distinct(affected.map(|sent| clauses.show_fact(&sent.message)));
     let verb = if messages.len() == 1 { "is" } else { "are" };
@@ -137,6 +143,7 @@ fn fault(clauses: &Clauses<'_>, step: &Step<'_>, rival: &Step<'_>) -> String {
         (triggers, _) => format!("its step{}", clauses.on_triggers(triggers)),
     };
     match extra_fault(step.record, rival.record) {
+        None if run.steps.iter().any(Step::has_fault) => "not that fault".to_string(),
         None => match extra_fault(rival.record, step.record) {
             Some(Fault::Omission(..)) => "no loss",
             Some(Fault::Duplication(..)) => "no duplicate",

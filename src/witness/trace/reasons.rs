@@ -165,11 +165,18 @@ pub(super) fn explain(explanation: &mut Explanation<'_>, claim: &Claim) {
             search.ask_about_conditions(claim, &|topic| explanation.topics[topic].run == run_index);
             search.answer_questions();
         }
-        search.note_anomalies(first_topic);
+        // Faults that both runs have do not explain the one that is spared a further fault.
+        if runs.iter().all(|other| fault_count(other) <= fault_count(run)) {
+            search.note_anomalies(first_topic);
+        }
         search.answer_questions();
 
         search.cite(explanation, run_index);
     }
+}
+
+fn fault_count(run: &Run<'_>) -> usize {
+    run.steps.iter().map(|step| step.record.faults.len()).sum()
 }
 
 /// Adds the reasons why the rule that decides between two runs fires.
