@@ -199,9 +199,16 @@ impl<'f> Family<'f> {
         self.update_failing(&answer, text);
         self.stops_early = self.can_stop_after(&answer);
 
+        let shows_only_lemmas = |best: &ProblemAnswer| {
+            best.violations.first().is_some_and(|run| run.property.is_lemma())
+        };
         let is_best_refutation = match &self.refutation {
             None => verdict.is_negative(),
-            Some((best, _)) => best.verdict == Verdict::Diffluent && verdict == Verdict::Violated,
+            Some((best, _)) if best.verdict == Verdict::Diffluent => verdict == Verdict::Violated,
+            Some((best, _)) => {
+                shows_only_lemmas(best)
+                    && answer.violations.iter().any(|run| !run.property.is_lemma())
+            }
         };
         if is_best_refutation {
             self.refutation = Some((answer, RefutingCase { text: text.to_string(), read }));
