@@ -198,10 +198,18 @@ impl TraceWriter<'_> {
         let mut heading = self.final_heading().to_string();
         if !omitted.is_empty() {
             heading += ", where it differs";
-        } else if !self.claim.conditions.is_empty() {
+        } else if self.ends_with_more_than(&relations) {
             heading += ", in part";
         }
         FinalState { heading, lines }
+    }
+
+    /// Whether the nodes end up storing facts of other relations too.
+    fn ends_with_more_than(&self, relations: &[RelationId]) -> bool {
+        let clauses = self.clauses;
+        let mut present = self.runs[0].final_facts.iter().map(|fact| fact.relation);
+        present
+            .any(|id| clauses.is_stored(id) && !clauses.is_observer(id) && !relations.contains(&id))
     }
 
     /// Returns the watched relations with final facts that no condition states. For two runs, the
