@@ -172,3 +172,36 @@ fn withdraw_proofs(evidence: Evidence) -> Evidence {
     }
     Evidence { findings, statistics, ..Evidence::default() }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{Plan, decide};
+    use std::time::Instant;
+    use support::load::Source;
+
+    #[test]
+    fn a_decision_outlasts_the_budget() {
+        let (program, analysis) = Source::text(
+            "nodes a; serial; keep first; output first; go(#a, 1)@1; go(#a, 2)@1;
+            m(#a, X)@async :- go(X); first(X)@next :- m(X), notin first(_);",
+        )
+        .analyzed();
+        let ample = Budget::default();
+        let spent = Budget { deadline: Some(Instant::now()), ..Budget::default() };
+        let problem = Problem::new(&program, &analysis);
+        let answer = decide(&problem, Plan::CHECK, &ample, &mut |_| {}).expect("no runtime error");
+        let found = answer.known.outcome.counterexample().expect("a divergence");
+
+        let has_decision = |replays: &mut Replays, budget| {
+            replays
+                .confirm_divergence(found, &program, budget)
+                .is_ok_and(|runs| runs.decision.is_some())
+        };
+        assert!(!has_decision(&mut Replays::default(), &spent));
+
+        let mut replays = Replays::default();
+        assert!(has_decision(&mut replays, &ample));
+        assert!(has_decision(&mut replays, &spent));
+    }
+}

@@ -224,3 +224,25 @@ impl Shrinker<'_> {
         }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn no_candidate_follows_the_end_of_the_allowance() {
+        let program = support::load::program("nodes a; go(#a)@1; m(#a)@async :- go();");
+        let mut schedule =
+            dedalus::schedule::parse_prefix(&program, &["a{m(#a)}"; 100].join(" ; "));
+        let budget = Budget::default();
+        let allowance = Allowance::new(3, &budget);
+
+        let mut candidates = 0;
+        shrink_while(&mut schedule, &allowance, &mut |_| {
+            allowance.spend(1);
+            candidates += 1;
+            false
+        });
+        assert_eq!(candidates, 3);
+    }
+}

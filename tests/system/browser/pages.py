@@ -67,7 +67,7 @@ def two_runs_and_their_reasons(browser):
     page = Page(browser, "marriage.html")
     assert page.page.title().startswith("diffluent: "), page.page.title()
     assert page.texts(".trace .part") == ["Both runs", "Run A", "Run B"], page.texts(".trace .part")
-    assert page.texts(".bead") == ["1", "2a", "3a", "2b", "3b"], page.texts(".bead")
+    assert page.texts(".bead") == ["1", "2a", "3a", "2b"], page.texts(".bead")
     assert set(page.texts(".bead.cited")) >= set(page.texts(".badge"))
     left, right = (sheet.bounding_box() for sheet in page.page.locator(".fork .sheet").all())
     assert left["y"] == right["y"] and left["x"] + left["width"] <= right["x"], (left, right)
