@@ -233,7 +233,7 @@ mod tests {
     fn no_candidate_follows_the_end_of_the_allowance() {
         let program = support::load::program("nodes a; go(#a)@1; m(#a)@async :- go();");
         let mut schedule =
-            dedalus::schedule::parse_prefix(&program, &["a{m(#a)}"; 100].join(" ; "));
+            dedalus::schedule::parse::parse_prefix(&program, &["a{m(#a)}"; 100].join(" ; "));
         let budget = Budget::default();
         let allowance = Allowance::new(3, &budget);
 
