@@ -365,7 +365,15 @@ impl<'a> CauseSearch<'a> {
             let shares_trigger =
                 here.step.triggers.iter().any(|fact| there.step.triggers.contains(fact));
             let lacks_premise = differences.iter().any(|found| found.literal.is_positive());
-            (!fires_too, lacks_trigger, lacks_premise, !shares_trigger, differences.len())
+            let is_silent = !self.clauses.fires(there.scope(), derivation.clause);
+            (
+                !fires_too,
+                lacks_trigger,
+                lacks_premise,
+                !shares_trigger,
+                differences.len(),
+                is_silent,
+            )
         })?;
 
         // Other premises do not matter if they lead to the same effect.

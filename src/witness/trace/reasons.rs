@@ -246,7 +246,9 @@ impl<'a> Search<'a> {
                 && let Entry::Vacant(row) = explanation.refusals.entry((run_index, step))
             {
                 row.insert(refusal.clone());
-                citation.is_refusal = true;
+                // A write with another value than the wanted one is no refusal.
+                citation.is_refusal = refusal.clause.action != Action::Write
+                    || !self.clauses.fires(self.run.scope(step), refusal.clause);
                 citation.is_in_row = true;
             }
             explanation.citations.push(citation);

@@ -70,6 +70,12 @@ impl Clauses<'_> {
         })
     }
 
+    /// Whether a clause fires at all, whatever its head then is.
+    pub(super) fn fires(&self, scope: Scope<'_>, clause: &Clause) -> bool {
+        let start = clause.unify_head(&self.wildcard(clause.target, None), scope.node);
+        start.is_some_and(|start| self.solve(clause, start, scope.facts).is_ok())
+    }
+
     /// Searches a clause and the helpers for its missing events, breadth first.
     fn refusals_of<'c>(
         &'c self,
