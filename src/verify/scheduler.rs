@@ -269,7 +269,9 @@ impl<'d, 'c: 'd> Scheduler<'d, 'c> {
         if row.is_lead() {
             work = work.saturating_sub(self.lead_work);
         }
-        if self.reason_to_stop().is_some() {
+        // After a false lemma, work only goes on to find a better counterexample.
+        let is_refuted = self.plan.until.stops_at_violation() && self.known.has_violation();
+        if self.reason_to_stop().is_some() || (is_refuted && row.kind.method == JobMethod::Proof) {
             return None;
         }
 
