@@ -6,7 +6,6 @@
 mod replay;
 mod verdict;
 
-use crate::confirm::Replays;
 use crate::knowledge::{Evidence, HoldsBy, Knowledge, KnownStatus, StopReason};
 use crate::problem::{Goal, Goals, InputDomain, Problem};
 use crate::restriction::{self, Restriction};
@@ -102,30 +101,15 @@ impl GoalStatus<'_> {
 }
 
 impl ProblemAnswer {
-    /// Replays the divergence of `known` (two runs with different outcomes), if it has one, and
-    /// derives the verdict. `replays` must already have the runs of `known` for its properties.
+    /// Derives the verdict from `known`, given the replays of its divergence and its violations.
     pub(crate) fn new(
         problem: &Problem<'_>,
         mut known: Evidence,
-        replays: &mut Replays,
+        mut witness: Option<ReplayedDivergence>,
+        mut violations: Vec<ReplayedViolation>,
         budget: &Budget,
     ) -> ProblemAnswer {
         let program = &*problem.program;
-        let mut witness = None;
-        if problem.goals.outcome
-            && let Some(divergence) = known.outcome.counterexample()
-        {
-            match replays.confirm_divergence(divergence, program, budget) {
-                Ok(replayed) => witness = Some(replayed),
-                Err(reason) => {
-                    info!(%reason, "discarding a divergence whose replay did not finish");
-                    known.outcome = KnownStatus::Open;
-                    known.stop_reason = Some(reason);
-                }
-            }
-        }
-
-        let mut violations = replays.violations.clone();
         if program.broken_law().is_some() {
             info!("discarding all evidence: a program that breaks a lattice law has no meaning");
             known = Evidence {
@@ -142,9 +126,6 @@ impl ProblemAnswer {
                 program.properties.iter().position(|property| *property == violation.property);
             (violation.property.is_lemma(), position)
         });
-        let mut examples = replays.examples.clone();
-        examples.sort_by_key(|example| example.property.span);
-
         let Judgment { verdict, scope, basis } = judge(problem, &known, budget);
         ProblemAnswer {
             verdict,
@@ -155,7 +136,7 @@ impl ProblemAnswer {
             known: Knowledge::new(known),
             witness,
             violations,
-            examples,
+            examples: Vec::new(),
             failing_cases: Vec::new(),
             jobs: Vec::new(),
         }

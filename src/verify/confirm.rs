@@ -4,7 +4,9 @@
 //! A divergence (two runs with different outcomes) is replayed later, when the answer is created,
 //! because only the shortest is shown.
 
-use crate::answer::{ReplayedDivergence, ReplayedViolation, replay_divergence, replay_violation};
+use crate::answer::{
+    ProblemAnswer, ReplayedDivergence, ReplayedViolation, replay_divergence, replay_violation,
+};
 use crate::knowledge::{DivergentRuns, Evidence, KnownStatus, StopReason};
 use crate::problem::{Goals, Problem};
 use dedalus::program::{Program, PropertyKind};
@@ -15,20 +17,46 @@ use tracing::{debug, info};
 /// The replayed runs so far, at most one counterexample for each goal.
 #[derive(Debug, Default)]
 pub(crate) struct Replays {
-    pub violations: Vec<ReplayedViolation>,
+    violations: Vec<ReplayedViolation>,
     /// The runs that show `reachable` properties.
-    pub examples: Vec<ReplayedViolation>,
+    examples: Vec<ReplayedViolation>,
     /// The latest divergence, as it was found and as it is shown.
     divergence: Option<(DivergentRuns, ReplayedDivergence)>,
 }
 
 impl Replays {
+    /// Returns the answer for `known`, whose runs for properties must have been confirmed. This
+    /// replays its divergence, if it has one.
+    pub(crate) fn answer(
+        &mut self,
+        problem: &Problem<'_>,
+        mut known: Evidence,
+        budget: &Budget,
+    ) -> ProblemAnswer {
+        let mut witness = None;
+        if problem.goals.outcome
+            && let Some(divergence) = known.outcome.counterexample()
+        {
+            match self.confirm_divergence(divergence, &problem.program, budget) {
+                Ok(replayed) => witness = Some(replayed),
+                Err(reason) => {
+                    info!(%reason, "discarding a divergence whose replay did not finish");
+                    known.outcome = KnownStatus::Open;
+                    known.stop_reason = Some(reason);
+                }
+            }
+        }
+
+        let mut answer =
+            ProblemAnswer::new(problem, known, witness, self.violations.clone(), budget);
+        answer.examples.clone_from(&self.examples);
+        answer.examples.sort_by_key(|example| example.property.span);
+        answer
+    }
+
     /// Replays and narrows a divergence, unless an interim answer has done so. Once the budget is
     /// spent, an earlier divergence takes its place, because there was time to narrow that one.
-    ///
-    /// # Errors
-    /// Returns the limit or the runtime error that ended the replay.
-    pub(crate) fn confirm_divergence(
+    fn confirm_divergence(
         &mut self,
         found: &DivergentRuns,
         program: &Program,

@@ -7,7 +7,6 @@
 //! first one with a divergence.
 
 use crate::answer::{Basis, GoalStatus, ProblemAnswer, RuntimeFailure, Verdict};
-use crate::confirm::Replays;
 use crate::knowledge::{ErrorFree, Evidence, Knowledge, KnownStatus, StopReason};
 pub use crate::other_instances::RefutingCase;
 use crate::parallel::{RemoteWorkers, UnitUpdate, UnitWatcher};
@@ -308,7 +307,7 @@ impl<'f> Family<'f> {
                 Goal::Property(index) => known.properties[index] = KnownStatus::EXPLORED,
             }
         }
-        ProblemAnswer::new(self.problem, known, &mut Replays::default(), self.budget)
+        ProblemAnswer::new(self.problem, known, None, Vec::new(), self.budget)
     }
 }
 

@@ -495,8 +495,7 @@ impl<'d, 'c: 'd> Scheduler<'d, 'c> {
         known.limit_models(self.plan.search.max_models);
 
         // Creating the answer replays the divergence, if there is one, which can reveal an error.
-        let mut replays = self.replays.unwrap_or_default();
-        let answer = ProblemAnswer::new(self.problem, known, &mut replays, self.budget);
+        let answer = self.replays.unwrap_or_default().answer(self.problem, known, self.budget);
         ensure_no_runtime_error(&answer.known)?;
         debug!(verdict = answer.verdict.name(), basis = %answer.basis, "all jobs have ended");
         Ok((ProblemAnswer { jobs: self.summaries, ..answer }, self.elsewhere))
@@ -512,7 +511,7 @@ fn interim_answer(
 ) -> ProblemAnswer {
     let mut known = known.clone();
     known.record_stop(StopReason::Dismissed);
-    ProblemAnswer::new(problem, known, replays, budget)
+    replays.answer(problem, known, budget)
 }
 
 fn ensure_no_runtime_error(known: &Evidence) -> Result<(), Box<RuntimeFailure>> {
