@@ -89,8 +89,9 @@ fn takes_choices(program: &Program, decision: &DecisionObject, a: &Schedule, b: 
     choices.into_iter().all(|(step, rival, text)| match decision.kind {
         DecisionKind::Fault => {
             let extra_faults = step.faults.iter().filter(|fault| !rival.faults.contains(fault));
+            let is_spared = text.starts_with("no ") || text == "not that fault";
             step.clone().with_faults(rival.faults.clone()) == *rival
-                && extra_faults.count() == usize::from(!text.starts_with("no "))
+                && extra_faults.count() == usize::from(!is_spared)
         }
         DecisionKind::Batch => {
             names_events(program, text, step) && (step.is_batch() || !text.ends_with("together"))
