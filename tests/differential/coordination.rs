@@ -371,12 +371,12 @@ fn mistakes_in_the_rewrite_are_detected() {
     for (name, how, from, to) in [
         // A sender tells all nodes that it is done before its messages are acknowledged.
         ("papers/gc-freed.ded", SealMethod::Acknowledgements, ", notin refers_waiting(#L)", ""),
-        // The walk through all nodes can start at any node, so it can skip some.
+        // A node waits for some sender instead of all.
         (
             "papers/gc-freed.ded",
             SealMethod::Counts,
-            "refers_upto(X) :- first_node(X), refers_whole(X);",
-            "refers_upto(X) :- refers_whole(X);",
+            "forall (everyone(X) => refers_whole(X))",
+            "refers_whole(_)",
         ),
         // A rule does not wait.
         (

@@ -5,7 +5,7 @@
 //! `L` is the sender, `N` the addressee, and `F` the smallest node.
 
 use crate::coordinate::rewrite::channels::{Awaits, ChannelGraph};
-use crate::coordinate::rewrite::writer::{CoordinationWriter, NodeOrder, column_variables};
+use crate::coordinate::rewrite::writer::{CoordinationWriter, column_variables};
 use dedalus::program::{Program, Relation, RelationId, Spelling};
 use dedalus::syntax::ast::{self, Ast, Declaration, ItemKind};
 use itertools::Itertools;
@@ -199,9 +199,8 @@ impl<'p> RewriteContext<'p> {
         writer.rule(&format!("{waiting}(#L) :- {to}(#L, N{xs}), notin {ack}(#L, N{xs})"));
     }
 
-    /// Writes the rules by which a channel is `complete` at a node once `sender_done(X)` holds
-    /// there for every node `X`. They walk through the nodes in order, which needs no negation of
-    /// `sender_done`. `here` is the variable for the location.
+    /// Writes the rule by which a channel is `complete` at a node once `sender_done(X)` holds there
+    /// for every node `X`. `here` is the variable for the location.
     pub(super) fn write_completion(
         &self,
         channel: usize,
@@ -209,16 +208,15 @@ impl<'p> RewriteContext<'p> {
         here: &str,
         writer: &mut CoordinationWriter<'_>,
     ) {
-        let NodeOrder { first, following, last } = writer.node_order();
-        let [upto, complete] = self.names(channel, ["upto", "complete"]);
+        let everyone = writer.everyone();
+        let complete = self.name(channel, "complete");
 
-        writer
-            .rule(&format!("{upto}(#{here}, X) :- {first}(#{here}, X), {sender_done}(#{here}, X)"));
-        writer.rule(&format!(
-            "{upto}(#{here}, Y) :- \
-             {upto}(#{here}, X), {following}(#{here}, X, Y), {sender_done}(#{here}, Y)"
-        ));
-        writer.rule(&format!("{complete}(#{here}) :- {upto}(#{here}, X), {last}(#{here}, X)"));
+        let mut body = format!("forall ({everyone}(#{here}, X) => {sender_done}(#{here}, X))");
+        // As an input, `everyone` can be empty, and then the `forall` would hold from the start.
+        if !writer.has_builtin_node() {
+            body = format!("{everyone}(#{here}, _), {body}");
+        }
+        writer.rule(&format!("{complete}(#{here}) :- {body}"));
     }
 
     /// Writes the facts that say when the events of each node are over. Such a fact is an event

@@ -213,7 +213,7 @@ impl QueueRules<'_, '_> {
     /// Sends the log of one channel to the sequencer, and announces its size.
     fn write_handover(&self, channel: usize, writer: &mut CoordinationWriter<'_>) {
         let context = self.context;
-        let first = writer.node_order().first;
+        let first = writer.first_node();
         let everyone = writer.everyone();
         let name = &context.relation(channel).name;
         let xs = context.columns(channel);

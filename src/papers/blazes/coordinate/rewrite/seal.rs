@@ -14,8 +14,7 @@
 //!
 //! - *Acknowledgements*, the published way. Addressees acknowledge each message. A sender tells all
 //!   nodes when the relations that the async rule reads are complete at the sender, and no
-//!   acknowledgement is missing. A node has all messages when all nodes have told it so. To check
-//!   this, it walks through all nodes in the order `<`.
+//!   acknowledgement is missing. A node has all messages when all nodes have told it so.
 //! - *Counts*. When those relations are complete, a sender tells each node how many messages it has
 //!   for it. A node has all messages when it has received this number from each sender. This needs
 //!   no acknowledgements, and one round instead of three.
@@ -45,6 +44,7 @@
 //! need no seals. Messages carry their sender. A vote compares the numbers of received messages,
 //! not rounds without news. The paper resends everything forever, which we do only if messages can
 //! be lost ([`resends`]). Copies change nothing, because addressees persist all that they get.
+//! "All nodes" is a `forall` instead of a walk along `<` (semantics §6, item 11).
 
 use crate::coordinate::rewrite::channels::{Awaits, ChannelGraph, given_as_events};
 use crate::coordinate::rewrite::context::RewriteContext;

@@ -36,7 +36,7 @@
 use crate::coordinate::rewrite::channels::ChannelGroup;
 use crate::coordinate::rewrite::context::RewriteContext;
 use crate::coordinate::rewrite::seal::resends;
-use crate::coordinate::rewrite::writer::{CoordinationWriter, NodeOrder};
+use crate::coordinate::rewrite::writer::CoordinationWriter;
 use itertools::Itertools;
 
 /// Writes the rules for the vote of one group. Its relations are named after its first channel.
@@ -112,7 +112,7 @@ fn write_received(
 /// Writes the questions and answers. `T` is the number of a question, `K` an answer, and `S` a sum.
 fn write_rounds(context: &RewriteContext<'_>, channel: usize, writer: &mut CoordinationWriter<'_>) {
     let everyone = writer.everyone();
-    let NodeOrder { first, following, last } = writer.node_order();
+    let first = writer.first_node();
 
     // The leader asks the first question.
     let [ask, begun] = context.names(channel, ["ask", "begun"]);
@@ -122,24 +122,23 @@ fn write_rounds(context: &RewriteContext<'_>, channel: usize, writer: &mut Coord
 
     write_answers(context, channel, writer);
 
-    // The leader adds up the answers in the order of the nodes.
+    // The leader adds up the answers once it has them all.
     let [answer, tally] = context.names(channel, ["answer", "tally"]);
-    writer.rule(&format!("{tally}(#F, T, X, K) :- {first}(#F, X), {answer}(#F, T, X, K)"));
     writer.rule(&format!(
-        "{tally}(#F, T, Y, S + K) :- \
-         {tally}(#F, T, X, S), {following}(#F, X, Y), {answer}(#F, T, Y, K)"
+        "{tally}(#F, T, sum<K; X>) :- \
+         {answer}(#F, T, X, K), forall ({everyone}(#F, Y) => {answer}(#F, T, Y, _))"
     ));
 
     // A new sum is the number of the next question.
     let asked = context.name(channel, "asked");
-    let new_sum = format!("{tally}(#F, T, X, S), {last}(#F, X), S != T");
+    let new_sum = format!("{tally}(#F, T, S), S != T");
     let rule = format!("{ask}(#N, S)@async :- {new_sum}, {everyone}(#F, N)");
     writer.send(&rule, &format!("{asked}(#F, S)"), &new_sum);
     writer.persist_sent(&asked, ", S");
 
     // A repeated sum ends the vote.
     let [over, ended] = context.names(channel, ["over", "ended"]);
-    let same_sum = format!("{tally}(#F, T, X, T), {last}(#F, X)");
+    let same_sum = format!("{tally}(#F, T, T)");
     let rule = format!("{over}(#N)@async :- {same_sum}, {everyone}(#F, N)");
     writer.send(&rule, &format!("{ended}(#F)"), &same_sum);
     writer.persist_sent(&ended, "");
@@ -152,7 +151,7 @@ fn write_answers(
     channel: usize,
     writer: &mut CoordinationWriter<'_>,
 ) {
-    let NodeOrder { first, .. } = writer.node_order();
+    let first = writer.first_node();
     let [ask, idle, received, answer, answered] =
         context.names(channel, ["ask", "idle", "received", "answer", "answered"]);
     let message = format!("{answer}(#F, T, N, K)@async");

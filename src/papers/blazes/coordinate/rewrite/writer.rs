@@ -27,17 +27,6 @@ pub(super) fn column_variables(arity: usize) -> String {
     (1..=arity).map(|column| format!(", X{column}")).collect()
 }
 
-/// The names of the generated relations that describe the order `<` of the nodes.
-#[derive(Debug)]
-pub(super) struct NodeOrder {
-    /// `first(X)`: `X` is the smallest node.
-    pub first: String,
-    /// `following(X, Y)`: `Y` is the next node after `X`.
-    pub following: String,
-    /// `last(X)`: `X` is the greatest node.
-    pub last: String,
-}
-
 /// The text that a rewrite appends to a program.
 #[derive(Debug)]
 pub(super) struct GeneratedText {
@@ -56,7 +45,7 @@ pub(super) struct CoordinationWriter<'p> {
     rule_count: usize,
     /// The generated relations that are carried to the next step.
     stored: BTreeSet<String>,
-    uses_node_order: bool,
+    uses_first_node: bool,
     uses_everyone: bool,
 }
 
@@ -69,7 +58,7 @@ impl<'p> CoordinationWriter<'p> {
             text: String::new(),
             rule_count: 0,
             stored: BTreeSet::new(),
-            uses_node_order: false,
+            uses_first_node: false,
             uses_everyone: false,
         }
     }
@@ -83,7 +72,7 @@ impl<'p> CoordinationWriter<'p> {
     }
 
     /// Writes a rule, given without its semicolon. Every atom must start with a location variable,
-    /// as in `p(#L, X)`, and there must be no other parentheses.
+    /// as in `p(#L, X)`, and only `forall` may have other parentheses.
     pub(super) fn rule(&mut self, rule: &str) {
         let (head_relation, _) = rule.split_once('(').expect("a generated rule has a head");
         if rule.contains(")@next") && self.program.relation_named(head_relation).is_none() {
@@ -174,22 +163,19 @@ impl<'p> CoordinationWriter<'p> {
         self.names.fresh("everyone")
     }
 
-    /// Returns the names of the relations that order the nodes. [`Self::finish`] then defines them.
-    pub(super) fn node_order(&mut self) -> NodeOrder {
-        self.uses_node_order = true;
-        NodeOrder {
-            first: self.names.fresh("first_node"),
-            following: self.names.fresh("following_node"),
-            last: self.names.fresh("last_node"),
-        }
+    /// Returns the name of the relation that contains the smallest node. [`Self::finish`] then
+    /// defines it.
+    pub(super) fn first_node(&mut self) -> String {
+        self.uses_first_node = true;
+        self.names.fresh("first_node")
     }
 
-    /// Returns the text. If it or the `changed` program uses `everyone` or the order of the nodes,
-    /// the text starts with their definitions.
+    /// Returns the text. If it or the `changed` program uses `everyone` or `first_node`, the text
+    /// starts with their definitions.
     pub(super) fn finish(mut self, changed: &Ast) -> GeneratedText {
         // This is the same name that `Self::everyone` returns.
         let everyone = self.names.fresh("everyone");
-        let mut needs_everyone = self.uses_everyone || self.uses_node_order;
+        let mut needs_everyone = self.uses_everyone || self.uses_first_node;
         parts(&changed.items, |part| {
             if matches!(part, Part::Relation(name) if *name == everyone) {
                 needs_everyone = true;
@@ -206,20 +192,25 @@ impl<'p> CoordinationWriter<'p> {
         if needs_everyone {
             self.define_everyone(&everyone);
         }
-        if self.uses_node_order {
-            self.define_node_order(&everyone);
+        if self.uses_first_node {
+            self.define_first_node(&everyone);
         }
         self.text.push_str(&coordination);
         GeneratedText { text: self.text, rule_count: self.rule_count }
     }
 
-    fn define_everyone(&mut self, everyone: &str) {
+    /// Returns whether the program can read the built-in relation `node`. If not, `everyone` has to
+    /// be an input.
+    pub(super) fn has_builtin_node(&self) -> bool {
         let relations = &self.program.relations;
         let shadows_builtin =
             relations.iter().any(|relation| !relation.builtin && relation.name == "node");
+        self.program.spelling == Spelling::Hash && !shadows_builtin
+    }
 
+    fn define_everyone(&mut self, everyone: &str) {
         self.comment("The network, as every node knows it.");
-        if self.program.spelling == Spelling::Hash && !shadows_builtin {
+        if self.has_builtin_node() {
             self.rule_count += 1;
             let _ = writeln!(self.text, "{everyone}(X) :- node(X);");
         } else {
@@ -230,22 +221,11 @@ impl<'p> CoordinationWriter<'p> {
         }
     }
 
-    fn define_node_order(&mut self, everyone: &str) {
-        let NodeOrder { first, following, last } = self.node_order();
-        let has_lesser = self.names.fresh("lesser_node");
-        let has_greater = self.names.fresh("greater_node");
-        let has_gap = self.names.fresh("between_nodes");
-        let pair = format!("{everyone}(#L, X), {everyone}(#L, Y)");
-
-        self.comment(
-            "The order of the nodes. A check \"for all nodes\" walks from the first to the last.",
-        );
-        self.rule(&format!("{has_greater}(#L, X) :- {pair}, X < Y"));
-        self.rule(&format!("{has_lesser}(#L, Y) :- {pair}, X < Y"));
-        self.rule(&format!("{has_gap}(#L, X, Z) :- {pair}, {everyone}(#L, Z), X < Y, Y < Z"));
-        self.rule(&format!("{first}(#L, X) :- {everyone}(#L, X), notin {has_lesser}(#L, X)"));
-        self.rule(&format!("{last}(#L, X) :- {everyone}(#L, X), notin {has_greater}(#L, X)"));
-        self.rule(&format!("{following}(#L, X, Y) :- {pair}, X < Y, notin {has_gap}(#L, X, Y)"));
+    fn define_first_node(&mut self, everyone: &str) {
+        let first = self.first_node();
+        self.rule(&format!(
+            "{first}(#L, X) :- {everyone}(#L, X), forall ({everyone}(#L, Y) => X <= Y)"
+        ));
     }
 }
 
