@@ -33,7 +33,7 @@ use crate::coordinate::rewrite::editor::RuleEditor;
 use crate::coordinate::rewrite::plan::{QueueSite, QueuedCopies};
 use crate::coordinate::rewrite::writer::CoordinationWriter;
 use dedalus::graph::reachable;
-use dedalus::program::{Program, RelationId, Rule, RuleKind};
+use dedalus::program::{Program, RelationId, RelationKind, Rule, RuleKind};
 use dedalus::syntax::ast::{Item, ItemKind};
 use std::collections::BTreeSet;
 
@@ -48,11 +48,17 @@ pub(crate) fn supports_sequencer(
     channels: &ChannelGraph,
     channel: usize,
 ) -> bool {
+    let sources = sources(program, channels, channel);
+    let mut rules = program.rules.iter().filter(|rule| sources.contains(&rule.head.relation));
+    rules.all(|rule| rule.kind == RuleKind::Deductive)
+}
+
+/// Returns the relations on which the async rule of a channel depends, directly or indirectly.
+fn sources(program: &Program, channels: &ChannelGraph, channel: usize) -> BTreeSet<RelationId> {
     let sending_rule = &program.rules[channels.channels[channel].rule];
     let rules_of =
         |relation| program.rules.iter().filter(move |rule| rule.head.relation == relation);
-    let cone = reachable(sending_rule.reads(), |id| rules_of(id).flat_map(|rule| rule.reads()));
-    cone.into_iter().flat_map(rules_of).all(|rule| rule.kind == RuleKind::Deductive)
+    reachable(sending_rule.reads(), |id| rules_of(id).flat_map(|rule| rule.reads()))
 }
 
 /// Changes the async rules of the chosen channels, so that they fill an outbox instead of sending.
@@ -112,7 +118,9 @@ pub(super) fn write_queues(
         rules.write_clock(writer);
     }
     writer.comment("The first step of every node.");
-    writer.fact_everywhere(&rules.name("begin"), &[], "@1");
+    let begin = rules.name("begin");
+    writer.fact_everywhere(&begin, &[], "@1");
+    writer.assume(&format!("fixed {begin}"));
 
     for &channel in chosen {
         rules.write_log(channel, writer);
@@ -199,6 +207,7 @@ impl QueueRules<'_, '_> {
             format!("{}(#L, _)", writer.everyone())
         };
         writer.rule(&format!("{over}(#L)@next :- {events_are_over}"));
+        self.assume_fixed_events(writer);
 
         let mut all_complete = Vec::new();
         for &channel in self.chosen {
@@ -208,6 +217,19 @@ impl QueueRules<'_, '_> {
 
         writer.comment("The sequencer starts when it has all messages.");
         writer.rule(&format!("{}(#F) :- {}", self.name("ready"), all_complete.join(", ")));
+    }
+
+    /// Rules out the instances with an event after `input_end`, whose message the sender would not
+    /// have announced. An assumption cannot compare steps, so it has to fix the events.
+    fn assume_fixed_events(&self, writer: &mut CoordinationWriter<'_>) {
+        let RewriteContext { program, channels, .. } = self.context;
+        let read = self.chosen.iter().flat_map(|&channel| sources(program, channels, channel));
+        for id in BTreeSet::from_iter(read) {
+            let relation = program.relation(id);
+            if relation.kind == RelationKind::Event && !program.is_built_in(id) {
+                writer.assume(&format!("fixed {}", relation.name));
+            }
+        }
     }
 
     /// Sends the log of one channel to the sequencer, and announces its size.

@@ -124,6 +124,12 @@ impl<'p> CoordinationWriter<'p> {
         self.text.push_str(&print(&Ast { items: vec![item], ..Ast::default() }));
     }
 
+    /// Writes an assumption, such as `fixed start`, which the user's instance must satisfy. Without
+    /// one, `prove` varies the facts that a rewrite adds, like those of any other input.
+    pub(super) fn assume(&mut self, assumption: &str) {
+        let _ = writeln!(self.text, "assume {assumption};");
+    }
+
     /// Writes the exact persistence rule of a relation. `columns` is empty or starts with a comma.
     pub(super) fn persist(&mut self, relation: &str, columns: &str) {
         // The location variable is `L_`, because `columns` may contain `L`: with `, L, X1`, the
@@ -147,10 +153,7 @@ impl<'p> CoordinationWriter<'p> {
 
     /// Writes a fact of one node. `suffix` is empty, or a step such as `@1`.
     pub(super) fn fact(&mut self, node: NodeId, relation: &str, columns: &[&str], suffix: &str) {
-        let hash = match self.program.spelling {
-            Spelling::Hash => "#",
-            Spelling::FirstColumn => "",
-        };
+        let hash = self.location_prefix();
         let columns: String = columns.iter().map(|column| format!(", {column}")).collect();
         let node = self.program.show_node(node);
         let _ = writeln!(self.text, "{relation}({hash}{node}{columns}){suffix};");
@@ -218,6 +221,22 @@ impl<'p> CoordinationWriter<'p> {
                 let name = self.program.show_node(node);
                 self.fact_everywhere(everyone, &[&name], "");
             }
+            self.assume_complete(everyone);
+        }
+    }
+
+    /// Rules out the instances in which a node would not wait for some sender. All nodes have the
+    /// same list and are on it, unless it is empty, in which case no wait ever ends.
+    fn assume_complete(&mut self, everyone: &str) {
+        let hash = self.location_prefix();
+        self.assume(&format!("shared {everyone}"));
+        self.assume(&format!("never {everyone}({hash}N, _), notin {everyone}({hash}N, N)"));
+    }
+
+    fn location_prefix(&self) -> &'static str {
+        match self.program.spelling {
+            Spelling::Hash => "#",
+            Spelling::FirstColumn => "",
         }
     }
 
