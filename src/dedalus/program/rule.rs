@@ -5,7 +5,7 @@
 //! applies.
 
 use super::operand_log::OperandLog;
-use super::{RelationId, Value};
+use super::{RelationId, Value, scalar};
 pub use crate::aggregate::{AggregateBehavior, AggregateFunction};
 use crate::function::{Function, Monotonicity};
 use crate::lattice::Lattice;
@@ -243,6 +243,22 @@ impl Rule {
             .iter()
             .map(|atom| atom.relation)
             .chain(self.negative.iter().map(|atom| atom.relation))
+    }
+
+    /// Returns whether the body has a false comparison of two constants, such as `bug == hasty`
+    /// with `const bug = none`. The rule then derives nothing in any instance, although an earlier
+    /// condition can still raise a runtime error.
+    pub fn is_switched_off(&self) -> bool {
+        self.conditions.iter().any(|condition| match *condition {
+            Condition::Compare {
+                comparator,
+                left: Expr::Constant(left),
+                right: Expr::Constant(right),
+                checked,
+                ..
+            } => matches!(scalar::compare(comparator, left, right, checked), Ok(false)),
+            _ => false,
+        })
     }
 
     /// If this is an inductive rule whose head repeats a positive atom of its body, returns the

@@ -27,7 +27,7 @@ pub(crate) fn rules_not_forbidden_by<'p>(
         is_in_user_file(program, rule)
             && !forbidden.contains(&rule.head.relation)
             && !needs_any(program, rule, &forbidden)
-            && !is_switched_off(program, rule)
+            && !is_off_on_purpose(program, rule)
             && !needs_any(program, rule, &switched_off)
     });
     written_rules(program, meant_to_fire)
@@ -121,7 +121,8 @@ fn needs_any(program: &Program, rule: &Rule, relations: &BTreeSet<RelationId>) -
     rule.positive.iter().any(|atom| relations.contains(&program.original(atom.relation)))
 }
 
-fn is_switched_off(program: &Program, rule: &Rule) -> bool {
+/// Like [`Rule::is_switched_off`], but only if a `const` is the cause, and no typo is likely.
+fn is_off_on_purpose(program: &Program, rule: &Rule) -> bool {
     rule.conditions.iter().any(|condition| program.switched_off.contains(&condition.span()))
 }
 
@@ -133,7 +134,7 @@ fn switched_off_relations(program: &Program) -> BTreeSet<RelationId> {
     }
     let rules: Vec<&Rule> = program.rules_and_observers().collect();
     let mut enabled = rules.clone();
-    enabled.retain(|rule| !is_switched_off(program, rule));
+    enabled.retain(|rule| !is_off_on_purpose(program, rule));
     &empty_relations(program, &enabled) - &empty_relations(program, &rules)
 }
 
