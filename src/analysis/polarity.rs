@@ -41,6 +41,9 @@
 //! occurs if exactly one of its literals is not constant, and this is a positive atom whose
 //! relation occurs.
 //!
+//! A rule that a constant switches off derives nothing, so the program has the same runs without
+//! it. Its body counts as constant, and the conditions on relations below ignore it.
+//!
 //! The fact that a rule derives has the flags of the body. A rule with an aggregate is an
 //! exception: the fact has all flags if the body is constant, and otherwise at most timed and
 //! occurs.

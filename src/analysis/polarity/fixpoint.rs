@@ -54,9 +54,10 @@ pub(super) fn infer_flags(
     let mut flags = InferredFlags::optimistic(program, dependencies, &shapes, granted, mutation);
     let mut common_to_all_rules = vec![PolarityFlags::ALL; program.relations.len()];
 
-    // Exact persistence rules have no flags of their own: they make their relation guarded.
+    // Exact persistence rules have no flags of their own: they make their relation guarded. A rule
+    // that is switched off keeps all flags.
     let rules: Vec<RuleId> = RuleId::range(program.rules.len())
-        .filter(|&rule| !flags.is_persistence_rule[rule])
+        .filter(|&rule| !flags.is_persistence_rule[rule] && !program.rules[rule].is_switched_off())
         .collect();
     let mut readers: Vec<Vec<RuleId>> = vec![Vec::new(); program.relations.len()];
     for &rule in &rules {
@@ -160,7 +161,7 @@ fn shapes(program: &Program) -> Vec<RelationShape> {
         })
         .collect();
 
-    for rule in &program.rules {
+    for rule in program.rules.iter().filter(|rule| !rule.is_switched_off()) {
         let shape = &mut shapes[rule.head.relation];
         if rule.is_exact_persistence() {
             shape.guarded = true;

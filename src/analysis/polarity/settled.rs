@@ -149,7 +149,9 @@ impl SettlingSearch<'_> {
 
     /// Whether a rule derives a candidate, and may do so infinitely often.
     fn feeds_candidate(&self, rule: RuleId) -> bool {
-        self.is_candidate(self.head(rule)) && self.recurrence.is_recurrent_rule(rule)
+        self.is_candidate(self.head(rule))
+            && self.recurrence.is_recurrent_rule(rule)
+            && !self.program.rules[rule].is_switched_off()
     }
 
     /// Rejects the heads of *latches*, which are rules that keep a fact forever although timing may
