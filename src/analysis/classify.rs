@@ -78,11 +78,15 @@ pub enum ExclusionKind {
     Merges,
 }
 
-/// What the author wrote at the place of an [`Exclusion`].
+/// What the author wrote at the place of an [`Exclusion`]. The likely causes of a race come first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Construct {
     /// A table, or its initial rows.
     Table,
+    /// A negation, a `forall` or a rule with `once`.
+    Negation,
+    /// An aggregate, a comprehension or an atom with `exact`.
+    Aggregate,
     /// A rule with `may` or `must`.
     Input,
     /// A rule that sets or cancels a timer.
@@ -93,10 +97,6 @@ pub enum Construct {
     Message,
     /// A column that merges.
     Lattice,
-    /// A negation, a `forall` or a rule with `once`.
-    Negation,
-    /// An aggregate, a comprehension or an atom with `exact`.
-    Aggregate,
 }
 
 /// One reason why a program is not in a sublanguage: a literal, a rule or a fact.
@@ -119,6 +119,14 @@ pub struct Exclusion {
     pub message: String,
     /// A change that removes the reason, unless it could break the program.
     pub remedy: Option<String>,
+}
+
+impl Exclusion {
+    /// Returns whether the reason is in a rule that a constant switches off. It still counts for
+    /// the class, which the papers define by syntax.
+    pub fn is_switched_off(&self, program: &Program) -> bool {
+        self.rule.is_some_and(|rule| program.rules[rule].is_switched_off())
+    }
 }
 
 /// The smallest sublanguage that contains a program, with all reasons why no smaller one does.

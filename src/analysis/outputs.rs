@@ -16,10 +16,11 @@
 //! The initial facts that a body computes differ between instances, which the theorem does not
 //! cover. We therefore claim nothing about what depends on them.
 
-use crate::Analysis;
 use crate::polarity::{Granted, Polarity};
 use crate::recurrence::Recurrence;
+use crate::{Analysis, Construct, Exclusion, order};
 use dedalus::program::{Program, RelationId};
+use std::collections::BTreeSet;
 
 /// Returns the outputs on which all fair runs with the same inputs agree, in every instance,
 /// provided that there are no faults and no runtime errors. Other outputs may be confluent too.
@@ -45,4 +46,27 @@ pub fn confluent_outputs(program: &Program, analysis: &Analysis) -> Vec<Relation
     let mut outputs = program.outputs.clone();
     outputs.retain(|&output| polarity.standing(output).settles() && !needs_computed_facts[output]);
     outputs
+}
+
+/// Returns the tables, negations and aggregates through which timing may reach an output that is
+/// not among the [`confluent_outputs`], in source order. These are hints, not verdicts.
+pub fn possible_races<'a>(program: &Program, analysis: &'a Analysis) -> Vec<&'a Exclusion> {
+    let Analysis { dependencies, classification, polarity, .. } = analysis;
+    let confluent = BTreeSet::from_iter(confluent_outputs(program, analysis));
+    let open = program.outputs.iter().copied().filter(|output| !confluent.contains(output));
+    let feeds_open_output = dependencies.read_by(open);
+    let is_asynchronous = order::asynchronous(program, dependencies);
+
+    let may_race = |reason: &&Exclusion| {
+        let Some(rule) = reason.rule else { return false };
+        let head = program.rules[rule].head.relation;
+        // The elements of a comprehension may only grow, but its value still depends on timing.
+        let is_harmless = polarity.derived(rule).occurs && !program.collects_elements(head);
+        matches!(reason.construct, Construct::Table | Construct::Negation | Construct::Aggregate)
+            && is_asynchronous[reason.relation]
+            && feeds_open_output[head]
+            && !is_harmless
+            && !reason.is_switched_off(program)
+    };
+    classification.reasons.iter().filter(may_race).collect()
 }

@@ -5,9 +5,9 @@
 use super::scope::free_inputs;
 use crate::json::polarity;
 use crate::keywords::OutputStanding;
-use analysis::outputs::confluent_outputs;
+use analysis::outputs::{confluent_outputs, possible_races};
 use analysis::{Analysis, Class, Construct, Exclusion, Theorem, order, strata};
-use dedalus::program::{Program, RelationId, RelationKind};
+use dedalus::program::{HelperKind, Program, RelationId, RelationKind};
 use dedalus::source::{FileId, SourceMap, Span};
 use itertools::Itertools;
 use report::document::{Block, Document, DocumentPart, Headline, LabeledRow, PartVisibility, Text};
@@ -45,7 +45,7 @@ pub fn document(model: &Model, is_verbose: bool) -> Document<'_> {
     let points = analysis.points_of_order.iter().map(|point| point.span).collect();
     let listing = DocumentPart::new("program", vec![Block::Program(sources, points)]);
     parts.push(listing.with_visibility(PartVisibility::OnPage));
-    Document { headline: headline(analysis.classification.class), parts, ..Document::default() }
+    Document { headline: headline(program, analysis), parts, ..Document::default() }
 }
 
 /// Returns what the form of the rules guarantees.
@@ -102,44 +102,74 @@ fn output_rows(program: &Program, analysis: &Analysis) -> Vec<LabeledRow> {
     rows
 }
 
-/// Returns a row for each construct that keeps the program out of the next smaller class, with the
-/// first place of each relation.
+/// Returns a row for each construct that may race, or that keeps the program out of the next
+/// smaller class, with the first place of each relation.
 fn construct_rows(model: &Model) -> Vec<LabeledRow> {
-    let Model { sources, program, analysis } = model;
-    let class = analysis.classification.class;
-    let smaller = if class == Class::Dedalus { Class::DedalusS } else { Class::DedalusPlus };
-    // Even a table that is stratified is a likely place for a race.
-    let is_shown = |reason: &&Exclusion| {
-        reason.keeps_out_of == smaller || reason.construct == Construct::Table
-    };
-    let reasons = analysis.classification.reasons.iter().filter(is_shown);
+    let Model { program, analysis, .. } = model;
+    let classification = &analysis.classification;
+    let smaller =
+        if classification.class == Class::Dedalus { Class::DedalusS } else { Class::DedalusPlus };
+    let (switched_off, active): (Vec<_>, Vec<_>) =
+        classification.against(smaller).partition(|reason| reason.is_switched_off(program));
 
+    // Even a table that is stratified is a likely place for a race.
+    let tables =
+        classification.reasons.iter().filter(|reason| reason.construct == Construct::Table);
+    let shown = tables.chain(possible_races(program, analysis)).chain(active.iter().copied());
     let mut by_construct: BTreeMap<Construct, Vec<&Exclusion>> = BTreeMap::new();
-    for reason in reasons.unique_by(|reason| program.source_relation(reason.relation)) {
-        by_construct.entry(reason.construct).or_default().push(reason);
+    for reason in shown {
+        // The row of tables says enough about them.
+        if reason.construct == Construct::Table || !program.is_table(reason.relation) {
+            by_construct.entry(reason.construct).or_default().push(reason);
+        }
     }
 
     let mut rows = Vec::new();
     for (construct, reasons) in by_construct {
-        let mut text = Text::default();
-        for (index, reason) in reasons.iter().take(MAX_NAMES).enumerate() {
-            let separator = if index == 0 { "" } else { ", " };
-            let name = program.describe_relation(reason.relation);
-            text =
-                text.and(format!("{separator}{name} (")).and(line(sources, reason.span)).and(")");
-        }
-        if reasons.len() > MAX_NAMES {
-            text = text.and(format!(" and {} more", reasons.len() - MAX_NAMES));
-        }
-        let (label, problem) = describe_construct(construct, class);
-        rows.push(LabeledRow::new(label, text.and(": ").and(problem)));
+        let (label, problem) = describe_construct(construct, &reasons);
+        rows.push(LabeledRow::new(label, places(model, &reasons).and(": ").and(problem)));
+    }
+    if active.is_empty() {
+        let text = places(model, &switched_off).and(": only in rules that are switched off");
+        rows.push(LabeledRow::new("unused", text));
     }
     rows
 }
 
-/// Returns the label of a construct's row, and what is the matter with the relations in it.
-fn describe_construct(construct: Construct, class: Class) -> (&'static str, &'static str) {
-    let nonmonotonic = if class == Class::Dedalus { "on a cycle" } else { "not monotonic" };
+/// Lists the first few relations of `reasons`, each with its first line.
+fn places(model: &Model, reasons: &[&Exclusion]) -> Text {
+    let Model { sources, program, .. } = model;
+    let reasons = reasons
+        .iter()
+        .unique_by(|reason| program.source_relation(subject(program, reason)))
+        .collect_vec();
+
+    let mut text = Text::default();
+    for (index, reason) in reasons.iter().take(MAX_NAMES).enumerate() {
+        let separator = if index == 0 { "" } else { ", " };
+        let name = program.describe_relation(subject(program, reason));
+        text = text.and(format!("{separator}{name} (")).and(line(sources, reason.span)).and(")");
+    }
+    if reasons.len() > MAX_NAMES {
+        text = text.and(format!(" and {} more", reasons.len() - MAX_NAMES));
+    }
+    text
+}
+
+/// Returns the relation by which the summary names a reason. A comprehension goes by its own name,
+/// because its rule also reads the atoms around it, which it does not aggregate.
+fn subject(program: &Program, reason: &Exclusion) -> RelationId {
+    let head = reason.rule.map(|rule| program.rules[rule].head.relation);
+    head.filter(|&head| program.collects_elements(head)).unwrap_or(reason.relation)
+}
+
+/// Returns the label of a construct's row, and what is the matter with the `reasons` in it.
+fn describe_construct(
+    construct: Construct,
+    reasons: &[&Exclusion],
+) -> (&'static str, &'static str) {
+    let all_on_cycles = reasons.iter().all(|reason| reason.keeps_out_of == Class::DedalusS);
+    let nonmonotonic = if all_on_cycles { "on a cycle" } else { "not monotonic" };
     match construct {
         Construct::Table => ("tables", "mutable"),
         Construct::Input => ("inputs", "can come at any time"),
@@ -179,22 +209,40 @@ pub fn with_remedy(problem: &str, remedy: Option<&str>) -> String {
     }
 }
 
-/// Returns the first line of the answer of `classify`.
-pub fn headline(class: Class) -> Headline {
-    let meaning = match class {
-        Class::DedalusPlus => {
-            "there are no input events, every message is persisted, and only inputs are negated \
-             or aggregated"
-        }
-        Class::DedalusS => {
-            "every message is persisted and negation is stratified, so coordination can make it \
-             confluent"
-        }
-        Class::Dedalus => {
-            "the program needs the full language, so its class does not guarantee confluence"
-        }
+/// Returns the first line of the answer of `classify`: the class, and whether the form of the rules
+/// guarantees confluence. The class alone does not decide that, in either direction.
+fn headline(program: &Program, analysis: &Analysis) -> Headline {
+    let class = analysis.classification.class;
+    let races = possible_races(program, analysis);
+
+    let meaning = if program.outputs.is_empty() {
+        "the program has no outputs that could depend on timing".to_string()
+    } else if confluent_outputs(program, analysis) == program.outputs {
+        "the form of the rules guarantees confluence, on any network without faults".to_string()
+    } else if let Some(race) = races.iter().min_by_key(|race| race.construct) {
+        let consequence = if class == Class::DedalusS {
+            "but coordination can make the program confluent"
+        } else {
+            "so the form of the rules does not guarantee confluence"
+        };
+        format!("timing may affect {}, {consequence}", describe_race(program, race))
+    } else {
+        "the form of the rules does not guarantee confluence".to_string()
     };
     Headline::new(class.name(), Tone::Strong, meaning)
+}
+
+/// Names a table, a negation or an aggregate, as in "the negation of `live`".
+fn describe_race(program: &Program, race: &Exclusion) -> String {
+    let relation = subject(program, race);
+    let name = program.describe_relation(relation);
+    match (program.helper_kind(relation), race.construct) {
+        (Some(HelperKind::Forall | HelperKind::Comprehension | HelperKind::Once), _) => name,
+        (_, Construct::Table) => format!("the table {name}"),
+        (_, Construct::Negation) => format!("the negation of {name}"),
+        _ if program.relation(relation).lattice.is_some() => format!("the value of {name}"),
+        _ => format!("the aggregate over {name}"),
+    }
 }
 
 /// Returns the row with the class, and the first reason why the program is not in a smaller class.
