@@ -2,22 +2,27 @@
 //!
 //! The model represents every value by an integer. Numbers and the program's constants are printed
 //! as such. Other nodes are named `n1`, `n2`, …, and other values `v1`, `v2`, …, at their first
-//! use.
+//! use. A set or a map is printed with the members that the model mentions, so different values can
+//! look alike. Primes then tell them apart, as in `{v1}` and `{v1}'`.
 
 use super::user_relation;
 use crate::induction::cubes::{self, NumericFacts};
 use crate::translate::rules::{
     AggregateKind, ClausalProgram, PredicateId, PredicateKind, STAMP, predicate_of,
 };
-use crate::translate::sorts::{ClassIndex, InnerClasses, ValuePart};
+use crate::translate::sorts::{ClassIndex, ValuePart};
 use dedalus::program::cube::RelationAspect;
 use dedalus::program::{Feature, Program, Spelling};
+use itertools::Itertools as _;
 use smt::instantiation::{ModelFact, PartialModel};
 use smt::terms::{Sort, TermHead};
 use std::collections::BTreeMap;
 
 /// The value of a true atom in a model.
 const TRUE: i64 = 1;
+
+/// The depth at which nested values only get a name, because in a model a set can contain itself.
+const MAX_DEPTH: usize = 6;
 
 pub(super) struct ModelPrinter<'m> {
     program: &'m Program,
@@ -47,12 +52,26 @@ impl<'m> ModelPrinter<'m> {
 
     /// Returns the name of a value, and invents one if it has none yet.
     pub(super) fn name_value(&mut self, class: ClassIndex, value: i64) -> String {
+        self.name_nested(class, value, 0)
+    }
+
+    fn name_nested(&mut self, class: ClassIndex, value: i64, depth: usize) -> String {
         if let Some(name) = self.names.get(&(class, value)) {
             return name.clone();
         }
         let is_node = class == self.rules.node_class;
         if class == STAMP || (self.rules.numbers.contains(&class) && !is_node) {
             return value.to_string();
+        }
+
+        if !is_node
+            && depth < MAX_DEPTH
+            && let Some(mut text) = self.show_contents(class, value, depth)
+        {
+            while self.names.iter().any(|(&(other, _), taken)| other == class && *taken == text) {
+                text.push('\'');
+            }
+            return self.names.entry((class, value)).or_insert(text).clone();
         }
 
         let prefix = if is_node { 'n' } else { 'v' };
@@ -120,52 +139,53 @@ impl<'m> ModelPrinter<'m> {
         Some(cubes::show_atom(self.program, self.rules, (aspect, known_as), names))
     }
 
-    /// Prints what the model says about the sets and tuples that have names so far, such as
-    /// `v2 in v1` and `v3 == (n1, 4)`.
-    pub(super) fn show_compound_values(&mut self) -> Vec<String> {
-        let mut texts = Vec::new();
-        for ((class, value), name) in self.names.clone() {
-            let Some(inner) = self.rules.compounds.get(&class) else { continue };
-            let Some(sort) = column_sort(self.rules, class) else { continue };
-            for fact in &self.model.facts {
-                if is_membership_in(fact, value, sort)
-                    && let Some(&element_class) = inner.get(&ValuePart::SetElement)
-                {
-                    let element = self.name_value(element_class, fact.arguments[0]);
-                    texts.push(format!("{element} in {name}"));
-                } else if constructs_tuple(fact, value, sort)
-                    && let Some(fields) = self.show_fields(&fact.arguments, inner)
-                {
-                    texts.push(format!("{name} == ({fields})"));
-                }
+    /// Prints a tuple, a set or a map that lies inside `depth` others, or returns `None` if the
+    /// value is none of these.
+    fn show_contents(&mut self, class: ClassIndex, value: i64, depth: usize) -> Option<String> {
+        let ModelPrinter { rules, model, .. } = *self;
+        let sort = rules.class_sorts.get(&class)?;
+        let mut show_part = |part, value| {
+            let (inner, _) = rules.inner_column(class, part)?;
+            Some(self.name_nested(inner, value, depth + 1))
+        };
+
+        if let Some(tuple) = model.facts.iter().find(|fact| constructs_tuple(fact, value, sort)) {
+            let arity = tuple.arguments.len();
+            let mut fields = Vec::new();
+            for (index, &field) in tuple.arguments.iter().enumerate() {
+                fields.push(show_part(ValuePart::TupleField { arity, index }, field)?);
             }
+            return Some(format!("({})", fields.join(", ")));
         }
-        texts
-    }
 
-    /// Prints the fields of a tuple, unless its class has no tuples of this arity.
-    fn show_fields(&mut self, fields: &[i64], classes: &InnerClasses) -> Option<String> {
-        let mut names = Vec::new();
-        for (index, &field) in fields.iter().enumerate() {
-            let class = *classes.get(&ValuePart::TupleField { arity: fields.len(), index })?;
-            names.push(self.name_value(class, field));
+        let (_, element_sort) = rules.inner_column(class, ValuePart::SetElement)?;
+        let rows_of = |prefix: &str| {
+            let facts = model.facts.iter().filter(|fact| {
+                is_true_of(fact, prefix, value, sort) && fact.function.parameters[0] == element_sort
+            });
+            BTreeMap::from_iter(facts.map(|fact| (fact.arguments[0], fact.arguments[1])))
+        };
+        let (members, entries) = (rows_of("in/"), rows_of("entry/"));
+        let is_map = rules.inner_column(class, ValuePart::MapValue).is_some();
+
+        let mut texts = Vec::new();
+        for element in members.keys().merge(entries.keys()).dedup() {
+            let name = show_part(ValuePart::SetElement, *element)?;
+            texts.push(match entries.get(element) {
+                _ if !is_map => name,
+                Some(&entry) => format!("{name}: {}", show_part(ValuePart::MapValue, entry)?),
+                None => format!("{name}: _"),
+            });
         }
-        Some(names.join(", "))
+        Some(format!("{{{}}}", texts.join(", ")))
     }
 }
 
-/// Returns the sort of a class, if some column has this class.
-fn column_sort(rules: &ClausalProgram, class: ClassIndex) -> Option<&Sort> {
-    rules.predicates.iter().find_map(|predicate| {
-        let column = predicate.classes.iter().position(|&candidate| candidate == class)?;
-        predicate.sorts.get(column)
-    })
-}
-
-fn is_membership_in(fact: &ModelFact, set: i64, sort: &Sort) -> bool {
-    fact.function.name.starts_with("in/")
+/// Whether a fact is a true atom whose name starts with `prefix`, and which ends with this value.
+fn is_true_of(fact: &ModelFact, prefix: &str, value: i64, sort: &Sort) -> bool {
+    fact.function.name.starts_with(prefix)
         && fact.value == TRUE
-        && fact.arguments[1..] == [set]
+        && fact.arguments.last() == Some(&value)
         && fact.function.parameters.last() == Some(sort)
 }
 

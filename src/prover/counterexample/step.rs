@@ -64,7 +64,6 @@ pub(crate) fn from_obligation(
     } else {
         printed = print_sections(&sections, rules, &mut printer);
     }
-    printed.push(PrintedSection { label: "where", texts: printer.show_compound_values() });
     if has_function(model, "size/") {
         printed.push(PrintedSection { label: "note", texts: vec![NOTE_ON_COUNTS.to_string()] });
     }
