@@ -90,6 +90,11 @@ impl CandidateCounterexample {
         }
     }
 
+    /// Whether it shows a state in which an obligation fails.
+    pub(crate) fn has_state(&self) -> bool {
+        self.obligation.is_some() && !self.lines.is_empty()
+    }
+
     /// Iterates over the lines, with two spaces for each level of indentation.
     pub fn indented_lines(&self) -> impl Iterator<Item = String> {
         self.lines.iter().map(|line| format!("{}{}", "  ".repeat(line.depth), line.text))

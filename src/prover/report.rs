@@ -94,9 +94,7 @@ impl ProofStatus {
     fn survives_interruption(&self) -> bool {
         match self {
             ProofStatus::Proved(_) => true,
-            ProofStatus::Open(Some(candidate)) => {
-                candidate.obligation.is_some() && !candidate.lines.is_empty()
-            }
+            ProofStatus::Open(Some(candidate)) => candidate.has_state(),
             ProofStatus::Open(None) => false,
         }
     }

@@ -10,10 +10,12 @@
 //! | `finally` | commuting updates, quiescence, run axioms | each its own | [`fair`] |
 //! | confluence | commuting updates with run axioms, quiescence | each its own | [`fair`] |
 //! | whatever is open | guessed lemmas, then the last three rows again | `work` | [`safety`] |
+//! | whatever is still open | the first obligation that fails | [`SIDE_TASK`] | [`explain`] |
 //!
 //! The [`ProofLimits`] of an attempt never change. A rule works within an [`Allowance`], and what
 //! it spends there costs its caller nothing, so that a further goal takes no work from the others.
 
+mod explain;
 mod fair;
 mod safety;
 pub(crate) mod share;
@@ -173,6 +175,10 @@ impl Prover<'_> {
             );
             self.prove_with_guesses(&goals, is_confluence_open);
             agreement = self.prove_fair(&goals);
+        }
+
+        if self.limits.is_last {
+            self.explain_open_goals(&goals);
         }
         agreement
     }

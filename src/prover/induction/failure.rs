@@ -5,10 +5,12 @@ use super::cubes::{self, CubeMatcher, NumericFacts};
 use super::search::{FEW_VALUES, SmallValues};
 use super::system::Version;
 use super::{Induction, Obligation, ProofPart};
+use crate::claims::{ClaimId, Prover};
 use crate::counterexample::{self, CandidateCounterexample};
 use crate::instances::samples::SampleSet;
 use crate::schedule::{SIDE_TASK, STEP_QUERY, Scheduled as _};
 use dedalus::program::cube::{Aspect, Cube};
+use semantics::mechanism::Mechanism;
 use smt::instantiation::{PartialModel, QueryResult};
 use smt::terms::AxiomSource;
 use std::collections::BTreeSet;
@@ -51,6 +53,33 @@ impl Rank {
             Rank::ReachedBySimulation
         } else {
             Rank::HasFactsToShow
+        }
+    }
+}
+
+impl Prover<'_> {
+    /// Looks for a state that satisfies an open invariant and all lemmas, and a step that breaks
+    /// the invariant. If there is none, that may prove it after all.
+    pub(crate) fn explain_invariant(&mut self, claim: ClaimId) {
+        if self.is_out_of_budget() || !self.uses(Mechanism::Induction) {
+            return;
+        }
+        let Some(cube) = self.forbidden_cube(claim) else { return };
+        let Some(mut induction) = self.start_induction(Some(claim)) else { return };
+        let Some(goal) = induction.number_of(&cube).map(ProofPart::Reached) else { return };
+        induction.resume_suspended();
+
+        // `never bad` is about a node's latest step. Without this cube, the counterexample would be
+        // a state that is bad already, and an idle step that notices it.
+        if let [((Aspect::Latest, predicate), _)] = cube.present[..] {
+            let is_bad = cubes::any_fact(&induction.prover.rules, (Aspect::Kept, predicate));
+            induction.assume(is_bad);
+        }
+
+        if induction.establish(goal) {
+            self.entries[claim].evidence = Some(induction.into_evidence(vec![goal]));
+        } else if let Some(step) = induction.give_up().filter(CandidateCounterexample::has_state) {
+            self.entries[claim].counterexample = Some(step);
         }
     }
 }
