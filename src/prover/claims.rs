@@ -259,6 +259,8 @@ pub(crate) struct Prover<'p> {
     pub commuting_work: u64,
     /// Whether lemmas about runs have been guessed, so that no work needs to be saved for them.
     pub has_guessed: bool,
+    /// Whether [`ProofLimits::total`] has cut the schedule short.
+    pub has_run_out: bool,
     pub budget: &'p Budget,
     pub rules: ClausalProgram,
     pub structure: PredicateStructure,
@@ -321,6 +323,7 @@ impl<'p> Prover<'p> {
             progress: BTreeMap::new(),
             routine: None,
             has_guessed: false,
+            has_run_out: false,
             sampling_work: share::SAMPLED_STATES
                 .of(limits.work.max(limits.commuting).max(limits.quiescence)),
             training_states: None,

@@ -92,7 +92,7 @@ impl Prover<'_> {
         }
         // The plan for `Growth` comes last, and the others must not use up its work.
         let whole = self.allowance;
-        let reserve = share::GROWTH_RESERVE.of(self.work_left());
+        let reserve = share::GROWTH_RESERVE.of(self.allowance_left());
         let before_growth = Allowance { until: whole.until - reserve, ..whole };
         let Some(mut induction) = self.start_induction(Some(claim)) else { return };
         let plans = plans::for_claim(&induction, claim);

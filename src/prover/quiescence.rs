@@ -104,7 +104,7 @@ impl Prover<'_> {
         claim: ClaimId,
         events: Option<BTreeSet<PredicateId>>,
     ) {
-        if self.is_proved(claim) || !self.uses(Mechanism::Quiescence) {
+        if self.is_proved(claim) || self.is_out_of_budget() || !self.uses(Mechanism::Quiescence) {
             return;
         }
         if let Some(mut induction) = self.start_induction(Some(claim)) {

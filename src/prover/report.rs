@@ -37,6 +37,8 @@ pub struct ProverReport {
     pub queries: u64,
     /// The work that the attempt took, in the units of [`crate::ProofLimits`].
     pub work: u64,
+    /// Whether [`crate::ProofLimits::total`] has cut the attempt short.
+    pub has_run_out: bool,
 }
 
 impl ProverReport {
@@ -181,7 +183,7 @@ impl Prover<'_> {
             None => {}
         }
 
-        let is_last_attempt = self.limits.is_last || !report.has_open_goal();
+        let is_last_attempt = self.limits.is_last || self.has_run_out || !report.has_open_goal();
         if self.limits.certifies && self.limits.simulates && is_last_attempt {
             report.hints = self.judge_hints();
         }
@@ -201,7 +203,12 @@ impl Prover<'_> {
             work = self.work_spent,
             "finished a proof attempt"
         );
-        ProverReport { queries: self.queries, work: self.work_spent, ..report }
+        ProverReport {
+            queries: self.queries,
+            work: self.work_spent,
+            has_run_out: self.has_run_out,
+            ..report
+        }
     }
 
     /// Returns how an open claim might fail, as far as the solver could tell.

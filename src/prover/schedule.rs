@@ -12,8 +12,10 @@
 //! | whatever is open | guessed lemmas, then the last three rows again | `work` | [`safety`] |
 //! | whatever is still open | the first obligation that fails | [`SIDE_TASK`] | [`explain`] |
 //!
-//! The [`ProofLimits`] of an attempt never change. A rule works within an [`Allowance`], and what
+//! The [`ProofLimits`] of an attempt are fixed. A rule works within an [`Allowance`], and what
 //! it spends there costs its caller nothing, so that a further goal takes no work from the others.
+//! Only [`ProofLimits::total`] counts everything. No share depends on it, so it cuts an attempt
+//! short without changing its course.
 
 mod explain;
 mod fair;
@@ -42,7 +44,10 @@ const MAX_COST_FOR_GOAL: u32 = 90;
 /// take a second.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ProofLimits {
-    /// The maximum total work, not counting the next two.
+    /// The maximum work for all rules and goals together. Explaining a failure can take a few
+    /// million units more.
+    pub total: u64,
+    /// The maximum general work, which does not count the next two.
     pub work: u64,
     /// The maximum work for proofs from updates that commute.
     pub commuting: u64,
@@ -70,8 +75,12 @@ pub struct ProofLimits {
 }
 
 impl ProofLimits {
+    /// The [total](Self::total) that all attempts of `prove` share, unless `--effort` scales it.
+    pub const DEFAULT_TOTAL: u64 = 40_000_000;
+
     /// The limits for a first attempt of `prove`.
     pub const FIRST: ProofLimits = ProofLimits {
+        total: u64::MAX,
         work: 5_000_000,
         commuting: 10_000_000,
         quiescence: 10_000_000,
@@ -114,6 +123,8 @@ pub(crate) struct Allowance {
     pub work: u64,
     /// The value of [`Prover::work_spent`] at which it must stop.
     pub until: u64,
+    /// The value at which all rules must stop, which inner allowances inherit.
+    pub total: u64,
     /// The maximum work for one query.
     pub query: u64,
     /// Whether the rule gets no further try, and so must explain a failure.
@@ -123,8 +134,8 @@ pub(crate) struct Allowance {
 impl Allowance {
     /// Returns the allowance with which an attempt starts.
     pub(crate) fn initial(limits: ProofLimits) -> Allowance {
-        let ProofLimits { work, query, is_last, .. } = limits;
-        Allowance { work, until: work, query, is_last }
+        let ProofLimits { total, work, query, is_last, .. } = limits;
+        Allowance { work, until: work, total, query, is_last }
     }
 }
 
@@ -134,12 +145,12 @@ pub(crate) trait Scheduled<'p>: Sized {
 
     /// Runs an action within an allowance. Afterward, as much work is left as before.
     fn within<T>(&mut self, allowance: Allowance, action: impl FnOnce(&mut Self) -> T) -> T {
-        let work_left = self.prover().work_left();
+        let left = self.prover().allowance_left();
         let outer = std::mem::replace(&mut self.prover().allowance, allowance);
         let result = action(self);
 
         let prover = self.prover();
-        prover.allowance = Allowance { until: prover.work_spent + work_left, ..outer };
+        prover.allowance = Allowance { until: prover.work_spent + left, ..outer };
         result
     }
 }
@@ -167,7 +178,8 @@ impl Prover<'_> {
         let is_confluence_open = matches!(agreement, Some(Agreement::Open(_)));
         let needs_lemmas =
             |&goal: &ClaimId| !self.is_proved(goal) && !self.is_convergence_of_mutable_state(goal);
-        if self.limits.guesses && (goals.iter().any(needs_lemmas) || is_confluence_open) {
+        let may_guess = self.limits.guesses && self.total_left() > 0;
+        if may_guess && (goals.iter().any(needs_lemmas) || is_confluence_open) {
             tracing::info!(
                 work = self.work_spent,
                 is_confluence_open,
@@ -177,10 +189,17 @@ impl Prover<'_> {
             agreement = self.prove_fair(&goals);
         }
 
-        if self.limits.is_last {
-            self.explain_open_goals(&goals);
+        self.has_run_out = self.total_left() == 0;
+        if !self.limits.is_last && !self.has_run_out {
+            return agreement;
         }
-        agreement
+        let is_confluence_open = matches!(agreement, Some(Agreement::Open(_)));
+        let at_rest = self.same_at_rest_claim().filter(|_| is_confluence_open);
+        self.explain_open_goals(goals.into_iter().chain(at_rest));
+        match at_rest {
+            Some(claim) if self.is_proved(claim) => Some(Agreement::Proved(vec![claim])),
+            _ => agreement,
+        }
     }
 
     /// Whether a proof rule or a kind of template is switched on.
@@ -193,13 +212,28 @@ impl Prover<'_> {
         Allowance { work, until: self.work_spent + work, ..self.allowance }
     }
 
-    /// Whether the rule must stop, because its allowance or the caller's budget is used up.
+    /// Returns an allowance of [`SIDE_TASK`] for explaining a failure, even beyond the total.
+    pub(crate) fn allow_explanation(&self) -> Allowance {
+        let allowance = self.allow(SIDE_TASK);
+        Allowance { total: allowance.total.max(allowance.until), ..allowance }
+    }
+
+    /// Whether the rule must stop, because its work or the caller's budget is used up.
     pub(crate) fn is_out_of_budget(&self) -> bool {
         self.work_left() == 0 || self.budget.check().is_err()
     }
 
-    /// Returns what is left of the allowance.
+    /// Returns how much the rule may still spend.
     pub(crate) fn work_left(&self) -> u64 {
+        self.allowance_left().min(self.total_left())
+    }
+
+    fn total_left(&self) -> u64 {
+        self.allowance.total.saturating_sub(self.work_spent)
+    }
+
+    /// Returns what is left of the allowance, regardless of the total. Shares are taken from this.
+    pub(crate) fn allowance_left(&self) -> u64 {
         self.allowance.until.saturating_sub(self.work_spent)
     }
 
@@ -215,6 +249,6 @@ impl Prover<'_> {
 
     /// Lets an action use all work that is left, and then gives that work back.
     fn without_charge(&mut self, action: impl FnOnce(&mut Self)) {
-        self.within(self.allow(self.work_left()), action);
+        self.within(self.allow(self.allowance_left()), action);
     }
 }

@@ -21,6 +21,8 @@ pub struct Settings {
     pub theorems: bool,
     /// Whether `prove` may guess lemmas.
     pub guesses: bool,
+    /// The factor on the work after which `prove` gives up.
+    pub effort: f64,
     /// Whether a check goes on after the first violation.
     pub keep_going: bool,
     /// The limits that apply to each question.
@@ -38,9 +40,15 @@ impl Settings {
             properties: Vec::new(),
             theorems: true,
             guesses: true,
+            effort: 1.0,
             keep_going: false,
             limits: QuestionLimits::default(),
         }
+    }
+
+    /// Returns the work after which `prove` gives up, in the units of [`prover::ProofLimits`].
+    pub fn proof_work(&self) -> u64 {
+        (self.effort * prover::ProofLimits::DEFAULT_TOTAL as f64).round() as u64
     }
 
     /// Like [`Self::new`], for a program in a text, without faults.

@@ -103,6 +103,7 @@ impl Plan {
         until: StopCondition::Violated,
         generalizes: true,
         audits_proofs: true,
+        proof_work: prover::ProofLimits::DEFAULT_TOTAL,
         search: ExhaustiveOptions::DEFAULT,
     };
 

@@ -140,8 +140,19 @@ impl Evidence {
     }
 
     /// Returns what the latest attempt of the prover has found for a goal.
+    /// If the work ran out before that attempt had anything to show, an earlier one stands in.
     pub fn finding(&self, goal: Goal) -> Option<&prover::ProofStatus> {
-        self.findings.iter().rev().find_map(|findings| findings.status_of(goal.property()))
+        let statuses = self.findings.iter().filter_map(|report| report.status_of(goal.property()));
+        statuses.max_by_key(|status| match status {
+            _ if !self.is_out_of_proof_work() => true,
+            prover::ProofStatus::Proved(_) => true,
+            prover::ProofStatus::Open(story) => story.iter().any(|story| !story.lines.is_empty()),
+        })
+    }
+
+    /// Returns whether the prover has used up [`crate::Plan::proof_work`].
+    pub fn is_out_of_proof_work(&self) -> bool {
+        self.findings.iter().any(|report| report.has_run_out)
     }
 
     /// Returns whether some property is violated.

@@ -75,6 +75,9 @@ pub struct Plan {
     pub generalizes: bool,
     /// Whether a proof must pass [`prover::audit`] before it counts.
     pub audits_proofs: bool,
+    /// The work that all attempts to prove the goals for every instance share, in the units of
+    /// [`prover::ProofLimits`].
+    pub proof_work: u64,
     /// The options of the exhaustive search.
     pub search: ExhaustiveOptions,
 }

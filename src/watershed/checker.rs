@@ -128,6 +128,12 @@ impl Checker {
         self
     }
 
+    /// Multiplies the work after which [`Self::prove`] gives up (`--effort`).
+    pub fn effort(mut self, factor: f64) -> Self {
+        self.settings.effort = factor;
+        self
+    }
+
     /// Lets only these nodes or roles fail (`--faulty`). It is an error if no faults are allowed.
     pub fn faulty(mut self, names: impl IntoIterator<Item = impl Into<String>>) -> Self {
         self.settings.options.faults.nodes = Some(names.into_iter().map(Into::into).collect());

@@ -52,6 +52,15 @@ pub struct ProveArguments {
     /// Use only the lemmas that the program states, and answer within seconds
     #[arg(long, help_heading = None)]
     no_guess: bool,
+    /// Multiply the work after which the prover gives up, where 1 takes about 20 seconds
+    #[arg(
+        long,
+        help_heading = None,
+        value_name = "FACTOR",
+        default_value = "1",
+        value_parser = parse_effort
+    )]
+    effort: f64,
     /// Save the inferred lemmas to this file, so that `--no-guess` can repeat the proof
     #[arg(long, help_heading = None, value_name = "FILE", conflicts_with = "no_guess")]
     save_lemmas: Option<PathBuf>,
@@ -67,9 +76,16 @@ pub struct ProveArguments {
         long,
         help_heading = None,
         value_name = "CERTIFICATE",
-        conflicts_with_all = ["witness", "certificate", "no_guess", "save_lemmas"]
+        conflicts_with_all = ["witness", "certificate", "no_guess", "effort", "save_lemmas"]
     )]
     recheck: Option<PathBuf>,
+}
+
+fn parse_effort(text: &str) -> Result<f64, &'static str> {
+    match text.parse::<f64>() {
+        Ok(factor) if factor > 0.0 && factor.is_finite() => Ok(factor),
+        _ => Err("expected a positive number, such as `4` or `0.5`"),
+    }
 }
 
 /// Runs `watershed prove`.
@@ -79,8 +95,12 @@ pub(super) fn run(arguments: &ProveArguments, session: &mut Session) -> Result<E
     let mut options = arguments.faults.apply(&arguments.program)?;
     let budget = session.budget(&limits);
 
-    let mut settings =
-        Settings { limits, guesses: !arguments.no_guess, ..session.settings(&options) };
+    let mut settings = Settings {
+        limits,
+        guesses: !arguments.no_guess,
+        effort: arguments.effort,
+        ..session.settings(&options)
+    };
     settings.properties.clone_from(&arguments.property);
     let subject = session.accept(settings.load_for_proof(&budget)?)?;
     options.reading.valuation.clone_from(&settings.valuation);

@@ -8,7 +8,7 @@ use super::{Induction, Obligation, ProofPart};
 use crate::claims::{ClaimId, Prover};
 use crate::counterexample::{self, CandidateCounterexample};
 use crate::instances::samples::SampleSet;
-use crate::schedule::{SIDE_TASK, STEP_QUERY, Scheduled as _};
+use crate::schedule::{STEP_QUERY, Scheduled as _};
 use dedalus::program::cube::{Aspect, Cube};
 use semantics::mechanism::Mechanism;
 use smt::instantiation::{PartialModel, QueryResult};
@@ -193,7 +193,7 @@ impl Induction<'_, '_> {
 
         // Queries assume `outline.parts`, so go back to the invariant at the time of the failure.
         let current = std::mem::replace(&mut self.outline.parts, failure.assumed.clone());
-        let smaller = self.within(self.prover.allow(SIDE_TASK), |induction| {
+        let smaller = self.within(self.prover.allow_explanation(), |induction| {
             let minimal = induction.minimal_counterexample(query.clone());
             minimal.or_else(|| match induction.solve(&query, STEP_QUERY) {
                 QueryResult::Saturated(model) => Some(model),

@@ -49,7 +49,9 @@ impl Prover<'_> {
 
     /// Returns the result for each hint. Those that no proof has needed may get a few guesses.
     pub(crate) fn judge_hints(&mut self) -> Vec<HintStatus> {
-        (0..self.rules.hints.len()).map(|hint| self.judge_hint(hint)).collect()
+        self.within(self.allow_explanation(), |prover| {
+            (0..prover.rules.hints.len()).map(|hint| prover.judge_hint(hint)).collect()
+        })
     }
 
     fn judge_hint(&mut self, hint: usize) -> HintStatus {

@@ -1,25 +1,48 @@
 //! The end of an attempt that leaves goals open, which makes sure that the user gets a
 //! counterexample to write a lemma against.
 
-use super::SIDE_TASK;
-use super::Scheduled as _;
+use super::{Allowance, ProofLimits, Scheduled as _, share};
 use crate::claims::{ClaimId, Prover};
 use crate::counterexample::CandidateCounterexample;
 
 impl Prover<'_> {
-    /// Finds the first obligation that fails for each open goal.
-    pub(super) fn explain_open_goals(&mut self, goals: &[ClaimId]) {
-        self.within(self.allow(SIDE_TASK), |prover| {
-            for goal in prover.unproved_among(goals) {
-                let has_guessed = prover.limits.guesses && prover.is_explained(goal);
-                if !prover.is_about_fair_runs(goal) && !has_guessed {
-                    prover.explain_invariant(goal);
-                }
+    /// Finds the first obligation that fails for each open goal, by trying it once more without
+    /// guesses. What is proved by now still counts, so this may even complete a proof.
+    pub(super) fn explain_open_goals(&mut self, goals: impl Iterator<Item = ClaimId>) {
+        let unexplained = Vec::from_iter(goals.filter(|&goal| self.needs_explanation(goal)));
+        let limits = self.limits;
+        self.limits = ProofLimits { guesses: false, is_last: true, ..limits };
+        self.within(Allowance { is_last: true, ..self.allow_explanation() }, |prover| {
+            for goal in unexplained {
+                prover.explain_goal(goal);
             }
         });
+        self.limits = limits;
     }
 
-    fn is_explained(&self, claim: ClaimId) -> bool {
-        self.entries[claim].counterexample.as_ref().is_some_and(CandidateCounterexample::has_state)
+    fn needs_explanation(&self, goal: ClaimId) -> bool {
+        let counterexample = self.entries[goal].counterexample.as_ref();
+        let has_state = counterexample.is_some_and(CandidateCounterexample::has_state);
+        if self.is_proved(goal) {
+            false
+        } else if self.is_about_fair_runs(goal) {
+            // These rules explain their failures, unless they are cut short.
+            self.has_run_out && !has_state
+        } else {
+            // The search may have ended on a state that violates the goal already, so its
+            // counterexample is only worth keeping for the sake of a suggested lemma.
+            !has_state || counterexample.is_some_and(|found| found.suggested_lemma.is_none())
+        }
+    }
+
+    fn explain_goal(&mut self, goal: ClaimId) {
+        self.entries[goal].quiescence_work = 0;
+        if !self.is_about_fair_runs(goal) {
+            self.explain_invariant(goal);
+        } else if self.property_of(goal).is_some() {
+            self.try_both_rules(goal);
+        } else {
+            self.try_quiescence(goal, share::ALL);
+        }
     }
 }

@@ -71,7 +71,7 @@ impl Prover<'_> {
 
     /// Tries commuting updates and then quiescence. Lemmas could complete either proof of an
     /// operation-based type, so its counterexample explains both failures.
-    fn try_both_rules(&mut self, goal: ClaimId) {
+    pub(super) fn try_both_rules(&mut self, goal: ClaimId) {
         let earlier = self.entries[goal].counterexample.take();
         self.try_commuting(goal);
         let of_commuting = self.entries[goal].counterexample.take();
@@ -118,7 +118,7 @@ impl Prover<'_> {
     }
 
     /// Tries quiescence with a share of its limit, unless the claim has had as much before.
-    fn try_quiescence(&mut self, claim: ClaimId, share: Share) {
+    pub(super) fn try_quiescence(&mut self, claim: ClaimId, share: Share) {
         let work = share.of(self.limits.quiescence);
         let earlier_work = self.entries[claim].quiescence_work;
         if work <= earlier_work || self.is_proved(claim) {

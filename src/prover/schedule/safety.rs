@@ -41,7 +41,7 @@ enum Priority {
 impl Prover<'_> {
     /// Tries to prove the safety properties and the lemmas of the program, without guessing.
     pub(super) fn prove_safety(&mut self, goals: &[ClaimId]) {
-        let for_hints = self.rules.hints.len() as u64 * self.work_left().min(SIDE_TASK);
+        let for_hints = self.rules.hints.len() as u64 * self.allowance_left().min(SIDE_TASK);
         if self.rules.hints.iter().any(Cube::is_about_states) {
             self.within(self.allow(for_hints), Prover::prove_hints);
         }
@@ -100,7 +100,7 @@ impl Prover<'_> {
     fn prove_lemmas_from_history(&mut self, goals: &[ClaimId]) {
         for &lemma in goals {
             if self.is_lemma(lemma) && self.depends_on_mutable_state(lemma) {
-                let work_for_guesses = share::GUESSES_FOR_LEMMA.of(self.work_left());
+                let work_for_guesses = share::GUESSES_FOR_LEMMA.of(self.allowance_left());
                 self.without_charge(|prover| prover.find_invariant(lemma, work_for_guesses));
             }
         }
@@ -189,11 +189,14 @@ impl Prover<'_> {
 
         if !depends_on_counting {
             for &goal in &open {
-                let work_for_guesses = share::GUESSES_FOR_GOAL.of(self.work_left());
+                let work_for_guesses = share::GUESSES_FOR_GOAL.of(self.allowance_left());
                 self.without_charge(|prover| prover.find_invariant(goal, work_for_guesses));
             }
         }
 
+        if self.total_left() == 0 {
+            return;
+        }
         let guesses = self.add_guesses(&cone, &samples);
         self.has_guessed = true;
         for &goal in &open {

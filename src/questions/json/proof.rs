@@ -61,6 +61,8 @@ pub struct ProofObject {
     pub theorem: Option<TheoremObject>,
     /// What the axioms about runs have shown, for each goal for which they were tried.
     pub goals: Vec<GoalObject>,
+    /// Whether the prover gave up at its limit on work, so that a greater `--effort` may help.
+    pub effort_exhausted: bool,
     /// Whether the program's own instance is confluent. `null` if it was not explored completely.
     pub instance_confluent: Option<bool>,
     /// The small instance that is the counterexample, as a text for `--instance`. `contested` and
@@ -192,6 +194,7 @@ impl ProofObject {
                 .iter()
                 .filter_map(|goal| GoalObject::new(proof, goal))
                 .collect(),
+            effort_exhausted: found.exhausted_effort.is_some(),
             instance_confluent: proof.instance_confluence(),
             instance: case.instance.map(str::to_string),
             exclusion: random_counterexample.and_then(|random| random.assumption.clone()),

@@ -5,7 +5,7 @@
 
 use super::events::{VariedEvents, varied_events};
 use dedalus::diagnostic::{Diagnostic, codes};
-use prover::CandidateCounterexample;
+use prover::{CandidateCounterexample, ProofLimits};
 use search::explore::SearchProgress;
 use semantics::assumptions::is_excluded;
 use semantics::budget::{Bound, Budget};
@@ -44,6 +44,8 @@ pub struct ProveResult {
     pub other_instances: OtherInstances,
     /// The limit on time or memory, or the interrupt, that ended the work early.
     pub cut: Option<Bound>,
+    /// The value of `--effort`, if the prover has used it up and there is no verdict.
+    pub exhausted_effort: Option<f64>,
 }
 
 impl ProveResult {
@@ -101,9 +103,14 @@ pub fn prove(
         cause: None,
         varied_events: None,
         cut: None,
+        exhausted_effort: None,
     };
     if result.answer().verdict == Verdict::Inconclusive {
         result.cut = budget.check().err();
+        if result.own_answer.known.is_out_of_proof_work() {
+            result.exhausted_effort =
+                Some(plan.proof_work as f64 / ProofLimits::DEFAULT_TOTAL as f64);
+        }
         return Ok(result);
     }
     on_interim(&result);
@@ -138,6 +145,7 @@ fn report_interim(answer: &ProblemAnswer, on_interim: &mut dyn FnMut(&ProveResul
         cause: None,
         varied_events: None,
         cut: None,
+        exhausted_effort: None,
     };
     if answer.verdict == Verdict::Inconclusive {
         for bound in SUDDEN_LIMITS {

@@ -127,6 +127,10 @@ pub fn document<'a>(proof: &ProveCase<'a>, statistics: &Statistics) -> Document<
         let why = advice::meaning(bound);
         summary.push(format!("There may be more to find, because {why} (bound:{bound}).").into());
     }
+    if let Some(effort) = result.exhausted_effort {
+        summary
+            .push(format!("The prover gave up at its limit on work (`--effort {effort}`).").into());
+    }
 
     // The evidence: the first counterexample, the failed proofs, or the argument of a proof.
     let mut parts = Vec::new();

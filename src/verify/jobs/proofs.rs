@@ -123,7 +123,8 @@ struct ProofJob {
 impl ProofJob {
     fn limits(&self, request: &JobRequest<'_, '_>) -> ProofLimits {
         if request.problem.inputs == InputDomain::Any {
-            return self.full_limits;
+            let total = request.plan.proof_work.saturating_sub(request.known.statistics.proof_work);
+            return ProofLimits { total, ..self.full_limits };
         }
 
         // For one instance, the job keeps to the requested amount of work, and nobody asks for a
@@ -145,7 +146,9 @@ impl Job<'_> for ProofJob {
     fn is_ready(&mut self, request: &JobRequest<'_, '_>) -> bool {
         let JobRequest { problem, known, budget, .. } = request;
         if problem.inputs == InputDomain::Any {
-            return !provable_goals(request).is_empty() && budget.check().is_ok();
+            return !provable_goals(request).is_empty()
+                && !known.is_out_of_proof_work()
+                && budget.check().is_ok();
         }
 
         // For one instance, a proof is worth trying during a search, or if a sizable one has hit a

@@ -155,6 +155,7 @@ impl UnitServer {
         // the limits that come with each request.
         let Settings {
             guesses: _,
+            effort: _,
             inputs,
             options,
             instance,

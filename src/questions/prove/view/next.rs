@@ -74,6 +74,9 @@ fn steps_toward_proof(proof: &ProveCase<'_>) -> Vec<String> {
     if let Some((_, story)) = with_counterexample.or(failed.first()) {
         steps.push(advice_on_story(story));
     }
+    if let Some(effort) = proof.found.exhausted_effort {
+        steps.push(format!("to let the prover try longer, pass `--effort {}`", 4.0 * effort));
+    }
 
     // If neither an open goal nor a limit is to blame, there was nothing to prove.
     if proof.open_goals().next().is_none() && proof.found.cut.is_none() {
