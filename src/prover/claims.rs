@@ -480,6 +480,7 @@ impl<'p> Prover<'p> {
         let (result, work) = refute(portfolio, effort, self.budget);
         self.queries += 1;
         self.work_spent += work;
+        self.publish_progress();
         result
     }
 

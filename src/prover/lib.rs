@@ -104,7 +104,7 @@ pub use counterexample::{CandidateCounterexample, CounterexampleLine, Remedy};
 pub use induction::HintStatus;
 pub use instances::samples::SimulatedViolation;
 pub use report::{FaultCoverage, ProofBasis, ProofStatus, ProverReport};
-pub use schedule::ProofLimits;
+pub use schedule::{ProofLimits, latest_work_left};
 pub use translate::roles;
 pub use translate::rules::ProofAssumption;
 

@@ -28,6 +28,7 @@ use crate::induction::Induction;
 use semantics::mechanism::{Mechanism, Mechanisms};
 use share::Share;
 use smt::instantiation::QueryLimits;
+use std::sync::atomic::{AtomicU64, Ordering};
 
 /// The work for an ordinary query about one step.
 pub(crate) const STEP_QUERY: u64 = 3_000_000;
@@ -37,6 +38,15 @@ pub(crate) const SIDE_TASK: u64 = 2 * STEP_QUERY;
 
 /// The maximum cost of an axiom instance in a query about a goal.
 const MAX_COST_FOR_GOAL: u32 = 90;
+
+/// This is global so that another thread can read it while the solver blocks this one.
+static LATEST_WORK_LEFT: AtomicU64 = AtomicU64::new(u64::MAX);
+
+/// Returns what was left of [`ProofLimits::total`] after the latest query of this process. It is
+/// only meant for showing progress.
+pub fn latest_work_left() -> u64 {
+    LATEST_WORK_LEFT.load(Ordering::Relaxed)
+}
 
 /// The limits and options of an *attempt*, which is one call of [`crate::prove`].
 ///
@@ -200,6 +210,12 @@ impl Prover<'_> {
             Some(claim) if self.is_proved(claim) => Some(Agreement::Proved(vec![claim])),
             _ => agreement,
         }
+    }
+
+    /// Updates [`latest_work_left`].
+    pub(crate) fn publish_progress(&self) {
+        LATEST_WORK_LEFT
+            .store(self.limits.total.saturating_sub(self.work_spent), Ordering::Relaxed);
     }
 
     /// Whether a proof rule or a kind of template is switched on.

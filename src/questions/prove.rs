@@ -16,3 +16,5 @@ pub mod question;
 pub mod recheck;
 mod unvaried;
 pub mod view;
+
+pub use prover::latest_work_left;

@@ -3,11 +3,11 @@
 
 use crate::commands::Exit;
 use crate::commands::check::show::{missing_run_warning, witness_file};
-use crate::session::Session;
 use crate::session::answer::CommandAnswer;
 use crate::session::format::PageOptions;
 use crate::session::limits::LimitOptions;
 use crate::session::options::{FaultArguments, ProgramOptions, read_file_argument};
+use crate::session::{Session, progress};
 use dedalus::source::SourceMap;
 use questions::json::{DiagnosticObject, ProofObject, RecheckObject, Statistics};
 use questions::prove::proof::ProveCase;
@@ -114,6 +114,7 @@ pub(super) fn run(arguments: &ProveArguments, session: &mut Session) -> Result<E
     let Model { sources, program, analysis } = model;
     session.report(sources, &obstacles::warnings(&problem));
     session.set_open_goals(&problem.program, problem.goals.iter());
+    let progress_line = session.progress_line();
 
     let valuation = settings.valuation.as_deref();
     let suggests_saving = arguments.witness.is_none();
@@ -132,6 +133,7 @@ pub(super) fn run(arguments: &ProveArguments, session: &mut Session) -> Result<E
             found,
             suggests_saving,
         };
+        session.set_open_goals(program, proof.open_goals());
         match found.cut {
             Some(bound) => session.set_partial_fallback(&proof, bound),
             // Exit code 0 promises that the proof was saved, so `write_files` hands over
@@ -140,7 +142,9 @@ pub(super) fn run(arguments: &ProveArguments, session: &mut Session) -> Result<E
             None => session.set_fallback(&proof),
         }
     };
-    let found = settings.find_proof(&subject, &budget, &mut session.progress(), on_interim)?;
+    let found = progress_line.during_proof(settings.proof_work(), || {
+        settings.find_proof(&subject, &budget, &mut progress::record, on_interim)
+    })?;
 
     let shell_words = &replay_arguments(&options, &found);
     let proof = ProveCase {

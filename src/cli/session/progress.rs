@@ -6,10 +6,13 @@ use crate::session::{Session, console};
 use dedalus::escape;
 use dedalus::program::Program;
 use indicatif::{HumanCount, ProgressBar, ProgressDrawTarget, ProgressStyle};
+use questions::prove::latest_work_left;
 use report::words::show_bytes;
 use search::explore::SearchProgress;
 use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::mpsc::{self, RecvTimeoutError};
 use std::sync::{Arc, Mutex};
+use std::thread;
 use std::time::Duration;
 use verify::Goal;
 use verify::statistics::SearchStatistics;
@@ -39,6 +42,12 @@ const MAX_PRINT_INTERVAL: Duration = Duration::from_secs(60);
 // The counts of the latest update. They are global so that the watchdog's thread can read them.
 static LATEST_STATES: AtomicUsize = AtomicUsize::new(0);
 static LATEST_TRANSITIONS: AtomicUsize = AtomicUsize::new(0);
+
+/// Notes the progress of a search for [`latest_statistics`], without showing it.
+pub(crate) fn record(progress: SearchProgress) {
+    LATEST_STATES.store(progress.states, Ordering::Relaxed);
+    LATEST_TRANSITIONS.store(progress.transitions, Ordering::Relaxed);
+}
 
 /// Returns the numbers of states and transitions that a search of this process has last reported.
 pub(crate) fn latest_statistics() -> SearchStatistics {
@@ -87,8 +96,7 @@ impl ProgressLine {
 
     /// Records the progress, and shows it if it is time to.
     pub(crate) fn update(&mut self, progress: SearchProgress) {
-        LATEST_STATES.store(progress.states, Ordering::Relaxed);
-        LATEST_TRANSITIONS.store(progress.transitions, Ordering::Relaxed);
+        record(progress);
         if let Some(text) = self.text_if_due(progress, self.bar.elapsed()) {
             self.show(text);
         }
@@ -106,6 +114,41 @@ impl ProgressLine {
                 now.as_secs()
             ));
         }
+    }
+
+    /// Shows how much of its `total` work the prover has used while `prove` runs. This takes a
+    /// thread, because a single query can last for seconds.
+    pub(crate) fn during_proof<T>(mut self, total: u64, prove: impl FnOnce() -> T) -> T {
+        let (running, ended) = mpsc::channel::<()>();
+        let keep_showing = move || {
+            let mut used = 0;
+            while ended.recv_timeout(REDRAW_INTERVAL) == Err(RecvTimeoutError::Timeout) {
+                // The queries of an audit have no total, and must not reset the display.
+                used = total.saturating_sub(latest_work_left()).max(used);
+                let now = self.bar.elapsed();
+                if self.is_due(now) {
+                    self.shown_at = now;
+                    self.show(self.describe_proof(100 * used / total.max(1), now));
+                }
+            }
+        };
+        thread::scope(|scope| {
+            // If the system has no thread to spare, the proof goes on in silence.
+            let _ = thread::Builder::new().spawn_scoped(scope, keep_showing);
+            let result = prove();
+            drop(running);
+            result
+        })
+    }
+
+    fn describe_proof(&self, percent: u64, now: Duration) -> String {
+        let memory = show_bytes((self.used_memory)());
+        format!("{}: {percent}% of the effort used, {memory}, {} s", self.subject(), now.as_secs())
+    }
+
+    fn subject(&self) -> String {
+        let goals = watchdog::lock(&self.output).open_goals.clone();
+        goals.unwrap_or_else(|| format!("`{}`", self.command))
     }
 
     fn is_due(&self, now: Duration) -> bool {
@@ -143,7 +186,6 @@ impl ProgressLine {
         let new_states = progress.states.checked_sub(self.shown_states).unwrap_or(progress.states);
         let rate = new_states as f64 / (now - self.shown_at).as_secs_f64();
 
-        let goals = watchdog::lock(&self.output).open_goals.clone();
         let violation = if progress.violates_invariant {
             "; a violation was found, and Ctrl-C shows it"
         } else {
@@ -151,7 +193,7 @@ impl ProgressLine {
         };
         format!(
             "{}: {} states ({}/s), {} queued, {}, {} s{violation}",
-            goals.unwrap_or_else(|| format!("`{}`", self.command)),
+            self.subject(),
             HumanCount(progress.states as u64),
             HumanCount(rate as u64),
             HumanCount((progress.states - progress.expanded) as u64),
