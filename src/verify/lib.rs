@@ -48,6 +48,7 @@ pub mod simplify;
 pub mod statistics;
 mod task;
 pub mod ultimate_models;
+pub mod unprovable;
 pub mod valuations;
 
 pub use answer::{Basis, GoalStatus, ProblemAnswer, RuntimeFailure, Scope, Verdict};

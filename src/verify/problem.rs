@@ -137,6 +137,9 @@ pub struct Problem<'p> {
     pub inputs: InputDomain,
     /// The program without its instance, if jobs may look for counterexamples in other instances.
     pub bare: Option<&'p BareProgram>,
+    /// The goals that are known to fail without a restriction which proofs ignore, each with its
+    /// name. The prover does not attempt them.
+    pub unprovable: Vec<(Goal, &'static str)>,
 }
 
 impl<'p> Problem<'p> {
@@ -153,6 +156,7 @@ impl<'p> Problem<'p> {
             goals,
             inputs: InputDomain::Given,
             bare: None,
+            unprovable: Vec::new(),
         }
     }
 

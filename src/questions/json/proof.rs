@@ -111,11 +111,17 @@ pub struct GoalObject {
     /// Without a proof: the lines of that counterexample, or of a tree of causes. No run need be
     /// like this.
     pub story: Vec<String>,
+    /// A restriction that proofs ignore, in words, if the goal is known to fail without it.
+    pub needs: Option<&'static str>,
 }
 
 impl GoalObject {
     fn new(proof: &ProveCase<'_>, goal: Goal) -> Option<Self> {
         let unproved = GoalObject { goal: proof.goal_name(goal), ..GoalObject::default() };
+        if let Some(&(_, restriction)) = proof.unprovable().iter().find(|(other, _)| *other == goal)
+        {
+            return Some(GoalObject { needs: Some(restriction), ..unproved });
+        }
         Some(match proof.finding(goal)? {
             ProofStatus::Proved(goal_proof) => GoalObject {
                 proved: true,

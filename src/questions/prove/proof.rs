@@ -103,6 +103,12 @@ impl<'a> ProveCase<'a> {
             .filter(|&goal| self.goal_status(goal) == GoalStatus::Open)
     }
 
+    /// Returns the goals that fail without a restriction which proofs ignore, each with its name.
+    /// After a real counterexample, these no longer matter.
+    pub(crate) fn unprovable(&self) -> &'a [(Goal, &'static str)] {
+        if self.verdict() == Verdict::Inconclusive { &self.found.unprovable } else { &[] }
+    }
+
     /// Returns a goal as the program declares it, or `confluence`.
     pub fn goal_name(&self, goal: Goal) -> String {
         view::goal_name(self.program, goal)

@@ -15,6 +15,7 @@ use verify::problem::Goals;
 use verify::read::ReadResult;
 use verify::read::open::OpenProgram;
 use verify::scheduler::{SUDDEN_LIMITS, SchedulerContext, decide_in};
+use verify::unprovable::unprovable_goals;
 use verify::valuations::{self, ValuationsAnswer, ValuationsError};
 use verify::{Goal, GoalStatus, Plan, Problem, ProblemAnswer, RuntimeFailure, Verdict, family};
 
@@ -46,6 +47,8 @@ pub struct ProveResult {
     pub cut: Option<Bound>,
     /// The value of `--effort`, if the prover has used it up and there is no verdict.
     pub exhausted_effort: Option<f64>,
+    /// The goals that fail without a restriction which proofs ignore ([`Problem::unprovable`]).
+    pub unprovable: Vec<(Goal, &'static str)>,
 }
 
 impl ProveResult {
@@ -91,7 +94,9 @@ pub fn prove(
     watch: &mut dyn FnMut(SearchProgress),
     on_interim: &mut dyn FnMut(&ProveResult),
 ) -> Result<ProveResult, Box<RuntimeFailure>> {
-    let pass_on = &mut |answer: &ProblemAnswer| report_interim(answer, on_interim);
+    let problem =
+        &Problem { unprovable: unprovable_goals(problem, plan, budget), ..problem.clone() };
+    let pass_on = &mut |answer: &ProblemAnswer| report_interim(problem, answer, on_interim);
     let limited = search_budget(budget);
     let context =
         SchedulerContext { on_interim: Some(pass_on), ..SchedulerContext::new(&limited, watch) };
@@ -104,6 +109,7 @@ pub fn prove(
         varied_events: None,
         cut: None,
         exhausted_effort: None,
+        unprovable: problem.unprovable.clone(),
     };
     if result.answer().verdict == Verdict::Inconclusive {
         result.cut = budget.check().err();
@@ -138,7 +144,11 @@ pub(super) fn search_budget(budget: &Budget) -> Budget {
 }
 
 /// Passes on an interim answer of the scheduler, as [`prove`] describes.
-fn report_interim(answer: &ProblemAnswer, on_interim: &mut dyn FnMut(&ProveResult)) {
+fn report_interim(
+    problem: &Problem<'_>,
+    answer: &ProblemAnswer,
+    on_interim: &mut dyn FnMut(&ProveResult),
+) {
     let mut result = ProveResult {
         own_answer: answer.clone(),
         other_instances: OtherInstances::default(),
@@ -146,6 +156,7 @@ fn report_interim(answer: &ProblemAnswer, on_interim: &mut dyn FnMut(&ProveResul
         varied_events: None,
         cut: None,
         exhausted_effort: None,
+        unprovable: problem.unprovable.clone(),
     };
     if answer.verdict == Verdict::Inconclusive {
         for bound in SUDDEN_LIMITS {

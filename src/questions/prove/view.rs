@@ -127,6 +127,13 @@ pub fn document<'a>(proof: &ProveCase<'a>, statistics: &Statistics) -> Document<
         let why = advice::meaning(bound);
         summary.push(format!("There may be more to find, because {why} (bound:{bound}).").into());
     }
+    for &(goal, restriction) in proof.unprovable() {
+        let goal = quoted_goal(program, goal);
+        let reason = format!(
+            "A proof of {goal} cannot use {restriction}, without which it fails on this network."
+        );
+        summary.push(reason.into());
+    }
     if let Some(effort) = result.exhausted_effort {
         summary
             .push(format!("The prover gave up at its limit on work (`--effort {effort}`).").into());

@@ -219,6 +219,7 @@ fn audit_in_advance(request: &JobRequest<'_, '_>, goals: &Goals) -> Option<Audit
 fn provable_goals(request: &JobRequest<'_, '_>) -> Goals {
     let mut goals = request.unproved_goals();
     goals.retain(|goal| request.problem.obstacle(goal).is_none());
+    goals.retain(|goal| request.problem.unprovable.iter().all(|&(other, _)| other != goal));
     goals
 }
 

@@ -39,6 +39,15 @@ fn may_extend_to_restarts(proof: &ProveCase<'_>) -> bool {
 fn steps_toward_proof(proof: &ProveCase<'_>) -> Vec<String> {
     let program = proof.program;
     let mut steps = Vec::new();
+    if let Some(&(goal, _)) = proof.unprovable().first() {
+        let goal = view::quoted_goal(program, goal);
+        steps.push(format!(
+            "no lemma can help with {goal}, so use `watershed check` on the networks that matter"
+        ));
+        if proof.unprovable().len() == proof.open_goals().count() {
+            return steps;
+        }
+    }
     if let Some(attempt) = proof.found.own_answer.known.findings.last()
         && let Some(relation) = attempt.differing
     {
