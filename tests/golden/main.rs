@@ -36,6 +36,8 @@ const SLOW: &[&str] = &[
     "drive/store.out",
     "drive/untrusted.out",
     "prove/confluence/wide-message-choice.out",
+    "prove/failures/effort.out",
+    "prove/failures/ignored.out",
     "prove/lattices/cell-grows-forever.out",
     "prove/lemmas/further-lemma.out",
     "prove/liveness/cap-is-a-symbol.out",
