@@ -76,15 +76,31 @@ pub struct PortfolioEntry {
     pub axioms: Vec<Axiom>,
     /// Its share of the work, relative to the other entries.
     pub share: u64,
-    /// Whether each round tries all instances, whatever they cost. That keeps an endless
-    /// supply of cheap ones from starving the others, but can swamp the solver.
-    pub is_breadth_first: bool,
+    /// How much each round adds.
+    pub stride: Stride,
+}
+
+/// How far a round goes before the solver gets its instances. Longer strides save rounds, but can
+/// swamp the solver.
+#[derive(Debug, Clone, Copy)]
+pub struct Stride {
+    /// After selecting its first instance, a round still tries those that cost this much more.
+    pub window: u32,
+    /// The cost up to which the causes in a new instance are selected along with it.
+    pub lookahead: u32,
+}
+
+impl Stride {
+    /// Tries little more than the cheapest instances.
+    pub const SHORT: Stride = Stride { window: 2, lookahead: 2 };
+    /// Tries all instances, so that an endless supply of cheap ones cannot starve the others.
+    pub const BREADTH_FIRST: Stride = Stride { window: u32::MAX, ..Self::SHORT };
 }
 
 impl PortfolioEntry {
     /// Returns the entry for a portfolio that has no others.
     pub fn only(axioms: Vec<Axiom>) -> Self {
-        PortfolioEntry { axioms, share: 1, is_breadth_first: false }
+        PortfolioEntry { axioms, share: 1, stride: Stride::SHORT }
     }
 }
 
@@ -109,11 +125,11 @@ pub fn refute(
     budget: &Budget,
 ) -> (QueryResult, u64) {
     let mut contenders = Vec::new();
-    for (rank, PortfolioEntry { axioms, share, is_breadth_first }) in (0..).zip(portfolio) {
+    for (rank, PortfolioEntry { axioms, share, stride }) in (0..).zip(portfolio) {
         contenders.push(Contender {
             axioms,
             share,
-            is_breadth_first,
+            stride,
             start_time: rank * HEAD_START,
             attempt: None,
         });
@@ -133,7 +149,7 @@ pub fn refute(
         let mut attempt = contender.attempt.unwrap_or_else(|| Attempt::new(&contender.axioms));
         let result = attempt.run_round(
             QueryLimits { work: limits.work - work, ..limits },
-            contender.is_breadth_first,
+            contender.stride,
             budget,
         );
         work += attempt.work() - work_before;
@@ -164,7 +180,7 @@ pub fn refute(
 struct Contender {
     axioms: Vec<Axiom>,
     share: u64,
-    is_breadth_first: bool,
+    stride: Stride,
     start_time: u64,
     /// `None` until its first turn, because compiling the axioms takes work.
     attempt: Option<Attempt>,
@@ -221,12 +237,7 @@ impl Attempt {
     }
 
     /// Gives the solver the newly selected instances, and selects further ones from its model.
-    fn run_round(
-        &mut self,
-        limits: QueryLimits,
-        is_breadth_first: bool,
-        budget: &Budget,
-    ) -> RoundResult {
+    fn run_round(&mut self, limits: QueryLimits, stride: Stride, budget: &Budget) -> RoundResult {
         let Attempt { table, solver, .. } = self;
         for &instance in &table.selected[self.asserted_count..] {
             solver.assert(&table.arena, table.instances[instance].formula);
@@ -241,8 +252,9 @@ impl Attempt {
         }
 
         let cumulative_limits = QueryLimits { work: table.work + limits.work, ..limits };
-        let mut round = InstantiationRound::new(table, solver, self.round_count, cumulative_limits);
-        round.run(&self.roots, is_breadth_first);
+        let mut round =
+            InstantiationRound::new(table, solver, self.round_count, cumulative_limits, stride);
+        round.run(&self.roots);
         if round.is_saturated() {
             RoundResult::Saturated(round.into_model())
         } else {

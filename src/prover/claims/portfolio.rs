@@ -108,7 +108,7 @@ impl Prover<'_> {
         let mut entries = Vec::new();
         for (subset, share) in subsets {
             let axioms = subset.into_iter().map(|index| axioms[index].clone()).collect();
-            entries.push(PortfolioEntry { axioms, share, is_breadth_first: false });
+            entries.push(PortfolioEntry { share, ..PortfolioEntry::only(axioms) });
         }
         entries
     }

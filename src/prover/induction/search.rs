@@ -17,7 +17,7 @@ use crate::schedule::STEP_QUERY;
 use crate::translate::rules::{ClausalProgram, ClauseLiteral, STAMP};
 use crate::translate::rules::{PredicateId, PredicateKind};
 use dedalus::program::cube::{Aspect, Cube, RelationAspect};
-use smt::instantiation::{PartialModel, PortfolioEntry, QueryLimits, QueryResult};
+use smt::instantiation::{PartialModel, PortfolioEntry, QueryLimits, QueryResult, Stride};
 use smt::terms::{Axiom, AxiomSource, SmtTerm};
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
@@ -513,7 +513,7 @@ fn two_strategies(axioms: Vec<Axiom>, first_share: u64) -> Vec<PortfolioEntry> {
     });
     vec![
         PortfolioEntry { share: first_share, ..PortfolioEntry::only(opaque) },
-        PortfolioEntry { is_breadth_first: true, ..PortfolioEntry::only(axioms) },
+        PortfolioEntry { stride: Stride::BREADTH_FIRST, ..PortfolioEntry::only(axioms) },
     ]
 }
 

@@ -53,6 +53,11 @@ impl Refutation {
         self.instances.iter().map(|instance| self.axioms[instance.axiom].source).collect()
     }
 
+    /// Iterates over the comments of the axioms that the refutation uses, with repetitions.
+    pub fn comments(&self) -> impl Iterator<Item = &str> {
+        self.instances.iter().map(|instance| self.axioms[instance.axiom].comment.as_str())
+    }
+
     /// Returns a script in SMT-LIB without quantifiers, to which a solver answers `unsat`. It
     /// defines each axiom as a function of its variables, and each assertion applies one of them.
     pub fn script(&self) -> String {

@@ -17,10 +17,10 @@
 mod evaluation;
 mod matching;
 
-use super::QueryLimits;
 use super::arena::{FunctionId, InternedHead, TermRef};
 use super::compile::{CompiledAxiom, TriggerKind};
 use super::table::{AxiomInstance, InstanceIndex, InstanceTable, cost_of_asking};
+use super::{QueryLimits, Stride};
 use crate::ground::GroundSolver;
 use crate::terms::{FunctionSymbol, SmtOperator};
 use evaluation::{FALSE, TRUE, World};
@@ -28,15 +28,9 @@ use rustc_hash::FxHashMap;
 use std::collections::{BTreeMap, VecDeque};
 use std::rc::Rc;
 
-/// After selecting its first instance, a round still tries those that cost at most this much more.
-const COST_WINDOW: u32 = 2;
-
-/// A long chain of invariants would take hundreds of such rounds. So in a query about a few steps,
+/// A long chain of invariants would take hundreds of short rounds. So in a query about a few steps,
 /// round n goes on until it has selected n instances, up to this number.
 const MIN_BATCH: usize = 32;
-
-/// The cost up to which the causes in a new instance are selected along with it.
-const LOOKAHEAD_COST: u32 = 2;
 
 /// The extra cost of asking for the causes of a fact that blocks a rule through `notin`.
 const BLOCKER_COST: u8 = 3;
@@ -129,6 +123,7 @@ pub(super) struct InstantiationRound<'r> {
     /// The limits. The one on work applies to [`InstanceTable::work`], so it includes earlier
     /// rounds.
     limits: QueryLimits,
+    stride: Stride,
 
     /// The noted facts.
     facts: Vec<ModelFact>,
@@ -158,12 +153,14 @@ impl<'r> InstantiationRound<'r> {
         solver: &'r mut GroundSolver,
         number: u32,
         limits: QueryLimits,
+        stride: Stride,
     ) -> Self {
         InstantiationRound {
             table,
             solver,
             number,
             limits,
+            stride,
             facts: Vec::new(),
             origins: Vec::new(),
             facts_by_arguments: FxHashMap::default(),
@@ -177,9 +174,8 @@ impl<'r> InstantiationRound<'r> {
         }
     }
 
-    /// Tries the instances `roots` and all that they lead to, as far as the limits allow. For
-    /// `is_breadth_first`, see [`super::PortfolioEntry`].
-    pub(super) fn run(&mut self, roots: &[InstanceIndex], is_breadth_first: bool) {
+    /// Tries the instances `roots` and all that they lead to, as far as the limits allow.
+    pub(super) fn run(&mut self, roots: &[InstanceIndex]) {
         let min_batch =
             if self.limits.wants_exact_model() { MIN_BATCH.min(self.number as usize) } else { 0 };
         let enough = self.table.selected.len() + min_batch;
@@ -192,8 +188,9 @@ impl<'r> InstantiationRound<'r> {
             && let Some(mut cheapest) = self.queue.first_entry()
         {
             self.cost = *cheapest.key();
-            let is_cut_off = !is_breadth_first
-                && self.first_cost.is_some_and(|first| self.cost > first + COST_WINDOW)
+            let is_cut_off = self
+                .first_cost
+                .is_some_and(|first| self.cost > first.saturating_add(self.stride.window))
                 && self.table.selected.len() >= enough;
             if is_cut_off || self.limits.max_cost.is_some_and(|max_cost| self.cost > max_cost) {
                 break;
@@ -265,7 +262,7 @@ impl InstantiationRound<'_> {
 
         self.select(instance);
         self.select_supports(&triggered.matched);
-        self.table.look_ahead(formula, LOOKAHEAD_COST);
+        self.table.look_ahead(formula, self.stride.lookahead);
     }
 
     /// Tries to satisfy a lazy instance without the solver, and returns whether that worked: either
