@@ -12,6 +12,7 @@
 //! | [`side_conditions`] | Relations grow, settle or end as the analysis says. |
 //! | [`clauses`] | A run is a model of the clauses and the assumptions. |
 //! | [`transitions`] | Its first state and its steps are those of the transition system. |
+//! | [`laws`] | Its steps follow the definitions and the laws of catch-up. |
 //! | [`coverage`] | Each rule agrees with its clauses in states that fire it, reachable or not. |
 //! | [`network`] | Clauses and transitions also describe random traffic, timers and restarts. |
 //! | [`schemas`] | The axiom schemas do not contradict a run. Only tests check this. |
@@ -31,6 +32,7 @@ mod clauses;
 mod coverage;
 mod evaluate;
 mod firing;
+mod laws;
 mod model;
 mod network;
 mod schemas;
@@ -52,6 +54,7 @@ use dedalus::program::{
 };
 use dedalus::source::Span;
 use evaluate::ClauseEvaluator;
+use itertools::Itertools as _;
 use rand::SeedableRng as _;
 use rand::rngs::ChaCha8Rng;
 use semantics::budget::Budget;
@@ -59,6 +62,7 @@ use semantics::snapshot::contradicts;
 use side_conditions::SideCondition;
 use smt::ground::with_fresh_context;
 use smt::terms::Theory;
+use std::cmp::Reverse;
 use std::collections::BTreeSet;
 use transitions::TransitionChecker;
 
@@ -71,6 +75,8 @@ const DIRECTED_INSTANCES: usize = 10;
 /// The number of steps of a run that are compared with the transition system.
 const MAX_TRANSITIONS: usize = 8;
 
+/// The number of runs that are compared with the laws of catch-up.
+const LAW_RUNS: usize = 4;
 /// A run ends once it has evaluated this many rules and facts, unless a relation is still growing.
 const MAX_RUN_WORK: usize = 1_500;
 
@@ -150,6 +156,7 @@ fn examine(
     let simulated = auditor.check_varied_instances()?;
     let mut audit = Audit { instances: simulated.len(), ..Audit::default() };
     if let Some(translation) = &translation {
+        auditor.check_laws(translation.prover, &simulated)?;
         audit.unexamined = auditor.check_rare_behavior(translation, &simulated)?;
     }
     tracing::debug!(
@@ -203,6 +210,31 @@ impl Auditor<'_> {
             }
         }
         Ok(simulated)
+    }
+
+    /// Checks the laws of catch-up on the runs in which the most messages arrive early.
+    fn check_laws(
+        &self,
+        prover: &Prover<'_>,
+        simulated: &[SimulatedInstance],
+    ) -> Result<(), String> {
+        if !self.task.outcome || !prover.can_compare_runs() {
+            return Ok(());
+        }
+
+        let checker = laws::LawChecker::new(prover);
+        let runs = simulated
+            .iter()
+            .flat_map(|instance| instance.traces.iter().map(|trace| (&instance.program, trace)));
+        let busiest =
+            runs.sorted_by_key(|(_, trace)| Reverse(laws::busy_steps(trace))).take(LAW_RUNS);
+        let mut in_time = busiest.take_while(|_| self.budget.check().is_ok());
+        match in_time.find_map(|(instance, trace)| checker.find_mistranslation(instance, trace)) {
+            Some(what) => {
+                Err(format!("it assumed that its axioms describe {what}, which is false in a run"))
+            }
+            None => Ok(()),
+        }
     }
 
     /// Checks the parts of the translation that random runs are unlikely to exercise. Returns the

@@ -20,21 +20,20 @@
 //! completion, [`schemas`] selects the schemas that are true of a predicate, and [`scope`] says
 //! what their symbols mean. [`snapshots`] covers observers, and [`values`] and
 //! [`maps`] cover data. The proof
-//! strategies that use the axioms are in [`safety`], [`guess`] and [`confluence`].
+//! strategies that use the axioms are in [`safety`] and [`guess`].
 //!
 //! **Instantiation.** Triggers, costs and [`SmtTerm::asked`] only guide quantifier instantiation
 //! (`theories/README.md`). They can be ignored when checking that an axiom is true.
 //!
 //! **Names.** The solver identifies functions by their names, so two that share a name would be a
-//! false axiom. A name such as `only-row!12@2.m` consists of a symbol of the theory, `!` and a
-//! column, `@2` for the second run, and `.` and a predicate. Functions of values continue with `/`
+//! false axiom. A name such as `only-row!12.m` consists of a symbol of the theory, `!` and a
+//! column, and `.` and a predicate. Functions of values continue with `/`
 //! and their sorts, constants start with `^`, and the Skolem functions of an axiom continue its
 //! name with `?`. No part contains a separator that can follow it, because the names of relations
 //! and constants are escaped ([`crate::translate::rules::escaped`]). So a name can be taken apart
 //! in only one way.
 
 mod clauses;
-pub(crate) mod confluence;
 pub(crate) mod guess;
 mod maps;
 pub(crate) mod safety;
@@ -55,13 +54,13 @@ use std::collections::BTreeSet;
 /// The extra cost of looking at the causes of an atom that a body negates.
 pub(crate) const NEGATION_COST: u8 = 4;
 
-/// What all runs of a query have in common.
+/// What is known about the run of a query.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct RunSetting<'s> {
     pub rules: &'s ClausalProgram,
     pub structure: &'s PredicateStructure,
     pub theory: &'s Theory,
-    /// Whether the runs are fair, and have no faults.
+    /// Whether the run is fair, and has no faults.
     pub is_fair: bool,
     /// Whether all steps after [`now`] are idle.
     pub is_cut_off: bool,
@@ -72,8 +71,7 @@ pub(crate) struct RunSetting<'s> {
 /// Builds formulas about an unknown run, and then the [axioms](Self::axioms) that these need.
 pub(crate) struct SymbolicRun<'s> {
     pub setting: RunSetting<'s>,
-    /// What is appended to symbols: nothing for the first run, and `@2` for the second.
-    suffix: &'static str,
+
     /// The predicates that were passed to [`Self::ever`], and so need the axioms about it.
     used_in_ever: RefCell<BTreeSet<PredicateId>>,
     /// The predicates that were passed to [`Self::snapshot_shows`], and so need the axioms about
@@ -162,34 +160,19 @@ pub(crate) fn existential_closure(formula: SmtTerm) -> SmtTerm {
     formula.for_some(variables)
 }
 
-fn contains_operator(term: &SmtTerm) -> bool {
+/// Whether a term has an operator, which a trigger cannot match.
+pub(crate) fn contains_operator(term: &SmtTerm) -> bool {
     matches!(term.head(), TermHead::Operator(_)) || term.parts().iter().any(contains_operator)
 }
 
 impl<'s> SymbolicRun<'s> {
-    /// Creates the first or only run of a query.
-    pub(crate) fn first(setting: RunSetting<'s>) -> Self {
+    pub(crate) fn new(setting: RunSetting<'s>) -> Self {
         SymbolicRun {
             setting,
-            suffix: "",
+
             used_in_ever: RefCell::default(),
             used_in_snapshot: RefCell::default(),
         }
-    }
-
-    /// Creates the run that a query compares with the first.
-    pub(crate) fn second(setting: RunSetting<'s>) -> Self {
-        SymbolicRun { suffix: "@2", ..Self::first(setting) }
-    }
-
-    fn is_first_run(&self) -> bool {
-        self.suffix.is_empty()
-    }
-
-    /// Whether this is the second run and a predicate is the same in all runs. The axioms of the
-    /// first run then define the predicate for both.
-    fn inherits(&self, predicate: PredicateId) -> bool {
-        !self.is_first_run() && self.setting.structure.is_deterministic[predicate]
     }
 
     /// Applies a function that exists for each predicate, such as `received` or `first`.
@@ -200,9 +183,8 @@ impl<'s> SymbolicRun<'s> {
         arguments: Vec<SmtTerm>,
         result: Sort,
     ) -> SmtTerm {
-        let suffix = if self.inherits(predicate) { "" } else { self.suffix };
         let name = &self.setting.rules.predicates[predicate].name;
-        SmtTerm::apply(format!("{symbol}{suffix}.{name}"), arguments, result)
+        SmtTerm::apply(format!("{symbol}.{name}"), arguments, result)
     }
 
     /// Applies `step`, `clock`, `cut` or another function that belongs to no predicate.
@@ -212,9 +194,7 @@ impl<'s> SymbolicRun<'s> {
             "clock" | "cut" | "next" | "during" | "only-relation" => Sort::Int,
             _ => Sort::Bool,
         };
-        let is_same_in_all_runs = matches!(symbol, "node" | "moment" | "between");
-        let suffix = if is_same_in_all_runs { "" } else { self.suffix };
-        SmtTerm::apply(format!("{symbol}{suffix}"), arguments.into(), result)
+        SmtTerm::apply(symbol, arguments.into(), result)
     }
 
     /// Returns the formula that a fact holds at a time, which is a step for a local fact and a

@@ -8,7 +8,7 @@
 //! **Soundness.** If such a query has no model, its claim follows from the claims that it uses. A
 //! claim may be used in full, or as an induction hypothesis for the earlier positions of a run. If
 //! all cycles of uses consist of hypotheses, then the components of this graph can be proved one
-//! after the other, each by induction ([`crate::axioms::safety`], [`crate::axioms::confluence`]).
+//! after the other, each by induction ([`crate::axioms::safety`], [`crate::catch_up`]).
 //! Nothing in a certificate is trusted: it may choose any lemma or invariant, because it has to
 //! prove what it chooses.
 
@@ -19,6 +19,7 @@ pub use check::read;
 
 use crate::claims::strengthen::{StrengthenedFrom, Strengthening};
 use crate::claims::{ClaimEntry, ClaimEvidence, ClaimId, Lemma, ProofClaim, Prover};
+use crate::confluence::ConfluenceClaim;
 use crate::induction::Outline;
 use crate::translate::rules::{PredicateId, ProofAssumption};
 use dedalus::program::cube::Cube;
@@ -79,8 +80,7 @@ pub struct CertificateContents {
 #[serde(rename_all = "snake_case")]
 enum Header {
     /// The start of an *attempt*, which is one call of the prover and numbers its claims anew. The
-    /// field says whether confluence was a goal, because the translation then has further
-    /// predicates.
+    /// field says whether confluence was a goal.
     Attempt { confluence: bool },
     /// The start of a claim: what it states, and by which method it is proved.
     Claim {
@@ -99,7 +99,7 @@ impl Header {
     }
 }
 
-/// How a claim is derived from the program. The last five variants are those of [`ProofClaim`].
+/// How a claim is derived from the program. The last three variants are those of [`ProofClaim`].
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 enum Origin {
@@ -111,10 +111,8 @@ enum Origin {
     Guess(Cube),
     /// The predicate and the role of a [`Spreading`](crate::claims::Spreading).
     Spreads(PredicateId, Option<PredicateId>),
-    Ever(PredicateId),
-    Late(PredicateId),
-    Stays(PredicateId),
-    Complete(PredicateId),
+    Invariant(Cube),
+    Confluence(ConfluenceClaim),
     SameAtRest,
 }
 
@@ -131,10 +129,8 @@ impl Origin {
                 Origin::Spreads(spreading.predicate, spreading.among)
             }
             ProofClaim::Never(_) | ProofClaim::Snapshots(..) => Origin::Property,
-            ProofClaim::Ever(predicate) => Origin::Ever(predicate),
-            ProofClaim::Late(predicate) => Origin::Late(predicate),
-            ProofClaim::Stays(predicate) => Origin::Stays(predicate),
-            ProofClaim::Complete(predicate) => Origin::Complete(predicate),
+            ProofClaim::Invariant(ref cube) => Origin::Invariant(cube.clone()),
+            ProofClaim::Confluence(ref claim) => Origin::Confluence(claim.clone()),
             ProofClaim::SameAtRest(_) => Origin::SameAtRest,
         }
     }
@@ -146,6 +142,8 @@ impl Origin {
 enum Method {
     /// By one query about whole runs.
     Query,
+    /// By the obligations of catch-up.
+    CatchUp,
     /// By an argument from these claims, without a query.
     Argument(Vec<ClaimId>),
     /// By obligations about steps, whose queries follow from this outline.
@@ -156,6 +154,7 @@ impl Method {
     fn new(evidence: &ClaimEvidence) -> Method {
         match evidence {
             ClaimEvidence::Query(_) => Method::Query,
+            ClaimEvidence::CatchUp(_) => Method::CatchUp,
             ClaimEvidence::Argument { premises, .. } => Method::Argument(premises.clone()),
             ClaimEvidence::Steps(outline, _) => Method::Steps(Box::new(outline.clone())),
         }
@@ -190,7 +189,7 @@ fn write_queries(text: &mut String, evidence: &ClaimEvidence) {
         ClaimEvidence::Argument { reason, .. } => {
             let _ = writeln!(text, "; No query: {reason}.");
         }
-        ClaimEvidence::Steps(_, queries) => {
+        ClaimEvidence::CatchUp(queries) | ClaimEvidence::Steps(_, queries) => {
             for (title, refutation) in queries {
                 let _ = writeln!(text, "; ---- {}", one_line(title));
                 let _ = writeln!(text, "{}(reset)", refutation.script());

@@ -14,6 +14,7 @@ pub(crate) mod strengthen;
 pub(crate) use query::{QueryExtent, predicates_in_assumptions, with_background_axioms};
 
 use crate::axioms::RunSetting;
+use crate::confluence::ConfluenceClaim;
 use crate::induction::Progress;
 use crate::induction::cubes::NumericFacts;
 use crate::induction::{Outline, cubes};
@@ -117,15 +118,10 @@ pub(crate) enum ProofClaim {
     Never(Lemma),
     /// A property that reads this predicate in global snapshots holds.
     Snapshots(PropertyKind, PredicateId),
-    /// A fact that holds at some time in one fair run holds at some time in each.
-    Ever(PredicateId),
-    /// From some step on, two fair runs have the same facts in the same steps.
-    Late(PredicateId),
-    /// A fact that holds at some time in a fair run holds from some step on.
-    Stays(PredicateId),
-    /// Whenever a group of this aggregate has one member, it has all members that it has in late
-    /// steps.
-    Complete(PredicateId),
+    /// No reachable state matches this cube, which [catch-up](crate::catch_up) may then use.
+    Invariant(Cube),
+    /// A step towards confluence.
+    Confluence(ConfluenceClaim),
     /// Fair runs with the same inputs come to rest with the same facts of these predicates.
     SameAtRest(Vec<PredicateId>),
 }
@@ -158,11 +154,11 @@ impl ProofClaim {
                 .chain(body.iter().filter_map(ClauseLiteral::atom))
                 .map(|atom| atom.predicate)
                 .collect(),
-            ProofClaim::Snapshots(_, predicate)
-            | ProofClaim::Ever(predicate)
-            | ProofClaim::Late(predicate)
-            | ProofClaim::Stays(predicate)
-            | ProofClaim::Complete(predicate) => vec![*predicate],
+            ProofClaim::Snapshots(_, predicate) => vec![*predicate],
+            ProofClaim::Invariant(cube) => {
+                cubes::tables(cube).map(|(_, predicate)| predicate).collect()
+            }
+            ProofClaim::Confluence(claim) => claim.predicates(),
             ProofClaim::SameAtRest(outputs) => outputs.clone(),
         }
     }
@@ -177,11 +173,8 @@ impl ProofClaim {
         match self {
             ProofClaim::Never(lemma) => lemma.spreading.is_some(),
             ProofClaim::Snapshots(kind, _) => *kind != PropertyKind::Never,
-            ProofClaim::Ever(_)
-            | ProofClaim::Late(_)
-            | ProofClaim::Stays(_)
-            | ProofClaim::Complete(_)
-            | ProofClaim::SameAtRest(_) => true,
+            ProofClaim::Invariant(_) => false,
+            ProofClaim::Confluence(_) | ProofClaim::SameAtRest(_) => true,
         }
     }
 }
@@ -191,6 +184,8 @@ impl ProofClaim {
 pub(crate) enum ClaimEvidence {
     /// The axioms about runs contradict a violation of it.
     Query(Box<Refutation>),
+    /// The obligations of [catch-up](crate::catch_up) are refuted. Each comes with its title.
+    CatchUp(Vec<(String, Rc<Refutation>)>),
     /// It follows from other claims without a query.
     Argument { reason: &'static str, premises: Vec<ClaimId> },
     /// A proof from obligations about a few steps, with a title and a refuted query for each of
@@ -299,10 +294,7 @@ impl<'p> Prover<'p> {
         }
         mark_counters(&mut rules, task);
         rules.add_histories();
-        if task.outcome {
-            rules.separate_latches();
-            rules.choices = task.program.choices.iter().copied().map(predicate_of).collect();
-        }
+
         tracing::debug!(
             predicates = rules.predicates.len(),
             clauses = rules.clauses.len(),

@@ -61,7 +61,8 @@ mod runs;
 mod slices;
 
 pub(crate) use slices::{
-    Views, basis, brief_predicates, is_role, is_view, propagate_emptiness, unfold_views,
+    Views, are_finite, basis, brief_predicates, is_role, is_view, local_cone, propagate_emptiness,
+    unfold_views,
 };
 
 use crate::claims::{ClaimId, Prover};

@@ -4,15 +4,17 @@
 //! only some of their instances. If no run is like it, it suggests which lemma is missing.
 //!
 //! A model of a whole run is shown as a tree of causes ([`causes`]), and a counterexample to an
-//! obligation about a few steps as a table of facts ([`step`]).
+//! obligation about a few steps as a table of facts ([`step`], [`two_runs`]).
 
 mod causes;
 mod printer;
 mod step;
 mod trace;
+mod two_runs;
 
 pub(crate) use causes::from_run;
 pub(crate) use step::from_obligation;
+pub(crate) use two_runs::from_two_runs;
 
 use crate::translate::rules::{ClausalProgram, PredicateId, predicate_of};
 use dedalus::program::{Program, RelationId};
@@ -119,8 +121,8 @@ pub(crate) fn user_relation(
     }
 }
 
-/// If the function of a fact belongs to a predicate, splits its name. For example, `ever@2.vote`
-/// gives `ever@2` and the predicate `vote`.
+/// If the function of a fact belongs to a predicate, splits its name. For example, `ever.vote`
+/// gives `ever` and the predicate `vote`.
 fn symbol_and_predicate<'f>(
     rules: &ClausalProgram,
     fact: &'f ModelFact,

@@ -296,6 +296,7 @@ impl<'p> Prover<'p> {
         }
 
         let table = match &entry.claim {
+            ProofClaim::Invariant(cube) => return Some(cube.clone()),
             ProofClaim::Snapshots(PropertyKind::Never, predicate) => (Aspect::Plain, *predicate),
             ProofClaim::Never(lemma) => {
                 let predicate = lemma.subject.as_ref()?.predicate;
@@ -381,6 +382,7 @@ impl<'p> Prover<'p> {
         let mut seeds = Vec::from_iter(claim.and_then(|claim| self.forbidden_cube(claim)));
         seeds.extend(self.stated_cubes());
         seeds.extend(cubes::key_violations(self.task.program, &self.rules));
+        seeds.extend(cubes::dead_facts(&self.rules));
         seeds.extend(transient_observations(&progress.system, &self.rules));
         for earlier in self.progress.values() {
             let proved = earlier.proofs.keys().filter_map(|part| part.cube_number());

@@ -25,10 +25,11 @@
 //! | [`theory`], [`axioms`] | State the axioms about one run of these clauses. |
 //! | [`claims`] | Tracks what is proved so far, and builds the queries for the rest. |
 //! | [`schedule`] | Says in which order the following rules work, and how much each may spend. |
-//! | [`axioms::safety`] | Proves `never` and lemmas, by induction on the position in the run. |
-//! | [`axioms::confluence`] | Proves `finally`, and that two runs agree, relation by relation. |
+//! | [`axioms::safety`] | Proves properties and lemmas, by induction on the position in the run. |
 //! | [`axioms::guess`] | Guesses lemmas, which must then be proved. |
 //! | [`induction`] | Finds inductive invariants of the program as a transition system. |
+//! | [`confluence`] | Divides confluence into claims about single relations. |
+//! | [`catch_up`] | Proves that each fair run derives what any other does. |
 //! | [`commutativity`] | Proves convergence and confluence from updates that commute. |
 //! | [`quiescence`] | Proves liveness and confluence by showing that the state settles. |
 //! | [`instances`] | Generates and simulates small instances, whose runs discard false guesses. |
@@ -42,9 +43,10 @@
 //! The axioms for `never` do not say that messages arrive or that nodes go on, so such a proof
 //! covers lost messages and crashes. It covers duplications unless it uses the axiom that each copy
 //! of a message arrives once. It covers restarts only if the program declares them. The axioms
-//! about fair runs allow no faults, whereas [`commutativity`] and [`quiescence`] say which faults
-//! they cover. `drift` and `timely` only remove runs, and are not used. Only the transition system
-//! of [`induction`] uses `fifo` and `--faulty`, and only [`commutativity`] uses `causal`.
+//! about fair runs and [`catch_up`] allow no faults, whereas [`commutativity`] and [`quiescence`]
+//! say which faults they cover. `drift` and `timely` only remove runs, and are not used. Only the
+//! transition system of [`induction`] uses `--faulty`, only it and [`catch_up`] use `fifo`, and only
+//! [`commutativity`] uses `causal`.
 //!
 //! # Example
 //!
@@ -86,9 +88,11 @@
 
 pub mod audit;
 mod axioms;
+mod catch_up;
 pub mod certificate;
 mod claims;
 mod commutativity;
+mod confluence;
 mod counterexample;
 mod induction;
 pub mod instances;

@@ -83,6 +83,10 @@ fn supports(feature: Feature) -> bool {
 }
 
 impl Prover<'_> {
+    pub(crate) fn same_at_rest_claim(&self) -> Option<ClaimId> {
+        self.claim_where(|entry| matches!(entry.claim, ProofClaim::SameAtRest(_)))
+    }
+
     /// Returns all events and messages, if each message just passes an event on, as in an
     /// operation-based CRDT. The state of a node then depends on what it has ever received.
     pub(crate) fn operation_events(&self) -> Option<BTreeSet<PredicateId>> {

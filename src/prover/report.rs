@@ -4,8 +4,9 @@
 //! An answer must name the assumptions that a proof uses, and the faults that it covers. Both
 //! follow from the *support* of the proof: the claims and axioms that it uses, directly or not.
 
-use crate::axioms::confluence::Agreement;
 use crate::claims::{ClaimEvidence, ClaimId, Lemma, ProofClaim, Prover, used_claims};
+use crate::confluence::Agreement;
+use crate::confluence::ConfluenceClaim::{Ever, Late};
 use crate::counterexample::{self, CandidateCounterexample};
 use crate::induction::HintStatus;
 use crate::induction::{Outline, cubes};
@@ -14,6 +15,7 @@ use crate::translate::rules::{
 };
 use dedalus::program::cube::Cube;
 use dedalus::program::{Feature, RelationId};
+use itertools::Itertools as _;
 use smt::terms::AxiomSource;
 use std::collections::BTreeSet;
 
@@ -126,7 +128,7 @@ pub struct ProofBasis {
     pub lemmas: Vec<String>,
     /// The guessed conjuncts of its inductive invariant, each as `never` and a body.
     pub invariants: Vec<String>,
-    /// Why it follows from commuting updates, in words.
+    /// Why it follows by catch-up, commuting updates or quiescence, in words.
     pub reasons: Vec<String>,
     /// The relations on which it shows that all runs agree.
     pub agreed: Vec<RelationId>,
@@ -174,11 +176,13 @@ impl Prover<'_> {
                 let proof = self.summarize_proof(ProvedGoal::Confluence(&claims), &mut used);
                 report.outcome = Some(ProofStatus::Proved(proof));
             }
-            Some(Agreement::Open(predicate)) => {
-                let claim = self.claim_explaining_difference(predicate);
-                let candidate = claim.and_then(|claim| self.candidate_counterexample(claim));
+            Some(Agreement::Open(claim)) => {
+                let candidate = self.candidate_counterexample(claim);
                 report.outcome = Some(ProofStatus::Open(candidate));
-                report.differing = self.rules.predicates[predicate].relation;
+                let subjects = self.entries[claim].claim.predicates().into_iter();
+                report.differing = subjects
+                    .chain(self.output_predicates())
+                    .find_map(|subject| self.rules.predicates[subject].relation);
             }
             None => {}
         }
@@ -191,7 +195,7 @@ impl Prover<'_> {
             report.retain_goals(ProofStatus::survives_interruption);
         }
 
-        // Confluence needs no claim at all if the outputs are deterministic.
+        // Confluence needs no claim at all if there are no outputs.
         let has_proof = !used.is_empty() || report.confluence_proof().is_some();
         if self.limits.certifies && has_proof {
             report.certificate = self.certificate(&used);
@@ -246,11 +250,13 @@ impl Prover<'_> {
             if entry.guess.is_some() {
                 proof.lemmas.push(self.describe(claim));
             }
-            proof.reasons.extend(entry.reason.clone());
+            proof.reasons.extend(entry.reason.clone().or_else(|| self.catch_up_reason(claim)));
             if let Some(ClaimEvidence::Steps(outline, _)) = &entry.evidence {
                 proof.invariants.extend(self.describe_guessed_invariants(outline));
             }
-            if let ProofClaim::Ever(predicate) | ProofClaim::Late(predicate) = entry.claim {
+            if let ProofClaim::Confluence(Ever(predicate) | Late(predicate)) = entry.claim
+                && !self.structure.is_deterministic[predicate]
+            {
                 proof.agreed.extend(self.rules.predicates[predicate].relation);
             }
         }
@@ -281,6 +287,12 @@ impl Prover<'_> {
                     }
                     worklist.extend(used_claims(refutation));
                     sources.extend(refutation.sources());
+                }
+                Some(ClaimEvidence::CatchUp(queries)) => {
+                    for (_, refutation) in queries {
+                        worklist.extend(used_claims(refutation));
+                        sources.extend(refutation.sources());
+                    }
                 }
                 Some(ClaimEvidence::Argument { premises, .. }) => worklist.extend(premises.iter()),
                 Some(ClaimEvidence::Steps(outline, queries)) => {
@@ -361,6 +373,11 @@ impl Prover<'_> {
         }
 
         for entry in support.claims.iter().map(|&claim| &self.entries[claim]) {
+            if let Some(ClaimEvidence::CatchUp(_)) = entry.evidence {
+                read.extend(self.global_cone(
+                    entry.claim.predicates().into_iter().chain(self.optional_inputs()),
+                ));
+            }
             let Some(ClaimEvidence::Steps(outline, _)) = &entry.evidence else { continue };
             let mut roots = entry.claim.predicates();
             for ((_, predicate), _) in outline.cubes.values().flat_map(Cube::atoms) {
@@ -399,6 +416,11 @@ impl Prover<'_> {
             return FaultCoverage { crashes: false, ..declared };
         }
 
+        let mut evidence = support.claims.iter().map(|&claim| &self.entries[claim].evidence);
+        if evidence.any(|evidence| matches!(evidence, Some(ClaimEvidence::CatchUp(_)))) {
+            return FaultCoverage::default();
+        }
+
         // An eventual property that needs no fairness is a lemma with `notin`. It is about whole
         // runs, and a run with faults is only the beginning of one.
         if let ProvedGoal::Property(claim) = goal
@@ -426,6 +448,7 @@ impl Prover<'_> {
         stated.extend(
             ClaimId::range(self.entries.len()).filter_map(|claim| self.forbidden_cube(claim)),
         );
+        stated.extend(cubes::dead_facts(&self.rules));
         stated.extend(self.rules.restated_lemmas.values().cloned());
         stated.extend_from_slice(self.routine.as_deref().unwrap_or_default());
         stated.extend_from_slice(&self.rules.hints);
@@ -456,19 +479,10 @@ impl Prover<'_> {
 
         let name = |predicate: PredicateId| &self.rules.predicates[predicate].name;
         match entry.claim {
-            ProofClaim::Ever(predicate) => {
-                format!("all runs have the same facts of `{}` at some time", name(predicate))
-            }
-            ProofClaim::Late(predicate) => {
-                format!("all runs have the same facts of `{}` in late steps", name(predicate))
-            }
+            ProofClaim::Invariant(ref cube) => self.describe_forbidden(cube),
+            ProofClaim::Confluence(ref claim) => claim
+                .describe(&format!("`{}`", claim.predicates().into_iter().map(name).join("`, `"))),
             ProofClaim::SameAtRest(_) => "all runs come to rest with the same outputs".to_string(),
-            ProofClaim::Stays(predicate) => {
-                format!("each fact of `{}` holds in late steps", name(predicate))
-            }
-            ProofClaim::Complete(predicate) => {
-                format!("a group of `{}` is complete once it has a member", name(predicate))
-            }
             ProofClaim::Never(Lemma { spreading: Some(spreading), .. }) => {
                 format!("each fact of `{}` reaches all replicas", name(spreading.predicate))
             }

@@ -8,7 +8,7 @@
 //! | lemmas about states | induction | [`STEP_QUERY`] | [`safety`] |
 //! | `never`, lemmas | induction, run axioms | `work` | [`safety`] |
 //! | `finally` | commuting updates, quiescence, run axioms | each its own | [`fair`] |
-//! | confluence | commuting updates with run axioms, quiescence | each its own | [`fair`] |
+//! | confluence | catch-up, commuting updates, quiescence | each its own | [`confluence`] |
 //! | whatever is open | guessed lemmas, then the last three rows again | `work` | [`safety`] |
 //! | whatever is still open | the first obligation that fails | [`SIDE_TASK`] | [`explain`] |
 //!
@@ -17,13 +17,14 @@
 //! Only [`ProofLimits::total`] counts everything. No share depends on it, so it cuts an attempt
 //! short without changing its course.
 
+mod confluence;
 mod explain;
 mod fair;
 mod safety;
 pub(crate) mod share;
 
-use crate::axioms::confluence::Agreement;
 use crate::claims::{ClaimId, Prover};
+use crate::confluence::Agreement;
 use crate::induction::Induction;
 use semantics::mechanism::{Mechanism, Mechanisms};
 use share::Share;

@@ -59,6 +59,7 @@ use rules::{
     ArrivalKind, ClausalProgram, ClauseAtom, ClauseLiteral, PredicateId, PredicateKind, TimeDomain,
     predicate_of,
 };
+use smt::terms::SmtTerm;
 use sorts::{ClassIndex, Classes};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -82,6 +83,7 @@ fn translate_items<'p>(program: &'p Program, is_wanted: &[bool]) -> Translator<'
         projections: BTreeMap::new(),
         functions: Vec::new(),
         empty_sets: Vec::new(),
+        counted: Vec::new(),
     };
     translator.declare_predicates();
 
@@ -185,6 +187,8 @@ struct Translator<'p> {
     functions: Vec<UninterpretedFunction>,
     /// The classes in which the program writes `{}`.
     empty_sets: Vec<ClassIndex>,
+    /// The classes of the elements of sets whose `size` a rule reads.
+    counted: Vec<ClassIndex>,
 }
 
 impl Translator<'_> {
@@ -277,13 +281,32 @@ impl Translator<'_> {
         let head_time = self.rules.predicates[self.head_predicate(relation)].time;
         let body_time = if is_history_rule { TimeDomain::Local } else { head_time };
 
+        let first_clause = self.rules.clauses.len();
         let mut builder = ClauseBuilder::new(self, rule, body_time, viewpoint);
         builder.read_body_without(&ignored)?;
         if is_lost_in_restart {
             builder.require_no_restart();
         }
+        if rule.is_switched_off() {
+            builder.literals.push(ClauseLiteral::Test(SmtTerm::truth(false)));
+        }
         builder.add_clauses(kind, None)?;
+
+        if self.is_redundant(rule) {
+            // Projections have no span, and stay because later rules may share them.
+            let added = self.rules.clauses.split_off(first_clause);
+            self.rules.clauses.extend(added.into_iter().filter(|clause| clause.span.is_none()));
+        }
         Ok(Treatment::Clauses)
+    }
+
+    /// Whether a rule is switched off, and is not needed to tell that nodes store or send its
+    /// relation. Without its clauses, it adds no dependencies.
+    fn is_redundant(&self, rule: &Rule) -> bool {
+        let mut others = self.program.rules_deriving(rule.head.relation);
+        rule.is_switched_off()
+            && (rule.kind == RuleKind::Deductive
+                || others.any(|other| other.kind == rule.kind && !other.is_switched_off()))
     }
 
     /// Records what the `@async` rules of a relation do.

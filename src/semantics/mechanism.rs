@@ -100,6 +100,8 @@ mechanisms! {
     RunAxioms = "run-axioms",
     /// Proves a `never` property or a lemma as an inductive invariant.
     Induction = "induction",
+    /// Proves that each fair run derives what any other does.
+    CatchUp = "catch-up",
     /// Proves agreement from updates that commute.
     CommutingUpdates = "commuting-updates",
     /// Proves that the state settles, and that a goal holds at rest.

@@ -8,6 +8,7 @@
 //! Whatever cannot be evaluated is `None`, such as a variable that nothing binds or a function that
 //! fails. The audit does not compare anything that depends on it.
 
+use crate::catch_up::law::IN_FIRST_RUN;
 use crate::translate::rules::{
     AggregateKind, ClausalProgram, ClauseLiteral, PredicateId, PredicateKind,
 };
@@ -260,6 +261,8 @@ impl ClauseEvaluator<'_> {
         let base_name = words.next()?;
         let number: Option<usize> = words.next().and_then(|number| number.parse().ok());
         match base_name {
+            // The audit looks at one run at a time.
+            IN_FIRST_RUN => Some(TRUE),
             "tuple" => Value::tuple(arguments).ok(),
             "set" | "bottom" => Value::set(arguments).ok(),
             "size" => Some(Value::Int(members(arguments[0]).ok()?.len() as i64)),

@@ -100,10 +100,18 @@ impl<'m> EncodingModel<'m> {
     }
 
     fn matches(&mut self, body: &[ClauseLiteral]) -> Result<Vec<TermValues>, Unevaluable> {
-        let constants = self.constants.clone();
+        self.extensions(body, self.constants.clone())
+    }
+
+    /// Returns the extensions of a binding that match a body.
+    pub(super) fn extensions(
+        &mut self,
+        body: &[ClauseLiteral],
+        binding: TermValues,
+    ) -> Result<Vec<TermValues>, Unevaluable> {
         let evaluator = self.evaluator();
         let mut read = |predicate| self.rows(predicate).ok();
-        evaluator.matches(body, constants, &mut read).ok_or(Unevaluable)
+        evaluator.matches(body, binding, &mut read).ok_or(Unevaluable)
     }
 
     fn rows(&mut self, predicate: PredicateId) -> Result<Rc<Rows>, Unevaluable> {

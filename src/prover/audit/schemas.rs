@@ -90,14 +90,14 @@ fn axioms_with_trace(prover: &Prover<'_>, trace: &RandomRun) -> Vec<Axiom> {
     let is_fair = trace.cycle_start.is_some();
     let setting = prover.any_run_setting(rules, &prover.structure);
     // Unless it is fair, the run is *cut off*: all steps after the end of the trace are idle.
-    let run = SymbolicRun::first(RunSetting { is_fair, is_cut_off: !is_fair, ..setting });
+    let run = SymbolicRun::new(RunSetting { is_fair, is_cut_off: !is_fair, ..setting });
 
     run.request_all_ever_axioms();
 
     let description = TraceEncoder::new(prover.task.program, rules, &run, trace).into_axioms();
     let all_predicates: BTreeSet<PredicateId> =
         PredicateId::range(rules.predicates.len()).collect();
-    with_background_axioms(description, &[run], &all_predicates)
+    with_background_axioms(description, &run, &all_predicates)
 }
 
 /// Simulates a run, and returns a prefix of it. If the run becomes quiescent and the axioms about

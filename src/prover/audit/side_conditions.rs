@@ -2,9 +2,9 @@
 //! without proving it, such as that a relation never loses a fact.
 
 use crate::ProofTask;
-use crate::axioms::confluence::trusts_polarity;
 use crate::claims::Prover;
 use crate::commutativity::brief_predicates;
+use crate::confluence::trusts_polarity;
 use crate::instances::trace::{MAX_ROUNDS, RandomRun, agree, facts_of};
 use crate::translate::rules::PredicateId;
 use analysis::polarity::Settling;

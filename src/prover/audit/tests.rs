@@ -186,3 +186,35 @@ fn a_rule_without_a_state_that_fires_it_is_named() {
     let audit = audit(&program, &program, |_| ()).expect("no contradiction");
     assert_eq!(audit.unexamined, [program.rules[0].span].into());
 }
+
+#[test]
+fn a_false_law_of_catch_up_is_found() {
+    let mut program = read(
+        "nodes a, b; fifo; output total; keep item, end; stock(#a, 1); stock(#a, 2);
+        once item(#b, X)@async :- stock(X); once end(#b)@async :- stock(_);
+        total(count<X>) :- item(X), end();",
+    );
+    program.faults.restarts = 0;
+    let analysis = analyze(&program);
+    let theory = Theory::read(RUNS);
+    let budget = Budget::default();
+    let task = ProofTask {
+        program: &program,
+        analysis: &analysis,
+        properties: &[],
+        outcome: true,
+        theory: RUNS,
+    };
+
+    let audit = |skipped_obligation| {
+        let limits = ProofLimits { skipped_obligation, ..ProofLimits::FIRST };
+        examine(task, Some(&Prover::new(task, &theory, limits, &budget)), &budget).err()
+    };
+    assert_eq!(audit(None), None);
+    for mistake in ["earlier steps", "further members"] {
+        assert!(
+            audit(Some(mistake)).is_some_and(|error| error.contains("earlier ones")),
+            "{mistake}"
+        );
+    }
+}

@@ -24,7 +24,7 @@ use semantics::snapshot::located;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The rows that a run gives to the copies that the system leaves open, by the number of the copy.
-type GivenRows = BTreeMap<PredicateId, Rows>;
+pub(super) type GivenRows = BTreeMap<PredicateId, Rows>;
 
 /// The transition system for all relations that can have one.
 pub(super) struct TransitionChecker {
@@ -229,7 +229,7 @@ impl TransitionChecker {
     ) -> GivenRows {
         let ClauseEvaluator { program, rules } = evaluator;
         let record = &trace.steps[index];
-        let stored = stored_before(program, trace, index);
+        let stored = stored_before(program, trace, record.node, index);
         let delivered = record.delivered.iter().map(|message| &message.fact);
         let arriving = at_node(program, record.node, delivered.clone().chain(&record.input));
         let timers = at_node(program, record.node, delivered.chain(&record.waiting));
@@ -343,16 +343,16 @@ impl StateAfter {
 
 /// A message with its *stamp*, by which the system tells equal messages apart: who sent it and
 /// when.
-struct StampedMessage {
+pub(super) struct StampedMessage {
     /// The message, with its addressee as the first value.
-    fact: Fact,
+    pub fact: Fact,
     sender: Value,
     /// The index of the step that sent it.
-    sent_at: usize,
+    pub sent_at: usize,
 }
 
 impl StampedMessage {
-    fn predicate(&self) -> PredicateId {
+    pub(super) fn predicate(&self) -> PredicateId {
         predicate_of(self.fact.relation)
     }
 
@@ -364,9 +364,9 @@ impl StampedMessage {
 
 /// The messages in flight to a node before its step, apart from those with a lattice column.
 #[derive(Default)]
-struct Inbox {
+pub(super) struct Inbox {
     /// Those that the step receives.
-    delivered: Vec<StampedMessage>,
+    pub delivered: Vec<StampedMessage>,
     /// The others, oldest first.
     waiting: Vec<StampedMessage>,
 }
@@ -374,7 +374,7 @@ struct Inbox {
 impl Inbox {
     /// Replays the traffic to a node up to its step with this index. The result is empty if one of
     /// its messages was duplicated, because stamps cannot tell the duplicates apart.
-    fn for_step(program: &Program, trace: &RandomRun, index: usize) -> Inbox {
+    pub(super) fn for_step(program: &Program, trace: &RandomRun, index: usize) -> Inbox {
         let node = trace.steps[index].node;
         let mut inbox = Inbox::default();
         for (sent_at, record) in trace.steps[..index].iter().enumerate() {
@@ -415,13 +415,18 @@ impl Inbox {
     }
 }
 
-fn are_known_to_differ(left: Option<Rows>, right: Option<Rows>) -> bool {
+pub(super) fn are_known_to_differ(left: Option<Rows>, right: Option<Rows>) -> bool {
     matches!((left, right), (Some(left), Some(right)) if left != right)
 }
 
-/// Returns the facts that the actor carries into a step, or its initial facts in its first step.
-fn stored_before(program: &Program, trace: &RandomRun, index: usize) -> BTreeSet<Fact> {
-    let node = trace.steps[index].node;
+/// Returns the facts that a node carries before the step with this index, or its initial facts if it
+/// has not taken a step by then.
+pub(super) fn stored_before(
+    program: &Program,
+    trace: &RandomRun,
+    node: NodeId,
+    index: usize,
+) -> BTreeSet<Fact> {
     if let Some(previous) = trace.latest_step_of(node, index) {
         return at_node(program, node, &trace.steps[previous].carried);
     }
@@ -431,7 +436,7 @@ fn stored_before(program: &Program, trace: &RandomRun, index: usize) -> BTreeSet
 }
 
 /// Returns the facts with `node` prepended as their location.
-fn at_node<'f>(
+pub(super) fn at_node<'f>(
     program: &Program,
     node: NodeId,
     facts: impl IntoIterator<Item = &'f Fact>,
@@ -444,7 +449,7 @@ fn history_after(program: &Program, steps: &[StepRecord]) -> BTreeSet<Fact> {
 }
 
 /// Returns the rows of the static relations among some facts, by their predicates.
-fn static_rows(evaluator: ClauseEvaluator<'_>, facts: &BTreeSet<Fact>) -> GivenRows {
+pub(super) fn static_rows(evaluator: ClauseEvaluator<'_>, facts: &BTreeSet<Fact>) -> GivenRows {
     let mut given = GivenRows::new();
     for (predicate, declaration) in PredicateId::enumerate(&evaluator.rules.predicates) {
         if declaration.time == TimeDomain::Static

@@ -65,7 +65,7 @@ impl SymbolicRun<'_> {
             _ if rules.predicates[head].kind == PredicateKind::Subset => return None,
             _ => self.holds(&clause.head, &time),
         };
-        let name = format!("rule{}.{}.{index}", self.suffix, rules.predicates[head].name);
+        let name = format!("rule.{}.{index}", rules.predicates[head].name);
         // The helper for a negation in a cube may only compare some of its columns, so we apply its
         // clause wherever the solver takes the head to be false.
         if !body.binds_all_in(&conclusion) {

@@ -129,7 +129,7 @@ impl SymbolicRun<'_> {
         for (number, leaf) in
             leaves.filter(|(_, leaf)| leaf.lattice == lattice && leaf.sort == predicate.sorts[last])
         {
-            let name = |law| format!("{law}!{number}{}.{}", self.suffix, predicate.name);
+            let name = |law| format!("{law}!{number}.{}", predicate.name);
             let in_result = self.leaf_formula(leaf, &result.arguments[last], "R");
             let in_part = self.leaf_formula(leaf, &part.arguments[last], "P");
             let is_same = in_part.content.clone().equals(in_result.content.clone());

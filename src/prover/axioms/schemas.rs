@@ -91,9 +91,7 @@ impl SymbolicRun<'_> {
         if is_fair || rules.clauses.iter().any(|clause| clause.step.is_some()) {
             schemas.push("first-steps");
         }
-        if self.is_first_run() {
-            schemas.push("moments-exist");
-        }
+        schemas.push("moments-exist");
         if is_fair {
             schemas.push("late-steps");
         }
@@ -105,7 +103,6 @@ impl SymbolicRun<'_> {
         let predicate = &rules.predicates[index];
         let schemas = match predicate.kind {
             PredicateKind::BuiltIn(_) => Vec::new(),
-            PredicateKind::Aggregate(..) if self.inherits(index) => Vec::new(),
             PredicateKind::Aggregate(function, _) => self.aggregate_schemas(index, function),
             _ => [self.fact_schemas(index), self.arrival_schemas(index)].concat(),
         };
@@ -117,9 +114,7 @@ impl SymbolicRun<'_> {
             axiom.comment.clone_from(&comment);
         }
 
-        if !self.inherits(index) {
-            axioms.extend(self.join_axioms(index));
-        }
+        axioms.extend(self.join_axioms(index));
         for cancellation in 0..predicate.cancellations.len() {
             let scope = PredicateScope::for_cancellation(self, index, cancellation);
             let suffix = format!(".{}.{cancellation}", predicate.name);
@@ -329,7 +324,7 @@ impl SymbolicRun<'_> {
 
     fn assumption_axioms(&self, index: usize, cone: &BTreeSet<PredicateId>) -> Vec<Axiom> {
         let (_, statement) = &self.setting.rules.assumptions[index];
-        let name = format!("assumption{}.{index}", self.suffix);
+        let name = format!("assumption.{index}");
         let instantiate = |predicate, schemas: &[&str]| {
             PredicateScope::new(self, predicate).instantiate(schemas, &format!(".{index}"))
         };
@@ -338,13 +333,11 @@ impl SymbolicRun<'_> {
             Statement::Serial { .. } | Statement::AllSerial => self.serial_axioms(cone),
             // The translation has already dropped the location.
             Statement::Shared(_) => Vec::new(),
-            // Only proofs about the transition system use these.
+            // Only proofs about steps use these.
             Statement::Fifo | Statement::Causal | Statement::Faulty { .. } => Vec::new(),
             // `arrival_schemas` covers this.
             Statement::OneInput(_) => Vec::new(),
 
-            // The rest is about the instance, which both runs share.
-            _ if !self.is_first_run() => Vec::new(),
             Statement::Never(body) => {
                 Vec::from_iter(self.untimed_body(body).implying(name, SmtTerm::truth(false)))
             }

@@ -53,8 +53,7 @@ impl<'a, 's> PredicateScope<'a, 's> {
 
     /// Returns an axiom for each schema. `suffix` must make their names unique within the run.
     pub(super) fn instantiate(&self, schemas: &[&str], suffix: &str) -> Vec<Axiom> {
-        let suffix = format!("{}{suffix}", self.run.suffix);
-        schemas.iter().map(|schema| self.run.setting.theory.axiom(schema, &suffix, self)).collect()
+        schemas.iter().map(|schema| self.run.setting.theory.axiom(schema, suffix, self)).collect()
     }
 
     fn predicate(&self) -> &Predicate {
@@ -125,10 +124,6 @@ impl<'a, 's> PredicateScope<'a, 's> {
                 return SmtTerm::truth(true);
             }
             PredicateKind::Derived | PredicateKind::Subset => {}
-        }
-        // The predicate is the same in both runs, and the axioms of the first give its causes.
-        if self.run.inherits(self.index) {
-            return SmtTerm::truth(true);
         }
 
         let (row, time) = row_and_time.split_at(predicate.sorts.len());

@@ -157,11 +157,15 @@ impl AttemptChecker<'_> {
                     Spreading { predicate, among },
                 )))
             }
-            Origin::Ever(predicate) if is_local(predicate) => Some(ProofClaim::Ever(predicate)),
-            Origin::Late(predicate) if is_local(predicate) => Some(ProofClaim::Late(predicate)),
-            Origin::Stays(predicate) if is_local(predicate) => Some(ProofClaim::Stays(predicate)),
-            Origin::Complete(predicate) if is_local(predicate) => {
-                Some(ProofClaim::Complete(predicate))
+            Origin::Invariant(ref cube) => {
+                let exist =
+                    cubes::tables(cube).all(|(_, read)| read.index() < rules.predicates.len());
+                exist.then(|| ProofClaim::Invariant(cube.clone()))
+            }
+            Origin::Confluence(ref claim)
+                if self.prover.can_compare_runs() && self.prover.is_well_formed(claim) =>
+            {
+                Some(ProofClaim::Confluence(claim.clone()))
             }
             _ => None,
         }
@@ -181,7 +185,7 @@ impl AttemptChecker<'_> {
             |problem: &str| CertificateFlaw::in_line(line, format!("claim {claim} {problem}"));
 
         let premises = match method {
-            Method::Query => None,
+            Method::Query | Method::CatchUp => None,
             Method::Argument(premises) => Some(premises),
             Method::Steps(outline) => Some(&outline.needs),
         };
@@ -220,13 +224,22 @@ impl AttemptChecker<'_> {
             Method::Steps(outline) => {
                 prover.outlined_queries(claim, outline).ok_or("cannot have this proof")
             }
-            Method::Query | Method::Argument(_) if lacks_fairness => {
-                Err("needs fair runs without faults")
+            Method::CatchUp => {
+                let queries = prover.catch_up_queries(claim, &self.claims, QueryExtent::All);
+                Ok(queries
+                    .ok_or("cannot have this proof")?
+                    .into_iter()
+                    .map(|query| query.axioms)
+                    .collect())
             }
+            Method::Query if lacks_fairness => Err("needs fair runs without faults"),
             Method::Query => Ok(vec![prover.query(claim, &self.claims, QueryExtent::All)]),
             Method::Argument(_) => {
-                let reason =
-                    prover.recheck_argument(claim).ok_or("does not follow without a query")?;
+                prover.argue(claim);
+                let Some(ClaimEvidence::Argument { reason, .. }) = prover.entries[claim].evidence
+                else {
+                    return Err("does not follow without a query");
+                };
                 self.contents.unchecked.push(format!("{}: {reason}", prover.describe(claim)));
                 Ok(Vec::new())
             }
@@ -257,6 +270,8 @@ impl AttemptChecker<'_> {
 
             match command.first_words()[..] {
                 _ if derived_lines.contains(text) => {}
+                // A term may have a Skolem function of an axiom that the proof does not use.
+                ["declare-fun", name] if name.contains('?') && command.is_simple() => {}
                 ["define-fun", name] if command.is_abbreviation(name) => {}
                 ["assert", name] if sources.contains_key(name) && command.is_simple() => {
                     query.assertions += 1;
@@ -298,7 +313,10 @@ impl AttemptChecker<'_> {
             contents.properties.extend(prover.entries[claim].property);
             contents.outcome |= matches!(prover.entries[claim].claim, ProofClaim::SameAtRest(_));
         }
-        if prover.task.outcome && covers_fair_runs(prover.task.program) && prover.is_confluent() {
+        if prover.task.outcome
+            && prover.can_compare_runs()
+            && prover.proofs_of(&prover.confluence_claims()).is_some()
+        {
             contents.outcome = true;
         }
 

@@ -1,14 +1,14 @@
 //! Builds the *query* for a claim: a list of axioms whose refutation proves it.
 //!
 //! A query consists of a counterexample to the claim, the claims that were proved before, the
-//! induction hypotheses, and the axioms about one or two runs. So a claim can appear in three
+//! induction hypotheses, and the axioms about a run. So a claim can appear in three
 //! forms. For `never bad`, they are:
 //!
 //! | Form | Meaning |
 //! |---|---|
 //! | [counterexample](counterexample_axioms) | `bad` has a fact at the position `now`. |
 //! | [hypothesis](hypothesis_axiom) | `bad` has no fact before `now`. |
-//! | [proved claim](proved_axioms) | `bad` has no fact at any time. |
+//! | [proved claim](proved_axiom) | `bad` has no fact at any time. |
 
 use super::{ClaimId, Lemma, ProofClaim, Prover};
 use crate::axioms::{
@@ -21,9 +21,6 @@ use crate::translate::rules::{
 use dedalus::program::PropertyKind;
 use smt::terms::{Axiom, AxiomSource, SmtTerm, Trigger};
 use std::collections::BTreeSet;
-
-/// The cost of carrying a fact over to the other run by [`ProofClaim::Ever`].
-const TRANSFER_COST: u8 = 2;
 
 /// In a safety query, the cost of adding a node to the snapshot although no formula reads its facts
 /// there.
@@ -49,9 +46,9 @@ impl Prover<'_> {
         extent: QueryExtent,
     ) -> Vec<Axiom> {
         let goal = &self.entries[claim].claim;
-        let runs = self.runs_for(goal);
+        let run = self.run_for(goal);
         let cone = self.structure.cone(goal.predicates());
-        let mut axioms = counterexample_axioms(goal, &runs);
+        let mut axioms = counterexample_axioms(goal, &run);
         let mut predicates = cone.clone();
         predicates.extend(predicates_in_assumptions(&self.rules));
 
@@ -61,37 +58,30 @@ impl Prover<'_> {
             axioms.push(axiom.because(AxiomSource::Claim(index.index()), self.describe(index)));
         };
         for index in self.proved_claims().filter(is_usable) {
-            for axiom in proved_axioms(&self.entries[index].claim, index, &runs) {
+            if let Some(axiom) = proved_axiom(&self.entries[index].claim, index, &run) {
                 assume(index, axiom);
             }
         }
         for index in hypotheses.iter().copied().filter(is_usable) {
-            if let Some(axiom) = hypothesis_axiom(&self.entries[index].claim, index, &runs) {
+            if let Some(axiom) = hypothesis_axiom(&self.entries[index].claim, index, &run) {
                 assume(index, axiom);
             }
         }
 
         if extent == QueryExtent::All {
             predicates.extend(PredicateId::range(self.rules.predicates.len()));
-            for run in &runs {
-                run.request_all_ever_axioms();
-            }
+            run.request_all_ever_axioms();
         }
-        with_background_axioms(axioms, &runs, &self.structure.cone(predicates))
+        with_background_axioms(axioms, &run, &self.structure.cone(predicates))
     }
 
-    /// Returns the one or two runs that a counterexample to a claim consists of.
-    fn runs_for(&self, claim: &ProofClaim) -> Vec<SymbolicRun<'_>> {
-        let setting = RunSetting {
+    /// Returns the run that a counterexample to a claim consists of.
+    fn run_for(&self, claim: &ProofClaim) -> SymbolicRun<'_> {
+        SymbolicRun::new(RunSetting {
             is_fair: claim.is_about_fair_runs(),
             is_cut_off: matches!(claim, ProofClaim::Snapshots(PropertyKind::Never, _)),
             ..self.any_run_setting(&self.rules, &self.structure)
-        };
-        let mut runs = vec![SymbolicRun::first(setting)];
-        if matches!(claim, ProofClaim::Ever(_) | ProofClaim::Late(_)) {
-            runs.push(SymbolicRun::second(setting));
-        }
-        runs
+        })
     }
 
     /// Whether the query for `goal`, which depends on the predicates in `cone`, gets another claim.
@@ -113,7 +103,11 @@ impl Prover<'_> {
     }
 
     /// Whether a predicate depends on no `@next` or `@async` clause outside of `cone`.
-    fn is_deduced_from(&self, cone: &BTreeSet<PredicateId>, predicate: PredicateId) -> bool {
+    pub(crate) fn is_deduced_from(
+        &self,
+        cone: &BTreeSet<PredicateId>,
+        predicate: PredicateId,
+    ) -> bool {
         let dependencies = self.structure.cone([predicate]);
         dependencies.difference(cone).all(|&read| self.rules.has_only_deductive_clauses(read))
     }
@@ -132,20 +126,18 @@ pub(crate) fn predicates_in_assumptions(
     })
 }
 
-/// Completes a query with the axioms about its runs, for the predicates in `cone`, and about
+/// Completes a query with the axioms about its run, for the predicates in `cone`, and about
 /// values.
 pub(crate) fn with_background_axioms(
     mut axioms: Vec<Axiom>,
-    runs: &[SymbolicRun<'_>],
+    run: &SymbolicRun<'_>,
     cone: &BTreeSet<PredicateId>,
 ) -> Vec<Axiom> {
-    for run in runs {
-        axioms.extend(run.axioms(cone));
-    }
-    if runs[0].setting.is_fair {
+    axioms.extend(run.axioms(cone));
+    if run.setting.is_fair {
         axioms.push(Axiom::fact("late-is-large", SmtTerm::integer(2).less(late())));
     }
-    axioms.extend(runs[0].value_axioms(&axioms));
+    axioms.extend(run.value_axioms(&axioms));
     axioms
 }
 
@@ -223,29 +215,9 @@ fn prepend_atom(body: &mut BodyFormula, atom: SmtTerm) {
 /// Returns the formula that a fact holds at some time. Unlike [`SymbolicRun::ever`], it names a
 /// step, to which the axioms about clauses can then apply.
 fn holds_in_some_step(run: &SymbolicRun<'_>, atom: &ClauseAtom) -> SmtTerm {
-    let mut ever = run.ever(atom);
-    // That a fact of a `choice` relation holds says little about the run until we know what derived
-    // it, so ask for its causes.
-    if run.setting.rules.choices.contains(&atom.predicate) {
-        ever = ever.asked(0);
-    }
+    let ever = run.ever(atom);
     let first = run.first_time(atom);
     SmtTerm::all([ever, run.holds(atom, &first), run.is_step(atom.location(), &first)])
-}
-
-/// Returns the axiom that `conclusion` is true whenever `fact` holds at [`fact_time`] and meets
-/// `condition`.
-fn fact_implies(
-    name: String,
-    run: &SymbolicRun<'_>,
-    fact: &ClauseAtom,
-    condition: Option<SmtTerm>,
-    conclusion: SmtTerm,
-) -> Axiom {
-    let holds = run.holds(fact, &fact_time());
-    let triggers = vec![Trigger::Present(holds.clone())];
-    let premise = SmtTerm::all([holds].into_iter().chain(condition));
-    Axiom::new(name, triggers, premise, conclusion)
 }
 
 /// Writes a lemma of [`Lemma::from_spreading`] as an axiom that derives the fact at the other node.
@@ -267,80 +239,30 @@ fn spreading_axiom(
     premise.implying(name, holds_in_some_step(run, elsewhere))
 }
 
-/// States a proved claim for each run. One that compares runs is stated in both directions.
-fn proved_axioms(claim: &ProofClaim, index: ClaimId, runs: &[SymbolicRun<'_>]) -> Vec<Axiom> {
-    let mut axioms = Vec::new();
-    for (run_index, run) in runs.iter().enumerate() {
-        let other_run = if run_index == 0 { runs.get(1) } else { runs.first() };
-        axioms.extend(proved_axiom(format!("claim.{index}.{run_index}"), claim, run, other_run));
+/// States a proved claim, if it is a lemma.
+fn proved_axiom(claim: &ProofClaim, index: ClaimId, run: &SymbolicRun<'_>) -> Option<Axiom> {
+    let ProofClaim::Never(lemma) = claim else { return None };
+    let name = format!("claim.{index}");
+    if lemma.spreading.is_some() {
+        return spreading_axiom(name, lemma, run, None);
     }
-    axioms
+    violation(lemma, run, SubjectTime::Any).implying(name, SmtTerm::truth(false))
 }
 
-fn proved_axiom(
-    name: String,
-    claim: &ProofClaim,
-    run: &SymbolicRun<'_>,
-    other_run: Option<&SymbolicRun<'_>>,
-) -> Option<Axiom> {
-    let rules = run.setting.rules;
-    match claim {
-        ProofClaim::Never(lemma) if lemma.spreading.is_some() => {
-            spreading_axiom(name, lemma, run, None)
-        }
-        ProofClaim::Never(lemma) => {
-            violation(lemma, run, SubjectTime::Any).implying(name, SmtTerm::truth(false))
-        }
-        ProofClaim::Ever(predicate) => {
-            let fact = rules.generic_atom(*predicate, "X_");
-            let axiom = fact_implies(name, run, &fact, None, holds_in_some_step(other_run?, &fact));
-            Some(Axiom { cost: TRANSFER_COST, ..axiom })
-        }
-        ProofClaim::Late(predicate) => {
-            let fact = rules.generic_atom(*predicate, "X_");
-            // This includes the step before `late`, which `@next` clauses read.
-            let is_late = late().at_most(fact_time().plus(1));
-            let holds_in_other_run = other_run?.holds(&fact, &fact_time());
-            let axiom = fact_implies(name, run, &fact, Some(is_late), holds_in_other_run);
-            Some(Axiom { is_lazy: true, ..axiom })
-        }
-        ProofClaim::Stays(predicate) => {
-            let fact = rules.generic_atom(*predicate, "X_");
-            let axiom = fact_implies(name, run, &fact, None, run.holds(&fact, &late()));
-            Some(Axiom { is_lazy: true, ..axiom })
-        }
-        ProofClaim::Snapshots(..) | ProofClaim::Complete(_) | ProofClaim::SameAtRest(_) => None,
-    }
-}
-
-/// States that a claim has no counterexample before `now`, if it can take part in an induction over
-/// these runs.
-fn hypothesis_axiom(claim: &ProofClaim, index: ClaimId, runs: &[SymbolicRun<'_>]) -> Option<Axiom> {
+/// States that a claim has no counterexample before `now`, if it is a lemma.
+fn hypothesis_axiom(claim: &ProofClaim, index: ClaimId, run: &SymbolicRun<'_>) -> Option<Axiom> {
+    let ProofClaim::Never(lemma) = claim else { return None };
     let name = format!("hypothesis.{index}");
-    match (claim, runs) {
-        (ProofClaim::Never(lemma), [run]) if lemma.spreading.is_some() => {
-            spreading_axiom(name, lemma, run, Some(now()))
-        }
-        (ProofClaim::Never(lemma), [run]) => {
-            let body = violation(lemma, run, SubjectTime::Named);
-            body.implying(name, now().at_most(subject_position(lemma, run)?))
-        }
-        (ProofClaim::Ever(predicate), [run, other_run]) => {
-            let fact = run.setting.rules.generic_atom(*predicate, "X_");
-            let is_earlier = run.position(&fact, &fact_time()).less(now());
-            let holds_in_other_run = holds_in_some_step(other_run, &fact);
-            let axiom = fact_implies(name, run, &fact, Some(is_earlier), holds_in_other_run);
-            Some(Axiom { cost: TRANSFER_COST, ..axiom })
-        }
-        _ => None,
+    if lemma.spreading.is_some() {
+        return spreading_axiom(name, lemma, run, Some(now()));
     }
+    let body = violation(lemma, run, SubjectTime::Named);
+    body.implying(name, now().at_most(subject_position(lemma, run)?))
 }
 
 /// Returns axioms that describe a counterexample to a claim. If the claim is proved by induction,
 /// the counterexample is at `now`.
-fn counterexample_axioms(claim: &ProofClaim, runs: &[SymbolicRun<'_>]) -> Vec<Axiom> {
-    let run = &runs[0];
-    let rules = run.setting.rules;
+fn counterexample_axioms(claim: &ProofClaim, run: &SymbolicRun<'_>) -> Vec<Axiom> {
     let mut axioms = Vec::new();
 
     let conjuncts = match claim {
@@ -354,56 +276,14 @@ fn counterexample_axioms(claim: &ProofClaim, runs: &[SymbolicRun<'_>]) -> Vec<Ax
         ProofClaim::Snapshots(kind, predicate) => {
             violating_snapshot(run, *kind, *predicate, &mut axioms)
         }
-        ProofClaim::Ever(predicate) => {
-            let fact = rules.generic_atom(*predicate, "X_");
-            let other_run = &runs[1];
-            vec![
-                run.holds(&fact, &fact_time()).asked(0),
-                other_run.ever(&fact).negated(),
-                run.position(&fact, &fact_time()).equals(now()),
-            ]
-        }
-        ProofClaim::Late(predicate) => {
-            let fact = rules.generic_atom(*predicate, "X_");
-            let other_run = &runs[1];
-            vec![
-                run.holds(&fact, &late()).asked(0),
-                other_run.holds(&fact, &late()).negated(),
-                run.is_step(fact.location(), &late()),
-                other_run.is_step(fact.location(), &late()),
-            ]
-        }
-        ProofClaim::Stays(predicate) => {
-            let fact = rules.generic_atom(*predicate, "X_");
-            vec![run.holds(&fact, &fact_time()).asked(0), run.holds(&fact, &late()).negated()]
-        }
         // Without a counterexample, the query has a model.
-        ProofClaim::SameAtRest(_) => return Vec::new(),
-        ProofClaim::Complete(predicate) => {
-            let Some(conjuncts) = incomplete_group(run, *predicate) else { return Vec::new() };
-            conjuncts
+        ProofClaim::Invariant(_) | ProofClaim::Confluence(_) | ProofClaim::SameAtRest(_) => {
+            return Vec::new();
         }
     };
 
     axioms.push(Axiom::fact("counterexample", existential_closure(SmtTerm::all(conjuncts))));
     axioms.into_iter().map(|axiom| axiom.because(AxiomSource::Goal, "")).collect()
-}
-
-/// Returns conjuncts which say that a group has one member, but lacks another that it has in late
-/// steps. Returns `None` if the predicate is not an aggregate.
-fn incomplete_group(run: &SymbolicRun<'_>, aggregate: PredicateId) -> Option<Vec<SmtTerm>> {
-    let rules = run.setting.rules;
-    let members = rules.predicates[aggregate].members()?;
-    let key_width = rules.predicates[aggregate].sorts.len() - 1;
-
-    let present = rules.generic_atom(members, "X_");
-    let mut missing = rules.generic_atom(members, "Y_");
-    missing.arguments[..key_width].clone_from_slice(&present.arguments[..key_width]);
-    Some(vec![
-        run.holds(&present, &fact_time()).asked(0),
-        run.holds(&missing, &late()).asked(0),
-        run.holds(&missing, &fact_time()).negated(),
-    ])
 }
 
 /// Says that the snapshot at `now` violates a property. Returns the existential conjuncts, and adds

@@ -23,6 +23,8 @@
 
 use super::slices::{Views, are_finite, is_view, local_cone, unfold_views};
 use super::{Attempt, Unproved};
+use crate::claims::{ClaimId, Lemma, ProofClaim, Prover, Spreading};
+use crate::schedule::share;
 use crate::translate::rules::{ArrivalKind, Predicate, PredicateId};
 use dedalus::plant_bug;
 use dedalus::program::RuleKind;
@@ -91,5 +93,42 @@ impl Attempt<'_, '_, '_> {
         let mut clauses = self.rules.clauses_of(predicate);
         self.system.encoding.structure.is_carried[predicate]
             && clauses.any(|clause| clause.kind != RuleKind::Inductive && clause.step.is_none())
+    }
+}
+
+impl Prover<'_> {
+    /// Tries to prove [`Spreading`] for some predicates together.
+    fn try_spreading(&mut self, predicates: &BTreeSet<PredicateId>, role: Option<PredicateId>) {
+        let claims = self.find_or_add_spreading_claims(predicates, role);
+        self.prove_together(&claims, self.effort(share::SPREADING));
+    }
+
+    /// Returns the [`Spreading`] claims for some predicates, if all of them are proved.
+    fn proved_spreading_claims(
+        &mut self,
+        predicates: &BTreeSet<PredicateId>,
+        role: Option<PredicateId>,
+    ) -> Option<Vec<ClaimId>> {
+        let claims = self.find_or_add_spreading_claims(predicates, role);
+        if claims.iter().all(|&claim| self.is_proved(claim)) { Some(claims) } else { None }
+    }
+
+    fn find_or_add_spreading_claims(
+        &mut self,
+        predicates: &BTreeSet<PredicateId>,
+        role: Option<PredicateId>,
+    ) -> Vec<ClaimId> {
+        let mut claims = Vec::new();
+        for &predicate in predicates {
+            let spreading = Spreading { predicate, among: role };
+            let existing = self.claim_where(|entry| entry.claim.spreading() == Some(spreading));
+            claims.push(match existing {
+                Some(claim) => claim,
+                None => {
+                    self.add_claim(ProofClaim::Never(Lemma::from_spreading(&self.rules, spreading)))
+                }
+            });
+        }
+        claims
     }
 }

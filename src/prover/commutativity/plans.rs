@@ -8,6 +8,7 @@ use super::slices::{
     propagate_emptiness,
 };
 use crate::claims::{ClaimId, ProofClaim};
+use crate::confluence::ConfluenceClaim;
 use crate::covers_fair_runs;
 use crate::induction::Induction;
 use crate::induction::system::SymbolicSystem;
@@ -84,7 +85,11 @@ pub(super) fn for_claim(induction: &Induction<'_, '_>, claim: ClaimId) -> Vec<Up
     let claim = &induction.prover.entries[claim].claim;
     let (goal, dissemination) = match *claim {
         ProofClaim::Snapshots(kind, goal) if kind.is_eventual() => (goal, Operations),
-        ProofClaim::Late(goal) if covers_fair_runs(program) => (goal, Runs),
+        ProofClaim::Confluence(ConfluenceClaim::Late(goal))
+            if induction.prover.can_compare_runs() =>
+        {
+            (goal, Runs)
+        }
         _ => return Vec::new(),
     };
     let goal_needs_fact = matches!(claim, ProofClaim::Snapshots(PropertyKind::Finally, _));

@@ -4,8 +4,9 @@
 //! The proof must show that a node gets the same updates in all fair runs. We call this obligation
 //! *agree*, and prove it with the claim `Ever`, which says that a fact that holds at some time in
 //! one fair run does so in each. By the [lemma](super::lemma), the node then ends up with the same
-//! facts. If the senders read nothing that depends on the run, even the repetitions of the updates
-//! and the order of sending are the same, so the updates may be [counted](super::counted).
+//! facts. If the senders read nothing that depends on the run, or only follow their inputs, even the
+//! repetitions of the updates and the order of sending are the same, so the updates may be
+//! [counted](super::counted). [Catch-up](crate::catch_up) proves these claims.
 //!
 //! # Example
 //!
@@ -21,6 +22,7 @@
 
 use super::counted::Repetitions;
 use super::{Attempt, LocalEcho, Unproved};
+use crate::confluence::ConfluenceClaim::{self, Ever, SameSends};
 use crate::translate::rules::{ArrivalKind, ClauseLiteral, PredicateId};
 use dedalus::plant_bug;
 use dedalus::program::RuleKind;
@@ -31,9 +33,16 @@ impl Attempt<'_, '_, '_> {
         let updates = self.plan.updates.iter().copied();
         let varying: Vec<PredicateId> =
             updates.filter(|&update| !self.is_predetermined(update)).collect();
-        let repetitions =
-            if varying.is_empty() { Repetitions::Agree } else { Repetitions::MayDiffer };
+        let follow_inputs = !varying.is_empty() && self.follow_inputs(&varying);
+        let repetitions = if varying.is_empty() || follow_inputs {
+            Repetitions::Agree
+        } else {
+            Repetitions::MayDiffer
+        };
         plant_bug!(self.omitted, "same copies", repetitions = Repetitions::Agree);
+
+        // `fifo` orders all updates of a sender only by the routine invariant that a step sends one.
+        self.induction.wants_routine |= follow_inputs && self.rules.has_fifo();
 
         self.require_finite()?;
         self.require_idle()?;
@@ -41,7 +50,9 @@ impl Attempt<'_, '_, '_> {
         let updates_commute = self.require_commuting(LocalEcho::None, repetitions)?;
         self.finish_lemma(LocalEcho::None)?;
 
-        self.require_agree(&varying)?;
+        if !follow_inputs {
+            self.require_agree(&varying)?;
+        }
         Ok(format!("{updates_commute}, and a node gets the same ones in every run"))
     }
 
@@ -70,14 +81,29 @@ impl Attempt<'_, '_, '_> {
         self.induction.is_retry_worthwhile = only_arrive;
         plant_bug!(self.omitted, "only arrives", only_arrive = true);
 
-        if only_arrive && !self.induction.is_checking_certificate() {
-            self.induction.prover.try_ever(updates);
-        }
-        let claims =
-            if only_arrive { self.induction.prover.proved_ever_claims(updates) } else { None };
+        let claims = Vec::from_iter(updates.iter().copied().map(Ever));
+        let agree = only_arrive && self.rely_on(&claims);
         let title = format!("a node gets the same {} in all runs", self.names(updates.to_vec()));
-        self.require_true("agree", &title, claims.is_some())?;
-        self.induction.outline.needs = claims.unwrap_or_default();
-        Ok(())
+        self.require_true("agree", &title, agree)
+    }
+
+    /// Whether the inputs of each node determine the sequence of updates that it sends. Updates that
+    /// events cause could come before or after any of these, so there must be none.
+    fn follow_inputs(&mut self, varying: &[PredicateId]) -> bool {
+        let are_all = varying.len() == self.plan.updates.len();
+        plant_bug!(self.omitted, "one source of order", are_all = true);
+        let claims = Vec::from_iter(varying.iter().copied().map(SameSends));
+        let are_messages = claims.iter().all(|claim| self.induction.prover.is_well_formed(claim));
+        are_all && are_messages && self.program.compares_inputs() && self.rely_on(&claims)
+    }
+
+    /// Tries to prove some claims, and if that succeeds, lets this proof rest on them.
+    fn rely_on(&mut self, claims: &[ConfluenceClaim]) -> bool {
+        if !self.induction.is_checking_certificate() {
+            self.induction.prover.try_updates(claims);
+        }
+        let Some(proofs) = self.induction.prover.proofs_of(claims) else { return false };
+        self.induction.outline.needs.extend(proofs);
+        true
     }
 }

@@ -57,13 +57,11 @@ impl Node {
         printer: &mut ModelPrinter<'_>,
     ) -> Option<Node> {
         let (symbol, predicate) = symbol_and_predicate(rules, fact)?;
-        let which_run = match symbol {
-            "r" | "ever" => "",
-            "r@2" | "ever@2" => " in the other run",
-            _ => return None,
-        };
+        if !matches!(symbol, "r" | "ever") {
+            return None;
+        }
         Some(Node {
-            fact: printer.show_fact(predicate, &fact.arguments)? + which_run,
+            fact: printer.show_fact(predicate, &fact.arguments)?,
             is_unexplained: !fact.is_explained
                 && rules.predicates[predicate].kind != PredicateKind::Input,
             causes: Vec::new(),

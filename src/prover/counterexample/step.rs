@@ -39,9 +39,9 @@ impl Section {
     }
 }
 
-struct PrintedSection {
-    label: &'static str,
-    texts: Vec<String>,
+pub(super) struct PrintedSection {
+    pub label: &'static str,
+    pub texts: Vec<String>,
 }
 
 /// Describes a model in which an obligation fails. `lemma` is a body that would exclude it.
@@ -167,7 +167,7 @@ fn print_sections(
 }
 
 /// Returns the sections as aligned lines, or nothing if they are too many to read.
-fn tabulate(mut sections: Vec<PrintedSection>) -> Vec<CounterexampleLine> {
+pub(super) fn tabulate(mut sections: Vec<PrintedSection>) -> Vec<CounterexampleLine> {
     sections.retain(|section| !section.texts.is_empty());
     let width = sections.iter().map(|section| section.label.len()).max().unwrap_or(0);
 

@@ -121,6 +121,19 @@ pub(crate) fn key_violations(program: &Program, rules: &ClausalProgram) -> Vec<C
     cubes
 }
 
+/// Returns the cubes that a node stores or has sent a fact which only switched-off rules derive.
+pub(crate) fn dead_facts(rules: &ClausalProgram) -> Vec<Cube> {
+    let mut tables = Vec::new();
+    for predicate in rules.dead_predicates() {
+        let declaration = &rules.predicates[predicate];
+        let stored =
+            if declaration.time == TimeDomain::Local { Aspect::Kept } else { Aspect::Plain };
+        tables.extend(rules.has_state(predicate).then_some((stored, predicate)));
+        tables.extend(declaration.is_message_or_timer().then_some((Aspect::Flying, predicate)));
+    }
+    tables.into_iter().map(|table| any_fact(rules, table)).collect()
+}
+
 /// Returns the lemma for a cube about whole runs, if it is one that induction on the time of its
 /// first atom can prove. The cube may come from a certificate, so it is not trusted.
 pub(crate) fn lemma(cube: &Cube, rules: &ClausalProgram) -> Option<Lemma> {

@@ -203,6 +203,18 @@ impl StepEncoding {
         parameters(&sorts[..sorts.len() - width])
     }
 
+    /// Returns the parameters on which the atoms of a body depend.
+    pub(crate) fn parameters_in(&self, body: &[ClauseLiteral]) -> Vec<SmtTerm> {
+        let atoms = body.iter().filter_map(ClauseLiteral::atom);
+        let of_atoms = atoms.map(|atom| {
+            let candidates = parameters(&self.rules.predicates[atom.predicate].sorts);
+            Vec::from_iter(
+                candidates.into_iter().filter(|parameter| atom.arguments.contains(parameter)),
+            )
+        });
+        of_atoms.max_by_key(Vec::len).unwrap_or_default()
+    }
+
     /// Returns the guard for a step of a node, or with [`anywhere`] for a step of each node.
     pub(crate) fn guard_at(&self, node: &SmtTerm) -> ClauseAtom {
         ClauseAtom { predicate: self.rules.node, arguments: vec![node.clone()] }
@@ -231,7 +243,13 @@ impl StepEncoding {
         self.declare_named(&program.predicates[original].name, kind, row)
     }
 
-    fn declare_named(&mut self, name: &str, kind: PredicateKind, row: &[SmtTerm]) -> PredicateId {
+    /// Like [`Self::declare`], with a name of its own.
+    pub(crate) fn declare_named(
+        &mut self,
+        name: &str,
+        kind: PredicateKind,
+        row: &[SmtTerm],
+    ) -> PredicateId {
         let is_located = false;
         let classes = Vec::new();
         let sorts = row.iter().map(SmtTerm::sort).collect();

@@ -286,7 +286,7 @@ impl Induction<'_, '_> {
 
         // All predicates of an encoding are static, so "at some time" just reads their facts.
         let structure = PredicateStructure::new(&encoding.rules);
-        let run = SymbolicRun::first(self.prover.any_run_setting(&encoding.rules, &structure));
+        let run = SymbolicRun::new(self.prover.any_run_setting(&encoding.rules, &structure));
         let has_match = run.untimed_body(&encoding.given).into_existential();
         let mut axioms =
             vec![Axiom::fact("counterexample", has_match).because(AxiomSource::Goal, "")];
@@ -312,7 +312,7 @@ impl Induction<'_, '_> {
             bodies.clone().flatten().chain(&encoding.given).filter_map(ClauseLiteral::predicate);
 
         let mut axioms =
-            with_background_axioms(axioms, &[run], &structure.cone(read.chain(exact.clone())));
+            with_background_axioms(axioms, &run, &structure.cone(read.chain(exact.clone())));
 
         let needed = encoding.negatively_read_with(bodies, exact);
         drop_unread_rules(&mut axioms, &encoding, &needed);

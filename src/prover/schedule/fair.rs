@@ -2,24 +2,12 @@
 
 use super::share::{self, Share};
 use super::{Allowance, Scheduled as _};
-use crate::axioms::confluence::Agreement;
-use crate::claims::{ClaimId, ProofClaim, Prover};
+use crate::claims::{ClaimId, Prover};
 use crate::commutativity::brief_predicates;
+use crate::confluence::Agreement;
 use crate::covers_fair_runs;
 use crate::translate::rules::{PredicateId, TimeDomain};
 use dedalus::program::RuleKind;
-use smt::instantiation::QueryLimits;
-
-/// The maximum cost of an axiom instance in [`Pass::Quick`].
-const MAX_QUICK_COST: u32 = 36;
-
-/// A proof of confluence goes over the predicates twice, so that a hard claim which it does not
-/// need cannot use up the work.
-#[derive(Clone, Copy, PartialEq)]
-enum Pass {
-    Quick,
-    Thorough,
-}
 
 impl Prover<'_> {
     /// Tries to prove the goals about fair runs. Returns the result for confluence, if the task
@@ -33,23 +21,7 @@ impl Prover<'_> {
                 self.commuting_work = commuting;
             }
         }
-        if !self.task.outcome {
-            return None;
-        }
-
-        let by_axioms = covers_fair_runs(self.task.program).then(|| self.prove_confluence());
-        if let Some(Agreement::Proved(_)) = by_axioms {
-            return by_axioms;
-        }
-        let outputs = self.output_predicates();
-        let claim = self
-            .same_at_rest_claim()
-            .unwrap_or_else(|| self.add_claim(ProofClaim::SameAtRest(outputs.clone())));
-        self.try_quiescence(claim, share::ALL);
-        if self.is_proved(claim) {
-            return Some(Agreement::Proved(vec![claim]));
-        }
-        by_axioms.or(outputs.first().copied().map(Agreement::Open))
+        self.task.outcome.then(|| self.prove_confluence())
     }
 
     /// Tries each proof rule on a `finally` or `converge` goal.
@@ -103,8 +75,8 @@ impl Prover<'_> {
     }
 
     /// Tries a proof from updates that commute, and charges it to [`Prover::commuting_work`].
-    fn try_commuting(&mut self, claim: ClaimId) {
-        // For outputs that depend on counting, the axioms about runs are more promising.
+    pub(super) fn try_commuting(&mut self, claim: ClaimId) {
+        // For outputs that depend on counting, catch-up is more promising.
         let is_for_output = self.entries[claim].property.is_none();
         let counts = is_for_output && self.depends_on_counting(claim);
         let share = if counts { share::COUNTING_OUTPUT } else { share::ALL };
@@ -146,51 +118,5 @@ impl Prover<'_> {
         let Some(property) = self.property_of(claim) else { return false };
         self.task.program.convergence(property.relation).is_some()
             && self.depends_on_mutable_state(claim)
-    }
-
-    /// Tries the claims about two runs, for components in the order of their dependencies.
-    pub(crate) fn try_components(&mut self, components: &[Vec<PredicateId>]) {
-        for pass in [Pass::Quick, Pass::Thorough] {
-            self.try_commuting_outputs(components, pass);
-            for component in components {
-                self.prove_component(component, self.pass_effort(pass));
-            }
-        }
-    }
-
-    fn pass_effort(&self, pass: Pass) -> QueryLimits {
-        // If lemmas may be guessed later, these passes leave most of the work for proving them.
-        let saves_work = self.limits.guesses;
-        match pass {
-            Pass::Quick if saves_work => QueryLimits {
-                max_cost: Some(MAX_QUICK_COST),
-                ..self.effort(share::QUICK_PASS_WITH_GUESSES)
-            },
-            Pass::Quick => {
-                QueryLimits { max_cost: Some(MAX_QUICK_COST), ..self.effort(share::QUICK_PASS) }
-            }
-            Pass::Thorough if saves_work && !self.has_guessed => {
-                self.effort(share::THOROUGH_PASS_BEFORE_GUESSES)
-            }
-            Pass::Thorough => self.effort(share::ALL),
-        }
-    }
-
-    /// Tries to prove the open outputs from updates that commute. Before and after each try, it
-    /// adds the claims that follow without a query.
-    fn try_commuting_outputs(&mut self, components: &[Vec<PredicateId>], pass: Pass) {
-        for component in components {
-            self.draw_conclusions(component);
-        }
-        for claim in self.output_claims() {
-            // For state that only grows, the axioms come first, because they need fewer
-            // assumptions.
-            if pass == Pass::Thorough || self.depends_on_mutable_state(claim) {
-                self.try_commuting(claim);
-            }
-            for component in components {
-                self.draw_conclusions(component);
-            }
-        }
     }
 }

@@ -35,14 +35,6 @@ pub(crate) const HARD_GUESS: Share = Share(6);
 
 /// A `converge` of state that is updated in place.
 pub(crate) const MUTABLE_CONVERGENCE: Share = Share(16);
-/// The quick pass for confluence.
-pub(crate) const QUICK_PASS: Share = Share(8);
-/// The same in an attempt that guesses.
-pub(crate) const QUICK_PASS_WITH_GUESSES: Share = Share(64);
-/// The thorough pass, if the guesses are still to come.
-pub(crate) const THOROUGH_PASS_BEFORE_GUESSES: Share = Share(4);
-/// The claim that all runs have the same updates.
-pub(crate) const SAME_UPDATES: Share = Share(4);
 /// The claim that facts reach all replicas.
 pub(crate) const SPREADING: Share = Share(6);
 

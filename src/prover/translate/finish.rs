@@ -11,11 +11,14 @@ use std::collections::BTreeSet;
 
 impl Translator<'_> {
     pub(super) fn finish(self) -> ClausalProgram {
-        let Translator { mut rules, mut classes, functions, program, empty_sets, .. } = self;
+        let Translator { mut rules, mut classes, functions, program, empty_sets, counted, .. } =
+            self;
         rules.functions = functions.iter().map(|entry| entry.function.clone()).collect();
         shared::drop_locations(&mut rules);
         unconstrain_arbitrary_predicates(&mut rules);
 
+        // The laws about sizes only compare sets of one sort.
+        classes.unify_alike(&counted);
         classes.order_fields();
         replace_classes_by_roots(&mut rules, &classes);
         let is_opaque = |entry: &&UninterpretedFunction| {

@@ -389,8 +389,6 @@ pub(crate) struct ClausalProgram {
     pub ranks: Vec<RankRule>,
     /// Maps projections to their history predicates (see [`Self::add_histories`]).
     pub histories: BTreeMap<PredicateId, PredicateId>,
-    /// The predicates of `choice` declarations, if confluence is a goal.
-    pub choices: Vec<PredicateId>,
     pub constants: Vec<ClauseConstant>,
     /// For each expression such as `X % 3`, the class of `X` and the positive divisor.
     pub divisors: Vec<(ClassIndex, i64)>,

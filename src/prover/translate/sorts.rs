@@ -13,6 +13,7 @@
 use analysis::sorts::{SortFacts, Unifier};
 use dedalus::graph::reachable;
 use dedalus::program::cube::Destructor;
+use itertools::Itertools as _;
 use smt::terms::{FunctionSymbol, SmtTerm, Sort, TermHead};
 use std::collections::BTreeMap;
 use std::rc::Rc;
@@ -103,6 +104,16 @@ impl Classes {
     /// Notes that a class contains numbers, which also makes it ordered.
     pub(crate) fn mark_numeric(&mut self, class: ClassIndex) {
         *self.unifier.facts_mut(class) = Class { is_ordered: true, is_number: true };
+    }
+
+    /// Merges those of some classes whose tuples have the same fields.
+    pub(crate) fn unify_alike(&mut self, classes: &[ClassIndex]) {
+        for (&left, &right) in classes.iter().tuple_combinations() {
+            let fields = self.inner_classes(left);
+            if fields.is_some() && fields == self.inner_classes(right) {
+                self.unify(left, right);
+            }
+        }
     }
 
     /// Marks the fields of ordered tuples as ordered. The classes must be complete.

@@ -10,6 +10,7 @@ use dedalus::graph::reachable;
 use dedalus::program::RuleKind::{self, Async, Deductive, Inductive};
 use petgraph::algo::tarjan_scc;
 use petgraph::graphmap::DiGraphMap;
+use smt::terms::SmtTerm;
 use std::collections::BTreeSet;
 
 /// How the predicates depend on each other. All vectors but `components` are indexed by predicate.
@@ -93,6 +94,29 @@ impl PredicateStructure {
 }
 
 impl ClausalProgram {
+    /// Returns the predicates that no run has a fact of, because all their rules are switched off or
+    /// need such a fact.
+    pub(crate) fn dead_predicates(&self) -> BTreeSet<PredicateId> {
+        let is_defined = |predicate: &Predicate| {
+            matches!(predicate.kind, PredicateKind::Derived | PredicateKind::Aggregate(..))
+        };
+        let mut dead = BTreeSet::from_iter(self.predicates_where(is_defined));
+        let never = ClauseLiteral::Test(SmtTerm::truth(false));
+        loop {
+            let can_fire =
+                |clause: &NormalClause| !clause.needs_any(&dead) && !clause.body.contains(&never);
+            let has_facts = |&predicate: &PredicateId| match self.predicates[predicate].members() {
+                Some(members) => !dead.contains(&members),
+                None => self.clauses_of(predicate).any(can_fire),
+            };
+            let alive = BTreeSet::from_iter(dead.iter().copied().filter(has_facts));
+            if alive.is_empty() {
+                return dead;
+            }
+            dead = &dead - &alive;
+        }
+    }
+
     /// Returns, for each predicate, the fewest `@async` hops by which it influences one of
     /// `targets`. A predicate that influences none gets the number of predicates, as infinity.
     pub(crate) fn message_distances(&self, targets: &[PredicateId]) -> Vec<usize> {

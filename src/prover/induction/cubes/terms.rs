@@ -139,7 +139,8 @@ impl<'t> CubeTerms<'t> {
                 _ => {
                     let shared =
                         variables.intersection(&bound).map(|&number| self.variable(number));
-                    encoding.project(&name, inner, &Vec::from_iter(shared))
+                    let columns = encoding.parameters_in(&inner).into_iter().chain(shared);
+                    encoding.project(&name, inner, &Vec::from_iter(columns))
                 }
             };
             body.push(!has_match);

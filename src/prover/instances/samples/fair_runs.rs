@@ -2,12 +2,15 @@
 
 use super::WORK_PER_FACT;
 use crate::instances::InstanceGenerator;
-use crate::instances::trace::{RandomRun, agree};
+use crate::instances::trace::{RandomRun, agree, facts_of};
 use crate::translate::rules::{ClausalProgram, PredicateId, predicate_of};
-use dedalus::program::{Program, RelationId};
+use dedalus::program::{Fact, Key, Program, RelationId};
+use itertools::{Itertools as _, iproduct};
 use rand::SeedableRng as _;
 use rand::rngs::ChaCha8Rng;
 use semantics::budget::Budget;
+use semantics::snapshot::located;
+use std::cmp::Ordering;
 use std::collections::BTreeSet;
 
 const INSTANCES: u64 = 16;
@@ -21,16 +24,15 @@ const MAX_WORK: u64 = 1 << 17;
 /// A run must repeat itself before it has evaluated this many rules and facts.
 const MAX_RUN_WORK: usize = 1 << 13;
 
-/// For the claims `Ever`, `Late` and `Stays`, the numbers of the relations for which simulated fair
-/// runs refute them.
+/// The claims `Ever`, `Unique` and `Table` that simulated runs refute.
 #[derive(Debug, Default)]
 pub(crate) struct RefutedClaims {
     /// Two runs differ in the facts that hold at some time.
     pub ever: BTreeSet<PredicateId>,
-    /// Two runs differ in the facts that become permanently true.
-    pub late: BTreeSet<PredicateId>,
-    /// A run has a fact that does not become permanently true.
-    pub stays: BTreeSet<PredicateId>,
+    /// A run has two facts that agree in this many leading columns, including the location.
+    pub unique: BTreeSet<(PredicateId, usize)>,
+    /// A step replaces a row, and the new value in this column does not compare to the old like this.
+    pub progress: BTreeSet<(PredicateId, usize, Ordering)>,
     /// The work that the runs took.
     pub work: u64,
 }
@@ -67,14 +69,47 @@ impl RefutedClaims {
         // Runs with other inputs or choices may differ.
         let are_comparable = instance.choices.is_empty() && !instance.compares_inputs();
         for relation in RelationId::range(instance.relations.len()) {
-            if runs.iter().any(|run| run.occurring(relation) != run.ultimate(relation)) {
-                self.stays.insert(predicate_of(relation));
-            }
             if are_comparable && !agree(runs, relation, RandomRun::occurring) {
                 self.ever.insert(predicate_of(relation));
             }
-            if are_comparable && !agree(runs, relation, RandomRun::ultimate) {
-                self.late.insert(predicate_of(relation));
+            for run in runs {
+                self.find_duplicates(instance, relation, run);
+            }
+        }
+        for (key, run) in iproduct!(&instance.keys, runs) {
+            self.find_setbacks(key, run);
+        }
+    }
+
+    fn find_duplicates(&mut self, instance: &Program, relation: RelationId, run: &RandomRun) {
+        let facts = run.steps.iter().flat_map(|step| {
+            facts_of(step, relation).map(|fact| located(instance, step.node, fact))
+        });
+        for (left, right) in BTreeSet::from_iter(facts).iter().tuple_windows() {
+            let shared = left
+                .values
+                .iter()
+                .zip(&right.values[..])
+                .take_while(|(left, right)| left == right)
+                .count();
+            self.unique.extend((1..=shared).map(|width| (predicate_of(relation), width)));
+        }
+    }
+
+    fn find_setbacks(&mut self, key: &Key, run: &RandomRun) {
+        for (earlier, later) in run.successive_steps() {
+            for old in facts_of(earlier, key.relation).filter(|old| !later.derived.contains(old)) {
+                let has_key = |new: &&Fact| {
+                    key.columns.iter().all(|&column| new.values[column] == old.values[column])
+                };
+                let new = facts_of(later, key.relation).find(has_key).unwrap_or(old);
+                for (column, order) in
+                    iproduct!(0..old.values.len(), [Ordering::Less, Ordering::Greater])
+                {
+                    if new.values[column].cmp(&old.values[column]) != order {
+                        self.progress.insert((predicate_of(key.relation), column + 1, order));
+                    }
+                }
             }
         }
     }

@@ -66,8 +66,8 @@ impl ClauseBuilder<'_, '_> {
             }
             Function::Size => {
                 let set_class = self.translator.classes.fresh();
-                // This marks it as a class of sets.
-                self.translator.classes.elements(set_class);
+                let elements = self.translator.classes.elements(set_class);
+                self.translator.counted.push(elements);
                 Ok(SmtTerm::apply(
                     "size",
                     vec![self.expression(&operands[0], set_class)?],

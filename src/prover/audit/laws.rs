@@ -1,0 +1,171 @@
+//! Tests what [catch-up](crate::catch_up) tells the solver about one run against a real one.
+//!
+//! The run says what is stored and what arrives at each moment. The definitions must then derive the
+//! facts of each step, and no law may have a match of its premise without one of a case. The laws
+//! about fairness speak of the infinite future, so only the conclusion tests them.
+
+use super::evaluate::{ClauseEvaluator, Rows};
+use super::model::{EncodingModel, IndexedEncoding, Unevaluable};
+use super::transitions::{
+    GivenRows, Inbox, are_known_to_differ, at_node, static_rows, stored_before,
+};
+use crate::catch_up::law::{Law, moments};
+use crate::catch_up::steps::{Stage, StepTheory};
+use crate::claims::Prover;
+use crate::induction::encoding::simplified;
+use crate::instances::trace::RandomRun;
+use crate::translate::rules::{ClauseLiteral, PredicateId, PredicateKind};
+use dedalus::program::{Fact, Program, Value};
+use std::collections::BTreeSet;
+
+/// A law can relate three steps, so only this many are examined.
+const MAX_STEPS: usize = 12;
+
+/// The definitions and the laws for all that the outputs depend on.
+pub(super) struct LawChecker<'t> {
+    theory: StepTheory<'t>,
+    definitions: IndexedEncoding,
+    laws: Vec<Law>,
+}
+
+/// Returns the moment of the step with this index. The next moment is the state after it.
+fn moment_of(index: usize) -> Value {
+    Value::Int(2 * index as i64)
+}
+
+impl<'t> LawChecker<'t> {
+    pub(super) fn new(prover: &'t Prover<'t>) -> Self {
+        let mut theory = StepTheory::new(prover, &prover.global_cone(prover.output_predicates()));
+        let mut laws = [theory.laws_of_one_run(), theory.laws_of_moments()].concat();
+        laws.retain(|law| simplified(law.premise.clone()).is_some());
+
+        // A premise may only compare its moment, whereas the evaluator needs an atom that binds it.
+        let [t] = moments();
+        for law in &mut laws {
+            let mut atoms = law.premise.iter().filter_map(ClauseLiteral::positive_atom);
+            if !atoms.any(|atom| atom.arguments.contains(&t)) {
+                law.premise.push(theory.moment(&t));
+            }
+        }
+        LawChecker {
+            definitions: IndexedEncoding::new(theory.encoding.rules.clone()),
+            theory,
+            laws,
+        }
+    }
+
+    /// Returns what is described wrongly, if the first steps of a run show it.
+    pub(super) fn find_mistranslation(
+        &self,
+        instance: &Program,
+        trace: &RandomRun,
+    ) -> Option<String> {
+        let evaluator = ClauseEvaluator { program: instance, rules: &self.theory.encoding.program };
+        let mut real = static_rows(evaluator, trace.snapshots[0].as_ref()?);
+        for index in 0..trace.steps.len().min(MAX_STEPS) {
+            self.add_step(evaluator, trace, index, &mut real);
+        }
+
+        let is_computed = |copy: PredicateId| {
+            let declaration = &self.theory.encoding.rules.predicates[copy];
+            declaration.is_encoded() && declaration.kind != PredicateKind::Input
+        };
+        let given = |copy| real.get(&copy).filter(|_| !is_computed(copy)).cloned();
+        let mut model = EncodingModel::new(&self.definitions, instance, Vec::new(), &given);
+
+        for &predicate in &self.theory.local {
+            let copy = self.theory.copy(Stage::Holds, predicate)?;
+            if let Some(relation) = evaluator.rules.predicates[predicate].relation
+                && are_known_to_differ(
+                    model.rows_of_copy(Some(copy)).ok(),
+                    real.get(&copy).cloned(),
+                )
+            {
+                return Some(format!("`{}` in any step", instance.relation(relation).name));
+            }
+        }
+        let broken = self.laws.iter().find(|law| is_broken(law, &mut model) == Ok(true))?;
+        Some(format!("how steps depend on earlier ones (`{}`)", broken.name))
+    }
+
+    /// Adds the rows for the step with this index, and for the state after it.
+    fn add_step(
+        &self,
+        evaluator: ClauseEvaluator<'_>,
+        trace: &RandomRun,
+        index: usize,
+        real: &mut GivenRows,
+    ) {
+        let program = evaluator.program;
+        let record = &trace.steps[index];
+        let now = moment_of(index);
+        let after = Value::Int(2 * index as i64 + 1);
+        for (predicate, row) in [
+            (self.theory.steps, vec![now, program.node_value(record.node)]),
+            (self.theory.numbers, vec![now, Value::Int(record.step as i64)]),
+            (self.theory.chances, vec![now]),
+            (self.theory.moments, vec![now]),
+            (self.theory.moments, vec![after]),
+        ] {
+            real.entry(predicate).or_default().insert(row);
+        }
+
+        let stored = |index| {
+            program.node_ids().flat_map(|node| stored_before(program, trace, node, index)).collect()
+        };
+        let arriving = record.delivered.iter().map(|message| &message.fact).chain(&record.input);
+        for (stage, moment, facts) in [
+            (Stage::Stored, now, stored(index)),
+            (Stage::Stored, after, stored(index + 1)),
+            (Stage::Holds, now, at_node(program, record.node, &record.derived)),
+            (Stage::Arrived, now, at_node(program, record.node, arriving)),
+            (Stage::Delivered, now, BTreeSet::new()),
+        ] {
+            self.add_facts(evaluator, stage, moment, &facts, real);
+        }
+
+        for message in Inbox::for_step(program, trace, index).delivered {
+            if let Some(copy) = self.theory.copy(Stage::Delivered, message.predicate()) {
+                let row =
+                    [&[now], &message.fact.values[..], &[moment_of(message.sent_at)]].concat();
+                real.entry(copy).or_default().insert(row);
+            }
+        }
+    }
+
+    fn add_facts(
+        &self,
+        evaluator: ClauseEvaluator<'_>,
+        stage: Stage,
+        moment: Value,
+        facts: &BTreeSet<Fact>,
+        real: &mut GivenRows,
+    ) {
+        for (&predicate, &copy) in self.theory.copies.get(&stage).into_iter().flatten() {
+            // A run records a lattice value, but not the parts that were merged into it.
+            if !evaluator.rules.predicates[predicate].is_part
+                && let Some(rows) = evaluator.rows_among(predicate, facts)
+            {
+                let timed: Rows = rows.iter().map(|row| [&[moment], &row[..]].concat()).collect();
+                real.entry(copy).or_default().extend(timed);
+            }
+        }
+    }
+}
+
+fn is_broken(law: &Law, model: &mut EncodingModel<'_>) -> Result<bool, Unevaluable> {
+    'matches: for binding in model.extensions(&law.premise, Vec::new())? {
+        for case in law.cases.iter().cloned().filter_map(simplified) {
+            if !model.extensions(&case, binding.clone())?.is_empty() {
+                continue 'matches;
+            }
+        }
+        return Ok(true);
+    }
+    Ok(false)
+}
+
+/// Returns in how many of the examined steps something arrives.
+pub(super) fn busy_steps(trace: &RandomRun) -> usize {
+    trace.steps.iter().take(MAX_STEPS).filter(|record| !record.delivered.is_empty()).count()
+}

@@ -1,0 +1,264 @@
+//! The template for *sequence numbers*: a table has one row for each key, and whenever that row
+//! changes, one of its columns rises. So the number determines the row, and with it whatever a
+//! node sends under this number. A label that only falls is the same in the other direction.
+//!
+//! That in turn makes a message *unique*: its first columns, such as a sender and a number,
+//! determine the others throughout a run.
+//!
+//! These claims are about one run, and are proved together by induction on its steps. The
+//! hypothesis is that they hold before the step S, and of all that is stored when it starts. That
+//! includes the initial rows, so their obligation gets no hypothesis.
+
+use super::law::Cue::{Mentioned, Needed, True};
+use super::law::{Law, before, current, equal_rows, moments, run_of, up_to};
+use super::steps::Stage::{self, Holds, Next, Stored};
+use super::steps::{StepTheory, copy_name, timed};
+use super::{CatchUpObligation, Phase};
+use crate::claims::ClaimId;
+use crate::induction::encoding::{equal, truth};
+use crate::translate::rules::{ClauseLiteral, PredicateId, predicate_of};
+use dedalus::plant_bug;
+use dedalus::program::Promise;
+use itertools::Itertools as _;
+use serde::{Deserialize, Serialize};
+use smt::terms::SmtTerm;
+
+/// The cost of asking for the row of a key in a later step.
+const LATER_ROW_COST: u8 = 16;
+
+/// A direction in the order of values.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum Direction {
+    Up,
+    Down,
+}
+
+impl Direction {
+    /// Returns the formula that this direction leads from one value to a different one.
+    pub(super) fn leads(self, from: &SmtTerm, to: &SmtTerm) -> SmtTerm {
+        match self {
+            Direction::Up => from.clone().less(to.clone()),
+            Direction::Down => to.clone().less(from.clone()),
+        }
+    }
+}
+
+/// The claim that a node never stores two rows of a mutable table with the same key.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct TableClaim {
+    pub table: PredicateId,
+    /// The columns of the key, including the location.
+    pub key: Vec<usize>,
+    /// If present, no row is ever removed, and each update moves this column in this direction.
+    pub progress: Option<(usize, Direction)>,
+}
+
+impl TableClaim {
+    /// Returns the literal that `new` is `old`, or may replace it.
+    fn may_follow(&self, old: &[SmtTerm], new: &[SmtTerm]) -> ClauseLiteral {
+        let advances =
+            self.progress.map(|(column, direction)| direction.leads(&old[column], &new[column]));
+        ClauseLiteral::Test(SmtTerm::any(
+            advances.into_iter().chain([SmtTerm::equal_rows(old, new)]),
+        ))
+    }
+}
+
+/// Returns the law that the row of a fact is a function of `scope` and its columns `key`. Unlike a
+/// law about two facts, the solver can get it at once for each fact that it hears of.
+fn determined(
+    name: &str,
+    fact: ClauseLiteral,
+    covered: &ClauseLiteral,
+    scope: &SmtTerm,
+    row: &[SmtTerm],
+    key: &[usize],
+) -> Law {
+    let arguments = timed(scope, &Vec::from_iter(key.iter().map(|&column| row[column].clone())));
+    let values = (0..row.len()).filter(|column| !key.contains(column)).map(|column| {
+        let function = format!("value?{column}!{}!{name}", key.iter().join("-"));
+        equal(&row[column], &SmtTerm::apply(function, arguments.clone(), row[column].sort()))
+    });
+    Law::given([fact.clone(), covered.clone()])
+        .case(values)
+        .on([Mentioned(fact.clone())])
+        .on([True(fact)])
+}
+
+impl StepTheory<'_> {
+    pub(super) fn table_obligations(&self, claim: &TableClaim) -> Vec<CatchUpObligation> {
+        let TableClaim { table, ref key, .. } = *claim;
+        let name = self.names([table]);
+        let next = |row: &[SmtTerm]| self.at(Next, table, &current(), row);
+        let obligation = |title, phase, violation| CatchUpObligation { title, phase, violation };
+        let mut obligations = Vec::new();
+
+        let claims_progress = claim.progress.is_some();
+        plant_bug!(self.omitted, "never worse", claims_progress = false);
+        if claims_progress {
+            let old = self.some_row(table);
+            let mut new = self.encoding.row(table);
+            for &column in key {
+                new[column] = old[column].clone();
+            }
+            let violation = vec![
+                Law::fact([
+                    self.at(Stored, table, &current(), &old),
+                    !next(&old),
+                    self.is_explored(&current()),
+                ]),
+                Law::given([next(&new), claim.may_follow(&old, &new)]),
+            ];
+            obligations.push(obligation(
+                format!("each update of {name} makes progress"),
+                Phase::Storing,
+                violation,
+            ));
+        }
+
+        plant_bug!(self.omitted, "one row", return obligations);
+        let rows = [self.encoding.row(table), self.other_row(table, key)];
+        let at_first = rows.each_ref().map(|row| self.is_initial(table, row));
+        let base_case = Phase::Unconditional;
+        plant_bug!(self.omitted, "base case", base_case = Phase::Storing);
+        for (both, phase) in
+            [(at_first, base_case), (rows.each_ref().map(|row| next(row)), Phase::Storing)]
+        {
+            let clash = Law::fact(both.into_iter().chain([!equal_rows(&rows[0], &rows[1])]));
+            obligations.push(obligation(
+                format!("{name} has one row for each key"),
+                phase,
+                vec![clash],
+            ));
+        }
+        obligations
+    }
+
+    /// If a claim is the property that a declared key holds, returns its obligation.
+    pub(super) fn key_obligation(&self, claim: ClaimId) -> Option<CatchUpObligation> {
+        let property = self.prover.property_of(claim)?;
+        let clash = predicate_of(property.relation);
+        if !matches!(property.promise, Some(Promise::Key(_))) || !self.local.contains(&clash) {
+            return None;
+        }
+
+        let violation = vec![Law::fact([self.at(Holds, clash, &current(), &self.some_row(clash))])];
+        Some(CatchUpObligation {
+            title: self.prover.describe(claim),
+            phase: Phase::Unconditional,
+            violation,
+        })
+    }
+
+    pub(super) fn uniqueness_obligation(
+        &self,
+        predicate: PredicateId,
+        width: usize,
+    ) -> CatchUpObligation {
+        let [t] = moments();
+        let row = self.encoding.row(predicate);
+        let other = self.other_row(predicate, &Vec::from_iter(0..width));
+        let premise = [
+            self.at(Holds, predicate, &current(), &row),
+            self.at(Holds, predicate, &t, &other),
+            up_to(&t, &current()),
+            !equal_rows(&row, &other),
+        ];
+        let title = format!("{} is determined by its first columns", self.names([predicate]));
+        CatchUpObligation { title, phase: Phase::Holding, violation: vec![Law::fact(premise)] }
+    }
+
+    /// What S stores comes after its facts, so an obligation about that may assume them.
+    pub(super) fn uniqueness_hypothesis(
+        &self,
+        predicate: PredicateId,
+        width: usize,
+        includes_current: bool,
+    ) -> Law {
+        plant_bug!(self.omitted, "earlier facts", includes_current = true);
+        let [t] = moments();
+        let mut law = self.uniqueness_law(Holds, predicate, width);
+        law.premise.push(if includes_current {
+            up_to(&t, &current())
+        } else {
+            before(&t, &current())
+        });
+        law
+    }
+
+    /// What a step stores holds in the next one, so a proved claim covers that too.
+    pub(super) fn uniqueness_laws(&self, predicate: PredicateId, width: usize) -> Vec<Law> {
+        [Holds, Next].map(|stage| self.uniqueness_law(stage, predicate, width)).into()
+    }
+
+    fn uniqueness_law(&self, stage: Stage, predicate: PredicateId, width: usize) -> Law {
+        let [t] = moments();
+        let row = self.encoding.row(predicate);
+        let fact = self.at(stage, predicate, &t, &row);
+        let name = &self.rules.predicates[predicate].name;
+        determined(name, fact, &truth(true), &run_of(&t), &row, &Vec::from_iter(0..width))
+    }
+
+    pub(super) fn table_hypothesis(&self, claim: &TableClaim) -> Vec<Law> {
+        let [t] = moments();
+        self.stored_row_laws(claim, &up_to(&t, &current()))
+    }
+
+    pub(super) fn table_laws(&self, claim: &TableClaim) -> Vec<Law> {
+        let mut laws = self.stored_row_laws(claim, &truth(true));
+        if claim.progress.is_none() {
+            laws.push(self.row_is_determined(claim, Next, &truth(true)));
+        }
+        laws
+    }
+
+    /// Says that a row is a function of its key and of the moment T, if that is `covered`.
+    fn row_is_determined(&self, claim: &TableClaim, stage: Stage, covered: &ClauseLiteral) -> Law {
+        let [t] = moments();
+        let row = self.encoding.row(claim.table);
+        let fact = self.at(stage, claim.table, &t, &row);
+        let name = copy_name(stage, &self.rules.predicates[claim.table].name);
+        determined(&name, fact, covered, &t, &row, &claim.key)
+    }
+
+    /// States a claim for what is stored at each moment T that is `covered`.
+    fn stored_row_laws(&self, claim: &TableClaim, covered: &ClauseLiteral) -> Vec<Law> {
+        let TableClaim { table, ref key, .. } = *claim;
+        let [t, u] = moments();
+        let old = self.encoding.row(table);
+        let new = self.other_row(table, key);
+        let had = |stage, moment| self.at(stage, table, moment, &old);
+        let has = self.at(Stored, table, &t, &new);
+
+        if claim.progress.is_none() {
+            return vec![self.row_is_determined(claim, Stored, covered)];
+        }
+        let mut laws = Vec::new();
+
+        let follows = claim.may_follow(&old, &new);
+        let is_step = self.step(&t, &old[0]);
+        for (earlier, order) in [
+            (had(Stored, &u), before(&u, &t)),
+            (had(Next, &u), before(&u, &t)),
+            (self.is_initial(table, &old), truth(true)),
+        ] {
+            let given =
+                |later| Law::given([earlier.clone(), later, order.clone(), covered.clone()]);
+            laws.push(given(has.clone()).case([follows.clone()]));
+            let has_row =
+                given(is_step.clone()).case([has.clone(), follows.clone()]).without_causes();
+            laws.push(
+                has_row
+                    .on([earlier, is_step.clone(), self.chance(&t)].map(True))
+                    .costing(LATER_ROW_COST),
+            );
+        }
+
+        // A row that is still there was not replaced in between.
+        let premise = [had(Stored, &u), had(Stored, &t), self.step(&u, &old[0]), before(&u, &t)];
+        let law = Law::given(premise.into_iter().chain([covered.clone()])).case([had(Next, &u)]);
+        laws.push(law.on([Needed(had(Stored, &u)), True(had(Stored, &t))]).costing(LATER_ROW_COST));
+        laws
+    }
+}
