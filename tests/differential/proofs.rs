@@ -13,6 +13,7 @@ mod withdrawal;
 use analysis::{Analysis, analyze};
 use dedalus::program::resolve::FaultOptions;
 use dedalus::program::{FaultLimits, Program, RelationId};
+use itertools::Itertools as _;
 use prover::instances::InstanceGenerator;
 use prover::theory::RUNS;
 use prover::{ProofBasis, ProofLimits, ProofStatus, ProofTask, audit, prove};
@@ -20,7 +21,7 @@ use rayon::prelude::*;
 use semantics::budget::Budget;
 use std::collections::BTreeMap;
 use support::generators::proof_samples::{Sample, sample};
-use support::generators::{proof_samples, replicas, services};
+use support::generators::{proof_samples, replicas, seals, services};
 use support::seeds;
 use verify::problem::Goals;
 use verify::{Goal, GoalStatus, Plan, Problem, decide};
@@ -33,7 +34,12 @@ const RUN_WORK: u64 = 400_000;
 const PROOF_WORK: u64 = 300_000;
 
 /// Parts of the reasons that the rules for fair runs give.
-const REASONS: [&str; 6] = [
+const REASONS: [&str; 11] = [
+    "the timing of",
+    "through the same states",
+    "as any other",
+    "inputs determine",
+    "only rises",
     "is kept",
     "every replica gets",
     "the state settles",
@@ -41,6 +47,9 @@ const REASONS: [&str; 6] = [
     "applied once",
     "`fifo` orders",
 ];
+
+/// How a certificate marks the claims that catch-up has proved.
+const BY_CATCH_UP: &str = r#""by":"catch_up""#;
 
 /// Mistakes in the axioms: a part of the theory, what replaces it, and a program that it makes
 /// wrong.
@@ -168,11 +177,19 @@ fn compare(
                 .into_iter()
                 .filter(|words| proof.reasons.iter().any(|reason| reason.contains(words))),
         );
+        kinds.extend(
+            (goal == Goal::Outcome && findings.certificate.contains(BY_CATCH_UP))
+                .then_some("by catch-up"),
+        );
         kinds.extend(proof.coverage.restarts.then_some("with restarts"));
+    }
+    if kinds.contains(&"by catch-up") && sample.is_audited {
+        prover::certificate::read(task(sample, theory), &findings.certificate, &Budget::default())
+            .map_err(|flaw| format!("{flaw:?}\n{}", sample.text))?;
     }
     // No search ends on an endless counter, but the examination sees it grow. It must also accept
     // each proof that is right.
-    if !kinds.is_empty() && theory == RUNS {
+    if !kinds.is_empty() && theory == RUNS && sample.is_audited {
         let task = ProofTask {
             properties: &proved.properties,
             outcome: proved.outcome,
@@ -209,6 +226,11 @@ fn limits(work: u64) -> ProofLimits {
         simulates: false,
         ..ProofLimits::FIRST
     }
+}
+
+/// With `WATERSHED_WITHOUT=swap` or the name of another obligation, the campaigns should fail.
+fn omitted_obligation() -> Option<&'static str> {
+    std::env::var("WATERSHED_WITHOUT").ok().map(|name| &*name.leak())
 }
 
 fn parallel_seeds(default: u64) -> impl ParallelIterator<Item = u64> {
@@ -258,10 +280,8 @@ fn no_search_refutes_what_is_proved() {
 }
 
 /// Compares proofs with searches, and asserts that one program in `share` has a proof of this kind.
-///
-/// With `WATERSHED_WITHOUT=swap` or the name of another obligation, this should fail.
 fn compare_family(sample: fn(u64) -> Sample, work: u64, kind: &str, share: u64) {
-    let without = std::env::var("WATERSHED_WITHOUT").ok().map(|name| &*name.leak());
+    let without = omitted_obligation();
     let check = |seed| {
         let sample = sample(seed);
         let work = if sample.guesses { 8 * work } else { work };
@@ -313,6 +333,29 @@ fn no_search_refutes_what_is_proved_of_fixed_inputs() {
 #[test]
 fn no_search_refutes_what_is_proved_of_replicas() {
     compare_family(replicas::sample, 1_000_000, "by a rule for fair runs", 8);
+}
+
+/// Catch-up gets all the work, and no simulation keeps a false claim from it.
+#[test]
+fn no_search_refutes_what_is_proved_of_seals() {
+    let limits = ProofLimits {
+        commuting: 0,
+        quiescence: 0,
+        query: 120_000,
+        skipped_obligation: omitted_obligation(),
+        ..limits(90_000)
+    };
+    let check = |seed| {
+        compare(&seals::sample(seed), RUNS, limits)
+            .map_err(|wrong| println!("seed {seed}: {wrong}"))
+    };
+    let results: Vec<_> = parallel_seeds(seeds::size(24, 150)).map(check).collect();
+
+    let counts = BTreeMap::from_iter(results.iter().flatten().flatten().copied().counts());
+    println!("{} programs: {counts:?}", results.len());
+    assert!(results.iter().all(Result::is_ok));
+    let proved = counts.get("by catch-up").copied().unwrap_or(0);
+    seeds::share("by catch-up", proved as u64, results.len() as u64).at_least(1, 12);
 }
 
 #[test]

@@ -24,6 +24,7 @@ pub mod relays;
 pub mod replicas;
 pub mod retries;
 pub mod rounds;
+pub mod seals;
 pub mod services;
 pub mod shrink;
 pub mod stores;

@@ -1,4 +1,4 @@
-//! Each side condition of the rules of commuting updates and of quiescence has a wrong program that
+//! Each side condition of commuting updates, quiescence and catch-up has a wrong program that
 //! is proved if the condition is left out. Neither a search nor the audit gets to object.
 
 use super::{is_refuted, task};
@@ -39,6 +39,9 @@ const PARTS: &[(&str, &str)] = &[
     ("NETWORK", "nodes r[2], c; converge v among r;"),
     ("COUNTER", "table v(-> n); v(#N, 0)@1 :- node(N); v(T + 1)@next :- m(_), v(T);"),
     ("RACE", "nodes a, b; output v; go(#a)@1; p(#a)@async :- go(); q(#a)@async :- go();"),
+    ("RACING", "keep x, y; PAIR once x(#b)@async :- up(#a); once y(#b)@async :- up(#a);"),
+    ("ITEMS", "PAIR d(#a, 1); d(#a, 2); once m(#b, X)@async :- d(#a, X);"),
+    ("PAIR", "nodes a, b; output o; up(#a);"),
 ];
 
 /// An obligation, and a program that needs it. A comment names a fault, or says that no search can
@@ -227,6 +230,99 @@ const MUTANTS: &[(&str, &str)] = &[
         "only arrives",
         "RACE serial; keep s, v; s()@next :- q(); k(#b)@async :- go(); m(#b)@async :- p(), s();
          m() :- k(); v()@next :- m(), notin k();",
+    ),
+    (
+        "one source of order",
+        "PAIR fifo; serial; table o(-> x); go(#a)@2; assume once go;
+         may 1 put(#a) :- notin go(#a); p(#b)@async :- put(#a); q(#b)@async :- go(#a);
+         o(1)@next :- p(); o(2)@next :- q(); lemma never sent p(#_) at T, sent q(#_) at T;",
+    ),
+    // Catch-up.
+    ("no faults", "ITEMS keep o; o(X)@next :- m(X), notin o(X); // omissions"),
+    ("other run", "RACING keep o, p; o()@next :- x(), notin p(); p()@next :- y(), notin o();"),
+    ("not yet derived", "RACING keep o; v() :- x(), notin y(); v() :- o(); o()@next :- v();"),
+    ("lower strata", "PAIR keep o; must y(#a); o() :- e(), y(); e(#a)@2;"),
+    (
+        "lemma of one run",
+        "ITEMS serial; keep o, k; first(X) :- m(X), notin k(); k()@next :- first(_);
+         o(X) :- first(X); lemma never first(#N, X), first(#N, Y), X != Y;",
+    ),
+    ("facts stay", "ITEMS keep o; o() :- m(1), m(2);"),
+    ("only events", "RACING keep o; e(#b)@2; o() :- e(), x();"),
+    (
+        "not cancelled",
+        "RACING timer t; keep o; once t()@async :- x(); delete t()@next :- y(); o() :- t();",
+    ),
+    ("stays enabled", "RACING keep o; must act() :- x(), notin y(); o() :- act();"),
+    (
+        "earlier steps",
+        "PAIR fifo; keep o, x, y; x(#b)@async :- go(#a); y(#b)@async :- go(#a); go(#a)@1;
+         o() :- x(), notin y();",
+    ),
+    (
+        "same connection",
+        "PAIR fifo x; fifo y; keep o, x, y; go(#a)@1; y(#b)@async :- go(#a);
+         then()@next :- go(); x(#b)@async :- then(#a); o() :- x(), notin y();",
+    ),
+    ("further members", "ITEMS keep m, o; o(sum<X>) :- m(X);"),
+    (
+        "fixed columns",
+        "ITEMS keep m, o, end; e(#b, 1, 3); assume never d(#_, X), X > 2;
+         once end(#b)@async :- up(); r(X) :- m(X); r(Y) :- r(X), e(X, Y);
+         o() :- end(), notin r(3);",
+    ),
+    (
+        "subset",
+        "ITEMS keep m, o; w(#b, 1); have(count<X>) :- m(X); want(count<X>) :- w(X);
+         o(X) :- have(N), want(K), N >= K, w(X), notin m(X);",
+    ),
+    (
+        "may leave",
+        "RACING table o(-> x); o(#b, idle)@1; o(fast)@next :- o(idle), x(), y();
+         o(slow)@next :- o(idle), x(), notin y();",
+    ),
+    ("may rest", "RACING table o(-> x); o(#b, idle)@1; o(done)@next :- o(idle), x(), notin y();"),
+    (
+        "driven",
+        "RACING table o(-> x); may 1 put(#a); o(set)@next :- put();
+         o(early)@next :- x(), notin y(), notin put();",
+    ),
+    (
+        "others settle",
+        "PAIR table s(-> x); keep x; once x(#b)@async :- up(); s(on)@next :- x();
+         m(#b)@async :- up(); o() :- s(_), m();",
+    ),
+    (
+        "one machine",
+        "ITEMS keep m; table s(k -> x); s(K, on)@next :- m(K), notin s(K, on);
+         s(K, off)@next :- s(K, on); o() :- s(1, X), s(2, X);",
+    ),
+    (
+        "only stored",
+        "PAIR keep x; once x(#b)@async :- up(); timer t; t()@async :- x(); o(1)@next :- x();
+         o(1)@next :- o(1), x(); o(2) :- t();",
+    ),
+    (
+        "stops growing",
+        "PAIR keep x, m; once x(#b)@async :- up(); n(#a, 0)@1; n(N + 1)@next :- n(N);
+         m(#b, N)@async :- n(N); gap() :- m(N), N > 0, notin m(N - 1); o() :- x(), notin gap();
+         // infinite",
+    ),
+    ("never worse", "ITEMS table o(-> x); low(min<X>) :- m(X); o(X)@next :- low(X);"),
+    (
+        "one row",
+        "ITEMS key o(_); better(X) :- m(X), o(Y), X < Y; o(#b, 9)@1; o(X)@next :- better(X);
+         o(X)@next :- o(X), notin better(_);",
+    ),
+    (
+        "base case",
+        "nodes a; output o; keep o; key c(_); d(#a, 1); d(#a, 2); c(#N, X)@1 :- d(#N, X);
+         c(X)@next :- c(X), X > 0; m(#N, X)@async :- c(#N, X); o(X)@next :- m(X), notin o(_);
+         lemma never node(N), d(#N, X), X > 0, notin kept c(#N, X); assume never d(#_, X), X < 1;",
+    ),
+    (
+        "earlier facts",
+        "ITEMS keep m; table o(-> x); low(min<X>) :- m(X); o(X)@next :- low(X), notin o(_);",
     ),
 ];
 

@@ -50,7 +50,11 @@ pub(super) fn what_is_proved_is_confluent(model: &Model, tally: &mut Tally) -> R
         tally.count_if(settled, "not proved, and this instance is confluent");
         return Ok(());
     };
-    tally.count(if proof.reasons.is_empty() { "axioms about runs" } else { "commuting updates" });
+    tally.count(if proof.reasons.iter().any(|reason| reason.contains("commute")) {
+        "commuting updates"
+    } else {
+        "catch-up"
+    });
     tally.count_if(settled, "proved, explored to the end");
     if contested {
         let fact = &found.contested[0];

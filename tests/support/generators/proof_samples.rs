@@ -45,6 +45,8 @@ pub struct Sample {
     pub properties: Vec<usize>,
     /// Whether the prover should guess lemmas.
     pub guesses: bool,
+    /// Whether its proofs should also be audited, which takes longer than finding most of them.
+    pub is_audited: bool,
 }
 
 impl Sample {
@@ -58,6 +60,7 @@ impl Sample {
             analysis,
             properties,
             guesses: false,
+            is_audited: true,
         })
     }
 }
