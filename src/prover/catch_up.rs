@@ -48,7 +48,7 @@
 //! [`search`] and [`instantiation`] only decide what to try. [`crate::confluence`] concludes from
 //! the claims that the outputs agree.
 //!
-//! Each side condition has a name. Tests leave out one at a time as a deliberate bug, and check
+//! Tests leave out the side conditions one at a time, each as a deliberate bug, and check
 //! that a wrong program is then proved.
 
 mod congruence;

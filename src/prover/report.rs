@@ -373,7 +373,9 @@ impl Prover<'_> {
         }
 
         for entry in support.claims.iter().map(|&claim| &self.entries[claim]) {
-            if let Some(ClaimEvidence::CatchUp(_)) = entry.evidence {
+            if matches!(entry.claim, ProofClaim::Confluence(_))
+                || matches!(entry.evidence, Some(ClaimEvidence::CatchUp(_)))
+            {
                 read.extend(self.global_cone(
                     entry.claim.predicates().into_iter().chain(self.optional_inputs()),
                 ));

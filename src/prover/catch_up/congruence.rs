@@ -23,6 +23,7 @@ impl StepTheory<'_> {
 
         let recursion = self.recursion(predicate);
         let are_views = recursion.iter().all(|&member| is_view(self.rules, member, Views::All));
+        plant_bug!(self.omitted, "only views", are_views = true);
         if recursion.is_empty() || !are_views {
             return Vec::new();
         }

@@ -257,6 +257,7 @@ impl StepTheory<'_> {
     fn pairs_of_arrivals(&self) -> Vec<(PredicateId, PredicateId)> {
         let arrivals = self.local.iter().copied().filter(|&predicate| {
             let declaration = &self.rules.predicates[predicate];
+            plant_bug!(self.omitted, "several parts", return declaration.arrival.is_some());
             declaration.arrival.is_some() && !declaration.is_part
         });
         iproduct!(arrivals.clone(), arrivals).collect()

@@ -21,6 +21,7 @@ use crate::translate::rules::{
     ArrivalKind, ClausalProgram, ClauseAtom, ClauseLiteral, NormalClause, PredicateId,
     PredicateKind, Statement, TimeDomain,
 };
+use dedalus::plant_bug;
 use dedalus::program::RuleKind;
 use itertools::Itertools as _;
 use smt::terms::{AxiomSource, SmtTerm};
@@ -141,14 +142,16 @@ impl<'t> StepTheory<'t> {
         theory
     }
 
-    /// Whether a claim is only about static predicates and those that have copies.
+    /// Whether a claim is only about static predicates and those that have copies. So must all inputs
+    /// be, since any of them counts for the partner of a step.
     pub(super) fn describes(&self, claim: &ProofClaim) -> bool {
         // A lemma may read a static helper for "at some time", which differs between runs.
         let is_static = |predicate| {
             let cone = self.prover.structure.cone([predicate]);
             cone.into_iter().all(|read| self.encoding.is_static(read))
         };
-        claim.predicates().into_iter().all(|read| self.local.contains(&read) || is_static(read))
+        let mut reads = claim.predicates().into_iter().chain(self.prover.optional_inputs());
+        reads.all(|read| self.local.contains(&read) || is_static(read))
     }
 
     pub(crate) fn copy(&self, stage: Stage, predicate: PredicateId) -> Option<PredicateId> {
@@ -269,6 +272,7 @@ impl<'t> StepTheory<'t> {
         let has_clauses = |kind| !self.clauses(predicate, kind).is_empty();
         let is_derived = declaration.kind == Derived;
         let is_scheduled = self.rules.clauses_of(predicate).any(|clause| clause.step > Some(1));
+        plant_bug!(self.omitted, "numbered idle step", is_scheduled = false);
         let is_stamped = declaration.arrival == Some(ArrivalKind::Message) && !declaration.is_part;
         let is_gained = declaration.arrival.is_some() || has_clauses(RuleKind::Deductive);
 
@@ -446,6 +450,7 @@ impl<'t> StepTheory<'t> {
         for (_, statement) in &mut self.encoding.rules.assumptions {
             let is_timed = match statement {
                 Statement::Key(input, _) => {
+                    plant_bug!(self.omitted, "keys of steps", continue);
                     self.rules.predicates[*input].time != TimeDomain::Static
                 }
                 Statement::Once(_) | Statement::Serial { .. } | Statement::AllSerial => true,

@@ -26,6 +26,9 @@ use smt::terms::SmtTerm;
 /// The cost of asking for the row of a key in a later step.
 const LATER_ROW_COST: u8 = 16;
 
+/// The cost of asking why a later step has another row.
+const REPLACEMENT_COST: u8 = 30;
+
 /// A direction in the order of values.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
@@ -135,7 +138,8 @@ impl StepTheory<'_> {
         obligations
     }
 
-    /// If a claim is the property that a declared key holds, returns its obligation.
+    /// If a claim is the property that a declared key holds, returns its obligation. That may use
+    /// claims about fair runs, because each finite run without faults is the beginning of one.
     pub(super) fn key_obligation(&self, claim: ClaimId) -> Option<CatchUpObligation> {
         let property = self.prover.property_of(claim)?;
         let clash = predicate_of(property.relation);
@@ -232,7 +236,15 @@ impl StepTheory<'_> {
         let has = self.at(Stored, table, &t, &new);
 
         if claim.progress.is_none() {
-            return vec![self.row_is_determined(claim, Stored, covered)];
+            // The second law makes the solver ask which step has replaced the old row.
+            let both = [had(Stored, &u), has];
+            let differ = [before(&u, &t), !equal_rows(&old, &new), covered.clone()];
+            let is_gone =
+                Law::given(both.clone().into_iter().chain(differ)).case([!had(Stored, &t)]);
+            return vec![
+                self.row_is_determined(claim, Stored, covered),
+                is_gone.on(both.map(Needed)).costing(REPLACEMENT_COST),
+            ];
         }
         let mut laws = Vec::new();
 

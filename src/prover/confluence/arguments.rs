@@ -57,7 +57,9 @@ impl Prover<'_> {
         let mut arguments = Vec::new();
 
         // If facts stay, those that ever hold are the ultimate ones.
-        if self.structure.grows[predicate] {
+        let grows = self.structure.grows[predicate];
+        plant_bug!(self.limits.skipped_obligation, "choices stay", grows = true);
+        if grows {
             if self.choices().contains(&predicate) {
                 arguments.push(because("only runs with the same choices are compared", []));
             }
@@ -93,6 +95,8 @@ impl Prover<'_> {
             return arguments;
         }
 
+        // Whatever settles by polarity has the same facts at the same late steps, ends, or has facts that
+        // each change finitely often.
         if let Some((polarity, relation)) = self.polarity_of(predicate)
             && polarity.standing(relation).settles()
         {
@@ -124,6 +128,8 @@ impl Prover<'_> {
         let members = Vec::from_iter(members);
         let is_acyclic =
             self.structure.reads(predicate).iter().all(|read| !component.contains(read));
+
+        plant_bug!(self.limits.skipped_obligation, "no cycle", is_acyclic = true);
 
         let is_computed = |&member: &PredicateId| {
             let declaration = &self.rules.predicates[member];

@@ -18,7 +18,7 @@ use std::cmp::Ordering;
 use std::collections::BTreeSet;
 
 impl Prover<'_> {
-    /// Whether a claim, which may come from a certificate, is one that the prover could make.
+    /// Whether a claim, which may come from a certificate, has a meaning in this program.
     pub(crate) fn is_well_formed(&self, claim: &ConfluenceClaim) -> bool {
         let declaration = |predicate: &PredicateId| self.rules.predicates.get(predicate.index());
         let local = |predicate| declaration(predicate).filter(|it| it.time == TimeDomain::Local);

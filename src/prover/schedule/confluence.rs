@@ -1,7 +1,8 @@
 //! The order of work on confluence.
 //!
 //! Most obligations of catch-up are either easy or false, so it gets a quick pass first. Commuting
-//! updates follow for what is left, then a thorough pass, and at last quiescence.
+//! updates follow for folds of messages, then a thorough pass, commuting updates for the rest, and
+//! at last quiescence. Open keys get a try with what catch-up has found out about tables.
 
 use super::{Scheduled as _, share};
 use crate::catch_up::CatchUpSearch;

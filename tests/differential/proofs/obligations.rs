@@ -324,6 +324,27 @@ const MUTANTS: &[(&str, &str)] = &[
         "earlier facts",
         "ITEMS keep m; table o(-> x); low(min<X>) :- m(X); o(X)@next :- low(X), notin o(_);",
     ),
+    (
+        "only views",
+        "PAIR keep o, r; go(#a)@1; e(#b, 1, 2); m(#b, 1)@async :- go(); x(#b)@async :- go();
+         keep x; r(X)@next :- m(X); r(Y) :- r(X), e(X, Y); o() :- x(), notin r(2);",
+    ),
+    (
+        "keys of steps",
+        "PAIR keep o; key e(_); e(#a, 1)@1; e(#a, 2)@2; assume never e(#_, X), X > 5;
+         m(#b, X)@async :- e(#a, X); o(X)@next :- m(X), notin o(_);",
+    ),
+    (
+        "several parts",
+        "RACING serial; keep o; lattice m(S: set); go(#a)@1; m(#b, {1, 2})@async :- go();
+         o() :- m(S), 1 in S, 2 in S, notin y();",
+    ),
+    (
+        "numbered idle step",
+        "PAIR keep o; r(#a)@3; r() :- o(); must act() :- r(); o()@next :- act();",
+    ),
+    ("no cycle", "RACING o()@next :- x(), notin y(); o()@next :- o(), x();"),
+    ("choices stay", "RACING keep o; choice c; c() :- x(), notin y(); o() :- c();"),
 ];
 
 fn is_needed(obligation: &'static str, text: &str) -> Result<(), String> {
