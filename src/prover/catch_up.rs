@@ -15,8 +15,8 @@
 //! ```
 //!
 //! Suppose that a step S of one run derives `lacks(2)`. By induction, the other run also gets
-//! `done()`, so its late steps derive `lacks(2)` unless they have `item(2)`. But then a has 2, so in
-//! the first run it waited for `ack(2)` before it sent `done()`, and S had `item(2)` after all.
+//! `done()`, so its late steps derive `lacks(2)` unless they have `item(2)`. But then a has 2, so
+//! in the first run it waited for `ack(2)` before it sent `done()`, and S had `item(2)` after all.
 //!
 //! # The argument
 //!
@@ -25,7 +25,8 @@
 //! fails to catch up on some of a set of claims, there is a first thing on which it does. We call
 //! its step S, and its node the *actor*. Everything before is the *hypothesis*. That is finite, so
 //! the second run has caught up on it by some *horizon*, and steps beyond the horizon are *late*.
-//! Each claim has *obligations*, which show that nothing can be that first thing. Then swap the runs.
+//! Each claim has *obligations*, which show that nothing can be that first thing. Then swap the
+//! runs.
 //!
 //! | Module | What catching up means |
 //! |---|---|
@@ -102,7 +103,8 @@ enum Phase {
     Holding,
     /// In the same induction, S then stores rows for the next step.
     Storing,
-    /// The remaining phases are about two runs. In the first, the actor takes the step of a `must` rule.
+    /// The remaining phases are about two runs. In the first, the actor takes the step of a `must`
+    /// rule.
     Input,
     /// It deduces a fact of `head`, after those of all lower strata. Within the stratum, facts are
     /// ordered by their shortest derivations, and so the `premises` of the rule come first.

@@ -2,8 +2,9 @@
 //! other.
 //!
 //! [Catch-up](crate::catch_up) proves what two runs ever derive, and
-//! [commuting updates](crate::commutativity) prove how a fold of messages ends. [`arguments`] passes
-//! their results to each other, and on to the outputs. [`candidates`] guesses which claims to make.
+//! [commuting updates](crate::commutativity) prove how a fold of messages ends. [`arguments`]
+//! passes their results to each other, and on to the outputs. [`candidates`] guesses which claims
+//! to make.
 //!
 //! # Example
 //!
@@ -47,7 +48,8 @@ pub(crate) enum ConfluenceClaim {
     SameSends(PredicateId),
     /// This holds in each of the runs.
     Table(TableClaim),
-    /// In each run, facts that agree in this many leading columns are equal, even at different times.
+    /// In each run, facts that agree in this many leading columns are equal, even at different
+    /// times.
     Unique(PredicateId, usize),
     /// From some step on, the runs have the same facts in the same steps.
     Late(PredicateId),

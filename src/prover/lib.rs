@@ -45,8 +45,8 @@
 //! of a message arrives once. It covers restarts only if the program declares them. The axioms
 //! about fair runs and [`catch_up`] allow no faults, whereas [`commutativity`] and [`quiescence`]
 //! say which faults they cover. `drift` and `timely` only remove runs, and are not used. Only the
-//! transition system of [`induction`] uses `--faulty`, only it and [`catch_up`] use `fifo`, and only
-//! [`commutativity`] uses `causal`.
+//! transition system of [`induction`] uses `--faulty`, only it and [`catch_up`] use `fifo`, and
+//! only [`commutativity`] uses `causal`.
 //!
 //! # Example
 //!

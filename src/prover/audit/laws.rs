@@ -1,8 +1,8 @@
 //! Tests what [catch-up](crate::catch_up) tells the solver about one run against a real one.
 //!
-//! The run says what is stored and what arrives at each moment. The definitions must then derive the
-//! facts of each step, and no law may have a match of its premise without one of a case. The laws
-//! about fairness speak of the infinite future, so only the conclusion tests them.
+//! The run says what is stored and what arrives at each moment. The definitions must then derive
+//! the facts of each step, and no law may have a match of its premise without one of a case. The
+//! laws about fairness speak of the infinite future, so only the conclusion tests them.
 
 use super::evaluate::{ClauseEvaluator, Rows};
 use super::model::{EncodingModel, IndexedEncoding, Unevaluable};

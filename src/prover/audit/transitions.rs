@@ -419,8 +419,8 @@ pub(super) fn are_known_to_differ(left: Option<Rows>, right: Option<Rows>) -> bo
     matches!((left, right), (Some(left), Some(right)) if left != right)
 }
 
-/// Returns the facts that a node carries before the step with this index, or its initial facts if it
-/// has not taken a step by then.
+/// Returns the facts that a node carries before the step with this index, or its initial facts if
+/// it has not taken a step by then.
 pub(super) fn stored_before(
     program: &Program,
     trace: &RandomRun,

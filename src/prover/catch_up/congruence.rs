@@ -91,8 +91,9 @@ impl StepTheory<'_> {
         ]
     }
 
-    /// If the step U lacks a fact that T has, follow its derivation in T back to a fact that U lacks
-    /// although it has all premises from the recursion. Another literal of that rule is false in U.
+    /// If the step U lacks a fact that T has, follow its derivation in T back to a fact that U
+    /// lacks although it has all premises from the recursion. Another literal of that rule is false
+    /// in U.
     fn recursion_law(&self, view: PredicateId, recursion: &[PredicateId]) -> Law {
         let [t, u] = moments();
         let row = self.encoding.row(view);

@@ -149,8 +149,8 @@ impl StepTheory<'_> {
         Phase::Deduction { head, premises }
     }
 
-    /// Makes the solver decide whether the views in a body hold in a late step, even if something else
-    /// keeps the rule from firing there. A lemma may then apply to them.
+    /// Makes the solver decide whether the views in a body hold in a late step, even if something
+    /// else keeps the rule from firing there. A lemma may then apply to them.
     fn late_splits(&self, body: &[ClauseLiteral]) -> Vec<Law> {
         let views = self.local.iter().filter(|&&view| is_view(self.rules, view, Views::All));
         let copies = Vec::from_iter(views.map(|&view| self.copy(Holds, view)));

@@ -3,7 +3,8 @@
 //!
 //! The search works backward from the violation. If a step lacks a fact that another one derives,
 //! it tries the same instance of the rule there, which leads to a literal on which the two differ.
-//! Costs below 20 are for what nearly every proof needs, and the higher ones wait until that is done.
+//! Costs below 20 are for what nearly every proof needs, and the higher ones wait until that is
+//! done.
 
 use super::CatchUpQuery;
 use super::law::{Cue, Law, current, moments};
@@ -234,7 +235,8 @@ impl StepTheory<'_> {
     }
 
     /// Returns the signs that a step needs all its facts of a copy, as with magic sets: they could
-    /// derive a fact that it lacks, they belong to an aggregate that it reads, or they make a choice.
+    /// derive a fact that it lacks, they belong to an aggregate that it reads, or they make a
+    /// choice.
     pub(super) fn demands_for(&self, stage: Stage, predicate: PredicateId) -> Vec<Cue> {
         let [t] = moments();
         let rules = &self.encoding.rules;

@@ -75,8 +75,8 @@ impl StepTheory<'_> {
             require(format!("only inputs change {names}"), Phase::Unconditional, moves_by_itself);
         }
 
-        // Both steps start in the same state, so they differ only if just one changes some fact. Each
-        // case says which, and what else is known.
+        // Both steps start in the same state, so they differ only if just one changes some fact.
+        // Each case says which, and what else is known.
         let now = current();
         let cases = if machine.is_driven {
             vec![(&now, &other, takes_input.clone()), (&other, &now, takes_input)]

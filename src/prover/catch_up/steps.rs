@@ -78,7 +78,8 @@ pub(crate) struct StepTheory<'t> {
     pub numbers: PredicateId,
     /// `moment(T)` is always true, and only binds T.
     pub moments: PredicateId,
-    /// `chance(T)` is always true too. It marks the steps in which the second run may well catch up.
+    /// `chance(T)` is always true too. It marks the steps in which the second run may well catch
+    /// up.
     pub chances: PredicateId,
     /// So is `explored(T)`, which makes the solver derive all that it can in the step.
     explored: PredicateId,
@@ -142,8 +143,8 @@ impl<'t> StepTheory<'t> {
         theory
     }
 
-    /// Whether a claim is only about static predicates and those that have copies. So must all inputs
-    /// be, since any of them counts for the partner of a step.
+    /// Whether a claim is only about static predicates and those that have copies. So must all
+    /// inputs be, since any of them counts for the partner of a step.
     pub(super) fn describes(&self, claim: &ProofClaim) -> bool {
         // A lemma may read a static helper for "at some time", which differs between runs.
         let is_static = |predicate| {
@@ -321,8 +322,8 @@ impl<'t> StepTheory<'t> {
         }
     }
 
-    /// Replaces each atom of a step that has a `_` by a projection. The solver then invents one value
-    /// for it, instead of another whenever the rule fires.
+    /// Replaces each atom of a step that has a `_` by a projection. The solver then invents one
+    /// value for it, instead of another whenever the rule fires.
     fn without_wildcards(&mut self, (head, mut body): CopyClause) -> CopyClause {
         let mut occurrences = Vec::new();
         for term in body.iter().flat_map(ClauseLiteral::terms).chain(&head) {

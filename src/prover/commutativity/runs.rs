@@ -4,8 +4,8 @@
 //! The proof must show that a node gets the same updates in all fair runs. We call this obligation
 //! *agree*, and prove it with the claim `Ever`, which says that a fact that holds at some time in
 //! one fair run does so in each. By the [lemma](super::lemma), the node then ends up with the same
-//! facts. If the senders read nothing that depends on the run, or only follow their inputs, even the
-//! repetitions of the updates and the order of sending are the same, so the updates may be
+//! facts. If the senders read nothing that depends on the run, or only follow their inputs, even
+//! the repetitions of the updates and the order of sending are the same, so the updates may be
 //! [counted](super::counted). [Catch-up](crate::catch_up) proves these claims.
 //!
 //! # Example
@@ -41,7 +41,8 @@ impl Attempt<'_, '_, '_> {
         };
         plant_bug!(self.omitted, "same copies", repetitions = Repetitions::Agree);
 
-        // `fifo` orders all updates of a sender only by the routine invariant that a step sends one.
+        // `fifo` orders all updates of a sender only by the routine invariant that a step sends
+        // one.
         self.induction.wants_routine |= follow_inputs && self.rules.has_fifo();
 
         self.require_finite()?;
@@ -87,8 +88,8 @@ impl Attempt<'_, '_, '_> {
         self.require_true("agree", &title, agree)
     }
 
-    /// Whether the inputs of each node determine the sequence of updates that it sends. Updates that
-    /// events cause could come before or after any of these, so there must be none.
+    /// Whether the inputs of each node determine the sequence of updates that it sends. Updates
+    /// that events cause could come before or after any of these, so there must be none.
     fn follow_inputs(&mut self, varying: &[PredicateId]) -> bool {
         let are_all = varying.len() == self.plan.updates.len();
         plant_bug!(self.omitted, "one source of order", are_all = true);

@@ -95,8 +95,8 @@ impl Prover<'_> {
             return arguments;
         }
 
-        // Whatever settles by polarity has the same facts at the same late steps, ends, or has facts that
-        // each change finitely often.
+        // Whatever settles by polarity has the same facts at the same late steps, ends, or has
+        // facts that each change finitely often.
         if let Some((polarity, relation)) = self.polarity_of(predicate)
             && polarity.standing(relation).settles()
         {
@@ -176,9 +176,9 @@ impl Prover<'_> {
         arguments
     }
 
-    /// If all else that a view reads ends up constant and equal, a fact is ultimate just if it holds
-    /// in all late states of the machine, even one that never stops. Two machines could interleave
-    /// differently, and a message could arrive again and again.
+    /// If all else that a view reads ends up constant and equal, a fact is ultimate just if it
+    /// holds in all late states of the machine, even one that never stops. Two machines could
+    /// interleave differently, and a message could arrive again and again.
     fn view_of_machine(&self, view: PredicateId, machine: Machine) -> Option<Argument> {
         let sources = &self.sources([view]) - &brief_predicates(&self.rules);
         let (state, others): (Vec<_>, Vec<_>) =

@@ -151,8 +151,8 @@ impl Prover<'_> {
         claims
     }
 
-    /// Returns the mutable predicates behind the outputs with their keys. One without a declared key
-    /// counts if it looks like a counter.
+    /// Returns the mutable predicates behind the outputs with their keys. One without a declared
+    /// key counts if it looks like a counter.
     fn mutable_tables(&self) -> Vec<(PredicateId, Vec<usize>)> {
         let mut tables = Vec::new();
         for table in self.global_cone(self.output_predicates()) {

@@ -38,7 +38,8 @@ impl Prover<'_> {
         failures.min().map(|(.., id)| id)
     }
 
-    /// If catch-up has proved a claim, and that takes more than monotonicity, says what it has shown.
+    /// If catch-up has proved a claim, and that takes more than monotonicity, says what it has
+    /// shown.
     pub(crate) fn catch_up_reason(&self, id: ClaimId) -> Option<String> {
         let claim = self.confluence_claim(id)?;
         let Some(ClaimEvidence::CatchUp(queries)) = &self.entries[id].evidence else { return None };

@@ -94,8 +94,8 @@ impl PredicateStructure {
 }
 
 impl ClausalProgram {
-    /// Returns the predicates that no run has a fact of, because all their rules are switched off or
-    /// need such a fact.
+    /// Returns the predicates that no run has a fact of, because all their rules are switched off
+    /// or need such a fact.
     pub(crate) fn dead_predicates(&self) -> BTreeSet<PredicateId> {
         let is_defined = |predicate: &Predicate| {
             matches!(predicate.kind, PredicateKind::Derived | PredicateKind::Aggregate(..))

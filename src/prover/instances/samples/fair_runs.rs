@@ -31,7 +31,8 @@ pub(crate) struct RefutedClaims {
     pub ever: BTreeSet<PredicateId>,
     /// A run has two facts that agree in this many leading columns, including the location.
     pub unique: BTreeSet<(PredicateId, usize)>,
-    /// A step replaces a row, and the new value in this column does not compare to the old like this.
+    /// A step replaces a row, and the new value in this column does not compare to the old like
+    /// this.
     pub progress: BTreeSet<(PredicateId, usize, Ordering)>,
     /// The work that the runs took.
     pub work: u64,
