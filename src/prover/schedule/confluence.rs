@@ -56,7 +56,9 @@ impl Prover<'_> {
         let goals = self.confluence_claims();
 
         // An earlier attempt has had a thorough pass, so the next one waits for the guessed lemmas.
-        let saves_work = self.limits.guesses && !self.has_guessed;
+        // With little work, it would only repeat the quick one.
+        let saves_work = (self.limits.guesses && !self.has_guessed)
+            || self.work_for(THOROUGH) == self.work_for(QUICK);
         let is_proved = self.try_catch_up(&goals, QUICK)
             || self.try_folds(&goals, Self::is_about_fold)
             || (!saves_work && self.try_catch_up(&goals, THOROUGH))
@@ -116,7 +118,7 @@ impl Prover<'_> {
             return true;
         }
 
-        let work = pass.work.min(2 * self.limits.work);
+        let work = self.work_for(pass);
         let mut search = self.within(self.allow(work.min(QUICK.work)), |prover| {
             let mut search = prover.start_pass(pass);
 
@@ -200,6 +202,10 @@ impl Prover<'_> {
         for key in keys {
             self.within(self.allow(QUICK.work), |prover| prover.catch_up(key, &mut search));
         }
+    }
+
+    fn work_for(&self, pass: Pass) -> u64 {
+        pass.work.min(2 * self.limits.work)
     }
 
     fn query_limits(&self, pass: Pass) -> QueryLimits {
