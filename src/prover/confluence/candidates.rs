@@ -117,13 +117,23 @@ impl Prover<'_> {
     }
 
     /// Returns the claims about one run: those about tables, and that the first columns of a fact
-    /// which a table or a machine may consume determine the others.
+    /// which a machine or an aggregate may consume determine the others.
     pub(crate) fn key_claims(&self) -> Vec<ConfluenceClaim> {
         let mut claims = Vec::from_iter(self.table_claims().into_iter().map(Table));
         let state = self.machines().into_iter().flat_map(|machine| machine.predicates);
-        let consumed = BTreeSet::from_iter(
+        let mut consumed = BTreeSet::from_iter(
             state.flat_map(|member| &self.local_sources(member) - &[member].into()),
         );
+        for aggregate in self.global_cone(self.output_predicates()) {
+            // If its result feeds back into its members, nothing upstream says how many there are.
+            let component = |predicate: PredicateId| self.structure.component[predicate];
+            let sources = self.sources(self.rules.predicates[aggregate].members());
+            consumed.extend(sources.into_iter().filter(|&source| {
+                self.rules.predicates[source].arrival.is_some()
+                    && component(source) == component(aggregate)
+            }));
+        }
+
         for predicate in consumed.into_iter().filter(|&source| self.is_received(source)) {
             claims.extend(
                 (1..self.rules.predicates[predicate].sorts.len())

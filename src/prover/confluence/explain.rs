@@ -49,7 +49,8 @@ impl Prover<'_> {
 
         match claim {
             Ever(_) => {
-                let racing = self.named_and_received(self.read_nonmonotonically(subject));
+                let mut racing = self.named_and_received(self.read_nonmonotonically(subject));
+                racing.retain(|&other| other != subject);
                 if racing.is_empty() {
                     return None;
                 }

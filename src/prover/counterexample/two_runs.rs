@@ -57,17 +57,19 @@ pub(crate) fn from_two_runs(
     let sections = [
         ("a step has", first),
         ("but not", lacking),
-        ("another run has", second),
+        ("another run has, over time", second),
         ("given", given),
     ];
     let sections = sections.map(|(label, facts)| {
-        let named = facts
+        let mut named = facts
             .into_iter()
             .unique()
             .filter(|&(predicate, _)| rules.predicates[predicate].relation.is_some());
-        let texts =
-            named.take(MAX_FACTS).filter_map(|(predicate, row)| printer.show_fact(predicate, row));
-        PrintedSection { label, texts: texts.collect() }
+        let shown = named.by_ref().take(MAX_FACTS);
+        let mut texts =
+            Vec::from_iter(shown.filter_map(|(predicate, row)| printer.show_fact(predicate, row)));
+        texts.extend(named.next().map(|_| "…".to_string()));
+        PrintedSection { label, texts }
     });
     CandidateCounterexample {
         lines: tabulate(sections.into()),

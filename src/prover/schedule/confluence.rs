@@ -24,11 +24,24 @@ struct Pass {
     work: u64,
     /// Whether queries may assume the routine invariants, which take a simulation to find.
     assumes_routine: bool,
+    /// Whether claims upstream of the goals are tried before any proof asks for them.
+    starts_upstream: bool,
 }
 
-const QUICK: Pass = Pass { query: 800_000, max_cost: 250, work: 3_000_000, assumes_routine: false };
-const THOROUGH: Pass =
-    Pass { query: 8_000_000, max_cost: 400, work: 20_000_000, assumes_routine: true };
+const QUICK: Pass = Pass {
+    query: 800_000,
+    max_cost: 250,
+    work: 3_000_000,
+    assumes_routine: false,
+    starts_upstream: true,
+};
+const THOROUGH: Pass = Pass {
+    query: 8_000_000,
+    max_cost: 400,
+    work: 20_000_000,
+    assumes_routine: true,
+    starts_upstream: false,
+};
 
 /// Half of the claims about tables are false, so a query about one gets this much less work.
 const TABLE_DISCOUNT: u64 = 4;
@@ -59,10 +72,12 @@ impl Prover<'_> {
         // With little work, it would only repeat the quick one.
         let saves_work = (self.limits.guesses && !self.has_guessed)
             || self.work_for(THOROUGH) == self.work_for(QUICK);
+        // The searches wait for a first attempt, so it gets only one of the two costly stages.
+        let tries_all_folds = saves_work || self.limits.is_last;
         let is_proved = self.try_catch_up(&goals, QUICK)
             || self.try_folds(&goals, Self::is_about_fold)
             || (!saves_work && self.try_catch_up(&goals, THOROUGH))
-            || self.try_folds(&goals, |_, _| true);
+            || (tries_all_folds && self.try_folds(&goals, |_, _| true));
         self.try_keys();
         self.proofs_of(&goals).filter(|_| is_proved)
     }
@@ -119,22 +134,25 @@ impl Prover<'_> {
         }
 
         let work = self.work_for(pass);
-        let mut search = self.within(self.allow(work.min(QUICK.work)), |prover| {
-            let mut search = prover.start_pass(pass);
-
-            // What is proved upstream helps the rest, and what fails there explains the most.
+        let (mut search, for_upstream) = self.within(self.allow(work.min(QUICK.work)), |prover| {
+            (prover.start_pass(pass), prover.allowance_left())
+        });
+        self.within(self.allow(for_upstream + work), |prover| {
+            // What is proved upstream helps the rest, and what fails there explains the most. A
+            // proof that has begun may go on with the work for the goals, or it would be lost.
             let cone = prover.global_cone(goals.iter().flat_map(ConfluenceClaim::predicates));
             for predicate in prover.varying_predicates() {
                 let declaration = &prover.rules.predicates[predicate];
-                if cone.contains(&predicate)
+                if pass.starts_upstream
+                    && prover.allowance_left() > work
+                    && cone.contains(&predicate)
                     && (declaration.is_kept || declaration.is_message_or_timer())
                 {
                     prover.derive(&Ever(predicate), &mut search);
                 }
             }
-            search
-        });
-        self.within(self.allow(work), |prover| derive_all(prover, &mut search))
+            derive_all(prover, &mut search)
+        })
     }
 
     /// Proves what it can about tables, and returns a search among the claims about two runs.

@@ -238,7 +238,7 @@ impl<'r> HintReader<'r> {
         }
         if aspect == Aspect::Earlier && !starts_with_plain_atom_at(cube, row.first()) {
             let help = "start the lemma with a plain atom of the same node, to whose step \
-                `earlier` refers";
+                `earlier` refers, and do not negate `earlier`";
             return reject(atom.span, help);
         }
 

@@ -100,8 +100,8 @@ fn steps_toward_proof(proof: &ProveCase<'_>) -> Vec<String> {
 /// be a real run.
 fn advice_on_story(story: &CandidateCounterexample) -> String {
     let text = if story.is_reached == Some(true) {
-        "change the rules so that both results agree, which the proof needs even if later \
-         messages repair the difference"
+        "change the rules so that both results agree; or, if only one order is possible or later \
+         messages repair the difference, say in lemmas what the nodes store once all have arrived"
     } else if story.remedy == Remedy::Rank {
         "if such steps cannot go on forever, name a view that they shrink and that no other step \
          grows, as in `rank owed(C) :- kept dirty(#C);`, or else \
