@@ -180,9 +180,9 @@ fn no_claim_depends_on_itself() {
 (declare-fun counterexample?X_0.1 () Node)
 (declare-fun r.bad (Node) Bool)
 (define-fun counterexample () Bool (r.bad counterexample?X_0.1))
-(define-fun claim.0.0 ((X_0 Node)) Bool (not (r.bad X_0)))
+(define-fun claim.0 ((X_0 Node)) Bool (not (r.bad X_0)))
 (assert counterexample)
-(assert (claim.0.0 counterexample?X_0.1))
+(assert (claim.0 counterexample?X_0.1))
 (check-sat)
 (reset)";
     let real = certificate(&program);

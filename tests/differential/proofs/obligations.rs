@@ -228,8 +228,8 @@ const MUTANTS: &[(&str, &str)] = &[
     ),
     (
         "only arrives",
-        "RACE serial; keep s, v; s()@next :- q(); k(#b)@async :- go(); m(#b)@async :- p(), s();
-         m() :- k(); v()@next :- m(), notin k();",
+        "RACE serial; keep s, v; s()@next :- q(); m(#a)@async :- p(#a), s(#a);
+         m() :- p(); v()@next :- m(), notin p();",
     ),
     (
         "one source of order",

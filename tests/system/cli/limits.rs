@@ -15,7 +15,7 @@ use wait4::Wait4 as _;
 
 /// A correct program whose proof takes seconds.
 #[cfg(feature = "z3")]
-const HARD_TO_PROVE: &str = include_str!("../../proofs/map-reduce.ded");
+const HARD_TO_PROVE: &str = include_str!("../../proofs/replicas/cells.ded");
 
 fn many_facts(count: usize) -> String {
     let facts: String = (0..count).map(|value| format!("r(#a, {value});\n")).collect();
