@@ -205,7 +205,7 @@ impl Prover<'_> {
             return agreement;
         }
         let is_confluence_open = matches!(agreement, Some(Agreement::Open(_)));
-        let at_rest = self.same_at_rest_claim().filter(|_| is_confluence_open);
+        let at_rest = if is_confluence_open { self.same_at_rest_claim() } else { None };
         self.explain_open_goals(goals.into_iter().chain(at_rest));
         match at_rest {
             Some(claim) if self.is_proved(claim) => Some(Agreement::Proved(vec![claim])),

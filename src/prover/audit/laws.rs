@@ -61,7 +61,11 @@ impl<'t> LawChecker<'t> {
         trace: &RandomRun,
     ) -> Option<String> {
         let evaluator = ClauseEvaluator { program: instance, rules: &self.theory.encoding.program };
-        let mut real = static_rows(evaluator, trace.snapshots[0].as_ref()?);
+        let latest_steps =
+            instance.node_ids().filter_map(|node| trace.latest_step_of(node, trace.steps.len()));
+        let facts = latest_steps.map(|index| &trace.steps[index]);
+        let facts = facts.flat_map(|record| at_node(instance, record.node, &record.derived));
+        let mut real = static_rows(evaluator, &facts.collect());
         for index in 0..trace.steps.len().min(MAX_STEPS) {
             self.add_step(evaluator, trace, index, &mut real);
         }
@@ -70,12 +74,12 @@ impl<'t> LawChecker<'t> {
             let declaration = &self.theory.encoding.rules.predicates[copy];
             declaration.is_encoded() && declaration.kind != PredicateKind::Input
         };
-        let given = |copy| real.get(&copy).filter(|_| !is_computed(copy)).cloned();
+        let given = |copy| if is_computed(copy) { None } else { real.get(&copy).cloned() };
         let mut model = EncodingModel::new(&self.definitions, instance, Vec::new(), &given);
 
         for &predicate in &self.theory.local {
-            let copy = self.theory.copy(Stage::Holds, predicate)?;
-            if let Some(relation) = evaluator.rules.predicates[predicate].relation
+            if let Some(copy) = self.theory.copy(Stage::Holds, predicate)
+                && let Some(relation) = evaluator.rules.predicates[predicate].relation
                 && are_known_to_differ(
                     model.rows_of_copy(Some(copy)).ok(),
                     real.get(&copy).cloned(),

@@ -203,8 +203,13 @@ impl StepTheory<'_> {
     fn moves(&mut self, machine: &Machine, step: &SmtTerm, key: &[SmtTerm]) -> ClauseLiteral {
         let (moving, is_new) =
             self.helper(&machine.name("moves"), PredicateKind::Derived, &timed(step, key));
+        let moves = self.encoding.has(Some(&moving), &timed(step, key));
+        if !is_new {
+            return moves;
+        }
+
         let [t] = moments();
-        for &predicate in machine.predicates.iter().filter(|_| is_new) {
+        for &predicate in &machine.predicates {
             let row = self.encoding.row(predicate);
             let before = self.at(Stored, predicate, &t, &row);
             let after = self.carries(predicate, &t, &row);
@@ -213,6 +218,6 @@ impl StepTheory<'_> {
                 self.encoding.add_clause(moving, (timed(&t, &row[..machine.key_width]), body));
             }
         }
-        self.encoding.has(Some(&moving), &timed(step, key))
+        moves
     }
 }

@@ -325,6 +325,11 @@ impl<'t> StepTheory<'t> {
     /// Replaces each atom of a step that has a `_` by a projection. The solver then invents one
     /// value for it, instead of another whenever the rule fires.
     fn without_wildcards(&mut self, (head, mut body): CopyClause) -> CopyClause {
+        // A clause with just one atom besides its step is a projection already.
+        if body.iter().filter_map(ClauseLiteral::atom).count() <= 2 {
+            return (head, body);
+        }
+
         let mut occurrences = Vec::new();
         for term in body.iter().flat_map(ClauseLiteral::terms).chain(&head) {
             term.visit(&mut |part| occurrences.extend(part.is_variable().then(|| part.clone())));
@@ -332,9 +337,7 @@ impl<'t> StepTheory<'t> {
         let is_used =
             |term: &SmtTerm| occurrences.iter().filter(|&other| other == term).count() != 1;
 
-        // A clause with just one atom besides its step is a projection already.
-        let joins = body.iter().filter_map(ClauseLiteral::atom).count() > 2;
-        for literal in body.iter_mut().filter(|_| joins) {
+        for literal in &mut body {
             if let ClauseLiteral::Positive(atom) = literal
                 && self.copies[&Stage::Holds].values().contains(&atom.predicate)
                 && !atom.arguments.iter().all(is_used)

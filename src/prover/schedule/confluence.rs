@@ -68,18 +68,36 @@ impl Prover<'_> {
     fn compare_runs(&mut self) -> Option<Vec<ClaimId>> {
         let goals = self.confluence_claims();
 
-        // An earlier attempt has had a thorough pass, so the next one waits for the guessed lemmas.
-        // With little work, it would only repeat the quick one.
-        let saves_work = (self.limits.guesses && !self.has_guessed)
-            || self.work_for(THOROUGH) == self.work_for(QUICK);
-        // The searches wait for a first attempt, so it gets only one of the two costly stages.
-        let tries_all_folds = saves_work || self.limits.is_last;
+        // With little work, a thorough pass would only repeat the quick one.
+        let has_little_work = self.work_for(THOROUGH) == self.work_for(QUICK);
+        let is_thorough = !has_little_work && self.is_thorough_pass_due();
+        // The searches wait for a first attempt, so it gets at most one of the two costly stages.
+        let tries_all_folds = has_little_work || self.limits.guesses || self.limits.is_last;
         let is_proved = self.try_catch_up(&goals, QUICK)
             || self.try_folds(&goals, Self::is_about_fold)
-            || (!saves_work && self.try_catch_up(&goals, THOROUGH))
+            || (is_thorough && self.try_catch_up(&goals, THOROUGH))
             || (tries_all_folds && self.try_folds(&goals, |_, _| true));
         self.try_keys();
-        self.proofs_of(&goals).filter(|_| is_proved)
+        if is_proved { self.proofs_of(&goals) } else { None }
+    }
+
+    /// There is one thorough pass before lemmas are guessed, and one after. The first attempt takes
+    /// the former, unless an open invariant means that the searches must run anyway.
+    fn is_thorough_pass_due(&self) -> bool {
+        let has_open_invariant = self.property_claims().any(|claim| {
+            !self.is_proved(claim)
+                && !self.is_key(claim)
+                && !self.entries[claim].claim.is_about_fair_runs()
+        });
+        if self.limits.guesses {
+            self.has_guessed || has_open_invariant
+        } else {
+            self.limits.is_last || !has_open_invariant
+        }
+    }
+
+    fn is_key(&self, claim: ClaimId) -> bool {
+        matches!(self.property_of(claim).and_then(|it| it.promise), Some(Promise::Key(_)))
     }
 
     /// Tries commuting updates for the outputs, and before them for the kept relations that a fold
@@ -212,10 +230,7 @@ impl Prover<'_> {
 
     /// Tries the declared keys that are still open, which may follow from sequence numbers.
     fn try_keys(&mut self) {
-        let is_key = |&claim: &ClaimId| {
-            matches!(self.property_of(claim).and_then(|it| it.promise), Some(Promise::Key(_)))
-        };
-        let keys = Vec::from_iter(self.property_claims().filter(is_key));
+        let keys = Vec::from_iter(self.property_claims().filter(|&claim| self.is_key(claim)));
         let mut search = CatchUpSearch::new(self.query_limits(QUICK), Vec::new());
         for key in keys {
             self.within(self.allow(QUICK.work), |prover| prover.catch_up(key, &mut search));
