@@ -35,7 +35,7 @@ help:
 	@echo "make browser   test the web pages in a headless Chromium, which is installed if possible"
 	@echo "make book      render the book into target/book with mdBook, and check its links"
 	@echo "make fuzz      run each parser of user input on thousands of mutated inputs (2 minutes)"
-	@echo "make examples  install three published libraries, and drive them (needs Node.js)"
+	@echo "make examples  install four published libraries, and drive them (needs Node.js)"
 	@echo "make test-all  run all tests with a new seed and $(RANDOM_PROGRAMS) random programs, and fuzz for a long time (hours)"
 	@echo "make lint      check the formatting and the lints"
 	@echo "make bench     compare watershed with other model checkers, and update benchmarks/README.md (40 minutes)"

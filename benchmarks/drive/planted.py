@@ -21,7 +21,7 @@ EXAMPLE = Path(__file__).parents[2] / "examples/drive/pysyncobj"
 HANDLERS = ["_onTick", "__onMessageReceived", "__onBecomeLeader", "__sendAppendEntries"]
 OFF_BY_ONE = {ast.Lt: ast.LtE, ast.LtE: ast.Lt, ast.Gt: ast.GtE, ast.GtE: ast.Gt}
 OPTIONS = ["--const=batch=9", "--const=timeouts=4", "--const=beats=4"]
-OPTIONS += ["--same=term,leader,log,commit,acked"]
+OPTIONS += ["--follow"]
 BUGS = 20
 
 

@@ -107,7 +107,7 @@ pub enum Command {
     Reclaim(reclaim::ReclaimArguments),
     /// Check whether two programs have the same outcomes for the same inputs
     Equiv(equiv::EquivArguments),
-    /// Execute a counterexample, or random runs of the program, on real code
+    /// Test real code with random schedules, or with a counterexample
     Drive(drive::DriveArguments),
     /// Validate a real system's log against the program
     Conform(conform::ConformArguments),

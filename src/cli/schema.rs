@@ -8,9 +8,9 @@ use crate::commands::drive::protocol::{ReplyLine, Request};
 use blazes::coordinate::json::CoordinateObject;
 use blazes::flow::json::FlowObject;
 use conform::json::ConformObject;
+use drive::json::DriveObject;
 use edelweiss::json::ReclaimObject;
 use ldfi::json::FaultsObject;
-use questions::drive::json::DriveObject;
 use questions::json::{
     CheckObject, ClassificationObject, Envelope, EquivObject, ExplanationObject, ProofObject,
     RecheckObject, Refusal, ReplayObject, RunObject, TestObject, ToleranceObject,

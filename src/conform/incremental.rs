@@ -311,6 +311,12 @@ impl<'p> IncrementalEvaluator<'p> {
         self.state.facts.contains(store.relation_of(fact), fact)
     }
 
+    /// Returns in how many facts a relation differs from `expected` in the last evaluation.
+    pub fn count_differences(&self, relation: RelationId, expected: &[FactId]) -> usize {
+        let common = expected.iter().filter(|&&fact| self.state.facts.contains(relation, fact));
+        expected.len() + self.state.facts.count_of(relation) - 2 * common.count()
+    }
+
     /// Returns whether a relation has a fact in the last evaluation.
     pub fn has_facts(&self, relation: RelationId) -> bool {
         self.state.facts.count_of(relation) > 0

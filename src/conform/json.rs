@@ -98,8 +98,10 @@ pub struct AttemptObject {
     pub absent: Vec<String>,
     /// The step that the node could take. `null` if it cannot take one with these messages.
     pub step: Option<StepObject>,
-    /// Logged facts that do not hold in this step.
+    /// Logged facts and timers that this step lacks.
     pub missing: Vec<String>,
+    /// What this step leaves behind, although `state` or `timers` lacks it.
+    pub surplus: Vec<String>,
     /// Logged messages that this step does not send.
     pub unsent: Vec<String>,
     /// Messages that this step sends and the log lacks. Empty without `--logged sends`.
@@ -194,10 +196,15 @@ impl AttemptObject {
         let program = case.program;
         let show_fact = |fact: &Fact| program.show_fact(logged.node, fact);
         let show_message = |message: &LocatedFact| program.show_fact(message.node, &message.fact);
-        let missing = match &attempt.step {
-            Ok(step) => logged.holds.difference(&step.derived.to_set()).map(show_fact).collect(),
-            Err(_) => Vec::new(),
-        };
+        let mut missing = Vec::new();
+        let mut surplus = Vec::new();
+        if let Ok(step) = &attempt.step {
+            missing.extend(logged.holds.difference(&step.derived.to_set()).map(show_fact));
+        }
+        if let Some(state) = &attempt.state {
+            missing.extend(logged.state.without(state).iter().map(show_fact));
+            surplus.extend(state.without(&logged.state).iter().map(show_fact));
+        }
 
         AttemptObject {
             run: ExplainingRunObject::new(case, &attempt.before),
@@ -206,6 +213,7 @@ impl AttemptObject {
             absent: attempt.absent.iter().map(show_fact).collect(),
             step: attempt.step.as_ref().ok().map(|step| StepObject::new(program, step)),
             missing,
+            surplus,
             unsent: attempt.unsent.iter().map(show_message).collect(),
             unlogged: attempt.unlogged.iter().map(show_message).collect(),
         }

@@ -11,6 +11,7 @@
 //! | Module | Purpose |
 //! |---|---|
 //! | [`log`] | Parses a log of JSON lines, and resolves its facts against the program. |
+//! | [`notation`] | Facts as JSON, which `drive` shares. |
 //! | [`question`] | Runs the searches, replays what they find, and decides the verdict. |
 //! | [`matching`] | One search, in the product of the program and the log. |
 //! | [`best_first`] | Its algorithm, which knows nothing about Dedalus. |
@@ -25,5 +26,6 @@ pub mod keywords;
 pub mod log;
 pub mod maps;
 mod matching;
+pub mod notation;
 pub mod question;
 pub mod view;

@@ -1,7 +1,7 @@
 //! The answer of `conform` as a document: the verdict, the lines that it is about, and what to try
 //! next. [`near_miss`] describes what the program could have done instead of a refused line.
 
-mod near_miss;
+pub mod near_miss;
 
 use crate::keywords::ConformVerdict;
 use crate::question::{ConformAnswer, Conformance, ExplainingRun, LogViolation};

@@ -89,15 +89,6 @@ keywords! {
         Inconclusive = "inconclusive",
     }
 
-    /// The verdict of `drive`.
-    DriveVerdict {
-        Agrees = "agrees",
-        Differs = "differs",
-        Violated = "violated",
-        Diffluent = "diffluent",
-        Inconclusive = "inconclusive",
-    }
-
     /// The verdict of `test`.
     TestVerdict { Met = "met", NotMet = "not-met" }
 

@@ -17,7 +17,6 @@
 //   equiv      compares the outcomes of two programs
 //   tolerance  tests each goal with each kind of fault
 //   replay     runs one schedule with the reference evaluator
-//   drive      executes runs on real code
 //
 // Shared with the commands and the papers:
 //   series     the plans and counterexamples of questions that check many variants of a program
@@ -30,7 +29,6 @@
 
 pub mod check;
 pub mod decide;
-pub mod drive;
 pub mod equiv;
 pub mod error;
 pub mod json;

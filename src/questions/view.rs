@@ -55,7 +55,7 @@ pub fn environment(program: &Program) -> Vec<LabeledRow> {
 }
 
 /// Returns the rows of [`environment`] about the numbers of inputs and faults.
-pub(crate) fn limits(program: &Program) -> Vec<LabeledRow> {
+pub fn limits(program: &Program) -> Vec<LabeledRow> {
     may_row(program).into_iter().chain(faults_row(program)).collect()
 }
 

@@ -121,6 +121,8 @@ pub enum Block<'a> {
     Commands(Vec<(String, String)>),
     /// One asynchronous run or two, with their explanation.
     Trace(witness::trace::TraceSubject<'a>),
+    /// What a real system did, with the text of its model.
+    Observed(Box<witness::trace::Trace>, &'a SourceMap),
     /// Synchronous runs that are compared with each other, side by side if there is room.
     Rounds(&'a dedalus::program::Program, Vec<RecordedRounds<'a>>),
     /// An explanation as a tree.

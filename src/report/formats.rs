@@ -5,13 +5,15 @@
 use crate::rounds::RecordedRounds;
 use crate::{itf, trace};
 use dedalus::program::Program;
-use witness::trace::{ShownSteps, TraceSubject};
+use witness::trace::{ShownSteps, Trace, TraceSubject};
 
 /// The runs of an answer.
 #[derive(Debug)]
 pub enum DrawableRuns<'a> {
     /// Runs of the asynchronous network (semantics §2).
     Runs(Vec<TraceSubject<'a>>),
+    /// Runs of a real system.
+    Observed(Vec<Trace>),
     /// Runs in synchronous rounds, with faults.
     Rounds(&'a Program, Vec<RecordedRounds<'a>>),
 }
@@ -21,6 +23,7 @@ impl DrawableRuns<'_> {
     pub fn count(&self) -> usize {
         match self {
             DrawableRuns::Runs(subjects) => subjects.iter().map(|subject| subject.runs.len()).sum(),
+            DrawableRuns::Observed(traces) => traces.len(),
             DrawableRuns::Rounds(_, runs) => runs.len(),
         }
     }
@@ -31,6 +34,7 @@ fn as_svg(runs: &DrawableRuns<'_>, all_steps: bool) -> String {
         DrawableRuns::Runs(subjects) => {
             subjects.iter().map(|subject| subject.trace(ShownSteps::all_if(all_steps))).collect()
         }
+        DrawableRuns::Observed(traces) => traces.clone(),
         DrawableRuns::Rounds(program, runs) => {
             runs.iter().map(|run| run.trace(program, None)).collect()
         }
@@ -44,6 +48,7 @@ fn as_itf(runs: &DrawableRuns<'_>, index: usize) -> String {
             let runs: Vec<_> = subjects.iter().flat_map(|subject| &subject.runs).collect();
             itf::asynchronous_trace(subjects[0].program, runs[index])
         }
+        DrawableRuns::Observed(traces) => itf::observed_trace(&traces[index]),
         DrawableRuns::Rounds(program, runs) => itf::synchronous_trace(program, &runs[index]),
     }
 }

@@ -27,7 +27,7 @@ use semantics::rounds::RoundMessage;
 use semantics::simulate::Simulation;
 use serde_json::{Map, Value as Json, json};
 use std::collections::{BTreeMap, BTreeSet};
-use witness::trace::RecordedRun;
+use witness::trace::{RecordedRun, Trace};
 
 /// The values of the variables, by name. All states of a trace have the same variables.
 type Variables = Map<String, Json>;
@@ -72,6 +72,24 @@ pub(crate) fn asynchronous_trace(program: &Program, run: &RecordedRun<'_>) -> St
         run.stem + 1
     );
     to_json(&description, states, None)
+}
+
+/// Returns the ITF file for a run of a real system. Its messages are opaque, so all is text.
+pub(crate) fn observed_trace(trace: &Trace) -> String {
+    let mut states = Vec::new();
+    for row in trace.sections.iter().flat_map(|section| &section.rows) {
+        let mut variables = object_of([
+            ("node", json!(trace.nodes[row.node])),
+            ("trigger", json!(row.trigger)),
+            ("effects", row.effects.iter().map(|(_, text)| json!(text)).collect()),
+        ]);
+        for (column, cell) in trace.columns.iter().zip(&row.cells) {
+            let name = format!("{}.{}", trace.nodes[column.node], column.relation);
+            variables.insert(name, set(cell.facts.iter().map(|fact| json!(fact))));
+        }
+        states.push(State { step: None, variables });
+    }
+    to_json(&trace.title, states, None)
 }
 
 /// Reconstructs the global states of an asynchronous run from the records of its steps.
@@ -232,7 +250,8 @@ fn group_by_location(
 
 /// Returns the text of a file. `loop_start` is the index of the state that follows the last one.
 fn to_json(description: &str, states: Vec<State>, loop_start: Option<usize>) -> String {
-    let names: Vec<&String> = states[0].variables.keys().collect();
+    let names: Vec<&String> =
+        states.iter().take(1).flat_map(|state| state.variables.keys()).collect();
     let mut trace = json!({
         "#meta": {
             "format": "ITF",

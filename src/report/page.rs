@@ -14,9 +14,10 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use dedalus::escape;
 use dedalus::program::Program;
+use dedalus::source::SourceMap;
 use maud::{DOCTYPE, Markup, PreEscaped, html};
 use sha2::{Digest as _, Sha256};
-use witness::trace::{ShownSteps, TraceSubject};
+use witness::trace::{ShownSteps, Trace};
 
 /// The style of all pages.
 pub const STYLE: &str = concat!(
@@ -185,7 +186,10 @@ impl Writer {
                     pre .commands { (escape::lines(command)) }
                 }
             },
-            Block::Trace(subject) => self.trace(subject),
+            Block::Trace(subject) => {
+                self.trace(&subject.trace(ShownSteps::all_if(self.verbose)), subject.sources)
+            }
+            Block::Observed(trace, sources) => self.trace(trace, sources),
             Block::Rounds(program, runs) => self.rounds(program, runs),
             Block::Tree(reasons) => explanation(reasons),
             Block::Table(header, rows) => table(header, rows),
@@ -197,11 +201,10 @@ impl Writer {
         }
     }
 
-    fn trace(&mut self, subject: &TraceSubject<'_>) -> Markup {
-        let trace = subject.trace(ShownSteps::all_if(self.verbose));
+    fn trace(&mut self, trace: &Trace, sources: &SourceMap) -> Markup {
         let markup = html! {
             (self.markers_if_first())
-            (trace::with_explanation(&trace, subject.sources, self.traces_written))
+            (trace::with_explanation(trace, sources, self.traces_written))
         };
         self.traces_written += 1;
         markup

@@ -7,7 +7,7 @@ use crate::style::{Style, Tone};
 use crate::trace::TraceText;
 use crate::wrap::{pad, width_of, wrap_preserving_spaces};
 use itertools::Itertools;
-use witness::trace::{ShownSteps, TraceSubject};
+use witness::trace::{ShownSteps, Trace, TraceSubject};
 
 /// The name of the last part, with the commands to run next. The statistics follow it without an
 /// empty line.
@@ -36,10 +36,9 @@ pub fn print(document: &Document<'_>, style: Style, verbose: bool) -> String {
     let mut writer = Writer { style, verbose, output: headline(&document.headline, style) };
 
     let mut parts = &document.parts[..];
-    if let Some(subject) = leading_trace(document) {
+    if let Some(TraceText { claim, body }) = writer.leading_trace(document) {
         // The claim of this trace (what it shows, such as the violated property) spells out the
         // headline, so it comes before the summary.
-        let TraceText { claim, body } = writer.render_trace(subject);
         writer.output.push_str(&claim);
         writer.write_paragraphs("  ", &document.summary);
         writer.output.push_str(&body);
@@ -65,14 +64,6 @@ pub fn parts(parts: &[DocumentPart<'_>], style: Style, verbose: bool) -> String 
     let mut writer = Writer { style, verbose, output: String::new() };
     writer.write_parts(parts);
     writer.output
-}
-
-/// Returns the trace that makes up the first part, unless it is a single run with its own title.
-fn leading_trace<'d>(document: &'d Document<'_>) -> Option<&'d TraceSubject<'d>> {
-    let [Block::Trace(subject)] = &document.parts.first()?.blocks[..] else { return None };
-    let is_pair = subject.runs.len() == 2;
-    let has_own_title = !is_pair && !subject.runs[0].title.is_empty();
-    if has_own_title { None } else { Some(subject) }
 }
 
 struct Writer {
@@ -126,10 +117,8 @@ impl Writer {
                     self.write_line(&format!("{label}: {command}"));
                 }
             }
-            Block::Trace(subject) => {
-                let trace = self.render_trace(subject).concat();
-                self.output.push_str(trace.trim_start_matches('\n'));
-            }
+            Block::Trace(subject) => self.write_trace(self.explain(subject)),
+            Block::Observed(trace, _) => self.write_trace(self.render_trace(trace)),
             Block::Rounds(program, runs) => {
                 self.output.push_str(&picture::draw(program, runs, self.style.width));
             }
@@ -139,12 +128,31 @@ impl Writer {
         }
     }
 
-    fn render_trace(&self, subject: &TraceSubject<'_>) -> TraceText {
+    /// Returns the trace that makes up the first part, unless it is a single run with its own
+    /// title.
+    fn leading_trace(&self, document: &Document<'_>) -> Option<TraceText> {
+        match &document.parts.first()?.blocks[..] {
+            [Block::Trace(subject)]
+                if subject.runs.len() == 2 || subject.runs[0].title.is_empty() =>
+            {
+                Some(self.explain(subject))
+            }
+            [Block::Observed(trace, _)] => Some(self.render_trace(trace)),
+            _ => None,
+        }
+    }
+
+    fn explain(&self, subject: &TraceSubject<'_>) -> TraceText {
+        self.render_trace(&subject.trace(ShownSteps::all_if(self.verbose)))
+    }
+
+    fn render_trace(&self, trace: &Trace) -> TraceText {
         let width = self.style.width.clamp(MIN_WIDTH, MAX_WIDTH);
-        crate::trace::text(
-            &subject.trace(ShownSteps::all_if(self.verbose)),
-            Style { width, ..self.style },
-        )
+        crate::trace::text(trace, Style { width, ..self.style })
+    }
+
+    fn write_trace(&mut self, text: TraceText) {
+        self.output.push_str(text.concat().trim_start_matches('\n'));
     }
 
     fn write_paragraphs(&mut self, prefix: &str, paragraphs: &[Text]) {

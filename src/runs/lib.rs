@@ -2,18 +2,16 @@
 //!
 //! The first steps are [`random`], come from a [`Chooser`], or follow [`priorities`]. Then
 //! [`round_robin`] finishes the run in *rounds*, in which each node in turn receives everything in
-//! flight to it. An [`EventLoop`] does the same for nodes that behave like real code.
+//! flight to it.
 //!
 //! Callers that need many short runs take their steps from [`sampling`], which is cheaper.
 
-mod event_loop;
 mod priorities;
 mod random;
 mod round_robin;
 pub mod sampling;
 pub mod shrink;
 
-pub use event_loop::{EventLoop, MAX_STEPS_PER_HANDLER, SendOrder};
 pub use priorities::{Continuation, run_by_priority};
 
 use dedalus::program::{Fact, Feature, NodeId, Program};
@@ -53,8 +51,6 @@ pub enum SimulationEnd {
     Stopped(Bound),
     /// A rule failed with a runtime error in this step, which is not part of the run.
     RuntimeError(ScheduledStep, EvalError),
-    /// In an [`EventLoop`], this node keeps sending or changing although nothing arrives.
-    Restless(NodeId),
     /// The chooser ended the run, or the rounds found no fair loop.
     Left,
 }
@@ -181,9 +177,6 @@ struct Runner<'p> {
     simulation: Simulation<'p>,
     budget: Budget,
     records: Vec<StepRecord>,
-    /// Whether each step is followed by idle steps, for as long as its node is busy.
-    runs_to_completion: bool,
-    send_order: SendOrder,
 }
 
 /// The reason why a step was not taken.
@@ -216,8 +209,6 @@ impl<'p> Runner<'p> {
             simulation,
             budget: budget.clone(),
             records: Vec::new(),
-            runs_to_completion: false,
-            send_order: SendOrder::new(),
         }
     }
 
@@ -260,9 +251,6 @@ impl<'p> Runner<'p> {
                 (from, program.connection(fact.relation))
             });
         }
-        for level in queue.chunk_by_mut(MessageCopy::is_level_with) {
-            level.sort_by_cached_key(|copy| self.send_order.get(&copy.delivery().fact));
-        }
         queue
     }
 
@@ -279,14 +267,6 @@ impl<'p> Runner<'p> {
     }
 
     fn take_step(&mut self, step: &ScheduledStep) -> Result<(), StepFailure> {
-        if self.runs_to_completion {
-            self.take_to_completion(step)
-        } else {
-            self.take_one_step(step)
-        }
-    }
-
-    fn take_one_step(&mut self, step: &ScheduledStep) -> Result<(), StepFailure> {
         if self.records.len() >= self.budget.max_transitions {
             return Err(StepFailure::End(SimulationEnd::Stopped(Bound::Transitions)));
         }
@@ -305,16 +285,12 @@ impl<'p> Runner<'p> {
         }
     }
 
-    /// Returns what an action would add to the run, and takes it back.
-    fn preview(
-        &mut self,
-        action: impl FnOnce(&mut Self) -> Result<(), StepFailure>,
-    ) -> Result<Vec<StepRecord>, StepFailure> {
+    /// Returns what a step would do, without taking it.
+    fn preview(&mut self, step: &ScheduledStep) -> Result<StepRecord, StepFailure> {
         let saved = self.simulation.save();
-        let length = self.records.len();
-        action(self)?;
+        self.take_step(step)?;
         self.simulation.rewind(saved);
-        Ok(self.records.split_off(length))
+        Ok(self.records.pop().expect("the step has a record"))
     }
 
     /// Returns the steps so far as a schedule, in which those from `loop_start` on repeat forever.

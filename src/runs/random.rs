@@ -81,12 +81,6 @@ impl<'p> Walk<'p> {
 
     fn take_steps(&mut self) -> Result<(), SimulationEnd> {
         let program = self.program;
-        if self.runner.runs_to_completion {
-            for node in program.node_ids() {
-                self.take(ScheduledStep::new(node, []))?;
-            }
-        }
-
         let has_inputs = program.may_rules().next().is_some();
         let lengths = if has_inputs { STEPS_PER_NODE_WITH_INPUTS } else { STEPS_PER_NODE };
         for _ in 0..self.generator.random_range(lengths) * program.nodes.len() {
@@ -99,21 +93,14 @@ impl<'p> Walk<'p> {
     /// Takes a step if it is possible, perhaps with a fault.
     fn take(&mut self, mut step: ScheduledStep) -> Result<(), SimulationEnd> {
         let limits = &self.program.faults;
-        let mut is_faulty =
-            limits.allow_any() && limits.allow_at(step.node) && self.one_in(self.fault_odds);
-        while is_faulty {
-            let records = match self.runner.preview(|runner| runner.take_step(&step)) {
-                Ok(records) => records,
+        if limits.allow_any() && limits.allow_at(step.node) && self.one_in(self.fault_odds) {
+            let sent = match self.runner.preview(&step) {
+                Ok(record) => record.sent.into_iter(),
                 Err(StepFailure::Refused(_)) => return Ok(()),
                 Err(StepFailure::End(end)) => return Err(end),
             };
-            let sent = records.into_iter().flat_map(|record| record.sent);
             let to_others = Vec::from_iter(sent.filter(|message| message.node != step.node));
-            let fault = self.draw_fault(&to_others, &step.faults);
-            // A handler includes the recovery, which has no other chance of a fault.
-            is_faulty =
-                self.runner.runs_to_completion && fault == Some(Fault::Restart) && self.one_in(2);
-            step.faults.extend(fault);
+            step.faults.extend(self.draw_fault(&to_others));
         }
         self.runner.try_step(&step).map(drop)
     }
@@ -192,27 +179,18 @@ impl<'p> Walk<'p> {
             steps.push(ScheduledStep::new(node, [Delivered { copies: 1, ..message.clone() }]));
         }
         for (index, copy) in choices.queue.iter().enumerate() {
-            if !choices.queue[..index].iter().any(|earlier| self.holds_back(earlier, copy)) {
+            if !choices.queue[..index].iter().any(|earlier| earlier.order_ahead_of(copy).is_some())
+            {
                 steps.push(ScheduledStep::new(node, [copy.delivery()]));
             }
         }
 
         let simulation = &mut self.runner.simulation;
         let counts_steps = self.program.has(Feature::Drift) || !simulation.is_past_events(node);
-        if counts_steps || (!self.runner.runs_to_completion && simulation.is_busy(node)) {
+        if counts_steps || simulation.is_busy(node) {
             steps.push(idle);
         }
         steps
-    }
-
-    /// Whether a copy must wait for one that comes earlier in the queue of its addressee.
-    fn holds_back(&self, earlier: &MessageCopy, copy: &MessageCopy) -> bool {
-        let connection =
-            |copy: &MessageCopy| self.program.connection(copy.delivery().fact.relation);
-        let is_sent_first = self.runner.runs_to_completion
-            && earlier.is_level_with(copy)
-            && connection(earlier) == connection(copy);
-        is_sent_first || earlier.order_ahead_of(copy).is_some()
     }
 
     /// Draws some of the messages in flight. Those behind a delayed one are delayed too.
@@ -220,7 +198,9 @@ impl<'p> Walk<'p> {
         let mut deliveries = Vec::new();
         let mut delayed: Vec<&MessageCopy> = Vec::new();
         for copy in &choices.queue {
-            if delayed.iter().any(|earlier| self.holds_back(earlier, copy)) || self.one_in(3) {
+            if delayed.iter().any(|earlier| earlier.order_ahead_of(copy).is_some())
+                || self.one_in(3)
+            {
                 delayed.push(copy);
             } else {
                 deliveries.push(copy.delivery());
@@ -234,13 +214,12 @@ impl<'p> Walk<'p> {
         deliveries
     }
 
-    /// Draws a further fault for a step that sends these messages to other nodes, and counts it.
-    fn draw_fault(&mut self, sent: &[LocatedFact], present: &[Fault]) -> Option<Fault> {
+    /// Draws a fault for a step that sends these messages to other nodes, and counts it.
+    fn draw_fault(&mut self, sent: &[LocatedFact]) -> Option<Fault> {
         let is_left = |kind: &FaultKind| {
             self.fault_counts.get(kind).copied().unwrap_or(0) < self.program.faults.max(*kind)
         };
-        let is_new = |kind: &FaultKind| present.iter().all(|fault| fault.kind() != *kind);
-        let kinds = Vec::from_iter(FaultKind::ALL.into_iter().filter(is_left).filter(is_new));
+        let kinds = Vec::from_iter(FaultKind::ALL.into_iter().filter(is_left));
         let kind = *kinds.choose(&mut self.generator)?;
 
         let message = sent.choose(&mut self.generator);

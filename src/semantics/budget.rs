@@ -60,6 +60,9 @@ pub enum Bound {
     /// A `may` rule has no limit, so not all sequences of inputs were compared.
     #[error("inputs")]
     Inputs,
+    /// A real system has not settled within `--max-rounds`.
+    #[error("rounds")]
+    Rounds,
     /// The solver could not decide a condition.
     #[error("solver")]
     Solver,

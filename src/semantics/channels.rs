@@ -82,12 +82,6 @@ impl MessageCopy {
         }
     }
 
-    /// Returns whether one step has sent both copies to one node, and left their order open.
-    pub fn is_level_with(&self, other: &MessageCopy) -> bool {
-        (self.from, self.to, self.position, self.key)
-            == (other.from, other.to, other.position, other.key)
-    }
-
     /// Returns the delivery of this copy.
     pub fn delivery(&self) -> Delivered {
         Delivered { fact: self.fact.clone(), from: Some(self.from), copies: 1 }

@@ -7,20 +7,26 @@
 //! them. It need not be complete: messages may still be in flight at its end. No run has a step in
 //! which a rule fails.
 //!
+//! A step can also list *all* facts of some relations, and all timers, as it leaves them behind
+//! ([`ExactState`]).
+//!
 //! Steps of different nodes have no order, unless a message orders them. With
 //! [`LogGuarantees::ordered`], a described step comes before another one if its last line comes
 //! before the first line of the other. With [`LogGuarantees::complete`], no message arrives that
 //! the log does not have. Timers may fire in any step, whether the log has them or not, unless
 //! [`LogGuarantees::has_timers`] is set. With [`LogGuarantees::has_sends`], a described step sends
-//! no other messages than the logged ones.
+//! no other messages than the logged ones, and with [`LogGuarantees::has_steps`], the run has no
+//! other steps than the described ones.
 //!
 //! A restart or a crash is the end of a step. If a line reports only such a fault, the fault may
 //! end the step that the node's previous line describes, or any later step of the node. The faults
 //! of the log do not count for the limits on faults. The step in which a `serial` node recovers
-//! from a restart receives nothing, so the log can leave it out under any guarantee.
+//! from a restart receives nothing, so the log can leave it out unless it has every step.
 
 use crate::StepRecord;
-use dedalus::program::{Fact, Fault, LocatedFact, NodeId, Program};
+use crate::eval::naive::Naive;
+use crate::eval::{EvalError, LocalStep as _};
+use dedalus::program::{Fact, Fault, LocatedFact, NodeId, Program, RelationId};
 use dedalus::source::Span;
 use std::collections::BTreeSet;
 
@@ -39,6 +45,8 @@ pub struct LogGuarantees {
     pub has_timers: bool,
     /// Whether the log has every message that a logged step sent. A timer is no message.
     pub has_sends: bool,
+    /// Whether the log has every step, even an idle one.
+    pub has_steps: bool,
 }
 
 /// A fault that ends a step.
@@ -48,6 +56,58 @@ pub enum LoggedFault {
     Restart,
     /// The node stops.
     Crash,
+}
+
+/// What a step leaves behind, before any restart or crash.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct ExactState {
+    /// The relations that are listed in full.
+    pub relations: BTreeSet<RelationId>,
+    /// Their facts: for an event relation those of the step, and for any other those that follow
+    /// from the static facts and what the step carries.
+    pub facts: BTreeSet<Fact>,
+    /// The timers that are set afterward, if they are listed.
+    pub timers: Option<BTreeSet<Fact>>,
+}
+
+impl ExactState {
+    /// Returns what a step really leaves behind of the parts that are listed here.
+    ///
+    /// # Errors
+    /// Fails if a rule fails on the state after the step.
+    pub fn after(&self, record: &StepRecord, evaluator: &mut Naive<'_>) -> Result<Self, EvalError> {
+        if *self == Self::default() {
+            return Ok(Self::default());
+        }
+
+        // The record lacks what a restart has destroyed.
+        let program = evaluator.program();
+        let step = evaluator.step(record.node, &record.derived.to_set())?;
+        let stored = step.next.into_iter().chain(program.static_facts(record.node));
+        let idle = evaluator.step(record.node, &stored.collect())?;
+
+        let events = step.derived.into_iter().filter(|fact| program.is_event(fact.relation));
+        let facts =
+            events.chain(idle.derived).filter(|fact| self.relations.contains(&fact.relation));
+
+        let sent = || step.sent.iter().map(|message| &message.fact);
+        let set = sent().filter(|fact| program.is_timer(fact.relation)).chain(&record.waiting);
+        let timers = set.filter(|timer| !sent().any(|fact| program.cancels(fact, timer)));
+        Ok(ExactState {
+            relations: self.relations.clone(),
+            facts: facts.collect(),
+            timers: self.timers.is_some().then(|| timers.cloned().collect()),
+        })
+    }
+
+    /// Returns the facts and timers that this has, and `other` lacks.
+    pub fn without(&self, other: &Self) -> BTreeSet<Fact> {
+        let mut facts = &self.facts - &other.facts;
+        if let (Some(timers), Some(others)) = (&self.timers, &other.timers) {
+            facts.extend(timers - others);
+        }
+        facts
+    }
 }
 
 /// What a log says about one step of a node.
@@ -67,6 +127,8 @@ pub struct LoggedStep {
     pub sent: BTreeSet<LocatedFact>,
     /// Facts that hold in the step. More facts may hold.
     pub holds: BTreeSet<Fact>,
+    /// What the step leaves behind, exactly.
+    pub state: ExactState,
     /// The fault with which the step ends.
     pub ending: Option<LoggedFault>,
 }
@@ -84,7 +146,10 @@ impl LoggedStep {
 
     /// Returns whether the log says only that the node restarts or crashes.
     pub fn is_only_ending(&self) -> bool {
-        let says_nothing = self.input.is_empty() && self.sent.is_empty() && self.holds.is_empty();
+        let says_nothing = self.input.is_empty()
+            && self.sent.is_empty()
+            && self.holds.is_empty()
+            && self.state == ExactState::default();
         says_nothing && self.received.is_none() && self.ending.is_some()
     }
 
@@ -113,7 +178,8 @@ impl LoggedStep {
         others.filter(|message| program.is_message(message.fact.relation)).cloned().collect()
     }
 
-    /// Returns whether a step is as the log says. The run must have the inputs.
+    /// Returns whether a step is as the log says, apart from [`Self::state`]. The run must have the
+    /// inputs.
     pub fn is_shown_by(
         &self,
         record: &StepRecord,

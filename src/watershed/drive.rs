@@ -1,8 +1,8 @@
-//! Executes runs of a model on real code, like `watershed drive`.
+//! Tests real code against the goals of a model, like `watershed drive`.
 //!
 //! Watershed owns the network and the timers. You implement an [`Adapter`], which passes each
 //! message, timer and input to your code, and reports what that sends and stores. Here, the model
-//! keeps the largest number, but the code keeps the latest:
+//! only says that registers must converge, which they do not if each keeps the latest write:
 //!
 //! ```
 //! use std::collections::BTreeMap;
@@ -38,12 +38,8 @@
 //! }
 //!
 //! let checker = Checker::from_text(
-//!     "nodes a, b; serial; converge value;
-//!      keep seen; seen(0)@1; number(1); number(2);
-//!      may 4 put(V) :- number(V);
-//!      seen(V) :- put(V);
-//!      seen(#P, V)@async :- put(V), node(P), P != self;
-//!      value(max<V>) :- seen(V);",
+//!     "nodes a, b; table value(-> number); converge value;
+//!      may 1 put(#a, 1); may 1 put(#b, 2);",
 //! );
 //! let answer = checker.drive(&mut Registers::default(), &Runs::random(50))?;
 //! assert_eq!(answer.verdict, DriveVerdict::Violated);
@@ -52,6 +48,6 @@
 //! ```
 
 pub use crate::answer::driven::{DriveAnswer, Runs};
-pub use questions::drive::json::RealRunObject as RealRun;
-pub use questions::drive::{Adapter, AdapterError, DriveVerdict, Event, Message, Reply, Setup};
+pub use ::drive::json::{RealRunObject as RealRun, RealStepObject as RealStep};
+pub use ::drive::{Adapter, AdapterError, DriveVerdict, Event, Message, Reply, Setup};
 pub use serde_json::{Value, json};

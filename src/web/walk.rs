@@ -282,14 +282,12 @@ impl Walker<'_> {
                     p .open { "The run reached a limit (" (bound) ") before it repeated itself." }
                 })
             }
-            SimulationEnd::Stopped(_) | SimulationEnd::Left | SimulationEnd::Restless(_) => {
-                self.notes.push(html! {
-                    p .open {
-                        "The run does not repeat itself within "
-                        (counted(run.records.len() as u64, "step")) "."
-                    }
-                })
-            }
+            SimulationEnd::Stopped(_) | SimulationEnd::Left => self.notes.push(html! {
+                p .open {
+                    "The run does not repeat itself within "
+                    (counted(run.records.len() as u64, "step")) "."
+                }
+            }),
         }
         run.schedule
     }

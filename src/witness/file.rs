@@ -8,6 +8,7 @@
 //! The doc comments of the types with `JsonSchema` are the descriptions in `docs/schema.json`.
 
 mod claims;
+pub mod driven;
 mod reader;
 pub mod restrictions;
 
@@ -64,34 +65,9 @@ pub struct WitnessFile {
     pub witness: Option<WitnessObject>,
     /// The properties of the program, in the order of their declarations.
     pub invariants: Vec<InvariantObject>,
-    /// A run in which `drive` saw a real system fail. Only in the files of that command.
+    /// The runs in which `drive` saw a real system fail. Only in the files of that command.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub driven: Option<DrivenObject>,
-}
-
-/// A run in which a real system has failed. The model need not violate anything in it.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
-pub struct DrivenObject {
-    /// What `drive` needs to repeat the failure.
-    pub settings: DrivenSettings,
-    /// The steps before the loop.
-    pub stem: Vec<StepObject>,
-    /// The steps that repeat forever, if the failure is about how the run ends.
-    #[serde(rename = "loop")]
-    pub cycle: Vec<StepObject>,
-}
-
-/// The options of `drive` for one run.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub struct DrivenSettings {
-    /// The seed that the adapter gets.
-    pub seed: u64,
-    /// The relations that must be as in the model after each step.
-    pub same: Vec<String>,
-    /// The relations that must be as in the model in the end.
-    pub same_at_end: Vec<String>,
-    /// The property that the real system has violated, such as `never lost`, if any.
-    pub property: Option<String>,
+    pub driven: Option<driven::DrivenRuns>,
 }
 
 /// Two runs, and a fact that becomes permanently true in only one of them.

@@ -18,7 +18,7 @@ pub mod decision;
 pub mod file;
 pub mod narrow;
 pub mod provenance;
-mod senders;
+pub mod senders;
 pub mod shrink;
 pub mod trace;
 pub mod unblock;

@@ -6,7 +6,8 @@ use semantics::simulate::StepRecord;
 use std::collections::{BTreeMap, VecDeque};
 
 /// A copy of a message or timer that a step receives.
-pub(crate) struct ReceivedCopy<'r> {
+pub struct ReceivedCopy<'r> {
+    /// The message or timer.
     pub message: &'r Fact,
     /// The index of the step that sent it.
     pub sending_step: usize,
@@ -14,7 +15,7 @@ pub(crate) struct ReceivedCopy<'r> {
 
 /// Returns what each step receives, matched with the steps that sent it. Copies of a message are
 /// alike, so the oldest one is taken to arrive first.
-pub(crate) fn received_by_step(records: &[StepRecord]) -> Vec<Vec<ReceivedCopy<'_>>> {
+pub fn received_by_step(records: &[StepRecord]) -> Vec<Vec<ReceivedCopy<'_>>> {
     // The sending step of each copy in flight, oldest first.
     let mut in_flight: BTreeMap<(NodeId, &Fact), VecDeque<usize>> = BTreeMap::new();
     let mut received_by_step = Vec::new();

@@ -1,10 +1,14 @@
 //! Drives random programs against a mirror: a "real system" that just evaluates the same rules.
 //!
-//! `drive` must never blame the mirror, and must see exactly those violations that the model has.
-//! The mirror shares nothing with `drive` but the reference evaluator.
+//! `drive` must not refute a goal that `check` verifies, the rules must be able to follow their
+//! mirror, and it must show each counterexample that `drive` accepts.
 
+use conform::notation::{fact_from_json, to_json};
+use dedalus::graph::reachable;
 use dedalus::program::resolve::FaultOptions;
-use dedalus::program::{Fact, NodeId, Program, RelationId, RelationKind, RuleKind, Value, When};
+use dedalus::program::{
+    Fact, NodeId, Program, Property, RelationId, RelationKind, Rule, RuleKind, When,
+};
 use semantics::eval::LocalStep as _;
 use semantics::eval::naive::Naive;
 use serde_json::{Value as Json, json};
@@ -14,226 +18,306 @@ use support::generators::{mixed, services};
 use watershed::drive::{Adapter, AdapterError, DriveVerdict, Event, Message, Reply, Runs, Setup};
 use watershed::{Checker, Verdict};
 
+/// The mirror gives up on a node that still sends or changes after this many idle steps.
+const MAX_IDLE_STEPS: usize = 20;
+
+#[derive(Clone, Default, PartialEq)]
+struct MirroredNode {
+    /// The facts of its next step.
+    carried: BTreeSet<Fact>,
+    timers: BTreeSet<Fact>,
+}
+
 struct Mirror {
     program: Program,
-    /// For each node, the facts of its next step.
-    carried: Vec<BTreeSet<Fact>>,
-    /// All timers that were ever set.
-    timers: BTreeSet<Fact>,
+    reported: Vec<RelationId>,
+    nodes: Vec<MirroredNode>,
+    /// The inputs with `@1` that are still to come. The mirror has handled them in `start`.
+    early_inputs: usize,
+    /// Whether a handler has not ended, or a rule has failed.
+    has_given_up: bool,
     /// Whether to ignore the messages that arrive.
     is_deaf: bool,
 }
 
+/// Returns whether only the environment gives facts to a relation.
+fn is_input(program: &Program, relation: RelationId) -> bool {
+    program.relation(relation).is_edb() || program.is_derived_only_from_offers(relation)
+}
+
+/// Returns the relations of the protocol, apart from inputs and timers.
+fn protocol_relations(program: &Program) -> Vec<RelationId> {
+    let acting = program.rules.iter().filter(|rule| rule.kind != RuleKind::Deductive);
+    let roots = acting
+        .map(|rule| rule.head.relation)
+        .chain(program.facts.iter().map(|given| given.fact.relation));
+    let cone = reachable(roots, |head| program.rules_deriving(head).flat_map(Rule::reads));
+    let is_reported = |&id: &RelationId| {
+        program.relation(id).kind == RelationKind::Idb
+            && !program.is_helper(id)
+            && !program.is_timer(id)
+            && !is_input(program, id)
+            && program.input_rule(id).is_none()
+    };
+    cone.into_iter().filter(is_reported).collect()
+}
+
 impl Mirror {
-    fn value(&self, value: Value) -> Json {
-        let all = |parts: &[Value]| Vec::from_iter(parts.iter().map(|&part| self.value(part)));
-        match value {
-            Value::Int(integer) => json!(integer),
-            Value::Symbol(symbol) => json!(self.program.symbols.name(symbol)),
-            Value::Compound(tuple) if value.fields().is_some() => json!(all(tuple.parts())),
-            Value::Compound(set) if value.elements().is_some() => {
-                json!({ "set": all(set.parts()) })
-            }
-            Value::Compound(map) => {
-                json!({ "map": Vec::from_iter(map.parts().chunks(2).map(all)) })
-            }
-        }
+    /// Returns `None` for a program with facts for later steps, which the mirror does not count.
+    fn new(program: Program) -> Option<Mirror> {
+        let counts_steps = program.facts.iter().any(|given| matches!(given.when, When::Step(2..)));
+        let reported = protocol_relations(&program);
+        let mirror = Mirror {
+            program,
+            reported,
+            nodes: Vec::new(),
+            early_inputs: 0,
+            has_given_up: false,
+            is_deaf: false,
+        };
+        (!counts_steps).then_some(mirror)
     }
 
-    fn label(&self, fact: &Fact) -> Vec<Json> {
+    fn write(&self, fact: &Fact) -> Vec<Json> {
         let name = json!(self.program.relation(fact.relation).name);
-        [name].into_iter().chain(fact.values.iter().map(|&value| self.value(value))).collect()
+        let values = fact.values.iter().map(|&value| to_json(&self.program.constant(value)));
+        [name].into_iter().chain(values).collect()
     }
 
-    /// The relations that it reports. Views are left for `drive` to derive.
-    fn relations(&self) -> Vec<RelationId> {
-        let program = &self.program;
-        let rules = program.rules.iter().filter(|rule| rule.kind != RuleKind::Deductive);
-        let heads = BTreeSet::from_iter(rules.map(|rule| rule.head.relation));
-        heads.into_iter().filter(|&head| !program.is_helper(head)).collect()
-    }
-
-    fn initial_facts(&self, node: NodeId) -> BTreeSet<Fact> {
-        let facts = self
-            .program
-            .facts
-            .iter()
-            .filter(|given| given.node == node && given.when == When::Step(1));
-        facts.map(|given| given.fact.clone()).collect()
-    }
-
-    fn evaluate(&self, node: NodeId, arriving: Vec<Fact>) -> semantics::eval::StepResult {
-        let facts = self.carried[node]
-            .iter()
-            .cloned()
-            .chain(arriving)
-            .chain(self.program.static_facts(node));
-        Naive::new(&self.program, usize::MAX)
-            .step(node, &facts.collect())
-            .expect("the model took this step")
+    fn read(&self, fact: &[Json]) -> Option<Fact> {
+        let (name, values) = fact_from_json(fact)?;
+        let values = values.iter().map(|value| self.program.symbols.value(value));
+        Some(Fact {
+            relation: self.program.relation_named(name)?,
+            values: values.collect::<Option<_>>()?,
+        })
     }
 
     fn arrivals(&mut self, node: NodeId, event: Event<Fact>) -> Vec<Fact> {
         let program = &self.program;
         match event {
-            Event::Start => Vec::new(),
+            Event::Start => {
+                let first =
+                    program.facts.iter().filter(|it| it.node == node && it.when == When::Step(1));
+                first.map(|given| given.fact.clone()).collect()
+            }
+            Event::Input { .. } if self.early_inputs > 0 => {
+                self.early_inputs -= 1;
+                Vec::new()
+            }
+            Event::Input { fact } | Event::Timer { fact } => {
+                let fact = self.read(&fact).expect("a fact of the model");
+                self.nodes[node].timers.remove(&fact);
+                vec![fact]
+            }
             Event::Deliver { .. } if self.is_deaf => Vec::new(),
             Event::Deliver { body, .. } => vec![body],
-            Event::Timer { fact } => {
-                self.timers.iter().filter(|timer| self.label(timer) == fact).cloned().collect()
-            }
-            // An event with `@1` matches no offer, because it is among the first facts.
-            Event::Input { fact } => {
-                let sent = self.evaluate(node, Vec::new()).sent.into_iter().map(|sent| sent.fact);
-                let offers = sent.filter(|offer| program.input_rule(offer.relation).is_some());
-                offers.filter(|offer| self.label(&program.input_of(offer)) == fact).collect()
-            }
             Event::Restart => {
-                self.carried[node].retain(|fact| program.is_durable(fact.relation));
+                let MirroredNode { carried, timers } = &mut self.nodes[node];
+                carried.retain(|fact| program.is_durable(fact.relation));
+                timers.retain(|fact| program.is_durable(fact.relation));
                 program.boot_facts(node)
             }
         }
+    }
+
+    /// Takes one step of the model, and returns its facts.
+    fn evaluate(
+        &mut self,
+        node: NodeId,
+        arriving: Vec<Fact>,
+        reply: &mut Reply<Fact>,
+    ) -> Option<BTreeSet<Fact>> {
+        let program = &self.program;
+        let facts = self.nodes[node]
+            .carried
+            .iter()
+            .cloned()
+            .chain(arriving)
+            .chain(program.static_facts(node));
+        let step = Naive::new(program, 1000).step(node, &facts.collect()).ok()?;
+
+        let mut sent = Vec::from_iter(step.sent);
+        sent.sort_by_key(|sent| program.send_key(&sent.fact));
+        for sent in sent.iter().filter(|sent| program.is_message(sent.fact.relation)) {
+            let to = program.symbols.text(program.node_value(sent.node));
+            reply.sent.push(Message { to, label: self.write(&sent.fact), body: sent.fact.clone() });
+        }
+
+        let own = &mut self.nodes[node];
+        let effects = || sent.iter().map(|sent| &sent.fact);
+        own.timers.extend(effects().filter(|fact| program.is_timer(fact.relation)).cloned());
+        own.timers.retain(|timer| !effects().any(|fact| program.cancels(fact, timer)));
+        own.carried = step.next;
+        Some(step.derived)
+    }
+
+    /// Returns the events of the first step, and the facts of the last.
+    fn run_to_completion(
+        &mut self,
+        node: NodeId,
+        arriving: Vec<Fact>,
+        reply: &mut Reply<Fact>,
+    ) -> Option<BTreeSet<Fact>> {
+        let mut events = self.evaluate(node, arriving, reply)?;
+        events.retain(|fact| self.program.is_event(fact.relation));
+        for _ in 0..MAX_IDLE_STEPS {
+            let before = (self.nodes[node].clone(), reply.sent.len());
+            let facts = self.evaluate(node, Vec::new(), reply)?;
+            if before == (self.nodes[node].clone(), reply.sent.len()) {
+                return Some(&events | &facts);
+            }
+        }
+        None
     }
 }
 
 impl Adapter for Mirror {
     type Body = Fact;
 
-    fn reset(&mut self, _: &Setup) -> Result<(), AdapterError> {
-        self.carried = self.program.node_ids().map(|node| self.initial_facts(node)).collect();
+    fn reset(&mut self, setup: &Setup) -> Result<(), AdapterError> {
+        self.nodes = vec![MirroredNode::default(); setup.nodes.len()];
         Ok(())
     }
 
     fn step(&mut self, name: &str, event: Event<Fact>) -> Result<Reply<Fact>, AdapterError> {
-        let node = self
-            .program
-            .node_ids()
-            .find(|&node| self.program.show_node(node) == name)
-            .ok_or("no node")?;
+        let has_name =
+            |&node: &NodeId| self.program.symbols.text(self.program.node_value(node)) == name;
+        let node = self.program.node_ids().find(has_name).expect("a node");
         let mut reply = Reply::default();
-        let is_input =
-            |fact: &Fact| self.program.relation(fact.relation).kind == RelationKind::Event;
-        let facts = if event == Event::Start && self.carried[node].iter().any(is_input) {
-            // The first step waits for its input.
-            self.carried[node].iter().cloned().chain(self.program.static_facts(node)).collect()
-        } else {
-            let arriving = self.arrivals(node, event);
-            self.run_to_completion(node, arriving, &mut reply)
+        let is_start = event == Event::Start;
+        let arriving = self.arrivals(node, event);
+        if is_start {
+            self.early_inputs =
+                arriving.iter().filter(|fact| is_input(&self.program, fact.relation)).count();
+        }
+        let Some(facts) = self.run_to_completion(node, arriving, &mut reply) else {
+            self.has_given_up = true;
+            return Err("the mirror gives up".into());
         };
 
-        for relation in self.relations() {
+        for &relation in &self.reported {
             let rows = facts.iter().filter(|fact| fact.relation == relation);
             reply.report(
                 &self.program.relation(relation).name,
-                rows.map(|fact| self.label(fact).split_off(1)),
+                rows.map(|fact| self.write(fact).split_off(1)),
             );
         }
+        reply.timers =
+            Some(self.nodes[node].timers.iter().map(|timer| self.write(timer)).collect());
         Ok(reply)
     }
 }
 
-impl Mirror {
-    /// Returns the facts of the last step, and the events of all.
-    fn run_to_completion(
-        &mut self,
-        node: NodeId,
-        mut arriving: Vec<Fact>,
-        reply: &mut Reply<Fact>,
-    ) -> BTreeSet<Fact> {
-        let mut facts = BTreeSet::new();
-        for _ in 0..200 {
-            let is_idle = arriving.is_empty();
-            let step = self.evaluate(node, std::mem::take(&mut arriving));
-            let program = &self.program;
-            let mut sent = Vec::from_iter(step.sent);
-            sent.sort_by_key(|sent| program.send_key(&sent.fact));
-            for sent in sent {
-                if program.is_message(sent.fact.relation) {
-                    reply.sent.push(Message {
-                        to: program.show_node(sent.node),
-                        label: self.label(&sent.fact),
-                        body: sent.fact,
-                    });
-                } else if program.is_timer(sent.fact.relation) {
-                    self.timers.insert(sent.fact);
-                }
-            }
-            facts.retain(|fact: &Fact| program.is_event(fact.relation));
-            facts.extend(step.derived);
-            if is_idle && step.next == self.carried[node] {
-                break;
-            }
-            self.carried[node] = step.next;
-        }
-
-        facts
-    }
-}
-
-fn compare(text: &str, faults: FaultOptions, tally: &mut Tally) -> Result<(), String> {
-    let text = &format!("{text}\nserial;");
-    let mut settings = questions::Settings::from_text(text);
-    settings.options.faults = faults.clone();
-    let Ok(loaded) = settings.load() else { return Ok(()) };
-
+fn checker(text: &str, faults: &FaultOptions) -> Checker {
     let mut checker = Checker::from_text(text).threads(1).theorems(false).max_transitions(3000);
     checker = checker.omissions(faults.omissions).duplications(faults.duplications);
     checker = checker.crashes(faults.crashes).restarts(faults.restarts);
-    if let Some(nodes) = &faults.nodes {
-        checker = checker.faulty(nodes);
+    match &faults.nodes {
+        Some(nodes) => checker.faulty(nodes),
+        None => checker,
     }
-    let program = loaded.model.program;
-    // The mirror does not count steps, and cannot tell an event from an offer of its relation.
-    let is_offered =
-        |relation| program.environment.inputs.iter().any(|rule| rule.relation == relation);
-    if program
-        .facts
-        .iter()
-        .any(|given| matches!(given.when, When::Step(2..)) || is_offered(given.fact.relation))
-    {
-        return Ok(());
-    }
+}
 
-    let mut mirror = Mirror {
-        program: program.clone(),
-        carried: Vec::new(),
-        timers: BTreeSet::new(),
-        is_deaf: false,
+fn random_runs(count: usize) -> Runs {
+    Runs::random(count).max_rounds(16)
+}
+
+/// Compares the verdicts of `check` and `drive` on the goals that a checker selects.
+fn compare_verdicts(
+    checker: &Checker,
+    mirror: &mut Mirror,
+    tally: &mut Tally,
+) -> Result<(), String> {
+    use DriveVerdict::*;
+    let Ok(checked) = checker.check() else { return Ok(()) };
+    let holds = match checked.verdict {
+        Verdict::Holds | Verdict::Confluent => true,
+        Verdict::Violated | Verdict::Diffluent => false,
+        _ => return Ok(()),
     };
-    let names = mirror.relations().into_iter().map(|relation| &program.relation(relation).name);
-    let random = names.fold(Runs::random(3), |runs, name| runs.same(name));
-    let Ok(answer) = checker.drive(&mut mirror, &random) else {
-        tally.count("refused");
+    let driven = checker.drive(mirror, &random_runs(20));
+    if mirror.has_given_up {
+        return Ok(());
+    }
+    let Ok(answer) = driven else {
+        tally.count(if holds { "true goal refused" } else { "false goal refused" });
         return Ok(());
     };
-    let wrong = |what: &str, answer| Err(format!("{what}\n{text}\n{faults:?}\n{answer}"));
-    match answer.verdict {
-        DriveVerdict::Differs => return wrong("the mirror differs", answer),
-        DriveVerdict::Violated if !answer.model_violates => {
-            return wrong("a false violation", answer);
+    tally.count(match (holds, answer.verdict) {
+        (true, Agrees) => "true goal passed",
+        (true, Inconclusive) => "true goal open",
+        (true, _) => return Err(format!("a false alarm\n{answer}")),
+        (false, Violated | Diffluent) => "false goal found",
+        (false, Agrees) => "false goal missed",
+        (false, _) => "false goal open",
+    });
+
+    if let Some(witness) = &answer.witness {
+        let again = checker
+            .drive(mirror, &Runs::saved(witness).max_rounds(16))
+            .map_err(|error| error.to_string())?;
+        if again.verdict != answer.verdict && answer.verdict != Inconclusive {
+            return Err(format!("a saved run does not repeat\n{answer}\n{again}"));
         }
-        verdict => tally.count(verdict.name()),
     }
-
-    if let Ok(checked) = checker.check()
-        && matches!(checked.verdict, Verdict::Violated | Verdict::Diffluent)
-    {
-        match checker.drive(&mut mirror, &Runs::counterexample(&checked)) {
-            Ok(answer)
-                if matches!(answer.verdict, DriveVerdict::Agrees | DriveVerdict::Differs) =>
-            {
-                return wrong("a missed counterexample", answer);
+    if !holds {
+        match checker.drive(mirror, &Runs::counterexample(&checked).max_rounds(16)) {
+            Ok(answer) if answer.verdict == Agrees => {
+                return Err(format!("a missed counterexample\n{checked}\n{answer}"));
             }
-            Ok(_) => tally.count("counterexample shown"),
-            Err(error) => tally.count(error.codes()[0]),
+            Ok(answer) if matches!(answer.verdict, Violated | Diffluent) => {
+                tally.count("counterexample shown")
+            }
+            _ => tally.count("counterexample not taken"),
         }
     }
+    Ok(())
+}
 
+/// The rules must follow their mirror, and should notice if it is deaf.
+fn compare_steps(checker: &Checker, mirror: &mut Mirror, tally: &mut Tally) -> Result<(), String> {
+    let runs = random_runs(2).max_rounds(4).follow();
+    match checker.drive(mirror, &runs) {
+        Ok(answer) if answer.to_string().contains("cannot follow") => {
+            return Err(format!("the mirror differs\n{answer}"));
+        }
+        Ok(_) => tally.count("followed"),
+        Err(_) => return Ok(()),
+    }
     mirror.is_deaf = true;
-    let is_caught = checker
-        .drive(&mut mirror, &random)
-        .is_ok_and(|answer| answer.verdict == DriveVerdict::Differs);
-    tally.count_if(is_caught, "bug found");
+    let is_caught =
+        checker.drive(mirror, &runs).is_ok_and(|it| it.verdict == DriveVerdict::Differs);
+    tally.count_if(is_caught, "deafness found");
+    Ok(())
+}
+
+fn compare(text: &str, faults: &FaultOptions, tally: &mut Tally) -> Result<(), String> {
+    let text = &format!("{text}\nserial;");
+    let Ok(loaded) = drive::question::load(&questions::Settings::from_text(text)) else {
+        return Ok(());
+    };
+    let program = loaded.model.program;
+    let Some(mut mirror) = Mirror::new(program.clone()) else { return Ok(()) };
+    let checker = checker(text, faults);
+
+    let has_counterexamples = |it: &&Property| !it.is_lemma() && it.as_searched() == **it;
+    let properties = program.properties.iter().filter(has_counterexamples);
+    let mut goals =
+        Vec::from_iter(properties.map(|it| checker.clone().property(program.show_property(it))));
+    if program.outputs_declared && goals.len() == program.properties.len() {
+        goals.push(checker.clone());
+    }
+
+    let in_context = |problem| format!("{problem}\n{text}\n{faults:?}");
+    goals
+        .iter()
+        .try_for_each(|goal| compare_verdicts(goal, &mut mirror, tally))
+        .map_err(in_context)?;
+    if !mirror.has_given_up {
+        tally.count_if(!goals.is_empty(), "program driven");
+        compare_steps(&checker, &mut mirror, tally).map_err(in_context)?;
+    }
     Ok(())
 }
 
@@ -241,11 +325,12 @@ fn compare(text: &str, faults: FaultOptions, tally: &mut Tally) -> Result<(), St
 fn a_mirror_of_any_program_does_what_the_model_does() {
     let tally = each_seed(100, |seed, tally| {
         let (text, faults) = mixed::text_and_faults(seed);
-        compare(&text, faults, tally)
+        compare(&text, &faults, tally)
     });
-    tally.share("agrees").at_least(1, 10);
+    tally.share("true goal passed").at_least(1, 20);
+    tally.share("false goal found").at_least(1, 50);
     tally.share("counterexample shown").at_least(1, 50);
-    tally.share("bug found").at_least(1, 10);
+    tally.share("deafness found").at_least(1, 50);
 }
 
 #[test]
@@ -253,7 +338,7 @@ fn a_mirror_of_a_service_does_what_the_model_does() {
     let tally = each_seed(16, |seed, tally| {
         let faults =
             FaultOptions { omissions: 1, duplications: 1, restarts: 1, crashes: 0, nodes: None };
-        compare(&services::sample(seed).text, faults, tally)
+        compare(&services::sample(seed).text, &faults, tally)
     });
     tally.share("counterexample shown").at_least(1, 5);
 }

@@ -269,6 +269,7 @@ fn bound_name(bound: semantics::budget::Bound) -> &'static str {
         Bound::Models => "models",
         Bound::Cases => "cases",
         Bound::Inputs => "inputs",
+        Bound::Rounds => "rounds",
         Bound::Solver => "solver",
         Bound::Proof => "proof",
         Bound::Process => "process",

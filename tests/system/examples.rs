@@ -8,6 +8,9 @@ use support::repository::root;
 #[test]
 #[ignore = "slow"]
 fn examples_meet_their_expectations_without_warnings() {
-    let (printed, exit) = shell("watershed test examples --deny warnings", 0, root());
+    // To `check`, a model without protocol rules rightly looks like a mistake.
+    let command = "watershed test examples/*.ded examples/conform examples/drive/pysyncobj \
+        --deny warnings && watershed test examples/drive/*.ded examples/drive/foca/*.ded";
+    let (printed, exit) = shell(command, 0, root());
     assert_eq!(exit, 0, "{printed}");
 }

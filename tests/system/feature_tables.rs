@@ -136,7 +136,7 @@ fn each_command_refuses_exactly_its_gaps() {
         ("conform P LOG", "", &[]),
         ("faults P", "", &[&unsupported::ROUNDS]),
         ("reclaim P", "", &[]),
-        ("drive P --same got -- sh ADAPTER", "", &[&unsupported::DRIVE]),
+        ("drive P --runs 5 -- sh ADAPTER", "", &[&unsupported::DRIVE]),
         ("equiv P -- P", "", &[]),
         ("flow GRAPH", "", &[&unsupported::FLOW]),
         ("run P --semantics stratified", "", &[&unsupported::STRATIFIED]),
@@ -146,8 +146,10 @@ fn each_command_refuses_exactly_its_gaps() {
     let written = |name, text: &str| file(directory.path(), name, text).display().to_string();
     let (log, graph) =
         (written("log", r#"{"node": "a"}"#), written("g.yaml", "program: p.ded\ncomponents: {}\n"));
-    let adapter =
-        written("adapter.sh", r#"while read line; do echo '{"state": {"got": []}}'; done"#);
+    let adapter = written(
+        "adapter.sh",
+        r#"while read line; do echo '{"state": {"got": []}, "timers": []}'; done"#,
+    );
     let mut wrong = Vec::new();
     for (number, (construct, rules)) in USES.into_iter().enumerate() {
         let available =

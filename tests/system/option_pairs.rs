@@ -394,5 +394,5 @@ commands! {
     faults "faults --eot=4 --max-states=500" 8
     conform "conform" 8
     #[ignore = "slow"]
-    drive "drive --runs=2 --same=got --witness=witness.json" 8
+    drive "drive --runs=2 --follow --witness=witness.json" 8
 }

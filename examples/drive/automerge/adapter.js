@@ -28,7 +28,6 @@ function step(request) {
     case "input": {
       const before = Automerge.getHeads(document);
       document = edit(document, request.fact);
-      // The model broadcasts each edit, so we do too, even if it has changed nothing.
       const changes = Automerge.getChangesSince(document, before);
       const body = changes.map((change) => Buffer.from(change).toString("base64"));
       sent = nodes.filter((to) => to !== node).map((to) => ({ to, body }));

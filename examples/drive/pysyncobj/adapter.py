@@ -68,11 +68,13 @@ def label(sender, m):
 
 
 class Cluster:
-    def __init__(self, names, batch):
+    def __init__(self, names, batch, beats):
         self.names = names
         self.disk = tempfile.TemporaryDirectory()
         self.servers = {}
         self.acked = {name: [] for name in names}
+        self.max_beats = beats
+        self.beats = {}  # How many heartbeats each leader has sent.
         self.messages = []  # The body of a message is its index here.
         self.padding = "x" * (SyncObjConf().appendEntriesBatchSizeBytes // batch)
 
@@ -87,12 +89,21 @@ class Cluster:
                 server.outbox._onMessageReceived(Node(sender), self.messages[index])
             case {"fact": ["timeout"]}:
                 server._SyncObj__raftElectionDeadline = PAST
-            case {"fact": ["beat", _]}:
+            case {"fact": ["beat", number]}:
+                self.beats[name] = number
                 server._SyncObj__newAppendEntriesTime = PAST
             case {"fact": ["write", value]}:
                 self.write(name, value)
         server.doTick()
-        return {"sent": self.collect(name), "state": self.state(name)}
+        return {"sent": self.collect(name), "state": self.state(name), "timers": self.timers(name)}
+
+    def timers(self, name):
+        """The model numbers the heartbeats of a leader, and stops after a few."""
+        if not self.servers[name]._isLeader():
+            self.beats[name] = 0
+        elif self.beats[name] < self.max_beats:
+            return [["beat", self.beats[name] + 1]]
+        return []
 
     def write(self, name, value):
         def on_result(_, error):
@@ -116,6 +127,7 @@ class Cluster:
             "term": [[server._getTerm()]],
             "leader": [[]] if server._isLeader() else [],
             "log": rows(server._SyncObj__raftLog[:]),
+            "length": [[server._SyncObj__getCurrentLogIndex()]],
             "commit": [[server.raftCommitIndex]],
             "acked": self.acked[name],
         }
@@ -124,7 +136,8 @@ class Cluster:
 for line in sys.stdin:
     request = json.loads(line)
     if request["do"] == "reset":
-        cluster = Cluster(request["nodes"], request["constants"]["batch"])
+        constants = request["constants"]
+        cluster = Cluster(request["nodes"], constants["batch"], constants["beats"])
         reply = {"protocol": 1}
     else:
         reply = cluster.step(request)

@@ -30,7 +30,8 @@ use verify::statistics::SearchStatistics;
 #[command(after_help = "A line of the log is a JSON object for one step of a node:\n  \
     {\"node\": \"a\", \"received\": \"m(#a, 1)\", \"holds\": [\"seen(1)\"], \
     \"sent\": [\"ack(#b, 1)\"]}\n\n\
-    `holds` describes the state that the step reads, before its own writes with `@next`.\n\n\
+    `holds` describes the state that the step reads, before its own writes with `@next`.\n\
+    `state` lists relations exactly as the step leaves them: {\"seen\": [[1], [2]]}.\n\n\
     Examples:\n  \
     watershed conform program.ded log.ndjson\n  \
     watershed conform --complete program.ded log.ndjson\n  \
@@ -52,13 +53,13 @@ pub struct ConformArguments {
     #[arg(long, help_heading = None)]
     complete: bool,
     /// The log has every timer that fired (`timers`), every message that a logged step sent
-    /// (`sends`), or both
+    /// (`sends`), or every step (`steps`)
     #[arg(
         long,
         help_heading = None,
         value_name = "KINDS",
         value_delimiter = ',',
-        value_parser = ["timers", "sends"]
+        value_parser = ["timers", "sends", "steps"]
     )]
     logged: Vec<String>,
     /// The whole log is in chronological order. By default, only each node's own lines are
@@ -96,6 +97,7 @@ pub(super) fn run(arguments: &ConformArguments, session: &mut Session) -> Result
         has_inputs: log.has_inputs(),
         has_timers: arguments.logged.iter().any(|kind| kind == "timers"),
         has_sends: arguments.logged.iter().any(|kind| kind == "sends"),
+        has_steps: arguments.logged.iter().any(|kind| kind == "steps"),
     };
     let answer = conform(program, &steps, log_options, &budget, &mut session.progress());
     let answer = answer.map_err(|failure| {

@@ -1,4 +1,4 @@
-//! `watershed drive`: executes runs of a program on real code, behind an adapter.
+//! `watershed drive`: tests real code, behind an adapter, against the goals of a model.
 //!
 //! This is the only place that starts an adapter, and it takes the command from nowhere but its own
 //! arguments.
@@ -8,6 +8,7 @@ mod process;
 pub(crate) mod protocol;
 
 use crate::commands::Exit;
+use crate::session::Session;
 use crate::session::answer::CommandAnswer;
 use crate::session::console::Verbosity;
 use crate::session::format::PageOptions;
@@ -16,17 +17,16 @@ use crate::session::limits::StepLimitOptions;
 use crate::session::options::{
     FaultArguments, ProgramOptions, malformed, parse_count, parse_seconds,
 };
-use crate::session::{Session, list};
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::escape;
-use dedalus::program::Program;
+
 use dedalus::source::SourceMap;
+use drive::DriveVerdict;
+use drive::json::{DriveObject, witness_file};
+use drive::question::{DEFAULT_MAX_ROUNDS, DriveQuestion, RunSource, drive, load};
+use drive::view::{self, DriveCase};
 use itertools::Itertools as _;
 use protocol::ProcessAdapter;
-use questions::drive::DriveVerdict;
-use questions::drive::json::{DriveObject, witness_file};
-use questions::drive::question::{DriveQuestion, RunSource, drive, load};
-use questions::drive::view::{self, DriveCase};
 use questions::json::{DiagnosticObject, Statistics};
 use questions::{Error, Settings};
 use report::document::{Document, Headline};
@@ -35,7 +35,6 @@ use serde::Serialize;
 use std::ffi::OsString;
 use std::path::PathBuf;
 use std::time::Duration;
-use witness::file::DrivenSettings;
 
 const DEFAULT_RUNS: usize = 100;
 const DEFAULT_STEP_TIMEOUT: Duration = Duration::from_secs(10);
@@ -51,7 +50,7 @@ const DEFAULT_STEP_TIMEOUT: Duration = Duration::from_secs(10);
     The other requests are `start`, `deliver`, `timer` and `restart`.\n\n\
     Examples:\n  \
     watershed drive program.ded --schedule witness.json -- python3 adapter.py\n  \
-    watershed drive program.ded --runs 1000 --restarts 1 --same log -- node adapter.js")]
+    watershed drive program.ded --runs 1000 --restarts 1 --follow -- node adapter.js")]
 pub struct DriveArguments {
     #[command(flatten)]
     program: ProgramOptions,
@@ -75,18 +74,21 @@ pub struct DriveArguments {
     /// Select other random runs. With `--schedule`, pass this seed to the adapter [default: 0]
     #[arg(long, help_heading = None, value_name = "N", allow_negative_numbers = true)]
     seed: Option<String>,
-    /// Require these relations to be as in the model after each step, such as `term,log`
-    #[arg(long, help_heading = None, value_name = "RELATIONS")]
-    same: Vec<String>,
-    /// Require these relations to be as in the model at the end of each run
-    #[arg(long, help_heading = None, value_name = "RELATIONS")]
-    same_at_end: Vec<String>,
+    /// Require the model's protocol rules to take the same steps, with the same messages and state
+    #[arg(long, help_heading = None)]
+    follow: bool,
     /// Evaluate only this property, such as `two` for `never two`. Can be repeated
     #[arg(long, help_heading = None, value_name = "NAME")]
     property: Vec<String>,
     /// Save the failing run to this file, if there is one
     #[arg(long, help_heading = None, value_name = "FILE")]
     witness: Option<PathBuf>,
+    /// Save the failing run, or else the last one, as a log for `conform`
+    #[arg(long, help_heading = None, value_name = "FILE")]
+    save_log: Option<PathBuf>,
+    /// Maximum number of rounds for which a run waits for the system to settle [default: 100]
+    #[arg(long, help_heading = "Limits", value_name = "N", allow_negative_numbers = true)]
+    max_rounds: Option<String>,
     /// Maximum time for one reply. The first reply of a process gets six times as long [default:
     /// 10]
     #[arg(long, help_heading = "Limits", value_name = "SECONDS", allow_negative_numbers = true)]
@@ -103,8 +105,12 @@ pub(crate) fn run(arguments: &DriveArguments, session: &mut Session) -> Result<E
     let count = parse_count("--runs", &arguments.runs, &mut errors).unwrap_or(DEFAULT_RUNS);
     let seed = parse_count("--seed", &arguments.seed, &mut errors);
     let step_timeout = parse_seconds("--step-timeout", &arguments.step_timeout, &mut errors);
-    if count == 0 {
-        errors.push(malformed("--runs", "0", "at least 1"));
+    let max_rounds = parse_count("--max-rounds", &arguments.max_rounds, &mut errors)
+        .unwrap_or(DEFAULT_MAX_ROUNDS);
+    for (option, value) in [("--runs", count), ("--max-rounds", max_rounds)] {
+        if value == 0 {
+            errors.push(malformed(option, "0", "at least 1"));
+        }
     }
     Error::if_any(errors)?;
 
@@ -118,8 +124,21 @@ pub(crate) fn run(arguments: &DriveArguments, session: &mut Session) -> Result<E
     let settings =
         Settings { properties: arguments.property.clone(), ..session.settings(&options) };
     let mut model = session.accept(load(&settings)?)?.into_runnable_model()?;
-    let mut question = question(arguments, given.as_ref(), count, &mut model.program, session)?;
-    question.settings.seed = seed.map_or(question.settings.seed, |seed| seed as u64);
+    let source = match &given {
+        None => RunSource::Random(count),
+        Some(given) => {
+            match given_runs::parse(&arguments.program, given, &mut model.program, session)? {
+                GivenRuns::Schedule(schedule) => RunSource::Schedule(schedule),
+                GivenRuns::Claims(claims) => RunSource::Witness(claims),
+            }
+        }
+    };
+    let question = DriveQuestion {
+        source,
+        seed: seed.map(|seed| seed as u64),
+        follows: arguments.follow,
+        max_rounds,
+    };
 
     let shows_log = session.verbosity == Verbosity::Verbose;
     let mut adapter = ProcessAdapter::new(
@@ -142,6 +161,12 @@ pub(crate) fn run(arguments: &DriveArguments, session: &mut Session) -> Result<E
     {
         witness = path.to_str();
     }
+    if let Some(path) = &arguments.save_log
+        && let Some(log) = result.log()
+    {
+        session.write_file(path, &log);
+    }
+
     let mut shell_words = options.shell_words();
     shell_words.extend(
         arguments.property.iter().map(|name| format!("--property {}", escape::shell(name))),
@@ -171,51 +196,10 @@ fn usage_errors(arguments: &DriveArguments) -> Vec<Diagnostic> {
         );
     }
 
-    if arguments.same.iter().chain(&arguments.same_at_end).any(|text| list::items(text).is_empty())
-    {
-        refuse("a list of relations to compare is empty", "name some, as in `--same term,log`");
-    }
     if arguments.program.reading.delivery.as_deref() == Some("any") {
         refuse("an adapter gets one message at a time", "remove `--delivery any`");
     }
     errors
-}
-
-/// A witness file of `drive` brings its own settings, to which the options add.
-fn question(
-    arguments: &DriveArguments,
-    given: Option<&GivenText>,
-    count: usize,
-    program: &mut Program,
-    session: &mut Session,
-) -> Result<DriveQuestion, Error> {
-    let mut settings = DrivenSettings::default();
-    let source = match given {
-        None => RunSource::Random(count),
-        Some(given) => match given_runs::parse(&arguments.program, given, program, session)? {
-            GivenRuns::Schedule(schedule) => schedule.into(),
-            GivenRuns::Claims(claims) => {
-                if let Some((_, saved)) = &claims.driven {
-                    settings = saved.clone();
-                }
-                RunSource::Given(claims)
-            }
-        },
-    };
-
-    let has_divergence = matches!(&source, RunSource::Given(claims) if claims.witness.is_some());
-    if arguments.program.compare.is_some() && !has_divergence {
-        let error = Diagnostic::new(codes::USAGE, "`--compare` is about the two runs of a witness");
-        return Err(error.help("to compare with the model, use `--same-at-end`").into());
-    }
-
-    for (names, lists) in
-        [(&mut settings.same, &arguments.same), (&mut settings.same_at_end, &arguments.same_at_end)]
-    {
-        let given = lists.iter().flat_map(|text| list::items(text));
-        *names = names.drain(..).chain(given).unique().collect();
-    }
-    Ok(DriveQuestion { source, settings })
 }
 
 impl CommandAnswer for DriveCase<'_> {
@@ -223,7 +207,7 @@ impl CommandAnswer for DriveCase<'_> {
         match self.result.verdict() {
             DriveVerdict::Differs | DriveVerdict::Violated | DriveVerdict::Diffluent => Exit::No,
             DriveVerdict::Agrees | DriveVerdict::Inconclusive => {
-                self.result.findings.bound.map_or(Exit::Yes, Exit::at_limit)
+                self.result.bound().map_or(Exit::Yes, Exit::at_limit)
             }
         }
     }
@@ -241,7 +225,7 @@ impl CommandAnswer for DriveCase<'_> {
     }
 
     fn runs(&self) -> Option<DrawableRuns<'_>> {
-        Some(DrawableRuns::Runs(view::traces(self.result)))
+        Some(DrawableRuns::Observed(view::traces(self.result)))
     }
 
     fn sources(&self) -> Option<&SourceMap> {

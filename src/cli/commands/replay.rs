@@ -11,7 +11,7 @@ use crate::session::format::PageOptions;
 use crate::session::given_runs::{self, GivenRuns, GivenText};
 use crate::session::limits::StepLimitOptions;
 use crate::session::options::{ProgramOptions, collect_errors};
-use dedalus::diagnostic::Diagnostic;
+use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::program::{LocatedFact, Program, Property, PropertyKind};
 use dedalus::schedule::Schedule;
 use dedalus::source::SourceMap;
@@ -72,6 +72,15 @@ pub(super) fn run(arguments: &ReplayArguments, session: &mut Session) -> Result<
         GivenRuns::Schedule(schedule) => {
             replay_schedule(&model.program, &schedule, &budget).map(|replayed| vec![replayed])
         }
+        GivenRuns::Claims(claims) if claims.driven.is_some() => {
+            let error = Diagnostic::new(
+                codes::USAGE,
+                "this file has a run of a real system, and not of the model",
+            );
+            return Err(error
+                .help("replay it with `watershed drive … --schedule FILE -- ADAPTER`")
+                .into());
+        }
         GivenRuns::Claims(claims) => replay_claims(&model.program, &claims, &budget),
     };
     let (runs, bound) = match replayed {
@@ -116,9 +125,6 @@ fn replay_claims(
     }
     for (property, schedule) in &claims.violations {
         runs.push(replay_violation(program, property, schedule, budget)?);
-    }
-    if let Some((schedule, _)) = &claims.driven {
-        runs.push(replay_schedule(program, schedule, budget)?);
     }
     Ok(runs)
 }

@@ -19,6 +19,7 @@ const CRATES: &[&str] = &[
     "cluster",
     "conform",
     "dedalus",
+    "drive",
     "edelweiss",
     "explorer",
     "ldfi",

@@ -257,6 +257,7 @@ impl ProgramOptions {
             outputs: self.compare.as_deref().map(list::items),
             symbols: reading.symbols.clone(),
             replaces_events: reading.replaces_events,
+            is_driven: false,
             lasting: Vec::new(),
             fixed: Vec::new(),
             order: reading.network,

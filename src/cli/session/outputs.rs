@@ -13,8 +13,8 @@ use std::ffi::{OsStr, OsString};
 use std::path::{Path, PathBuf};
 
 /// The IDs of the arguments that name output files, for all commands.
-pub const OUTPUTS: [&str; 5] =
-    ["output_file", "witness", "certificate", "save_lemmas", "checkpoint"];
+pub const OUTPUTS: [&str; 6] =
+    ["output_file", "witness", "certificate", "save_lemmas", "save_log", "checkpoint"];
 
 /// The IDs of the arguments that name input files, for all commands.
 pub const INPUTS: [&str; 11] = [

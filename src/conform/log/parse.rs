@@ -1,5 +1,6 @@
 //! Parses the JSON of one line of a log, and keeps the span of each string for later diagnostics.
 
+use crate::notation::fact_from_json;
 use dedalus::diagnostic::typos::nearest;
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::source::Span;
@@ -7,6 +8,7 @@ use itertools::Itertools;
 use semantics::log::LoggedFault;
 use serde::Deserialize;
 use serde::de::IgnoredAny;
+use serde_json::Value as Json;
 use serde_json::value::RawValue;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -14,8 +16,8 @@ use std::collections::{BTreeMap, BTreeSet};
 const MAX_DEPTH: usize = 16;
 
 /// The fields that have a meaning. All others are ignored.
-const FIELDS: [&str; 8] =
-    ["node", "step", "input", "received", "sent", "holds", "restart", "crash"];
+const FIELDS: [&str; 10] =
+    ["node", "step", "input", "received", "sent", "holds", "state", "timers", "restart", "crash"];
 
 /// This field is for comments, so it is not taken for a misspelling of `node`.
 const COMMENT_FIELD: &str = "note";
@@ -32,6 +34,9 @@ pub(super) struct ParsedLine {
     pub received: Option<Vec<LoggedString>>,
     pub sent: Option<Vec<LoggedString>>,
     pub holds: Option<Vec<LoggedString>>,
+    /// The relations under `state`, with their facts.
+    pub state: BTreeMap<String, Vec<LoggedString>>,
+    pub timers: Option<Vec<LoggedString>>,
     /// The restart or crash with which the step ends.
     pub ending: Option<LoggedFault>,
 }
@@ -39,11 +44,30 @@ pub(super) struct ParsedLine {
 impl ParsedLine {
     /// Iterates over the lists of facts that the line has, including empty ones.
     pub(super) fn fact_lists(&self) -> impl Iterator<Item = &Vec<LoggedString>> {
-        [&self.input, &self.received, &self.sent, &self.holds].into_iter().flatten()
+        let fields = [&self.input, &self.received, &self.sent, &self.holds, &self.timers];
+        fields.into_iter().flatten().chain(self.state.values())
     }
 }
 
-/// A decoded JSON string.
+/// How a log writes a fact.
+#[derive(Debug)]
+pub(super) enum Notation {
+    /// As in a program.
+    Text,
+    /// As an array, which has no location.
+    Array,
+    /// As `{"to": NODE, "as": ARRAY}`, with this node.
+    Addressed(Box<LoggedString>),
+}
+
+#[derive(Deserialize)]
+struct RawMessage<'a> {
+    #[serde(borrow)]
+    to: &'a RawValue,
+    r#as: Vec<Json>,
+}
+
+/// A decoded JSON string, or the text for a fact in another notation.
 #[derive(Debug)]
 pub(super) struct LoggedString {
     pub text: String,
@@ -51,6 +75,7 @@ pub(super) struct LoggedString {
     pub span: Span,
     /// Whether the log has exactly `text` between the quotes, without escapes.
     is_verbatim: bool,
+    pub notation: Notation,
 }
 
 impl LoggedString {
@@ -84,6 +109,10 @@ struct RawLine<'a> {
     sent: Option<&'a RawValue>,
     #[serde(borrow, default)]
     holds: Option<&'a RawValue>,
+    #[serde(borrow, default)]
+    state: BTreeMap<String, Vec<&'a RawValue>>,
+    #[serde(borrow, default)]
+    timers: Option<&'a RawValue>,
     #[serde(default)]
     restart: Option<bool>,
     #[serde(default)]
@@ -114,47 +143,94 @@ impl SourceLine<'_> {
             received: self.parse_facts(raw.received)?,
             sent: self.parse_facts(raw.sent)?,
             holds: self.parse_facts(raw.holds)?,
+            state: self.parse_state(&raw.state)?,
+            timers: self.parse_facts(raw.timers)?,
             node: self.parse_node(raw.node)?,
             ending: self.parse_ending(&raw)?,
             step_label: raw.step.map(|step| canonical(step, 0)),
         })
     }
 
-    /// Parses a field that has one string or a list of strings.
+    /// Parses a field that has one fact or a list of facts.
     fn parse_facts(
         &self,
         field: Option<&RawValue>,
     ) -> Result<Option<Vec<LoggedString>>, Box<Diagnostic>> {
         let Some(raw) = field else { return Ok(None) };
-        let items: Vec<&RawValue> = serde_json::from_str(raw.get()).unwrap_or_else(|_| vec![raw]);
-        let facts = items.into_iter().map(|item| self.parse_string(item)).try_collect()?;
-        Ok(Some(facts))
+        let is_name =
+            |item: &&RawValue| item.get().starts_with('"') && !item.get().contains(['(', '\\']);
+        let items = match serde_json::from_str::<Vec<&RawValue>>(raw.get()) {
+            Ok(items) if !items.first().is_some_and(is_name) => items,
+            _ => vec![raw],
+        };
+        Ok(Some(items.into_iter().map(|item| self.parse_fact(item)).try_collect()?))
+    }
+
+    fn parse_fact(&self, raw: &RawValue) -> Result<LoggedString, Box<Diagnostic>> {
+        if raw.get().starts_with('"') {
+            self.parse_string(raw)
+        } else if let Ok(fact) = serde_json::from_str::<Vec<Json>>(raw.get()) {
+            self.parse_array(&fact, raw)
+        } else if let Ok(message) = serde_json::from_str::<RawMessage<'_>>(raw.get()) {
+            let notation = Notation::Addressed(Box::new(self.parse_node(message.to)?));
+            Ok(LoggedString { notation, ..self.parse_array(&message.r#as, raw)? })
+        } else {
+            Err(not_a_fact(self.span_of(raw)))
+        }
+    }
+
+    fn parse_state(
+        &self,
+        state: &BTreeMap<String, Vec<&RawValue>>,
+    ) -> Result<BTreeMap<String, Vec<LoggedString>>, Box<Diagnostic>> {
+        let mut parsed = BTreeMap::new();
+        for (name, rows) in state {
+            let parse_row = |raw: &&RawValue| {
+                let row =
+                    serde_json::from_str(raw.get()).map_err(|_| not_a_fact(self.span_of(raw)))?;
+                self.parse_array(&[vec![Json::from(name.as_str())], row].concat(), raw)
+            };
+            parsed.insert(name.clone(), rows.iter().map(parse_row).try_collect()?);
+        }
+        Ok(parsed)
+    }
+
+    fn parse_array(&self, fact: &[Json], raw: &RawValue) -> Result<LoggedString, Box<Diagnostic>> {
+        let span = self.span_of(raw);
+        let (name, columns) = fact_from_json(fact).ok_or_else(|| not_a_fact(span))?;
+        let text = format!("{name}({})", columns.iter().join(", "));
+        Ok(LoggedString { text, span, is_verbatim: false, notation: Notation::Array })
+    }
+
+    /// A value is a slice of the line, so their addresses give its offset.
+    fn span_of(&self, raw: &RawValue) -> Span {
+        let offset = raw.get().as_ptr().addr().saturating_sub(self.text.as_ptr().addr());
+        self.span_at(offset, raw.get().len())
     }
 
     fn parse_node(&self, raw: &RawValue) -> Result<LoggedString, Box<Diagnostic>> {
         let is_number = raw.get().starts_with(|c: char| c.is_ascii_digit());
         if is_number {
-            Ok(LoggedString { text: raw.get().to_string(), span: self.span, is_verbatim: false })
+            Ok(LoggedString {
+                text: raw.get().to_string(),
+                span: self.span,
+                is_verbatim: false,
+                notation: Notation::Text,
+            })
         } else {
             self.parse_string(raw)
         }
     }
 
     fn parse_string(&self, raw: &RawValue) -> Result<LoggedString, Box<Diagnostic>> {
-        // The value is a slice of the line, so their addresses give its offset.
         let json = raw.get();
-        let offset = json.as_ptr().addr().saturating_sub(self.text.as_ptr().addr());
-        let span = self.span_at(offset, json.len());
-
+        let span = self.span_of(raw);
         let Ok(text) = serde_json::from_str::<String>(json) else {
-            let message = "expected a string or a list of strings";
-            let error = Diagnostic::at(codes::LOG_LINE, span, message, "not a string")
-                .help("write a fact as in the program, in quotes: \"m(#a, 1)\"");
-            return Err(Box::new(error));
+            return Err(not_a_step(span, "this is not a string"));
         };
         // Any escape would add more than the two quotes.
         let is_verbatim = json.len() == text.len() + 2;
-        Ok(LoggedString { text, span, is_verbatim })
+        Ok(LoggedString { text, span, is_verbatim, notation: Notation::Text })
     }
 
     fn parse_ending(&self, raw: &RawLine<'_>) -> Result<Option<LoggedFault>, Box<Diagnostic>> {
@@ -192,6 +268,11 @@ fn not_a_step(span: Span, reason: &str) -> Box<Diagnostic> {
     let message = format!("expected an object for one step: {reason}");
     let help = r#"a line looks like {"node": "a", "received": "m(#a, 1)", "sent": ["ack(#b)"]}"#;
     Box::new(Diagnostic::at(codes::LOG_LINE, span, message, "found here").help(help))
+}
+
+fn not_a_fact(span: Span) -> Box<Diagnostic> {
+    let error = Diagnostic::at(codes::LOG_LINE, span, "expected a fact", "found here");
+    Box::new(error.help(r#"write "m(#a, x, 1)" or ["m", "x", 1], and under `state`, ["x", 1]"#))
 }
 
 /// Returns a text that does not depend on the spaces, the escapes and the order of keys in a value.

@@ -4,11 +4,11 @@
 //! `step`, which we call their *label*.
 
 use super::MAX_ERRORS;
-use super::parse::{LoggedString, ParsedLine};
+use super::parse::{LoggedString, Notation, ParsedLine};
 use dedalus::diagnostic::{Diagnostic, codes};
-use dedalus::program::{Fact, LocatedFact, NodeId, Program, RelationKind};
+use dedalus::program::{Fact, LocatedFact, NodeId, Program, RelationKind, Spelling};
 use dedalus::schedule::parse;
-use semantics::log::LoggedStep;
+use semantics::log::{ExactState, LoggedStep};
 use std::collections::BTreeMap;
 
 /// The latest step of a node, which its next line may continue.
@@ -39,7 +39,7 @@ pub(super) fn steps(
             && latest.label == label
             && steps[latest.index].ending.is_none()
         {
-            merge(&mut steps[latest.index], step);
+            merge(program, &mut steps[latest.index], step);
         } else {
             latest_steps.insert(step.node, LatestStep { index: steps.len(), label });
             steps.push(step);
@@ -59,11 +59,19 @@ pub(super) fn steps(
 }
 
 /// Adds what a later line says about the same step.
-fn merge(step: &mut LoggedStep, later: LoggedStep) {
+fn merge(program: &Program, step: &mut LoggedStep, later: LoggedStep) {
     step.lines.extend(later.lines);
     step.input.extend(later.input);
     step.sent.extend(later.sent);
     step.holds.extend(later.holds);
+    step.state.facts.retain(|fact| {
+        program.is_event(fact.relation) || !later.state.relations.contains(&fact.relation)
+    });
+    step.state.facts.extend(later.state.facts);
+    step.state.relations.extend(later.state.relations);
+    if later.state.timers.is_some() {
+        step.state.timers = later.state.timers;
+    }
     if let Some(received) = later.received {
         step.received.get_or_insert_default().extend(received);
     }
@@ -104,8 +112,53 @@ impl<'p> Resolver<'p> {
             }),
             holds: holds.filter_map(|fact| self.resolve_local_fact(fact, node)).collect(),
             sent: sent.filter_map(|fact| self.resolve_fact(fact, None)).collect(),
+            state: self.resolve_state(line, node),
             ending: line.ending,
         })
+    }
+
+    fn resolve_state(&mut self, line: &ParsedLine, node: NodeId) -> ExactState {
+        let program = self.program;
+        let mut state = ExactState::default();
+        for (name, facts) in &line.state {
+            let Some(relation) =
+                program.relation_named(name).filter(|&id| !program.relation(id).observer)
+            else {
+                let message = format!("`{name}` is no relation of a node");
+                let error = Diagnostic::at(codes::LOG_LINE, line.span, message, "under `state`");
+                self.errors.push(error.help("name relations that a node stores or derives"));
+                continue;
+            };
+            state.relations.insert(relation);
+            state.facts.extend(facts.iter().filter_map(|fact| self.resolve_local_fact(fact, node)));
+        }
+        state.timers = line.timers.as_ref().map(|timers| {
+            timers.iter().filter_map(|timer| self.resolve_local_fact(timer, node)).collect()
+        });
+        state
+    }
+
+    /// Returns a fact as the program would write it. Without a `node`, it must name its location.
+    fn spell_fact(&mut self, string: &LoggedString, node: Option<NodeId>) -> Option<String> {
+        let location = match (&string.notation, node) {
+            (Notation::Text, _) => return Some(string.text.clone()),
+            (Notation::Addressed(to), _) => self.resolve_node(to)?,
+            (Notation::Array, Some(node)) => node,
+            (Notation::Array, None) => {
+                let error = Diagnostic::at(
+                    codes::LOG_LINE,
+                    string.span,
+                    "this message has no addressee",
+                    "sent here",
+                );
+                self.errors.push(error.help(r#"write {"to": "b", "as": ["m", 1]}"#));
+                return None;
+            }
+        };
+        let mark = if self.program.spelling == Spelling::Hash { "#" } else { "" };
+        let comma = if string.text.ends_with("()") { "" } else { ", " };
+        let opening = format!("({mark}{}{comma}", self.program.show_node(location));
+        Some(string.text.replacen('(', &opening, 1))
     }
 
     fn resolve_node(&mut self, name: &LoggedString) -> Option<NodeId> {
@@ -143,7 +196,8 @@ impl<'p> Resolver<'p> {
 
     /// Without a `node`, the fact must name its location.
     fn resolve_fact(&mut self, string: &LoggedString, node: Option<NodeId>) -> Option<LocatedFact> {
-        let located = match parse::parse_fact(self.program, "", &string.text, node) {
+        let text = self.spell_fact(string, node)?;
+        let located = match parse::parse_fact(self.program, "", &text, node) {
             Ok(located) => located,
             Err((_, errors)) => {
                 for mut error in errors {

@@ -4,7 +4,9 @@
 use dedalus::program::{Fact, NodeId, Program, RelationId};
 use explorer::eval::store::{FactId, FactTable};
 use rustc_hash::FxHashMap;
+use semantics::facts::SortedFacts as _;
 use semantics::log::{LoggedFault, LoggedStep};
+use std::collections::BTreeSet;
 use std::ops::Index;
 
 /// The index of a line in the whole log.
@@ -31,6 +33,9 @@ pub(super) struct Line {
     pub received: Option<Vec<FactId>>,
     pub sent: Vec<Message>,
     pub holds: Vec<FactId>,
+    /// The relations that the line lists in full, with their facts.
+    pub state: Vec<(RelationId, Vec<FactId>)>,
+    pub timers: Option<BTreeSet<FactId>>,
     pub ending: Option<LoggedFault>,
     /// Whether the line says nothing except that the node restarts or crashes.
     pub is_only_ending: bool,
@@ -67,7 +72,17 @@ impl Line {
             log.partition_point(|earlier| earlier.last_line() < step.first_line())
         };
 
+        let state =
+            step.state.relations.iter().map(|&relation| {
+                (relation, intern_all(facts, step.state.facts.of_relation(relation)))
+            });
         Line {
+            state: state.collect(),
+            timers: step
+                .state
+                .timers
+                .as_ref()
+                .map(|timers| BTreeSet::from_iter(intern_all(facts, timers))),
             node: step.node,
             required_prefix,
             rank: 0,
@@ -79,6 +94,11 @@ impl Line {
             ending: step.ending,
             is_only_ending,
         }
+    }
+
+    /// Returns whether it has anything under `holds`, `state` or `timers`.
+    pub(super) fn describes_facts(&self) -> bool {
+        !self.holds.is_empty() || !self.state.is_empty() || self.timers.is_some()
     }
 
     fn received_messages(&self) -> impl Iterator<Item = Message> {

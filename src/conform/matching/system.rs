@@ -130,8 +130,8 @@ pub(super) struct LocalResult {
     /// What the async rules derive, sorted. Besides messages, these are timers, their
     /// cancellations, and *offers*: the inputs that `may` and `must` rules let the node take.
     sent: Vec<Message>,
-    /// How many of the facts that the line lists under `holds` are not derived.
-    missing_facts: usize,
+    /// In how many facts the step differs from `holds` and `state` in its line.
+    wrong_facts: usize,
     violates_local_invariant: bool,
 }
 
@@ -147,7 +147,7 @@ struct LocalInput {
     node: NodeId,
     stored: StoredFacts,
     arriving: MapId,
-    /// The step's line, but only if it has facts under `holds`, so that other lines share results.
+    /// The step's line, but only if it describes facts, so that other lines share results.
     line_to_check: Option<LineIndex>,
 }
 
@@ -401,7 +401,7 @@ impl<'a> LogSystem<'a> {
             node: step.node,
             stored: node.stored,
             arriving: self.arriving_facts(node, step),
-            line_to_check: step.line.filter(|&line| !self.lines[line].holds.is_empty()),
+            line_to_check: step.line.filter(|&line| self.lines[line].describes_facts()),
         };
         if let Some(result) = self.cache.get(&input) {
             return result.clone();
@@ -441,14 +441,57 @@ impl<'a> LogSystem<'a> {
         }
 
         let expected = line_to_check.iter().flat_map(|&line| &self.lines[line].holds);
-        Ok(LocalResult {
+        let mut result = LocalResult {
             derived,
             sent: evaluator.sent().iter().copied().collect(),
-            missing_facts: expected.filter(|&&fact| !evaluator.holds(&self.store, fact)).count(),
+            wrong_facts: expected.filter(|&&fact| !evaluator.holds(&self.store, fact)).count(),
             violates_local_invariant: program
                 .never_relations()
                 .any(|never| evaluator.has_facts(never)),
-        })
+        };
+        if let Some(line) = line_to_check {
+            result.wrong_facts += self.compare_state(line, derived.stored)?;
+        }
+        Ok(result)
+    }
+
+    /// Returns in how many facts the step that was just evaluated differs from the `state` in its
+    /// line. `stored` is what it carries.
+    fn compare_state(&mut self, line: LineIndex, stored: StoredFacts) -> Result<usize, EvalError> {
+        let line = &self.lines[line];
+        if line.state.is_empty() && line.timers.is_none() {
+            return Ok(0);
+        }
+        let count = |evaluator: &IncrementalEvaluator<'_>, of_events: bool| -> usize {
+            let listed =
+                line.state.iter().filter(|(id, _)| self.program.is_event(*id) == of_events);
+            listed.map(|(id, facts)| evaluator.count_differences(*id, facts)).sum()
+        };
+
+        let evaluator = &mut self.evaluators[line.node].operational;
+        let in_events = count(evaluator, true);
+        let given =
+            [self.given[line.node].always, stored.volatile, stored.durable, MapId::default()];
+        match evaluator.evaluate(&mut self.store, &given) {
+            Ok(_) => Ok(in_events + count(evaluator, false)),
+            Err(error) if error.bound().is_some() => Err(error),
+            // A state on which a rule fails equals none.
+            Err(_) => Ok(1),
+        }
+    }
+
+    /// Returns the timers that are set after a step, before any restart.
+    fn timers_after(&self, step: &Step, local: &LocalResult, pending: MapId) -> BTreeSet<FactId> {
+        let facts = &self.store.facts;
+        let has_fired =
+            |timer: &FactId| step.deliveries.iter().any(|delivery| delivery.fact == *timer);
+        let waiting = self.store.maps.keys(pending).map(FactId).filter(|timer| !has_fired(timer));
+        let set =
+            local.sent_to(step.node).filter(|&id| self.program.is_timer(facts.get(id).relation));
+        let is_cancelled = |timer: FactId| {
+            local.sent_to(step.node).any(|id| self.program.cancels(facts.get(id), facts.get(timer)))
+        };
+        waiting.chain(set).filter(|&timer| !is_cancelled(timer)).collect()
     }
 
     /// Returns the number of facts and messages in which a step differs from its line. A timer that
@@ -461,7 +504,11 @@ impl<'a> LogSystem<'a> {
     ) -> usize {
         let Some(index) = step.line else { return 0 };
         let line = &self.lines[index];
-        let mut mismatches = local.missing_facts;
+        let mut mismatches = local.wrong_facts;
+        if let Some(logged) = &line.timers {
+            let timers = self.timers_after(step, local, pending_timers);
+            mismatches += logged.symmetric_difference(&timers).count();
+        }
 
         for &(to, fact) in &line.sent {
             let is_sent = local.sent.binary_search(&(to, fact)).is_ok();
@@ -513,7 +560,8 @@ impl<'a> LogSystem<'a> {
         } else {
             step.deliveries.len() > 1 && program.is_serial(step.node)
         };
-        if node.has_crashed || is_too_far_ahead || receives_too_many {
+        let is_surplus = self.guarantees.has_steps && step.line.is_none();
+        if node.has_crashed || is_too_far_ahead || receives_too_many || is_surplus {
             return Ok(None);
         }
 

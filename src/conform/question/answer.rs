@@ -5,6 +5,7 @@
 use dedalus::program::{Fact, LocatedFact, Program, Property};
 use dedalus::schedule::Schedule;
 use semantics::budget::Bound;
+use semantics::log::ExactState;
 use semantics::{StepError, StepRecord};
 use std::collections::BTreeSet;
 use verify::RuntimeFailure;
@@ -126,6 +127,9 @@ pub struct NearMiss {
     pub unsent: BTreeSet<LocatedFact>,
     /// The messages that this step sends and the log lacks, if the log claims to have all.
     pub unlogged: BTreeSet<LocatedFact>,
+    /// What this step leaves behind of the parts that the log lists exactly. `None` if there is no
+    /// such step, or a rule fails on that state.
+    pub state: Option<ExactState>,
 }
 
 /// A rule that fails with a runtime error. This may be why no run explains the log.

@@ -145,13 +145,19 @@ impl<'a> LogProblem<'a> {
         let step = simulation.deliver(&rejected.step);
         let mut unsent = BTreeSet::new();
         let mut unlogged = BTreeSet::new();
+        let mut state = None;
         if let Ok(record) = &step {
+            state = logged.state.after(record, &mut self.evaluator()).ok();
             unsent = logged.unsent(record);
             unlogged = logged.unlogged(record, &self.program, self.guarantees);
         }
 
         let carried = run.carried.clone();
-        Some(NearMiss { before, carried, in_flight, absent, step, unsent, unlogged })
+        Some(NearMiss { before, carried, in_flight, absent, step, unsent, unlogged, state })
+    }
+
+    fn evaluator(&self) -> naive::Naive<'_> {
+        naive::Naive::within(&self.program, self.budget.after_interrupt())
     }
 
     fn simulation<'p>(&self, program: &'p Program) -> Simulation<'p> {
@@ -200,8 +206,11 @@ impl<'a> LogProblem<'a> {
     ) -> Result<StepRecord, StepError> {
         let record = simulation.deliver(&matched.step)?;
         if let Some(index) = matched.log_index {
-            let agrees =
-                self.log[index].is_shown_by(&record, simulation.program(), self.guarantees);
+            let logged = &self.log[index];
+            let state =
+                logged.state.after(&record, &mut self.evaluator()).map_err(StepError::Eval)?;
+            let agrees = state == logged.state
+                && logged.is_shown_by(&record, simulation.program(), self.guarantees);
             assert!(agrees, "internal error: a step is not as the log says: {record:?}");
         }
         Ok(record)

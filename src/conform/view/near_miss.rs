@@ -14,7 +14,7 @@ use std::collections::{BTreeMap, BTreeSet};
 const FEW_FACTS: usize = 2;
 
 /// Returns a row for each difference, and one for the node's state. The first row has the `label`.
-pub(super) fn rows(
+pub fn rows(
     program: &Program,
     label: &str,
     logged: &LoggedStep,
@@ -31,6 +31,7 @@ pub(super) fn rows(
     if let Ok(step) = &attempt.step {
         sentences.extend(comparison.describe_wrong_messages(step));
         sentences.extend(comparison.describe_missing_facts(step));
+        sentences.extend(comparison.describe_wrong_state());
     }
     sentences.push(comparison.describe_state());
 
@@ -160,6 +161,20 @@ impl Comparison<'_> {
             sentences.push(hint.into());
         }
         sentences
+    }
+
+    fn describe_wrong_state(&self) -> Option<Text> {
+        let logged = &self.logged.state;
+        let Some(state) = &self.attempt.state else {
+            return Some("a rule fails on the state after this step".into());
+        };
+        if state == logged {
+            return None;
+        }
+        let sentence = Text::from(format!("{} is left with ", self.node))
+            .and(self.list_facts(&state.without(logged)))
+            .and(" where the log has ");
+        Some(sentence.and(self.list_facts(&logged.without(state))))
     }
 
     fn describe_state(&self) -> Text {

@@ -1,6 +1,7 @@
 //! The names that `table` and `message` give to columns (semantics §1, *Shorthands*). They do not
 //! change what a program means.
 
+use super::resolve::ResolveOptions;
 use super::{Program, RelationId, RuleId, RuleKind};
 use crate::diagnostic::{Diagnostic, codes};
 use crate::source::Span;
@@ -84,14 +85,19 @@ impl Program {
 
 /// Fills in [`Program::columns`] and [`Program::table_writes`], and checks the `message`
 /// declarations.
-pub(super) fn read(program: &mut Program, trees: &[Ast], diagnostics: &mut Vec<Diagnostic>) {
+pub(super) fn read(
+    program: &mut Program,
+    trees: &[Ast],
+    options: &ResolveOptions,
+    diagnostics: &mut Vec<Diagnostic>,
+) {
     read_tables(program, trees);
 
     for item in trees.iter().flat_map(|tree| &tree.items) {
         let ItemKind::Declaration(Declaration::Message(name, columns)) = &item.kind else {
             continue;
         };
-        match check_message(program, name, columns, item.span) {
+        match check_message(program, name, columns, item.span, options) {
             Ok(id) => {
                 let names = column_names(columns);
                 program.columns.insert(id, Columns { names, keys: None });
@@ -130,12 +136,14 @@ fn check_message(
     name: &Name,
     columns: &[Name],
     span: Span,
+    options: &ResolveOptions,
 ) -> Result<RelationId, Box<Diagnostic>> {
     let error = |problem: String, fix: &str| {
         Box::new(Diagnostic::at(codes::WRONG_COLUMNS, span, problem, "declared here").help(fix))
     };
 
-    let Some(id) = program.relation_named(&name.text).filter(|&id| is_sent(program, id)) else {
+    let can_be_sent = |&id: &RelationId| options.is_driven || is_sent(program, id);
+    let Some(id) = program.relation_named(&name.text).filter(can_be_sent) else {
         let problem = format!("no rule sends `{name}`");
         return Err(error(problem, "check its spelling, or add a rule with `@async`"));
     };

@@ -260,7 +260,7 @@ impl Program {
     }
 
     /// Returns whether a relation has `may` or `must` rules, and no others.
-    fn is_derived_only_from_offers(&self, relation: RelationId) -> bool {
+    pub fn is_derived_only_from_offers(&self, relation: RelationId) -> bool {
         let is_offered = self.environment.inputs.iter().any(|rule| rule.relation == relation);
         let copies_offer =
             |rule: &Rule| rule.positive.iter().any(|atom| self.input_rule(atom.relation).is_some());

@@ -104,6 +104,9 @@ pub struct ResolveOptions {
     /// Whether the caller replaces the input events, as `conform` does with those of a log. An
     /// inferred network must then suit any events.
     pub replaces_events: bool,
+    /// Whether real code takes the place of the protocol, as in `drive`. State, timers and messages
+    /// then need no rules, and the guards of inputs can read history.
+    pub is_driven: bool,
     /// Replaces the declared order of deliveries (`--network`).
     pub order: Option<DeliveryOrder>,
     /// Whether all nodes receive at most one message in each step. Replaces the declaration
@@ -160,7 +163,7 @@ pub fn resolve(
     program.environment.events.extend(program.premises.seen.iter().map(|&(helper, _)| helper));
 
     if !any_error(&diagnostics) {
-        super::columns::read(&mut program, trees, &mut diagnostics);
+        super::columns::read(&mut program, trees, options, &mut diagnostics);
     }
     if !any_error(&diagnostics) {
         deliveries::read_sorted_sends(&mut program, trees, &mut diagnostics);
@@ -269,12 +272,15 @@ fn build_program(
     let constants = collect_constants(trees, given_nodes, options);
     let mut types = UserTypes::collect(trees, &constants, diagnostics);
     let mut drafts = Drafts::collect(trees, &constants, &mut types, diagnostics);
+    if options.is_driven {
+        drafts.declare_messages_and_timers();
+    }
     let suggestions = &mut Suggestions::default();
     declarations::record_inputs(&mut drafts, options, suggestions, diagnostics);
 
     // Rules.
     let mut environment =
-        environment::read(&drafts, expanded.environment_helpers, suggestions, diagnostics);
+        environment::read(&drafts, expanded.environment_helpers, options, suggestions, diagnostics);
     let (mut rules, relations) =
         resolve_rules(&mut drafts, &mut environment, &constants, &types, options, diagnostics);
     let integers = IntegerColumns::infer(&relations, &rules);
@@ -415,7 +421,11 @@ fn resolve_rules<'a>(
     types.define(&context, diagnostics);
     let mut rules = RulesByRole::resolve(drafts, &locations, &roles, &context, diagnostics);
 
-    let is_normalized = persistence::normalize(drafts, &mut rules.operational);
+    let is_normalized = if options.is_driven {
+        vec![false; drafts.relations.len()]
+    } else {
+        persistence::normalize(drafts, &mut rules.operational)
+    };
     let relations = rules::checked_relations(drafts, &roles, &is_normalized, environment.restarted);
     (rules, relations)
 }

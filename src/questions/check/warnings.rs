@@ -74,6 +74,7 @@ fn cause_of_limit(case: &CheckCase<'_>, bound: Bound) -> Option<Diagnostic> {
         | Bound::Law
         | Bound::Cases
         | Bound::Inputs
+        | Bound::Rounds
         | Bound::Solver
         | Bound::Proof
         | Bound::Process => Vec::new(),

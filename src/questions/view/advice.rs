@@ -26,6 +26,7 @@ pub fn meaning(bound: Bound) -> &'static str {
         Bound::Models => {
             "there are more outcomes than `--max-models` allows, and each has to be examined"
         }
+        Bound::Rounds => "the real system does not settle within `--max-rounds`",
         Bound::Inputs => "a `may` rule allows any number of inputs",
         Bound::Cases => "the unknown constants have more cases than `--max-cases` allows",
         Bound::Solver => "the solver could not decide a condition on unknown inputs",
@@ -182,6 +183,7 @@ fn remedy(program: &Program, bound: Bound, search: &SearchStatistics) -> String 
         }
         Bound::Timely => "send when a timer fires or a message arrives, instead of in every step",
         Bound::Models => "raise `--max-models`",
+        Bound::Rounds => "raise `--max-rounds`",
         Bound::Inputs => "give each `may` rule a limit, as in `may 2`",
         Bound::Cases => {
             "bound the unknowns that decide how often something repeats, as in \

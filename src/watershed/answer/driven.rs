@@ -5,84 +5,90 @@ use crate::{Answer, Checker, Error, Verdict};
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::program::Program;
 use dedalus::schedule::parse::parse_fact;
-use questions::drive::Adapter;
-use questions::drive::json::{DriveObject, RealRunObject, witness_file};
-use questions::drive::question::{DriveQuestion, RunSource, drive, load};
-use questions::drive::view::{DriveCase, document};
-use questions::keywords::DriveVerdict;
+use drive::json::{DriveObject, RealRunObject, witness_file};
+use drive::question::{DEFAULT_MAX_ROUNDS, DriveQuestion, RunSource, drive, load};
+use drive::view::{DriveCase, document};
+use drive::{Adapter, DriveVerdict};
 use questions::machine;
 use questions::replay::read_schedule;
-use std::collections::BTreeMap;
 use std::fmt;
 use std::time::Instant;
 use verify::statistics::SearchStatistics;
-use witness::file::{ClaimedWitness, DrivenSettings, WitnessClaims};
+use witness::file::{self, ClaimedWitness, WitnessClaims};
 
-/// The runs through which [`Checker::drive`] takes a real system, and what it compares in them
-/// apart from the model's properties.
+/// The runs through which [`Checker::drive`] takes a real system.
 #[derive(Debug, Clone)]
 #[must_use]
 pub struct Runs {
     kind: RunsKind,
-    settings: DrivenSettings,
+    seed: Option<u64>,
+    follows: bool,
+    max_rounds: usize,
 }
 
 #[derive(Debug, Clone)]
 enum RunsKind {
     Random(usize),
     Schedule(String),
+    Saved(String),
     Counterexample(Box<Answer>),
 }
 
 impl Runs {
-    /// Draws this many runs, with the faults that the checker allows (`--runs`).
-    pub fn random(count: usize) -> Self {
-        Runs { kind: RunsKind::Random(count), settings: DrivenSettings::default() }
+    fn new(kind: RunsKind) -> Self {
+        Runs { kind, seed: None, follows: false, max_rounds: DEFAULT_MAX_ROUNDS }
     }
 
-    /// Takes one run, such as the schedule of an earlier failure (`--schedule`).
+    /// Draws this many runs, with the faults that the checker allows (`--runs`).
+    pub fn random(count: usize) -> Self {
+        Runs::new(RunsKind::Random(count))
+    }
+
+    /// Takes one run of the model, in the notation of `--schedule`.
     pub fn schedule(text: impl Into<String>) -> Self {
-        Runs { kind: RunsKind::Schedule(text.into()), settings: DrivenSettings::default() }
+        Runs::new(RunsKind::Schedule(text.into()))
+    }
+
+    /// Takes the runs in the [`DriveAnswer::witness`] of an earlier failure with the same checker.
+    pub fn saved(witness: impl Into<String>) -> Self {
+        Runs::new(RunsKind::Saved(witness.into()))
     }
 
     /// Takes the counterexamples in an answer of the same checker's [`Checker::check`].
     pub fn counterexample(answer: &Answer) -> Self {
-        Runs {
-            kind: RunsKind::Counterexample(Box::new(answer.clone())),
-            settings: DrivenSettings::default(),
-        }
+        Runs::new(RunsKind::Counterexample(Box::new(answer.clone())))
     }
 
     /// Selects other random runs, or for a given run, sets the adapter's seed (`--seed`).
-    pub fn seed(mut self, seed: u64) -> Self {
-        self.settings.seed = seed;
-        self
+    pub fn seed(self, seed: u64) -> Self {
+        Runs { seed: Some(seed), ..self }
     }
 
-    /// Requires a relation to be as in the model after each step (`--same`).
-    pub fn same(mut self, relation: impl Into<String>) -> Self {
-        self.settings.same.push(relation.into());
-        self
+    /// Requires the model's protocol rules to take the same steps (`--follow`).
+    pub fn follow(self) -> Self {
+        Runs { follows: true, ..self }
     }
 
-    /// Requires a relation to be as in the model at the end of each run (`--same-at-end`).
-    pub fn same_at_end(mut self, relation: impl Into<String>) -> Self {
-        self.settings.same_at_end.push(relation.into());
-        self
+    /// Sets for how many rounds, at least 1, a run waits for the system to settle (`--max-rounds`).
+    pub fn max_rounds(self, rounds: usize) -> Self {
+        Runs { max_rounds: rounds.max(1), ..self }
     }
 
     fn question(&self, program: &Program) -> Result<DriveQuestion, Error> {
-        let settings = self.settings.clone();
-        let source = match &self.kind {
+        let Runs { ref kind, seed, follows, max_rounds } = *self;
+        let source = match kind {
             RunsKind::Random(count) => RunSource::Random(*count),
             RunsKind::Schedule(text) => {
-                RunSource::from(read_schedule(program, "<schedule>", text)?)
+                RunSource::Schedule(read_schedule(program, "<schedule>", text)?)
+            }
+            RunsKind::Saved(text) => {
+                RunSource::Witness(Box::new(file::read(program, "<witness>", text)?))
             }
             RunsKind::Counterexample(answer) => {
-                RunSource::Given(Box::new(claims_of(answer, program)?))
+                RunSource::Witness(Box::new(claims_of(answer, program)?))
             }
         };
-        Ok(DriveQuestion { source, settings })
+        Ok(DriveQuestion { source, seed, follows, max_rounds })
     }
 }
 
@@ -115,19 +121,18 @@ fn claims_of(answer: &Answer, program: &Program) -> Result<WitnessClaims, Error>
 pub struct DriveAnswer {
     /// `Agrees` if no run has shown anything wrong, which is no proof.
     pub verdict: DriveVerdict,
-    /// Whether the model violates the same property in the failing run, so that its design is
-    /// wrong.
-    pub model_violates: bool,
-    /// The run that fails, the two that end differently, or else the given runs.
+    /// The property that the real system violates, such as `never lost`.
+    pub property: Option<String>,
+    /// The run that fails, the two that end differently, or else the last given ones.
     pub runs: Vec<RealRunObject>,
-    /// For a random run that fails, the text of a witness file for `watershed replay`.
+    /// For a random run that fails, the text of a witness file for [`Runs::saved`].
     pub witness: Option<String>,
-    /// The goals that could not be evaluated, each with the reason.
-    pub skipped: BTreeMap<String, String>,
-    /// The goals that a state within a handler could violate, although no reply shows it.
-    pub unseen: Vec<String>,
-    /// The rules that have fired in no run, as `file:line`.
-    pub uncovered: Vec<String>,
+    /// The failing run, or else the last one, as a log for `watershed conform`.
+    pub log: Option<String>,
+    /// The `reachable` properties that no run has met.
+    pub not_seen: Vec<String>,
+    /// The inputs of the `may` and `must` rules that no run has applied.
+    pub not_taken: Vec<String>,
     /// All warnings that the program does not suppress.
     pub warnings: Vec<Warning>,
     text: String,
@@ -151,12 +156,12 @@ impl fmt::Display for DriveAnswer {
 }
 
 impl Checker {
-    /// Executes runs of the model on real code, and evaluates its properties on the real state,
+    /// Schedules the messages of real code, and evaluates the model's goals on the real state,
     /// like `watershed drive`. The module [`drive`](crate::drive) has an example.
     ///
     /// # Errors
     /// Returns an error if the program or a setting is invalid, if a reply does not fit the model
-    /// (E1906), if real code cannot take a run (E1907), or if there is nothing to check (E1908).
+    /// (E1906), if real code cannot take a run (E1907), or if a goal cannot be judged (E1908).
     pub fn drive(&self, adapter: &mut impl Adapter, runs: &Runs) -> Result<DriveAnswer, Error> {
         let start = Instant::now();
         let subject = load(&self.settings)?;
@@ -177,16 +182,16 @@ impl Checker {
             DriveCase { files: &[], shell_words: &[], adapter: "", witness: None, result: &result };
         let statistics = machine::statistics(&SearchStatistics::default(), start, unknown_peak);
         let text = render_without_commands(document(&case, &statistics));
-        let DriveObject { verdict, shown, skipped, unseen, uncovered, .. } =
+        let DriveObject { verdict, shown, property, not_seen, not_taken, .. } =
             DriveObject::new(&case, Vec::new(), statistics);
         Ok(DriveAnswer {
             verdict,
-            model_violates: result.model_fails,
+            property,
             runs: shown,
             witness: witness_file(&self.settings, &result).map(|file| file.to_json()),
-            skipped,
-            unseen,
-            uncovered,
+            log: result.log(),
+            not_seen,
+            not_taken,
             warnings: render_warnings(&result.model.sources, &warnings),
             text,
         })

@@ -1,7 +1,7 @@
 //! What a witness file claims, and how `replay` checks it. Nothing in a file is trusted: each
 //! schedule is executed again by the reference evaluator.
 
-use super::DrivenSettings;
+use super::driven::DrivenRuns;
 use dedalus::program::{LocatedFact, Program, Property};
 use dedalus::schedule::Schedule;
 use semantics::budget::Budget;
@@ -17,8 +17,8 @@ pub struct WitnessClaims {
     /// The properties that are violated according to the file, and the `reachable` properties that
     /// hold, each with a schedule.
     pub violations: Vec<(Property, Schedule)>,
-    /// A run that `drive` has saved, of which the file only claims that it is possible.
-    pub driven: Option<(Schedule, DrivenSettings)>,
+    /// The runs of a real system that `drive` has saved. They say nothing about the program.
+    pub driven: Option<DrivenRuns>,
 }
 
 /// A fact that is claimed to become permanently true in some runs but not in others.

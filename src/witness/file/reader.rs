@@ -3,7 +3,8 @@
 //! First, serde reads the structure into the `Raw…` types, which mirror those in [`super`] but
 //! leave names and facts unparsed. Then [`Reader`] resolves them against the program.
 
-use super::{ClaimedWitness, DrivenSettings, WitnessClaims};
+use super::driven::DrivenRuns;
+use super::{ClaimedWitness, WitnessClaims};
 use dedalus::diagnostic::{Code, Diagnostic, SpanLabel, codes};
 use dedalus::program::{DeliveryOrder, LocatedFact, NodeId, Program, Property, PropertyKind};
 use dedalus::schedule::{Delivered, Schedule, ScheduledStep, parse};
@@ -26,17 +27,8 @@ struct RawFile<'a> {
     witness: Option<RawWitness<'a>>,
     #[serde(borrow, default)]
     invariants: Vec<RawInvariant<'a>>,
-    #[serde(borrow, default)]
-    driven: Option<RawDriven<'a>>,
-}
-
-#[derive(Deserialize)]
-struct RawDriven<'a> {
-    settings: DrivenSettings,
-    #[serde(borrow)]
-    stem: Vec<RawStep<'a>>,
-    #[serde(borrow, rename = "loop")]
-    cycle: Vec<RawStep<'a>>,
+    #[serde(default)]
+    driven: Option<DrivenRuns>,
 }
 
 #[derive(Deserialize)]
@@ -171,9 +163,7 @@ impl<'a> Reader<'a> {
         let with_runs = raw.invariants.iter().filter(|invariant| invariant.has_run());
         let violations: Vec<_> =
             with_runs.filter_map(|invariant| self.violation(invariant)).collect();
-        let driven = raw.driven.map(|run| {
-            (Schedule { stem: self.steps(&run.stem), cycle: self.steps(&run.cycle) }, run.settings)
-        });
+        let driven = raw.driven.filter(|driven| !driven.runs.is_empty());
 
         let diagnostics = parse::merge_unknown_node_errors(self.diagnostics);
         if !diagnostics.is_empty() {

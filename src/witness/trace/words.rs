@@ -11,7 +11,7 @@ use super::refusal::Refusal;
 use super::steps::{Received, Run, Step};
 use crate::provenance::FactPattern;
 use dedalus::program::{Fact, Program, RelationId, Term, Value, VariableId};
-use dedalus::source::Span;
+use dedalus::source::{SourceMap, Span};
 use dedalus::syntax::lexer::lex;
 use itertools::Itertools;
 use semantics::eval::naive::{Binding, of_relation};
@@ -172,24 +172,8 @@ impl Clauses<'_> {
         format!("{what} from {}", self.program.show_value(run.steps[received.sending_step].node))
     }
 
-    /// Returns a part of the program on one line, without its comments.
     pub(super) fn quote(&self, span: Span) -> RuleQuote {
-        let source = self.sources.text(span);
-        let mut text = String::new();
-        let mut end = 0;
-        for token in lex(span.file, source).tokens {
-            if end < token.start {
-                text.push(' ');
-            }
-            text.push_str(&source[token.start as usize..token.end as usize]);
-            end = token.end;
-        }
-        let place = if span.file.0 == 0 {
-            format!("line {}", self.sources.line_column(span).0)
-        } else {
-            self.sources.file_and_line(span)
-        };
-        RuleQuote { span, line: place, text }
+        RuleQuote::new(self.sources, span)
     }
 
     /// Returns `line 7`, or `file.ded:7` outside the first file.
@@ -383,5 +367,27 @@ impl Clauses<'_> {
             self.show_facts(refusal.blockers.iter().take(2))
         };
         if actual.is_empty() { needs } else { format!("{needs}, but has {actual}") }
+    }
+}
+
+impl RuleQuote {
+    /// Quotes the rule at this position on one line, without its comments.
+    pub fn new(sources: &SourceMap, span: Span) -> Self {
+        let source = sources.text(span);
+        let mut text = String::new();
+        let mut end = 0;
+        for token in lex(span.file, source).tokens {
+            if end < token.start {
+                text.push(' ');
+            }
+            text.push_str(&source[token.start as usize..token.end as usize]);
+            end = token.end;
+        }
+        let place = if span.file.0 == 0 {
+            format!("line {}", sources.line_column(span).0)
+        } else {
+            sources.file_and_line(span)
+        };
+        RuleQuote { span, line: place, text }
     }
 }

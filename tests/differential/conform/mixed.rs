@@ -370,6 +370,7 @@ fn check(text: &str, faults: resolve::FaultOptions, seed: u64) -> Vec<&'static s
         has_inputs,
         has_timers: seed % 3 == 1,
         has_sends: seed % 4 == 1,
+        has_steps: false,
     };
     let mut lines = log_of(&program, &records, options, &mut random);
     let has_events =

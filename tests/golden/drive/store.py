@@ -7,7 +7,7 @@ import sys
 import time
 
 BUG = sys.argv[1] if sys.argv[1:] else None
-stored, done = {}, {}
+stored, done, timers = {}, {}, {}
 
 
 def message(to, kind, item):
@@ -73,7 +73,22 @@ def state(node):
             rows["done"] = [["what"] for _ in done[node]]
         case "partial":
             del rows["done"]
+        case "uneven" if node == "primary":
+            del rows["done"]
+        case "float":
+            rows["done"] = [[0.5]]
     return rows
+
+
+def pending_timers(node, request, sent):
+    """Each copy that is sent starts a timer for its item."""
+    if request["do"] in ("start", "restart"):
+        timers[node] = set()
+    if request["do"] == "timer":
+        timers[node].remove(request["fact"][1])
+    if node == "primary" and BUG != "no-retry":
+        timers[node] |= {copy["body"] for copy in sent}
+    return [["retry", item] for item in timers[node]]
 
 
 for line in sys.stdin:
@@ -81,5 +96,9 @@ for line in sys.stdin:
     if request["do"] == "reset":
         reply = {"protocol": 2 if BUG == "version" else 1}
     else:
-        reply = {"sent": handle(request["node"], request), "state": state(request["node"])}
+        node = request["node"]
+        sent = handle(node, request)
+        reply = {"sent": sent, "state": state(node), "timers": pending_timers(node, request, sent)}
+        if BUG == "no-timers":
+            del reply["timers"]
     print(json.dumps(reply), flush=True)

@@ -22,7 +22,11 @@ const SPECIFICATION: &str = "pre(X) :- first(X); post(X) :- got(X), got(1);";
 const LOG: &str = r#"{"node": "b", "received": "m(#b, 2)", "holds": ["got(2)"]}"#;
 
 /// The adapter for `drive`. It sends nothing, so that there is a failure to shrink and to save.
-const ADAPTER: &str = r#"while read line; do echo '{"state": {"got": []}}'; done"#;
+const ADAPTER: &str = r#"while read line; do echo '{"state": {"got": []}, "timers": []}'; done"#;
+
+/// The options that `drive` refuses beside `--schedule`.
+const ONLY_FOR_RANDOM_RUNS: [&str; 7] =
+    ["--runs", "--witness", "--omissions", "--duplications", "--crashes", "--restarts", "--faulty"];
 
 pub(super) fn ingredients(case: &Case) -> impl Iterator<Item = &'static Ingredient> {
     case.iter().map(|&index| &INGREDIENTS[index])
@@ -96,7 +100,7 @@ impl Command {
             .collect()
     }
 
-    /// Runs the command, and then `replay` if the command wrote a witness.
+    /// Runs the command, and replays the witness if it wrote one.
     pub(super) fn run(&self, case: &Case, replay: &Command) -> Result<Execution, String> {
         let directory = directory();
         let directory = directory.path();
@@ -115,7 +119,22 @@ impl Command {
         };
         let mut execution = self.execute(directory, case, operands)?;
         execution.wrote_witness = directory.join("witness.json").exists();
-        if execution.wrote_witness {
+        if execution.wrote_witness && self.name() == "drive" {
+            let rest = case.iter().filter(|&&index| {
+                !INGREDIENTS[index].flag().is_some_and(|flag| ONLY_FOR_RANDOM_RUNS.contains(&flag))
+            });
+            let again = Command::new("drive --schedule=witness.json").execute(
+                directory,
+                &rest.copied().collect(),
+                operands,
+            )?;
+            if again.output.code != execution.output.code {
+                return Err(format!(
+                    "the saved run does not repeat: {}{:?}",
+                    execution.description, again.output
+                ));
+            }
+        } else if execution.wrote_witness {
             let replayed =
                 replay.execute(directory, case, &["p.ded", "--schedule=witness.json"])?;
             let is_limited =

@@ -6,8 +6,8 @@
 //! SIGKILL, so there is no path on which we have to remember it.
 
 use super::pipes::{MAX_LINE, Pipes};
-use questions::drive::AdapterError;
-use questions::drive::question::excerpt;
+use drive::AdapterError;
+use drive::excerpt;
 #[cfg(unix)]
 use rustix::process::{Pid, Signal, kill_process_group};
 use semantics::budget::Budget;

@@ -2,8 +2,7 @@
 //! comments of the types with `JsonSchema` are the descriptions in `docs/schema.json`.
 
 use super::process::AdapterProcess;
-use questions::drive::question::excerpt;
-use questions::drive::{Adapter, AdapterError, Event, Message, Reply, Setup};
+use drive::{Adapter, AdapterError, Event, Message, Reply, Setup, excerpt};
 use schemars::JsonSchema;
 use semantics::budget::Budget;
 use serde::{Deserialize, Serialize};
@@ -54,10 +53,13 @@ pub(crate) struct ReplyLine {
     #[schemars(with = "Vec<Message<Value>>")]
     sent: Vec<Message<Body>>,
     /// The whole state of the node afterward, as rows of the model's relations without their
-    /// location. A relation that only other replies have is empty here. Each reply to a step needs
+    /// location. All replies must list the same relations. Each reply to a step needs
     /// this field or `error`.
     #[schemars(with = "Option<BTreeMap<String, Vec<Vec<Value>>>>")]
     state: Option<BTreeMap<String, Vec<Value>>>,
+    /// All pending timers of the node, such as `["retry", 1]`. Each reply to a step needs this
+    /// field if the model declares a timer.
+    timers: Option<Vec<Vec<Value>>>,
     /// Why the system under test has failed.
     error: Option<String>,
     /// The version of the protocol that the adapter speaks, which `drive` then checks.
@@ -153,18 +155,18 @@ impl Adapter for ProcessAdapter<'_> {
         Ok(())
     }
 
-    fn show_body(body: &Body) -> Option<String> {
-        Some(body.to_string())
+    fn show_body(body: &Body) -> String {
+        body.to_string()
     }
 
     fn step(&mut self, node: &str, event: Event<Body>) -> Result<Reply<Body>, AdapterError> {
-        let ReplyLine { sent, state, .. } = self.ask(&Request::Step { event, node })?;
+        let ReplyLine { sent, state, timers, .. } = self.ask(&Request::Step { event, node })?;
         let Some(state) = state else {
             let message =
                 format!("the adapter's reply to a step of {node} has no `state`, not even `{{}}`");
             return Err(AdapterError::Invalid(message));
         };
-        Ok(Reply { sent, state })
+        Ok(Reply { sent, state, timers })
     }
 
     fn shut_down(&mut self) -> Result<Vec<String>, AdapterError> {

@@ -56,16 +56,19 @@ codes! {
         "Real code handles one message, timer or input at a time, \
          and finishes before it takes the next. So `drive`\n\
          refuses a counterexample that needs a batch or an interrupted handler, \
-         a limit on `drift`, and a node that\n\
-         never stops sending or changing although nothing arrives.\n\n\
+         and a limit on `drift`. With\n\
+         `--follow`, it refuses a model that goes on sending or changing \
+         although nothing arrives.\n\n\
          wrong: request(#server, X)@async :- pending(X);\n\
          right: request(#server, X)@async :- pending(X), retry();";
 
-    NOTHING_COMPARED = "E1908", "a test of a real system that cannot fail",
-        "`drive` evaluates a property only if the adapter reports the relations that it reads. \
-         Without any such\n\
-         property, `--same` or `--same-at-end`, it would agree with any state. \
-         Report a relation even while it is empty.\n\n\
+    CANNOT_JUDGE = "E1908", "a goal that the replies of an adapter do not decide",
+        "`drive` skips no goal, so each reply must list all relations that goals and guards read, \
+         even empty ones.\n\
+         A reply has the state after its step, whereas `check` pairs an event with the state \
+         before it. So a property\n\
+         cannot join an event with state that the model's rules write: \
+         make the value a column of the event.\n\n\
          wrong: {\"state\": {}}\n\
          right: {\"state\": {\"leader\": []}}";
 

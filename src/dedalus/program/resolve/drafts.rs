@@ -319,6 +319,30 @@ impl<'a> Drafts<'a> {
         self.ids.get(&(name, Namespace::User)).copied()
     }
 
+    /// Makes event relations of the declared messages and timers that no rule derives. A timer that
+    /// nothing else mentions has no columns.
+    pub(super) fn declare_messages_and_timers(&mut self) {
+        let mut messages = Vec::new();
+        let mut timers = Vec::new();
+        for &declaration in &self.declarations {
+            match declaration {
+                Declaration::Message(name, columns) => messages.push((name, columns.len())),
+                Declaration::Timer(chains) => {
+                    timers.extend(chains.iter().flatten().map(|name| (name, 0)))
+                }
+                _ => {}
+            }
+        }
+
+        for (name, arity) in messages.into_iter().chain(timers) {
+            let id = self.intern(name, Namespace::User, arity);
+            let entry = self.entry_mut(id);
+            if entry.first_head.is_none() {
+                entry.declared_event.get_or_insert(name.span);
+            }
+        }
+    }
+
     fn declare_input(
         &mut self,
         name: &'a ast::Name,

@@ -4,6 +4,7 @@
 //! By now, each such rule derives a generated *helper* relation. The helper of a `may` or `must`
 //! rule holds the inputs that are on offer, and that of a `delete` rule holds the timers to cancel.
 
+use super::ResolveOptions;
 use super::declarations::find_relation;
 use super::drafts::Drafts;
 use super::suggest::Suggestions;
@@ -23,6 +24,7 @@ const MAX_INPUTS: i64 = u16::MAX as i64;
 pub(super) fn read(
     drafts: &Drafts<'_>,
     helpers: &[EnvironmentHelper],
+    options: &ResolveOptions,
     suggestions: &mut Suggestions,
     diagnostics: &mut Vec<Diagnostic>,
 ) -> Environment {
@@ -45,7 +47,7 @@ pub(super) fn read(
                     if environment.timers.contains(&timer) {
                         continue;
                     }
-                    diagnostics.extend(check_timer(drafts, timer, name));
+                    diagnostics.extend(check_timer(drafts, timer, name, options));
                     environment.timers.push(timer);
                     environment.words.push((EnvironmentKeyword::Timer, name.span));
                 }
@@ -110,15 +112,21 @@ pub(super) fn find_built_in(drafts: &Drafts<'_>, word: EnvironmentKeyword) -> Op
 }
 
 /// Returns an error if a relation cannot be a timer.
-fn check_timer(drafts: &Drafts<'_>, timer: RelationId, name: &ast::Name) -> Option<Diagnostic> {
+fn check_timer(
+    drafts: &Drafts<'_>,
+    timer: RelationId,
+    name: &ast::Name,
+    options: &ResolveOptions,
+) -> Option<Diagnostic> {
     let error =
         |message| Diagnostic::at(codes::WRONG_TIMER, name.span, message, "expected a timer");
     if drafts.entry(timer).lattice.is_some() {
         let message = format!("the timer `{name}` cannot have a lattice column");
         return Some(error(message).help("use a plain relation as the timer"));
     }
-    if !drafts.rules.iter().any(|rule| rule.head.relation == timer && rule.kind == RuleKind::Async)
-    {
+    let is_set =
+        drafts.rules.iter().any(|rule| rule.head.relation == timer && rule.kind == RuleKind::Async);
+    if !is_set && !options.is_driven {
         let message = format!("no rule sets the timer `{name}`");
         let help = format!("set it with a rule such as `{name}(…)@async :- …;`");
         return Some(error(message).help(help));

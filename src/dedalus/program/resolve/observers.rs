@@ -112,7 +112,11 @@ pub(super) fn assign_roles<'a>(
             new_observers.push(head);
             continue;
         }
-        let Some(access) = nonlocal_access(draft, location, environment, crash) else { continue };
+        let knows_history = options.is_driven && is_guard(draft, environment);
+        let Some(access) = nonlocal_access(draft, location, environment, crash, knows_history)
+        else {
+            continue;
+        };
 
         let dependent = needed_by[head];
         let only_observes = draft.kind == RuleKind::Deductive && dependent.is_none();
@@ -144,7 +148,7 @@ pub(super) fn assign_roles<'a>(
     graph.spread_observers(drafts, network_wide, &mut roles);
 
     reject_mixed_relations(drafts, &roles, &graph, diagnostics);
-    reject_sealed_observers(drafts, &roles, diagnostics);
+    reject_sealed_observers(drafts, &roles, environment, diagnostics);
     roles
 }
 
@@ -267,14 +271,22 @@ enum NonlocalAccess<'a> {
     Global(Span, RelationId),
 }
 
+/// Returns whether this is a `may` or `must` rule, or was generated for a part of one.
+fn is_guard(draft: &RuleDraft<'_>, environment: &Environment) -> bool {
+    environment.inputs.iter().any(|input| draft.span.starts_within(input.span))
+}
+
+/// With `knows_history`, the node is given the history as if those facts were its own.
 fn nonlocal_access<'a>(
     draft: &RuleDraft<'a>,
     location: &BodyLocation<'a>,
     environment: &Environment,
     crash: Option<RelationId>,
+    knows_history: bool,
 ) -> Option<NonlocalAccess<'a>> {
     for atom in draft.atoms() {
-        if environment.history.contains(&atom.relation)
+        let is_known = knows_history && !atom.location.is_written();
+        if (environment.history.contains(&atom.relation) && !is_known)
             || environment.crashed == Some(atom.relation)
         {
             return Some(NonlocalAccess::Global(atom.span, atom.relation));
@@ -437,15 +449,20 @@ fn reject_mixed_relations(
 }
 
 /// Reports each seal that reads an observer relation. A node checks a seal by remembering its
-/// facts, which makes these the only rules of a node that can still read such a relation.
+/// facts, which makes these the only rules of a node that can still read such a relation, apart
+/// from guards.
 fn reject_sealed_observers(
     drafts: &mut Drafts<'_>,
     roles: &Roles,
+    environment: &Environment,
     diagnostics: &mut Vec<Diagnostic>,
 ) {
     for index in 0..drafts.rules.len() {
         let draft = &drafts.rules[index];
-        if roles.rules[index] != RuleRole::Operational || !draft.is_valid {
+        if roles.rules[index] != RuleRole::Operational
+            || !draft.is_valid
+            || is_guard(draft, environment)
+        {
             continue;
         }
         let Some(atom) = draft.atoms().find(|atom| roles.is_observer[atom.relation]) else {

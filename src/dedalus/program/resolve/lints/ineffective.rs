@@ -26,6 +26,11 @@ pub(super) fn check(program: &Program, drafts: &Drafts<'_>, diagnostics: &mut Ve
         };
         for name in names {
             let Some(relation) = drafts.named(&name.text) else { continue };
+            let is_order = matches!(declaration, Declaration::Fifo(..) | Declaration::Causal(_));
+            // A declared message without a rule is either an error, or sent by real code.
+            if is_order && !program.is_timer(relation) && is_declared_message(drafts, &name.text) {
+                continue;
+            }
             if let Some(Reason { because, help }) = find_reason(program, relation) {
                 let message = format!("`{keyword} {name}` has no effect, because {because}");
                 let warning = Diagnostic::at(codes::NO_EFFECT, name.span, message, "ignored");
@@ -33,6 +38,13 @@ pub(super) fn check(program: &Program, drafts: &Drafts<'_>, diagnostics: &mut Ve
             }
         }
     }
+}
+
+fn is_declared_message(drafts: &Drafts<'_>, relation: &str) -> bool {
+    drafts
+        .declarations
+        .iter()
+        .any(|it| matches!(it, Declaration::Message(name, _) if name.text == relation))
 }
 
 fn ineffective_choice(program: &Program, _: RelationId) -> Option<Reason> {

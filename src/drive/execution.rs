@@ -1,0 +1,424 @@
+//! Takes a real system through one run, step by step.
+//!
+//! A step is one request, with two exceptions that keep the meaning of `check`. The facts that the
+//! model gives to a step with `@k` take one request each, and those with `@1` share the step of
+//! `start`. An *idle* step takes none: it ends the node's events, and lets history see its state.
+
+mod rounds;
+
+use crate::adapter::{AdapterError, Event};
+use crate::contract::Contract;
+use crate::failure::{Abort, Failure, FailureKind, Stop};
+use crate::host::{self, Host, Report, SentMessage};
+use crate::monitor::{Monitor, Outcome};
+use crate::network::Network;
+use crate::run::{RealStep, Run, RunEnd};
+use crate::values::{RealFact, excerpt, node_name, node_named};
+use crate::{log, trace};
+use dedalus::diagnostic::{Diagnostic, codes};
+use dedalus::program::{NodeId, Program};
+use itertools::Itertools as _;
+use rounds::Observation;
+use semantics::budget::Budget;
+use serde_json::Value as Json;
+use std::collections::BTreeMap;
+use std::rc::Rc;
+use witness::file::driven::{DrivenFaults, DrivenStep, DrivenTrigger};
+
+/// What all runs of a test share.
+pub(crate) struct Driver<'d> {
+    pub contract: &'d Contract,
+    pub host: &'d mut dyn Host,
+    pub budget: &'d Budget,
+    pub max_rounds: usize,
+}
+
+/// What determines a run besides its steps.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct RunSettings {
+    /// The seed that the adapter gets.
+    pub seed: u64,
+    /// Whether a busy system gets all rounds, even if its goals seem to hold.
+    pub takes_all_rounds: bool,
+}
+
+/// What a replay does with a step that the system cannot take.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum IfUnavailable {
+    Skip,
+    Fail,
+}
+
+impl Driver<'_> {
+    /// Executes the steps that `choose` takes, and then fair rounds.
+    pub(crate) fn run(
+        &mut self,
+        settings: RunSettings,
+        choose: impl FnOnce(&mut Execution<'_>) -> Result<(), Stop>,
+    ) -> Result<Run, Abort> {
+        let Driver { contract, budget, max_rounds, .. } = *self;
+        let program = &contract.program;
+        self.host.reset(&host::setup(program, settings.seed))?;
+        let mut execution = Execution {
+            program,
+            contract,
+            budget,
+            max_rounds,
+            host: self.host,
+            monitor: Monitor::new(contract, &contract.properties, budget),
+            network: Network::new(program),
+            steps: Vec::new(),
+            steps_by_node: vec![Vec::new(); program.nodes.len()],
+            inputs_taken: vec![0; program.environment.inputs.len()],
+            observations: BTreeMap::new(),
+            end: RunEnd::Cut,
+            outcome: None,
+        };
+
+        let result = choose(&mut execution);
+        let chosen = execution.steps.len();
+        let failure = match result.and_then(|()| execution.finish(settings.takes_all_rounds)) {
+            Ok(()) => None,
+            Err(Stop::Failed(failure)) => Some(*failure),
+            Err(Stop::Aborted(abort)) => return Err(abort),
+        };
+
+        let Execution { steps, end, outcome, monitor, .. } = execution;
+        let foreign = monitor.vocabulary.foreign.into_iter().collect();
+        let mut run =
+            Run { steps, chosen, end, failure, outcome, reached: monitor.reached, foreign };
+        if contract.follows
+            && !run.failure.as_ref().is_some_and(|failure| failure.kind.is_conclusive())
+        {
+            log::follow(contract, &mut run, budget)?;
+        }
+        Ok(run)
+    }
+}
+
+/// A run in progress.
+pub(crate) struct Execution<'e> {
+    pub program: &'e Program,
+    contract: &'e Contract,
+    budget: &'e Budget,
+    max_rounds: usize,
+    host: &'e mut dyn Host,
+    monitor: Monitor<'e>,
+    pub network: Network<'e>,
+    pub steps: Vec<RealStep>,
+    /// The indices of each node's steps.
+    steps_by_node: Vec<Vec<usize>>,
+    /// How often each `may` or `must` rule was applied.
+    pub inputs_taken: Vec<u32>,
+    /// The states since the rounds have begun, by the number of steps before them.
+    observations: BTreeMap<usize, Observation>,
+    end: RunEnd,
+    /// See [`Run::outcome`].
+    outcome: Option<Rc<Outcome>>,
+}
+
+impl Execution<'_> {
+    pub(crate) fn running_nodes(&self) -> Vec<NodeId> {
+        self.program.node_ids().filter(|&node| !self.monitor.crashed[node]).collect()
+    }
+
+    /// Returns the number of a node's next step, counted from 1.
+    fn next_step(&self, node: NodeId) -> u64 {
+        self.steps_by_node[node].len() as u64 + 1
+    }
+
+    /// Whether the model has a fact for a step that this node has yet to take.
+    fn awaits_facts(&self, node: NodeId) -> bool {
+        self.contract.given.range((node, self.next_step(node))..=(node, u64::MAX)).next().is_some()
+    }
+
+    /// Whether an idle step of a node can make a difference.
+    pub(crate) fn can_use_idle_step(&self, node: NodeId) -> bool {
+        !self.monitor.is_settled(node) || self.awaits_facts(node)
+    }
+
+    /// Whether a node can handle something, because its next step has no given facts.
+    pub(crate) fn is_free(&self, node: NodeId) -> bool {
+        !self.monitor.crashed[node]
+            && !self.contract.given.contains_key(&(node, self.next_step(node)))
+    }
+
+    /// Iterates over the inputs that the guards and limits allow at a node, rule by rule.
+    pub(crate) fn offers(&self, node: NodeId) -> impl Iterator<Item = (usize, &DrivenTrigger)> {
+        self.monitor.offers(node).iter().filter_map(|offer| {
+            let &DrivenTrigger::Input { rule, .. } = offer else { return None };
+            let limit = self.program.environment.inputs[rule].limit;
+            limit.is_none_or(|limit| self.inputs_taken[rule] < limit).then_some((rule, offer))
+        })
+    }
+
+    /// Returns why a step is impossible, if it is. All nodes start first, in their order.
+    pub(crate) fn obstacle(&self, node: NodeId, trigger: &DrivenTrigger) -> Option<&'static str> {
+        let unless = |is_possible: bool, reason| (!is_possible).then_some(reason);
+        if self.steps.len() < self.program.nodes.len() {
+            return unless(
+                node.index() == self.steps.len() && *trigger == DrivenTrigger::Idle,
+                "some node has not started",
+            );
+        }
+        match trigger {
+            _ if self.monitor.crashed[node] => Some("the node has crashed"),
+            DrivenTrigger::Idle => None,
+            _ if !self.is_free(node) => Some("the model gives another input to this step"),
+            DrivenTrigger::Restart => None,
+            DrivenTrigger::Input { .. } => {
+                unless(self.offers(node).any(|(_, offer)| offer == trigger), "its guard is false")
+            }
+            DrivenTrigger::Timer(fact) => unless(
+                self.network
+                    .due_timers()
+                    .any(|timer| timer.node == node && timer.fact.to_json(self.program) == *fact),
+                "that timer is not due",
+            ),
+            DrivenTrigger::Message { .. } => unless(
+                self.network
+                    .deliverable()
+                    .any(|copy| copy.to == node && copy.trigger() == *trigger),
+                "no such message can arrive",
+            ),
+        }
+    }
+
+    /// Takes a step without faults.
+    pub(crate) fn take(&mut self, node: NodeId, trigger: DrivenTrigger) -> Result<(), Stop> {
+        self.take_with_faults(node, trigger, &mut |_| DrivenFaults::default())
+    }
+
+    /// Takes a step that has no [obstacle](Self::obstacle). `choose_faults` gets what it sends.
+    pub(crate) fn take_with_faults(
+        &mut self,
+        node: NodeId,
+        trigger: DrivenTrigger,
+        choose_faults: &mut dyn FnMut(&[SentMessage]) -> DrivenFaults,
+    ) -> Result<(), Stop> {
+        self.budget.check().map_err(Abort::Limit)?;
+        let mut step = self.prepare(node, trigger);
+        let replied = self.ask_adapter(&mut step);
+        if replied.is_ok() {
+            step.faults = choose_faults(&step.report.sent);
+        }
+        if let DrivenTrigger::Input { rule, .. } = step.trigger {
+            self.inputs_taken[rule] += 1;
+        }
+
+        // A trace also shows the step that fails.
+        let index = self.steps.len();
+        self.steps_by_node[node].push(index);
+        self.steps.push(step);
+        let early_failure = replied?;
+
+        let step = &mut self.steps[index];
+        let events = events(self.contract, step, step.inputs.len());
+        let change = self.monitor.add_step(node, &step.report.state, &events, step.faults.crash)?;
+        self.network.add_step(index, step, &self.monitor.crashed);
+        let has_changed = change.is_some();
+        if let Some(recorded) = change {
+            step.recorded = recorded;
+            self.monitor.check_invariants(node)?;
+        }
+        if let Some(failure) = early_failure {
+            return Err(shared_step_error(&failure).into());
+        }
+        if !self.observations.is_empty() {
+            self.observe(has_changed)?;
+        }
+        Ok(())
+    }
+
+    /// Returns a step as it is before the adapter has replied.
+    fn prepare(&self, node: NodeId, trigger: DrivenTrigger) -> RealStep {
+        let mut inputs = Vec::new();
+        let mut received = None;
+        match &trigger {
+            DrivenTrigger::Idle => {
+                inputs = self
+                    .contract
+                    .given
+                    .get(&(node, self.next_step(node)))
+                    .cloned()
+                    .unwrap_or_default()
+            }
+            DrivenTrigger::Input { fact, .. } | DrivenTrigger::Timer(fact) => {
+                inputs.extend(RealFact::from_json(self.program, fact))
+            }
+            &DrivenTrigger::Message { sent_in, position } => {
+                let sender = &self.steps[sent_in];
+                let message = sender.report.message(node, position);
+                received = message.map(|message| (sender.node, message.clone()));
+            }
+            DrivenTrigger::Restart => {}
+        }
+
+        let previous = self.latest_report(node);
+        let report = previous.map(|it| Report {
+            state: it.state.clone(),
+            timers: it.timers.clone(),
+            ..Report::default()
+        });
+        RealStep {
+            node,
+            trigger,
+            inputs,
+            received,
+            is_start: previous.is_none(),
+            report: report.unwrap_or_default(),
+            faults: DrivenFaults::default(),
+            recorded: Vec::new(),
+        }
+    }
+
+    fn latest_report(&self, node: NodeId) -> Option<&Report> {
+        self.steps_by_node[node].last().map(|&index| &self.steps[index].report)
+    }
+
+    /// Sends the requests of a step. If a reply before the last fails a goal, returns that failure.
+    fn ask_adapter(&mut self, step: &mut RealStep) -> Result<Option<Failure>, Stop> {
+        let node = node_name(self.program, step.node);
+        let received = step.received.clone();
+        let requests = match &received {
+            Some((from, message)) => {
+                vec![Event::Deliver { from: node_name(self.program, *from), body: &message.body }]
+            }
+            None => local_requests(self.program, step),
+        };
+
+        let mut early_failure = None;
+        for (requests_left, request) in (0..requests.len()).rev().zip(requests) {
+            let reply = self
+                .host
+                .step(&node, request)
+                .map_err(|error| no_reply(self.program, step, error))?;
+            step.report.add(self.contract, &node, reply)?;
+            if requests_left > 0 && early_failure.is_none() {
+                let events = events(self.contract, step, step.inputs.len() - requests_left);
+                early_failure = self.monitor.try_step(step.node, &step.report.state, &events)?;
+            }
+        }
+        Ok(early_failure)
+    }
+
+    /// Takes the steps of an earlier run, of which some may have been removed.
+    pub(crate) fn replay(
+        &mut self,
+        choices: &[DrivenStep],
+        if_unavailable: IfUnavailable,
+    ) -> Result<(), Stop> {
+        let mut new_indices = BTreeMap::new();
+        for choice in choices {
+            let node = node_named(self.program, &choice.node).expect("the nodes have been checked");
+            let mut trigger = choice.trigger.clone();
+            match &mut trigger {
+                DrivenTrigger::Message { sent_in, .. } => {
+                    *sent_in = new_indices.get(sent_in).copied().unwrap_or(usize::MAX)
+                }
+                DrivenTrigger::Input { rule, fact } => {
+                    *rule = self.rule_offering(node, fact, *rule)
+                }
+                _ => {}
+            }
+
+            match self.obstacle(node, &trigger) {
+                None => {
+                    new_indices.insert(choice.step, self.steps.len());
+                    self.take_with_faults(node, trigger, &mut |_| choice.faults.clone())?;
+                    self.check_victims(if_unavailable)?;
+                }
+                Some(_) if if_unavailable == IfUnavailable::Skip => {}
+                Some(reason) => {
+                    return Err(self.unavailable(
+                        node,
+                        &trace::show_choice(self.program, &trigger),
+                        reason,
+                    ));
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns a rule that offers an input, preferably `saved`, which an edit may have moved.
+    fn rule_offering(&self, node: NodeId, input: &[Json], saved: usize) -> usize {
+        let offers = self.offers(node).filter(
+            |(_, offer)| matches!(offer, DrivenTrigger::Input { fact, .. } if fact == input),
+        );
+        offers.map(|(rule, _)| rule).find_or_first(|&rule| rule == saved).unwrap_or(saved)
+    }
+
+    /// Deals with the faults of the latest step whose messages it has not sent.
+    fn check_victims(&mut self, if_unavailable: IfUnavailable) -> Result<(), Stop> {
+        let program = self.program;
+        let step = self.steps.last_mut().expect("a step was taken");
+        let is_sent = |(to, position): &(String, usize)| {
+            node_named(program, to).is_some_and(|to| step.report.message(to, *position).is_some())
+        };
+        let wanted = step.faults.clone();
+        step.faults.lost.retain(is_sent);
+        step.faults.duplicated.retain(is_sent);
+        if step.faults == wanted || if_unavailable == IfUnavailable::Skip {
+            return Ok(());
+        }
+        let node = step.node;
+        Err(self.unavailable(node, "a fault", "no such message was sent"))
+    }
+
+    /// Returns the failure for the next step of a given run.
+    pub(crate) fn unavailable(&self, node: NodeId, what: &str, reason: &str) -> Stop {
+        let node = self.program.show_node(node);
+        let headline = format!(
+            "the real system cannot take the next step of the given run, {what} at {node}: {reason}"
+        );
+        FailureKind::Unavailable.because(headline).into()
+    }
+}
+
+/// Returns the requests of a step in which no message arrives.
+fn local_requests<Body>(program: &Program, step: &RealStep) -> Vec<Event<Body>> {
+    let boot = match &step.trigger {
+        DrivenTrigger::Timer(fact) => return vec![Event::Timer { fact: fact.clone() }],
+        DrivenTrigger::Restart => Some(Event::Restart),
+        _ => step.is_start.then_some(Event::Start),
+    };
+    let inputs = step.inputs.iter().map(|fact| Event::Input { fact: fact.to_json(program) });
+    boot.into_iter().chain(inputs).collect()
+}
+
+fn no_reply(program: &Program, step: &RealStep, error: AdapterError) -> Stop {
+    let (kind, verb, reason) = match error {
+        AdapterError::Failed(reason) => (FailureKind::Error, "fails", reason),
+        AdapterError::Hung(reason) => (FailureKind::Hang, "hangs", reason),
+        error => return Abort::from(error).into(),
+    };
+    let occasion = trace::show_occasion(program, step);
+    let node = program.show_node(step.node);
+    kind.because(format!("the real {node} {verb} on {occasion}: {}", excerpt(&reason))).into()
+}
+
+/// The real system has been in a bad state, but at a moment that `check` does not have.
+fn shared_step_error(failure: &Failure) -> Abort {
+    let message =
+        format!("{}, but only between the requests for one step of the model", failure.headline);
+    Diagnostic::new(codes::CANNOT_JUDGE, message)
+        .help("if that moment matters, write the inputs with `may` or `must` instead of `@1`")
+        .help("otherwise, do their work in `start`")
+        .into()
+}
+
+/// Returns the events that the adapter has reported for a step, and those that we have supplied
+/// with its first `input_count` inputs.
+fn events(contract: &Contract, step: &RealStep, input_count: usize) -> Vec<RealFact> {
+    let unreported = step.inputs[..input_count]
+        .iter()
+        .filter(|fact| !contract.reported.contains(&fact.relation));
+    let mut events = Vec::from_iter(step.report.events.iter().chain(unreported).cloned());
+    if step.trigger == DrivenTrigger::Restart
+        && let Some(relation) = contract.program.environment.restarted
+    {
+        events.push(RealFact { relation, values: Vec::new() });
+    }
+    events
+}

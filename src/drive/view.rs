@@ -1,0 +1,270 @@
+//! The answer of `drive` for people.
+
+use crate::contract::Contract;
+use crate::failure::FailureKind;
+use crate::question::{DEFAULT_MAX_ROUNDS, DriveCounts, DriveResult, RunSource};
+use crate::values::excerpt;
+use crate::{DriveVerdict, trace};
+use dedalus::escape;
+use dedalus::program::{Property, PropertyKind};
+use questions::json::Statistics;
+use questions::view::{self, advice};
+use report::document::{Block, Document, DocumentPart, Headline, LabeledRow, PartVisibility};
+use report::style::Tone;
+use report::words::{conjoined, counted};
+use witness::trace::Trace;
+
+/// The maximum number of inputs or strings in one list.
+const MAX_LISTED: usize = 6;
+
+/// A result with the command line that has led to it.
+#[derive(Debug, Clone, Copy)]
+pub struct DriveCase<'a> {
+    /// The files of the program, as the user wrote them.
+    pub files: &'a [String],
+    /// The arguments that name the program and select its properties, quoted for a shell.
+    pub shell_words: &'a [String],
+    /// The adapter's command, quoted for a shell.
+    pub adapter: &'a str,
+    /// The file to which the failing run was saved.
+    pub witness: Option<&'a str>,
+    /// What the runs have shown.
+    pub result: &'a DriveResult,
+}
+
+/// Returns the whole answer.
+pub fn document<'a>(case: &DriveCase<'a>, statistics: &Statistics) -> Document<'a> {
+    let result = case.result;
+    let DriveResult { model, findings, .. } = result;
+    let part =
+        |trace| DocumentPart::new("runs", vec![Block::Observed(Box::new(trace), &model.sources)]);
+    let mut parts = Vec::from_iter(traces(result).into_iter().map(part));
+    if !findings.log.is_empty() {
+        parts.push(
+            DocumentPart::new("log", vec![Block::Code(findings.log.clone())])
+                .heading("The adapter's log ends with"),
+        );
+    }
+    parts.push(view::rows("answer", rows(result)));
+    parts.push(
+        DocumentPart::new("program", vec![Block::Program(&model.sources, Vec::new())])
+            .with_visibility(PartVisibility::OnPage),
+    );
+    let hint = findings.failure().and_then(|failure| hint(failure.kind));
+    parts.push(view::next(Vec::from_iter(repeat_command(case)), hint.map(String::from).as_slice()));
+
+    let DriveCounts { runs, steps, .. } = findings.counts;
+    let counts = [
+        counted(runs as u64, "run"),
+        counted(steps as u64, "step"),
+        view::statistics(statistics, None),
+    ];
+    Document {
+        headline: headline(result),
+        summary: Vec::new(),
+        parts,
+        statistics: counts.join(", "),
+    }
+}
+
+/// Returns the first line of the answer.
+pub fn headline(result: &DriveResult) -> Headline {
+    let findings = &result.findings;
+    let runs = counted(findings.counts.runs as u64, "run");
+    let is_counterexample = result.question.claims().is_some_and(|claims| {
+        claims.witness.is_some()
+            || claims.driven.is_some()
+            || claims
+                .violations
+                .iter()
+                .any(|(property, _)| property.kind != PropertyKind::Reachable)
+    });
+    let meaning = if let Some(failure) = findings.failure() {
+        failure.headline.clone()
+    } else if let Some(bound) = findings.bound {
+        format!("stopped after {runs} without a failure, because {}", advice::meaning(bound))
+    } else if is_counterexample {
+        "the real system follows the counterexample, but does not show its failure".to_string()
+    } else if not_seen(result).is_empty() {
+        format!("the real system passed {runs}")
+    } else {
+        format!(
+            "the real system passed {runs}, but {} was not seen",
+            quoted(&not_seen(result), MAX_LISTED)
+        )
+    };
+
+    let tone = match result.verdict() {
+        DriveVerdict::Agrees => Tone::Good,
+        DriveVerdict::Inconclusive => Tone::Open,
+        DriveVerdict::Differs | DriveVerdict::Violated | DriveVerdict::Diffluent => Tone::Bad,
+    };
+    Headline::new(result.verdict(), tone, meaning)
+}
+
+/// Returns the traces of the runs that are shown.
+pub fn traces(result: &DriveResult) -> Vec<Trace> {
+    let (Some(contract), Some(trial)) = (&result.contract, result.shown()) else {
+        return Vec::new();
+    };
+    let title = |letter| if trial.runs.len() > 1 { format!("Run {letter}") } else { String::new() };
+    ('A'..)
+        .zip(&trial.runs)
+        .map(|(letter, run)| trace::trace(contract, &result.model.sources, run, title(letter)))
+        .collect()
+}
+
+fn quoted(names: &[String], max: usize) -> String {
+    conjoined(&Vec::from_iter(names.iter().map(|name| format!("`{name}`"))), max)
+}
+
+fn is_unseen(result: &DriveResult, property: &Property) -> bool {
+    property.kind == PropertyKind::Reachable
+        && !result.findings.reached.contains(&property.relation)
+}
+
+/// Names the goals, apart from those of [`not_seen`].
+pub(crate) fn checked(result: &DriveResult) -> Vec<String> {
+    let Some(contract) = &result.contract else { return Vec::new() };
+    let program = &contract.program;
+    let properties = contract.properties.iter().filter(|property| !is_unseen(result, property));
+    let mut names = Vec::from_iter(properties.map(|property| program.show_property(property)));
+    names.extend(
+        contract.outputs.iter().map(|&output| format!("output {}", program.source_name(output))),
+    );
+    if contract.follows {
+        names.push("--follow".to_string());
+    }
+    names
+}
+
+/// Names the `reachable` properties that no run has met.
+pub(crate) fn not_seen(result: &DriveResult) -> Vec<String> {
+    let properties = result.contract.iter().flat_map(|contract| &contract.properties);
+    properties
+        .filter(|it| is_unseen(result, it))
+        .map(|it| result.model.program.show_property(it))
+        .collect()
+}
+
+/// Names the inputs of the `may` and `must` rules that no run has applied.
+pub(crate) fn not_taken(DriveResult { model, findings, .. }: &DriveResult) -> Vec<String> {
+    let rules = model.program.environment.inputs.iter().enumerate();
+    let unused =
+        rules.filter(|(index, rule)| rule.limit != Some(0) && !findings.applied.contains(index));
+    unused.map(|(_, rule)| model.program.relation(rule.relation).name.clone()).collect()
+}
+
+fn rows(result: &DriveResult) -> Vec<LabeledRow> {
+    let DriveResult { model, findings, .. } = result;
+    let mut rows = match findings.failure() {
+        Some(failure) => failure.details.clone(),
+        None if findings.counts.runs > 0 => extent(result),
+        None => Vec::new(),
+    };
+    if let (Some(length), Some(trial)) = (findings.original_length, &findings.trial)
+        && (length != trial.length() || findings.bound.is_some())
+    {
+        let steps = counted(trial.length() as u64, "step");
+        let limit = findings.bound.map(|bound| format!(", until {}", advice::meaning(bound)));
+        rows.push(LabeledRow::new(
+            "shrunk",
+            format!("from {length} to {steps}{}", limit.unwrap_or_default()),
+        ));
+    }
+    for facts in &result.given_facts {
+        let text = format!(
+            "`{}`, which the adapter must take from `facts` in `reset`",
+            escape::line(facts)
+        );
+        rows.push(LabeledRow::new("assumes", text));
+    }
+    rows.extend(view::network(&model.program));
+    rows
+}
+
+/// Says how much a test without a failure has covered, and what may be a typo.
+fn extent(result: &DriveResult) -> Vec<LabeledRow> {
+    let DriveResult { model, findings, .. } = result;
+    let mut lists = vec![("checked", checked(result)), ("not seen", not_seen(result))];
+    let mut limits = Vec::new();
+    if let RunSource::Random(_) = result.question.source {
+        lists.push(("not taken", not_taken(result)));
+        limits = [
+            view::limits(&model.program),
+            Vec::from_iter(result.contract.iter().flat_map(assumptions)),
+        ]
+        .concat();
+    }
+    lists.retain(|(_, names)| !names.is_empty());
+    let mut rows = Vec::from_iter(
+        lists.iter().map(|(label, names)| LabeledRow::new(*label, quoted(names, usize::MAX))),
+    );
+
+    if findings.counts.pairs > 0 {
+        let pairs = counted(findings.counts.pairs as u64, "pair");
+        rows.push(LabeledRow::new("compared", format!("{pairs} of runs with the same inputs")));
+    }
+    if !findings.foreign.is_empty() {
+        let strings = Vec::from_iter(findings.foreign.iter().map(|string| excerpt(string)));
+        rows.push(LabeledRow::new(
+            "strings",
+            format!("{}, which the model does not mention", quoted(&strings, MAX_LISTED)),
+        ));
+    }
+    [rows, limits].concat()
+}
+
+/// Names the schedules that random runs leave out, although `check` has them.
+fn assumptions(contract: &Contract) -> Vec<LabeledRow> {
+    let environment = &contract.program.environment;
+    let mut texts = Vec::new();
+    if !contract.outputs.is_empty() || contract.properties.iter().any(|it| it.kind.is_eventual()) {
+        if environment.inputs.iter().any(|rule| !rule.is_fair && rule.limit.is_none()) {
+            texts.push("the inputs of `may` rules stop at some time");
+        }
+        if !environment.timers.is_empty() && !environment.timely {
+            texts.push("timeouts are eventually long enough, as with `timely`");
+        }
+    }
+    if contract.given.keys().any(|&(_, step)| step > 1) {
+        texts.push("`start` is step 1, so no message overtakes `@2`, as it could with `may`");
+    }
+    texts.into_iter().map(|text| LabeledRow::new("assumes", text)).collect()
+}
+
+fn hint(kind: FailureKind) -> Option<&'static str> {
+    match kind {
+        FailureKind::Unavailable => {
+            Some("if you have changed the code, test it with random runs, without `--schedule`")
+        }
+        FailureKind::Unfollowed => {
+            Some("compare the last step with the model; either may be wrong")
+        }
+        _ if kind.is_conclusive() => None,
+        _ => Some("if it only needs longer to settle, raise `--max-rounds`"),
+    }
+}
+
+/// Returns the command that takes the real system through a failing random run again.
+fn repeat_command(case: &DriveCase<'_>) -> Option<(String, String)> {
+    let DriveResult { model, question, .. } = case.result;
+    let (RunSource::Random(_), Some(trial)) = (&question.source, case.result.shown()) else {
+        return None;
+    };
+    let mut command = format!("watershed drive {}", case.shell_words.join(" "));
+    if question.max_rounds != DEFAULT_MAX_ROUNDS {
+        command += &format!(" --max-rounds {}", question.max_rounds);
+    }
+    if let Some(file) = case.witness {
+        command += &format!(" --schedule {}", escape::shell(file));
+    } else {
+        let follow = if question.follows { " --follow" } else { "" };
+        command += &format!(
+            "{}{follow} --seed {} --runs 1",
+            view::fault_options(&model.program),
+            trial.settings.seed
+        );
+    }
+    Some(("Repeat".to_string(), format!("{command} -- {}", case.adapter)))
+}
