@@ -12,12 +12,11 @@ use crate::values::RealFact;
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::graph::reachable;
 use dedalus::program::{
-    HelperKind, InitialFact, NodeId, Program, Property, RelationId, RelationKind, Rule, RuleKind,
-    When,
+    HelperKind, InitialFact, Program, Property, RelationId, RelationKind, Rule, RuleKind, When,
 };
 use ordering::OrderedColumns;
 use report::words::conjoined;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 const HELP_FOR_DECLARATIONS: &str = "declare state with `table`, and an event with `event`";
 
@@ -49,8 +48,8 @@ pub(crate) struct Contract {
     /// The same for `guard_rules`.
     pub read_by_guards: BTreeSet<RelationId>,
     pub ordered: OrderedColumns,
-    /// The inputs with `@k`, by their node and its step.
-    pub given: BTreeMap<(NodeId, u64), Vec<RealFact>>,
+    /// The inputs with `@1`, by node.
+    pub given: Vec<Vec<RealFact>>,
 }
 
 /// Returns whether a fact of the model is an input, as opposed to static or initial state.
@@ -82,6 +81,7 @@ impl Contract {
             let subject = format!("`{}`", program.show_property(property));
             origins.require_reports(&subject, [property.relation])?;
             moments::check_property(&origins, property)?;
+            moments::check_snapshots(&origins, property)?;
         }
         origins.require_reports("confluence", compared.iter().copied())?;
         moments::check_outputs(&origins, &compared)?;
@@ -121,7 +121,7 @@ impl Contract {
                 program,
                 goal_rules.rules_and_observers().chain(&guard_rules.rules),
             ),
-            given: given_inputs(program),
+            given: given_inputs(program)?,
             program: program.clone(),
             goal_rules,
             guard_rules,
@@ -143,6 +143,19 @@ impl Contract {
     /// Returns all relations on which a goal about this one depends, up to the reported ones.
     pub(crate) fn cone(&self, relation: RelationId) -> BTreeSet<RelationId> {
         reachable([relation], |head| self.goal_rules.rules_deriving(head).flat_map(Rule::reads))
+    }
+
+    /// Returns whether an invariant or history depends on a relation, so that each state counts.
+    pub(crate) fn is_watched(&self, relation: RelationId) -> bool {
+        let invariants = self
+            .properties
+            .iter()
+            .filter(|it| !it.kind.is_eventual() && !self.program.is_implicit_key(it));
+        let history = self.goal_rules.history_rules().map(|rule| rule.head.relation);
+        invariants
+            .map(|it| it.relation)
+            .chain(history)
+            .any(|root| self.cone(root).contains(&relation))
     }
 
     fn check_combinations(&self) -> Result<(), Abort> {
@@ -171,17 +184,29 @@ fn is_guard(program: &Program, rule: &Rule) -> bool {
     program.input_rule(rule.head.relation).is_some()
 }
 
-fn given_inputs(program: &Program) -> BTreeMap<(NodeId, u64), Vec<RealFact>> {
-    let mut inputs: BTreeMap<_, Vec<_>> = BTreeMap::new();
+fn is_of_protocol(program: &Program, rule: &Rule) -> bool {
+    !is_guard(program, rule)
+        && program.helper_kind(rule.head.relation) != Some(HelperKind::Property)
+}
+
+fn given_inputs(program: &Program) -> Result<Vec<Vec<RealFact>>, Abort> {
+    let mut inputs = vec![Vec::new(); program.nodes.len()];
     for given in program.facts.iter().filter(|given| is_input(program, given)) {
-        if let When::Step(step) = given.when {
-            inputs
-                .entry((given.node, step))
-                .or_default()
-                .push(RealFact::of_model(program, &given.fact));
+        if given.when != When::Step(1) {
+            let message = "`drive` does not support facts for later steps";
+            let error = Diagnostic::at(
+                codes::UNDRIVABLE,
+                given.span,
+                message,
+                "real nodes do not count their steps",
+            );
+            return Err(error
+                .help("write this input with `may 1`, and use a guard if it must wait")
+                .into());
         }
+        inputs[given.node].push(RealFact::of_model(program, &given.fact));
     }
-    inputs
+    Ok(inputs)
 }
 
 /// Lemmas and the keys of unreported tables are no goals, since they are about the model's rules.
@@ -318,12 +343,7 @@ impl<'p> Origins<'p> {
 
 /// Returns the relations that nodes keep or send, and all on which those depend.
 fn protocol_relations(program: &Program) -> BTreeSet<RelationId> {
-    let of_protocol = || {
-        program.rules.iter().filter(|rule| {
-            !is_guard(program, rule)
-                && program.helper_kind(rule.head.relation) != Some(HelperKind::Property)
-        })
-    };
+    let of_protocol = || program.rules.iter().filter(|rule| is_of_protocol(program, rule));
     let acting = of_protocol().filter(|rule| rule.kind != RuleKind::Deductive);
     reachable(acting.map(|rule| rule.head.relation), |head| {
         of_protocol().filter(move |rule| rule.head.relation == head).flat_map(Rule::reads)

@@ -1,14 +1,14 @@
 //! Takes a real system through one run, step by step.
 //!
-//! A step is one request, with two exceptions that keep the meaning of `check`. The facts that the
-//! model gives to a step with `@k` take one request each, and those with `@1` share the step of
-//! `start`. An *idle* step takes none: it ends the node's events, and lets history see its state.
+//! A step is one request, with two exceptions that keep the meaning of `check`. The inputs with
+//! `@1` take one request each, but share the step of `start`. An *idle* step takes none: it ends
+//! the node's events, and lets history see its state.
 
 mod rounds;
 
 use crate::adapter::{AdapterError, Event};
 use crate::contract::Contract;
-use crate::failure::{Abort, Failure, FailureKind, Stop};
+use crate::failure::{Abort, FailureKind, Stop};
 use crate::host::{self, Host, Report, SentMessage};
 use crate::monitor::{Monitor, Outcome};
 use crate::network::Network;
@@ -21,7 +21,7 @@ use itertools::Itertools as _;
 use rounds::Observation;
 use semantics::budget::Budget;
 use serde_json::Value as Json;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 use witness::file::driven::{DrivenFaults, DrivenStep, DrivenTrigger};
 
@@ -68,7 +68,7 @@ impl Driver<'_> {
             monitor: Monitor::new(contract, &contract.properties, budget),
             network: Network::new(program),
             steps: Vec::new(),
-            steps_by_node: vec![Vec::new(); program.nodes.len()],
+            latest_steps: vec![None; program.nodes.len()],
             inputs_taken: vec![0; program.environment.inputs.len()],
             observations: BTreeMap::new(),
             end: RunEnd::Cut,
@@ -106,8 +106,8 @@ pub(crate) struct Execution<'e> {
     monitor: Monitor<'e>,
     pub network: Network<'e>,
     pub steps: Vec<RealStep>,
-    /// The indices of each node's steps.
-    steps_by_node: Vec<Vec<usize>>,
+    /// The index of each node's latest step.
+    latest_steps: Vec<Option<usize>>,
     /// How often each `may` or `must` rule was applied.
     pub inputs_taken: Vec<u32>,
     /// The states since the rounds have begun, by the number of steps before them.
@@ -122,25 +122,9 @@ impl Execution<'_> {
         self.program.node_ids().filter(|&node| !self.monitor.crashed[node]).collect()
     }
 
-    /// Returns the number of a node's next step, counted from 1.
-    fn next_step(&self, node: NodeId) -> u64 {
-        self.steps_by_node[node].len() as u64 + 1
-    }
-
-    /// Whether the model has a fact for a step that this node has yet to take.
-    fn awaits_facts(&self, node: NodeId) -> bool {
-        self.contract.given.range((node, self.next_step(node))..=(node, u64::MAX)).next().is_some()
-    }
-
     /// Whether an idle step of a node can make a difference.
     pub(crate) fn can_use_idle_step(&self, node: NodeId) -> bool {
-        !self.monitor.is_settled(node) || self.awaits_facts(node)
-    }
-
-    /// Whether a node can handle something, because its next step has no given facts.
-    pub(crate) fn is_free(&self, node: NodeId) -> bool {
-        !self.monitor.crashed[node]
-            && !self.contract.given.contains_key(&(node, self.next_step(node)))
+        !self.monitor.is_settled(node)
     }
 
     /// Iterates over the inputs that the guards and limits allow at a node, rule by rule.
@@ -163,9 +147,7 @@ impl Execution<'_> {
         }
         match trigger {
             _ if self.monitor.crashed[node] => Some("the node has crashed"),
-            DrivenTrigger::Idle => None,
-            _ if !self.is_free(node) => Some("the model gives another input to this step"),
-            DrivenTrigger::Restart => None,
+            DrivenTrigger::Idle | DrivenTrigger::Restart => None,
             DrivenTrigger::Input { .. } => {
                 unless(self.offers(node).any(|(_, offer)| offer == trigger), "its guard is false")
             }
@@ -208,12 +190,12 @@ impl Execution<'_> {
 
         // A trace also shows the step that fails.
         let index = self.steps.len();
-        self.steps_by_node[node].push(index);
+        self.latest_steps[node] = Some(index);
         self.steps.push(step);
-        let early_failure = replied?;
+        replied?;
 
         let step = &mut self.steps[index];
-        let events = events(self.contract, step, step.inputs.len());
+        let events = events(self.contract, step);
         let change = self.monitor.add_step(node, &step.report.state, &events, step.faults.crash)?;
         self.network.add_step(index, step, &self.monitor.crashed);
         let has_changed = change.is_some();
@@ -221,9 +203,7 @@ impl Execution<'_> {
             step.recorded = recorded;
             self.monitor.check_invariants(node)?;
         }
-        if let Some(failure) = early_failure {
-            return Err(shared_step_error(&failure).into());
-        }
+
         if !self.observations.is_empty() {
             self.observe(has_changed)?;
         }
@@ -232,16 +212,12 @@ impl Execution<'_> {
 
     /// Returns a step as it is before the adapter has replied.
     fn prepare(&self, node: NodeId, trigger: DrivenTrigger) -> RealStep {
+        let previous = self.latest_report(node);
         let mut inputs = Vec::new();
         let mut received = None;
         match &trigger {
-            DrivenTrigger::Idle => {
-                inputs = self
-                    .contract
-                    .given
-                    .get(&(node, self.next_step(node)))
-                    .cloned()
-                    .unwrap_or_default()
+            DrivenTrigger::Idle if previous.is_none() => {
+                inputs.clone_from(&self.contract.given[node])
             }
             DrivenTrigger::Input { fact, .. } | DrivenTrigger::Timer(fact) => {
                 inputs.extend(RealFact::from_json(self.program, fact))
@@ -251,10 +227,9 @@ impl Execution<'_> {
                 let message = sender.report.message(node, position);
                 received = message.map(|message| (sender.node, message.clone()));
             }
-            DrivenTrigger::Restart => {}
+            DrivenTrigger::Idle | DrivenTrigger::Restart => {}
         }
 
-        let previous = self.latest_report(node);
         let report = previous.map(|it| Report {
             state: it.state.clone(),
             timers: it.timers.clone(),
@@ -273,11 +248,10 @@ impl Execution<'_> {
     }
 
     fn latest_report(&self, node: NodeId) -> Option<&Report> {
-        self.steps_by_node[node].last().map(|&index| &self.steps[index].report)
+        self.latest_steps[node].map(|index| &self.steps[index].report)
     }
 
-    /// Sends the requests of a step. If a reply before the last fails a goal, returns that failure.
-    fn ask_adapter(&mut self, step: &mut RealStep) -> Result<Option<Failure>, Stop> {
+    fn ask_adapter(&mut self, step: &mut RealStep) -> Result<(), Stop> {
         let node = node_name(self.program, step.node);
         let received = step.received.clone();
         let requests = match &received {
@@ -287,19 +261,18 @@ impl Execution<'_> {
             None => local_requests(self.program, step),
         };
 
-        let mut early_failure = None;
-        for (requests_left, request) in (0..requests.len()).rev().zip(requests) {
+        let mut earlier_states = Vec::new();
+        for (index, request) in requests.into_iter().enumerate() {
+            if index > 0 {
+                earlier_states.push(step.report.state.clone());
+            }
             let reply = self
                 .host
                 .step(&node, request)
                 .map_err(|error| no_reply(self.program, step, error))?;
             step.report.add(self.contract, &node, reply)?;
-            if requests_left > 0 && early_failure.is_none() {
-                let events = events(self.contract, step, step.inputs.len() - requests_left);
-                early_failure = self.monitor.try_step(step.node, &step.report.state, &events)?;
-            }
         }
-        Ok(early_failure)
+        Ok(require_nothing_hidden(self.contract, step, &earlier_states)?)
     }
 
     /// Takes the steps of an earlier run, of which some may have been removed.
@@ -398,22 +371,38 @@ fn no_reply(program: &Program, step: &RealStep, error: AdapterError) -> Stop {
     kind.because(format!("the real {node} {verb} on {occasion}: {}", excerpt(&reason))).into()
 }
 
-/// The real system has been in a bad state, but at a moment that `check` does not have.
-fn shared_step_error(failure: &Failure) -> Abort {
-    let message =
-        format!("{}, but only between the requests for one step of the model", failure.headline);
-    Diagnostic::new(codes::CANNOT_JUDGE, message)
-        .help("if that moment matters, write the inputs with `may` or `must` instead of `@1`")
-        .help("otherwise, do their work in `start`")
-        .into()
+/// Goals see only the last reply of a node's first step. So the earlier ones must have the same
+/// watched state, except that the reply to `start` can have less of it. Without history, that reply
+/// can also have initial facts of the model, which say nothing about the code.
+fn require_nothing_hidden(
+    contract: &Contract,
+    step: &RealStep,
+    earlier_states: &[BTreeSet<RealFact>],
+) -> Result<(), Abort> {
+    let Some((at_start, between_inputs)) = earlier_states.split_first() else { return Ok(()) };
+    let program = &contract.program;
+    let mut hidden = at_start - &step.report.state;
+    if contract.goal_rules.history_rules().next().is_none() {
+        for initial in program.facts.iter().filter(|given| given.node == step.node) {
+            hidden.remove(&RealFact::of_model(program, &initial.fact));
+        }
+    }
+    hidden.extend(between_inputs.iter().flat_map(|state| state ^ &step.report.state));
+
+    let mut relations = hidden.iter().map(|fact| fact.relation).dedup();
+    let Some(relation) = relations.find(|&it| contract.is_watched(it)) else { return Ok(()) };
+    let message = format!(
+        "the real {} changes `{}` within its first step, where no goal would see it",
+        program.show_node(step.node),
+        program.source_name(relation)
+    );
+    let error = Diagnostic::new(codes::CANNOT_JUDGE, message);
+    Err(error.help("give each input a step of its own, with `may 1` instead of `@1`").into())
 }
 
-/// Returns the events that the adapter has reported for a step, and those that we have supplied
-/// with its first `input_count` inputs.
-fn events(contract: &Contract, step: &RealStep, input_count: usize) -> Vec<RealFact> {
-    let unreported = step.inputs[..input_count]
-        .iter()
-        .filter(|fact| !contract.reported.contains(&fact.relation));
+/// Returns the events that the adapter has reported for a step, and those that we supply.
+fn events(contract: &Contract, step: &RealStep) -> Vec<RealFact> {
+    let unreported = step.inputs.iter().filter(|fact| !contract.reported.contains(&fact.relation));
     let mut events = Vec::from_iter(step.report.events.iter().chain(unreported).cloned());
     if step.trigger == DrivenTrigger::Restart
         && let Some(relation) = contract.program.environment.restarted

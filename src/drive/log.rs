@@ -66,7 +66,7 @@ fn line(contract: &Contract, step: &RealStep) -> Json {
         (_, Some(_)) => {}
         (DrivenTrigger::Timer(timer), _) => line["received"] = json!([timer]),
         _ => {
-            // The facts with `@k` of derived relations stay in the model.
+            // The facts with `@1` of derived relations stay in the model.
             let inputs = step.inputs.iter().filter(|it| {
                 program.relation(it.relation).is_edb()
                     || matches!(step.trigger, DrivenTrigger::Input { .. })
@@ -95,12 +95,16 @@ fn line(contract: &Contract, step: &RealStep) -> Json {
 /// If the protocol rules cannot take a step of a run, ends it there with that failure.
 pub(crate) fn follow(contract: &Contract, run: &mut Run, budget: &Budget) -> Result<(), Abort> {
     let (text, step_of_line) = write(contract, run);
-    let program = Program {
+    let mut program = Program {
         properties: Vec::new(),
         observers: Vec::new(),
         faults: message_faults(run),
         ..contract.program.clone()
     };
+    // A log does not say which rule has offered an input, and the run has kept the limits.
+    for rule in &mut program.environment.inputs {
+        rule.limit = None;
+    }
     let Some(Refusal { line, details }) = find_refusal(&program, &text, budget)? else {
         return Ok(());
     };
@@ -186,9 +190,7 @@ fn require_single_steps(
     for step in schedule {
         let node = step.node;
         let Ok(record) = simulation.deliver(step) else { break };
-        let has_own_request =
-            simulation.boots(node) || !simulation.given_in_step(node, record.step + 1).is_empty();
-        if has_own_request || step.faults.contains(&Fault::Restart) {
+        if simulation.boots(node) || step.faults.contains(&Fault::Restart) {
             continue;
         }
 

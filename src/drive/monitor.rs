@@ -110,24 +110,6 @@ impl<'c> Monitor<'c> {
         Ok(Some(recorded))
     }
 
-    /// Returns the failure that a step would be, without noting it.
-    pub(crate) fn try_step(
-        &mut self,
-        node: NodeId,
-        state: &BTreeSet<RealFact>,
-        events: &[RealFact],
-    ) -> Result<Option<Failure>, Abort> {
-        let saved = (self.nodes.clone(), self.history.clone(), self.reached.clone());
-        let result =
-            self.add_step(node, state, events, false).and_then(|_| self.check_invariants(node));
-        (self.nodes, self.history, self.reached) = saved;
-        match result {
-            Ok(()) => Ok(None),
-            Err(Stop::Failed(failure)) => Ok(Some(*failure)),
-            Err(Stop::Aborted(abort)) => Err(abort),
-        }
-    }
-
     fn encode<'f>(
         &mut self,
         facts: impl Iterator<Item = &'f RealFact>,

@@ -204,7 +204,7 @@ impl<'p> Walk<'p> {
 
     fn candidates(&mut self, execution: &Execution<'_>) -> Vec<Candidate> {
         let mut candidates = Vec::new();
-        for copy in execution.network.deliverable().filter(|copy| execution.is_free(copy.to)) {
+        for copy in execution.network.deliverable() {
             let speed = self.speed(Source::Link { from: copy.from, to: copy.to })
                 * self.speed(Source::Relation(copy.relation))
                 * self.speed(Source::Message {
@@ -237,9 +237,7 @@ impl<'p> Walk<'p> {
         if execution.can_use_idle_step(node) {
             triggers.push((None, DrivenTrigger::Idle));
         }
-        if !execution.is_free(node) {
-            return triggers;
-        }
+
         for timer in execution.network.due_timers().filter(|timer| timer.node == node) {
             triggers.push((
                 Some(timer.fact.relation),
@@ -275,7 +273,7 @@ impl<'p> Walk<'p> {
     /// of the time it is the latest to act, whose writes are the most likely to be lost.
     fn try_node_fault(&mut self, execution: &mut Execution<'_>) -> Result<bool, Stop> {
         let mut nodes = execution.running_nodes();
-        nodes.retain(|&node| execution.is_free(node) && self.program.faults.allow_at(node));
+        nodes.retain(|&node| self.program.faults.allow_at(node));
         if let Some(latest) = execution.steps.last()
             && nodes.contains(&latest.node)
             && self.one_in(2)

@@ -73,7 +73,6 @@ pub fn headline(result: &DriveResult) -> Headline {
     let runs = counted(findings.counts.runs as u64, "run");
     let is_counterexample = result.question.claims().is_some_and(|claims| {
         claims.witness.is_some()
-            || claims.driven.is_some()
             || claims
                 .violations
                 .iter()
@@ -227,9 +226,7 @@ fn assumptions(contract: &Contract) -> Vec<LabeledRow> {
             texts.push("timeouts are eventually long enough, as with `timely`");
         }
     }
-    if contract.given.keys().any(|&(_, step)| step > 1) {
-        texts.push("`start` is step 1, so no message overtakes `@2`, as it could with `may`");
-    }
+
     texts.into_iter().map(|text| LabeledRow::new("assumes", text)).collect()
 }
 

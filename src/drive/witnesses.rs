@@ -195,11 +195,11 @@ impl Guide<'_> {
         for handler in handlers {
             self.take(execution, handler)?;
 
-            // Its further steps count for the facts with `@k`, but must wait for all starts.
+            // Its further steps end its events, but must wait for all starts.
             idle_steps.extend(handler.steps[1..].iter().map(|step| step.node));
             if execution.steps.len() >= self.program.nodes.len() {
                 for node in idle_steps.drain(..) {
-                    if execution.is_free(node) {
+                    if execution.obstacle(node, &DrivenTrigger::Idle).is_none() {
                         execution.take(node, DrivenTrigger::Idle)?;
                     }
                 }

@@ -63,7 +63,7 @@ fn protocol_relations(program: &Program) -> Vec<RelationId> {
 }
 
 impl Mirror {
-    /// Returns `None` for a program with facts for later steps, which the mirror does not count.
+    /// Returns `None` for a program with facts for later steps, which `drive` refuses.
     fn new(program: Program) -> Option<Mirror> {
         let counts_steps = program.facts.iter().any(|given| matches!(given.when, When::Step(2..)));
         let reported = protocol_relations(&program);

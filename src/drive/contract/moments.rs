@@ -16,7 +16,9 @@ use super::{Origin, Origins};
 use crate::failure::Abort;
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::graph::reachable;
-use dedalus::program::{DeliveryOrder, Property, PropertyKind, RelationId, Rule, RuleKind};
+use dedalus::program::{
+    DeliveryOrder, Program, Property, PropertyKind, RelationId, Rule, RuleKind,
+};
 use std::collections::BTreeSet;
 
 pub(super) fn check_property(origins: &Origins<'_>, property: &Property) -> Result<(), Abort> {
@@ -94,39 +96,85 @@ pub(super) fn check_outputs(origins: &Origins<'_>, outputs: &[RelationId]) -> Re
 }
 
 /// A reply lists either events, which end with their step, or state, which lasts until the next
-/// reply. So it cannot list a view that is an event only in part.
+/// reply. So a reported relation that is no event must be stored, or be a view of stored ones.
 pub(super) fn check_reports(
     origins: &Origins<'_>,
     read: &BTreeSet<RelationId>,
 ) -> Result<(), Abort> {
     let program = origins.program;
-    for &state in read {
-        if origins.of[state] != Origin::Reported || program.is_event(state) {
-            continue;
+    for &id in read {
+        if origins.of[id] == Origin::Reported && !program.is_event(id) && !is_state(program, id) {
+            let relation = program.relation(id);
+            let message = format!(
+                "a reply cannot list `{}`, which is neither stored nor an event",
+                relation.name
+            );
+            let error = Diagnostic::at(
+                codes::CANNOT_JUDGE,
+                relation.span,
+                message,
+                "this can change for just one step",
+            );
+            return Err(error
+                .help("declare it with `table` or `keep`, or derive it only from events")
+                .into());
         }
-        let sources = reachable([state], |head| {
-            let is_view = program.rules_deriving(head).all(|rule| rule.kind != RuleKind::Inductive);
-            let rules = is_view.then(|| program.rules_deriving(head));
-            rules.into_iter().flatten().flat_map(Rule::reads)
-        });
-        let Some(&event) = sources.iter().find(|&&source| program.is_event(source)) else {
-            continue;
-        };
-
-        let relation = program.relation(state);
-        let message = format!(
-            "a reply cannot list `{}`, which is neither stored nor an event",
-            relation.name
-        );
-        let label = format!("this changes for a moment with `{}`", program.source_name(event));
-        let error = Diagnostic::at(codes::CANNOT_JUDGE, relation.span, message, label);
-        return Err(error
-            .help(
-                "report a `table`, or a relation whose rules all read an event and have no `@next`",
-            )
-            .into());
     }
     Ok(())
+}
+
+/// Whether a relation is deduced only from kept ones, and from those that carry their own facts
+/// and change only with `@next`.
+fn is_state(program: &Program, relation: RelationId) -> bool {
+    let rules = |head, kind| {
+        let is_kept = program.rules_deriving(head).any(Rule::is_exact_persistence);
+        program.rules_deriving(head).filter(move |rule| !is_kept && rule.kind == kind)
+    };
+    let is_fleeting = |source| {
+        let is_written = rules(source, RuleKind::Inductive).next().is_some();
+        let is_carried = rules(source, RuleKind::Inductive)
+            .flat_map(|rule| &rule.positive)
+            .any(|atom| atom.relation == source);
+        program.is_event(source)
+            || rules(source, RuleKind::Async).next().is_some()
+            || (is_written && !is_carried)
+    };
+    let sources =
+        reachable([relation], |head| rules(head, RuleKind::Deductive).flat_map(Rule::reads));
+    !sources.into_iter().any(is_fleeting)
+}
+
+/// A snapshot shows an event together with all effects of its real handler. If the model leaves
+/// some to idle steps, `check` never sees the two together.
+pub(super) fn check_snapshots(origins: &Origins<'_>, property: &Property) -> Result<(), Abort> {
+    let program = origins.program;
+    let current = reachable([property.relation], |head| {
+        origins
+            .definitions(head)
+            .filter(|rule| rule.kind == RuleKind::Deductive)
+            .flat_map(Rule::reads)
+    });
+    if program.is_global(property)
+        && let Some(event) = origins.find_event(&current)
+        && let Some(rule) = program.rules.iter().find(|rule| acts_when_idle(program, rule))
+    {
+        let goal = program.show_property(property);
+        let message = format!("`{goal}` depends on how long the event `{event}` lasts");
+        let label = "the model does this after the event, but real code in the same handler";
+        let error = Diagnostic::at(codes::CANNOT_JUDGE, rule.span, message, label);
+        return Err(error.help("record the event in a `history` relation, and read that").into());
+    }
+    Ok(())
+}
+
+/// Whether a protocol rule does more than carry facts, although it needs no event.
+fn acts_when_idle(program: &Program, rule: &Rule) -> bool {
+    let head = rule.head.relation;
+    let only_carries = rule.reads().all(|read| read == head || program.is_event(read));
+    rule.kind != RuleKind::Deductive
+        && super::is_of_protocol(program, rule)
+        && !only_carries
+        && !rule.positive.iter().any(|atom| program.is_event(atom.relation))
 }
 
 fn nonmonotonic_reads(rule: &Rule) -> impl Iterator<Item = RelationId> {

@@ -108,11 +108,7 @@ impl Execution<'_> {
         for node in self.program.node_ids().skip(self.steps.len()) {
             self.take(node, DrivenTrigger::Idle)?;
         }
-        for node in self.running_nodes() {
-            while self.awaits_facts(node) {
-                self.take(node, DrivenTrigger::Idle)?;
-            }
-        }
+
         self.observe(true)?;
         self.deliver_all()?;
 
@@ -246,7 +242,9 @@ impl Execution<'_> {
 
         // A goal that keeps failing may well hold in the very last rounds.
         self.end_busy(boundaries);
-        let Some(unmet) = self.unmet_since(start_of_second_half(boundaries)) else { return Ok(()) };
+        let start = start_of_second_half(boundaries);
+        self.outcome = self.outcome_since(start).cloned().flatten();
+        let Some(unmet) = self.unmet_since(start) else { return Ok(()) };
         let FailureKind::Violation(property) = unmet.kind else {
             unreachable!("goals are properties")
         };

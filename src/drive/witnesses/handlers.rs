@@ -66,10 +66,7 @@ struct Builder<'p> {
 impl Builder<'_> {
     fn add_all<'s>(&mut self, mut steps: impl Iterator<Item = &'s ScheduledStep>) -> Option<()> {
         steps.try_for_each(|step| self.add(step))?;
-        self.simulation
-            .program()
-            .node_ids()
-            .try_for_each(|node| self.take_idle_while(node, Self::is_unfinished))
+        self.simulation.program().node_ids().try_for_each(|node| self.finish(node))
     }
 
     fn add(&mut self, step: &ScheduledStep) -> Option<()> {
@@ -93,15 +90,13 @@ impl Builder<'_> {
 
         for (index, part) in parts.iter().enumerate() {
             if !is_idle(part) {
-                self.take_idle_while(node, |builder, node| {
-                    builder.is_unfinished(node) || builder.has_given_facts(node)
-                })?;
+                self.finish(node)?;
             }
             if index + 1 < parts.len() || endings.is_empty() {
                 self.take(part.clone())?;
             } else if self.preview(part)?.1 {
                 self.take(part.clone())?;
-                self.take_idle_while(node, Self::is_unfinished)?;
+                self.finish(node)?;
                 self.take(idle.clone().with_faults(endings.clone()))?;
             } else {
                 self.take(part.clone().with_faults(endings.clone()))?;
@@ -111,26 +106,15 @@ impl Builder<'_> {
         Some(())
     }
 
-    fn has_given_facts(&self, node: NodeId) -> bool {
-        !self.simulation.given_in_step(node, self.simulation.steps_taken(node) + 1).is_empty()
-    }
-
-    fn has_work_left(&mut self, node: NodeId) -> bool {
-        !self.has_given_facts(node) && self.simulation.is_busy(node)
-    }
-
     /// Whether the next idle step of a node belongs to its latest handler.
     fn is_unfinished(&mut self, node: NodeId) -> bool {
-        self.handlers[self.latest[node]].steps.is_empty() || self.has_work_left(node)
+        self.handlers[self.latest[node]].steps.is_empty() || self.simulation.is_busy(node)
     }
 
-    fn take_idle_while(
-        &mut self,
-        node: NodeId,
-        is_due: fn(&mut Self, NodeId) -> bool,
-    ) -> Option<()> {
+    /// Takes the idle steps that belong to a node's latest handler.
+    fn finish(&mut self, node: NodeId) -> Option<()> {
         for _ in 0..MAX_STEPS_PER_HANDLER {
-            if !is_due(self, node) {
+            if !self.is_unfinished(node) {
                 return Some(());
             }
             self.take(ScheduledStep::new(node, []))?;
@@ -142,7 +126,7 @@ impl Builder<'_> {
     fn preview(&mut self, step: &ScheduledStep) -> Option<(StepRecord, bool)> {
         let saved = self.simulation.save();
         let record = self.simulation.deliver(step).ok()?;
-        let leaves_work = self.has_work_left(step.node);
+        let leaves_work = self.simulation.is_busy(step.node);
         self.simulation.rewind(saved);
         Some((record, leaves_work))
     }

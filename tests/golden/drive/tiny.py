@@ -47,21 +47,8 @@ def bad_start(node, events):
     return {"bad": flag(events == ["start"])}, []
 
 
-def late_event(node, events):
-    is_early = "m" in events and "tick" not in events[: events.index("m")]
-    return {"bad": flag(is_early)}, [("b", "m")] if events[-1] == "go" else []
-
-
 def idle_history(node, events):
     return {"serving": flag("open" in events), "revoked": flag("revoke" in events)}, []
-
-
-def restart_before_event(node, events):
-    return {"bad": flag(events[1:3] == ["restart", "go"])}, []
-
-
-def crash_before_event(node, events):
-    return {"bad": flag("tick" in events)}, []
 
 
 def view_in_recovery(node, events):
@@ -70,10 +57,6 @@ def view_in_recovery(node, events):
 
 def two_claims(node, events):
     return {"phase": [[2 if "go" in events else 0]], "x": []}, []
-
-
-def before_last_start(node, events):
-    return {"holds": flag(node == "b" or events[-1] == "grab")}, []
 
 
 def late_view(node, events):

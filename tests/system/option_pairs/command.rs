@@ -74,12 +74,12 @@ impl Command {
     }
 
     fn text(&self, case: &Case) -> String {
+        // `drive` refuses inputs for later steps.
+        let base = if self.name() == "drive" { BASE.replace("@2", "@1") } else { BASE.to_string() };
         let added = ingredients(case)
             .map(|one| one.text)
             .chain((self.name() == "faults").then_some(SPECIFICATION));
-        added
-            .filter(|added| !added.is_empty())
-            .fold(BASE.to_string(), |text, added| text + added + "\n")
+        added.filter(|added| !added.is_empty()).fold(base, |text, added| text + added + "\n")
     }
 
     /// Returns whether the command has an option, such as `--why` or `--format=svg`.
