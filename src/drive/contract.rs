@@ -12,7 +12,8 @@ use crate::values::RealFact;
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::graph::reachable;
 use dedalus::program::{
-    HelperKind, InitialFact, Program, Property, RelationId, RelationKind, Rule, RuleKind, When,
+    FaultKind, HelperKind, InitialFact, Program, Property, RelationId, RelationKind, Rule,
+    RuleKind, When,
 };
 use ordering::OrderedColumns;
 use report::words::conjoined;
@@ -27,6 +28,8 @@ pub(crate) struct RequestedGoals<'r> {
     /// The relations on which runs must agree.
     pub outputs: Vec<RelationId>,
     pub follows: bool,
+    /// The kinds of fault that the runs can have.
+    pub faults: Vec<FaultKind>,
 }
 
 #[derive(Debug)]
@@ -73,14 +76,14 @@ impl Contract {
     ) -> Result<Contract, Abort> {
         let origins = Origins::new(program, &reported)?;
         let properties = select_properties(program, requested.names, &reported)?;
-        let RequestedGoals { outputs, follows, names } = requested;
+        let RequestedGoals { outputs, follows, names, faults } = requested;
         let compared =
             if outputs.is_empty() { Vec::new() } else { [&outputs[..], &program.choices].concat() };
 
         for property in &properties {
             let subject = format!("`{}`", program.show_property(property));
             origins.require_reports(&subject, [property.relation])?;
-            moments::check_property(&origins, property)?;
+            moments::check_property(&origins, property, &faults)?;
             moments::check_snapshots(&origins, property)?;
         }
         origins.require_reports("confluence", compared.iter().copied())?;
@@ -132,7 +135,7 @@ impl Contract {
             read_by_goals,
             read_by_guards,
         };
-        contract.check_combinations()?;
+        contract.check_combinations(&faults)?;
         Ok(contract)
     }
 
@@ -158,17 +161,14 @@ impl Contract {
             .any(|root| self.cone(root).contains(&relation))
     }
 
-    fn check_combinations(&self) -> Result<(), Abort> {
+    fn check_combinations(&self, faults: &[FaultKind]) -> Result<(), Abort> {
         let program = &self.program;
         let (message, help) = if self.follows && self.guards_read_history() {
             (
                 "the protocol rules cannot follow if a guard reads history",
                 "let the guard read the state of its node, or remove `--follow`",
             )
-        } else if !self.outputs.is_empty()
-            && !program.choices.is_empty()
-            && program.faults.allow_any()
-        {
+        } else if !self.outputs.is_empty() && !program.choices.is_empty() && !faults.is_empty() {
             (
                 "two runs cannot tell whether a fault or a race has decided a `choice`",
                 "state the goal with `finally`, and select that with `--property`",
@@ -367,7 +367,12 @@ fn default_origin(program: &Program, id: RelationId, is_in_protocol: bool) -> Or
             || (relation.is_edb() && has_timed_fact)
     };
 
-    if is_supplied {
+    let is_also_message =
+        program.is_derived_only_from_offers(id) && program.columns.contains_key(&id);
+
+    if is_also_message {
+        Origin::Missing
+    } else if is_supplied {
         Origin::Supplied
     } else if is_in_protocol || has_timed_fact || is_blank || relation.kind == RelationKind::Event {
         Origin::Missing

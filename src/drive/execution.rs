@@ -261,10 +261,10 @@ impl Execution<'_> {
             None => local_requests(self.program, step),
         };
 
-        let mut earlier_states = Vec::new();
+        let mut earlier_facts = Vec::new();
         for (index, request) in requests.into_iter().enumerate() {
             if index > 0 {
-                earlier_states.push(step.report.state.clone());
+                earlier_facts.push(&step.report.state | &step.report.events);
             }
             let reply = self
                 .host
@@ -272,7 +272,7 @@ impl Execution<'_> {
                 .map_err(|error| no_reply(self.program, step, error))?;
             step.report.add(self.contract, &node, reply)?;
         }
-        Ok(require_nothing_hidden(self.contract, step, &earlier_states)?)
+        Ok(require_nothing_hidden(self.contract, step, &earlier_facts)?)
     }
 
     /// Takes the steps of an earlier run, of which some may have been removed.
@@ -372,14 +372,14 @@ fn no_reply(program: &Program, step: &RealStep, error: AdapterError) -> Stop {
 }
 
 /// Goals see only the last reply of a node's first step. So the earlier ones must have the same
-/// watched state, except that the reply to `start` can have less of it. Without history, that reply
-/// can also have initial facts of the model, which say nothing about the code.
+/// watched state and no watched event, except that the reply to `start` can have less. Without
+/// history, it can also have initial facts of the model, which say nothing about the code.
 fn require_nothing_hidden(
     contract: &Contract,
     step: &RealStep,
-    earlier_states: &[BTreeSet<RealFact>],
+    earlier_facts: &[BTreeSet<RealFact>],
 ) -> Result<(), Abort> {
-    let Some((at_start, between_inputs)) = earlier_states.split_first() else { return Ok(()) };
+    let Some((at_start, between_inputs)) = earlier_facts.split_first() else { return Ok(()) };
     let program = &contract.program;
     let mut hidden = at_start - &step.report.state;
     if contract.goal_rules.history_rules().next().is_none() {

@@ -10,7 +10,7 @@ use crate::values::{RealFact, excerpt, node_named};
 use crate::witnesses::{self, Claim, GivenRun};
 use crate::{Adapter, DriveVerdict, log, shrinking};
 use dedalus::diagnostic::{Diagnostic, codes};
-use dedalus::program::{Program, RelationId, unsupported};
+use dedalus::program::{Fault, FaultKind, Program, RelationId, unsupported};
 use dedalus::schedule::Schedule;
 use itertools::Itertools as _;
 use questions::load::LoadedProgram;
@@ -71,6 +71,16 @@ impl DriveQuestion {
         self.seed.or(self.saved().map(|saved| saved.seed)).unwrap_or(0)
     }
 
+    /// Returns the kinds of fault that can occur. A plain schedule has no limits on them.
+    fn fault_kinds(&self, program: &Program) -> Vec<FaultKind> {
+        match &self.source {
+            RunSource::Schedule(schedule) => {
+                schedule.steps().flat_map(|step| &step.faults).map(Fault::kind).collect()
+            }
+            _ => FaultKind::ALL.into_iter().filter(|&kind| program.faults.max(kind) > 0).collect(),
+        }
+    }
+
     /// Confluence is a goal only for declared outputs, or for the relation that a witness contests.
     fn goals<'r>(&self, program: &Program, names: &'r [String]) -> RequestedGoals<'r> {
         let outputs = if !names.is_empty() {
@@ -84,6 +94,7 @@ impl DriveQuestion {
         RequestedGoals {
             names,
             outputs,
+            faults: self.fault_kinds(program),
             follows: self.follows || self.saved().is_some_and(|saved| saved.follow),
         }
     }
@@ -364,7 +375,12 @@ fn test(
     match &question.source {
         RunSource::Random(count) => test.take_random_runs(*count, watch)?,
         RunSource::Schedule(schedule) => test.take_schedule(schedule)?,
-        RunSource::Witness(claims) => test.take_witness(claims)?,
+        RunSource::Witness(claims) => {
+            test.take_witness(claims)?;
+            if settings.properties.is_empty() && test.findings.failure().is_none() {
+                require_all_claims(test.driver.contract, claims)?;
+            }
+        }
     }
 
     let (message, help) = if findings.failure().is_some() {
@@ -594,9 +610,24 @@ impl Test<'_> {
     }
 }
 
+/// Fails if a witness has a run for a property that is no goal here.
+fn require_all_claims(contract: &Contract, claims: &WitnessClaims) -> Result<(), Abort> {
+    let Some((property, _)) =
+        claims.violations.iter().find(|(it, _)| !contract.properties.contains(it))
+    else {
+        return Ok(());
+    };
+    let message = format!(
+        "the replies cannot show `{}`, for which the witness has a run",
+        contract.program.show_property(property)
+    );
+    let error = Diagnostic::new(codes::CANNOT_JUDGE, message);
+    Err(error.help("report the table of a key, or select the other goals with `--property`").into())
+}
+
 fn ambiguity(program: &Program, message: &RealFact) -> Abort {
     Abort::broken_adapter(
-        format!("several real messages could stand for {}", message.show(program)),
+        format!("it is unclear which real message stands for {}", message.show(program)),
         "label each message with enough of its fact to tell them apart, in the field `as`",
     )
 }

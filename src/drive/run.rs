@@ -126,6 +126,14 @@ impl Run {
         self.steps[..count].iter().enumerate().map(choice).collect()
     }
 
+    /// Whether it ends in a given loop with the input of a `may` rule.
+    fn has_endless_inputs(&self, program: &Program) -> bool {
+        let (RunEnd::Repeats { start, .. } | RunEnd::Busy { start, .. }) = self.end else {
+            return false;
+        };
+        self.steps[start..].iter().any(|step| is_optional(program, &step.trigger))
+    }
+
     /// Iterates over the steps in which a node takes the input of a `may` rule.
     pub(crate) fn optional_steps(
         &self,
@@ -141,7 +149,7 @@ impl Run {
 /// What two runs say about confluence.
 pub(crate) enum Comparison {
     Same,
-    /// They have different inputs, or differ in a `choice`.
+    /// They have different or endless inputs, or differ in a `choice`.
     Incomparable,
     Failed(Box<Failure>),
 }
@@ -156,7 +164,7 @@ pub(crate) fn compare(contract: &Contract, runs: [&Run; 2]) -> Comparison {
         let [a, b] = runs.map(|run| run.optional_steps(program, node).map(|step| &step.inputs));
         a.eq(b)
     });
-    if !has_same_inputs {
+    if !has_same_inputs || runs.iter().any(|run| run.has_endless_inputs(program)) {
         return Comparison::Incomparable;
     }
     let failed = |kind: FailureKind, headline| Comparison::Failed(Box::new(kind.because(headline)));

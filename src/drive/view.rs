@@ -71,18 +71,12 @@ pub fn document<'a>(case: &DriveCase<'a>, statistics: &Statistics) -> Document<'
 pub fn headline(result: &DriveResult) -> Headline {
     let findings = &result.findings;
     let runs = counted(findings.counts.runs as u64, "run");
-    let is_counterexample = result.question.claims().is_some_and(|claims| {
-        claims.witness.is_some()
-            || claims
-                .violations
-                .iter()
-                .any(|(property, _)| property.kind != PropertyKind::Reachable)
-    });
+
     let meaning = if let Some(failure) = findings.failure() {
         failure.headline.clone()
     } else if let Some(bound) = findings.bound {
         format!("stopped after {runs} without a failure, because {}", advice::meaning(bound))
-    } else if is_counterexample {
+    } else if has_counterexample(result) {
         "the real system follows the counterexample, but does not show its failure".to_string()
     } else if not_seen(result).is_empty() {
         format!("the real system passed {runs}")
@@ -99,6 +93,16 @@ pub fn headline(result: &DriveResult) -> Headline {
         DriveVerdict::Differs | DriveVerdict::Violated | DriveVerdict::Diffluent => Tone::Bad,
     };
     Headline::new(result.verdict(), tone, meaning)
+}
+
+/// Whether the runs come from a counterexample to one of the goals.
+fn has_counterexample(result: &DriveResult) -> bool {
+    let (Some(claims), Some(contract)) = (result.question.claims(), &result.contract) else {
+        return false;
+    };
+    let mut claimed = claims.violations.iter().map(|(property, _)| property);
+    (claims.witness.is_some() && !contract.outputs.is_empty())
+        || claimed.any(|it| it.kind != PropertyKind::Reachable && contract.properties.contains(it))
 }
 
 /// Returns the traces of the runs that are shown.

@@ -39,7 +39,7 @@ pub(crate) enum Claim<'c> {
 /// The real system's version of a given run.
 pub(crate) struct GivenRun {
     pub run: Run,
-    /// A message of the model for which several real ones could have stood.
+    /// A message of the model whose real counterpart was a guess.
     pub ambiguous: Option<RealFact>,
 }
 
@@ -276,7 +276,14 @@ impl Guide<'_> {
             };
             return Err(execution.unavailable(node, &what, reason));
         };
-        if !candidates.iter().all_equal() {
+        let of_handler =
+            self.records.iter().zip(&self.real_steps).filter(|&(_, &real)| real == sent_in);
+        let has_rival = of_handler
+            .flat_map(|(record, _)| &record.sent)
+            .filter(|it| it.node == node && program.is_message(it.fact.relation))
+            .map(|it| RealFact::of_model(program, &it.fact))
+            .any(|other| other != fact && other.has_label(program, &candidates[0].label));
+        if has_rival || !candidates.iter().all_equal() {
             self.ambiguous = Some(fact);
         }
         Ok(trigger)

@@ -17,18 +17,24 @@ use crate::failure::Abort;
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::graph::reachable;
 use dedalus::program::{
-    DeliveryOrder, Program, Property, PropertyKind, RelationId, Rule, RuleKind,
+    DeliveryOrder, FaultKind, Program, Property, PropertyKind, RelationId, RelationKind, Rule,
+    RuleKind, When,
 };
 use std::collections::BTreeSet;
 
-pub(super) fn check_property(origins: &Origins<'_>, property: &Property) -> Result<(), Abort> {
+pub(super) fn check_property(
+    origins: &Origins<'_>,
+    property: &Property,
+    faults: &[FaultKind],
+) -> Result<(), Abort> {
     let program = origins.program;
     let goal = program.show_property(property);
     let cone = origins.cone([property.relation]);
     let rules = Vec::from_iter(cone.iter().flat_map(|&relation| origins.definitions(relation)));
 
     let is_ordered = program.order != DeliveryOrder::Any;
-    let notices_crash = program.faults.crashes > 0 && (property.kind.is_eventual() || is_ordered);
+    let notices_crash =
+        faults.contains(&FaultKind::Crash) && (property.kind.is_eventual() || is_ordered);
     let needs_exact_history = if notices_crash
         || property.kind == PropertyKind::Finally
         || origins.find_event(&cone).is_some()
@@ -131,11 +137,15 @@ fn is_state(program: &Program, relation: RelationId) -> bool {
         program.rules_deriving(head).filter(move |rule| !is_kept && rule.kind == kind)
     };
     let is_fleeting = |source| {
-        let is_written = rules(source, RuleKind::Inductive).next().is_some();
-        let is_carried = rules(source, RuleKind::Inductive)
-            .flat_map(|rule| &rule.positive)
-            .any(|atom| atom.relation == source);
+        let has_initial_fact =
+            program.facts.iter().any(|it| it.fact.relation == source && it.when != When::Always);
+        let is_written = has_initial_fact || rules(source, RuleKind::Inductive).next().is_some();
+        let is_carried = program.rules_deriving(source).any(|rule| {
+            rule.kind == RuleKind::Inductive
+                && rule.positive.iter().map(|atom| atom.relation).eq([source])
+        });
         program.is_event(source)
+            || program.relation(source).kind == RelationKind::Event
             || rules(source, RuleKind::Async).next().is_some()
             || (is_written && !is_carried)
     };

@@ -102,7 +102,7 @@ def unknown_capacity(node, events):
 
 def start_in_loop(node, events):
     assert events.count("start") == 1
-    state = {"up": flag("m" in events), "timers": [["t"]] if node == "a" else []}
+    state = {"down": [], "timers": [["t"]] if node == "a" else []}
     return state, [("b", "m")] if events[-1] == "t" else []
 
 

@@ -56,7 +56,7 @@ codes! {
         "Real code handles one message, timer or input at a time, \
          and finishes before it takes the next. So `drive`\n\
          refuses a counterexample that needs a batch or an interrupted handler, \
-         and a limit on `drift`. With\n\
+         `drift`, and `@2`. With\n\
          `--follow`, it refuses a model that goes on sending or changing \
          although nothing arrives.\n\n\
          wrong: request(#server, X)@async :- pending(X);\n\
