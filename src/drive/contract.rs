@@ -367,8 +367,7 @@ fn default_origin(program: &Program, id: RelationId, is_in_protocol: bool) -> Or
             || (relation.is_edb() && has_timed_fact)
     };
 
-    let is_also_message =
-        program.is_derived_only_from_offers(id) && program.columns.contains_key(&id);
+    let is_also_message = is_supplied && !program.is_timer(id) && program.columns.contains_key(&id);
 
     if is_also_message {
         Origin::Missing

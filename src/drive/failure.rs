@@ -22,6 +22,8 @@ pub(crate) enum FailureKind {
     Restless,
     /// It is not known how the outputs end.
     Unsettled,
+    /// The loop of a given run may be unfair to the real system.
+    Unfair,
     /// The protocol rules cannot take the last step.
     Unfollowed,
     /// The system cannot take the next step of a given run.
@@ -38,7 +40,9 @@ impl FailureKind {
         match self {
             Self::Violation(_) => DriveVerdict::Violated,
             Self::Divergence => DriveVerdict::Diffluent,
-            Self::Unmet(_) | Self::Restless | Self::Unsettled => DriveVerdict::Inconclusive,
+            Self::Unmet(_) | Self::Restless | Self::Unsettled | Self::Unfair => {
+                DriveVerdict::Inconclusive
+            }
             Self::Unfollowed | Self::Unavailable | Self::Value | Self::Error | Self::Hang => {
                 DriveVerdict::Differs
             }

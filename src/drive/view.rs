@@ -231,12 +231,16 @@ fn assumptions(contract: &Contract) -> Vec<LabeledRow> {
         }
     }
 
+    let has_history = contract.goal_rules.history_rules().next().is_some();
+    if has_history && contract.given.iter().filter(|inputs| !inputs.is_empty()).count() > 1 {
+        texts.push("the inputs with `@1` do not race with each other, as they would with `may 1`");
+    }
     texts.into_iter().map(|text| LabeledRow::new("assumes", text)).collect()
 }
 
 fn hint(kind: FailureKind) -> Option<&'static str> {
     match kind {
-        FailureKind::Unavailable => {
+        FailureKind::Unavailable | FailureKind::Unfair => {
             Some("if you have changed the code, test it with random runs, without `--schedule`")
         }
         FailureKind::Unfollowed => {

@@ -29,7 +29,7 @@ use witness::senders::received_by_step;
 
 /// What the model does in a given run.
 pub(crate) enum Claim<'c> {
-    /// The run is possible, and its loop is fair.
+    /// The run is possible, its faults hit their messages, and its loop is fair.
     Possible,
     Violates(Property),
     /// A fact becomes permanently true, or does not.
@@ -54,7 +54,7 @@ pub(crate) fn execute(
     let program = &contract.program;
     let refuse = || budget.check().map_or_else(Abort::Limit, |()| refusal(schedule).into());
     let handlers = Handlers::new(program, schedule, budget)
-        .filter(|it| still_shows(contract, it, claim, budget));
+        .filter(|it| still_shows(contract, schedule, it, claim, budget));
     let Handlers { stem, mut cycle } = handlers.ok_or_else(refuse)?;
     if cycle.iter().flat_map(|handler| &handler.steps).all(is_idle) {
         cycle.clear();
@@ -106,6 +106,7 @@ fn refusal(schedule: &Schedule) -> Diagnostic {
 /// the real system does not.
 fn still_shows(
     contract: &Contract,
+    original: &Schedule,
     handlers: &Handlers,
     claim: &Claim<'_>,
     budget: &Budget,
@@ -116,7 +117,9 @@ fn still_shows(
     let schedule = handlers.schedule();
     match claim {
         Claim::Possible => {
-            schedule.cycle.is_empty() || check_lasso(&program, &schedule, budget).is_ok()
+            victims(&program, original.steps(), budget)
+                == victims(&program, schedule.stem.iter(), budget)
+                && (schedule.cycle.is_empty() || check_lasso(&program, &schedule, budget).is_ok())
         }
         Claim::Outcome(fact, holds) => {
             check_claim(&program, &schedule, fact, *holds, budget).is_ok()
@@ -131,6 +134,20 @@ fn still_shows(
                 )
         }
     }
+}
+
+/// Returns the messages that some steps lose or duplicate, sorted, with their numbers of copies.
+fn victims<'s>(
+    program: &Program,
+    steps: impl Iterator<Item = &'s ScheduledStep>,
+    budget: &Budget,
+) -> Vec<(LocatedFact, u64)> {
+    let mut simulation = Simulation::memoizing(program, budget);
+    let mut fates = Vec::new();
+    for record in steps.map_while(|step| simulation.deliver(step).ok()) {
+        fates.extend(record.sent.iter().map(|message| (message.clone(), record.copies(message))));
+    }
+    fates.into_iter().filter(|&(_, copies)| copies != 1).sorted().collect()
 }
 
 /// Fails if a system that does just what the model does would show a violation in its replies.

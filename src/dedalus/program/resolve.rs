@@ -448,7 +448,7 @@ fn check_whole_program(
         drafts.relations.iter().zip(&program.relations).any(|(entry, relation)| {
             entry.declared_input.is_some() || (relation.normalised && entry.first_fact.is_none())
         });
-    if !has_external_facts {
+    if !has_external_facts && !options.is_driven {
         diagnostics.extend(lattices::elements_without_sets(program));
     }
 

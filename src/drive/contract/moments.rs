@@ -140,18 +140,25 @@ fn is_state(program: &Program, relation: RelationId) -> bool {
         let has_initial_fact =
             program.facts.iter().any(|it| it.fact.relation == source && it.when != When::Always);
         let is_written = has_initial_fact || rules(source, RuleKind::Inductive).next().is_some();
-        let is_carried = program.rules_deriving(source).any(|rule| {
-            rule.kind == RuleKind::Inductive
-                && rule.positive.iter().map(|atom| atom.relation).eq([source])
-        });
+
         program.is_event(source)
             || program.relation(source).kind == RelationKind::Event
             || rules(source, RuleKind::Async).next().is_some()
-            || (is_written && !is_carried)
+            || (is_written && !is_carried(program, source))
     };
     let sources =
         reachable([relation], |head| rules(head, RuleKind::Deductive).flat_map(Rule::reads));
     !sources.into_iter().any(is_fleeting)
+}
+
+/// Whether a fact of a relation needs no other fact to reach the next step, perhaps through views.
+fn is_carried(program: &Program, relation: RelationId) -> bool {
+    let sole_premises = |head, kind| {
+        let rules = program.rules_deriving(head).filter(move |rule| rule.kind == kind);
+        rules.filter(|rule| rule.positive.len() == 1).map(|rule| rule.positive[0].relation)
+    };
+    let carriers = sole_premises(relation, RuleKind::Inductive);
+    reachable(carriers, |view| sole_premises(view, RuleKind::Deductive)).contains(&relation)
 }
 
 /// A snapshot shows an event together with all effects of its real handler. If the model leaves

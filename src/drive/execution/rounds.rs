@@ -96,9 +96,9 @@ impl Execution<'_> {
             return self.judge_busy(&boundaries);
         }
         self.end_busy(&boundaries);
-        let headline = "the real system cannot stay in the loop of the given run, which would leave \
-            a message, a timer or a `must` step waiting forever";
-        Err(FailureKind::Unavailable.because(headline.to_string()).into())
+        let headline = "the loop of the given run may be unfair to the real system, since it \
+            keeps a message, a timer or a `must` step waiting";
+        Err(FailureKind::Unfair.because(headline.to_string()).into())
     }
 
     pub(super) fn finish(&mut self, takes_all_rounds: bool) -> Result<(), Stop> {
