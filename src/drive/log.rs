@@ -105,11 +105,14 @@ pub(crate) fn follow(contract: &Contract, run: &mut Run, budget: &Budget) -> Res
     for rule in &mut program.environment.inputs {
         rule.limit = None;
     }
-    let Some(Refusal { line, details }) = find_refusal(&program, &text, budget)? else {
+    let refusal = find_refusal(&program, &text, budget)?;
+    let refused = refusal.map(|Refusal { line, details }| (step_of_line[line - 1], details));
+    let Some((index, details)) =
+        refused.into_iter().chain(find_double_send(run)).min_by_key(|it| it.0)
+    else {
         return Ok(());
     };
 
-    let index = step_of_line[line - 1];
     let step = &run.steps[index];
     let node = program.show_node(step.node);
     let headline = format!(
@@ -122,6 +125,14 @@ pub(crate) fn follow(contract: &Contract, run: &mut Run, budget: &Budget) -> Res
     run.steps.truncate(index + 1);
     run.end = RunEnd::Cut;
     Ok(())
+}
+
+/// Returns the first step that sends a message twice, which a log cannot express, and what to say.
+fn find_double_send(run: &Run) -> Option<(usize, Vec<LabeledRow>)> {
+    let sends_twice =
+        |step: &RealStep| !step.report.sent.iter().map(|it| (it.to, &it.label)).all_unique();
+    let index = run.steps.iter().position(sends_twice)?;
+    Some((index, vec![LabeledRow::new("model", "one step cannot send the same message twice")]))
 }
 
 /// Counts the faults that a log does not list.

@@ -513,6 +513,12 @@ impl Test<'_> {
 
     fn take_schedule(&mut self, schedule: &Schedule) -> Result<(), Abort> {
         let Driver { contract, budget, .. } = self.driver;
+        // Without a claim to check, nothing would show that such a fault has missed its purpose.
+        if schedule.steps().flat_map(|step| &step.faults).any(|fault| *fault != Fault::Restart) {
+            let message = "a written schedule cannot say which real messages a fault affects";
+            let help = "use a file that `--witness` has saved, or random runs with faults";
+            return Err(Diagnostic::new(codes::UNDRIVABLE, message).help(help).into());
+        }
         if let Some(error) = replay_without_claim(&contract.program, schedule, budget)?.failure {
             return Err(error.into());
         }

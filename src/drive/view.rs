@@ -241,7 +241,7 @@ fn assumptions(contract: &Contract) -> Vec<LabeledRow> {
 fn hint(kind: FailureKind) -> Option<&'static str> {
     match kind {
         FailureKind::Unavailable | FailureKind::Unfair => {
-            Some("if you have changed the code, test it with random runs, without `--schedule`")
+            Some("if the code is meant to differ from the model, test it without `--schedule`")
         }
         FailureKind::Unfollowed => {
             Some("compare the last step with the model; either may be wrong")

@@ -29,7 +29,7 @@ use witness::senders::received_by_step;
 
 /// What the model does in a given run.
 pub(crate) enum Claim<'c> {
-    /// The run is possible, its faults hit their messages, and its loop is fair.
+    /// The run is possible, and its loop is fair.
     Possible,
     Violates(Property),
     /// A fact becomes permanently true, or does not.
@@ -54,7 +54,7 @@ pub(crate) fn execute(
     let program = &contract.program;
     let refuse = || budget.check().map_or_else(Abort::Limit, |()| refusal(schedule).into());
     let handlers = Handlers::new(program, schedule, budget)
-        .filter(|it| still_shows(contract, schedule, it, claim, budget));
+        .filter(|it| still_shows(contract, it, claim, budget));
     let Handlers { stem, mut cycle } = handlers.ok_or_else(refuse)?;
     if cycle.iter().flat_map(|handler| &handler.steps).all(is_idle) {
         cycle.clear();
@@ -106,7 +106,7 @@ fn refusal(schedule: &Schedule) -> Diagnostic {
 /// the real system does not.
 fn still_shows(
     contract: &Contract,
-    original: &Schedule,
+
     handlers: &Handlers,
     claim: &Claim<'_>,
     budget: &Budget,
@@ -117,9 +117,7 @@ fn still_shows(
     let schedule = handlers.schedule();
     match claim {
         Claim::Possible => {
-            victims(&program, original.steps(), budget)
-                == victims(&program, schedule.stem.iter(), budget)
-                && (schedule.cycle.is_empty() || check_lasso(&program, &schedule, budget).is_ok())
+            schedule.cycle.is_empty() || check_lasso(&program, &schedule, budget).is_ok()
         }
         Claim::Outcome(fact, holds) => {
             check_claim(&program, &schedule, fact, *holds, budget).is_ok()
@@ -134,20 +132,6 @@ fn still_shows(
                 )
         }
     }
-}
-
-/// Returns the messages that some steps lose or duplicate, sorted, with their numbers of copies.
-fn victims<'s>(
-    program: &Program,
-    steps: impl Iterator<Item = &'s ScheduledStep>,
-    budget: &Budget,
-) -> Vec<(LocatedFact, u64)> {
-    let mut simulation = Simulation::memoizing(program, budget);
-    let mut fates = Vec::new();
-    for record in steps.map_while(|step| simulation.deliver(step).ok()) {
-        fates.extend(record.sent.iter().map(|message| (message.clone(), record.copies(message))));
-    }
-    fates.into_iter().filter(|&(_, copies)| copies != 1).sorted().collect()
 }
 
 /// Fails if a system that does just what the model does would show a violation in its replies.
@@ -175,17 +159,14 @@ fn judge_model(
             Vec::from_iter(handler.steps.iter().map_while(|step| simulation.deliver(step).ok()));
         let Some(last) = records.get(handler.steps.len() - 1) else { break };
         let state = listed.after(last, &mut evaluator)?.facts.iter().map(real).collect();
-        let mut events =
-            Vec::from_iter(records[0].derived.to_set().iter().filter(is_event).map(real));
+        let events = Vec::from_iter(records[0].derived.to_set().iter().filter(is_event).map(real));
 
-        for record in &records {
-            monitor.add_step(last.node, &state, &std::mem::take(&mut events), record.crashes())?;
-            monitor.check_invariants(last.node)?;
-            if index >= handlers.stem.len()
-                && let Some(violation) = monitor.unmet_goal()?
-            {
-                return Err(violation.into());
-            }
+        monitor.add_step(last.node, &state, &events, last.crashes())?;
+        monitor.check_invariants(last.node)?;
+        if index >= handlers.stem.len()
+            && let Some(violation) = monitor.unmet_goal()?
+        {
+            return Err(violation.into());
         }
     }
     Ok(())
@@ -208,21 +189,7 @@ impl Guide<'_> {
         execution: &mut Execution<'_>,
         handlers: &[Handler],
     ) -> Result<(), Stop> {
-        let mut idle_steps = Vec::new();
-        for handler in handlers {
-            self.take(execution, handler)?;
-
-            // Its further steps end its events, but must wait for all starts.
-            idle_steps.extend(handler.steps[1..].iter().map(|step| step.node));
-            if execution.steps.len() >= self.program.nodes.len() {
-                for node in idle_steps.drain(..) {
-                    if execution.obstacle(node, &DrivenTrigger::Idle).is_none() {
-                        execution.take(node, DrivenTrigger::Idle)?;
-                    }
-                }
-            }
-        }
-        Ok(())
+        handlers.iter().try_for_each(|handler| self.take(execution, handler))
     }
 
     fn take(&mut self, execution: &mut Execution<'_>, handler: &Handler) -> Result<(), Stop> {
