@@ -91,7 +91,7 @@ fn refusal(schedule: &Schedule) -> Diagnostic {
         ("several messages to arrive in one step", "look for another with `check --delivery one`")
     } else {
         (
-            "a node that has not started, or has not finished a handler",
+            "a moment within a handler, or before all nodes have started",
             "if your code can be interrupted there, give the later work a `must` rule or a timer",
         )
     };

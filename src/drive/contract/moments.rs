@@ -3,7 +3,8 @@
 //! A step of the model reads the state *before* its writes with `@next`, but a reply has the state
 //! *after* it. That makes no difference for a snapshot, which shows the latter too, nor for a rule
 //! about state alone, which the model evaluates on the same state in its next idle step. Nor does
-//! it for state that no rule writes, as in a model without a protocol. Two cases remain:
+//! it for state that no rule writes, as in a model without a protocol. A state that exists only
+//! within a handler is not seen, as the contract says. Two cases remain:
 //!
 //! - A rule of one step that reads both an event and *written* state.
 //! - History of written state, which we record one step earlier than the model, and never for a
@@ -141,10 +142,13 @@ fn is_state(program: &Program, relation: RelationId) -> bool {
             program.facts.iter().any(|it| it.fact.relation == source && it.when != When::Always);
         let is_written = has_initial_fact || rules(source, RuleKind::Inductive).next().is_some();
 
+        let is_named =
+            program.columns.contains_key(&source) && program.relation(source).lattice.is_none();
+        let is_message = is_named && !program.is_table(source);
         program.is_event(source)
             || program.relation(source).kind == RelationKind::Event
             || rules(source, RuleKind::Async).next().is_some()
-            || (is_written && !is_carried(program, source))
+            || ((is_written || is_message) && !is_carried(program, source))
     };
     let sources =
         reachable([relation], |head| rules(head, RuleKind::Deductive).flat_map(Rule::reads));
