@@ -251,7 +251,7 @@ fn read_cells(
         let invalid = |problem: &str| {
             Abort::broken_adapter(
                 format!("the adapter reports {}, {problem}", fact.show(program)),
-                r#"list one row for each key, with its whole value, such as `["k", {"set": [1, 2]}]`"#,
+                r#"list one row for each key, such as `["k", {"set": [1, 2]}]`"#,
             )
         };
         let encoded = vocabulary.encode(&fact).map_err(|_| Abort::Limit(Bound::Value))?;

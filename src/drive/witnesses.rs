@@ -293,7 +293,10 @@ impl Guide<'_> {
             let Some((fact, copies)) = partners.get(real.position).or(partners.first()) else {
                 continue;
             };
-            if partners.iter().any(|(_, other)| other != copies) {
+            let has_rival = sent
+                .iter()
+                .any(|it| it != real && it.to == real.to && fact.has_label(program, &it.label));
+            if (*copies != 1 && has_rival) || partners.iter().any(|(_, other)| other != copies) {
                 self.ambiguous = Some(fact.clone());
             }
             let name = (node_name(program, real.to), real.position);

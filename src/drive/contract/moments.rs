@@ -190,8 +190,10 @@ pub(super) fn check_snapshots(origins: &Origins<'_>, property: &Property) -> Res
 
 /// Whether a protocol rule does more than carry facts, although it needs no event.
 fn acts_when_idle(program: &Program, rule: &Rule) -> bool {
-    let head = rule.head.relation;
-    let only_carries = rule.reads().all(|read| read == head || program.is_event(read));
+    let only_carries = rule.repeated_atom().is_some()
+        && rule.positive.len() == 1
+        && rule.conditions.is_empty()
+        && rule.negative.iter().all(|atom| program.is_event(atom.relation));
     rule.kind != RuleKind::Deductive
         && super::is_of_protocol(program, rule)
         && !only_carries

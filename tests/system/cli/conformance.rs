@@ -185,7 +185,7 @@ fn mistakes_have_a_place_in_the_log() {
     for (line, code, column, message) in [
         (r#"{"node": "s", "restart": "yes"}"#, "E1901", 30, "expected a boolean"),
         (r#"{"node": "x"}"#, "E1901", 10, "`x` is not a node"),
-        (r#"{"node": "s", "holds": 3}"#, "E1901", 24, "expected a string or a list of strings"),
+        (r#"{"node": "s", "holds": 3}"#, "E1901", 24, "expected a fact"),
         (r#"{"node": "s", "holds": "sen(a)"}"#, "E0702", 25, "no relation `sen`"),
         (r#"{"node": "s", "received": "req(#c, a)"}"#, "E07", 28, "is located at c"),
         (r#"{"node": "s", "input": "req(#s, a)"}"#, "E1902", 24, "is not an event relation"),
