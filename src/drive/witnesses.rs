@@ -27,6 +27,8 @@ use semantics::{Simulation, StepRecord};
 use witness::file::driven::{DrivenFaults, DrivenTrigger};
 use witness::senders::received_by_step;
 
+const NOT_SENT: &str = "no such message was sent";
+
 /// What the model does in a given run.
 pub(crate) enum Claim<'c> {
     /// The run is possible, and its loop is fair.
@@ -74,6 +76,7 @@ pub(crate) fn execute(
         records: &records,
         real_steps: Vec::new(),
         ambiguous: None,
+        unsent_victim: None,
     };
     let run = driver.run(settings, |execution| {
         guide.take_all(execution, &stem)?;
@@ -106,7 +109,6 @@ fn refusal(schedule: &Schedule) -> Diagnostic {
 /// the real system does not.
 fn still_shows(
     contract: &Contract,
-
     handlers: &Handlers,
     claim: &Claim<'_>,
     budget: &Budget,
@@ -172,6 +174,14 @@ fn judge_model(
     Ok(())
 }
 
+#[derive(PartialEq)]
+struct ModelMessage {
+    to: NodeId,
+    fact: RealFact,
+    /// How often it can arrive.
+    copies: u64,
+}
+
 struct Guide<'g> {
     program: &'g Program,
     /// The steps of the model, with the loop unrolled.
@@ -181,6 +191,8 @@ struct Guide<'g> {
     /// For each of them so far, the index of the real step for its handler.
     real_steps: Vec<usize>,
     ambiguous: Option<RealFact>,
+    /// A message that the model loses or duplicates, but that the real system has not sent.
+    unsent_victim: Option<RealFact>,
 }
 
 impl Guide<'_> {
@@ -204,9 +216,17 @@ impl Guide<'_> {
             return Err(execution.unavailable(node, &show_choice(self.program, &trigger), reason));
         }
 
-        self.real_steps.extend(std::iter::repeat_n(execution.steps.len(), records.len()));
-        execution.take_with_faults(node, trigger, &mut |sent| self.faults(records, sent))?;
-        require_victims(execution, records)
+        let real_step = execution.steps.len();
+        self.real_steps.extend(std::iter::repeat_n(real_step, records.len()));
+        let crash = records.iter().any(StepRecord::crashes);
+        execution.take_with_faults(node, trigger, &mut |sent| DrivenFaults {
+            crash,
+            ..self.faults(real_step, sent)
+        })?;
+
+        let Some(victim) = &self.unsent_victim else { return Ok(()) };
+        let what = format!("a fault of {}", victim.show(self.program));
+        Err(execution.unavailable(node, &what, NOT_SENT))
     }
 
     fn trigger(
@@ -227,102 +247,89 @@ impl Guide<'_> {
         if program.is_timer(fact.relation) {
             return Ok(DrivenTrigger::Timer(fact.to_json(program)));
         }
-        self.select_message(execution, record.node, fact)
+        self.select_message(execution, record.node, &fact)
     }
 
     fn select_message(
         &mut self,
         execution: &Execution<'_>,
         node: NodeId,
-        fact: RealFact,
+        fact: &RealFact,
     ) -> Result<DrivenTrigger, Stop> {
         let program = self.program;
         let sender = self.senders[self.real_steps.len()].expect("a message has a sender");
         let sent_in = self.real_steps[sender];
         let sending = &execution.steps[sent_in];
-        let candidates = Vec::from_iter(
-            sending
-                .report
-                .sent
-                .iter()
-                .filter(|it| it.to == node && fact.has_label(program, &it.label)),
-        );
+        let positions = self.counterparts(node, fact, sent_in, &sending.report.sent);
 
-        let mut triggers =
-            candidates.iter().map(|it| DrivenTrigger::Message { sent_in, position: it.position });
-        let Some(trigger) = triggers.find(|trigger| execution.obstacle(node, trigger).is_none())
-        else {
-            let what = format!("{} from {}", fact.show(program), program.show_node(sending.node));
-            let reason = if candidates.is_empty() {
-                "no such message was sent"
-            } else {
-                "that message has arrived already, or another is ahead of it"
-            };
-            return Err(execution.unavailable(node, &what, reason));
-        };
-        let of_handler =
-            self.records.iter().zip(&self.real_steps).filter(|&(_, &real)| real == sent_in);
-        let has_rival = of_handler
-            .flat_map(|(record, _)| &record.sent)
-            .filter(|it| it.node == node && program.is_message(it.fact.relation))
-            .map(|it| RealFact::of_model(program, &it.fact))
-            .any(|other| other != fact && other.has_label(program, &candidates[0].label));
-        if has_rival || !candidates.iter().all_equal() {
-            self.ambiguous = Some(fact);
+        for &position in &positions {
+            let trigger = DrivenTrigger::Message { sent_in, position };
+            if execution.obstacle(node, &trigger).is_none() {
+                return Ok(trigger);
+            }
         }
-        Ok(trigger)
+        let what = format!("{} from {}", fact.show(program), program.show_node(sending.node));
+        let reason = if positions.is_empty() {
+            NOT_SENT
+        } else {
+            "that message has arrived already, or another is ahead of it"
+        };
+        Err(execution.unavailable(node, &what, reason))
     }
 
-    /// Gives each real message the fate of the model's message for which it stands.
-    fn faults(&mut self, records: &[StepRecord], sent: &[SentMessage]) -> DrivenFaults {
-        let program = self.program;
-        let mut faults = DrivenFaults {
-            crash: records.iter().any(StepRecord::crashes),
-            ..DrivenFaults::default()
-        };
-        for real in sent {
-            let mut partners = Vec::new();
-            for record in records {
-                let on_link = record.sent.iter().filter(|message| message.node == real.to);
-                partners.extend(
-                    on_link.map(|it| (RealFact::of_model(program, &it.fact), record.copies(it))),
-                );
+    /// Loses and duplicates the counterparts of the messages that the model loses and duplicates.
+    fn faults(&mut self, real_step: usize, sent: &[SentMessage]) -> DrivenFaults {
+        let mut faults = DrivenFaults::default();
+        for victim in self.messages_of(real_step).iter().filter(|it| it.copies != 1) {
+            let positions = self.counterparts(victim.to, &victim.fact, real_step, sent);
+            if positions.is_empty() {
+                self.unsent_victim = Some(victim.fact.clone());
             }
-            partners.retain(|(fact, _)| fact.has_label(program, &real.label));
-
-            let Some((fact, copies)) = partners.get(real.position).or(partners.first()) else {
-                continue;
-            };
-            let has_rival = sent
-                .iter()
-                .any(|it| it != real && it.to == real.to && fact.has_label(program, &it.label));
-            if (*copies != 1 && has_rival) || partners.iter().any(|(_, other)| other != copies) {
-                self.ambiguous = Some(fact.clone());
-            }
-            let name = (node_name(program, real.to), real.position);
-            match copies {
-                0 => faults.lost.push(name),
-                2 => faults.duplicated.push(name),
-                _ => {}
-            }
+            let affected =
+                if victim.copies == 0 { &mut faults.lost } else { &mut faults.duplicated };
+            let to = node_name(self.program, victim.to);
+            affected.extend(positions.into_iter().map(|position| (to.clone(), position)));
         }
         faults
     }
-}
 
-/// Fails if the model's handler loses or duplicates a message that the real one has not sent.
-fn require_victims(execution: &Execution<'_>, records: &[StepRecord]) -> Result<(), Stop> {
-    let program = execution.program;
-    let sent = &execution.steps.last().expect("a step was taken").report.sent;
-    for record in records {
-        let messages = record.sent.iter().filter(|it| program.is_message(it.fact.relation));
-        for victim in messages.filter(|it| record.copies(it) != 1) {
-            let fact = RealFact::of_model(program, &victim.fact);
-            if !sent.iter().any(|it| it.to == victim.node && fact.has_label(program, &it.label)) {
-                let what = format!("a fault of {}", fact.show(program));
-                return Err(execution.unavailable(record.node, &what, "no such message was sent"));
+    /// Returns the positions of the real messages that can stand for a message of the model. Notes
+    /// an ambiguity unless they are all equal, and can stand for no other.
+    fn counterparts(
+        &mut self,
+        to: NodeId,
+        fact: &RealFact,
+        real_step: usize,
+        sent: &[SentMessage],
+    ) -> Vec<usize> {
+        let program = self.program;
+        let fitting = Vec::from_iter(
+            sent.iter().filter(|it| it.to == to && fact.has_label(program, &it.label)),
+        );
+
+        let mut rivals = self.messages_of(real_step);
+        rivals.retain(|it| {
+            it.to == to && fitting.iter().any(|real| it.fact.has_label(program, &real.label))
+        });
+        if !fitting.iter().all_equal() || !rivals.iter().all_equal() {
+            self.ambiguous = Some(fact.clone());
+        }
+        fitting.iter().map(|real| real.position).collect()
+    }
+
+    /// Returns what the model sends in the handler that a real step stands for.
+    fn messages_of(&self, real_step: usize) -> Vec<ModelMessage> {
+        let program = self.program;
+        let start = self.real_steps.partition_point(|&step| step < real_step);
+        let end = self.real_steps.partition_point(|&step| step <= real_step);
+
+        let mut messages = Vec::new();
+        for record in &self.records[start..end] {
+            for sent in record.sent.iter().filter(|it| program.is_message(it.fact.relation)) {
+                let fact = RealFact::of_model(program, &sent.fact);
+                messages.push(ModelMessage { to: sent.node, fact, copies: record.copies(sent) });
             }
         }
+        messages
     }
-    Ok(())
 }

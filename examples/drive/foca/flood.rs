@@ -21,7 +21,7 @@ fn main() -> Result<(), foca::Error> {
     for _ in 0..MAX_PACKETS {
         let (_, packet) = sender.runtime.to_send().expect("each packet gets a reply");
         receiver.foca.handle_data(&packet, &mut receiver.runtime)?;
-        (sender, receiver) = (receiver, sender);
+        std::mem::swap(&mut sender, &mut receiver);
     }
     println!("One announcement has led to {MAX_PACKETS} packets, and they still flow.");
     Ok(())

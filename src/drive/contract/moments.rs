@@ -165,8 +165,8 @@ fn is_carried(program: &Program, relation: RelationId) -> bool {
     reachable(carriers, |view| sole_premises(view, RuleKind::Deductive)).contains(&relation)
 }
 
-/// A snapshot shows an event together with all effects of its real handler. If the model leaves
-/// some to idle steps, `check` never sees the two together.
+/// A snapshot shows an event together with all effects of its real handler. Protocol rules can
+/// leave some to idle steps, in which case `check` never sees the two together.
 pub(super) fn check_snapshots(origins: &Origins<'_>, property: &Property) -> Result<(), Abort> {
     let program = origins.program;
     let current = reachable([property.relation], |head| {
@@ -177,27 +177,22 @@ pub(super) fn check_snapshots(origins: &Origins<'_>, property: &Property) -> Res
     });
     if program.is_global(property)
         && let Some(event) = origins.find_event(&current)
-        && let Some(rule) = program.rules.iter().find(|rule| acts_when_idle(program, rule))
+        && program.rules.iter().any(|rule| has_effect(program, rule))
     {
         let goal = program.show_property(property);
         let message = format!("`{goal}` depends on how long the event `{event}` lasts");
-        let label = "the model does this after the event, but real code in the same handler";
-        let error = Diagnostic::at(codes::CANNOT_JUDGE, rule.span, message, label);
+        let label = "a real handler can do the work of several steps of the model";
+        let error = Diagnostic::at(codes::CANNOT_JUDGE, property.span, message, label);
         return Err(error.help("record the event in a `history` relation, and read that").into());
     }
     Ok(())
 }
 
-/// Whether a protocol rule does more than carry facts, although it needs no event.
-fn acts_when_idle(program: &Program, rule: &Rule) -> bool {
-    let only_carries = rule.repeated_atom().is_some()
-        && rule.positive.len() == 1
-        && rule.conditions.is_empty()
-        && rule.negative.iter().all(|atom| program.is_event(atom.relation));
-    rule.kind != RuleKind::Deductive
-        && super::is_of_protocol(program, rule)
-        && !only_carries
-        && !rule.positive.iter().any(|atom| program.is_event(atom.relation))
+/// Whether a rule of the protocol writes or sends anything.
+fn has_effect(program: &Program, rule: &Rule) -> bool {
+    super::is_of_protocol(program, rule)
+        && rule.kind != RuleKind::Deductive
+        && !rule.is_exact_persistence()
 }
 
 fn nonmonotonic_reads(rule: &Rule) -> impl Iterator<Item = RelationId> {

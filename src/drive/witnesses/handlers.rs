@@ -53,6 +53,13 @@ pub(super) fn is_idle(step: &ScheduledStep) -> bool {
     step.input.is_none() && step.deliver.is_empty()
 }
 
+/// What a step would do.
+struct Preview {
+    record: StepRecord,
+    /// Whether idle steps would have to finish it.
+    leaves_work: bool,
+}
+
 struct Builder<'p> {
     simulation: Simulation<'p>,
     handlers: Vec<Handler>,
@@ -72,12 +79,9 @@ impl Builder<'_> {
     fn add(&mut self, step: &ScheduledStep) -> Option<()> {
         let node = step.node;
         let idle = ScheduledStep::new(node, []);
-        let endings: Vec<Fault>;
-        (endings, self.message_faults) = step
-            .faults
-            .iter()
-            .cloned()
-            .partition(|fault| fault.is_crash() || *fault == Fault::Restart);
+        self.message_faults.clone_from(&step.faults);
+        let is_ending = |fault: &mut Fault| fault.is_crash() || *fault == Fault::Restart;
+        let endings = Vec::from_iter(self.message_faults.extract_if(.., is_ending));
 
         let mut parts = Vec::new();
         for delivered in &step.deliver {
@@ -94,7 +98,7 @@ impl Builder<'_> {
             }
             if index + 1 < parts.len() || endings.is_empty() {
                 self.take(part.clone())?;
-            } else if self.preview(part)?.1 {
+            } else if self.preview(part)?.leaves_work {
                 self.take(part.clone())?;
                 self.finish(node)?;
                 self.take(idle.clone().with_faults(endings.clone()))?;
@@ -122,18 +126,17 @@ impl Builder<'_> {
         None
     }
 
-    /// Returns what a step would do, and whether it would leave work for idle steps.
-    fn preview(&mut self, step: &ScheduledStep) -> Option<(StepRecord, bool)> {
+    fn preview(&mut self, step: &ScheduledStep) -> Option<Preview> {
         let saved = self.simulation.save();
         let record = self.simulation.deliver(step).ok()?;
         let leaves_work = self.simulation.is_busy(step.node);
         self.simulation.rewind(saved);
-        Some((record, leaves_work))
+        Some(Preview { record, leaves_work })
     }
 
     fn take(&mut self, mut step: ScheduledStep) -> Option<()> {
         let node = step.node;
-        let (StepRecord { sent, .. }, _) = self.preview(&step)?;
+        let sent = self.preview(&step)?.record.sent;
         let applies =
             |fault: &mut Fault| sent.iter().any(|it| fault.loses(it) || fault.duplicates(it));
         step.faults.extend(self.message_faults.extract_if(.., applies));

@@ -184,6 +184,11 @@ def unsent_message(node, events):
     return state, [("b", "other")] if events[-1] == "go" and "mute" not in sys.argv else []
 
 
+def unlabeled(node, events):
+    state = {"sent": [], "got": flag("m" in events)}
+    return state, [("b", "m"), ("b", "other")] if events[-1] == "go" else []
+
+
 def backlog(node, events):
     sent = {"t": ["m 1", "m 2"], "go": sys.argv[2:]}.get(events[-1], [])
     odd = [[1]] if node == "b" and events[-2:] == [events[-1]] * 2 else []
@@ -207,5 +212,7 @@ for line in sys.stdin:
     events[node].append(" ".join(map(str, words)))
     state, sent = globals()[sys.argv[1]](node, events[node])
     sent = [{"to": to, "body": label, "as": fact(label)} for to, label in sent]
+    if sys.argv[1] == "unlabeled":
+        sent = [{"to": message["to"], "body": message["body"]} for message in sent]
     timers = state.pop("timers", [])
     print(json.dumps({"state": state, "sent": sent, "timers": timers}), flush=True)
