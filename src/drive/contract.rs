@@ -367,9 +367,8 @@ fn default_origin(program: &Program, id: RelationId, is_in_protocol: bool) -> Or
             || (relation.is_edb() && has_timed_fact)
     };
 
-    let is_also_message = is_supplied && !program.is_timer(id) && program.columns.contains_key(&id);
-
-    if is_also_message {
+    // Whatever rules it has, the code can add to a declared message or table.
+    if program.columns.contains_key(&id) && !program.is_timer(id) {
         Origin::Missing
     } else if is_supplied {
         Origin::Supplied

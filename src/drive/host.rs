@@ -323,9 +323,9 @@ fn relation_of_label(
         return Ok(relation);
     };
     let body = excerpt(&message.body.text);
-    let label = excerpt(&Json::from(&label[..]).to_string());
-    Err(Abort::broken_adapter(
-        format!("the message {body} has the label {label}, but {need}"),
-        help,
-    ))
+    let label = match &label[..] {
+        [] => "no label".to_string(),
+        label => format!("the label {}", excerpt(&Json::from(label).to_string())),
+    };
+    Err(Abort::broken_adapter(format!("the message {body} has {label}, but {need}"), help))
 }

@@ -3,7 +3,7 @@
 use crate::DriveVerdict;
 use crate::failure::FailureKind;
 use crate::question::{DriveResult, RunSource};
-use crate::view::{DriveCase, checked, headline, not_seen, not_taken, traces};
+use crate::view::{DriveCase, checked, headline, not_seen, not_taken, traces, without_rows};
 use questions::Settings;
 use questions::json::{DiagnosticObject, Statistics, nodes};
 use schemars::JsonSchema;
@@ -46,6 +46,8 @@ pub struct DriveObject {
     pub not_seen: Vec<String>,
     /// The inputs of the `may` and `must` rules that no run has applied.
     pub not_taken: Vec<String>,
+    /// The relations that goals read and do not forbid, but that were empty in every reply.
+    pub no_rows: Vec<String>,
     /// The number of steps in the failing run before it was shrunk, or `null` if it was not.
     pub shrunk_from: Option<usize>,
     /// The run that fails, the two that end differently, or else the last of `--schedule`.
@@ -128,6 +130,7 @@ impl DriveObject {
             checked: checked(result),
             not_seen: not_seen(result),
             not_taken: not_taken(result),
+            no_rows: without_rows(result),
             shrunk_from: findings.original_length,
             shown: shown_runs(result),
             log: findings.log.clone(),

@@ -214,6 +214,8 @@ pub(crate) struct Findings {
     pub reached: BTreeSet<RelationId>,
     /// The indices of the `may` and `must` rules that some run has applied.
     pub applied: BTreeSet<usize>,
+    /// The relations of which some reply has had a row.
+    pub filled: BTreeSet<RelationId>,
     /// See [`Run::foreign`].
     pub foreign: BTreeSet<String>,
     /// Whether the same requests have led to different replies.
@@ -231,6 +233,8 @@ impl Findings {
         self.counts.steps += trial.steps().filter(|step| step.is_counted()).count();
         self.counts.pairs += usize::from(trial.has_same_outcomes);
         for step in trial.steps() {
+            let facts = step.report.state.iter().chain(&step.report.events);
+            self.filled.extend(facts.map(|fact| fact.relation).dedup());
             if let DrivenTrigger::Input { rule, .. } = step.trigger {
                 self.applied.insert(rule);
             }
@@ -306,6 +310,8 @@ const NONDETERMINISTIC: &str =
     "the adapter is not deterministic: the same run gave different replies";
 const HELP_FOR_DETERMINISM: &str = "fix its clock, derive random values from the `seed` in \
     `reset`, and let `reset` forget everything";
+const HELP_FOR_WITNESS: &str =
+    "a witness of `check` is first replayed on the model, which must still have its bug";
 
 /// Reads the model. It is no mistake if that has a relation which only the real system fills or
 /// reads.
@@ -316,10 +322,15 @@ pub fn load(settings: &Settings) -> Result<LoadedProgram, Error> {
     let mut settings = settings.clone();
     settings.options.is_driven = true;
     settings.options.limits_inputs = true;
-    let mut subject = LoadedProgram::closed(settings.read()?)?;
+    let mut loaded = settings.read().and_then(LoadedProgram::closed);
+
     let harmless = [codes::NEVER_UNDERIVABLE, codes::OUTPUT_UNDERIVABLE, codes::UNREAD_HEAD];
-    subject.warnings.retain(|warning| !harmless.contains(&warning.code));
-    Ok(subject)
+    let matters = |warning: &Diagnostic| !harmless.contains(&warning.code);
+    match &mut loaded {
+        Ok(subject) => subject.warnings.retain(matters),
+        Err(error) => error.reports.iter_mut().for_each(|(_, report)| report.retain(matters)),
+    }
+    loaded
 }
 
 /// Executes runs on a real system, until one fails. `watch` is called after each random run.
@@ -533,7 +544,7 @@ impl Test<'_> {
         }
         claims.check(program, budget).map_err(|(_, error)| match error.impossible() {
             Some(step) => Abort::from(stop_reason(program, step)),
-            None => error.diagnostic(program).into(),
+            None => error.diagnostic(program).help(HELP_FOR_WITNESS).into(),
         })?;
 
         if let Some(pair) = &claims.witness

@@ -2,7 +2,8 @@
 
 use crate::contract::Contract;
 use crate::failure::FailureKind;
-use crate::question::{DEFAULT_MAX_ROUNDS, DriveCounts, DriveResult, RunSource};
+use crate::question::{DEFAULT_MAX_ROUNDS, DriveCounts, DriveResult, RunSource, Trial};
+use crate::run::RunEnd;
 use crate::values::excerpt;
 use crate::{DriveVerdict, trace};
 use dedalus::escape;
@@ -22,12 +23,16 @@ const MAX_LISTED: usize = 6;
 pub struct DriveCase<'a> {
     /// The files of the program, as the user wrote them.
     pub files: &'a [String],
-    /// The arguments that name the program and select its properties, quoted for a shell.
+    /// The arguments that name the program, quoted for a shell.
     pub shell_words: &'a [String],
+    /// The further options that a repetition needs, such as `--property`, also quoted.
+    pub own_options: &'a [String],
     /// The adapter's command, quoted for a shell.
     pub adapter: &'a str,
     /// The file to which the failing run was saved.
     pub witness: Option<&'a str>,
+    /// The file to which a log for `conform` was saved.
+    pub log: Option<&'a str>,
     /// What the runs have shown.
     pub result: &'a DriveResult,
 }
@@ -50,8 +55,9 @@ pub fn document<'a>(case: &DriveCase<'a>, statistics: &Statistics) -> Document<'
         DocumentPart::new("program", vec![Block::Program(&model.sources, Vec::new())])
             .with_visibility(PartVisibility::OnPage),
     );
-    let hint = findings.failure().and_then(|failure| hint(failure.kind));
-    parts.push(view::next(Vec::from_iter(repeat_command(case)), hint.map(String::from).as_slice()));
+    let commands = Vec::from_iter(repeat_command(case).into_iter().chain(conform_command(case)));
+    let hint = findings.trial.as_ref().and_then(hint);
+    parts.push(view::next(commands, hint.map(String::from).as_slice()));
 
     let DriveCounts { runs, steps, .. } = findings.counts;
     let counts = [
@@ -158,10 +164,21 @@ pub(crate) fn not_taken(DriveResult { model, findings, .. }: &DriveResult) -> Ve
     unused.map(|(_, rule)| model.program.relation(rule.relation).name.clone()).collect()
 }
 
+/// Names the relations that goals read, but that were empty in every reply. That is as it should be
+/// for one that a property forbids.
+pub(crate) fn without_rows(result: &DriveResult) -> Vec<String> {
+    let Some(contract) = &result.contract else { return Vec::new() };
+    let mut empty = &(&contract.reported & &contract.read_by_goals) - &result.findings.filled;
+    for invariant in contract.properties.iter().filter(|it| it.kind == PropertyKind::Never) {
+        empty.remove(&invariant.relation);
+    }
+    empty.into_iter().map(|it| contract.program.source_name(it).to_string()).collect()
+}
+
 fn rows(result: &DriveResult) -> Vec<LabeledRow> {
     let DriveResult { model, findings, .. } = result;
     let mut rows = match findings.failure() {
-        Some(failure) => failure.details.clone(),
+        Some(failure) => failure.details.iter().cloned().chain(foreign_strings(result)).collect(),
         None if findings.counts.runs > 0 => extent(result),
         None => Vec::new(),
     };
@@ -174,6 +191,10 @@ fn rows(result: &DriveResult) -> Vec<LabeledRow> {
             "shrunk",
             format!("from {length} to {steps}{}", limit.unwrap_or_default()),
         ));
+    }
+    let constants = &model.program.given_constants;
+    if result.question.claims().is_some() && !constants.is_empty() {
+        rows.push(LabeledRow::new("constants", quoted(constants, usize::MAX)));
     }
     for facts in &result.given_facts {
         let text = format!(
@@ -193,6 +214,7 @@ fn extent(result: &DriveResult) -> Vec<LabeledRow> {
     let mut limits = Vec::new();
     if let RunSource::Random(_) = result.question.source {
         lists.push(("not taken", not_taken(result)));
+        lists.push(("no rows", without_rows(result)));
         limits = [
             view::limits(&model.program),
             Vec::from_iter(result.contract.iter().flat_map(assumptions)),
@@ -208,14 +230,17 @@ fn extent(result: &DriveResult) -> Vec<LabeledRow> {
         let pairs = counted(findings.counts.pairs as u64, "pair");
         rows.push(LabeledRow::new("compared", format!("{pairs} of runs with the same inputs")));
     }
-    if !findings.foreign.is_empty() {
-        let strings = Vec::from_iter(findings.foreign.iter().map(|string| excerpt(string)));
-        rows.push(LabeledRow::new(
-            "strings",
-            format!("{}, which the model does not mention", quoted(&strings, MAX_LISTED)),
-        ));
-    }
+    rows.extend(foreign_strings(result));
     [rows, limits].concat()
+}
+
+fn foreign_strings(result: &DriveResult) -> Option<LabeledRow> {
+    let strings = Vec::from_iter(result.findings.foreign.iter().map(|string| excerpt(string)));
+    if strings.is_empty() {
+        return None;
+    }
+    let text = format!("{}, which the model does not mention", quoted(&strings, MAX_LISTED));
+    Some(LabeledRow::new("strings", text))
 }
 
 /// Names the schedules that random runs leave out, although `check` has them.
@@ -238,13 +263,18 @@ fn assumptions(contract: &Contract) -> Vec<LabeledRow> {
     texts.into_iter().map(|text| LabeledRow::new("assumes", text)).collect()
 }
 
-fn hint(kind: FailureKind) -> Option<&'static str> {
+fn hint(trial: &Trial) -> Option<&'static str> {
+    let kind = trial.failure_kind()?;
+    let repeats = trial.runs.iter().any(|run| matches!(run.end, RunEnd::Repeats { .. }));
     match kind {
         FailureKind::Unavailable | FailureKind::Unfair => {
             Some("if the code is meant to differ from the model, test it without `--schedule`")
         }
         FailureKind::Unfollowed => {
             Some("compare the last step with the model; either may be wrong")
+        }
+        _ if repeats => {
+            Some("if the code counts ticks that it does not report, raise `--max-rounds`")
         }
         _ if kind.is_conclusive() => None,
         _ => Some("if it only needs longer to settle, raise `--max-rounds`"),
@@ -257,7 +287,8 @@ fn repeat_command(case: &DriveCase<'_>) -> Option<(String, String)> {
     let (RunSource::Random(_), Some(trial)) = (&question.source, case.result.shown()) else {
         return None;
     };
-    let mut command = format!("watershed drive {}", case.shell_words.join(" "));
+    let arguments = [case.shell_words, case.own_options].concat();
+    let mut command = format!("watershed drive {}", arguments.join(" "));
     if question.max_rounds != DEFAULT_MAX_ROUNDS {
         command += &format!(" --max-rounds {}", question.max_rounds);
     }
@@ -272,4 +303,16 @@ fn repeat_command(case: &DriveCase<'_>) -> Option<(String, String)> {
         );
     }
     Some(("Repeat".to_string(), format!("{command} -- {}", case.adapter)))
+}
+
+/// Returns the command that compares the saved log with the model as strictly as `--follow` does.
+fn conform_command(case: &DriveCase<'_>) -> Option<(String, String)> {
+    let contract = case.result.contract.as_ref().filter(|contract| contract.follows)?;
+    let command = format!(
+        "watershed conform {} {}{} --complete --ordered --logged sends,timers,steps",
+        case.shell_words.join(" "),
+        escape::shell(case.log?),
+        view::fault_options(&contract.program)
+    );
+    Some(("Compare".to_string(), command))
 }

@@ -9,7 +9,7 @@ use crate::contract::Contract;
 use crate::execution::{Driver, Execution, RunSettings};
 use crate::failure::{Abort, Stop};
 use crate::host::SentMessage;
-use crate::monitor::Monitor;
+use crate::monitor::{Monitor, Outcome};
 use crate::run::Run;
 use crate::trace::show_choice;
 use crate::values::{RealFact, node_name};
@@ -117,35 +117,41 @@ fn still_shows(
     let mut program = contract.program.clone();
     program.environment.timely = false;
     let schedule = handlers.schedule();
-    match claim {
+    match *claim {
         Claim::Possible => {
             schedule.cycle.is_empty() || check_lasso(&program, &schedule, budget).is_ok()
         }
-        Claim::Outcome(fact, holds) => {
-            check_claim(&program, &schedule, fact, *holds, budget).is_ok()
+        Claim::Outcome(contested, holds) => {
+            let fact = RealFact::of_model(&program, &contested.fact);
+            let has_fact = |outcome: &Outcome| {
+                outcome[contested.node].as_ref().is_some_and(|facts| facts.contains(&fact))
+            };
+            check_claim(&program, &schedule, contested, holds, budget).is_ok()
+                && judge_model(contract, handlers, &[], budget)
+                    .is_ok_and(|outcomes| outcomes.iter().all(has_fact) == holds)
         }
         Claim::Violates(property) => {
             let is_run = !property.kind.is_eventual()
-                || check_violation(&program, &schedule, property, budget).is_ok();
+                || check_violation(&program, &schedule, &property, budget).is_ok();
             is_run
                 && matches!(
-                    judge_model(contract, handlers, *property, budget),
+                    judge_model(contract, handlers, &[property], budget),
                     Err(Stop::Failed(_))
                 )
         }
     }
 }
 
-/// Fails if a system that does just what the model does would show a violation in its replies.
+/// Judges the replies of a system that does just what the model does. Fails if they violate one of
+/// the properties, and otherwise returns the outputs after each handler of the loop.
 fn judge_model(
     contract: &Contract,
     handlers: &Handlers,
-    property: Property,
+    properties: &[Property],
     budget: &Budget,
-) -> Result<(), Stop> {
+) -> Result<Vec<Outcome>, Stop> {
     let program = &contract.program;
-    let properties = [property];
-    let mut monitor = Monitor::new(contract, &properties, budget);
+    let mut monitor = Monitor::new(contract, properties, budget);
     let mut simulation = Simulation::memoizing(program, budget);
     let mut evaluator = Naive::within(program, budget.clone());
     let stored = contract.reported.iter().copied().filter(|&it| !program.is_event(it));
@@ -156,6 +162,7 @@ fn judge_model(
     };
     let real = |fact: &Fact| RealFact::of_model(program, fact);
 
+    let mut outcomes = Vec::new();
     for (index, handler) in handlers.stem.iter().chain(&handlers.cycle).enumerate() {
         let records =
             Vec::from_iter(handler.steps.iter().map_while(|step| simulation.deliver(step).ok()));
@@ -165,13 +172,14 @@ fn judge_model(
 
         monitor.add_step(last.node, &state, &events, last.crashes())?;
         monitor.check_invariants(last.node)?;
-        if index >= handlers.stem.len()
-            && let Some(violation) = monitor.unmet_goal()?
-        {
-            return Err(violation.into());
+        if index >= handlers.stem.len() {
+            if let Some(violation) = monitor.unmet_goal()? {
+                return Err(violation.into());
+            }
+            outcomes.push(monitor.outcome());
         }
     }
-    Ok(())
+    Ok(outcomes)
 }
 
 #[derive(PartialEq)]

@@ -19,7 +19,6 @@ use crate::session::options::{
 };
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::escape;
-
 use dedalus::source::SourceMap;
 use drive::DriveVerdict;
 use drive::json::{DriveObject, witness_file};
@@ -127,6 +126,7 @@ pub(crate) fn run(arguments: &DriveArguments, session: &mut Session) -> Result<E
     let source = match &given {
         None => RunSource::Random(count),
         Some(given) => {
+            given_runs::require_declared_order(&arguments.program, given, &model.program)?;
             match given_runs::parse(&arguments.program, given, &mut model.program, session)? {
                 GivenRuns::Schedule(schedule) => RunSource::Schedule(schedule),
                 GivenRuns::Claims(claims) => RunSource::Witness(claims),
@@ -161,22 +161,25 @@ pub(crate) fn run(arguments: &DriveArguments, session: &mut Session) -> Result<E
     {
         witness = path.to_str();
     }
+    let mut log = None;
     if let Some(path) = &arguments.save_log
-        && let Some(log) = result.log()
+        && let Some(text) = result.log()
+        && session.write_file(path, &text)
     {
-        session.write_file(path, &log);
+        log = path.to_str();
     }
 
-    let mut shell_words = options.shell_words();
-    shell_words.extend(
+    let mut own_options = Vec::from_iter(
         arguments.property.iter().map(|name| format!("--property {}", escape::shell(name))),
     );
-    shell_words.extend(step_timeout.map(|limit| format!("--step-timeout {}", limit.as_secs_f64())));
+    own_options.extend(step_timeout.map(|limit| format!("--step-timeout {}", limit.as_secs_f64())));
     let adapter =
         arguments.adapter.iter().map(|word| escape::shell(&word.to_string_lossy())).join(" ");
     let case = DriveCase {
         files: &options.names(),
-        shell_words: &shell_words,
+        shell_words: &options.shell_words(),
+        own_options: &own_options,
+        log,
         adapter: &adapter,
         witness,
         result: &result,

@@ -98,11 +98,9 @@ fn adopt_restrictions(
     program: &mut Program,
     session: &mut Session,
 ) {
+    let warning = dropped_restrictions_warning(restrictions, options, program);
+    session.report_without_span(warning.as_slice());
     if options.delivery.is_none() && options.drift.is_none() {
-        if options.network.is_none() {
-            let warning = dropped_restrictions_warning(restrictions, program);
-            session.report_without_span(warning.as_slice());
-        }
         restrictions.apply(program);
     }
     program.faults = restrictions.faults(program);
@@ -117,9 +115,17 @@ fn adopt_restrictions(
 /// Warns if the runs of a witness file were found without restrictions that the program declares.
 fn dropped_restrictions_warning(
     restrictions: &WitnessRestrictions,
+    options: &ReadingOptions,
     program: &Program,
 ) -> Option<Diagnostic> {
-    let dropped = restrictions.ignored_declarations(program);
+    let mut dropped = restrictions.ignored_declarations(program);
+    dropped.retain(|name| {
+        if is_order(name) {
+            options.network.is_none()
+        } else {
+            options.delivery.is_none() && options.drift.is_none()
+        }
+    });
     if dropped.is_empty() {
         return None;
     }
@@ -137,4 +143,24 @@ fn dropped_restrictions_warning(
     let message = format!("this file has runs without {names}, which the program declares");
     let help = format!("to see whether the program allows them, replay with {options}");
     Some(Diagnostic::new(codes::OTHER_RESTRICTIONS, message).help(help))
+}
+
+fn is_order(declaration: &str) -> bool {
+    matches!(declaration, "fifo" | "causal")
+}
+
+/// Fails if a witness file would lift a declared order, on which real code may rely.
+pub(crate) fn require_declared_order(
+    options: &ProgramOptions,
+    given: &GivenText,
+    program: &Program,
+) -> Result<(), Error> {
+    if !given.is_witness || options.reading.network.is_some() {
+        return Ok(());
+    }
+    let dropped = WitnessRestrictions::read(&given.text).ignored_declarations(program);
+    let Some(order) = dropped.into_iter().find(|name| is_order(name)) else { return Ok(()) };
+    let message = format!("this file has runs without `{order}`, which the program declares");
+    let help = "save a new run, or say with `--network` what the code can rely on";
+    Err(vec![Diagnostic::new(codes::UNDRIVABLE, message).help(help)].into())
 }

@@ -142,9 +142,7 @@ fn is_state(program: &Program, relation: RelationId) -> bool {
             program.facts.iter().any(|it| it.fact.relation == source && it.when != When::Always);
         let is_written = has_initial_fact || rules(source, RuleKind::Inductive).next().is_some();
 
-        let is_named =
-            program.columns.contains_key(&source) && program.relation(source).lattice.is_none();
-        let is_message = is_named && !program.is_table(source);
+        let is_message = program.columns.contains_key(&source) && !program.is_table(source);
         program.is_event(source)
             || program.relation(source).kind == RelationKind::Event
             || rules(source, RuleKind::Async).next().is_some()

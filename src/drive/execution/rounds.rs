@@ -25,6 +25,9 @@ const CALM_ROUNDS: usize = 5;
 /// arrive in addition to those that were in flight at first.
 const MESSAGES_PER_ROUND: usize = 100;
 
+/// Timers and `must` steps can multiply too, and may grow by this many times the number of rounds.
+const TASKS_PER_ROUND: usize = 5;
+
 /// What matters for liveness in the state between two steps.
 pub(super) struct Observation {
     /// See [`crate::monitor::Monitor::unmet_goal`].
@@ -113,6 +116,8 @@ impl Execution<'_> {
         self.deliver_all()?;
 
         let mut boundaries = vec![self.steps.len()];
+        let max_tasks =
+            self.max_rounds.saturating_mul(TASKS_PER_ROUND).saturating_add(self.pending_tasks());
         while !self.is_at_rest() {
             let rounds = boundaries.len() - 1;
             if rounds == self.max_rounds {
@@ -122,6 +127,11 @@ impl Execution<'_> {
                 self.end_busy(&boundaries);
                 return Ok(());
             }
+            if self.pending_tasks() > max_tasks {
+                self.end_busy(&boundaries);
+                let headline = "timers or `must` steps keep multiplying".to_string();
+                return Err(FailureKind::Restless.because(headline).into());
+            }
             self.take_round()?;
             boundaries.push(self.steps.len());
         }
@@ -130,10 +140,13 @@ impl Execution<'_> {
         self.judge_since(self.steps.len())
     }
 
+    fn pending_tasks(&self) -> usize {
+        self.network.timers.len() + self.obligations().len()
+    }
+
     fn is_at_rest(&self) -> bool {
         self.network.messages.is_empty()
-            && self.network.timers.is_empty()
-            && self.obligations().is_empty()
+            && self.pending_tasks() == 0
             && self.running_nodes().into_iter().all(|node| self.monitor.is_settled(node))
     }
 

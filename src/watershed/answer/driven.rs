@@ -178,8 +178,15 @@ impl Checker {
         )?;
         warnings.extend(result.warnings());
 
-        let case =
-            DriveCase { files: &[], shell_words: &[], adapter: "", witness: None, result: &result };
+        let case = DriveCase {
+            files: &[],
+            shell_words: &[],
+            own_options: &[],
+            adapter: "",
+            witness: None,
+            log: None,
+            result: &result,
+        };
         let statistics = machine::statistics(&SearchStatistics::default(), start, unknown_peak);
         let text = render_without_commands(document(&case, &statistics));
         let DriveObject { verdict, shown, property, not_seen, not_taken, .. } =

@@ -189,6 +189,15 @@ def unlabeled(node, events):
     return state, [("b", "m"), ("b", "other")] if events[-1] == "go" else []
 
 
+def blinking_output(node, events):
+    state = {"up": [[1]], "timers": [["t"]] if events[1:2] == ["x"] else []}
+    return state, [("b", "x"), ("b", "y")] if events[-1] == "go" else []
+
+
+def leaking_timers(node, events):
+    return {"done": [], "timers": [["t", i] for i in range(len(events), 2 * len(events))]}, []
+
+
 def backlog(node, events):
     sent = {"t": ["m 1", "m 2"], "go": sys.argv[2:]}.get(events[-1], [])
     odd = [[1]] if node == "b" and events[-2:] == [events[-1]] * 2 else []
