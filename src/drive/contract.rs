@@ -168,6 +168,11 @@ impl Contract {
                 "the protocol rules cannot follow if a guard reads history",
                 "let the guard read the state of its node, or remove `--follow`",
             )
+        } else if self.follows && self.given.iter().any(|inputs| inputs.len() > 1) {
+            (
+                "the protocol rules cannot follow if a node has several inputs with `@1`",
+                "give each input a step of its own, with `may 1` instead of `@1`",
+            )
         } else if !self.outputs.is_empty() && !program.choices.is_empty() && !faults.is_empty() {
             (
                 "two runs cannot tell whether a fault or a race has decided a `choice`",

@@ -281,6 +281,10 @@ fn read_timers(
         ));
     }
     let read = |timer: &Vec<Json>| match RealFact::from_json(program, timer) {
+        _ if timer.iter().any(has_boolean) => Err(Abort::broken_adapter(
+            "a timer has a Boolean, which would come back as a string".to_string(),
+            "use 0 and 1 instead",
+        )),
         Some(fact) if program.is_timer(fact.relation) => Ok(fact),
         _ => Err(Abort::broken_adapter(
             format!("the model has no timer like {}", excerpt(&Json::from(&timer[..]).to_string())),
@@ -288,6 +292,14 @@ fn read_timers(
         )),
     };
     timers.into_iter().flatten().map(read).collect()
+}
+
+fn has_boolean(value: &Json) -> bool {
+    match value {
+        Json::Array(parts) => parts.iter().any(has_boolean),
+        Json::Object(fields) => fields.values().any(has_boolean),
+        _ => value.is_boolean(),
+    }
 }
 
 fn addressee(program: &Program, name: &str) -> Result<NodeId, Abort> {

@@ -146,7 +146,12 @@ pub fn witness_file(settings: &Settings, result: &DriveResult) -> Option<Witness
     };
     let runs = trial.choices(&model.program);
     Some(WitnessFile {
-        driven: Some(DrivenRuns { seed: trial.settings.seed, follow: question.follows, runs }),
+        driven: Some(DrivenRuns {
+            seed: trial.settings.seed,
+            follow: question.follows,
+            max_rounds: question.rounds(),
+            runs,
+        }),
         instance: settings.instance.clone(),
         valuation: settings.valuation.clone(),
         ..WitnessFile::new(&model.program, "drive", None, Vec::new())

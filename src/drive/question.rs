@@ -6,7 +6,7 @@ use crate::failure::{Abort, Failure, FailureKind};
 use crate::host::{Host, Hosted, reported_relations};
 use crate::random::{Walk, seeds};
 use crate::run::{Comparison, RealStep, Run, compare};
-use crate::values::{RealFact, excerpt, node_named};
+use crate::values::{RealFact, node_named};
 use crate::witnesses::{self, Claim, GivenRun};
 use crate::{Adapter, DriveVerdict, log, shrinking};
 use dedalus::diagnostic::{Diagnostic, codes};
@@ -22,8 +22,7 @@ use verify::read::Model;
 use witness::file::WitnessClaims;
 use witness::file::driven::{DrivenRuns, DrivenStep, DrivenTrigger};
 
-/// The default of [`DriveQuestion::max_rounds`].
-pub const DEFAULT_MAX_ROUNDS: usize = 100;
+const DEFAULT_MAX_ROUNDS: usize = 100;
 
 /// One in this many random runs takes all rounds, in case a goal only fails after a long time.
 const LONG_RUN_ODDS: u64 = 16;
@@ -54,8 +53,9 @@ pub struct DriveQuestion {
     pub seed: Option<u64>,
     /// Whether the protocol rules must follow each run.
     pub follows: bool,
-    /// For how many rounds a run waits for the system to settle.
-    pub max_rounds: usize,
+    /// For how many rounds a run waits for the system to settle. By default, that is as many as
+    /// for a saved run, or else 100.
+    pub max_rounds: Option<usize>,
 }
 
 impl DriveQuestion {
@@ -69,6 +69,11 @@ impl DriveQuestion {
 
     fn first_seed(&self) -> u64 {
         self.seed.or(self.saved().map(|saved| saved.seed)).unwrap_or(0)
+    }
+
+    pub(crate) fn rounds(&self) -> usize {
+        let saved = self.saved().map(|saved| saved.max_rounds.max(1));
+        self.max_rounds.or(saved).unwrap_or(DEFAULT_MAX_ROUNDS)
     }
 
     /// Returns the kinds of fault that can occur. A plain schedule has no limits on them.
@@ -381,7 +386,7 @@ fn test(
         reported,
     )?);
 
-    let driver = Driver { contract, host, budget, max_rounds: question.max_rounds };
+    let driver = Driver { contract, host, budget, max_rounds: question.rounds() };
     let mut test = Test { driver, findings, seed };
     match &question.source {
         RunSource::Random(count) => test.take_random_runs(*count, watch)?,
@@ -574,16 +579,9 @@ impl Test<'_> {
             let error = Diagnostic::new(codes::CANNOT_JUDGE, "the saved runs are about confluence");
             return Err(error.help("declare an `output`, and select no `--property`").into());
         }
-        if let Some(step) =
-            saved.runs.iter().flatten().find(|step| node_named(program, &step.node).is_none())
-        {
-            let message = format!(
-                "the saved run has a step of `{}`, which is not a node",
-                excerpt(&step.node)
-            );
-            return Err(Diagnostic::new(codes::UNDRIVABLE, message)
-                .help("use the model for which it was saved")
-                .into());
+        if !saved.runs.iter().all(|steps| has_same_nodes(program, steps)) {
+            let error = Diagnostic::new(codes::UNDRIVABLE, "the run was saved for other nodes");
+            return Err(error.help("use the same model, and the same `--nodes`").into());
         }
         self.take_given(|driver, settings| {
             Trial::replay(driver, settings, &saved.runs, IfUnavailable::Fail)
@@ -627,6 +625,13 @@ impl Test<'_> {
     }
 }
 
+/// Whether a saved run starts the nodes of the program in their order, and has no others.
+fn has_same_nodes(program: &Program, steps: &[DrivenStep]) -> bool {
+    let mut nodes = steps.iter().map(|step| node_named(program, &step.node));
+    program.node_ids().zip(&mut nodes).all(|(expected, node)| node == Some(expected))
+        && nodes.all(|node| node.is_some())
+}
+
 /// Fails if a witness has a run for a property that is no goal here.
 fn require_all_claims(contract: &Contract, claims: &WitnessClaims) -> Result<(), Abort> {
     let Some((property, _)) =
@@ -643,10 +648,11 @@ fn require_all_claims(contract: &Contract, claims: &WitnessClaims) -> Result<(),
 }
 
 fn ambiguity(program: &Program, message: &RealFact) -> Abort {
-    Abort::broken_adapter(
-        format!("it is unclear which real message stands for {}", message.show(program)),
-        "label each message with enough of its fact to tell them apart, in the field `as`",
-    )
+    let problem = format!("it is unclear which real message stands for {}", message.show(program));
+    Diagnostic::new(codes::BROKEN_ADAPTER, problem)
+        .help("label each message with enough of its fact to tell them apart, in the field `as`")
+        .help("if their facts are equal, add a column such as the sender, or use random runs")
+        .into()
 }
 
 /// Fails if the second run of a pair goes differently in a new process, where nothing of the first

@@ -2,7 +2,7 @@
 
 use crate::contract::Contract;
 use crate::failure::FailureKind;
-use crate::question::{DEFAULT_MAX_ROUNDS, DriveCounts, DriveResult, RunSource, Trial};
+use crate::question::{DriveCounts, DriveResult, RunSource, Trial};
 use crate::run::RunEnd;
 use crate::values::excerpt;
 use crate::{DriveVerdict, trace};
@@ -289,8 +289,8 @@ fn repeat_command(case: &DriveCase<'_>) -> Option<(String, String)> {
     };
     let arguments = [case.shell_words, case.own_options].concat();
     let mut command = format!("watershed drive {}", arguments.join(" "));
-    if question.max_rounds != DEFAULT_MAX_ROUNDS {
-        command += &format!(" --max-rounds {}", question.max_rounds);
+    if let Some(rounds) = question.max_rounds {
+        command += &format!(" --max-rounds {rounds}");
     }
     if let Some(file) = case.witness {
         command += &format!(" --schedule {}", escape::shell(file));

@@ -273,6 +273,9 @@ impl Guide<'_> {
         for &position in &positions {
             let trigger = DrivenTrigger::Message { sent_in, position };
             if execution.obstacle(node, &trigger).is_none() {
+                if self.has_unequal_copies(execution, node, fact) {
+                    self.ambiguous = Some(fact.clone());
+                }
                 return Ok(trigger);
             }
         }
@@ -283,6 +286,25 @@ impl Guide<'_> {
             "that message has arrived already, or another is ahead of it"
         };
         Err(execution.unavailable(node, &what, reason))
+    }
+
+    /// Whether different real messages in flight stand for copies of a fact. The model tells those
+    /// apart only on an ordered channel, so otherwise its run does not say which one arrives.
+    fn has_unequal_copies(&self, execution: &Execution<'_>, to: NodeId, fact: &RealFact) -> bool {
+        if self.program.connection(fact.relation).is_some() {
+            return false;
+        }
+        let mut copies = Vec::new();
+        for envelope in execution.network.messages.iter().filter(|it| it.to == to) {
+            let real = execution.steps[envelope.sent_in].report.message(to, envelope.position);
+            let of_model = self.messages_of(envelope.sent_in);
+            if real.is_some_and(|real| fact.has_label(self.program, &real.label))
+                && of_model.iter().any(|it| it.to == to && it.fact == *fact)
+            {
+                copies.push((envelope.from, real));
+            }
+        }
+        !copies.iter().all_equal()
     }
 
     /// Loses and duplicates the counterparts of the messages that the model loses and duplicates.

@@ -22,7 +22,7 @@ use dedalus::escape;
 use dedalus::source::SourceMap;
 use drive::DriveVerdict;
 use drive::json::{DriveObject, witness_file};
-use drive::question::{DEFAULT_MAX_ROUNDS, DriveQuestion, RunSource, drive, load};
+use drive::question::{DriveQuestion, RunSource, drive, load};
 use drive::view::{self, DriveCase};
 use itertools::Itertools as _;
 use protocol::ProcessAdapter;
@@ -104,10 +104,9 @@ pub(crate) fn run(arguments: &DriveArguments, session: &mut Session) -> Result<E
     let count = parse_count("--runs", &arguments.runs, &mut errors).unwrap_or(DEFAULT_RUNS);
     let seed = parse_count("--seed", &arguments.seed, &mut errors);
     let step_timeout = parse_seconds("--step-timeout", &arguments.step_timeout, &mut errors);
-    let max_rounds = parse_count("--max-rounds", &arguments.max_rounds, &mut errors)
-        .unwrap_or(DEFAULT_MAX_ROUNDS);
-    for (option, value) in [("--runs", count), ("--max-rounds", max_rounds)] {
-        if value == 0 {
+    let max_rounds = parse_count("--max-rounds", &arguments.max_rounds, &mut errors);
+    for (option, value) in [("--runs", Some(count)), ("--max-rounds", max_rounds)] {
+        if value == Some(0) {
             errors.push(malformed(option, "0", "at least 1"));
         }
     }

@@ -452,7 +452,8 @@ impl<'a> LogGuide<'a> {
     }
 
     /// Returns the variants of `bases` that take an offer which the log does not mention. A log
-    /// with inputs has all steps of `may` rules, but need not mention those of `must` rules.
+    /// with inputs has all steps of `may` rules, but those of `must` rules only if it has every
+    /// step.
     fn variants_with_offers<'d>(
         &mut self,
         state: &State,
@@ -462,7 +463,8 @@ impl<'a> LogGuide<'a> {
         let has_inputs = self.system.guarantees.has_inputs;
         let input_rules = &program.environment.inputs;
         let has_must_rule = input_rules.iter().any(|rule| rule.is_fair);
-        let are_all_offers_logged = has_inputs && !has_must_rule;
+        let are_all_offers_logged =
+            has_inputs && (self.system.guarantees.has_steps || !has_must_rule);
         if input_rules.is_empty() || are_all_offers_logged {
             return Vec::new();
         }

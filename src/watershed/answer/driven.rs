@@ -6,7 +6,7 @@ use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::program::Program;
 use dedalus::schedule::parse::parse_fact;
 use drive::json::{DriveObject, RealRunObject, witness_file};
-use drive::question::{DEFAULT_MAX_ROUNDS, DriveQuestion, RunSource, drive, load};
+use drive::question::{DriveQuestion, RunSource, drive, load};
 use drive::view::{DriveCase, document};
 use drive::{Adapter, DriveVerdict};
 use questions::machine;
@@ -23,7 +23,7 @@ pub struct Runs {
     kind: RunsKind,
     seed: Option<u64>,
     follows: bool,
-    max_rounds: usize,
+    max_rounds: Option<usize>,
 }
 
 #[derive(Debug, Clone)]
@@ -36,7 +36,7 @@ enum RunsKind {
 
 impl Runs {
     fn new(kind: RunsKind) -> Self {
-        Runs { kind, seed: None, follows: false, max_rounds: DEFAULT_MAX_ROUNDS }
+        Runs { kind, seed: None, follows: false, max_rounds: None }
     }
 
     /// Draws this many runs, with the faults that the checker allows (`--runs`).
@@ -71,7 +71,7 @@ impl Runs {
 
     /// Sets for how many rounds, at least 1, a run waits for the system to settle (`--max-rounds`).
     pub fn max_rounds(self, rounds: usize) -> Self {
-        Runs { max_rounds: rounds.max(1), ..self }
+        Runs { max_rounds: Some(rounds.max(1)), ..self }
     }
 
     fn question(&self, program: &Program) -> Result<DriveQuestion, Error> {
@@ -95,6 +95,11 @@ impl Runs {
 /// Reads the runs of an answer again, because the program may have changed since.
 fn claims_of(answer: &Answer, program: &Program) -> Result<WitnessClaims, Error> {
     let read = |run: &crate::Run| read_schedule(program, "<counterexample>", &run.schedule);
+    if answer.properties.len() != program.properties.len() {
+        let error = Diagnostic::new(codes::USAGE, "the answer is about other properties");
+        return Err(error.help("check and drive the same model").into());
+    }
+
     let mut claims = WitnessClaims::default();
     for (result, &property) in answer.properties.iter().zip(&program.properties) {
         if let (Verdict::Violated, Some(run)) = (result.verdict, &result.run) {

@@ -12,6 +12,8 @@ pub struct DrivenRuns {
     pub seed: u64,
     /// Whether the protocol rules must follow the runs (`--follow`).
     pub follow: bool,
+    /// For how many rounds a run waits for the system to settle (`--max-rounds`).
+    pub max_rounds: usize,
     /// The steps of each run, which fair rounds then complete.
     pub runs: Vec<Vec<DrivenStep>>,
 }

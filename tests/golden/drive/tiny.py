@@ -198,6 +198,14 @@ def leaking_timers(node, events):
     return {"done": [], "timers": [["t", i] for i in range(len(events), 2 * len(events))]}, []
 
 
+def equal_facts(node, events):
+    return {"got": []}, [("c", "m")] if events[-1] == "go" else []
+
+
+def late_failure(node, events):
+    return {"up": flag(len(events) < 300), "timers": [["t"]]}, []
+
+
 def backlog(node, events):
     sent = {"t": ["m 1", "m 2"], "go": sys.argv[2:]}.get(events[-1], [])
     odd = [[1]] if node == "b" and events[-2:] == [events[-1]] * 2 else []
