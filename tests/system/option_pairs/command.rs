@@ -74,8 +74,12 @@ impl Command {
     }
 
     fn text(&self, case: &Case) -> String {
-        // `drive` refuses inputs for later steps.
-        let base = if self.name() == "drive" { BASE.replace("@2", "@1") } else { BASE.to_string() };
+        // `drive` refuses inputs for later steps, and follows only one for each first step.
+        let base = if self.name() == "drive" {
+            BASE.replace("put(#a, 2)@2", "put(#b, 2)@1")
+        } else {
+            BASE.to_string()
+        };
         let added = ingredients(case)
             .map(|one| one.text)
             .chain((self.name() == "faults").then_some(SPECIFICATION));
