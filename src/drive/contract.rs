@@ -117,7 +117,8 @@ impl Contract {
         let roots =
             properties.iter().map(|property| property.relation).chain(compared).chain(history);
         let read_by_goals = origins.cone(roots);
-        moments::check_reports(&origins, &(&read_by_goals | &read_by_guards))?;
+        let read = &read_by_goals | &read_by_guards;
+        moments::check_reports(&origins, if follows { &reported } else { &read })?;
         let goal_rules = origins.slice(&read_by_goals);
         let contract = Contract {
             ordered: OrderedColumns::new(

@@ -3,11 +3,10 @@
 use crate::adapter::{Adapter, AdapterError, Event, Message, Reply, Setup};
 use crate::contract::Contract;
 use crate::failure::Abort;
-use crate::values::{RealFact, Vocabulary, excerpt, node_name, node_named};
+use crate::values::{RealFact, Vocabulary, excerpt, node_name, node_named, without_bottom};
 use conform::notation::{from_json, to_json};
 use dedalus::diagnostic::typos::nearest;
-use dedalus::lattice::Lattice;
-use dedalus::program::{Fact, NodeId, Program, RelationId, When};
+use dedalus::program::{NodeId, Program, RelationId, When};
 use itertools::Itertools as _;
 use semantics::budget::Bound;
 use serde_json::Value as Json;
@@ -202,10 +201,8 @@ fn read_state(
         let relation = relation_of_node(program, name)?;
         relations.insert(relation);
         let rows = rows.iter().map(|row| read_row(program, relation, row)).try_collect()?;
-        facts.extend(match &program.relation(relation).lattice {
-            Some(lattice) => read_cells(program, lattice, rows)?,
-            None => rows,
-        });
+        let merges = program.relation(relation).lattice.is_some();
+        facts.extend(if merges { read_cells(program, rows)? } else { rows });
     }
 
     if let Some(&relation) = relations.symmetric_difference(&contract.reported).next() {
@@ -239,11 +236,7 @@ fn read_row(program: &Program, relation: RelationId, row: &Json) -> Result<RealF
 }
 
 /// Checks the facts of a relation whose last column merges, and removes ⊥ from them.
-fn read_cells(
-    program: &Program,
-    lattice: &Lattice,
-    facts: Vec<RealFact>,
-) -> Result<Vec<RealFact>, Abort> {
+fn read_cells(program: &Program, facts: Vec<RealFact>) -> Result<Vec<RealFact>, Abort> {
     let mut vocabulary = Vocabulary::new(program);
     let mut keys = BTreeSet::new();
     let mut cells = Vec::new();
@@ -255,17 +248,14 @@ fn read_cells(
             )
         };
         let encoded = vocabulary.encode(&fact).map_err(|_| Abort::Limit(Bound::Value))?;
-        let (&value, key) = encoded.values.split_last().expect("a column merges");
-        let Ok(normalized) = lattice.normalize(value) else {
-            return Err(invalid("which does not fit the type of its lattice"));
-        };
+        let (_, key) = encoded.values.split_last().expect("a column merges");
         if !keys.insert(key.to_vec()) {
             return Err(invalid("and another value for the same key"));
         }
-        if let Some(value) = normalized {
-            let values = key.iter().copied().chain([value]).collect();
-            cells.push(vocabulary.decode(&Fact { relation: fact.relation, values }));
-        }
+        let Ok(normalized) = without_bottom(program, encoded) else {
+            return Err(invalid("which does not fit the type of its lattice"));
+        };
+        cells.extend(normalized.map(|cell| vocabulary.decode(&cell)));
     }
     Ok(cells)
 }

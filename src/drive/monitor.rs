@@ -5,7 +5,8 @@
 
 use crate::contract::Contract;
 use crate::failure::{Abort, Failure, FailureKind, Stop};
-use crate::values::{RealFact, Vocabulary};
+use crate::values::{RealFact, Vocabulary, without_bottom};
+use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::program::{Fact, NodeId, Property, PropertyKind, RelationId};
 use itertools::Itertools as _;
 use semantics::budget::{Bound, Budget};
@@ -114,11 +115,19 @@ impl<'c> Monitor<'c> {
         &mut self,
         facts: impl Iterator<Item = &'f RealFact>,
     ) -> Result<BTreeSet<Fact>, Abort> {
-        let encode = |fact| {
-            self.contract.ordered.check(&self.contract.program, fact)?;
-            self.vocabulary.encode(fact).map_err(|_| Abort::Limit(Bound::Value))
-        };
-        facts.map(encode).collect()
+        let program = &self.contract.program;
+        let mut encoded = BTreeSet::new();
+        for real in facts {
+            self.contract.ordered.check(program, real)?;
+            let fact = self.vocabulary.encode(real).map_err(|_| Abort::Limit(Bound::Value))?;
+            let normalized = without_bottom(program, fact).map_err(|_| {
+                let message =
+                    format!("{} does not fit the type of its lattice", real.show(program));
+                Diagnostic::new(codes::OTHER_TYPE, message).help("offer only values of that type")
+            })?;
+            encoded.extend(normalized);
+        }
+        Ok(encoded)
     }
 
     fn record_history(&mut self, node: NodeId) -> Result<Vec<RealFact>, Stop> {

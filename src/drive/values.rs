@@ -1,6 +1,7 @@
 //! The facts of a real system, which can have strings that the model does not mention.
 
 use conform::notation::{fact_from_json, from_json, to_json};
+use dedalus::function::RuntimeError;
 use dedalus::program::{Constant, Fact, NodeId, Program, RelationId, SymbolId, Symbols, Value};
 use dedalus::value::{CompoundShape, ValueTooLarge};
 use indexmap::IndexSet;
@@ -136,4 +137,12 @@ impl<'p> Vocabulary<'p> {
             }
         }
     }
+}
+
+/// Removes ⊥ from a column that merges. Returns `None` if nothing else is left.
+pub(crate) fn without_bottom(program: &Program, fact: Fact) -> Result<Option<Fact>, RuntimeError> {
+    let Some(lattice) = &program.relation(fact.relation).lattice else { return Ok(Some(fact)) };
+    let (&value, key) = fact.values.split_last().expect("a column merges");
+    let Some(value) = lattice.normalize(value)? else { return Ok(None) };
+    Ok(Some(Fact { relation: fact.relation, values: key.iter().copied().chain([value]).collect() }))
 }

@@ -9,7 +9,7 @@
 //! - A rule of one step that reads both an event and *written* state.
 //! - History of written state, which we record one step earlier than the model, and never for a
 //!   state that comes and goes within a handler. That cannot cause a false alarm if the goal reads
-//!   no event, and more history can only violate it more, since the model could take an idle step
+//!   no event, and reads all history monotonically, since the model could take an idle step
 //!   to catch up. But a crash prevents that step, and the messages that it loses can be told from
 //!   late ones by a liveness goal, or on an ordered channel.
 
@@ -36,14 +36,13 @@ pub(super) fn check_property(
     let is_ordered = program.order != DeliveryOrder::Any;
     let notices_crash =
         faults.contains(&FaultKind::Crash) && (property.kind.is_eventual() || is_ordered);
-    let needs_exact_history = if notices_crash
+    let negated = origins.cone(rules.iter().flat_map(|rule| nonmonotonic_reads(rule)));
+    let negates_memory =
+        rules.iter().any(|rule| remembers(rule) && negated.contains(&rule.head.relation));
+    let needs_exact_history = notices_crash
+        || negates_memory
         || property.kind == PropertyKind::Finally
-        || origins.find_event(&cone).is_some()
-    {
-        cone.clone()
-    } else {
-        origins.cone(rules.iter().flat_map(|rule| nonmonotonic_reads(rule)))
-    };
+        || origins.find_event(&cone).is_some();
 
     for rule in rules {
         let head = rule.head.relation;
@@ -64,7 +63,7 @@ pub(super) fn check_property(
                         "report an event with the values of `{state}` as columns, and read that"
                     ),
                 )
-            } else if program.is_history(head) && needs_exact_history.contains(&head) {
+            } else if remembers(rule) && needs_exact_history {
                 (
                     format!("`{goal}` depends on the step in which history records `{state}`"),
                     format!("report an event whenever `{state}` changes, and record that instead"),
@@ -79,6 +78,11 @@ pub(super) fn check_property(
         }
     }
     Ok(())
+}
+
+/// Whether a rule of a goal records history, or what a seal has seen.
+fn remembers(rule: &Rule) -> bool {
+    rule.kind != RuleKind::Deductive
 }
 
 /// An input has a step of its own, so its guard never sees another event.
