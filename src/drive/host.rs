@@ -6,7 +6,7 @@ use crate::failure::Abort;
 use crate::values::{RealFact, Vocabulary, excerpt, node_name, node_named, without_bottom};
 use conform::notation::{from_json, to_json};
 use dedalus::diagnostic::typos::nearest;
-use dedalus::program::{NodeId, Program, RelationId, When};
+use dedalus::program::{NodeId, Program, RelationId, RuleKind, When};
 use itertools::Itertools as _;
 use semantics::budget::Bound;
 use serde_json::Value as Json;
@@ -299,6 +299,13 @@ fn addressee(program: &Program, name: &str) -> Result<NodeId, Abort> {
     })
 }
 
+/// Whether the model declares a relation as a message, or sends it.
+fn can_be_sent(program: &Program, relation: RelationId) -> bool {
+    let is_declared = program.columns.contains_key(&relation) && !program.is_table(relation);
+    let is_sent = program.rules_deriving(relation).any(|rule| rule.kind == RuleKind::Async);
+    program.is_message(relation) && (is_declared || is_sent)
+}
+
 /// Fails if the label says less than the network or `--follow` needs.
 fn relation_of_label(
     contract: &Contract,
@@ -307,7 +314,7 @@ fn relation_of_label(
     let program = &contract.program;
     let label = &message.label;
     let named = label.first().and_then(Json::as_str).and_then(|name| program.relation_named(name));
-    let relation = named.filter(|&relation| program.is_message(relation));
+    let relation = named.filter(|&relation| can_be_sent(program, relation));
     let is_partial = || {
         label.is_empty() || (relation.is_some() && RealFact::from_json(program, label).is_none())
     };

@@ -128,7 +128,10 @@ pub(crate) struct Trial {
 impl Trial {
     /// If a run has failed by itself, the trial consists of that one.
     fn new(contract: &Contract, settings: RunSettings, mut runs: Vec<Run>) -> Trial {
-        let severity = |run: &Run| run.failure.as_ref().map(|failure| failure.kind.is_conclusive());
+        let severity = |run: &Run| {
+            let kind = run.failure.as_ref()?.kind;
+            Some((kind.is_conclusive(), kind != FailureKind::Unavailable))
+        };
         if let Some(worst) = runs.iter().position_max_by_key(|run| severity(run))
             && runs[worst].failure.is_some()
         {

@@ -132,7 +132,7 @@ impl Execution<'_> {
                 let headline = "timers or `must` steps keep multiplying".to_string();
                 return Err(FailureKind::Restless.because(headline).into());
             }
-            self.take_round()?;
+            self.take_round(max_tasks)?;
             boundaries.push(self.steps.len());
         }
 
@@ -155,13 +155,13 @@ impl Execution<'_> {
         self.unmet_since(start).is_none() && self.outcome_since(start).is_some()
     }
 
-    fn take_round(&mut self) -> Result<(), Stop> {
+    fn take_round(&mut self, max_tasks: usize) -> Result<(), Stop> {
         let start = self.steps.len();
         self.take_idle_steps()?;
         self.take_obligations()?;
         loop {
             if self.program.environment.timely {
-                self.work_off_obligations()?;
+                self.work_off_obligations(max_tasks)?;
             }
             let Some(timer) = self.network.due_timers().find(|timer| timer.started_in < start)
             else {
@@ -192,12 +192,12 @@ impl Execution<'_> {
     }
 
     /// Takes `must` steps for as long as they lead to new states.
-    fn work_off_obligations(&mut self) -> Result<(), Stop> {
+    fn work_off_obligations(&mut self, max_tasks: usize) -> Result<(), Stop> {
         let mut seen = Vec::new();
         while !self.obligations().is_empty() && seen.len() < self.max_rounds {
             let reports = self.program.node_ids().filter_map(|node| self.latest_report(node));
             let states = Vec::from_iter(reports.map(|report| report.state.clone()));
-            if seen.contains(&states) {
+            if seen.contains(&states) || self.pending_tasks() > max_tasks {
                 break;
             }
             seen.push(states);

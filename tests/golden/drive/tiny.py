@@ -206,6 +206,10 @@ def late_failure(node, events):
     return {"up": flag(len(events) < 300), "timers": [["t"]]}, []
 
 
+def leaking_jobs(node, events):
+    return {"job": [[i] for i in range(len(events), 2 * len(events))]}, []
+
+
 def backlog(node, events):
     sent = {"t": ["m 1", "m 2"], "go": sys.argv[2:]}.get(events[-1], [])
     odd = [[1]] if node == "b" and events[-2:] == [events[-1]] * 2 else []
