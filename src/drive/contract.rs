@@ -149,17 +149,20 @@ impl Contract {
         reachable([relation], |head| self.goal_rules.rules_deriving(head).flat_map(Rule::reads))
     }
 
-    /// Returns whether an invariant or history depends on a relation, so that each state counts.
-    pub(crate) fn is_watched(&self, relation: RelationId) -> bool {
+    /// Returns the relations on which an invariant or history depends, so that each state counts.
+    pub(crate) fn watched(&self) -> BTreeSet<RelationId> {
         let invariants = self
             .properties
             .iter()
             .filter(|it| !it.kind.is_eventual() && !self.program.is_implicit_key(it));
         let history = self.goal_rules.history_rules().map(|rule| rule.head.relation);
-        invariants
-            .map(|it| it.relation)
-            .chain(history)
-            .any(|root| self.cone(root).contains(&relation))
+        invariants.map(|it| it.relation).chain(history).flat_map(|root| self.cone(root)).collect()
+    }
+
+    /// Returns the [watched](Self::watched) relations for which the lack of a fact can matter.
+    pub(crate) fn read_nonmonotonically(&self) -> BTreeSet<RelationId> {
+        let rules = self.watched().into_iter().flat_map(|it| self.goal_rules.rules_deriving(it));
+        rules.flat_map(moments::nonmonotonic_reads).flat_map(|read| self.cone(read)).collect()
     }
 
     fn check_combinations(&self, faults: &[FaultKind]) -> Result<(), Abort> {

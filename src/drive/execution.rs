@@ -372,8 +372,8 @@ fn no_reply(program: &Program, step: &RealStep, error: AdapterError) -> Stop {
 }
 
 /// Goals see only the last reply of a node's first step. So the earlier ones must have the same
-/// watched state and no watched event, except that the reply to `start` can have less. Without
-/// history, it can also have initial facts of the model, which say nothing about the code.
+/// watched state and no watched event. The reply to `start` may lack facts that are only read
+/// monotonically, because whatever follows from fewer of them also follows from the last reply.
 fn require_nothing_hidden(
     contract: &Contract,
     step: &RealStep,
@@ -381,16 +381,14 @@ fn require_nothing_hidden(
 ) -> Result<(), Abort> {
     let Some((at_start, between_inputs)) = earlier_facts.split_first() else { return Ok(()) };
     let program = &contract.program;
-    let mut hidden = at_start - &step.report.state;
-    if contract.goal_rules.history_rules().next().is_none() {
-        for initial in program.facts.iter().filter(|given| given.node == step.node) {
-            hidden.remove(&RealFact::of_model(program, &initial.fact));
-        }
-    }
+    let negated = contract.read_nonmonotonically();
+    let mut hidden = at_start ^ &step.report.state;
+    hidden.retain(|fact| at_start.contains(fact) || negated.contains(&fact.relation));
     hidden.extend(between_inputs.iter().flat_map(|state| state ^ &step.report.state));
 
-    let mut relations = hidden.iter().map(|fact| fact.relation).dedup();
-    let Some(relation) = relations.find(|&it| contract.is_watched(it)) else { return Ok(()) };
+    let watched = contract.watched();
+    let mut relations = hidden.iter().map(|fact| fact.relation);
+    let Some(relation) = relations.find(|it| watched.contains(it)) else { return Ok(()) };
     let message = format!(
         "the real {} changes `{}` within its first step, where no goal would see it",
         program.show_node(step.node),

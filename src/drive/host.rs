@@ -301,9 +301,8 @@ fn addressee(program: &Program, name: &str) -> Result<NodeId, Abort> {
 
 /// Whether the model declares a relation as a message, or sends it.
 fn can_be_sent(program: &Program, relation: RelationId) -> bool {
-    let is_declared = program.columns.contains_key(&relation) && !program.is_table(relation);
     let is_sent = program.rules_deriving(relation).any(|rule| rule.kind == RuleKind::Async);
-    program.is_message(relation) && (is_declared || is_sent)
+    program.is_message(relation) && (program.is_declared_message(relation) || is_sent)
 }
 
 /// Fails if the label says less than the network or `--follow` needs.

@@ -23,6 +23,11 @@ impl Program {
         self.columns.get(&relation).is_some_and(|columns| columns.keys.is_some())
     }
 
+    /// Returns whether a relation is declared with `message`.
+    pub fn is_declared_message(&self, relation: RelationId) -> bool {
+        self.columns.get(&relation).is_some_and(|columns| columns.keys.is_none())
+    }
+
     /// Returns the table to which a generated relation records writes, if it is such a relation.
     pub fn table_written_by(&self, helper: RelationId) -> Option<RelationId> {
         self.table_writes.get(&helper).map(|&(table, _)| table)

@@ -146,11 +146,10 @@ fn is_state(program: &Program, relation: RelationId) -> bool {
             program.facts.iter().any(|it| it.fact.relation == source && it.when != When::Always);
         let is_written = has_initial_fact || rules(source, RuleKind::Inductive).next().is_some();
 
-        let is_message = program.columns.contains_key(&source) && !program.is_table(source);
         program.is_event(source)
             || program.relation(source).kind == RelationKind::Event
             || rules(source, RuleKind::Async).next().is_some()
-            || ((is_written || is_message) && !is_carried(program, source))
+            || ((is_written || program.is_declared_message(source)) && !is_carried(program, source))
     };
     let sources =
         reachable([relation], |head| rules(head, RuleKind::Deductive).flat_map(Rule::reads));
@@ -197,7 +196,7 @@ fn has_effect(program: &Program, rule: &Rule) -> bool {
         && !rule.is_exact_persistence()
 }
 
-fn nonmonotonic_reads(rule: &Rule) -> impl Iterator<Item = RelationId> {
+pub(super) fn nonmonotonic_reads(rule: &Rule) -> impl Iterator<Item = RelationId> {
     let exact = rule.positive.iter().filter(|atom| atom.exact || rule.head.is_aggregated());
     exact.map(|atom| atom.relation).chain(rule.negative.iter().map(|atom| atom.relation))
 }

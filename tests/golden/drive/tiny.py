@@ -216,6 +216,22 @@ def backlog(node, events):
     return {"odd": odd, "timers": [["t"]] if "go" in events else []}, [("b", m) for m in sent]
 
 
+def late_input(node, events):
+    return {"up": [[1]], "ready": [[1]] if "boot" in events else []}, []
+
+
+def boolean_timer(node, events):
+    return {"v": [], "timers": [["t", True]]}, []
+
+
+def one_sided(node, events):
+    """If the argument arrives first, b answers and goes wrong. Otherwise it does not answer."""
+    sent = [("b", "x"), ("b", "y")] if events[-1] == "go" else []
+    if events[1:] == sys.argv[2:]:
+        sent = [("a", {"x": "ack", "y": "nack"}[events[-1]])]
+    return {"acked": [], "first": [[3]] if events[1:2] == sys.argv[2:] else []}, sent
+
+
 def cells(node, events):
     return {"v": json.loads(sys.argv[2]) if node == "a" else []}, []
 
