@@ -12,6 +12,10 @@
 //!   no event, and reads all history monotonically, since the model could take an idle step
 //!   to catch up. But a crash prevents that step, and the messages that it loses can be told from
 //!   late ones by a liveness goal, or on an ordered channel.
+//!
+//! If a handler of the model can take several steps, the same goes for all history that is not
+//! recorded by an event, since those further steps record it too. And a crash in the step of an
+//! event then cuts the model's handler short, but not the real one.
 
 use super::{Origin, Origins};
 use crate::failure::Abort;
@@ -22,6 +26,8 @@ use dedalus::program::{
     RuleKind, When,
 };
 use std::collections::BTreeSet;
+
+const ONE_REAL_STEP: &str = "a real handler can do the work of several steps of the model";
 
 pub(super) fn check_property(
     origins: &Origins<'_>,
@@ -43,8 +49,15 @@ pub(super) fn check_property(
         || negates_memory
         || property.kind == PropertyKind::Finally
         || origins.find_event(&cone).is_some();
+    let has_long_handlers = program.rules.iter().any(|rule| has_effect(program, rule));
 
     for rule in rules {
+        if has_long_handlers && remembers(rule) && origins.counts_steps(rule, needs_exact_history) {
+            let message = format!("`{goal}` depends on how many steps a handler takes");
+            let error = Diagnostic::at(codes::CANNOT_JUDGE, rule.span, message, ONE_REAL_STEP);
+            return Err(error.help("record only events in history, without `crashed`").into());
+        }
+
         let head = rule.head.relation;
         let of_nodes = rule.reads().filter(|&read| !program.relation(read).observer);
         let reads_snapshot = program.relation(head).observer && rule.kind == RuleKind::Deductive;
@@ -167,7 +180,9 @@ fn is_carried(program: &Program, relation: RelationId) -> bool {
 }
 
 /// A snapshot shows an event together with all effects of its real handler. Protocol rules can
-/// leave some to idle steps, in which case `check` never sees the two together.
+/// leave some to idle steps, in which case `check` never sees the two together. Even without such
+/// rules, `check` shows a view that mixes state with `restarted` or an `@1` input as it is after the
+/// step, because these events do not arrive.
 pub(super) fn check_snapshots(origins: &Origins<'_>, property: &Property) -> Result<(), Abort> {
     let program = origins.program;
     let current = reachable([property.relation], |head| {
@@ -176,14 +191,25 @@ pub(super) fn check_snapshots(origins: &Origins<'_>, property: &Property) -> Res
             .filter(|rule| rule.kind == RuleKind::Deductive)
             .flat_map(Rule::reads)
     });
+    let never_arrives = |&event: &RelationId| {
+        let is_given = origins.of[event] == Origin::Supplied
+            && program.facts.iter().any(|given| given.fact.relation == event);
+        is_given || program.environment.restarted == Some(event)
+    };
+    let is_mixed_view = |&view: &RelationId| {
+        origins.of[view] == Origin::Defined
+            && !program.relation(view).observer
+            && !program.is_event(view)
+            && origins.cone([view]).iter().any(never_arrives)
+    };
     if program.is_global(property)
         && let Some(event) = origins.find_event(&current)
-        && program.rules.iter().any(|rule| has_effect(program, rule))
+        && (program.rules.iter().any(|rule| has_effect(program, rule))
+            || current.iter().any(is_mixed_view))
     {
         let goal = program.show_property(property);
         let message = format!("`{goal}` depends on how long the event `{event}` lasts");
-        let label = "a real handler can do the work of several steps of the model";
-        let error = Diagnostic::at(codes::CANNOT_JUDGE, property.span, message, label);
+        let error = Diagnostic::at(codes::CANNOT_JUDGE, property.span, message, ONE_REAL_STEP);
         return Err(error.help("record the event in a `history` relation, and read that").into());
     }
     Ok(())
@@ -202,6 +228,19 @@ pub(super) fn nonmonotonic_reads(rule: &Rule) -> impl Iterator<Item = RelationId
 }
 
 impl Origins<'_> {
+    /// Whether a rule that remembers can tell a handler of one step from one of several. The step
+    /// in which it fires matters only to a goal that `needs_exact_history`.
+    fn counts_steps(&self, rule: &Rule, needs_exact_history: bool) -> bool {
+        let program = self.program;
+        let reads_crashed = rule.reads().any(|read| Some(read) == program.environment.crashed);
+        if rule.positive.iter().any(|atom| program.is_event(atom.relation)) {
+            return reads_crashed;
+        }
+        let can_fire_late = rule.reads().any(|read| program.is_history(read))
+            || self.find_event(&self.cone(rule.reads())).is_some();
+        needs_exact_history && can_fire_late && !rule.is_exact_persistence()
+    }
+
     fn find_event(&self, relations: &BTreeSet<RelationId>) -> Option<&str> {
         let is_event = |&&relation: &&RelationId| match self.of[relation] {
             Origin::Supplied => true,

@@ -232,6 +232,14 @@ def one_sided(node, events):
     return {"acked": [], "first": [[3]] if events[1:2] == sys.argv[2:] else []}, sent
 
 
+def long_handler(node, events):
+    return {"done": flag("go" in events)}, []
+
+
+def mixed_view(node, events):
+    return {"off": []}, []
+
+
 def cells(node, events):
     return {"v": json.loads(sys.argv[2]) if node == "a" else []}, []
 
