@@ -322,6 +322,8 @@ fn relation_of_label(
     let orders_by_name = !delivery.connections.is_empty() || !delivery.causal.is_empty();
     let (need, help) = if contract.follows && is_partial() {
         ("`--follow` needs its whole fact", r#"add all columns, as in `"as": ["append", 3, "x"]`"#)
+    } else if contract.follows && named.is_some_and(|it| program.is_timer(it)) {
+        ("that is a timer, which is no message", "list it in `timers`, or use another label")
     } else if orders_by_name && relation.is_none() {
         (
             "the model orders messages by their names",

@@ -4,6 +4,8 @@ use crate::DriveVerdict;
 use crate::failure::FailureKind;
 use crate::question::{DriveResult, RunSource};
 use crate::view::{DriveCase, checked, headline, not_seen, not_taken, traces, without_rows};
+use dedalus::program::Program;
+use itertools::Itertools;
 use questions::Settings;
 use questions::json::{DiagnosticObject, Statistics, nodes};
 use schemars::JsonSchema;
@@ -138,6 +140,12 @@ impl DriveObject {
     }
 }
 
+/// Returns the outputs, sorted by name, as a saved run records them.
+pub(crate) fn names_of_outputs(program: &Program) -> Vec<String> {
+    let names = program.outputs.iter().map(|&output| program.relation(output).name.clone());
+    names.sorted().collect()
+}
+
 /// Returns the file for a random run that has failed.
 pub fn witness_file(settings: &Settings, result: &DriveResult) -> Option<WitnessFile> {
     let DriveResult { model, question, .. } = result;
@@ -150,6 +158,7 @@ pub fn witness_file(settings: &Settings, result: &DriveResult) -> Option<Witness
             seed: trial.settings.seed,
             follow: question.follows,
             max_rounds: question.rounds(),
+            outputs: names_of_outputs(&model.program),
             runs,
         }),
         instance: settings.instance.clone(),

@@ -582,6 +582,11 @@ impl Test<'_> {
             let error = Diagnostic::new(codes::CANNOT_JUDGE, "the saved runs are about confluence");
             return Err(error.help("declare an `output`, and select no `--property`").into());
         }
+        if saved.runs.len() > 1 && saved.outputs != crate::json::names_of_outputs(program) {
+            let error =
+                Diagnostic::new(codes::CANNOT_JUDGE, "the saved runs compare other outputs");
+            return Err(error.help(format!("add `--compare {}`", saved.outputs.join(","))).into());
+        }
         if !saved.runs.iter().all(|steps| has_same_nodes(program, steps)) {
             let error = Diagnostic::new(codes::UNDRIVABLE, "the run was saved for other nodes");
             return Err(error.help("use the same model, and the same `--nodes`").into());

@@ -14,6 +14,8 @@ pub struct DrivenRuns {
     pub follow: bool,
     /// For how many rounds a run waits for the system to settle (`--max-rounds`).
     pub max_rounds: usize,
+    /// The relations in which two runs are compared.
+    pub outputs: Vec<String>,
     /// The steps of each run, which fair rounds then complete.
     pub runs: Vec<Vec<DrivenStep>>,
 }

@@ -240,6 +240,11 @@ def mixed_view(node, events):
     return {"off": []}, []
 
 
+def first_wins(node, events):
+    sent = [("b", "m 1"), ("b", "m 2")] if events[-1] == "go" and node == "a" else []
+    return {"v": [fact(event)[1:] for event in events if "m " in event][:1], "w": []}, sent
+
+
 def cells(node, events):
     return {"v": json.loads(sys.argv[2]) if node == "a" else []}, []
 
