@@ -215,10 +215,16 @@ impl<'p> Columns<'p> {
                     && self.of_expr(rule, right).is_natural(),
             },
             Expr::Apply(function, parts) => match function {
-                Function::Size | Function::Sum | Function::Above(_) => Integers { natural: true },
+                Function::Size | Function::Sum | Function::Above(_) | Function::Contains => {
+                    Integers { natural: true }
+                }
                 Function::Join(lattice) if creates_values(lattice) => Anything,
-                Function::Min | Function::Max | Function::Join(_) | Function::Merge => {
+                Function::Min | Function::Max | Function::Join(_) | Function::Union => {
                     join_of(parts)
+                }
+                Function::Intersection | Function::Difference => self.of_expr(rule, &parts[0]),
+                Function::Range => {
+                    Collections { natural: self.of_expr(rule, &parts[0]).is_natural() }
                 }
                 Function::Set => join_of(parts).collected(),
                 Function::Map => {
@@ -232,6 +238,7 @@ impl<'p> Columns<'p> {
                 | Function::ToMap
                 | Function::Versions(_)
                 | Function::Values
+                | Function::Subsets
                 | Function::UserDefined(_) => Anything,
             },
         }
@@ -259,7 +266,7 @@ impl<'p> Columns<'p> {
                     if *bound == variable =>
                 {
                     // The keys of a map can be anything.
-                    let is_set = self.declared_lattice(rule, value) == Some(&Lattice::Set);
+                    let is_set = self.is_set(rule, value);
                     return if is_set { self.of_expr(rule, value).elements() } else { Anything };
                 }
                 Condition::Member {
@@ -284,6 +291,21 @@ impl<'p> Columns<'p> {
             .find_map(|atom| self.program.relation(atom.relation).lattice.as_ref())
     }
 
+    /// Whether an expression is a set whenever its evaluation succeeds.
+    fn is_set(&self, rule: &Rule, expr: &Expr) -> bool {
+        match expr {
+            Expr::Constant(value) => value.elements().is_some(),
+            Expr::Apply(function, _) => function.gives_set(),
+            _ => self.declared_lattice(rule, expr) == Some(&Lattice::Set),
+        }
+    }
+
+    /// Whether `in` accepts an expression.
+    fn has_members(&self, rule: &Rule, expr: &Expr) -> bool {
+        self.is_set(rule, expr)
+            || matches!(self.declared_lattice(rule, expr), Some(Lattice::Map(_)))
+    }
+
     /// Whether the value of an expression certainly belongs to a lattice.
     fn fits(&self, rule: &Rule, expr: &Expr, lattice: &Lattice) -> bool {
         match (expr, lattice) {
@@ -295,7 +317,7 @@ impl<'p> Columns<'p> {
                     && parts.iter().zip(fields).all(|(part, field)| self.fits(rule, part, field))
             }
             (Expr::Constant(value), _) => lattice.normalize(*value).is_ok(),
-            (Expr::Apply(Function::Set, _), Lattice::Set) => true,
+            (Expr::Apply(function, _), Lattice::Set) if function.gives_set() => true,
             (Expr::Apply(Function::Map, entry), Lattice::Map(values)) => {
                 entry.len() == 2 && self.fits(rule, &entry[1], values)
             }
@@ -331,16 +353,9 @@ impl<'p> Columns<'p> {
             }
             Condition::Bind { value, .. } => self.is_safe(rule, value),
             Condition::Member { pattern, value, each, .. } => {
-                let is_collection = match value {
-                    Expr::Apply(Function::Entries | Function::Values, _) => true,
-                    _ => matches!(
-                        self.declared_lattice(rule, value),
-                        Some(Lattice::Set | Lattice::Map(_))
-                    ),
-                };
                 // With `each`, the condition iterates over the value, as in `X in S`. Otherwise, it
                 // matches the whole value against the pattern, which needs no collection.
-                if *each && !is_collection {
+                if *each && !self.has_members(rule, value) {
                     return false;
                 }
                 self.is_safe(rule, value)
@@ -405,9 +420,14 @@ impl<'p> Columns<'p> {
             Function::Tuple | Function::Set | Function::Min | Function::Max => true,
             // With more than one entry, two keys could be equal.
             Function::Map => arguments.len() <= 2,
-            Function::ToMap | Function::Merge | Function::UserDefined(_) => false,
+            Function::ToMap | Function::UserDefined(_) => false,
+            Function::Union | Function::Intersection | Function::Difference | Function::Subsets => {
+                arguments.iter().all(|argument| self.is_set(rule, argument))
+            }
+            Function::Range => arguments.iter().all(|end| self.is_integer(rule, end)),
+            Function::Contains => self.has_members(rule, &arguments[0]),
             Function::Versions(_) | Function::Values => matches!(lattice, Some(Lattice::Dom(_))),
-            Function::Size => is_collection,
+            Function::Size => is_collection || self.is_set(rule, &arguments[0]),
             Function::Sum => {
                 let content = self.of_expr(rule, &arguments[0]);
                 is_collection && matches!(content, Nothing | Collections { natural: true })

@@ -40,7 +40,6 @@ pub mod polarity;
 mod ranges;
 pub mod recurrence;
 pub mod safety;
-pub mod sorts;
 pub mod strata;
 pub mod theorem;
 

@@ -214,8 +214,18 @@ pub enum Function {
     Above(Lattice),
     /// The join (least upper bound) of the arguments in this lattice.
     Join(Lattice),
-    /// `V | W`, until the resolver infers the lattice and replaces it with [`Function::Join`].
-    Merge,
+    /// `S | T`. If an operand has a lattice type, the resolver replaces it with [`Function::Join`].
+    Union,
+    /// `S & T`
+    Intersection,
+    /// `S - {a}` or `difference(S, T)`: the elements of the first set that the second lacks.
+    Difference,
+    /// `A..B`: the set of the integers from A to B, both included.
+    Range,
+    /// `subsets(S)`: the set of all subsets of a set.
+    Subsets,
+    /// For the arguments S and X, 1 if `X in S` holds, and 0 otherwise. `notin X in S` tests for 0.
+    Contains,
     /// `versions(V)`: the join of all versions in a [`Lattice::Dom`]. The lattice of the versions
     /// is `None` until the resolver infers it.
     Versions(Option<Box<Lattice>>),
@@ -249,7 +259,7 @@ impl Function {
     /// The functions that programs can call by name, with their names and the number of their
     /// arguments. `at(M, k)` is not among them, because it may have no value; the resolver replaces
     /// it.
-    const NAMED: [(&'static str, Function, usize); 7] = [
+    const NAMED: [(&'static str, Function, usize); 9] = [
         ("size", Function::Size, 1),
         ("sum", Function::Sum, 1),
         ("min", Function::Min, 2),
@@ -257,6 +267,8 @@ impl Function {
         ("versions", Function::Versions(None), 1),
         ("values", Function::Values, 1),
         ("to_map", Function::ToMap, 1),
+        ("difference", Function::Difference, 2),
+        ("subsets", Function::Subsets, 1),
     ];
 
     /// The names that programs can call.
@@ -275,11 +287,24 @@ impl Function {
         Some((function.clone(), *arity))
     }
 
+    /// Whether all arguments of this function must be sets, as its result is.
+    pub fn is_set_operation(&self) -> bool {
+        use Function::{Difference, Intersection, Subsets, Union};
+        matches!(self, Union | Intersection | Difference | Subsets)
+    }
+
+    /// Whether every result of this function is a set.
+    pub fn gives_set(&self) -> bool {
+        use Function::{Entries, Join, Range, Set, Values};
+        self.is_set_operation()
+            || matches!(self, Set | Range | Entries | Values | Join(Lattice::Set))
+    }
+
     /// Specializes `|` or `versions` to an argument of type `lattice`. Returns `None` for functions
     /// that need no type, or do not accept this one.
     pub(crate) fn specialize(&self, lattice: &Lattice) -> Option<Function> {
         match (self, lattice) {
-            (Function::Merge, _) => Some(Function::Join(lattice.clone())),
+            (Function::Union, _) => Some(Function::Join(lattice.clone())),
             (Function::Versions(None), Lattice::Dom(types)) => {
                 let (versions, _) = &**types;
                 Some(Function::Versions(Some(versions.clone().into())))
@@ -313,7 +338,14 @@ impl Function {
             (Function::Join(joined), _) if joined == lattice => {
                 Some((lattice.clone(), Monotonicity::Morphism))
             }
-            (Function::Merge, _) => Some((lattice.clone(), Monotonicity::Morphism)),
+            (Function::Union, _) => Some((lattice.clone(), Monotonicity::Morphism)),
+            (Function::Difference, Lattice::Set) if argument == 0 => {
+                Some((Lattice::Set, Monotonicity::Morphism))
+            }
+            // If both operands of `&` grow, it does not distribute over their joins.
+            (Function::Intersection | Function::Subsets, Lattice::Set) => {
+                Some((Lattice::Set, Monotonicity::Monotone))
+            }
             (Function::Versions(_), Lattice::Dom(types)) => {
                 let (versions, _) = &**types;
                 Some((versions.clone(), Monotonicity::Morphism))
@@ -354,6 +386,15 @@ impl Function {
                 Ok(Value::Int(if is_above(lattice, a, b)? { 1 } else { 0 }))
             }
             (Function::Join(lattice), _) => join_all(lattice, arguments.iter().copied()),
+            (Function::Union, &[a, b]) => Ok(Value::set([elements(a)?, elements(b)?].concat())?),
+            (Function::Intersection, &[a, b]) => select(a, b, true),
+            (Function::Difference, &[a, b]) => select(a, b, false),
+            (Function::Range, &[Value::Int(low), Value::Int(high)]) => Ok(Value::range(low, high)?),
+            (Function::Range, &[_, _]) => Err(RuntimeError::ArithmeticOnSymbol),
+            (Function::Subsets, &[set]) => Ok(Value::subsets(elements(set)?)?),
+            (Function::Contains, &[collection, wanted]) => {
+                Ok(Value::Int(members(collection)?.contains(&wanted).into()))
+            }
             (Function::Versions(Some(lattice)), &[map]) => {
                 join_all(lattice, entries(map)?.map(|(version, _)| version))
             }
@@ -362,6 +403,18 @@ impl Function {
             _ => unreachable!("internal error: a function with a wrong number of arguments"),
         }
     }
+}
+
+fn elements(set: Value) -> Result<&'static [Value], RuntimeError> {
+    set.elements().ok_or(RuntimeError::NotASet)
+}
+
+/// Returns the elements of `set` that are in `other`, or those that are not.
+fn select(set: Value, other: Value, is_in_other: bool) -> Result<Value, RuntimeError> {
+    let other = elements(other)?;
+    let selected =
+        elements(set)?.iter().filter(|it| other.binary_search(it).is_ok() == is_in_other);
+    Ok(Value::set(selected.copied().collect())?)
 }
 
 /// Builds a map from alternating keys and values. A key may be repeated only with the same value.
@@ -402,7 +455,7 @@ fn set_of_entries(map: Value) -> Result<Value, RuntimeError> {
 /// Turns `{(a, 1), (b, 2)}` into `{a: 1, b: 2}`.
 fn map_of_pairs(pairs: Value) -> Result<Value, RuntimeError> {
     let mut keys_and_values = Vec::new();
-    for pair in pairs.elements().ok_or(RuntimeError::NotASet)? {
+    for pair in elements(pairs)? {
         let Some(&[key, value]) = pair.fields() else { return Err(RuntimeError::NotAPair) };
         keys_and_values.extend([key, value]);
     }
@@ -466,6 +519,24 @@ mod tests {
     fn set(elements: &[i64]) -> Value {
         Value::set(elements.iter().map(|&element| Value::Int(element)).collect())
             .expect("a small value")
+    }
+
+    #[test]
+    fn set_terms_compute_sets_and_refuse_huge_ones() {
+        let (a, b) = (set(&[1, 2]), set(&[2, 3]));
+        let range = |low, high| Function::Range.apply(&[Value::Int(low), Value::Int(high)]);
+        assert_eq!(Function::Union.apply(&[a, b]), range(1, 3));
+        assert_eq!(Function::Intersection.apply(&[a, b]), Ok(set(&[2])));
+        assert_eq!(Function::Difference.apply(&[a, b]), Ok(set(&[1])));
+        assert_eq!(Function::Contains.apply(&[a, Value::Int(3)]), Ok(Value::Int(0)));
+        assert_eq!(Function::Union.apply(&[a, Value::Int(3)]), Err(RuntimeError::NotASet));
+        assert_eq!(range(2, 1), Ok(set(&[])));
+        assert_eq!(range(i64::MIN, i64::MAX), Err(RuntimeError::ValueTooLarge));
+
+        let subsets = Value::set(vec![set(&[]), set(&[1]), set(&[2]), a]).expect("a small value");
+        assert_eq!(Function::Subsets.apply(&[a]), Ok(subsets));
+        let wide = range(1, 2_000).expect("a small value");
+        assert_eq!(Function::Subsets.apply(&[wide]), Err(RuntimeError::ValueTooLarge));
     }
 
     #[test]

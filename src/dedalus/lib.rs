@@ -63,6 +63,7 @@ pub mod lattice;
 pub mod mutation;
 pub mod program;
 pub mod schedule;
+pub mod sorts;
 pub mod source;
 pub mod syntax;
 pub mod value;

@@ -8,7 +8,7 @@
 //! spelling*, they are marked, as in `vote(#Node, Term)`, and can be omitted. If no rule or fact
 //! has a `#`, the program uses Molly's *first-column spelling*, as in `vote(Node, Term)`.
 
-mod allow;
+pub(crate) mod allow;
 pub mod aspect;
 pub mod ast;
 pub mod expand;

@@ -6,6 +6,7 @@
 //! either asks for an integer or a symbol, or passes values on.
 
 use crate::escape::is_hidden;
+use itertools::Itertools;
 use rustc_hash::{FxBuildHasher, FxHasher};
 use serde::{Deserialize, Serialize};
 use std::cmp::Ordering;
@@ -214,6 +215,30 @@ impl Value {
         elements.sort_unstable();
         elements.dedup();
         Compound::new(CompoundShape::Set, elements).map(Value::Compound)
+    }
+
+    /// Returns the set of the integers from `low` to `high`, both included.
+    ///
+    /// # Errors
+    /// Fails if the set is too large, before it allocates anything.
+    pub fn range(low: i64, high: i64) -> Result<Value, ValueTooLarge> {
+        if high.saturating_sub(low) >= i64::from(MAX_SIZE) {
+            return Err(ValueTooLarge);
+        }
+        Value::set((low..=high).map(Value::Int).collect())
+    }
+
+    /// Returns the set of all sets of some of these distinct elements.
+    ///
+    /// # Errors
+    /// Fails if the set is too large, before it builds any subset.
+    pub fn subsets(elements: &[Value]) -> Result<Value, ValueTooLarge> {
+        // Each element is in half of the subsets.
+        let count = 2f64.powf(elements.len() as f64);
+        if count * (1.0 + elements.len() as f64 / 2.0) > f64::from(MAX_SIZE) {
+            return Err(ValueTooLarge);
+        }
+        Value::set(elements.iter().copied().powerset().map(Value::set).try_collect()?)
     }
 
     /// Returns a map. The entries must be sorted by key, and no key may occur twice.

@@ -6,8 +6,11 @@ use crate::names::{NameKind, NameRole};
 use crate::navigation::{Reference, SelectedName};
 use crate::program::AnalyzedProgram;
 use analysis::{Analysis, Class};
-use dedalus::program::{Program, RelationId, RelationKind};
+use dedalus::program::resolve::{ColumnKinds, column_kinds};
+use dedalus::program::{Program, RelationId, RelationKind, Spelling};
 use dedalus::source::SourceMap;
+use dedalus::syntax::ast::Ast;
+use itertools::Itertools;
 use questions::json::PolarityObject;
 use questions::view::classification::{changes, with_remedy};
 use std::collections::BTreeMap;
@@ -102,7 +105,9 @@ pub(crate) fn relations(
     program: &Program,
     sources: &SourceMap,
     analysis: &Analysis,
+    trees: &[Ast],
 ) -> BTreeMap<String, String> {
+    let kinds = column_kinds(program, trees);
     let mut reasons = vec![Vec::new(); program.relations.len()];
     for reason in &analysis.classification.reasons {
         let (line, _) = sources.line_column(reason.span);
@@ -113,7 +118,7 @@ pub(crate) fn relations(
     let mut descriptions = BTreeMap::new();
     for (id, relation) in RelationId::enumerate(&program.relations) {
         if !relation.builtin {
-            let summary = describe_relation(program, sources, analysis, id);
+            let summary = describe_relation(program, sources, analysis, &kinds, id);
             let class = describe_class(analysis.classification.class, &reasons[id]);
             descriptions.insert(relation.name.clone(), format!("{summary}\n\n{class}"));
         }
@@ -126,15 +131,10 @@ fn describe_relation(
     program: &Program,
     sources: &SourceMap,
     analysis: &Analysis,
+    kinds: &ColumnKinds,
     id: RelationId,
 ) -> String {
-    let relation = program.relation(id);
-    let columns = match (relation.arity, program.columns.get(&id)) {
-        (0, _) => "no columns".to_string(),
-        (_, Some(columns)) => format!("`{}`", columns.names.join("`, `")),
-        (1, None) => "1 column".to_string(),
-        (arity, None) => format!("{arity} columns"),
-    };
+    let columns = describe_columns(program, kinds, id);
     let kind = describe_kind(program, id);
     let location =
         if program.environment.unlocated.contains(&id) { "no location" } else { "the location" };
@@ -150,6 +150,29 @@ fn describe_relation(
         text.push_str(&format!("\n\n**Over time:** {}", changes(&object.flags, object.standing)));
     }
     text
+}
+
+/// Returns the declared names of the columns, or else their number, with their inferred kinds.
+fn describe_columns(program: &Program, kinds: &ColumnKinds, id: RelationId) -> String {
+    let relation = program.relation(id);
+    let first_argument = usize::from(program.spelling == Spelling::FirstColumn);
+    let kind_of = |column: usize| {
+        let found = kinds.get(&(relation.name.clone(), first_argument + column))?;
+        Some(found.iter().join(" or "))
+    };
+    let columns = 0..relation.arity;
+    let kinds = if columns.clone().any(|column| kind_of(column).is_some()) {
+        format!(" ({})", columns.map(|it| kind_of(it).unwrap_or("unknown".into())).join(", "))
+    } else {
+        String::new()
+    };
+
+    match (relation.arity, program.columns.get(&id)) {
+        (0, _) => "no columns".to_string(),
+        (_, Some(declared)) => format!("`{}`{kinds}", declared.names.join("`, `")),
+        (1, None) => format!("1 column{kinds}"),
+        (arity, None) => format!("{arity} columns{kinds}"),
+    }
 }
 
 fn describe_kind(program: &Program, id: RelationId) -> &'static str {

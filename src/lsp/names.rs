@@ -119,11 +119,6 @@ impl NameCollector<'_> {
         if let Some(Shorthand::May(Some(limit))) = &rule.shorthand {
             self.visit_declaration_term(limit, NameRole::Used);
         }
-        if let Some(Shorthand::Change(changes)) = &rule.shorthand {
-            for (_, argument) in changes {
-                self.visit_argument(argument, NameRole::Used);
-            }
-        }
         for literal in &rule.body {
             self.visit_literal(literal);
         }
@@ -146,7 +141,7 @@ impl NameCollector<'_> {
                 self.visit_columns(atom, NameRole::Declared);
             }
             LiteralKind::Negative(atom) => self.visit_atom(atom, NameRole::Used),
-            LiteralKind::Comparison(left, _, right) => {
+            LiteralKind::Comparison(left, _, right) | LiteralKind::NonMember(left, right) => {
                 self.visit_expr(left, NameRole::Used);
                 self.visit_expr(right, NameRole::Used);
             }
@@ -315,7 +310,7 @@ impl NameCollector<'_> {
         if let Some(location) = &atom.location {
             self.visit_atom_term(&location.kind, role, location.span);
         }
-        for argument in &atom.arguments {
+        for argument in atom.all_arguments() {
             self.visit_argument(argument, role);
         }
         if let Some((Time::Named(name), span)) = &atom.time {
@@ -329,8 +324,8 @@ impl NameCollector<'_> {
         match argument {
             Argument::Expr(expr) => self.visit_expr(expr, role),
             Argument::Aggregate(aggregate) => {
-                let Aggregate { variable, keys, .. } = &**aggregate;
-                self.add(NameKind::Variable(self.item), NameRole::Used, variable.span);
+                let Aggregate { variables, keys, .. } = &**aggregate;
+                self.add_all(NameKind::Variable(self.item), NameRole::Used, variables);
                 self.add_all(NameKind::Variable(self.item), NameRole::Used, keys);
             }
         }

@@ -12,7 +12,7 @@ use std::collections::BTreeMap;
 use std::io::{self, Write as _};
 use std::path::PathBuf;
 use std::process::{Command, Stdio};
-use verify::read::read;
+use verify::read::read_trees;
 
 /// The maximum number of diagnostics of a program.
 const MAX_DIAGNOSTICS: usize = 1_000;
@@ -120,7 +120,7 @@ fn summarize(AnalysisRequest { root, texts }: &AnalysisRequest) -> AnalysisSumma
     let edited =
         edited.map(|(name, text)| SourceInput::Edited { path: name.into(), text: text.clone() });
     let inputs: Vec<SourceInput> = std::iter::once(first).chain(edited).collect();
-    let read = read(&inputs, &Default::default());
+    let (read, trees) = read_trees(&inputs, &Default::default());
 
     let files = read.sources.files().map(|(_, file)| {
         let name = crate::program::normalize(file.name.as_ref());
@@ -137,8 +137,9 @@ fn summarize(AnalysisRequest { root, texts }: &AnalysisRequest) -> AnalysisSumma
     let (errors, warnings): (Vec<_>, Vec<_>) = diagnostics.partition(Diagnostic::is_error);
     AnalysisSummary {
         files: files.collect(),
-        relations: analyzed
-            .map(|(program, analysis)| hover::relations(&program, &read.sources, &analysis)),
+        relations: analyzed.map(|(program, analysis)| {
+            hover::relations(&program, &read.sources, &analysis, &trees)
+        }),
         diagnostics: errors.into_iter().chain(warnings).take(MAX_DIAGNOSTICS).collect(),
     }
 }

@@ -14,7 +14,7 @@ use super::tracer::Tracer;
 use super::walk::{Operator, Site};
 use dedalus::plant_bug;
 use dedalus::program::rule::BinaryOperator;
-use dedalus::program::{Comparator, Constant};
+use dedalus::program::{Comparator, Constant, Value};
 use dedalus::value::CompoundShape;
 use itertools::{Itertools, iproduct};
 use semantics::budget::{Bound, Budget};
@@ -181,7 +181,7 @@ impl<'t> Derivation<'t> {
             }
             // This fails under every valuation.
             (Operator::SumOfCollection, _) => Ok(Vec::new()),
-            (Operator::Order { .. } | Operator::Binary(_), _) => {
+            (Operator::Order { .. } | Operator::Binary(_) | Operator::Range, _) => {
                 operands.iter().enumerate().map(|(index, value)| in_slot(index, value)).collect()
             }
             _ => operands.iter().map(|value| in_slot(0, value)).collect(),
@@ -231,6 +231,11 @@ impl<'t> Derivation<'t> {
                     self.keep_ordering(&operands[best], other);
                 }
             }
+            Operator::Range => {
+                if let Some([low, high]) = self.keep_kinds(operands).as_deref() {
+                    self.add_range(low, high, site.result.expect("a range has elements"));
+                }
+            }
             _ => {
                 if let Some(integers) = self.keep_kinds(operands)
                     && let Some(result) = self.result(site.operator, &integers)
@@ -239,6 +244,24 @@ impl<'t> Derivation<'t> {
                     self.add_result(slot, result);
                 }
             }
+        }
+    }
+
+    /// Requires that a range stays empty, or else keeps its ends, so that its elements are
+    /// constants.
+    fn add_range(&mut self, low: &Scalar, high: &Scalar, elements: Slot) {
+        if high.place < low.place {
+            self.require(high, Comparator::Lt, low);
+            return;
+        }
+        for end in [low, high] {
+            self.require(end, Comparator::Eq, &Scalar::constant(end.place));
+        }
+
+        // A range that is too large has ended the search, and has no elements.
+        let [low, high] = [low, high].map(|end| i64::try_from(end.place).expect("an integer"));
+        if Value::range(low, high).is_ok() {
+            (low..=high).for_each(|it| self.add_value(elements, Scalar::constant(it.into())));
         }
     }
 
@@ -295,7 +318,7 @@ impl<'t> Derivation<'t> {
                     total(operands)
                 }
             }
-            Operator::Order { .. } | Operator::Extremum(_) => None,
+            Operator::Order { .. } | Operator::Extremum(_) | Operator::Range => None,
         }
     }
 

@@ -265,6 +265,7 @@ fn integer_operands(flow: &ValueFlow) -> BTreeSet<Slot> {
             Operator::Order { checked: true, .. }
             | Operator::Binary(_)
             | Operator::Negate
+            | Operator::Range
             | Operator::SumOfGroup => slots.extend(&site.operands),
         }
     }

@@ -1,14 +1,14 @@
 //! Sorts: the classes of slots whose values can be tested for equality.
 //!
-//! They are found by [unification](analysis::sorts). Uniting too much is sound, and only costs
+//! They are found by [unification](dedalus::sorts). Uniting too much is sound, and only costs
 //! cases.
 //!
 //! We also remember in which direction values flow, because types need that: if `reply` holds
 //! either a balance or `refused`, the two columns have one sort, but the balance is still an
 //! integer.
 
-use analysis::sorts::Unifier;
 use dedalus::graph::reachable;
+use dedalus::sorts::Unifier;
 use std::collections::BTreeSet;
 
 /// Identifies a slot. A sort is identified by one of its slots.

@@ -122,7 +122,7 @@ fn bug_without(site: &Site) -> ConditionBug {
         _ if site.is_in_clause => ConditionBug::NoClauses,
         Operator::Order { .. } => ConditionBug::NoComparisons,
         Operator::Extremum(_) => ConditionBug::NoExtrema,
-        Operator::Binary(_) | Operator::Negate => ConditionBug::NoArithmetic,
+        Operator::Binary(_) | Operator::Negate | Operator::Range => ConditionBug::NoArithmetic,
         Operator::SumOfGroup | Operator::SumOfCollection => ConditionBug::NoSums,
         Operator::Count => ConditionBug::NoCounts,
     }

@@ -40,6 +40,8 @@ pub(super) enum Operator {
     SumOfGroup,
     /// `sum(S)`. Its slots are those of the elements of a set, and of the values of a map.
     SumOfCollection,
+    /// `A..B`. Its result is the slot of the elements.
+    Range,
     /// `count` or `size`. It logs its result, which is the same in the whole case.
     Count,
 }
@@ -442,6 +444,11 @@ impl Walker<'_> {
                     self.copy(slot, result);
                 }
             }
+            Expr::Apply(Function::Range, ends) => {
+                let elements = self.part(result, Part::Member);
+                let (low, high) = ends.split_at_mut(1);
+                self.binary(Operator::Range, &mut low[0], &mut high[0], Some(elements));
+            }
             Expr::Apply(function, arguments) => self.apply(function, arguments, result),
         }
         result
@@ -484,6 +491,19 @@ impl Walker<'_> {
                 }
                 self.merge(lattice, result);
             }
+            Function::Union => slots.into_iter().for_each(|slot| self.copy(slot, result)),
+            Function::Intersection | Function::Difference => {
+                let [left, right] = [0, 1].map(|index| self.part(slots[index], Part::Member));
+                self.test_equality(left, right);
+                self.copy(slots[0], result);
+            }
+            Function::Subsets => self.build(CompoundShape::Set, &slots, result),
+            Function::Contains => {
+                let member = self.part(slots[0], Part::Member);
+                self.test_equality(slots[1], member);
+                self.constant(result, Value::Int(0));
+                self.constant(result, Value::Int(1));
+            }
             Function::Above(lattice) => {
                 self.test_equality(slots[0], slots[1]);
                 self.merge(lattice, slots[0]);
@@ -505,10 +525,10 @@ impl Walker<'_> {
                     }
                 }
             }
-            Function::Size | Function::Min | Function::Max => {
+            Function::Size | Function::Min | Function::Max | Function::Range => {
                 unreachable!("internal error: `expr` handles this function")
             }
-            Function::Merge | Function::Versions(None) => {
+            Function::Versions(None) => {
                 unreachable!("internal error: a function without an inferred lattice")
             }
         }

@@ -39,6 +39,7 @@ mod maps;
 pub(crate) mod safety;
 mod schemas;
 mod scope;
+mod set_terms;
 pub(crate) mod snapshots;
 mod values;
 

@@ -152,7 +152,6 @@ fn read_open(
         diagnostics: std::mem::take(&mut loaded.diagnostics),
     };
     let mut read = check_and_analyze(with_stand_ins, &unknowns, options);
-    read.diagnostics.retain(|diagnostic| !is_about_stand_in(diagnostic, &read.sources));
 
     let Some((program, analysis)) = read.program.take() else { return read };
     if let Some(error) = compound_node_error(&program, "the program has unknown inputs") {
@@ -207,12 +206,6 @@ pub fn compound_node_error(program: &Program, reason: &str) -> Option<Diagnostic
     let message = format!("{reason}, so `{}` cannot be a node", program.show_value(node));
     let error = Diagnostic::new(codes::ENDLESS_NETWORK, message);
     Some(error.help("use symbols or integers as addresses"))
-}
-
-/// Returns whether a diagnostic objects to a symbol that only stands in for an unknown integer.
-fn is_about_stand_in(diagnostic: &Diagnostic, sources: &SourceMap) -> bool {
-    let Some(label) = &diagnostic.primary else { return false };
-    diagnostic.code == codes::SYMBOL_AMONG_INTEGERS && sources.text(label.span).starts_with('?')
 }
 
 /// Checks and analyzes a program in which the `unknowns`, if any, were replaced by stand-ins.
@@ -279,6 +272,8 @@ fn add_resolver_diagnostics(loaded: &mut LoadedSources, mut diagnostics: Vec<Dia
             return;
         }
         drop_errors_about_missing_items(&loaded.sources, &mut diagnostics);
+        // The warnings would be about a program that lacks the faulty items.
+        diagnostics.retain(Diagnostic::is_error);
     }
 
     diagnostics.retain(|diagnostic| !loaded.diagnostics.contains(diagnostic));
@@ -334,7 +329,10 @@ fn drop_errors_about_missing_items(sources: &SourceMap, diagnostics: &mut Vec<Di
             let Some(label) = &diagnostic.primary else { return false };
             let text = &sources.file(label.span.file).text[label.span.start as usize..];
             let name = words(text).next().unwrap_or_default();
-            occurrences.get(name).is_some_and(|&count| count > 1)
+            // In `never bad() :- …;`, one occurrence both names and defines the relation.
+            let has_own_rule =
+                text[name.len()..].starts_with('(') && diagnostic.code == codes::UNKNOWN_RELATION;
+            has_own_rule || occurrences.get(name).is_some_and(|&count| count > 1)
         }
         codes::EMPTY_NETWORK | codes::RULE_OUTSIDE | codes::NODE_UNKNOWN => true,
         _ => false,

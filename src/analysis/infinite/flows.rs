@@ -310,15 +310,17 @@ enum Effect {
 fn sources_of_function(ranges: &Ranges, function: &Function, arguments: &[Expr]) -> Vec<Source> {
     let effect = match function {
         // Its result is always 0 or 1.
-        Function::Above(_) => return Vec::new(),
+        Function::Above(_) | Function::Contains => return Vec::new(),
         Function::Tuple | Function::Set | Function::Map | Function::Entries => Effect::Nests,
         Function::Size | Function::Sum => Effect::CreatesIntegers,
         // Only the proof of its laws shows that a declared join creates no new values.
         Function::Join(lattice) if !lattice.is_proved() => Effect::Unknown,
         Function::Versions(Some(lattice)) if !lattice.is_proved() => Effect::Unknown,
         Function::Versions(_) | Function::Values | Function::ToMap => Effect::Recombines,
-        Function::Min | Function::Max | Function::Join(_) | Function::Merge => Effect::Recombines,
-        Function::UserDefined(_) => Effect::Unknown,
+        Function::Min | Function::Max | Function::Join(_) | Function::Union => Effect::Recombines,
+        Function::Intersection | Function::Difference => Effect::Recombines,
+        Function::Subsets => Effect::Nests,
+        Function::Range | Function::UserDefined(_) => Effect::Unknown,
     };
     let creates_integers = matches!(effect, Effect::CreatesIntegers | Effect::Unknown);
     let added_nesting = if matches!(effect, Effect::Nests | Effect::Unknown) { 1 } else { 0 };

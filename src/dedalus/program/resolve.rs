@@ -59,6 +59,7 @@ mod unlocated;
 mod user_types;
 
 pub use integers::goal_slices;
+pub use lints::kinds::{ColumnKinds, ValueKind, column_kinds};
 pub use placement::possible_locations;
 pub use unlocated::ambiguous_locations;
 
@@ -304,7 +305,6 @@ fn build_program(
         constants: &constants,
         nodes: &nodes,
         relations: &relations,
-        integers: &integers,
         is_synchronous: options.synchronous,
     };
     let (facts, written_facts) = reader.read(diagnostics);
@@ -368,10 +368,10 @@ fn build_program(
         comprehensions,
         strata,
         observer_strata,
-        integers: integers.columns(),
+        integers: integers.0,
     };
     premises::read(&mut program, &drafts, expanded.premises, &definitions.roles, diagnostics);
-    check_whole_program(&program, &drafts, options, diagnostics);
+    check_whole_program(&program, &drafts, trees, options, diagnostics);
     program
 }
 
@@ -434,6 +434,7 @@ fn resolve_rules<'a>(
 fn check_whole_program(
     program: &Program,
     drafts: &Drafts<'_>,
+    trees: &[Ast],
     options: &ResolveOptions,
     diagnostics: &mut Vec<Diagnostic>,
 ) {
@@ -463,7 +464,7 @@ fn check_whole_program(
         // This warning qualifies an answer, and an invalid program gets none.
         diagnostics.retain(|diagnostic| diagnostic.code != codes::SMALL_VALUES_ONLY);
     } else {
-        lints::check_program(program, drafts, diagnostics);
+        lints::check_program(program, drafts, trees, diagnostics);
     }
 }
 

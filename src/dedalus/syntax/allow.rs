@@ -1,7 +1,7 @@
 //! Reads the comments `// allow: W0707`, which silence warnings about the item that they belong to.
 
 use super::ast::{Ast, Comment, Item, ItemKind};
-use crate::diagnostic::{Diagnostic, codes};
+use crate::diagnostic::{Code, Diagnostic, codes};
 use crate::source::SourceMap;
 
 /// Records in `sources` what the comments of a file allow. Returns a warning for each comment that
@@ -28,6 +28,11 @@ pub(super) fn record(tree: &Ast, sources: &mut SourceMap) -> Vec<Diagnostic> {
         }
     }
     warnings
+}
+
+/// Returns whether a comment of an item allows a warning.
+pub(crate) fn is_allowed(item: &Item, code: Code) -> bool {
+    comments(item).into_iter().flat_map(listed_codes).any(|word| codes::warning(word) == Some(code))
 }
 
 fn no_effect(comment: &Comment, message: &str) -> Diagnostic {

@@ -11,6 +11,7 @@ use crate::aggregate::AggregateFunction;
 use crate::source::Span;
 use crate::value::Constant;
 use serde::{Deserialize, Serialize};
+use std::sync::Arc;
 
 /// A comment, with its markers (`// …` or `/* … */`).
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -51,6 +52,9 @@ pub struct Ast {
     pub items: Vec<Item>,
     /// Comments after the last item.
     pub closing_comments: Vec<Comment>,
+    /// The rules and declarations of the user's files, with the values of constants, but with their
+    /// other shorthands. Warnings about slips read these. Only the first tree has them.
+    pub written: Arc<[Item]>,
     /// The relations that shorthands added to the program. Only its first tree has them.
     pub helpers: Vec<Helper>,
     /// The `const` declarations of the program, after they were desugared. Only its first tree
@@ -158,6 +162,28 @@ impl Item {
         match (&rule.shorthand, &rule.head.time) {
             (None, Some((Time::At(1), _))) | (Some(Shorthand::Maybe), _) => Some(rule),
             _ => None,
+        }
+    }
+
+    /// Returns the literals of a rule, a lemma or an assumption. Those of a hint are flattened.
+    pub fn body(&self) -> Vec<&Literal> {
+        match &self.kind {
+            ItemKind::Rule(rule) => rule.body.iter().collect(),
+            ItemKind::Declaration(
+                Declaration::Premise(Premise::Never(body)) | Declaration::Lemma(body),
+            ) => body.iter().collect(),
+            ItemKind::Declaration(Declaration::Hint(body) | Declaration::Rank(_, _, body)) => {
+                body.iter().flat_map(HintLiteral::leaves).map(|(_, literal, _)| literal).collect()
+            }
+            ItemKind::Declaration(_) | ItemKind::Fact(_) | ItemKind::Include(_) => Vec::new(),
+        }
+    }
+
+    /// Returns all atoms of a rule, a lemma or an assumption, with the head first.
+    pub fn atoms(&self) -> Vec<&Atom> {
+        match &self.kind {
+            ItemKind::Rule(rule) => [vec![&rule.head], rule.atoms_read()].concat(),
+            _ => self.body().into_iter().flat_map(Literal::atoms).collect(),
         }
     }
 
@@ -462,8 +488,8 @@ pub enum Shorthand {
     May(Option<Term>),
     /// `must r(X) :- …`: a step that is eventually taken if it stays possible.
     Must,
-    /// `r(K, column: X)@next :- …`: changes the named columns of a row.
-    Change(Vec<(Name, Argument)>),
+    /// `never r(X) :- …`: declares a property of the head's relation, and gives it a rule.
+    Property(PropertyKind),
     /// `maybe r(X)@1 :- …`: facts that are present or absent, independently of each other.
     Maybe,
 }
@@ -485,10 +511,7 @@ impl Rule {
     /// Returns the atoms of the body, and then those of the comprehensions in the head.
     pub(crate) fn atoms_read(&self) -> Vec<&Atom> {
         let mut atoms: Vec<&Atom> = self.body.iter().flat_map(Literal::atoms).collect();
-        atoms.extend(self.head.arguments.iter().flat_map(Argument::atoms));
-        if let Some(Shorthand::Change(changes)) = &self.shorthand {
-            atoms.extend(changes.iter().flat_map(|(_, value)| value.atoms()));
-        }
+        atoms.extend(self.head.all_arguments().flat_map(Argument::atoms));
         atoms
     }
 }
@@ -509,12 +532,12 @@ impl Literal {
     pub fn atoms(&self) -> Vec<&Atom> {
         match &self.kind {
             LiteralKind::Positive(atom) | LiteralKind::Negative(atom) => {
-                let nested = atom.arguments.iter().flat_map(Argument::atoms);
+                let nested = atom.all_arguments().flat_map(Argument::atoms);
                 std::iter::once(atom).chain(nested).collect()
             }
-            LiteralKind::Comparison(left, _, right) | LiteralKind::Member(left, right) => {
-                [left.atoms(), right.atoms()].concat()
-            }
+            LiteralKind::Comparison(left, _, right)
+            | LiteralKind::Member(left, right)
+            | LiteralKind::NonMember(left, right) => [left.atoms(), right.atoms()].concat(),
             LiteralKind::Forall(left, right) => {
                 left.iter().chain(right).flat_map(Literal::atoms).collect()
             }
@@ -529,7 +552,9 @@ impl Literal {
             LiteralKind::Comparison(_, _, Expr { kind: ExprKind::Comprehension(inner), .. }) => {
                 inner.body.iter_mut().flat_map(Literal::atoms_mut).collect()
             }
-            LiteralKind::Comparison(..) | LiteralKind::Member(..) => Vec::new(),
+            LiteralKind::Comparison(..) | LiteralKind::Member(..) | LiteralKind::NonMember(..) => {
+                Vec::new()
+            }
             LiteralKind::Forall(left, right) => {
                 left.iter_mut().chain(right).flat_map(Literal::atoms_mut).collect()
             }
@@ -549,6 +574,8 @@ pub enum LiteralKind {
     /// `X in S`: binds the variables of the pattern to each element of a set, or to each key of a
     /// map.
     Member(Expr, Expr),
+    /// `notin X in S`: the value is no element of a set, or no key of a map. It binds nothing.
+    NonMember(Expr, Expr),
     /// `forall (peer(M) => acked(M))`: every match of the left side extends to a match of the right
     /// side.
     Forall(Vec<Literal>, Vec<Literal>),
@@ -620,8 +647,11 @@ pub struct Atom {
     pub name: Name,
     /// The location, if the first argument is written `#X`.
     pub location: Option<Term>,
-    /// The other arguments.
+    /// The other arguments, as far as they are written in the order of the columns.
     pub arguments: Vec<Argument>,
+    /// The arguments that name their column, as in `job(J, state: ready)`. They follow the others.
+    /// [Desugaring](super::expand) leaves none.
+    pub named: Vec<(Name, Argument)>,
     /// The suffix and its position in the source.
     pub time: Option<(Time, Span)>,
     /// The position of the whole atom, including its suffix.
@@ -629,6 +659,16 @@ pub struct Atom {
 }
 
 impl Atom {
+    /// Creates an atom without `exact`, `#`, named arguments or a suffix.
+    pub fn plain(name: Name, arguments: Vec<Argument>, span: Span) -> Atom {
+        Atom { exact: false, name, location: None, arguments, named: Vec::new(), time: None, span }
+    }
+
+    /// Iterates over the arguments other than the location, with and without names.
+    pub fn all_arguments(&self) -> impl Iterator<Item = &Argument> {
+        self.arguments.iter().chain(self.named.iter().map(|(_, argument)| argument))
+    }
+
     /// Returns whether it is the built-in `node(N)`, if the program is in the hash spelling. Any
     /// other atom with that name belongs to an ordinary relation.
     pub fn is_built_in_node(&self) -> bool {
@@ -661,14 +701,14 @@ impl Argument {
     }
 }
 
-/// An aggregate, such as `count<X; K1, K2>`.
+/// An aggregate, such as `count<X; K1, K2>` or `max<(T, V)>`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Aggregate {
     /// The aggregate function.
     pub function: AggregateFunction,
-    /// The variable that is aggregated.
-    pub variable: Name,
-    /// The variables after `;`. Values of `variable` count separately if these variables differ.
+    /// The variable that is aggregated, or the fields of a tuple if there are several.
+    pub variables: Vec<Name>,
+    /// The variables after `;`. Equal values count separately if these variables differ.
     pub keys: Vec<Name>,
     /// The position in the source.
     pub span: Span,
@@ -745,6 +785,23 @@ impl Expr {
         }
     }
 
+    /// Returns whether the expression is a set by its form alone, like `{a}` or `1..N`. Only with
+    /// such an operand does `-` mean the difference of sets.
+    pub fn is_set_term(&self) -> bool {
+        match &self.kind {
+            ExprKind::Apply(function, operands) => match function {
+                Function::Set | Function::Intersection | Function::Difference | Function::Range => {
+                    true
+                }
+                Function::Named(name) => matches!(&*name.text, "subsets" | "difference" | "values"),
+                Function::Join => operands.iter().any(Expr::is_set_term),
+                Function::Tuple | Function::Map => false,
+            },
+            ExprKind::Comprehension(comprehension) => comprehension.value.is_none(),
+            ExprKind::Term(_) | ExprKind::Negate(_) | ExprKind::Binary(..) => false,
+        }
+    }
+
     /// Returns the atoms of the comprehensions in the expression.
     pub fn atoms(&self) -> Vec<&Atom> {
         match &self.kind {
@@ -805,8 +862,14 @@ pub enum Function {
     Set,
     /// `{a: 1, b: 2}`
     Map,
-    /// `V | W`
+    /// `V | W`: the join in a lattice, or else the union of sets.
     Join,
+    /// `S & T`
+    Intersection,
+    /// `S - {a}`, where at least one operand was written as a [set term](Expr::is_set_term).
+    Difference,
+    /// `A..B`
+    Range,
 }
 
 /// Binary operators. `*`, `/` and `%` bind tighter than `+` and `-`. All of them associate to the

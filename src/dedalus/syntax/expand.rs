@@ -1,5 +1,5 @@
-//! Desugars the *shorthands* `const`, `keep`, `once`, `table`, `converge` and roles into plain
-//! rules (semantics §1, *Shorthands*).
+//! Desugars the *shorthands* `const`, `keep`, `once`, `table`, `converge`, named columns and roles
+//! into plain rules (semantics §1, *Shorthands*).
 //!
 //! The loader does this before the program is resolved, so theorems, proofs and searches need not
 //! know about them. Most rules are generated as text and then parsed, and they get the source
@@ -9,9 +9,11 @@
 //! The resolver runs three more passes later: [`environment`] for `may`, `must` and canceled
 //! timers, [`promises`] for `key` and `seal`, and [`premises`] for assumptions and lemmas.
 
+mod columns;
 mod constants;
 mod converge;
 pub(crate) mod environment;
+mod input_locations;
 mod names;
 mod once;
 pub mod own_node;
@@ -28,6 +30,7 @@ use super::ast::{
 use super::parser;
 use crate::diagnostic::{Diagnostic, codes};
 use crate::source::{SourceMap, Span};
+pub(crate) use columns::{DeclaredColumns, declared_columns};
 pub use constants::ConstDefinitions;
 pub use converge::Convergence;
 pub(crate) use names::VariableNames;
@@ -42,6 +45,9 @@ pub use table::TableUpdate;
 /// index of the input and the depth of includes below it, so later inputs override earlier ones,
 /// and a file overrides those that it includes.
 pub type ConstPrecedence = (usize, Reverse<usize>);
+
+/// The precedence of ready-made files, whose constants any other file can override.
+pub(super) const READY_MADE_PRECEDENCE: ConstPrecedence = (0, Reverse(usize::MAX));
 
 /// Desugars the trees of a program in place, and returns the errors in its shorthands.
 ///
@@ -58,6 +64,8 @@ pub fn expand(
         diagnostics.extend(own_node::confine_to_rules(tree, uses_hash));
     }
     if overrides.is_empty() && !all_items(trees).any(is_shorthand) {
+        keep_written_items(trees, precedences);
+        columns::place_named_arguments(trees, &mut diagnostics);
         return diagnostics;
     }
 
@@ -68,6 +76,9 @@ pub fn expand(
         definitions.apply(tree);
     }
     definitions.roles = roles::expand(trees, &definitions, &mut diagnostics);
+    keep_written_items(trees, precedences);
+    columns::place_named_arguments(trees, &mut diagnostics);
+    input_locations::move_to_bodies(trees);
 
     let mut relations = RelationCatalog::collect(trees);
     let tables = DeclaredTables::collect(trees, &mut relations, &mut diagnostics);
@@ -101,6 +112,45 @@ pub fn expand(
         first.convergences = convergences;
     }
     diagnostics
+}
+
+/// Replaces each `never bad() :- …;` by `never bad;` and the plain rule. A property that has
+/// several such rules is declared once.
+pub(super) fn split_properties(trees: &mut [Ast]) {
+    let mut declared = BTreeSet::new();
+    for item in all_items(trees) {
+        if let ItemKind::Declaration(Declaration::Property(kind, names)) = &item.kind {
+            declared.extend(names.iter().map(|name| (*kind, name.text.clone())));
+        }
+    }
+
+    for tree in trees {
+        for mut item in std::mem::take(&mut tree.items) {
+            if let ItemKind::Rule(rule) = &mut item.kind
+                && let Some(Shorthand::Property(kind)) = rule.shorthand
+            {
+                rule.shorthand = None;
+                if declared.insert((kind, rule.head.name.text.clone())) {
+                    let declaration = Declaration::Property(kind, vec![rule.head.name.clone()]);
+                    let mut first = generated_item(ItemKind::Declaration(declaration), item.span);
+                    first.follows_empty_line = item.follows_empty_line && item.leading.is_empty();
+                    item.follows_empty_line &= !first.follows_empty_line;
+                    tree.items.push(first);
+                }
+            }
+            tree.items.push(item);
+        }
+    }
+}
+
+/// Fills [`Ast::written`].
+fn keep_written_items(trees: &mut [Ast], precedences: &[ConstPrecedence]) {
+    let own_trees = trees.iter().zip(precedences).filter(|(_, it)| **it != READY_MADE_PRECEDENCE);
+    let items = own_trees.flat_map(|(tree, _)| &tree.items);
+    let written = items.filter(|item| !matches!(item.kind, ItemKind::Fact(_))).cloned().collect();
+    if let Some(first) = trees.first_mut() {
+        first.written = written;
+    }
 }
 
 /// The pass that desugars `once`, `keep`, `converge` and the updates of tables.
@@ -215,7 +265,7 @@ fn is_shorthand(item: &Item) -> bool {
 
 /// Whether the rule has `delete` or named columns, so that its head need not list all columns.
 fn has_update_syntax(rule: &Rule) -> bool {
-    matches!(rule.shorthand, Some(Shorthand::Delete | Shorthand::Change(_)))
+    rule.shorthand == Some(Shorthand::Delete) || !rule.head.named.is_empty()
 }
 
 /// Replaces each item for which `expand` returns a list by that list.
@@ -297,11 +347,6 @@ fn expand_keep(
 /// Creates an item without comments.
 pub(crate) fn generated_item(kind: ItemKind, span: Span) -> Item {
     Item { kind, span, leading: Vec::new(), trailing: Vec::new(), follows_empty_line: false }
-}
-
-/// Creates an atom without `exact`, `#` or a suffix.
-fn plain_atom(name: Name, arguments: Vec<Argument>, span: Span) -> Atom {
-    Atom { exact: false, name, location: None, arguments, time: None, span }
 }
 
 fn term_argument(kind: TermKind, span: Span) -> Argument {

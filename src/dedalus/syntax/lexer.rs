@@ -197,6 +197,7 @@ impl Lexer<'_> {
             (b']', _) => self.emit(RightBracket, 1),
             (b',', _) => self.emit(Comma, 1),
             (b';', _) => self.emit(Semicolon, 1),
+            (b'.', b'.') => self.emit(DoubleDot, 2),
             (b'.', _) => self.emit(Dot, 1),
             (b':', _) => self.emit(Colon, 1),
             (b'@', _) => self.emit(At, 1),
@@ -209,7 +210,10 @@ impl Lexer<'_> {
             (b'/', b'\\') => self.scan_invalid(),
             (b'/', _) => self.emit(Slash, 1),
             (b'%', _) => self.emit(Percent, 1),
+            (b'|', b'|') => self.emit(DoubleBar, 2),
             (b'|', _) => self.emit(Bar, 1),
+            (b'&', b'&') => self.scan_invalid(),
+            (b'&', _) => self.emit(Ampersand, 1),
             _ if self.text[self.offset..].starts_with('¬') => self.emit(Bang, '¬'.len_utf8()),
             _ if self.text[self.offset..].starts_with('←') => self.emit(Arrow, '←'.len_utf8()),
             _ => self.scan_invalid(),
@@ -389,7 +393,7 @@ fn invalid_character_help(rest: &str) -> &'static str {
         '\\' if rest.starts_with("\\E") => {
             "leave out the quantifier, since a body already asks whether some match exists"
         }
-        '\\' if rest.starts_with("\\in") => {
+        '\\' if rest.starts_with("\\in") && !rest.starts_with("\\int") => {
             "write an atom such as `replica(X)`, or `X in S` for a set"
         }
         '\'' if rest[1..].trim_start().starts_with('=') => {
@@ -400,6 +404,10 @@ fn invalid_character_help(rest: &str) -> &'static str {
         '~' => "a negated atom is written `notin p(X)`",
         '∨' => "write one rule for each alternative",
         '\\' if rest.starts_with(TLA_OR) => "write one rule for each alternative",
+        '\\' if rest.starts_with("\\cup") || rest.starts_with("\\union") => "write `S | T`",
+        '\\' if rest.starts_with("\\cap") || rest.starts_with("\\intersect") => "write `S & T`",
+        '\\' if rest.starts_with("\\notin") => "write `notin X in S`",
+        '\\' if rest.starts_with("\\ ") => "write `S - {X}` or `difference(S, T)`",
         '≤' => "write `<=`",
         '≥' => "write `>=`",
         '≠' => "write `!=`",

@@ -152,6 +152,7 @@ pub fn load(inputs: &[SourceInput]) -> LoadedSources {
         loader.add_input(input, index);
     }
     loader.loaded.diagnostics.extend(singletons::warnings(&loader.loaded.trees));
+    expand::split_properties(&mut loader.loaded.trees);
     // An item with a syntax error is not in the trees, and may have had the `#`.
     if !any_error(&loader.loaded.diagnostics) {
         loader.loaded.diagnostics.extend(super::spelling::check(&loader.loaded.trees));
@@ -250,9 +251,6 @@ struct PendingInclude {
 fn top_level_precedence(index: usize) -> ConstPrecedence {
     (index, Reverse(0))
 }
-
-/// The precedence of ready-made files, whose constants any other file can override.
-const LOWEST_PRECEDENCE: ConstPrecedence = (0, Reverse(usize::MAX));
 
 impl<'a> Loader<'a> {
     /// Records how an input affects the others, which may come before it.
@@ -430,7 +428,7 @@ impl<'a> Loader<'a> {
         let mut next = 0;
         while let Some((include, text)) = self.ready_made.get(next) {
             let name = ready_made::source_name(&include.value);
-            self.add_file(name, Path::new(""), text.to_string(), LOWEST_PRECEDENCE);
+            self.add_file(name, Path::new(""), text.to_string(), expand::READY_MADE_PRECEDENCE);
             next += 1;
         }
 

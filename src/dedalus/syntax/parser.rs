@@ -106,6 +106,8 @@ struct Parser<'a> {
     tokens: Vec<Token>,
     /// The index of the current token.
     cursor: usize,
+    /// The index of the first token of the current item.
+    item_start: usize,
     /// All comments, each with the index of the token that follows it.
     comments: Vec<(usize, Comment)>,
     /// Index of the first comment that is not attached to an item yet.
@@ -131,6 +133,7 @@ impl<'a> Parser<'a> {
             text,
             tokens: lexed.tokens,
             cursor: 0,
+            item_start: 0,
             comments: lexed.comments,
             next_comment: 0,
             diagnostics: lexed.diagnostics,
@@ -316,7 +319,7 @@ impl<'a> Parser<'a> {
         let message = format!("expected {expected}, found {}", self.describe_token());
         let mut diagnostic =
             Diagnostic::at(code, self.span(), message, format!("expected {expected}"))
-                .help(self.foreign_syntax_help().unwrap_or(help));
+                .help(self.foreign_syntax_help().as_deref().unwrap_or(help));
 
         let before = self.text_of(self.previous());
         if self.cursor > 0 && self.previous().kind == TokenKind::Identifier && before.contains('.')
@@ -353,12 +356,15 @@ impl<'a> Parser<'a> {
         }
     }
 
-    /// Whether the current `;` is inside an aggregate such as `sum<X; K>`.
+    /// Whether the current `;` is inside an aggregate such as `sum<X; K>` or `count<(X, Y); K>`.
     fn inside_aggregate(&self) -> bool {
-        let [.., function, bracket, variable] = self.tokens[..self.cursor] else { return false };
-        atom::aggregate_function(self.text_of(function)).is_some()
-            && bracket.kind == TokenKind::Less
-            && variable.kind == TokenKind::Identifier
+        use TokenKind::*;
+        let mut earlier = self.tokens[self.item_start..self.cursor].iter().rev();
+        let bracket = earlier
+            .find(|token| !matches!(token.kind, Identifier | Comma | LeftParen | RightParen));
+        let follows_function =
+            earlier.next().is_some_and(|&it| atom::aggregate_function(self.text_of(it)).is_some());
+        bracket.is_some_and(|token| token.kind == Less) && follows_function
     }
 
     /// Whether the layout suggests that the name at the cursor starts a new item: it starts an
@@ -458,6 +464,7 @@ impl<'a> Parser<'a> {
         start_line(&mut leading);
         let mut follows_empty_line = self.token().spacing == Spacing::AfterEmptyLine;
         let start = self.span();
+        self.item_start = self.cursor;
         let kind = self.item_kind()?;
 
         // Comments inside the item that no literal has taken move above it. An empty line before

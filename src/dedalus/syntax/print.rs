@@ -351,23 +351,8 @@ impl Display for RuleHead<'_> {
             Some(Shorthand::Must) => write!(f, "must {head}"),
             Some(Shorthand::May(None)) => write!(f, "may {head}"),
             Some(Shorthand::May(Some(limit))) => write!(f, "may {limit} {head}"),
-            Some(Shorthand::Change(changes)) => write_atom(f, head, changes),
+            Some(Shorthand::Property(kind)) => write!(f, "{} {head}", kind.name()),
         }
-    }
-}
-
-/// Writes an atom, with `named` arguments such as `balance: B` after its own.
-fn write_atom(f: &mut Formatter<'_>, atom: &Atom, named: &[(Name, Argument)]) -> fmt::Result {
-    if atom.exact {
-        f.write_str("exact ")?;
-    }
-    let location = atom.location.iter().map(|location| format!("#{location}"));
-    let positional = atom.arguments.iter().map(Argument::to_string);
-    let named = named.iter().map(|(column, argument)| format!("{column}: {argument}"));
-    write!(f, "{}({})", atom.name, commas(location.chain(positional).chain(named)))?;
-    match &atom.time {
-        Some((time, _)) => time.fmt(f),
-        None => Ok(()),
     }
 }
 
@@ -387,6 +372,7 @@ impl Display for LiteralKind {
                 write!(f, "{left} {comparator} {right}")
             }
             LiteralKind::Member(pattern, collection) => write!(f, "{pattern} in {collection}"),
+            LiteralKind::NonMember(element, set) => write!(f, "notin {element} in {set}"),
             LiteralKind::Forall(left, right) => {
                 write!(f, "forall ({} => {})", commas(left), commas(right))
             }
@@ -409,8 +395,17 @@ impl Display for Comparator {
 
 impl Display for Atom {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
-        let named_arguments = &[];
-        write_atom(f, self, named_arguments)
+        if self.exact {
+            f.write_str("exact ")?;
+        }
+        let location = self.location.iter().map(|location| format!("#{location}"));
+        let positional = self.arguments.iter().map(Argument::to_string);
+        let named = self.named.iter().map(|(column, argument)| format!("{column}: {argument}"));
+        write!(f, "{}({})", self.name, commas(location.chain(positional).chain(named)))?;
+        match &self.time {
+            Some((time, _)) => time.fmt(f),
+            None => Ok(()),
+        }
     }
 }
 
@@ -437,7 +432,10 @@ impl Display for Argument {
 
 impl Display for Aggregate {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
-        write!(f, "{}<{}", self.function.name(), self.variable)?;
+        match &self.variables[..] {
+            [variable] => write!(f, "{}<{variable}", self.function.name())?,
+            fields => write!(f, "{}<({})", self.function.name(), commas(fields))?,
+        }
         if !self.keys.is_empty() {
             write!(f, "; {}", commas(&self.keys))?;
         }
@@ -479,6 +477,8 @@ impl Display for BinaryOperator {
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Precedence {
     Join,
+    Intersection,
+    Range,
     Sum,
     Product,
     Negation,
@@ -488,6 +488,9 @@ enum Precedence {
 fn precedence(expr: &Expr) -> Precedence {
     match &expr.kind {
         ExprKind::Apply(Function::Join, _) => Precedence::Join,
+        ExprKind::Apply(Function::Intersection, _) => Precedence::Intersection,
+        ExprKind::Apply(Function::Range, _) => Precedence::Range,
+        ExprKind::Apply(Function::Difference, _) => Precedence::Sum,
         ExprKind::Binary(BinaryOperator::Add | BinaryOperator::Subtract, ..) => Precedence::Sum,
         ExprKind::Binary(..) => Precedence::Product,
         ExprKind::Negate(_) => Precedence::Negation,
@@ -513,6 +516,21 @@ impl Display for Expr {
             }
             ExprKind::Apply(function, operands) => match function {
                 Function::Join => write_infix(f, &operands[0], "|", &operands[1], Precedence::Join),
+                Function::Intersection => {
+                    write_infix(f, &operands[0], "&", &operands[1], Precedence::Intersection)
+                }
+                Function::Difference if operands.iter().any(Expr::is_set_term) => {
+                    write_infix(f, &operands[0], "-", &operands[1], Precedence::Sum)
+                }
+                // Desugaring has replaced the set term by a variable.
+                Function::Difference => write!(f, "difference({})", commas(operands)),
+                Function::Range => {
+                    let ends = operands.iter().map(|end| {
+                        let needs_parentheses = precedence(end) <= Precedence::Range;
+                        if needs_parentheses { format!("({end})") } else { end.to_string() }
+                    });
+                    write!(f, "{}", ends.format(".."))
+                }
                 Function::Named(name) => write!(f, "{name}({})", commas(operands)),
                 Function::Tuple => write!(f, "({})", commas(operands)),
                 Function::Set => write!(f, "{{{}}}", commas(operands)),

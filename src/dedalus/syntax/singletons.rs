@@ -4,9 +4,7 @@
 //! loader looks for them before it desugars shorthands, which keeps generated variables out of
 //! the warnings.
 
-use super::ast::{
-    Ast, Declaration, HintLiteral, Item, ItemKind, Literal, Premise, TermKind, all_items,
-};
+use super::ast::{Ast, Item, TermKind, all_items};
 use super::visit::read::{Part, Visitor, parts};
 use crate::diagnostic::{Diagnostic, codes};
 use crate::source::Span;
@@ -30,16 +28,10 @@ pub(super) fn warnings(trees: &[Ast]) -> Vec<Diagnostic> {
 /// Returns the names and positions of the singleton variables in the body of an item. Locations and
 /// names that start with `_` are exempt.
 pub fn singletons<'a>(item: &'a Item) -> Vec<(&'a str, Span)> {
-    let body: Vec<&Literal> = match &item.kind {
-        ItemKind::Rule(rule) => rule.body.iter().collect(),
-        ItemKind::Declaration(
-            Declaration::Premise(Premise::Never(body)) | Declaration::Lemma(body),
-        ) => body.iter().collect(),
-        ItemKind::Declaration(Declaration::Hint(body) | Declaration::Rank(_, _, body)) => {
-            body.iter().flat_map(HintLiteral::leaves).map(|(_, literal, _)| literal).collect()
-        }
-        ItemKind::Declaration(_) | ItemKind::Fact(_) | ItemKind::Include(_) => return Vec::new(),
-    };
+    let body = item.body();
+    if body.is_empty() {
+        return Vec::new();
+    }
 
     let mut occurrences: FxHashMap<&str, usize> = FxHashMap::default();
     parts([item], |part| {

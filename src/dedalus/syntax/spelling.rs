@@ -53,7 +53,7 @@ fn extension(item: &Item) -> Option<&'static str> {
             Shorthand::Once => Some("`once`"),
             Shorthand::May(_) => Some("`may`"),
             Shorthand::Must => Some("`must`"),
-            Shorthand::Delete | Shorthand::Change(_) | Shorthand::Maybe => None,
+            Shorthand::Delete | Shorthand::Property(_) | Shorthand::Maybe => None,
         },
         ItemKind::Declaration(_) | ItemKind::Fact(_) | ItemKind::Include(_) => None,
     }
@@ -157,11 +157,8 @@ fn missing_hash(trees: &[Ast], extension: &str, span: Span) -> Diagnostic {
     // `#self` changes nothing in a rule of a node, so that is the best place.
     let is_rule = |item: &Item| matches!(item.kind, ItemKind::Rule(_));
     let candidates = all_items(trees).filter_map(|item| Some((item, head(item)?)));
-    // The head of an update lacks its named columns, so it would be shown wrongly.
-    let candidates = candidates.filter(|(item, _)| {
-        let ItemKind::Rule(rule) = &item.kind else { return true };
-        !matches!(rule.shorthand, Some(Shorthand::Change(_)))
-    });
+    // The help would leave out named columns.
+    let candidates = candidates.filter(|(_, head)| head.named.is_empty());
     let Some((item, atom)) =
         candidates.min_by_key(|(item, _)| (!is_rule(item), !is_protocol(item)))
     else {

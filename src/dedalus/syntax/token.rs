@@ -71,6 +71,12 @@ pub enum TokenKind {
     Percent,
     /// `|`
     Bar,
+    /// `||`, which exists only to get advice.
+    DoubleBar,
+    /// `&`
+    Ampersand,
+    /// `..`
+    DoubleDot,
     /// Text that the lexer has already reported as an error. The parser does not report it again.
     Reported,
     /// The end of the file. It is always the last token.
@@ -78,7 +84,7 @@ pub enum TokenKind {
 }
 
 impl TokenKind {
-    /// Returns whether this is an arithmetic or comparison operator.
+    /// Returns whether this is an operator on numbers or sets, or a comparison.
     pub(crate) fn is_operator(self) -> bool {
         use TokenKind::*;
         let is_arithmetic = matches!(self, Plus | Minus | Star | Slash | Percent);
@@ -86,7 +92,7 @@ impl TokenKind {
             self,
             Equal | NotEqual | Less | LeftArrow | LessEqual | Greater | GreaterEqual
         );
-        is_arithmetic || is_comparison
+        is_arithmetic || is_comparison || matches!(self, Bar | Ampersand | DoubleDot)
     }
 
     /// Returns whether this token can separate the head of a rule from its body.

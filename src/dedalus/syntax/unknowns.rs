@@ -145,7 +145,10 @@ impl Unknowns {
                     let is_present = matches!(literal, LiteralKind::Positive(_));
                     self.assign_fact(atom, is_present, &mut presence)?;
                 }
-                LiteralKind::Comparison(..) | LiteralKind::Member(..) | LiteralKind::Forall(..) => {
+                LiteralKind::Comparison(..)
+                | LiteralKind::Member(..)
+                | LiteralKind::NonMember(..)
+                | LiteralKind::Forall(..) => {
                     return Err(format!("expected `?v == value` or a fact, found `{literal}`"));
                 }
             }

@@ -65,15 +65,10 @@ macro_rules! traversal {
                             Shorthand::Once
                             | Shorthand::Delete
                             | Shorthand::Must
-                            | Shorthand::Maybe,
+                            | Shorthand::Maybe
+                            | Shorthand::Property(_),
                         ) => {}
                         Some(Shorthand::May(limit)) => self.visit_all(limit, Self::term),
-                        Some(Shorthand::Change(changes)) => {
-                            for (column, value) in changes {
-                                self.name(column);
-                                self.argument(value);
-                            }
-                        }
                     }
                     self.literals(body);
                     self.comments(closing_comments);
@@ -99,7 +94,8 @@ macro_rules! traversal {
                             self.literals(right);
                         }
                         LiteralKind::Comparison(left, _, right)
-                        | LiteralKind::Member(left, right) => {
+                        | LiteralKind::Member(left, right)
+                        | LiteralKind::NonMember(left, right) => {
                             self.expr(left);
                             self.expr(right);
                         }
@@ -125,13 +121,17 @@ macro_rules! traversal {
 
                 /// Visits an atom.
                 pub fn atom(&mut self, atom: &'a $($mutable)? Atom) {
-                    let Atom { exact: _, name, location, arguments, time, span } = atom;
+                    let Atom { exact: _, name, location, arguments, named, time, span } = atom;
                     self.span(span);
                     self.relation(name);
                     if let Some(location) = location {
                         self.term(location);
                     }
                     self.visit_all(arguments, Self::argument);
+                    for (column, argument) in named {
+                        self.name(column);
+                        self.argument(argument);
+                    }
                     if let Some((time, span)) = time {
                         (self.0)(Part::Time(time));
                         self.span(span);
@@ -283,9 +283,9 @@ macro_rules! traversal {
                 }
 
                 fn aggregate(&mut self, aggregate: &'a $($mutable)? Aggregate) {
-                    let Aggregate { function: _, variable, keys, span } = aggregate;
+                    let Aggregate { function: _, variables, keys, span } = aggregate;
                     self.span(span);
-                    for Name { text, span } in std::iter::once(variable).chain(keys) {
+                    for Name { text, span } in [variables, keys].into_iter().flatten() {
                         (self.0)(Part::Aggregated(text));
                         self.span(span);
                     }
@@ -306,7 +306,10 @@ macro_rules! traversal {
                                 Function::Tuple
                                 | Function::Set
                                 | Function::Map
-                                | Function::Join => {}
+                                | Function::Join
+                                | Function::Intersection
+                                | Function::Difference
+                                | Function::Range => {}
                             }
                             self.visit_all(parts, Self::expr);
                         }

@@ -181,8 +181,8 @@ fn is_carried(program: &Program, relation: RelationId) -> bool {
 
 /// A snapshot shows an event together with all effects of its real handler. Protocol rules can
 /// leave some to idle steps, in which case `check` never sees the two together. Even without such
-/// rules, `check` shows a view that mixes state with `restarted` or an `@1` input as it is after the
-/// step, because these events do not arrive.
+/// rules, `check` shows a view that mixes state with `restarted` or an `@1` input as it is after
+/// the step, because these events do not arrive.
 pub(super) fn check_snapshots(origins: &Origins<'_>, property: &Property) -> Result<(), Abort> {
     let program = origins.program;
     let current = reachable([property.relation], |head| {

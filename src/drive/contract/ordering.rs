@@ -130,8 +130,10 @@ fn may_order(function: &Function) -> bool {
         | Function::Map
         | Function::Size
         | Function::Entries
-        | Function::ToMap => false,
+        | Function::ToMap
+        | Function::Range
+        | Function::Contains => false,
         Function::Above(lattice) | Function::Join(lattice) => needs_order(lattice),
-        _ => true,
+        _ => !function.is_set_operation(),
     }
 }

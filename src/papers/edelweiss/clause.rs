@@ -83,7 +83,7 @@ impl Column {
                 Column::Computed { text: argument.to_string(), variables: variables(expr) }
             }
             Argument::Aggregate(aggregate) => {
-                let names = std::iter::once(&aggregate.variable).chain(&aggregate.keys);
+                let names = aggregate.variables.iter().chain(&aggregate.keys);
                 Column::Computed {
                     text: argument.to_string(),
                     variables: names.map(|name| name.text.clone()).collect(),
@@ -273,7 +273,9 @@ impl TextLiteral {
                 let is_infallible = tests_equality && is_term(left) && is_term(right);
                 TextLiteral::Filter(TextFilter { can_fail: !is_infallible, ..filter(left, right) })
             }
-            LiteralKind::Member(left, right) => TextLiteral::Filter(filter(left, right)),
+            LiteralKind::Member(left, right) | LiteralKind::NonMember(left, right) => {
+                TextLiteral::Filter(filter(left, right))
+            }
             LiteralKind::Forall(..) => {
                 unreachable!("internal error: a `forall` is not written out")
             }

@@ -18,12 +18,12 @@ fn entry(key: &SmtTerm, value: &SmtTerm, map: &SmtTerm) -> SmtTerm {
     overloaded("entry", vec![key.clone(), value.clone(), map.clone()], Sort::Bool)
 }
 
-fn is_in(element: &SmtTerm, set: &SmtTerm) -> SmtTerm {
+pub(super) fn is_in(element: &SmtTerm, set: &SmtTerm) -> SmtTerm {
     overloaded("in", vec![element.clone(), set.clone()], Sort::Bool)
 }
 
 /// Returns the axiom that some atoms imply a conclusion. Terms that are not atoms only trigger it.
-fn implication(
+pub(super) fn implication(
     name: &str,
     function: &FunctionSymbol,
     triggers: &[&SmtTerm],

@@ -2,8 +2,8 @@
 //! all runs.
 
 use super::SymbolicRun;
-use super::maps;
 use super::scope::PredicateScope;
+use super::{maps, set_terms};
 use crate::translate::rules::{ClauseConstant, TimeDomain};
 use crate::translate::sorts::overloaded;
 use crate::translate::{arithmetic, precedes};
@@ -39,7 +39,10 @@ impl SymbolicRun<'_> {
         let rules = self.setting.rules;
         let mut axioms = symbol_axioms(&rules.constants);
         let mut functions = value_functions(query);
-        axioms.extend(functions.iter().flat_map(|function| maps::function_axioms(rules, function)));
+        for function in &functions {
+            axioms.extend(maps::function_axioms(rules, function));
+            axioms.extend(set_terms::function_axioms(rules, function));
+        }
         functions.extend(value_functions(&axioms));
         for function in &functions {
             match base_name(function) {

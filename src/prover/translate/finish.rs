@@ -96,7 +96,8 @@ fn replace_classes_by_roots(rules: &mut ClausalProgram, classes: &Classes) {
     let constants = rules.constants.iter_mut().map(|constant| &mut constant.class);
     let dividends = rules.divisors.iter_mut().map(|(class, _)| class);
     let pairs = rules.map_functions.iter_mut().map(|function| &mut function.pairs);
-    for class in columns.chain(constants).chain(dividends).chain(pairs) {
+    let elements = rules.set_functions.iter_mut().map(|function| &mut function.elements);
+    for class in columns.chain(constants).chain(dividends).chain(pairs).chain(elements) {
         *class = classes.root(*class);
     }
     rules.node_class = NODES;
@@ -111,6 +112,7 @@ fn describe_classes(rules: &mut ClausalProgram, classes: &Classes) {
     let mut worklist: Vec<ClassIndex> =
         rules.predicates.iter().flat_map(|predicate| predicate.classes.clone()).collect();
     worklist.extend(rules.map_functions.iter().map(|function| function.pairs));
+    worklist.extend(rules.set_functions.iter().map(|function| function.elements));
     while let Some(class) = worklist.pop() {
         if rules.class_sorts.insert(class, classes.sort(class)).is_some() {
             continue;

@@ -372,6 +372,15 @@ pub(crate) struct MapFunction {
     pub pairs: ClassIndex,
 }
 
+/// A function that builds sets from sets or integers, or [`Function::Contains`].
+#[derive(Debug, Clone)]
+pub(crate) struct SetFunction {
+    /// Its index in [`ClausalProgram::functions`].
+    pub index: usize,
+    /// The class of the elements. For [`Function::Subsets`], they are those of its argument.
+    pub elements: ClassIndex,
+}
+
 /// The translation of a program.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct ClausalProgram {
@@ -413,6 +422,8 @@ pub(crate) struct ClausalProgram {
     pub functions: Vec<Function>,
     /// Those of them that build maps or take them apart.
     pub map_functions: Vec<MapFunction>,
+    /// Those of them that work on sets.
+    pub set_functions: Vec<SetFunction>,
     pub join_leaves: Vec<JoinLeaf>,
     /// The items of the program that are left out.
     pub untranslated: Vec<UntranslatedItem>,

@@ -10,9 +10,9 @@
 //! their order. Such a model of arithmetic satisfies the same formulas as the integers. Arithmetic
 //! on these values is a runtime error, and proofs say nothing about instances with such errors.
 
-use analysis::sorts::{SortFacts, Unifier};
 use dedalus::graph::reachable;
 use dedalus::program::cube::Destructor;
+use dedalus::sorts::{SortFacts, Unifier};
 use itertools::Itertools as _;
 use smt::terms::{FunctionSymbol, SmtTerm, Sort, TermHead};
 use std::collections::BTreeMap;

@@ -7,9 +7,11 @@
 //! such a loop, so no timer can fire.
 
 use super::CheckCase;
+use analysis::polarity::Polarity;
 use dedalus::diagnostic::{Diagnostic, codes};
+use dedalus::program::columns::TableUpdate;
 use dedalus::program::environment::InputRule;
-use dedalus::program::{Program, RelationId, Rule, RuleKind};
+use dedalus::program::{NegatedTerm, Program, RelationId, Rule, RuleKind, Term};
 use runs::{ScriptedChooser, run_with_chooser};
 use semantics::budget::Budget;
 use semantics::violation::check_violation;
@@ -26,7 +28,7 @@ pub fn warnings(case: &CheckCase<'_>) -> Vec<Diagnostic> {
     let mut warnings = Vec::new();
     if matches!(case.answer.goal_status(Goal::Outcome), GoalStatus::Holds(_)) {
         for input in case.program.may_rules() {
-            warnings.extend(racing_input_warning(case.program, input));
+            warnings.extend(racing_input_warning(case.program, &case.analysis.polarity, input));
         }
     }
     warnings.extend(pile_up_warning(case));
@@ -58,8 +60,12 @@ fn pile_up_warning(case: &CheckCase<'_>) -> Option<Diagnostic> {
 /// Warns if the body of a `may` rule depends on a message, a timer, a `must` step or `restarted`.
 /// These may then decide which inputs a run gets, and confluence compares only runs with the same
 /// inputs.
-fn racing_input_warning(program: &Program, input: &InputRule) -> Option<Diagnostic> {
-    let dependencies = dependencies(program, input.offer);
+fn racing_input_warning(
+    program: &Program,
+    polarity: &Polarity,
+    input: &InputRule,
+) -> Option<Diagnostic> {
+    let dependencies = dependencies(program, polarity, input.offer);
     let received = dependencies.iter().find(|&&relation| is_received(program, relation));
     let cause = if let Some(&relation) = received {
         format!("when `{}` arrives", program.source_name(relation))
@@ -78,21 +84,53 @@ fn racing_input_warning(program: &Program, input: &InputRule) -> Option<Diagnost
     Some(Diagnostic::at(codes::RACING_INPUT, input.span, message, "can hide a race").help(help))
 }
 
-/// Returns `start` and the relations on which it depends, depth first.
-fn dependencies(program: &Program, start: RelationId) -> Vec<RelationId> {
+/// Returns the relations through which timing could decide whether an input is offered, depth
+/// first.
+///
+/// A literal of the guard does not count if it becomes true for good in every run or in none,
+/// because a run can then wait for it.
+fn dependencies(program: &Program, polarity: &Polarity, offer: RelationId) -> Vec<RelationId> {
     let mut found = Vec::new();
-    let mut stack = vec![start];
-    let mut visited = BTreeSet::from([start]);
+    let mut stack = vec![offer];
+    let mut visited = BTreeSet::from([offer]);
     while let Some(relation) = stack.pop() {
         found.push(relation);
-        let rules = program.rules.iter().filter(|rule| rule.head.relation == relation);
-        for read in rules.flat_map(Rule::reads) {
-            if visited.insert(read) {
-                stack.push(read);
+        let can_wait = relation == offer && program.faults.restarts == 0;
+        for rule in program.rules_deriving(relation).filter(|rule| !rule.is_switched_off()) {
+            let mut reads = Vec::new();
+            for atom in &rule.positive {
+                if !can_wait || atom.exact || !polarity.flags(atom.relation).up {
+                    let is_read = |column: usize| atom.terms[column] != Term::Anonymous;
+                    reads.extend(changes_of(program, atom.relation, is_read));
+                }
             }
+            for atom in &rule.negative {
+                let is_read = |column: usize| matches!(atom.terms[column], NegatedTerm::Expr(_));
+                reads.extend(changes_of(program, atom.relation, is_read));
+            }
+            stack.extend(reads.into_iter().filter(|&read| visited.insert(read)));
         }
     }
     found
+}
+
+/// Returns the relations that can change what an atom finds. For a table, these are its updates,
+/// except those of the columns that the atom does not read.
+fn changes_of(
+    program: &Program,
+    relation: RelationId,
+    is_read: impl Fn(usize) -> bool,
+) -> Vec<RelationId> {
+    let Some(key_count) = program.columns.get(&relation).and_then(|columns| columns.keys) else {
+        return vec![relation];
+    };
+    let is_seen = |update: TableUpdate| match update {
+        TableUpdate::Column(index) => is_read(key_count + index),
+        TableUpdate::Row | TableUpdate::Deletion => true,
+    };
+    let writes = program.table_writes.iter();
+    let seen = writes.filter(|&(_, &(table, update))| table == relation && is_seen(update));
+    seen.map(|(&helper, _)| helper).collect()
 }
 
 /// Returns whether an async rule other than `may` derives a relation.

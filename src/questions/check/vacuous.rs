@@ -20,6 +20,7 @@ mod counter_limits;
 mod dead_rules;
 pub mod disabled;
 mod false_literals;
+mod other_sizes;
 pub(crate) mod rules;
 
 pub use counter_limits::limit_in_run;
@@ -190,6 +191,7 @@ impl<'p> Vacuity<'p> {
         for variant in &variants {
             self.dead = dead_rules::not_seen_firing(variant, &self.dead);
         }
+        other_sizes::excuse(case, properties, prober, &mut self.dead);
         self.put_causes_first();
 
         let dead_heads = self.dead_heads();

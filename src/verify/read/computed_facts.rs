@@ -621,7 +621,7 @@ fn gives_input(item: &Item, relations: &BTreeSet<&str>) -> bool {
 
 fn plain_atom(name: &str, span: Span) -> Atom {
     let name = Name { text: name.to_string(), span };
-    Atom { exact: false, name, location: None, arguments: Vec::new(), time: None, span }
+    Atom::plain(name, Vec::new(), span)
 }
 
 fn plain_item(kind: ItemKind, span: Span) -> Item {

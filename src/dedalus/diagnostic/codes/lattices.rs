@@ -21,14 +21,16 @@ codes! {
 
     OTHER_TYPE = "E1703", "a value of the wrong type for its column",
         "A column of type `set` merges sets, and one of type `map<…>` merges maps. \
-         Write braces around a single element.\n\n\
+         Write braces around a single element.\n\
+         The operands of `|`, `&` and `-` on sets are sets too, unless `|` joins in a lattice.\n\n\
          wrong: lattice votes(Who: set);   votes(ann);\n\
          right: lattice votes(Who: set);   votes({ann});";
 
     UNKNOWN_LATTICE = "E1704", "an unknown type or function",
         "The types of lattice columns are `max`, `min`, `bool`, \
          `set`, `map<…>` and `dom<…>`. The functions are\n\
-         `size`, `sum`, `min`, `max`, `at`, `to_map`, `versions` and `values`. \
+         `size`, `sum`, `min`, `max`, `at`, `to_map`, `versions`, `values`, `difference` and \
+         `subsets`.\n\
          Your own types and functions need other names.\n\
          A relation has one `lattice` declaration.\n\n\
          wrong: lattice votes(Who: sett);   votes({ann});\n\

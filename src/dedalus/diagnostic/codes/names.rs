@@ -73,13 +73,6 @@ codes! {
          wrong:  path(#X, Y) :- lnik(#X, Y);     link(#a, b);\n\
          right:  path(#X, Y) :- link(#X, Y);     link(#a, b);";
 
-    SYMBOL_AMONG_INTEGERS = "W0202", "a symbol in a column that holds integers",
-        "A rule does arithmetic on this column, sums it, \
-         or writes the result of arithmetic to it. With the\n\
-         symbol, that rule fails with an error.\n\n\
-         wrong:  at(#a, three);     next(#X, N + 1) :- at(#X, N);\n\
-         right:  at(#a, 3);         next(#X, N + 1) :- at(#X, N);";
-
     SUM_OF_DISTINCT_VALUES = "W0203", "a sum that counts equal values once",
         "`sum<X>` adds the distinct values of X in its group, \
          so the sum of two deposits of 5 is 5. Add a key\n\
@@ -100,26 +93,23 @@ codes! {
          wrong:  output token;   token(#N)@next :- has(#N);   has(#N) :- token(#N);   up(#a);\n\
          right:  output token;   token(#N)@next :- has(#N);   has(#N) :- token(#N);   token(#a)@1;";
 
-    UNKNOWN_SYMBOL = "W0206", "a symbol that no fact can have",
-        "No fact has this symbol, and no rule writes it to a fact, \
-         so the literal matches nothing. Usually, the\n\
-         symbol is misspelled, or it is meant as a variable \
-         but starts with a lower-case letter.\n\n\
+    UNKNOWN_SYMBOL = "W0206", "a symbol that looks misspelled",
+        "No fact can have this symbol, so the literal matches nothing. \
+         Or it occurs only once, and is one letter\n\
+         away from a symbol or a `const` that the program uses. \
+         It may also be meant as a variable, although it starts\n\
+         with a lower-case letter.\n\n\
          wrong:  st(#a, running);   up(#N) :- st(#N, runnning);\n\
          right:  st(#a, running);   up(#N) :- st(#N, running);";
 
     SEES_ONE_NODE = "W0207", "an invariant that compares facts of one node",
-        "The body has two atoms of one relation and names no location, \
-         so both atoms are at the same node. The\n\
-         invariant never compares the facts of two nodes.\n\n\
-         wrong:  nodes a, b;   never two;   up(#a, x);   two() :- up(X), up(Y), X != Y;\n\
-         right:  nodes a, b;   never two;   up(#a, x);   two(#N) :- up(#N, X), up(#M, Y), N != M;";
-
-    QUOTED_INTEGER = "W0208", "a symbol that looks like an integer of the program",
-        "A quoted value is a symbol, which never equals an integer, \
-         so facts with `\"1\"` do not match `1`.\n\n\
-         wrong:  owner(#a, \"1\");   mine(X) :- owner(X), X == 1;\n\
-         right:  owner(#a, 1);     mine(X) :- owner(X), X == 1;";
+        "The body names no location, so all its atoms are at the same node. \
+         But it joins a relation with itself, or\n\
+         joins relations that no node has together. The invariant never compares two nodes.\n\n\
+         wrong:  nodes a, b;   never two;   up(#a, x);   up(#b, y);   \
+         two() :- up(X), up(Y), X != Y;\n\
+         right:  nodes a, b;   never two;   up(#a, x);   up(#b, y);   \
+         two(#N) :- up(#N, X), up(#M, Y), N != M;";
 
     COUNTS_ITSELF = "W0209", "an aggregate over nodes that sees one node",
         "The rule aggregates the location of its body, \
@@ -174,10 +164,22 @@ codes! {
          wrong:  put(#a, 1);   fence(#a, 2);   accept(T) :- put(T), fence(F);\n\
          right:  put(#a, 1);   fence(#a, 2);   accept(T) :- put(T), fence(F), T >= F;";
 
-    TUPLE_IN_MAP = "W0215", "a tuple pattern for the keys of a map",
-        "`X in M` ranges over the keys of a map, and not over its entries. \
-         So `(K, V) in M` matches nothing\n\
-         unless the keys are pairs. Use `at` to get the value of each key.\n\n\
-         wrong:  clock(#a, {x: 1});   ahead(K) :- clock(M), (K, V) in M, V > 0;\n\
-         right:  clock(#a, {x: 1});   ahead(K) :- clock(M), K in M, at(M, K) > 0;";
+    MIXED_KINDS = "W0216", "values of different kinds in one column or join",
+        "Watershed infers whether each column holds integers, nodes, symbols, \
+         tuples, or sets and maps. Values of\n\
+         different kinds are never equal, so a mixture usually means swapped \
+         arguments or a wrong variable. The\n\
+         warning is at the rule without which the kinds agree best. \
+         A column may also hold `none`, and one other\n\
+         placeholder symbol. To mix kinds on purpose, write `// allow: W0216` \
+         at the rule, the table or the message.\n\n\
+         wrong:  stock(#a, pear, 2);   low(Item) :- stock(N, Item), N < 3;\n\
+         right:  stock(#a, pear, 2);   low(Item) :- stock(Item, N), N < 3;";
+
+    NAMED_AFTER_OTHER_COLUMN = "W0217", "a variable with the name of another column",
+        "This variable has the name of a column of the table or message, \
+         but stands in another one. If you mean\n\
+         that, name the column, as in `link(from: To)`.\n\n\
+         wrong:  table log(term, index);   log(#a, 1, 2)@1;   at(Index) :- log(Index, _);\n\
+         right:  table log(term, index);   log(#a, 1, 2)@1;   at(Index) :- log(index: Index);";
 }

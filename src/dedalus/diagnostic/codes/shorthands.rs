@@ -5,8 +5,8 @@
 codes! {
     NOT_DECLARED = "E1801", "a shorthand for a relation that the program does not have",
         "`key`, `seal`, `keep` and `converge` name relations of the program, \
-         and `among` names a role. `delete` and heads\n\
-         that name columns change the rows of a `table`.\n\n\
+         and `among` names a role. `delete` removes\n\
+         the rows of a `table`.\n\n\
          wrong: delete account(A)@next :- closed(#self, A);\n\
          right: table account(owner -> balance); delete account(A)@next :- closed(#self, A);";
 
@@ -19,7 +19,9 @@ codes! {
          A rule for a table gives all columns of the key in order, and\n\
          then either all other columns in order or some of them by name. \
          A `message` declaration names\n\
-         each column of a relation that some rule sends.\n\n\
+         each column of a relation that some rule sends. \
+         Only the columns of these two can be named in an atom, each\n\
+         at most once, and only a body can leave some out.\n\n\
          wrong: key r(K, K); r(a, b);\n\
          right: key r(K, _); r(a, b);";
 

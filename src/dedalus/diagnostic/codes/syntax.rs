@@ -94,14 +94,14 @@ codes! {
          right: m(#S, X) :- q(X, S);";
 
     NEGATED_NO_ATOM = "E0115", "a negation of something other than an atom",
-        "`notin`, `not`, `!` and `¬` negate atoms. \
+        "`notin`, `not`, `!` and `¬` negate atoms and `X in S`. \
          To negate a comparison, use the opposite comparison.\n\n\
          wrong: p(X) :- q(X, Y), not X == Y;\n\
          right: p(X) :- q(X, Y), X != Y;";
 
     MALFORMED_AGGREGATE = "E0116", "an invalid aggregate",
         "An aggregate is a function, such as `count` or `max`, \
-         with a variable in angle brackets. After a `;`, it can\n\
+         with a variable or a tuple of them in angle brackets. After a `;`, it can\n\
          have more variables that tell tuples apart. To aggregate an expression, \
          first name its value in the body.\n\n\
          wrong: total(sum<X + 1>) :- q(X);\n\

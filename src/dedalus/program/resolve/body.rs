@@ -23,6 +23,9 @@ use crate::syntax::expand::own_node;
 use rustc_hash::FxHashMap;
 use std::collections::BTreeMap;
 
+const NO_PATTERN_HELP: &str = "`notin … in` needs a whole value; to rule out a pattern, write \
+    `forall ((K, _) in S => K != X)`";
+
 /// Data that all rules of a program share.
 pub(super) struct RuleContext<'c, 'a> {
     pub constants: &'c Constants<'a>,
@@ -227,9 +230,45 @@ impl<'a> RuleResolver<'_, '_, 'a> {
                         });
                     }
                 }
+                &LiteralDraft::NonMember(element, collection, span) => {
+                    self.non_member(element, collection, span);
+                }
             }
         }
         (positive, negative)
+    }
+
+    /// Resolves `notin X in S` as `contains(S, X) == 0`, which waits for all its variables.
+    fn non_member(&mut self, element: &'a ast::Expr, collection: &'a ast::Expr, span: Span) {
+        let earlier_errors = self.diagnostics.len();
+        let element = self.expr(element);
+        for error in &mut self.diagnostics[earlier_errors..] {
+            if error.code == codes::ANONYMOUS_VALUE {
+                error.help = vec![NO_PATTERN_HELP.to_string()];
+            }
+        }
+
+        if let (Some(element), Some(collection)) = (element, self.expr(collection)) {
+            self.pending.push(PendingCondition::Compare {
+                comparator: Comparator::Eq,
+                left: Expr::Apply(Function::Contains, [collection, element].into()),
+                right: Expr::Constant(Value::Int(0)),
+                span,
+            });
+        }
+    }
+
+    /// Returns a new variable that is equal to an expression.
+    pub(super) fn variable_for(&mut self, right: Expr, span: Span) -> VariableId {
+        let id = self.generate_variable();
+        let left = Expr::Variable(id);
+        self.pending.push(PendingCondition::Compare {
+            comparator: Comparator::Eq,
+            left,
+            right,
+            span,
+        });
+        id
     }
 
     /// Resolves the positive atom with this index in the body, and marks its variables as bound.
@@ -304,15 +343,7 @@ impl<'a> RuleResolver<'_, '_, 'a> {
             // `p(X + 1)` becomes `p(_1), _1 == X + 1`.
             _ => {
                 let Some(right) = self.expr(expr) else { return Term::Anonymous };
-                let id = self.generate_variable();
-                let left = Expr::Variable(id);
-                self.pending.push(PendingCondition::Compare {
-                    comparator: Comparator::Eq,
-                    left,
-                    right,
-                    span: expr.span,
-                });
-                Term::Variable(id)
+                Term::Variable(self.variable_for(right, expr.span))
             }
         }
     }
@@ -438,7 +469,10 @@ impl<'a> RuleResolver<'_, '_, 'a> {
                 self.map_lookup(parts, expr.span)
             }
             ExprKind::Apply(function, parts) => {
-                let parts: Vec<Option<Expr>> = parts.iter().map(|part| self.expr(part)).collect();
+                let resolve =
+                    if *function == ast::Function::Range { Self::operand } else { Self::expr };
+                let parts: Vec<Option<Expr>> =
+                    parts.iter().map(|part| resolve(self, part)).collect();
                 match super::names::function(function, parts.len(), self.context.functions) {
                     Ok(function) => {
                         Some(Expr::Apply(function, parts.into_iter().collect::<Option<_>>()?))

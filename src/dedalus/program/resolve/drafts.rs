@@ -23,6 +23,8 @@ use std::collections::BTreeSet;
 /// What the program text says about a relation, with positions for diagnostics.
 pub(super) struct RelationEntry<'a> {
     pub name: &'a str,
+    /// For a helper of a table, the name of that table, which messages should use.
+    pub table: Option<&'a str>,
     /// The number of columns, without the location.
     pub arity: usize,
     /// The first occurrence of its name.
@@ -125,6 +127,8 @@ pub(super) enum LiteralDraft<'a> {
     Comparison(&'a Expr, Comparator, &'a Expr, Span),
     /// `pattern in collection`.
     Member(&'a Expr, &'a Expr, Span),
+    /// `notin element in collection`.
+    NonMember(&'a Expr, &'a Expr, Span),
 }
 
 impl<'a> LiteralDraft<'a> {
@@ -132,7 +136,9 @@ impl<'a> LiteralDraft<'a> {
     pub(super) fn atom(&self) -> Option<&AtomDraft<'a>> {
         match self {
             LiteralDraft::Positive(atom) | LiteralDraft::Negative(atom) => Some(atom),
-            LiteralDraft::Comparison(..) | LiteralDraft::Member(..) => None,
+            LiteralDraft::Comparison(..)
+            | LiteralDraft::Member(..)
+            | LiteralDraft::NonMember(..) => None,
         }
     }
 }
@@ -244,10 +250,14 @@ impl<'a> Drafts<'a> {
         drafts.record_potential_facts(trees);
         drafts.record_fixed_facts(trees);
         for helper in trees.iter().flat_map(|tree| &tree.helpers) {
-            if let Some((ast::HelperKind::Property, _)) = helper.origin
-                && let Some(id) = drafts.named(&helper.name)
-            {
-                drafts.entry_mut(id).checks_declaration = true;
+            let (Some((kind, owner)), Some(id)) = (&helper.origin, drafts.named(&helper.name))
+            else {
+                continue;
+            };
+            match kind {
+                ast::HelperKind::Property => drafts.entry_mut(id).checks_declaration = true,
+                ast::HelperKind::Table => drafts.entry_mut(id).table = Some(owner),
+                _ => {}
             }
         }
         drafts
@@ -461,6 +471,9 @@ impl<'a> Drafts<'a> {
                 LiteralKind::Member(pattern, collection) => {
                     body.push(LiteralDraft::Member(pattern, collection, literal.span));
                 }
+                LiteralKind::NonMember(element, collection) => {
+                    body.push(LiteralDraft::NonMember(element, collection, literal.span));
+                }
                 // `forall::write_out` has replaced each `forall` that is allowed.
                 LiteralKind::Forall(..) => {
                     is_valid = false;
@@ -516,8 +529,19 @@ impl<'a> Drafts<'a> {
         let namespace = if is_built_in { Namespace::BuiltIn } else { Namespace::User };
         let relation = self.intern(&atom.name, namespace, columns.len());
 
-        let has_right_arity =
-            self.check_arity(relation, &atom.name, atom.arguments.len(), diagnostics);
+        // Desugaring has placed the named arguments of a program, but not those of an instance.
+        let has_right_arity = if let Some((column, _)) = atom.named.first() {
+            let error = Diagnostic::at(
+                codes::WRONG_COLUMNS,
+                column.span,
+                "a column cannot be named here",
+                "expected a value",
+            );
+            diagnostics.push(error.help("write all columns in order"));
+            false
+        } else {
+            self.check_arity(relation, &atom.name, atom.arguments.len(), diagnostics)
+        };
         // One column too many suggests a forgotten `#`, so extend the error from `check_arity`.
         let may_lack_hash = !location.is_written()
             && atom.location.is_none()
@@ -577,6 +601,7 @@ impl<'a> Drafts<'a> {
             arity,
             span: name.span,
             builtin: namespace == Namespace::BuiltIn,
+            table: None,
             checks_declaration: false,
             first_read: None,
             first_head: None,

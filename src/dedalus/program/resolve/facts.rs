@@ -3,7 +3,6 @@
 use super::body::misplaced_aggregate;
 use super::constants::Constants;
 use super::drafts::{Drafts, FactDraft, LocationTerm, entangled, step_zero, unknown_step};
-use super::integers::{IntegerColumns, symbol_in_fact};
 use crate::diagnostic::{Diagnostic, codes};
 use crate::program::{Fact, InitialFact, NodeId, Relation, Spelling, Value, When, WrittenFact};
 use crate::source::Span;
@@ -16,7 +15,6 @@ pub(super) struct FactReader<'p> {
     /// The nodes, sorted.
     pub nodes: &'p [Value],
     pub relations: &'p [Relation],
-    pub integers: &'p IntegerColumns,
     /// With synchronous rounds, a fact outside the network is a warning instead of an error.
     pub is_synchronous: bool,
 }
@@ -168,33 +166,10 @@ impl FactReader<'_> {
         draft: &FactDraft<'_>,
         diagnostics: &mut Vec<Diagnostic>,
     ) -> Option<Box<[Value]>> {
-        let mut values = Vec::with_capacity(draft.atom.columns.len());
-        let mut has_error = false;
-        for (column, argument) in draft.atom.columns.iter().enumerate() {
-            let Some(value) = self.value(argument, diagnostics) else {
-                has_error = true;
-                continue;
-            };
-            diagnostics.extend(self.symbol_warning(draft, column, value));
-            values.push(value);
-        }
-        if has_error { None } else { Some(values.into_boxed_slice()) }
-    }
-
-    /// Returns a warning if the `value` of a column is not an integer, although rules need one.
-    fn symbol_warning(
-        &self,
-        draft: &FactDraft<'_>,
-        column: usize,
-        value: Value,
-    ) -> Option<Diagnostic> {
-        if value.integer().is_some() {
-            return None;
-        }
-        let reason = self.integers.reason(draft.atom.relation, column)?;
-        let Argument::Expr(expr) = &draft.atom.columns[column] else { return None };
-        let symbol = self.constants.symbols.show(value);
-        Some(symbol_in_fact(&symbol, &self.relation(draft).name, expr.span, reason))
+        // All columns are evaluated first, so that one error does not hide the next.
+        let columns = draft.atom.columns.iter();
+        let values = Vec::from_iter(columns.map(|argument| self.value(argument, diagnostics)));
+        values.into_iter().collect()
     }
 
     fn value(&self, argument: &Argument, diagnostics: &mut Vec<Diagnostic>) -> Option<Value> {

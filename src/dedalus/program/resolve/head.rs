@@ -6,9 +6,10 @@ use super::location::unclear_head_location;
 use super::observers::RuleRole;
 use super::safety::ConditionOrder;
 use crate::diagnostic::{Diagnostic, codes};
+use crate::function::Function;
 use crate::program::{Aggregate, Destination, Expr, HeadTerm, RuleKind, Spelling, VariableId};
 use crate::source::Span;
-use crate::syntax::ast::Argument;
+use crate::syntax::ast::{Argument, Name};
 
 impl<'a> RuleResolver<'_, '_, 'a> {
     /// Returns [`crate::program::Head::terms`], or `None` after an error.
@@ -60,7 +61,7 @@ impl<'a> RuleResolver<'_, '_, 'a> {
             Argument::Expr(expr) => self.bound_expr(expr).map(HeadTerm::Expr),
             Argument::Aggregate(aggregate) => Some(HeadTerm::Aggregate(Aggregate {
                 function: aggregate.function,
-                variable: self.bound_variable(&aggregate.variable.text, aggregate.variable.span),
+                variable: self.aggregated(&aggregate.variables, aggregate.span),
                 keys: aggregate
                     .keys
                     .iter()
@@ -69,6 +70,17 @@ impl<'a> RuleResolver<'_, '_, 'a> {
                 log: None,
             })),
         }
+    }
+
+    /// Returns the variable that an aggregate ranges over. `max<(T, V)>` becomes `max<_1>`, with
+    /// the condition `_1 == (T, V)`.
+    fn aggregated(&mut self, names: &'a [Name], span: Span) -> VariableId {
+        let fields = Vec::from_iter(names.iter().map(|it| self.bound_variable(&it.text, it.span)));
+        if let [variable] = fields[..] {
+            return variable;
+        }
+        let tuple = Expr::Apply(Function::Tuple, fields.into_iter().map(Expr::Variable).collect());
+        self.variable_for(tuple, span)
     }
 
     /// Resolves a variable and records that the body must bind it.

@@ -110,7 +110,9 @@ fn restate(program: &Program, body: &[Literal], span: Span) -> Option<(RelationI
                 }
                 if is_permanent(program, id) { Aspect::Plain } else { Aspect::Ever }
             }
-            LiteralKind::Comparison(..) | LiteralKind::Member(..) => Aspect::Plain,
+            LiteralKind::Comparison(..) | LiteralKind::Member(..) | LiteralKind::NonMember(..) => {
+                Aspect::Plain
+            }
             LiteralKind::Negative(_) | LiteralKind::Forall(..) => return None,
         };
         literals.push(HintLiteral::Simple(aspect, Box::new(literal.clone()), [None, None]));
@@ -179,9 +181,20 @@ impl<'r> HintReader<'r> {
     fn negated_part(&mut self, literal: &'r HintLiteral) -> Result<Option<Cube>, HintError> {
         match literal {
             HintLiteral::Simple(aspect, literal, stamp) => {
-                let LiteralKind::Negative(atom) = &literal.kind else { return Ok(None) };
                 let mut cube = Cube::default();
-                self.add_atom(&mut cube, *aspect, atom, stamp)?;
+                match &literal.kind {
+                    LiteralKind::Negative(atom) => {
+                        self.add_atom(&mut cube, *aspect, atom, stamp)?
+                    }
+                    LiteralKind::NonMember(element, set) => {
+                        // The lookup of `at(M, K)` would be negated too, unlike in a rule.
+                        self.require_bound(set)?;
+                        self.require_bound(element)?;
+                        let set = self.whole(&mut cube, set)?;
+                        self.destructure(&mut cube, Destructor::Member, set, [element])?;
+                    }
+                    _ => return Ok(None),
+                }
                 Ok(Some(cube))
             }
             HintLiteral::Not(body) => self.conjunction(body).map(Some),
@@ -190,6 +203,20 @@ impl<'r> HintReader<'r> {
                 exception.conjoin(self.conjunction(right)?.negated());
                 Ok(Some(exception))
             }
+        }
+    }
+
+    /// Checks that an operand of `notin X in S` is a value that needs no further match.
+    fn require_bound(&self, element: &Expr) -> Result<(), HintError> {
+        match &element.kind {
+            ExprKind::Term(term) if term.is_constant() => Ok(()),
+            ExprKind::Term(term @ TermKind::Variable(_)) if self.variables.contains(&term) => {
+                Ok(())
+            }
+            ExprKind::Apply(Function::Tuple, fields) => {
+                fields.iter().try_for_each(|field| self.require_bound(field))
+            }
+            _ => reject(element.span, "write a constant, or a variable that another literal binds"),
         }
     }
 
@@ -341,7 +368,9 @@ impl<'r> HintReader<'r> {
             LiteralKind::Comparison(left, comparator, right) => {
                 self.add_comparison(cube, left, *comparator, right)
             }
-            LiteralKind::Positive(_) | LiteralKind::Negative(_) => Ok(()),
+            LiteralKind::Positive(_) | LiteralKind::Negative(_) | LiteralKind::NonMember(..) => {
+                Ok(())
+            }
             LiteralKind::Forall(..) => reject(literal.span, "write `forall (… => …)`"),
         }
     }

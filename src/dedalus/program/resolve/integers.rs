@@ -9,23 +9,20 @@
 use super::observers::RuleRole;
 use super::rules::RulesByRole;
 use crate::aggregate::AggregateBehavior;
-use crate::diagnostic::{Diagnostic, codes};
+use crate::function::Function;
 use crate::program::{
     Condition, Destination, Expr, HeadTerm, NegatedTerm, Premise, Program, Relation, RelationId,
     Rule, Term,
 };
-use crate::source::Span;
 use crate::syntax::ast::Comparator;
 
-/// For each relation and column, the position of the rule or head that requires integers.
-pub(super) struct IntegerColumns {
-    reasons: Vec<Vec<Option<Span>>>,
-}
+/// For each relation and column, whether it must hold integers.
+pub(super) struct IntegerColumns(pub Vec<Vec<bool>>);
 
 impl IntegerColumns {
     pub(super) fn infer(relations: &[Relation], rules: &RulesByRole) -> Self {
-        let reasons = relations.iter().map(|relation| vec![None; relation.arity]).collect();
-        let mut columns = IntegerColumns { reasons };
+        let mut columns =
+            IntegerColumns(relations.iter().map(|it| vec![false; it.arity]).collect());
         for (rules, role) in [
             (&rules.operational, RuleRole::Operational),
             (&rules.observers, RuleRole::Observer),
@@ -38,17 +35,6 @@ impl IntegerColumns {
         columns
     }
 
-    /// Returns the position of the rule or head that requires integers in a column, if there is
-    /// one.
-    pub(super) fn reason(&self, relation: RelationId, column: usize) -> Option<Span> {
-        self.reasons[relation].get(column).copied().flatten()
-    }
-
-    /// Returns for each relation and column whether it must hold integers.
-    pub(super) fn columns(&self) -> Vec<Vec<bool>> {
-        self.reasons.iter().map(|columns| columns.iter().map(Option::is_some).collect()).collect()
-    }
-
     fn add_rule(&mut self, rule: &Rule, role: RuleRole) {
         let is_operand = arithmetic_operands(rule);
         for atom in &rule.positive {
@@ -56,7 +42,7 @@ impl IntegerColumns {
                 if let Term::Variable(variable) = term
                     && is_operand[*variable]
                 {
-                    self.reasons[atom.relation][column].get_or_insert(rule.span);
+                    self.0[atom.relation][column] = true;
                 }
             }
         }
@@ -70,7 +56,7 @@ impl IntegerColumns {
                 }
             };
             if is_integer {
-                self.reasons[rule.head.relation][column].get_or_insert(rule.head.span);
+                self.0[rule.head.relation][column] = true;
             }
         }
     }
@@ -82,7 +68,7 @@ impl IntegerColumns {
         for atom in &rule.positive {
             for (column, term) in atom.terms.iter().skip(role.first_body_column()).enumerate() {
                 if let Term::Variable(variable) = term
-                    && self.reason(atom.relation, column).is_some()
+                    && self.0[atom.relation].get(column) == Some(&true)
                 {
                     is_integer[*variable] = true;
                 }
@@ -151,14 +137,6 @@ fn slice(program: &Program, is_needed: &[bool]) -> Program {
     slice
 }
 
-/// The warning about a symbol in a fact where rules require an integer.
-pub(crate) fn symbol_in_fact(name: &str, relation: &str, span: Span, reason: Span) -> Diagnostic {
-    let message =
-        format!("the symbol `{name}` is in a column of `{relation}` that must hold integers");
-    Diagnostic::at(codes::SYMBOL_AMONG_INTEGERS, span, message, "not an integer")
-        .with_label(reason, "this needs integers")
-}
-
 /// Returns whether evaluating some part of a rule can raise a runtime error.
 fn can_fail(rule: &Rule) -> bool {
     let in_condition = rule.conditions.iter().any(|condition| match condition {
@@ -186,12 +164,13 @@ fn can_fail(rule: &Rule) -> bool {
 fn arithmetic_operands(rule: &Rule) -> Vec<bool> {
     let mut is_operand = vec![false; rule.variables.len()];
     let operands = rule.exprs().flat_map(Expr::subexpressions).flat_map(|expr| match expr {
-        Expr::Negate(operand) => vec![operand],
-        Expr::Binary(_, left, right) => vec![left, right],
+        Expr::Negate(operand) => vec![&**operand],
+        Expr::Binary(_, left, right) => vec![&**left, &**right],
+        Expr::Apply(Function::Range, ends) => ends.iter().collect(),
         Expr::Constant(_) | Expr::Variable(_) | Expr::Apply(..) => Vec::new(),
     });
     for operand in operands {
-        if let Expr::Variable(variable) = **operand {
+        if let Expr::Variable(variable) = *operand {
             is_operand[variable] = true;
         }
     }

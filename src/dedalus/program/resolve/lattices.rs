@@ -240,7 +240,10 @@ pub(super) fn elements_without_sets(program: &Program) -> Option<Diagnostic> {
 fn may_have_sets(program: &Program) -> bool {
     let may_build_set = |expr: &Expr| match expr {
         Expr::Constant(value) => contains_set(value),
-        Expr::Apply(Function::Set | Function::Map | Function::UserDefined(_), _) => true,
+        Expr::Apply(
+            Function::Set | Function::Map | Function::Range | Function::UserDefined(_),
+            _,
+        ) => true,
         _ => false,
     };
     let mut lattices = program.relations.iter().filter_map(|relation| relation.lattice.as_ref());
@@ -260,10 +263,9 @@ fn contains_set(value: &Value) -> bool {
 
 fn reads_elements(rule: &Rule) -> bool {
     let is_set_function = |expr: &Expr| {
-        matches!(
-            expr,
-            Expr::Apply(Function::Size | Function::Sum | Function::Entries | Function::ToMap, _)
-        )
+        use Function::{Contains, Entries, Size, Sum, ToMap};
+        let Expr::Apply(function, _) = expr else { return false };
+        function.is_set_operation() || matches!(function, Size | Sum | Entries | ToMap | Contains)
     };
     let is_membership =
         |condition: &Condition| matches!(condition, Condition::Member { each: true, .. });

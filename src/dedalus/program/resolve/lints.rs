@@ -16,14 +16,15 @@
 //! A warning that depends on the result of a search belongs in `src/questions/check/warnings.rs`.
 
 // Run by `check_program`.
+mod column_names;
 mod constants;
 mod empty_counts;
 mod ineffective;
-mod map_entries;
+pub(super) mod kinds;
 mod one_node;
 mod receivers;
 mod set_order;
-mod shapes;
+mod spelling;
 mod static_state;
 
 // Run by earlier stages, whose data they need. They also warn about programs with errors.
@@ -38,27 +39,23 @@ pub(super) mod impossible_inputs;
 pub(super) mod unread;
 
 use super::drafts::Drafts;
-use crate::diagnostic::Diagnostic;
+use crate::diagnostic::{Diagnostic, codes};
 use crate::program::Program;
-use shapes::Shapes;
+use crate::syntax::ast::Ast;
+use kinds::KindInference;
 
 /// Runs the lints for a program without errors. Their order matters only among warnings at the same
 /// position. [`Program::is_event`] is not available yet.
 pub(super) fn check_program(
     program: &Program,
     drafts: &Drafts<'_>,
+    trees: &[Ast],
     diagnostics: &mut Vec<Diagnostic>,
 ) {
-    if program.first_compound().is_some() {
-        let shapes = Shapes::infer(program);
-        set_order::check(program, &shapes, diagnostics);
-        map_entries::check(program, &shapes, diagnostics);
-    }
-
     // These judge the rules by the program's facts and nodes, so they skip a program without any.
     if !program.facts.is_empty() && !program.nodes.is_empty() {
         constants::check_unknown_symbols(program, diagnostics);
-        constants::check_quoted_integers(program, diagnostics);
+        spelling::check(program, trees, diagnostics);
         one_node::check_aggregates(program, diagnostics);
         receivers::check_destinations(program, diagnostics);
         receivers::check_undeclared_timers(program, diagnostics);
@@ -68,4 +65,28 @@ pub(super) fn check_program(
     }
 
     ineffective::check(program, drafts, diagnostics);
+    column_names::check_updates(drafts, trees, diagnostics);
+    column_names::check_variables(trees, diagnostics);
+    projection::check_summed_sets(trees, diagnostics);
+
+    // This comes last, because it keeps quiet about a rule whose slip has another warning.
+    let kinds = KindInference::new(program, trees);
+    set_order::check(program, &kinds.ordered_collections(), diagnostics);
+    kinds.check(diagnostics);
+    drop_consequences(diagnostics);
+}
+
+/// Keeps one warning for a slip that also gives a wrong address. The warning about that address
+/// then points at the slip, or at the rule around it.
+fn drop_consequences(diagnostics: &mut Vec<Diagnostic>) {
+    let is_slip = |it: &&Diagnostic| {
+        [codes::UNKNOWN_SYMBOL, codes::NAMED_AFTER_OTHER_COLUMN].contains(&it.code)
+    };
+    let slips =
+        Vec::from_iter(diagnostics.iter().filter(is_slip).flat_map(|it| it.primary.clone()));
+    diagnostics.retain(|warning| {
+        let mut labels = warning.primary.iter().chain(&warning.secondary);
+        warning.code != codes::RULE_OUTSIDE
+            || !labels.any(|label| slips.iter().any(|slip| slip.span.starts_within(label.span)))
+    });
 }

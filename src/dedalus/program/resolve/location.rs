@@ -196,7 +196,9 @@ fn body_mentions(draft: &RuleDraft<'_>, name: &str) -> bool {
                     Argument::Aggregate(_) => false,
                 })
         }
-        LiteralDraft::Comparison(left, _, right, _) | LiteralDraft::Member(left, right, _) => {
+        LiteralDraft::Comparison(left, _, right, _)
+        | LiteralDraft::Member(left, right, _)
+        | LiteralDraft::NonMember(left, right, _) => {
             expr_mentions(left, name) || expr_mentions(right, name)
         }
     })

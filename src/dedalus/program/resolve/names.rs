@@ -83,7 +83,10 @@ pub(super) fn function(
         ast::Function::Tuple => return Ok(Function::Tuple),
         ast::Function::Set => return Ok(Function::Set),
         ast::Function::Map => return Ok(Function::Map),
-        ast::Function::Join => return Ok(Function::Merge),
+        ast::Function::Join => return Ok(Function::Union),
+        ast::Function::Intersection => return Ok(Function::Intersection),
+        ast::Function::Difference => return Ok(Function::Difference),
+        ast::Function::Range => return Ok(Function::Range),
         ast::Function::Named(name) => name,
     };
     let error = |message: String, help: &str| {
@@ -113,6 +116,8 @@ pub(super) fn function(
             AggregateFunction::ALL.into_iter().any(|aggregate| aggregate.name() == name.text);
         let help = if is_aggregate {
             "aggregates use angle brackets"
+        } else if arity == 2 {
+            "write `difference(S, T)` for sets S and T"
         } else {
             "write `size(S)` for a set S"
         };

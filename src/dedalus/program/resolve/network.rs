@@ -16,6 +16,7 @@ use crate::source::{FileId, Span};
 use crate::syntax::ast::{Declaration, TermKind};
 use crate::syntax::expand::ConstDefinitions;
 use crate::syntax::lexer::{lex, unescape};
+use itertools::Itertools;
 use rustc_hash::FxHashSet;
 
 /// Parses the names after `--nodes`. Returns `None` if the option is absent or malformed, in which
@@ -162,7 +163,7 @@ impl NetworkReader<'_> {
         diagnostics.extend(node_lints::unintended_node(self.drafts, nodes, self.constants));
     }
 
-    /// Warns about messages to addresses outside a declared network.
+    /// Warns about messages to addresses outside a declared network, once for each rule.
     fn report_lost_messages(
         &self,
         nodes: &[Value],
@@ -170,26 +171,20 @@ impl NetworkReader<'_> {
         diagnostics: &mut Vec<Diagnostic>,
     ) {
         let symbols = &self.constants.symbols;
-        let mut placeholders = Vec::new();
-        for address in &addresses.outside {
-            if address.is_placeholder && node_lints::similar_node(address, nodes, symbols).is_none()
-            {
-                placeholders.push(address.value);
-            } else {
-                diagnostics.push(node_lints::lost_messages(address, nodes, symbols));
-            }
-        }
-        if placeholders.is_empty() {
-            return;
-        }
+        let (placeholders, mut lost): (Vec<_>, Vec<_>) = addresses.outside.iter().partition(|it| {
+            it.is_placeholder && node_lints::similar_node(it, nodes, symbols).is_none()
+        });
 
         // A value such as `none` is a mistake only if nothing guards against sending to it.
-        let unguarded = unguarded_rules(&self.rules.operational);
-        for address in self.addresses(&unguarded, nodes, NetworkMode::Fixed).outside {
-            if placeholders.contains(&address.value) {
-                diagnostics.push(node_lints::lost_messages(&address, nodes, symbols));
-            }
+        let mut unguarded = Vec::new();
+        if !placeholders.is_empty() {
+            let rules = unguarded_rules(&self.rules.operational);
+            unguarded = self.addresses(&rules, nodes, NetworkMode::Fixed).outside;
         }
+        lost.extend(unguarded.iter().filter(|it| placeholders.iter().any(|p| p.value == it.value)));
+
+        let of_each_rule = lost.into_iter().unique_by(|address| address.sender);
+        diagnostics.extend(of_each_rule.map(|it| node_lints::lost_messages(it, nodes, symbols)));
     }
 
     /// Returns an error if the program has roles, and `--nodes` differs from its declared network.

@@ -319,8 +319,14 @@ fn nonlocal_error(
     dependent: Option<Span>,
     symbols: &Symbols,
 ) -> Diagnostic {
-    let name = drafts.entry(draft.head.relation).name;
+    let head = drafts.entry(draft.head.relation);
+    let name = head.table.unwrap_or(head.name);
     let mut error = match access {
+        NonlocalAccess::OtherNode(remote)
+            if remote.is_head && is_static_fact(drafts, draft, location) =>
+        {
+            return static_fact_with_body(name, remote, symbols);
+        }
         NonlocalAccess::OtherNode(remote) => across_nodes_error(name, location, remote, symbols),
         NonlocalAccess::MollyCrash(span) => {
             let message = format!("an operational rule for `{name}` reads `crash`");
@@ -360,6 +366,32 @@ fn nonlocal_error(
         error = error.help(FIRST_COLUMN_HELP);
     }
     error
+}
+
+/// Whether a rule reads only static facts, and names no location in its body, like
+/// `peer(#R, S) :- replica(R), replica(S);`.
+fn is_static_fact(drafts: &Drafts<'_>, draft: &RuleDraft<'_>, location: &BodyLocation<'_>) -> bool {
+    let is_static = |relation| {
+        let entry = drafts.entry(relation);
+        let has_events = entry.has_first_step_fact || entry.has_later_fact;
+        entry.builtin || (entry.has_static_fact && !has_events && entry.first_head.is_none())
+    };
+    draft.kind == RuleKind::Deductive
+        && drafts.spelling == Spelling::Hash
+        && drafts.entry(draft.head.relation).table.is_none()
+        && !location.term.is_written()
+        && draft.atoms().all(|atom| is_static(atom.relation))
+}
+
+fn static_fact_with_body(name: &str, head: RemoteAtom<'_>, symbols: &Symbols) -> Diagnostic {
+    let node = head.location.show(symbols);
+    let message = format!("only the head of this rule for `{name}` says at which node it holds");
+    Diagnostic::at(codes::HEAD_ELSEWHERE, head.span, message, format!("at {node} here"))
+        .help(format!(
+            "for a static fact, leave out the location and write `self` for {node}: \
+             `peer(S) :- replica(self), replica(S);`"
+        ))
+        .help("for initial state, write `@1` after the head")
 }
 
 fn across_nodes_error(

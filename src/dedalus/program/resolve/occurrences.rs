@@ -89,7 +89,9 @@ impl<'a> Occurrences<'a> {
         let (atom, context) = match literal {
             LiteralDraft::Positive(atom) => (atom, Context::Ordinary),
             LiteralDraft::Negative(atom) => (atom, Context::Negation(index)),
-            LiteralDraft::Comparison(left, _, right, _) | LiteralDraft::Member(left, right, _) => {
+            LiteralDraft::Comparison(left, _, right, _)
+            | LiteralDraft::Member(left, right, _)
+            | LiteralDraft::NonMember(left, right, _) => {
                 self.record_expr(left);
                 self.record_expr(right);
                 return;
@@ -124,9 +126,8 @@ impl<'a> Occurrences<'a> {
                 None => self.record_expr(expr),
             },
             Argument::Aggregate(aggregate) => {
-                self.record(&aggregate.variable.text, Context::Ordinary);
-                for key in &aggregate.keys {
-                    self.record(&key.text, Context::Ordinary);
+                for variable in aggregate.variables.iter().chain(&aggregate.keys) {
+                    self.record(&variable.text, Context::Ordinary);
                 }
             }
         }

@@ -63,7 +63,7 @@ impl NodeMask {
 /// Where the relations of a program may have facts. The vectors are indexed by [`RelationId`].
 pub(super) struct Placement<'p> {
     program: &'p Program,
-    holds_at: Vec<NodeMask>,
+    pub holds_at: Vec<NodeMask>,
     /// For each column of an input with facts, the nodes among its values.
     nodes_in_columns: Vec<Vec<NodeMask>>,
 }

@@ -107,7 +107,9 @@ fn unlocated_observers(
 fn atoms_mut<'d, 'a>(draft: &'d mut RuleDraft<'a>) -> impl Iterator<Item = &'d mut AtomDraft<'a>> {
     draft.body.iter_mut().filter_map(|literal| match literal {
         LiteralDraft::Positive(atom) | LiteralDraft::Negative(atom) => Some(atom),
-        LiteralDraft::Comparison(..) | LiteralDraft::Member(..) => None,
+        LiteralDraft::Comparison(..) | LiteralDraft::Member(..) | LiteralDraft::NonMember(..) => {
+            None
+        }
     })
 }
 
@@ -183,7 +185,9 @@ impl Locator<'_> {
             LiteralDraft::Negative(atom) => {
                 self.is_crashed(atom) && matches!(atom.location, LocationTerm::Constant(_))
             }
-            LiteralDraft::Comparison(..) | LiteralDraft::Member(..) => false,
+            LiteralDraft::Comparison(..)
+            | LiteralDraft::Member(..)
+            | LiteralDraft::NonMember(..) => false,
         });
         has_several_locations || is_about_whole_network || asks_about_crash
     }

@@ -10,13 +10,12 @@
 //! A destination that the body binds is a column of `m_due`.
 
 use super::{
-    RelationCatalog, VariableNames, as_term, generated_item, parse_generated, plain_atom,
-    term_argument,
+    RelationCatalog, VariableNames, as_term, generated_item, parse_generated, term_argument,
 };
 use crate::diagnostic::{Diagnostic, codes};
 use crate::source::Span;
 use crate::syntax::ast::{
-    Argument, HelperKind, Item, ItemKind, LiteralKind, Name, Rule, Term, TermKind, Time,
+    Argument, Atom, HelperKind, Item, ItemKind, LiteralKind, Name, Rule, Term, TermKind, Time,
 };
 use crate::syntax::visit::read::{Part, Visitor};
 use std::collections::BTreeSet;
@@ -76,7 +75,7 @@ pub(super) fn expand(
          {name}({message})@async :- {due}({columns}), notin {sent}({columns});"
     );
 
-    rule.head = plain_atom(Name { text: due, span: head.name.span }, arguments, head.span);
+    rule.head = Atom::plain(Name { text: due, span: head.name.span }, arguments, head.span);
     let mut items = vec![generated_item(ItemKind::Rule(Box::new(rule)), span)];
     items.extend(parse_generated(&sending_rules, span));
     Ok(items)

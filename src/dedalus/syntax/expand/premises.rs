@@ -17,7 +17,7 @@
 use super::names::distinct_variables;
 use super::{
     RelationCatalog, VariableNames, generated_item, numbered_variables, own_node, parse_generated,
-    plain_atom, term_argument,
+    term_argument,
 };
 use crate::diagnostic::{Diagnostic, codes};
 use crate::source::Span;
@@ -191,7 +191,7 @@ impl<'t> Generator<'t> {
             arguments.push(term_argument(TermKind::from(0), span));
         }
 
-        let head = plain_atom(Name { text: name.to_string(), span }, arguments, span);
+        let head = Atom::plain(Name { text: name.to_string(), span }, arguments, span);
         self.add_rule(head, body, span);
     }
 
@@ -330,7 +330,7 @@ fn make_location_explicit(rule: &mut Rule) {
     }
 
     let name = Name { text: "node".to_string(), span };
-    let is_node = plain_atom(name, vec![term_argument(location.kind.clone(), span)], span);
+    let is_node = Atom::plain(name, vec![term_argument(location.kind.clone(), span)], span);
     rule.body.push(Literal { kind: LiteralKind::Positive(is_node), span, leading: Vec::new() });
     own_node::substitute(rule, &location.kind);
     rule.head.location = Some(location);

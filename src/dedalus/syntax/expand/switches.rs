@@ -84,9 +84,14 @@ pub(super) fn unknown_override(
     let is_known = value == declared || switches.iter().any(|switch| switch.operand == value);
     // If `retries == yes` is the only test, then any other value means no.
     let is_negation = switches.iter().all(|switch| switch.operand == declared);
+    // `bug != none` selects any other value, but one that resembles a tested value is a typo.
+    let tested = switches.iter().filter_map(|switch| switch.operand.symbol());
+    let is_selected =
+        switches.iter().any(|it| it.comparator == Comparator::Ne && it.operand == declared)
+            && value.symbol().and_then(|value| nearest(value, tested)).is_none();
     // An integer may be a step too, which `count_uses` does not see.
     let has_other_uses = declared.symbol().is_none() || count_uses(trees, name) > switches.len();
-    if is_known || is_negation || has_other_uses {
+    if is_known || is_negation || is_selected || has_other_uses {
         return None;
     }
 

@@ -21,7 +21,7 @@
 //! give two rows with the same key, which the `key` declaration forbids. A row that is removed and
 //! changed in the same step is removed.
 
-use super::{RelationCatalog, generated_item};
+use super::{RelationCatalog, generated_item, has_update_syntax};
 use crate::diagnostic::{Diagnostic, codes};
 use crate::syntax::ast::{
     Argument, Ast, Declaration, HelperKind, Item, ItemKind, Name, Rule, Shorthand, Table, Time,
@@ -89,6 +89,7 @@ impl UpdateHelper {
         let mut rule = Rule { shorthand: None, ..update.clone() };
         rule.head.name.text.clone_from(&self.name);
         rule.head.time = None;
+        rule.head.named.clear();
         rule.head.arguments.extend(value.cloned());
         generated_item(ItemKind::Rule(Box::new(rule)), update.head.span)
     }
@@ -140,10 +141,8 @@ impl DeclaredTables {
         table.check_arity(rule)?;
 
         Ok(match &rule.shorthand {
-            None => vec![table.new_rows.derive_from(rule, None)],
-            Some(Shorthand::Change(values)) => {
-                table.expand_named_columns(rule, values, diagnostics)
-            }
+            None if rule.head.named.is_empty() => vec![table.new_rows.derive_from(rule, None)],
+            None => table.expand_named_columns(rule, diagnostics),
             // Only `delete` is left.
             Some(_) => vec![table.deleted_keys.derive_from(rule, None)],
         })
@@ -209,9 +208,10 @@ impl TableExpansion {
     fn check_arity(&self, rule: &Rule) -> Result<(), Box<Diagnostic>> {
         let head = &rule.head;
         let actual = head.arguments.len();
-        let (expected, description) = match &rule.shorthand {
-            Some(_) => (self.key_variables.len(), "the columns of its key"),
-            None => (self.key_variables.len() + self.columns.len(), "all its columns"),
+        let (expected, description) = if has_update_syntax(rule) {
+            (self.key_variables.len(), "the columns of its key")
+        } else {
+            (self.key_variables.len() + self.columns.len(), "all its columns")
         };
         if actual == expected {
             return Ok(());
@@ -219,7 +219,15 @@ impl TableExpansion {
 
         let message =
             format!("this head gives {actual} columns of `{}` in order, not {expected}", head.name);
-        let help = format!("write {description} in order; other columns need their names");
+        let help = if expected == 0 && self.columns.is_empty() {
+            format!("a flag has no value, so write `{0}()@next` or `delete {0}()@next`", head.name)
+        } else if head.named.is_empty() {
+            format!("write {description} in order; other columns need their names")
+        } else {
+            "to change a row, write its key in order and name the columns that change; to add \
+             one, write all its columns in order"
+                .to_string()
+        };
         let error =
             Diagnostic::at(codes::WRONG_COLUMNS, head.span, message, "wrong number of columns");
         Err(Box::new(error.help(help)))
@@ -229,9 +237,9 @@ impl TableExpansion {
     fn expand_named_columns(
         &mut self,
         rule: &Rule,
-        values: &[(Name, Argument)],
         diagnostics: &mut Vec<Diagnostic>,
     ) -> Vec<Item> {
+        let values = &rule.head.named;
         let mut rules = Vec::new();
         for (index, (name, value)) in values.iter().enumerate() {
             if values[..index].iter().any(|(earlier, _)| earlier.text == name.text) {
@@ -385,16 +393,10 @@ fn check_rule_kind(rule: &Rule) -> Result<(), Box<Diagnostic>> {
 
 fn not_a_table(rule: &Rule) -> Diagnostic {
     let name = &rule.head.name;
-    let is_deletion = rule.shorthand == Some(Shorthand::Delete);
-    let syntax = if is_deletion { "`delete`" } else { "a head that names columns" };
-    let message = format!("{syntax} changes a table, but `{name}` is not a table");
-    let error = Diagnostic::at(codes::NOT_DECLARED, name.span, message, "not a table")
-        .help(format!("declare it with its columns, such as `table {name}(name -> value);`"));
-    if is_deletion {
-        error.help(format!("if it is a timer, declare it: `timer {name};`"))
-    } else {
-        error
-    }
+    let message = format!("`delete` changes a table, but `{name}` is not a table");
+    Diagnostic::at(codes::NOT_DECLARED, name.span, message, "not a table")
+        .help(format!("declare it with its columns, such as `table {name}(name -> value);`"))
+        .help(format!("if it is a timer, declare it: `timer {name};`"))
 }
 
 /// Returns the variable for a column: its name with an upper-case first letter.

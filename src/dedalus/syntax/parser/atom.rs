@@ -13,29 +13,16 @@ use crate::syntax::token::TokenKind;
 const ATOM_HELP: &str = "an atom is a name with its arguments: `p(X, a)`, or `p()` without any";
 const TIME_HELP: &str = "a head takes `@next` or `@async`, a fact `@k` with a local step k";
 const SET_HELP: &str = "to collect values, write a comprehension: `{X for p(X)}`";
-const AGGREGATE_HELP: &str = "an aggregate has variables only, such as `count<X>` or `sum<X; K>`";
+const AGGREGATE_HELP: &str =
+    "an aggregate has variables only, such as `count<X>`, `sum<X; K>` or `max<(T, V)>`";
 
 pub(super) fn aggregate_function(word: &str) -> Option<AggregateFunction> {
     AggregateFunction::ALL.into_iter().find(|function| function.name() == word)
 }
 
 impl Parser<'_> {
+    /// Parses an atom, which can end with named arguments, as in `account(A, balance: B)`.
     pub(super) fn atom(&mut self) -> Parsed<Atom> {
-        let (atom, named) = self.head()?;
-        if let Some((column, _)) = named.first() {
-            let message =
-                format!("`{column}:` names a column, which is allowed only in the head of a rule");
-            let help = "write the arguments in the order of the columns: `account(A, B, _)`";
-            let error =
-                Diagnostic::at(codes::UNEXPECTED_TOKEN, column.span, message, "not in a head");
-            return Err(self.report(error.help(help)));
-        }
-        Ok(atom)
-    }
-
-    /// Parses an atom that can end with named arguments, as in `account(A, balance: B - X)`. These
-    /// are returned separately.
-    pub(super) fn head(&mut self) -> Parsed<(Atom, Vec<(Name, Argument)>)> {
         let name = self.name("an atom", ATOM_HELP)?;
         if name.text == "_" {
             let message = "expected the name of a relation, found `_`";
@@ -75,7 +62,7 @@ impl Parser<'_> {
 
         let time = if self.kind() == TokenKind::At { Some(self.time()?) } else { None };
         let span = name.span.to(self.previous_span());
-        Ok((Atom { exact: false, name, location, arguments, time, span }, named))
+        Ok(Atom { exact: false, name, location, arguments, named, time, span })
     }
 
     /// Parses an argument, and adds it to the positional `arguments` or to the `named` ones.
@@ -85,6 +72,10 @@ impl Parser<'_> {
         named: &mut Vec<(Name, Argument)>,
     ) -> Parsed<()> {
         if self.kind() == TokenKind::Identifier && self.kind_ahead(1) == TokenKind::Colon {
+            if !self.is_program {
+                let help = "only a program can name columns; write all of them in order";
+                return Err(self.unexpected("a value", help));
+            }
             let name = self.name("the name of a column", ATOM_HELP)?;
             self.advance();
             named.push((name, self.argument()?));
@@ -104,14 +95,18 @@ impl Parser<'_> {
         }
         let found = self.describe_token();
         let help = match name.text.as_str() {
+            word if let Some((flag, suffix)) = word.split_once('@') => {
+                format!("the parentheses go before the suffix: `{flag}()@{suffix}`")
+            }
+            "notin" | "not" => {
+                "to remove a row of a table, write `delete busy()@next :- …;`".to_string()
+            }
             "include" => "write `include \"file.ded\";`".to_string(),
             "invariant" | "always" | "assert" => INVARIANT.to_string(),
             "eventually" => {
                 "write `finally good;`, which says that `good` becomes permanently true".to_string()
             }
-            word if self.kind() == TokenKind::LeftBracket => {
-                format!("read a row with an atom, such as `{word}(#Node, Key, Value)`")
-            }
+            _ if let Some(help) = self.foreign_syntax_help() => help,
             word if ITEM_KEYWORDS.contains(&word) => {
                 format!(
                     "as a declaration, `{word}` is followed by a name; as a relation, by its \
@@ -123,6 +118,11 @@ impl Parser<'_> {
                     if matches!(self.kind(), TokenKind::Identifier | TokenKind::String) =>
                 {
                     format!("did you mean `{keyword}`?")
+                }
+                _ if self.diagnostics.is_empty()
+                    && self.text.contains(&format!("const {word} ")) =>
+                {
+                    format!("compare the constant with a value, as in `{word} == yes`")
                 }
                 _ => format!("write `{word}()` if it has no arguments"),
             },
@@ -171,7 +171,7 @@ impl Parser<'_> {
         self.unexpected_with_code(codes::MALFORMED_AGGREGATE, &expected, help)
     }
 
-    /// Parses `count<X>` or `sum<X; K1, K2>`.
+    /// Parses `count<X>`, `sum<X; K1, K2>` or `max<(T, V)>`.
     fn aggregate(&mut self, function: AggregateFunction) -> Parsed<Aggregate> {
         let start = self.advance().span(self.file);
         if !self.accept(TokenKind::Less) {
@@ -181,7 +181,7 @@ impl Parser<'_> {
                 AGGREGATE_HELP,
             ));
         }
-        let variable = self.aggregate_variable()?;
+        let variables = self.aggregated_variables(function)?;
         let mut keys = Vec::new();
         if self.accept(TokenKind::Semicolon) {
             keys = self.list(|parser| parser.aggregate_variable())?;
@@ -194,7 +194,22 @@ impl Parser<'_> {
                 AGGREGATE_HELP,
             ));
         }
-        Ok(Aggregate { function, variable, keys, span: start.to(self.previous_span()) })
+        Ok(Aggregate { function, variables, keys, span: start.to(self.previous_span()) })
+    }
+
+    /// Parses `X` or `(T, V)`.
+    fn aggregated_variables(&mut self, function: AggregateFunction) -> Parsed<Vec<Name>> {
+        if self.kind() != TokenKind::LeftParen {
+            return Ok(vec![self.aggregate_variable()?]);
+        }
+        if function == AggregateFunction::Sum {
+            let help = "tuples cannot be added; to add `X` once for each `K`, write `sum<X; K>`";
+            return Err(self.unexpected_with_code(codes::MALFORMED_AGGREGATE, "a variable", help));
+        }
+        self.advance();
+        let fields = self.list(Self::aggregate_variable)?;
+        self.expect(TokenKind::RightParen, "`,` or `)`", AGGREGATE_HELP)?;
+        Ok(fields)
     }
 
     fn aggregate_variable(&mut self) -> Parsed<Name> {

@@ -6,7 +6,7 @@ use super::{MAX_NESTING, Parsed, Parser};
 use crate::diagnostic::{Diagnostic, codes};
 use crate::syntax::ast::{
     Argument, Assumption, Atom, Clause, ClauseKind, Declaration, Lattice, MergeType, Name,
-    NetworkMember, PropertyKind, Table, Term,
+    NetworkMember, Table, Term,
 };
 use crate::syntax::token::TokenKind;
 
@@ -32,7 +32,6 @@ impl Parser<'_> {
             "causal" if self.at_end_mark() => Ok(Declaration::Causal(Vec::new())),
             "causal" => self.relation_names().map(Declaration::Causal),
             "drift" => self.drift(),
-            "never" | "finally" | "reachable" => self.property(keyword),
             "converge" => self.convergence(),
             "assume" if self.at_premise() => self.premise().map(Declaration::Premise),
             "assume" => self.list(Self::assumption).map(Declaration::Assume),
@@ -155,27 +154,6 @@ impl Parser<'_> {
         self.term("a number of steps", HELP).map(Declaration::Drift)
     }
 
-    /// Parses what follows `never`, `finally` or `reachable`.
-    fn property(&mut self, keyword: &str) -> Parsed<Declaration> {
-        // In `finally never r;`, `never` is a keyword. In `finally never;`, it is a relation.
-        let has_second_keyword = self.kind_ahead(1) == TokenKind::Identifier;
-        let kind = match keyword {
-            "reachable" => PropertyKind::Reachable,
-            "never" if has_second_keyword => {
-                let help = "write `finally never r;` if `r` may have facts for some time, and \
-                    `never r;` otherwise";
-                return Err(self.unexpected("the name of a relation", help));
-            }
-            "never" => PropertyKind::Never,
-            "finally" if has_second_keyword && self.word() == "never" => {
-                self.advance();
-                PropertyKind::FinallyNever
-            }
-            _ => PropertyKind::Finally,
-        };
-        Ok(Declaration::Property(kind, self.relation_names()?))
-    }
-
     fn convergence(&mut self) -> Parsed<Declaration> {
         const HELP: &str = "say which nodes must agree: `converge value among replica;`";
         let relations = self.relation_names()?;
@@ -241,16 +219,13 @@ impl Parser<'_> {
 
     fn table(&mut self) -> Parsed<Declaration> {
         const HELP: &str = "name the columns; those before `->` identify a row: \
-            `table account(owner -> balance);`";
-        const HELP_FOR_FLAG: &str =
-            "a flag needs no table, only a rule such as `busy()@next :- busy(), notin done();`";
+            `table account(owner -> balance);`, or `table busy();` for a flag";
         let name = self.name("the name of a relation", HELP)?;
         self.expect(TokenKind::LeftParen, "`(`", HELP)?;
 
         // The lexer reads `->` as two tokens.
         let keys = match self.kind() {
-            TokenKind::Minus => Vec::new(),
-            TokenKind::RightParen => self.column_names(HELP_FOR_FLAG)?,
+            TokenKind::Minus | TokenKind::RightParen => Vec::new(),
             _ => self.column_names(HELP)?,
         };
         let mut columns = Vec::new();

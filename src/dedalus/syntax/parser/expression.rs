@@ -1,5 +1,5 @@
 //! Parses expressions and terms. Unary minus binds tightest, then `*`, `/` and `%`, then `+` and
-//! `-`, and last the lattice join `|`. Binary operators associate to the left.
+//! `-`, then `..`, then `&`, and last `|`. Binary operators associate to the left.
 
 use super::atom::is_variable;
 use super::{MAX_NESTING, Parsed, Parser, Reported};
@@ -41,13 +41,36 @@ impl Parser<'_> {
     }
 
     fn join(&mut self) -> Parsed<Subtree> {
-        let mut left = self.sum()?;
+        let mut left = self.intersection()?;
         while self.accept(TokenKind::Bar) {
-            let right = self.sum()?;
-            let span = left.expr.span.to(right.expr.span);
-            left = self.build_application(Function::Join, vec![left, right], span)?;
+            let right = self.intersection()?;
+            left = self.build_infix(Function::Join, left, right)?;
         }
         Ok(left)
+    }
+
+    fn intersection(&mut self) -> Parsed<Subtree> {
+        let mut left = self.range()?;
+        while self.accept(TokenKind::Ampersand) {
+            let right = self.range()?;
+            left = self.build_infix(Function::Intersection, left, right)?;
+        }
+        Ok(left)
+    }
+
+    fn range(&mut self) -> Parsed<Subtree> {
+        let low = self.sum()?;
+        if !self.accept(TokenKind::DoubleDot) {
+            return Ok(low);
+        }
+        let high = self.sum()?;
+        if let Some(set) = [&low.expr, &high.expr].into_iter().find(|end| end.is_set_term()) {
+            let message = "expected an integer as an end of the range, found a set";
+            let error = Diagnostic::at(codes::UNEXPECTED_TOKEN, set.span, message, "a set");
+            let help = "`-` binds more tightly than `..`, so write `(1..N) - {X}`";
+            return Err(self.report(error.help(help)));
+        }
+        self.build_infix(Function::Range, low, high)
     }
 
     fn sum(&mut self) -> Parsed<Subtree> {
@@ -57,7 +80,18 @@ impl Parser<'_> {
         {
             self.advance();
             let right = self.product()?;
-            left = self.build_binary(operator, left, right)?;
+            let has_set = left.expr.is_set_term() || right.expr.is_set_term();
+            left = match operator {
+                _ if !has_set => self.build_binary(operator, left, right)?,
+                BinaryOperator::Subtract => self.build_infix(Function::Difference, left, right)?,
+                _ => {
+                    let span = left.expr.span.to(right.expr.span);
+                    let message = "expected integers around `+`, found a set";
+                    let error =
+                        Diagnostic::at(codes::UNEXPECTED_TOKEN, span, message, "adds a set");
+                    return Err(self.report(error.help("the union of sets is written `S | {X}`")));
+                }
+            };
         }
         Ok(left)
     }
@@ -87,6 +121,16 @@ impl Parser<'_> {
         let span = left.expr.span.to(right.expr.span);
         let kind = ExprKind::Binary(operator, Box::new(left.expr), Box::new(right.expr));
         self.check_height(Expr { kind, span }, height)
+    }
+
+    fn build_infix(
+        &mut self,
+        function: Function,
+        left: Subtree,
+        right: Subtree,
+    ) -> Parsed<Subtree> {
+        let span = left.expr.span.to(right.expr.span);
+        self.build_application(function, vec![left, right], span)
     }
 
     fn build_application(
@@ -237,10 +281,10 @@ impl Parser<'_> {
                             `{(X, Y) for link(X, Y)}`";
                 return Err(self.unexpected("`,` or `}`", help));
             }
-            Function::Set | Function::Map | Function::Join => {
+            Function::Set | Function::Map => {
                 self.expect(TokenKind::RightBrace, "`,` or `}`", "close the set with `}`")?;
             }
-            Function::Named(_) | Function::Tuple => {
+            _ => {
                 self.expect(TokenKind::RightParen, "`,` or `)`", "close the parenthesis with `)`")?;
             }
         }

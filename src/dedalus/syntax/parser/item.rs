@@ -2,7 +2,9 @@
 
 use super::{Parsed, Parser};
 use crate::diagnostic::{Diagnostic, codes};
-use crate::syntax::ast::{Atom, Fact, ItemKind, Rule, Shorthand, StringLiteral, Time};
+use crate::syntax::ast::{
+    Atom, Declaration, Fact, ItemKind, PropertyKind, Rule, Shorthand, StringLiteral, Time,
+};
 use crate::syntax::lexer::unescape;
 use crate::syntax::token::TokenKind;
 
@@ -71,6 +73,7 @@ impl Parser<'_> {
             "once" => self.shorthand_rule(keyword, Shorthand::Once),
             "delete" => self.shorthand_rule(keyword, Shorthand::Delete),
             "maybe" => self.maybe_fact(),
+            "never" | "finally" | "reachable" => self.property(keyword),
             _ => self.declaration(keyword).map(ItemKind::Declaration),
         }
     }
@@ -94,12 +97,7 @@ impl Parser<'_> {
 
     /// Parses an item that has no keyword.
     fn fact_or_rule(&mut self) -> Parsed<ItemKind> {
-        let (head, named_arguments) = self.head()?;
-        if !named_arguments.is_empty() {
-            self.expect_arrow("only a rule names columns; a fact gives all of them in order")?;
-            return self.rule_with_body(Some(Shorthand::Change(named_arguments)), head);
-        }
-
+        let head = self.atom()?;
         let has_arrow = self.accept_arrow();
         // `p(a) :- ;` is a fact in some Datalog dialects.
         if !has_arrow || self.at_end_mark() {
@@ -119,6 +117,51 @@ impl Parser<'_> {
         let head = self.atom()?;
         self.expect_arrow(&format!("`{keyword}` is only for rules, not for facts"))?;
         self.rule_with_body(Some(shorthand), head)
+    }
+
+    /// Parses what follows `never`, `finally` or `reachable`: names of relations, or a rule.
+    fn property(&mut self, keyword: &str) -> Parsed<ItemKind> {
+        let kind = self.property_kind(keyword)?;
+        if !self.is_call_ahead(0) {
+            return Ok(ItemKind::Declaration(Declaration::Property(kind, self.relation_names()?)));
+        }
+
+        let head = self.atom()?;
+        let (keyword, name) = (kind.name(), &head.name);
+        if !self.accept_arrow() {
+            let help = format!(
+                "write only the name, `{keyword} {name};`, or give the property its own rule: \
+                 `{keyword} bad() :- {head};`"
+            );
+            return Err(self.unexpected("`:-`", &help));
+        }
+        if let Some((_, span)) = head.time {
+            let message = format!("the head of a rule after `{keyword}` cannot have a suffix");
+            let help = format!("remove the suffix, or declare `{keyword} {name};` separately");
+            let error =
+                Diagnostic::at(codes::MISPLACED_SHORTHAND, span, message, "expected no `@`");
+            return Err(self.report(error.help(help)));
+        }
+        self.rule_with_body(Some(Shorthand::Property(kind)), head)
+    }
+
+    fn property_kind(&mut self, keyword: &str) -> Parsed<PropertyKind> {
+        // In `finally never r;`, `never` is a keyword. In `finally never;`, it is a relation.
+        let has_second_keyword = self.kind_ahead(1) == TokenKind::Identifier;
+        Ok(match keyword {
+            "reachable" => PropertyKind::Reachable,
+            "never" if has_second_keyword => {
+                let help = "write `finally never r;` if `r` may have facts for some time, and \
+                    `never r;` otherwise";
+                return Err(self.unexpected("the name of a relation", help));
+            }
+            "never" => PropertyKind::Never,
+            "finally" if has_second_keyword && self.word() == "never" => {
+                self.advance();
+                PropertyKind::FinallyNever
+            }
+            _ => PropertyKind::Finally,
+        })
     }
 
     /// Parses a rule after `may` or `must`. Its body can be left out, and so can the limit of

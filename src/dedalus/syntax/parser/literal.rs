@@ -1,5 +1,5 @@
-//! Parses the body of a rule. Its literals are atoms, negated atoms, comparisons, `in` and
-//! `forall`.
+//! Parses the body of a rule. Its literals are atoms, `in`, the negations of these,
+//! comparisons and `forall`.
 //!
 //! Since no word is reserved, much of this file is lookahead that tells keywords and function calls
 //! from atoms.
@@ -11,8 +11,8 @@ use crate::function::Function;
 use crate::syntax::ast::{Atom, Comment, Comparator, ExprKind, Literal, LiteralKind, Name};
 use crate::syntax::token::TokenKind;
 
-const NEGATION_HELP: &str =
-    "only atoms can be negated: `notin p(X)`; to negate a comparison, write `X != Y`";
+const NEGATION_HELP: &str = "write `notin p(X)` or `notin X in S`; to negate a comparison, write \
+    `X != Y`, or `difference(S, T) != {}` for \"not a subset\"";
 const FORALL_HELP: &str =
     "write what to range over, and what must hold for it: `forall (peer(M) => acked(M))`";
 
@@ -79,7 +79,9 @@ impl Parser<'_> {
     /// Whether the cursor is at `name(…)` followed by an operator, which cannot be an atom.
     pub(super) fn at_call_before_operator(&self) -> bool {
         let length = self.call_length(&[TokenKind::Semicolon]);
-        length.is_some_and(|length| self.kind_ahead(length).is_operator())
+        length.is_some_and(|length| {
+            self.kind_ahead(length).is_operator() || self.word_ahead(length) == "in"
+        })
     }
 
     /// Counts the tokens of `name(…)` at the cursor. Returns `None` if no `(` follows the name, or
@@ -108,7 +110,7 @@ impl Parser<'_> {
         let start = self.span();
         let kind = if self.at_negation() {
             self.advance();
-            self.negated_atom()?
+            self.negated_literal()?
         } else if self.at_forall() {
             self.forall()?
         } else if self.at_exact() {
@@ -130,7 +132,9 @@ impl Parser<'_> {
 
     pub(super) fn at_negation(&self) -> bool {
         match self.word() {
-            "notin" | "not" => self.kind_ahead(1) == TokenKind::Identifier,
+            "notin" | "not" => {
+                self.kind_ahead(1) == TokenKind::Identifier || self.is_membership_ahead(1)
+            }
             _ => self.kind() == TokenKind::Bang,
         }
     }
@@ -200,13 +204,18 @@ impl Parser<'_> {
         Ok(LiteralKind::Forall(left, right))
     }
 
-    /// Parses the atom after a negation, or explains why what follows cannot be negated.
-    fn negated_atom(&mut self) -> Parsed<LiteralKind> {
+    /// Parses the atom or the `in` after a negation, or explains why what follows cannot be
+    /// negated.
+    fn negated_literal(&mut self) -> Parsed<LiteralKind> {
         let help = if self.at_forall() {
             "`forall` cannot be negated: ask for a counterexample, such as \
              `peer(M), notin acked(M)`"
-        } else if self.at_membership() {
-            "`in` cannot be negated: write `had(X) :- s(S), X in S;` and then `notin had(X)`"
+        } else if self.is_membership_ahead(0) {
+            let element = self.expression()?;
+            if !self.accept_word("in") {
+                return Err(self.unexpected("`in`", NEGATION_HELP));
+            }
+            return Ok(LiteralKind::NonMember(element, self.expression()?));
         } else if !self.at_intended_atom() {
             NEGATION_HELP
         } else {
@@ -215,17 +224,23 @@ impl Parser<'_> {
         Err(self.unexpected_with_code(codes::NEGATED_NO_ATOM, "an atom after the negation", help))
     }
 
-    /// Whether the cursor is at `X in S` or `(X, Y) in S`.
-    fn at_membership(&self) -> bool {
-        let mut pattern_end = 0;
-        if self.kind() == TokenKind::LeftParen {
-            while self.kind_ahead(pattern_end) != TokenKind::RightParen
-                && !self.kind_ahead(pattern_end).ends_item()
-            {
-                pattern_end += 1;
+    /// Whether a literal such as `X in S` or `(X, Y) in S` starts `start` tokens after the cursor.
+    pub(super) fn is_membership_ahead(&self, start: usize) -> bool {
+        use TokenKind::*;
+        let mut depth = 0usize;
+        for ahead in start.. {
+            match self.kind_ahead(ahead) {
+                LeftParen | LeftBrace => depth += 1,
+                RightParen | RightBrace if depth > 0 => depth -= 1,
+                Semicolon | Dot | End => break,
+                _ if depth > 0 => {}
+                Identifier if ahead > start && self.word_ahead(ahead) == "in" => return true,
+                Plus | Minus | Star | Slash | Percent | Bar | Ampersand | DoubleDot => {}
+                Identifier | Integer | String => {}
+                _ => break,
             }
         }
-        self.word_ahead(pattern_end + 1) == "in"
+        false
     }
 
     /// Whether the text at the cursor is meant as an atom, even if it lacks its parentheses, as in

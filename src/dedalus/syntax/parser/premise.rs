@@ -91,7 +91,8 @@ impl Parser<'_> {
     fn hint_literal(&mut self) -> Parsed<HintLiteral> {
         let is_forall = self.word() == "forall";
         let is_negation = matches!(self.word(), "notin" | "not") || self.kind() == TokenKind::Bang;
-        if !(is_forall || is_negation) || self.kind_ahead(1) != TokenKind::LeftParen {
+        let is_group = self.kind_ahead(1) == TokenKind::LeftParen && !self.is_membership_ahead(1);
+        if !(is_forall || is_negation) || !is_group {
             return self.simple_hint_literal();
         }
 

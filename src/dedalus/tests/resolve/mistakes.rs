@@ -101,16 +101,18 @@ fn empty_relations_are_told() {
 
 #[test]
 fn symbols_among_integers() {
-    assert_eq!(findings(&at_n("q(#X, N + 1) :- p(#X, N);\np(#n, a);")), [("W0202", 2)]);
-    assert_eq!(findings(&at_n("q(#X, sum<N>) :- p(#X, N);\np(#n, a);")), [("W0202", 2)]);
-    assert_eq!(
-        findings(&at_n("q(#X, count<N>) :- p(#X, N); p(#n, a);\nq(#n, a);")),
-        [("W0202", 2)]
-    );
-    // `min` and comparisons work for all values. What one relation requires does not apply to
-    // another.
-    assert_eq!(findings(&at_n("q(#X, min<N>) :- p(#X, N), N > 3; p(#n, a);")), []);
-    assert_eq!(findings(&at_n("q(#X, N + 1) :- p(#X, N); p(#X, N) :- o(#X, N); o(#n, a);")), []);
+    for rules in [
+        "q(#X, N + 1) :- p(#X, N);",
+        "q(#X, sum<N>) :- p(#X, N);",
+        "q(#X, min<N>) :- p(#X, N), N > 3;",
+        "q(#X, N + 1) :- o(#X, N); o(#X, N) :- p(#X, N);",
+    ] {
+        assert_eq!(findings(&at_n(&format!("{rules}\np(#n, a);"))), [("W0216", 1)], "{rules}");
+    }
+    // One symbol beside the integers that a rule writes is a placeholder, but two are not.
+    let counting = "q(#X, count<N>) :- p(#X, N); p(#n, a);\nq(#n, x);";
+    assert_eq!(findings(&at_n(counting)), []);
+    assert_eq!(findings(&at_n(&format!("{counting} q(#n, y);"))), [("W0216", 1)]);
 }
 
 #[test]

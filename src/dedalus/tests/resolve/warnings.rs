@@ -77,10 +77,10 @@ fn large_declarations_are_one_error() {
 #[test]
 fn a_map_has_no_entries_to_match() {
     for (rules, expected) in [
-        ("p(K) :- M == {R: C for go(R, C)}, (K, 1) in M;", &["W0215"][..]),
+        ("p(K) :- M == {R: C for go(R, C)}, (K, 1) in M;", &["W0216"][..]),
         (
             "m({R: C}) :- go(R, C); lattice m(M: map<max>); p(K) :- exact m(M), (K, 1) in M;",
-            &["W0215"],
+            &["W0216"],
         ),
         ("p(K) :- M == {R: C for go(R, C)}, K in M, at(M, K) == 1;", &[]),
         ("p(K) :- M == {(R, C): 0 for go(R, C)}, (K, 1) in M;", &[]),

@@ -75,17 +75,31 @@ fn expr() -> impl Strategy<Value = Expr> {
     })
 }
 
+fn set_term() -> impl Strategy<Value = Expr> {
+    let apply =
+        |function, operands| Expr { kind: ExprKind::Apply(function, operands), span: NOWHERE };
+    let leaf = prop_oneof![
+        vec(expr(), 0..3).prop_map(move |elements| apply(Function::Set, elements)),
+        vec(expr(), 2).prop_map(move |ends| apply(Function::Range, ends)),
+    ];
+    let operators = vec![Function::Join, Function::Intersection, Function::Difference];
+    leaf.prop_recursive(3, 8, 2, move |inner| {
+        (prop::sample::select(operators.clone()), vec(inner, 2))
+            .prop_map(move |(function, operands)| apply(function, operands))
+    })
+}
+
 fn argument() -> impl Strategy<Value = Argument> {
     let aggregate = (
         prop::sample::select(&AggregateFunction::ALL[..]),
-        name(variable()),
+        vec(name(variable()), 1..3),
         vec(name(variable()), 0..3),
     )
-        .prop_map(|(function, variable, keys)| Aggregate {
-            function,
-            variable,
-            keys,
-            span: NOWHERE,
+        .prop_map(|(function, mut variables, keys)| {
+            if function == AggregateFunction::Sum {
+                variables.truncate(1);
+            }
+            Aggregate { function, variables, keys, span: NOWHERE }
         });
     prop_oneof![5 => expr().prop_map(Argument::Expr), 1 => aggregate.prop_map(|aggregate| Argument::Aggregate(Box::new(aggregate)))]
 }
@@ -97,15 +111,19 @@ fn atom() -> impl Strategy<Value = Atom> {
         any::<u64>().prop_map(Time::At),
         variable().prop_map(Time::Variable),
     ];
-    (relation(), prop::option::of(term(term_kind())), vec(argument(), 0..4), prop::option::of(time))
-        .prop_map(|(name, location, arguments, time)| Atom {
+    let location = prop::option::of(term(term_kind()));
+    let named = prop_oneof![3 => Just(Vec::new()), 1 => vec((relation(), argument()), 1..3)];
+    (relation(), location, vec(argument(), 0..4), named, prop::option::of(time)).prop_map(
+        |(name, location, arguments, named, time)| Atom {
             exact: false,
             name,
             location,
             arguments,
+            named,
             time: time.map(|time| (time, NOWHERE)),
             span: NOWHERE,
-        })
+        },
+    )
 }
 
 /// Creates comments that follow a token. A comment after a `//` comment is on a later line.
@@ -140,6 +158,7 @@ fn literal() -> impl Strategy<Value = Literal> {
         3 => atom().prop_map(LiteralKind::Positive),
         1 => atom().prop_map(LiteralKind::Negative),
         1 => (expr(), comparator(), expr()).prop_map(|(l, c, r)| LiteralKind::Comparison(l, c, r)),
+        1 => (expr(), set_term()).prop_map(|(element, set)| LiteralKind::NonMember(element, set)),
     ];
     let kind = kind.prop_recursive(2, 4, 2, |inner| {
         let side =
@@ -183,7 +202,7 @@ fn item_kind() -> impl Strategy<Value = ItemKind> {
         1 => (shorthand(), atom(), vec(literal(), 1..4)).prop_map(|(shorthand, head, body)| {
             ItemKind::Rule(Box::new(Rule { shorthand: Some(shorthand), head, body, closing_comments: Vec::new() }))
         }),
-        1 => (relation(), vec(relation(), 1..3), vec(relation(), 0..3))
+        1 => (relation(), vec(relation(), 0..3), vec(relation(), 0..3))
             .prop_map(|(name, keys, columns)| ItemKind::Declaration(Declaration::Table(Table { name, keys, columns }))),
         1 => vec((name("[a-z][a-z0-9]{1,3}"), term(constant())), 1..3)
             .prop_map(|list| ItemKind::Declaration(Declaration::Const(list))),
@@ -194,7 +213,7 @@ fn item_kind() -> impl Strategy<Value = ItemKind> {
     ]
 }
 
-/// Creates roles, timers, history and `may` rules.
+/// Creates roles, timers, history, and the rules after `may`, `must` and the words of properties.
 fn environment() -> impl Strategy<Value = ItemKind> {
     let role = || {
         (name(identifier()), term(constant()))
@@ -217,9 +236,12 @@ fn environment() -> impl Strategy<Value = ItemKind> {
     ];
     let word = prop_oneof![
         prop::option::of(term(constant())).prop_map(Shorthand::May),
-        Just(Shorthand::Must)
+        Just(Shorthand::Must),
+        prop::sample::select(PropertyKind::ALL.to_vec()).prop_map(Shorthand::Property),
     ];
     let input = (word, atom(), vec(literal(), 0..3)).prop_map(|(word, head, body)| {
+        let lacks_body = matches!(word, Shorthand::Property(_)) && body.is_empty();
+        let word = if lacks_body { Shorthand::Must } else { word };
         let shorthand = Some(word);
         let head = Atom { time: None, ..head };
         ItemKind::Rule(Box::new(Rule { shorthand, head, body, closing_comments: Vec::new() }))
@@ -242,11 +264,7 @@ fn premise() -> impl Strategy<Value = Declaration> {
 }
 
 fn shorthand() -> impl Strategy<Value = Shorthand> {
-    prop_oneof![
-        Just(Shorthand::Once),
-        Just(Shorthand::Delete),
-        vec((relation(), argument()), 1..3).prop_map(Shorthand::Change),
-    ]
+    prop_oneof![Just(Shorthand::Once), Just(Shorthand::Delete)]
 }
 
 /// Creates comments of which the first starts on its own line.

@@ -361,7 +361,12 @@ impl Dataflow {
             Function::Tuple => AbstractValue::compound(CompoundShape::Tuple, arguments),
             Function::Set => AbstractValue::compound(CompoundShape::Set, arguments),
             Function::Map => AbstractValue::compound(CompoundShape::Map, arguments),
-            Function::Size | Function::Sum => AbstractValue::default(),
+            Function::Size | Function::Sum | Function::Range | Function::Contains => {
+                AbstractValue::default()
+            }
+            // These only test elements for equality.
+            Function::Union | Function::Intersection | Function::Difference => any_argument,
+            Function::Subsets => AbstractValue::compound(CompoundShape::Set, arguments),
             Function::Entries => {
                 let key_and_value = [any_argument.part(MEMBERS), any_argument.part(MAP_VALUES)];
                 let entry = AbstractValue::compound(CompoundShape::Tuple, key_and_value);
@@ -389,11 +394,7 @@ impl Dataflow {
                 );
                 any_argument
             }
-            Function::Min
-            | Function::Max
-            | Function::Merge
-            | Function::Versions(_)
-            | Function::UserDefined(_) => {
+            Function::Min | Function::Max | Function::Versions(_) | Function::UserDefined(_) => {
                 self.note_use(any_argument.classes(), SymbolDifference::Applied, span);
                 AbstractValue::default()
             }

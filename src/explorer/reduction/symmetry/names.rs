@@ -68,8 +68,8 @@ impl<'p> SymbolCollector<'p> {
             Above(lattice) | Join(lattice) => self.visit_type(lattice, span),
             Versions(Some(lattice)) => self.visit_type(lattice, span),
             UserDefined(declared) => self.enqueue_definition(&*declared.definition.body),
-            Tuple | Set | Map | Size | Sum | Min | Max | Entries | ToMap | Merge
-            | Versions(None) | Values => {}
+            Tuple | Set | Map | Size | Sum | Min | Max | Entries | ToMap | Union | Intersection
+            | Difference | Range | Subsets | Contains | Versions(None) | Values => {}
         }
     }
 

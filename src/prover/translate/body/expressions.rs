@@ -6,7 +6,7 @@
 use super::{ClauseBuilder, TypedTerm};
 use crate::obstacle::TranslationError;
 use crate::translate::operations::{arithmetic, bottom, compare, if_then_else, membership, minus};
-use crate::translate::rules::{ClauseConstant, ClauseLiteral, MapFunction, escaped};
+use crate::translate::rules::{ClauseConstant, ClauseLiteral, MapFunction, SetFunction, escaped};
 use crate::translate::sorts::{ClassIndex, Classes, ValuePart};
 use crate::translate::{Translator, UninterpretedFunction};
 use dedalus::function::Function;
@@ -269,7 +269,37 @@ impl Translator<'_> {
         });
         let index = self.functions.len() - 1;
         self.declare_map_function(index);
+        self.declare_set_function(index);
         index
+    }
+
+    /// If a function works on sets, relates the classes of its arguments and its result.
+    fn declare_set_function(&mut self, index: usize) {
+        let UninterpretedFunction { function, parameters, result } = &self.functions[index];
+        let classes = &mut self.classes;
+        let (elements, alike) = match (function, &parameters[..]) {
+            (
+                Function::Union
+                | Function::Join(Lattice::Set)
+                | Function::Intersection
+                | Function::Difference,
+                &[left, right],
+            ) => (classes.elements(left), vec![left, right, *result]),
+            (Function::Subsets, &[set]) => {
+                (classes.elements(set), vec![set, classes.elements(*result)])
+            }
+            (Function::Range, &[low, high]) => {
+                classes.mark_numeric(low);
+                (low, vec![low, high, classes.elements(*result)])
+            }
+            (Function::Contains, &[set, element]) => {
+                classes.mark_numeric(*result);
+                (element, vec![element, classes.elements(set)])
+            }
+            _ => return,
+        };
+        alike.windows(2).for_each(|pair| classes.unify(pair[0], pair[1]));
+        self.rules.set_functions.push(SetFunction { index, elements });
     }
 
     /// If a function builds maps or takes them apart, relates the classes of its keys and values.

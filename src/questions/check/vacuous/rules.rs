@@ -5,7 +5,10 @@
 //! `bad`, and a rule such as `bad() :- conflict(_, _)` then forbids `conflict` too.
 
 use dedalus::graph::reachable;
-use dedalus::program::{Atom, Program, Property, PropertyKind, RelationId, Rule, RuleKind, Term};
+use dedalus::program::{
+    Atom, Condition, Expr, Program, Property, PropertyKind, RelationId, Rule, RuleKind, Term,
+    Value, scalar,
+};
 use dedalus::syntax::ready_made::is_ready_made;
 use std::collections::{BTreeSet, VecDeque};
 
@@ -121,17 +124,27 @@ fn needs_any(program: &Program, rule: &Rule, relations: &BTreeSet<RelationId>) -
     rule.positive.iter().any(|atom| relations.contains(&program.original(atom.relation)))
 }
 
-/// Like [`Rule::is_switched_off`], but only if a `const` is the cause, and no typo is likely.
+/// Like [`Rule::is_switched_off`], but only if a `const` is the cause, and no typo is likely. That
+/// includes a false test of integers, such as `n > 3`, which marks a rule for other sizes.
 fn is_off_on_purpose(program: &Program, rule: &Rule) -> bool {
-    rule.conditions.iter().any(|condition| program.switched_off.contains(&condition.span()))
+    let integer = |expr: &Expr| {
+        let is_constant = expr.variables().next().is_none();
+        let value = is_constant.then(|| scalar::evaluate(expr, &|_| Value::Int(0)))?;
+        value.ok().filter(|value| value.integer().is_some())
+    };
+    rule.conditions.iter().any(|condition| {
+        if let Condition::Compare { comparator, left, right, .. } = condition
+            && let (Some(left), Some(right)) = (integer(left), integer(right))
+        {
+            return scalar::compare(*comparator, left, right, false) == Ok(false);
+        }
+        program.switched_off.contains(&condition.span())
+    })
 }
 
 /// Returns the relations that stay empty because a `const` has switched off their rules, or those
 /// of relations that they need.
 fn switched_off_relations(program: &Program) -> BTreeSet<RelationId> {
-    if program.switched_off.is_empty() {
-        return BTreeSet::new();
-    }
     let rules: Vec<&Rule> = program.rules_and_observers().collect();
     let mut enabled = rules.clone();
     enabled.retain(|rule| !is_off_on_purpose(program, rule));
@@ -159,7 +172,7 @@ fn empty_relations(program: &Program, rules: &[&Rule]) -> BTreeSet<RelationId> {
     }
 }
 
-fn forbidden_relations<'p>(
+pub(super) fn forbidden_relations<'p>(
     program: &Program,
     properties: impl IntoIterator<Item = &'p Property>,
 ) -> BTreeSet<RelationId> {

@@ -74,7 +74,9 @@ impl Isolator {
         for mut original in std::mem::take(body) {
             let mut following = Vec::new();
             match &mut original.kind {
-                LiteralKind::Comparison(left, _, right) | LiteralKind::Member(left, right) => {
+                LiteralKind::Comparison(left, _, right)
+                | LiteralKind::Member(left, right)
+                | LiteralKind::NonMember(left, right) => {
                     self.expr(left, body);
                     self.expr(right, body);
                 }
@@ -284,7 +286,9 @@ fn is_ready(literal: &Literal, bound: &BTreeSet<String>, shared: &BTreeSet<Strin
         LiteralKind::Comparison(left, Comparator::Eq, right) => {
             (has_value(left) && can_match(right)) || (has_value(right) && can_match(left))
         }
-        LiteralKind::Comparison(left, _, right) => has_value(left) && has_value(right),
+        LiteralKind::Comparison(left, _, right) | LiteralKind::NonMember(left, right) => {
+            has_value(left) && has_value(right)
+        }
         LiteralKind::Member(pattern, collection) => has_value(collection) && can_match(pattern),
         // These bind nothing, and are evaluated last wherever they stand.
         LiteralKind::Negative(_) | LiteralKind::Forall(..) => true,

@@ -203,8 +203,10 @@ impl Operation<'_> {
     fn lattices(&self, typing: &Typing) -> Vec<Lattice> {
         let types = self.operands.iter().filter_map(|operand| expression_type(operand, typing));
         let lattices: Vec<Lattice> = types.dedup().collect();
-        // A total order is the same as that of plain values.
-        let is_plain = self.is_ordering && lattices.iter().all(Lattice::is_total);
+        // A total order is the same as that of plain values, and the join of sets is their union.
+        let is_plain = lattices.iter().all(|lattice| {
+            if self.is_ordering { lattice.is_total() } else { *lattice == Lattice::Set }
+        });
         if is_plain { Vec::new() } else { lattices }
     }
 }
@@ -223,7 +225,9 @@ fn operations(rule: &Rule) -> Vec<Operation<'_>> {
     for expr in rule.exprs().flat_map(Expr::subexpressions) {
         let Expr::Apply(function, operands) = expr else { continue };
         let is_ordering = matches!(function, Function::Above(_));
-        if is_ordering || matches!(function, Function::Join(_) | Function::Versions(_)) {
+        if is_ordering
+            || matches!(function, Function::Join(_) | Function::Union | Function::Versions(_))
+        {
             operations.push(Operation { operands: operands.iter().collect(), is_ordering });
         }
     }

@@ -339,8 +339,10 @@ impl<'p> ForallWriter<'p> {
                 self.asks_about_crash(left, &bound)
                     || self.asks_about_crash(right, &(&bound | &bound_variables(left)))
             }
-            LiteralKind::Comparison(..) | LiteralKind::Member(..) => as_comprehension(literal)
-                .is_some_and(|(_, nested, _)| self.asks_about_crash(&nested.body, &bound)),
+            LiteralKind::Comparison(..) | LiteralKind::Member(..) | LiteralKind::NonMember(..) => {
+                as_comprehension(literal)
+                    .is_some_and(|(_, nested, _)| self.asks_about_crash(&nested.body, &bound))
+            }
         })
     }
 
@@ -782,7 +784,10 @@ fn computes(literal: &Literal) -> bool {
         LiteralKind::Comparison(left, Comparator::Eq | Comparator::Ne, right) => {
             !matches!((&left.kind, &right.kind), (ExprKind::Term(_), ExprKind::Term(_)))
         }
-        LiteralKind::Comparison(..) | LiteralKind::Member(..) | LiteralKind::Forall(..) => true,
+        LiteralKind::Comparison(..)
+        | LiteralKind::Member(..)
+        | LiteralKind::NonMember(..)
+        | LiteralKind::Forall(..) => true,
     }
 }
 

@@ -90,6 +90,7 @@ impl Checker<'_> {
     }
 
     /// Specializes each `V | W` and `versions(V)` in an expression to the lattice of its arguments.
+    /// Without one, `|` stays the union of sets.
     pub(super) fn resolve_joins(&mut self, expr: &mut Expr, span: Span) {
         match expr {
             Expr::Constant(_) | Expr::Variable(_) => {}
@@ -102,13 +103,18 @@ impl Checker<'_> {
                 for argument in arguments.iter_mut() {
                     self.resolve_joins(argument, span);
                 }
-                if matches!(function, Function::Merge | Function::Versions(None)) {
-                    let lattice =
-                        arguments.iter().find_map(|argument| self.infer(argument).ok()?.lattice);
-                    match lattice.and_then(|lattice| function.specialize(&lattice)) {
-                        Some(typed) => *function = typed,
-                        None => self.diagnostics.push(untyped(function, span)),
-                    }
+                let lattice =
+                    || arguments.iter().find_map(|argument| self.infer(argument).ok()?.lattice);
+                if matches!(function, Function::Union | Function::Versions(None))
+                    && let Some(typed) = lattice().and_then(|it| function.specialize(&it))
+                {
+                    *function = typed;
+                }
+
+                if *function == Function::Versions(None) {
+                    self.diagnostics.push(untyped_versions(span));
+                } else if function.is_set_operation() && arguments.iter().any(is_no_set) {
+                    self.diagnostics.push(needs_sets(function, span));
                 }
             }
         }
@@ -198,6 +204,11 @@ fn shape_fits_column(expr: &Expr, column: &Lattice) -> bool {
         (Expr::Apply(Function::Set, _), Lattice::Set) => true,
         // `{}` need not mean a set: it is also the empty map.
         (Expr::Apply(Function::Set, elements), _) => elements.is_empty() && !column.is_total(),
+        (Expr::Apply(function, _), _)
+            if function.is_set_operation() || *function == Function::Range =>
+        {
+            *column == Lattice::Set
+        }
         (Expr::Apply(Function::Map | Function::ToMap, _), _) => {
             matches!(column, Lattice::Map(_) | Lattice::Dom(_))
         }
@@ -229,17 +240,30 @@ fn split_map_entries(expr: &mut Expr, lattice: &Lattice) {
     }
 }
 
-/// The error for a function whose arguments have no known type.
-fn untyped(function: &Function, span: Span) -> Diagnostic {
+fn untyped_versions(span: Span) -> Diagnostic {
+    let message = "`versions` needs a value of type `dom`";
+    Diagnostic::at(codes::OTHER_TYPE, span, message, "unknown type")
+        .help("bind it in an atom: `r(K, V), C = versions(V)`")
+}
+
+/// Whether the form of an expression shows that its value is never a set.
+fn is_no_set(expr: &Expr) -> bool {
+    match expr {
+        Expr::Constant(value) => value.elements().is_none(),
+        Expr::Apply(Function::Tuple | Function::Map | Function::Size | Function::Sum, _) => true,
+        _ => expr.is_arithmetic(),
+    }
+}
+
+fn needs_sets(function: &Function, span: Span) -> Diagnostic {
     let (message, help) = match function {
-        Function::Merge => (
-            "`|` joins two values, but their type is not known here",
-            "for `or`, write a rule for each case",
+        Function::Union => (
+            "`|` needs sets, or a value from a lattice column",
+            "add an element with `S | {X}`; for `or`, write `X in {a, b}` or a rule for each case",
         ),
-        _ => (
-            "`versions` needs a value of type `dom`",
-            "bind it in an atom: `r(K, V), C = versions(V)`",
-        ),
+        Function::Intersection => ("`&` needs two sets", "for `and`, separate literals with `,`"),
+        Function::Difference => ("a difference needs two sets", "remove an element with `S - {X}`"),
+        _ => ("`subsets` needs a set", "write a set as `{a, b}` or `1..N`"),
     };
-    Diagnostic::at(codes::OTHER_TYPE, span, message, "unknown type").help(help)
+    Diagnostic::at(codes::OTHER_TYPE, span, message, "an operand is no set").help(help)
 }

@@ -1,4 +1,4 @@
-//! Warns about constants that match nothing: misspelled symbols, and integers in quotes.
+//! Warns about symbols that match nothing.
 
 use crate::diagnostic::typos::nearest;
 use crate::diagnostic::{Diagnostic, codes};
@@ -150,47 +150,6 @@ fn introduced_symbols(rule: &Rule) -> Vec<SymbolId> {
     let mut symbols = written_symbols(rule);
     symbols.retain(|written| required.iter().all(|(symbol, _)| symbol != written));
     symbols
-}
-
-/// Warns about the first symbol such as `"1"` in a program that also has the integer 1.
-pub(super) fn check_quoted_integers(program: &Program, diagnostics: &mut Vec<Diagnostic>) {
-    let constants = all_constants(program);
-    let integers: FxHashSet<i64> =
-        constants.iter().filter_map(|(value, _)| value.integer()).collect();
-    for (value, span) in constants {
-        let Some(symbol) = value.symbol() else { continue };
-        let name = program.symbols.name(symbol);
-        let Ok(integer) = name.parse::<i64>() else { continue };
-        // A symbol such as `"007"` is not meant as an integer.
-        if integer.to_string() == name && integers.contains(&integer) {
-            let message = format!(
-                "`\"{name}\"` is a symbol, and not equal to the integer `{name}`, which the \
-                 program also has"
-            );
-            let warning = Diagnostic::at(codes::QUOTED_INTEGER, span, message, "quoted here");
-            diagnostics.push(warning.help("write integers without quotes"));
-            return;
-        }
-    }
-}
-
-/// Returns each constant with the position of its fact or rule.
-fn all_constants(program: &Program) -> Vec<(Value, Span)> {
-    let mut constants = Vec::new();
-    for given in &program.facts {
-        constants.extend(given.fact.values.iter().map(|&value| (value, given.span)));
-    }
-    for rule in all_rules(program) {
-        for term in rule.positive.iter().flat_map(|atom| &atom.terms) {
-            if let Term::Constant(value) = term {
-                constants.push((*value, rule.span));
-            }
-        }
-        for value in rule.exprs().flat_map(Expr::subexpressions).filter_map(as_constant) {
-            constants.push((value, rule.span));
-        }
-    }
-    constants
 }
 
 fn as_constant(expr: &Expr) -> Option<Value> {

@@ -106,7 +106,8 @@ fn converging_relation(drafts: &Drafts<'_>, property: &Property) -> Option<Relat
     let generated = drafts.rules.iter().find(|rule| {
         rule.head.relation == property.relation
             && rule.head.span.file == property.span.file
-            && (property.span.start..=property.span.end).contains(&rule.head.span.start)
+            && property.span.start <= rule.head.span.start
+            && rule.head.span.end <= property.span.end
     })?;
     positive_relations(generated).next()
 }

@@ -172,7 +172,7 @@ pub(crate) fn unintended_node(
 }
 
 /// Warns about rules that never fire, because their location is not in the network. Each location
-/// is reported once.
+/// and each rule is reported once.
 pub(crate) fn check_rule_locations(
     rules: &RulesByRole,
     history: &[RelationId],
@@ -190,12 +190,14 @@ pub(crate) fn check_rule_locations(
     }
 
     let mut reported = FxHashSet::default();
+    let mut last_rule = None;
     for (location, span) in locations {
         let Some(Term::Constant(value)) = location else { continue };
-        if nodes.binary_search(&value).is_ok() || reported.contains(&value) {
+        if nodes.binary_search(&value).is_ok() || !reported.insert(value) || last_rule == Some(span)
+        {
             continue;
         }
-        reported.insert(value);
+        last_rule = Some(span);
         let name = LocationTerm::Constant(value).show(symbols);
         let message = format!("a rule is at {name}, which is not in the network");
         let help = format!("if {name} is a node, add it to the network: `nodes …;` or `--nodes`");

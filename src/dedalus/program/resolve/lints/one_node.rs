@@ -2,8 +2,10 @@
 //! facts.
 
 use crate::diagnostic::{Diagnostic, codes};
+use crate::program::resolve::placement::Placement;
 use crate::program::{Destination, HeadTerm, Program, Rule, Term};
 use itertools::Itertools;
+use std::cell::LazyCell;
 
 /// Warns about an operational rule such as `ups(count<N>) :- up(#N);`, whose result is always 1.
 pub(super) fn check_aggregates(program: &Program, diagnostics: &mut Vec<Diagnostic>) {
@@ -35,15 +37,30 @@ fn counts_itself(rule: &Rule, location: &str) -> Diagnostic {
         .help("in a protocol, send the facts to one node with an `@async` rule")
 }
 
-/// Warns about a property that joins a relation with itself and names no location, such as
-/// `two() :- leader(X), leader(Y), X != Y;`.
+/// Warns about a property that names no location, although it seems to be about several nodes. It
+/// either joins a relation with itself, as in `two() :- leader(X), leader(Y), X != Y;`, or joins
+/// relations that no node has together.
 pub(super) fn check_properties(program: &Program, diagnostics: &mut Vec<Diagnostic>) {
     if program.nodes.len() < 2 {
         return;
     }
+    let placement = LazyCell::new(|| Placement::new(program));
+    let is_suspect = |rule: &&Rule| {
+        if rule.location.is_some() || rule.positive.len() < 2 {
+            return false;
+        }
+        let Some(placement) = &*placement else { return has_self_join(rule) };
+        let nodes = placement.body_nodes(rule);
+        if nodes.is_empty() {
+            rule.positive.iter().all(|atom| !placement.holds_at[atom.relation].is_empty())
+        } else {
+            has_self_join(rule) && !nodes.is_single()
+        }
+    };
+
     for property in program.properties.iter().filter(|property| property.promise.is_none()) {
         let mut rules = program.rules.iter().filter(|rule| rule.head.relation == property.relation);
-        if let Some(rule) = rules.find(|rule| rule.location.is_none() && has_self_join(rule)) {
+        if let Some(rule) = rules.find(is_suspect) {
             diagnostics.push(sees_one_node(rule, &program.relation(property.relation).name));
         }
     }

@@ -3,6 +3,7 @@
 //! `sum<X>` adds the distinct values of X in a group. So two deposits of 5 have the sum 5 if the
 //! head drops the variables that distinguish them (semantics §1, *Aggregates*).
 
+use super::kinds::written_items;
 use crate::aggregate::AggregateBehavior;
 use crate::diagnostic::{Diagnostic, codes};
 use crate::program::{
@@ -11,6 +12,8 @@ use crate::program::{
 };
 use crate::source::Span;
 use crate::syntax::ast::Comparator;
+use crate::syntax::ast::{self, Argument, Ast, ExprKind, Function, LiteralKind, TermKind};
+use crate::syntax::expand::as_term;
 use rustc_hash::FxHashSet;
 
 /// Warns about each `sum<X>` whose body atoms contain `_` or an undetermined variable. A variable
@@ -98,4 +101,52 @@ fn warning(rule: &Rule, aggregate: &Aggregate, dropped: Term, atom: Span) -> Dia
     Diagnostic::at(codes::SUM_OF_DISTINCT_VALUES, rule.head.span, message, "reads distinct values")
         .with_label(atom, format!("rows that differ only in `{name}` count once"))
         .help(format!("`{function}<{summed}; {key}>` reads one value for each pair"))
+}
+
+/// Warns about `sum({N for p(_, N)})`, whose set has equal values once.
+pub(super) fn check_summed_sets(trees: &[Ast], diagnostics: &mut Vec<Diagnostic>) {
+    for item in written_items(trees) {
+        let arguments = item.atoms().into_iter().flat_map(|atom| atom.all_arguments());
+        let mut exprs = Vec::from_iter(arguments.filter_map(|argument| match argument {
+            Argument::Expr(expr) => Some(expr),
+            Argument::Aggregate(_) => None,
+        }));
+        for literal in item.body() {
+            if let LiteralKind::Comparison(left, _, right) = &literal.kind {
+                exprs.extend([left, right]);
+            }
+        }
+
+        while let Some(expr) = exprs.pop() {
+            match &expr.kind {
+                ExprKind::Apply(Function::Named(name), set)
+                    if name.text == "sum" && set.iter().any(merges_rows) =>
+                {
+                    let message = "this set has equal values only once, and so has its sum";
+                    let warning = Diagnostic::at(
+                        codes::SUM_OF_DISTINCT_VALUES,
+                        expr.span,
+                        message,
+                        "adds distinct values",
+                    );
+                    diagnostics
+                        .push(warning.help("add up a map instead: `sum({K: N for p(K, N)})`"));
+                }
+                ExprKind::Apply(_, operands) => exprs.extend(operands),
+                ExprKind::Binary(_, left, right) => exprs.extend([&**left, &**right]),
+                ExprKind::Term(_) | ExprKind::Negate(_) | ExprKind::Comprehension(_) => {}
+            }
+        }
+    }
+}
+
+/// Whether an expression collects a set from an atom with `_`.
+fn merges_rows(expr: &ast::Expr) -> bool {
+    let ExprKind::Comprehension(set) = &expr.kind else { return false };
+    let is_wildcard = |argument| as_term(argument) == Some(&TermKind::Anonymous);
+    set.value.is_none()
+        && set.body.iter().any(|literal| {
+            let LiteralKind::Positive(atom) = &literal.kind else { return false };
+            atom.arguments.iter().any(is_wildcard)
+        })
 }

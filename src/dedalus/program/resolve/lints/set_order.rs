@@ -3,27 +3,25 @@
 //! On lattice values, these operators do test inclusion, but those comparisons have been rewritten
 //! as function calls by now.
 
-use super::shapes::Shapes;
 use crate::diagnostic::{Diagnostic, codes};
+use crate::function::Function;
 use crate::program::resolve::all_rules;
-use crate::program::{Comparator, Condition, Expr, Program};
+use crate::program::{Condition, Expr, Program};
 use crate::source::Span;
-use crate::value::CompoundShape;
+use std::collections::BTreeSet;
 
-pub(super) fn check(program: &Program, shapes: &Shapes, diagnostics: &mut Vec<Diagnostic>) {
-    for rule in all_rules(program) {
-        let variables = shapes.in_rule(rule);
-        let may_be_set = |expr: &Expr| {
-            variables.may_have(expr, CompoundShape::Set)
-                || variables.may_have(expr, CompoundShape::Map)
-        };
-        for condition in &rule.conditions {
-            if let Condition::Compare { comparator, left, right, span, .. } = condition
-                && !matches!(comparator, Comparator::Eq | Comparator::Ne)
-                && (may_be_set(left) || may_be_set(right))
-            {
-                diagnostics.push(warning(*span));
-            }
+/// `ordered` has the positions of the comparisons that order sets or maps of either sort.
+pub(super) fn check(
+    program: &Program,
+    ordered: &BTreeSet<Span>,
+    diagnostics: &mut Vec<Diagnostic>,
+) {
+    for condition in all_rules(program).flat_map(|rule| &rule.conditions) {
+        if let Condition::Compare { left, span, .. } = condition
+            && ordered.contains(span)
+            && !matches!(left, Expr::Apply(Function::Above(_), _))
+        {
+            diagnostics.push(warning(*span));
         }
     }
 }

@@ -178,7 +178,7 @@ pub(super) fn term_expr(term: TermKind) -> Expr {
 
 fn atom(relation: &str, location: Option<Term>, arguments: Vec<Argument>) -> Atom {
     let name = Name { text: relation.to_string(), span: NOWHERE };
-    Atom { exact: false, name, location, arguments, time: None, span: NOWHERE }
+    Atom { location, ..Atom::plain(name, arguments, NOWHERE) }
 }
 
 fn literal(kind: LiteralKind) -> Literal {

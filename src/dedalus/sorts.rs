@@ -21,7 +21,7 @@ impl SortFacts for () {
 /// Slots, numbered from 0, with their sorts. A `Part` names a place inside compound values.
 ///
 /// ```
-/// let mut sorts = analysis::sorts::Unifier::<&str, ()>::with_slots(4);
+/// let mut sorts = dedalus::sorts::Unifier::<&str, ()>::with_slots(4);
 /// sorts.part_or(0, "element", 2);
 /// sorts.part_or(1, "element", 3);
 /// sorts.unify(0, 1);

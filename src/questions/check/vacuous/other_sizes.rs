@@ -1,0 +1,123 @@
+//! Excuses the dead rules that are meant for a larger or a smaller network.
+//!
+//! With three servers, the first vote wins an election, so the rule that remembers votes never
+//! fires. It is no mistake, and a random run with five servers shows that. But if the network is
+//! too small for anyone to win at all, the dead rules explain why the properties hold, and stay.
+
+use super::DeadRule;
+use super::rules::{forbidden_relations, isolate_atom};
+use crate::check::CheckCase;
+use dedalus::program::resolve::ResolveOptions;
+use dedalus::program::{Constant, FaultLimits, Program, Property, Rule};
+use dedalus::source::{FileId, Span};
+use dedalus::syntax::ast::{Declaration, ItemKind, NetworkMember, Term};
+use dedalus::syntax::load::SourceInput;
+use dedalus::syntax::parser::parse;
+use dedalus::syntax::ready_made::is_ready_made;
+use std::collections::BTreeMap;
+use verify::probe::{BodyTruth, Prober, SMALL_SEARCH, SamplingGoal};
+use verify::read::read;
+
+/// Two more nodes raise a majority by one, and a single node is its own majority.
+const OTHER_SIZES: [fn(i64) -> i64; 2] = [|size| size + 2, |_| 1];
+
+/// Removes the rules that fire if the roles have other sizes.
+pub(super) fn excuse(
+    case: &CheckCase<'_>,
+    properties: &[&Property],
+    prober: &Prober<'_>,
+    dead: &mut Vec<DeadRule<'_>>,
+) {
+    if dead.is_empty()
+        || case.program.premises.roles.is_empty()
+        || !are_exercised(properties, prober)
+    {
+        return;
+    }
+    for resize in OTHER_SIZES {
+        if dead.is_empty() {
+            return;
+        }
+        let Some(program) = &resized(case, resize) else { continue };
+        let is_suspect = |rule: &&Rule| dead.iter().any(|it| it.rule.span == rule.span);
+        let suspects = super::rules::protocol_rules(program).into_iter().filter(is_suspect);
+        let suspects = Vec::from_iter(suspects.cloned());
+
+        let transitions = prober.transitions.min(SMALL_SEARCH / 4);
+        let sampled =
+            Prober { program, transitions, ..*prober }.sample(&suspects, SamplingGoal::FirstHits);
+        for (rule, truth) in suspects.iter().zip(sampled.truths) {
+            dead.retain(|it| it.rule.span != rule.span || truth == BodyTruth::Unknown);
+        }
+    }
+}
+
+/// Whether random runs make each atom true that a violation of the properties would need.
+fn are_exercised(properties: &[&Property], prober: &Prober<'_>) -> bool {
+    let program = prober.program;
+    let forbidden = forbidden_relations(program, properties.iter().copied());
+    let mut probes = Vec::new();
+    for rule in program.rules_and_observers().filter(|it| forbidden.contains(&it.head.relation)) {
+        let needed = rule
+            .positive
+            .iter()
+            .filter(|atom| !forbidden.contains(&program.original(atom.relation)));
+        probes.extend(needed.map(|atom| isolate_atom(program, rule, atom)));
+    }
+    !prober.sample(&probes, SamplingGoal::FirstHits).truths.contains(&BodyTruth::Unknown)
+}
+
+/// Reads the program again, with other sizes of its roles. Its rules keep their positions.
+fn resized(case: &CheckCase<'_>, resize: fn(i64) -> i64) -> Option<Program> {
+    let original = case.program;
+    let mut constants = original.constants.clone();
+    let mut inputs = Vec::new();
+    for (id, file) in case.sources.files().filter(|(_, file)| !is_ready_made(&file.name)) {
+        let text = resized_text(case, id, resize, &mut constants)?;
+        inputs.push(SourceInput::Text { name: file.name.clone(), text });
+    }
+    let settings = constants.iter().map(|(name, value)| format!("{name}={value}"));
+    inputs.extend(settings.map(SourceInput::Constant));
+
+    let options =
+        ResolveOptions { guarantees: Some(original.guarantees()), ..ResolveOptions::default() };
+    let (mut program, _) = read(&inputs, &options).program?;
+    program.faults = FaultLimits { nodes: None, ..original.faults };
+    Some(program)
+}
+
+/// Replaces the sizes that a file writes as numbers, and updates `constants` for the others. It
+/// also blanks the includes of the user's files, which are all passed as inputs.
+fn resized_text(
+    case: &CheckCase<'_>,
+    file: FileId,
+    resize: fn(i64) -> i64,
+    constants: &mut BTreeMap<String, Constant>,
+) -> Option<String> {
+    let mut text = case.sources.file(file).text.clone();
+    let mut overwrite = |span: Span, new: &str| {
+        let range = span.start as usize..span.end as usize;
+        let padded = format!("{new:width$}", width = range.len());
+        (padded.len() == range.len()).then(|| text.replace_range(range, &padded))
+    };
+
+    for item in parse(case.sources, file).0.items {
+        match item.kind {
+            ItemKind::Include(name) if !is_ready_made(&name.value) => overwrite(item.span, "")?,
+            ItemKind::Declaration(Declaration::Roles(members)) => {
+                for member in members {
+                    let NetworkMember::Role(_, Term { kind, span }) = member else { continue };
+                    match kind.constant()? {
+                        Constant::Symbol(name) => {
+                            let size = case.program.constants.get(name)?.integer()?;
+                            constants.insert(name.clone(), Constant::Int(resize(size)));
+                        }
+                        size => overwrite(span, &resize(size.integer()?).to_string())?,
+                    }
+                }
+            }
+            _ => {}
+        }
+    }
+    Some(text)
+}
