@@ -22,13 +22,15 @@ module.exports = grammar({
 
   word: ($) => $.identifier,
 
-  conflicts: ($) => [[$.declaration, $._name], [$._kind, $._name], [$.forall, $._name]],
+  conflicts: ($) => [
+    [$.declaration, $._name], [$._kind, $._name], [$._kind, $.property], [$.forall, $._name], [$._literals, $._expression],
+  ],
 
   rules: {
     program: ($) => repeat(seq($._item, choice(";", "."))),
 
     _item: ($) =>
-      choice($.include, $.declaration, $.lemma, $.rank, $.converge, $.fifo, $.timer, $.table, $.message, $.lattice, $.clause, $.seal, $.may, $.must, $.rule, $.fact),
+      choice($.include, $.declaration, $.lemma, $.rank, $.converge, $.fifo, $.timer, $.table, $.message, $.lattice, $.clause, $.seal, $.may, $.must, $.property, $.rule, $.fact),
 
     include: ($) => seq("include", $.string),
 
@@ -90,6 +92,8 @@ module.exports = grammar({
 
     rule: ($) => seq(optional(choice("once", "delete", "maybe")), field("head", $.atom), $._body),
 
+    property: ($) => seq(choice("never", seq("finally", optional("never")), "reachable"), field("head", $.atom), $._body),
+
     may: ($) => seq("may", optional(field("limit", choice($.integer, $._name))), field("head", $.atom), optional($._body)),
 
     must: ($) => seq("must", field("head", $.atom), optional($._body)),
@@ -102,7 +106,7 @@ module.exports = grammar({
 
     _arrow: ($) => choice(":-", "<-", "←"),
 
-    negation: ($) => seq(choice("notin", "not", "!", "¬"), choice($.atom, $.aspect, seq("(", $._literals, ")"))),
+    negation: ($) => seq(choice("notin", "not", "!", "¬"), choice($.atom, $.aspect, $.member, seq("(", $._literals, ")"))),
 
     exact: ($) => seq("exact", $.atom),
 
@@ -119,18 +123,20 @@ module.exports = grammar({
 
     location: ($) => seq("#", choice($._constant, $.unknown)),
 
-    column: ($) => seq($.identifier, ":", choice($.aggregate, $._expression)),
+    column: ($) => seq($._name, ":", choice($.aggregate, $._expression)),
 
-    aggregate: ($) => seq($.identifier, "<", $.identifier, optional(seq(";", list($.identifier))), ">"),
+    aggregate: ($) => seq($.identifier, "<", choice($.identifier, seq("(", list($.identifier), ")")), optional(seq(";", list($.identifier))), ">"),
 
     _expression: ($) => choice($._name, $.unknown, $.integer, $.string, $.atom, $.operation, $.tuple, $.set, $.comprehension),
 
     operation: ($) =>
       choice(
         prec.left(1, seq($._expression, "|", $._expression)),
-        prec.left(2, seq($._expression, choice("+", "-"), $._expression)),
-        prec.left(3, seq($._expression, choice("*", "/", "%"), $._expression)),
-        prec(4, seq("-", $._expression)),
+        prec.left(2, seq($._expression, "&", $._expression)),
+        prec.left(3, seq($._expression, "..", $._expression)),
+        prec.left(4, seq($._expression, choice("+", "-"), $._expression)),
+        prec.left(5, seq($._expression, choice("*", "/", "%"), $._expression)),
+        prec(6, seq("-", $._expression)),
       ),
 
     tuple: ($) => seq("(", list($._expression), ")"),

@@ -25,6 +25,7 @@
 (fifo ["fifo" "by"] @keyword)
 (timer "timer" @keyword)
 (rule ["once" "delete" "maybe"] @keyword)
+(property ["never" "finally" "reachable"] @keyword)
 (clause ["join" "function" "monotone" "morphism"] @keyword)
 (declaration
   [
@@ -40,9 +41,10 @@
 (type (identifier) @type)
 (aggregate . (identifier) @function.builtin)
 (atom name: (identifier) @function)
+(column . (identifier) @property)
 (role name: (identifier) @function)
 
-[":-" "<-" "←" "=>" "==" "=" "!=" "<" "<=" ">" ">=" "+" "-" "*" "/" "%" "|" "!" "¬"] @operator
+[":-" "<-" "←" "=>" "==" "=" "!=" "<" "<=" ">" ">=" "+" "-" "*" "/" "%" "|" "&" ".." "!" "¬"] @operator
 ["," ";" "." ":"] @punctuation.delimiter
 ["(" ")" "{" "}" "[" "]"] @punctuation.bracket
 
