@@ -38,5 +38,6 @@ mod renaming;
 mod rendering;
 mod replicated_types;
 mod sampling;
+mod short_forms;
 mod simulation;
 mod unknowns;

@@ -21,6 +21,7 @@ use rayon::prelude::*;
 use semantics::budget::Budget;
 use std::collections::BTreeMap;
 use support::generators::proof_samples::{Sample, sample};
+use support::generators::short_forms::short_forms;
 use support::generators::{proof_samples, replicas, seals, services};
 use support::seeds;
 use verify::problem::Goals;
@@ -356,6 +357,13 @@ fn no_search_refutes_what_is_proved_of_seals() {
     assert!(results.iter().all(Result::is_ok));
     let proved = counts.get("by catch-up").copied().unwrap_or(0);
     seeds::share("by catch-up", proved as u64, results.len() as u64).at_least(1, 12);
+}
+
+#[test]
+fn no_search_refutes_what_is_proved_of_terms_for_sets() {
+    let sample =
+        |seed| Sample::read(short_forms(seed).short, Default::default()).expect("a program");
+    compare_family(sample, 500_000, "programs with a proof", 50);
 }
 
 #[test]

@@ -26,6 +26,7 @@ pub mod retries;
 pub mod rounds;
 pub mod seals;
 pub mod services;
+pub mod short_forms;
 pub mod shrink;
 pub mod stores;
 pub mod symmetric;

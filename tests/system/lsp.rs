@@ -106,7 +106,7 @@ fn hover_shows_columns_kind_class_and_polarity() {
     let value = hover("value(V)@next :- write");
     for part in [
         "value(V)\n",
-        "1 column ",
+        "1 column (symbols)",
         "derived by rules",
         "**Over time:** ",
         "**Class of the program:** dedalus",
@@ -134,7 +134,7 @@ fn hover_explains_roles_timers_history_and_inputs() {
         ("timer tick", "`delete` cancels it"),
         ("may 1", "across all nodes"),
         ("tick()", "**Kind:** a timer"),
-        ("seen(N)", "1 column and no location"),
+        ("seen(N)", "1 column (nodes) and no location"),
         ("go()", "an input that may occur"),
     ] {
         let hover = client.request("textDocument/hover", on(URI, text, part));

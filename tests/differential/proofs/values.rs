@@ -15,7 +15,7 @@ const VALUES: [&str; 13] =
     ["-3", "-1", "0", "1", "2", "x", "y", "(1, 2)", "(1, x)", "{}", "{1}", "{1, x}", "{x: 1}"];
 
 /// Bodies that compute Z from X and Y. In a join, X comes from a column that merges.
-const BODIES: [&str; 30] = [
+const BODIES: [&str; 39] = [
     "Z = X + Y",
     "Z = X - Y",
     "Z = X * Y",
@@ -46,6 +46,15 @@ const BODIES: [&str; 30] = [
     "exact high#(V), Z = Y | V",
     "exact low#(V), Z = V | Y",
     "exact all#(V), Z = V | Y",
+    "Z in X | Y",
+    "Z in X & Y",
+    "Z in difference(X, Y)",
+    "Z = X - {Y}",
+    "Z in X..Y",
+    "notin Y in X, Z = 1",
+    "notin 0 in X..Y, Z = 1",
+    "Y in subsets(X), Z = 1",
+    "Z = size(X | {Y})",
 ];
 
 /// Returns rules that derive `result{y}` from the values with these indices.

@@ -4,6 +4,7 @@
 //! and have the verdict of each case and each printed condition that includes it.
 
 use dedalus::diagnostic::codes::DISPUTED_UNKNOWN;
+use dedalus::program::resolve::ResolveOptions;
 use dedalus::syntax::ast::TermKind;
 use dedalus::syntax::unknowns::{Unknowns, Valuation};
 use explorer::reduction::Reductions;
@@ -16,7 +17,7 @@ use semantics::assumptions::first_breach;
 use semantics::budget::Budget;
 use semantics::threads::Threads;
 use support::campaign::{Tally, each_seed};
-use support::generators::unknowns::program;
+use support::generators::unknowns::{program, program_with_sets};
 use support::load::Source;
 use support::seeds;
 use verify::read::open::OpenProgram;
@@ -61,8 +62,7 @@ fn truth(open: &OpenProgram, valuation: &Valuation) -> Truth {
     }
 }
 
-fn read(seed: u64) -> (String, OpenProgram) {
-    let (mut text, options) = program(seed);
+fn read((mut text, options): (String, ResolveOptions)) -> (String, OpenProgram) {
     let mut read = Source::text(&text).with_options(&options).read();
     while let Some(error) = read.diagnostics.iter().find(|error| error.code == DISPUTED_UNKNOWN) {
         let unknown = read.sources.text(error.primary.as_ref().expect("a position").span);
@@ -265,12 +265,21 @@ fn agrees(claim: Verdict, truth: &Truth) -> bool {
 #[test]
 fn all_valuations_of_a_case_have_its_verdict() {
     let tally = each_seed(seeds::size(30, 60), |seed, tally| {
-        let (text, open) = read(seed);
+        let (text, open) = read(program(seed));
         compare(&open, seed, tally).map_err(|why| format!("{why}\n{text}"))
     });
     tally.share("with an error").at_most(1, 5);
     tally.share("inconclusive").at_most(1, 20);
     tally.share("with several merged cases").at_least(1, 4);
+}
+
+#[test]
+fn the_cases_are_right_for_terms_for_sets() {
+    let tally = each_seed(seeds::size(20, 60), |seed, tally| {
+        let (text, open) = read(program_with_sets(seed));
+        compare(&open, seed, tally).map_err(|why| format!("{why}\n{text}"))
+    });
+    tally.share("with several merged cases").at_least(1, 5);
 }
 
 #[test]
@@ -291,21 +300,21 @@ fn leaving_out_any_log_or_part_of_the_condition_is_noticed() {
         (NoKinds, 101),
     ] {
         let shows_bug = |&seed: &u64| {
-            let (_, mut open) = read(seed);
+            let (_, mut open) = read(program(seed));
             open.domain.bug = Some(bug);
             compare(&open, seed, &mut Tally::default()).is_err()
         };
         let seed = (first_seed..first_seed + 1000).find(shows_bug);
         let seed = seed.unwrap_or_else(|| panic!("no program shows {bug:?}"));
         println!("seed {seed} shows {bug:?}");
-        assert_eq!(compare(&read(seed).1, seed, &mut Tally::default()), Ok(()));
+        assert_eq!(compare(&read(program(seed)).1, seed, &mut Tally::default()), Ok(()));
     }
 }
 
 #[test]
 fn the_cases_do_not_depend_on_the_threads() {
     for seed in seeds::range(12) {
-        let (text, open) = read(seed);
+        let (text, open) = read(program(seed));
         let [alone, parallel] = [1, 3].map(|count| {
             let threads = Threads::new(count.try_into().expect("not 0"));
             let result = cases(&open, Plan::EXPLORE, &Budget { threads, ..budget() });

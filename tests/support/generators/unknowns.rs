@@ -94,6 +94,21 @@ const VIEWS: &[&str] = &[
     "v(X) :- s(X); v(P) :- restarted(), p(P);",
 ];
 
+/// Like [`VIEWS`], with terms for sets.
+const SET_VIEWS: &[&str] = &[
+    "v(X) :- s(X), p(P), notin X in {P, $K};",
+    "v(X) :- s(X), notin X in $K..3;",
+    "v(X) :- s(X), X in 1..$K;",
+    "v(Y) :- s(X), X >= 0, X <= 3, Y in X..$K;",
+    "v(Y) :- s(X), p(P), Y in 0..min(max(P, -1), 2), Y != X;",
+    "v(Y) :- s(X), p(P), Y in {X, $K} & {P, $K};",
+    "v(Y) :- s(X), p(P), Y in {X, $K} - {P};",
+    "v(size({X} | {P, $K})) :- s(X), p(P);",
+    "v(X) :- s(X), p(P), {P} in subsets({X, $K});",
+    "v(size(subsets({X, P}))) :- s(X), p(P);",
+    "v(X) :- w((_, X)); w(max<(P, X)>) :- s(X), p(P);",
+];
+
 const TESTS: &[&str] = &["X $C $K", "X $C P", "X == P", "X == $K", "$E $C $K"];
 
 /// In these, `$T` is one of the [`TESTS`].
@@ -130,9 +145,18 @@ const FUNCTIONS: &str = "function gap(A, B) = A - B :- A >= B; function gap(A, B
 
 /// Returns the text of a program, and the options that allow its faults.
 pub fn program(seed: u64) -> (String, ResolveOptions) {
+    with_views(seed, VIEWS)
+}
+
+/// Like [`program`], but the unknowns always pass through terms for sets.
+pub fn program_with_sets(seed: u64) -> (String, ResolveOptions) {
+    with_views(seed, SET_VIEWS)
+}
+
+fn with_views(seed: u64, views: &[&str]) -> (String, ResolveOptions) {
     let rng = &mut ChaCha8Rng::seed_from_u64(seed);
     let mut lines = vec!["nodes a, b, r; p(?y);", "m(#r, $E, N)@async :- put(#N, X), p(#N, P);"];
-    lines.extend([CLIENTS, STORES, VIEWS, GOALS, DECLARATIONS].map(|stage| pick(stage, rng)));
+    lines.extend([CLIENTS, STORES, views, GOALS, DECLARATIONS].map(|stage| pick(stage, rng)));
     let mut text = lines.join("\n");
 
     let holes: [(&str, &[&str]); 5] = [
