@@ -110,7 +110,8 @@ impl<'a> ConstraintWriter<'a> {
         let node_kind = match node_names.len() {
             0 if program.nodes.is_empty() => None,
             0 => Some(ValueKind::Integer),
-            count => Some(ValueKind::Node).filter(|_| count == program.nodes.len()),
+            count if count == program.nodes.len() => Some(ValueKind::Node),
+            _ => None,
         };
 
         let written = written_items(trees);
