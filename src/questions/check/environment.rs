@@ -7,7 +7,6 @@
 //! such a loop, so no timer can fire.
 
 use super::CheckCase;
-use analysis::polarity::Polarity;
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::program::columns::TableUpdate;
 use dedalus::program::environment::InputRule;
@@ -28,7 +27,7 @@ pub fn warnings(case: &CheckCase<'_>) -> Vec<Diagnostic> {
     let mut warnings = Vec::new();
     if matches!(case.answer.goal_status(Goal::Outcome), GoalStatus::Holds(_)) {
         for input in case.program.may_rules() {
-            warnings.extend(racing_input_warning(case.program, &case.analysis.polarity, input));
+            warnings.extend(racing_input_warning(case.program, input));
         }
     }
     warnings.extend(pile_up_warning(case));
@@ -60,12 +59,8 @@ fn pile_up_warning(case: &CheckCase<'_>) -> Option<Diagnostic> {
 /// Warns if the body of a `may` rule depends on a message, a timer, a `must` step or `restarted`.
 /// These may then decide which inputs a run gets, and confluence compares only runs with the same
 /// inputs.
-fn racing_input_warning(
-    program: &Program,
-    polarity: &Polarity,
-    input: &InputRule,
-) -> Option<Diagnostic> {
-    let dependencies = dependencies(program, polarity, input.offer);
+fn racing_input_warning(program: &Program, input: &InputRule) -> Option<Diagnostic> {
+    let dependencies = dependencies(program, input.offer);
     let received = dependencies.iter().find(|&&relation| is_received(program, relation));
     let cause = if let Some(&relation) = received {
         format!("when `{}` arrives", program.source_name(relation))
@@ -86,26 +81,26 @@ fn racing_input_warning(
 
 /// Returns the relations through which timing could decide whether an input is offered, depth
 /// first.
-///
-/// A literal of the guard does not count if it becomes true for good in every run or in none,
-/// because a run can then wait for it.
-fn dependencies(program: &Program, polarity: &Polarity, offer: RelationId) -> Vec<RelationId> {
+fn dependencies(program: &Program, offer: RelationId) -> Vec<RelationId> {
     let mut found = Vec::new();
     let mut stack = vec![offer];
     let mut visited = BTreeSet::from([offer]);
     while let Some(relation) = stack.pop() {
         found.push(relation);
-        let can_wait = relation == offer && program.faults.restarts == 0;
         for rule in program.rules_deriving(relation).filter(|rule| !rule.is_switched_off()) {
             let mut reads = Vec::new();
             for atom in &rule.positive {
-                if !can_wait || atom.exact || !polarity.flags(atom.relation).up {
-                    let is_read = |column: usize| atom.terms[column] != Term::Anonymous;
-                    reads.extend(changes_of(program, atom.relation, is_read));
-                }
+                let is_read = |column: usize| atom.terms[column] != Term::Anonymous;
+                reads.extend(changes_of(program, atom.relation, is_read));
             }
             for atom in &rule.negative {
-                let is_read = |column: usize| matches!(atom.terms[column], NegatedTerm::Expr(_));
+                // `notin t(X, X)` compares two columns, although it binds neither.
+                let is_read = |column: usize| {
+                    let NegatedTerm::Existential(own) = atom.terms[column] else { return true };
+                    let is_same =
+                        |it: &&NegatedTerm| matches!(**it, NegatedTerm::Existential(n) if n == own);
+                    atom.terms.iter().filter(is_same).count() > 1
+                };
                 reads.extend(changes_of(program, atom.relation, is_read));
             }
             stack.extend(reads.into_iter().filter(|&read| visited.insert(read)));
