@@ -15,6 +15,7 @@ use dedalus::program::{
     FaultKind, HelperKind, InitialFact, Program, Property, RelationId, RelationKind, Rule,
     RuleKind, When,
 };
+use itertools::Itertools;
 use ordering::OrderedColumns;
 use report::words::conjoined;
 use std::collections::BTreeSet;
@@ -198,24 +199,59 @@ fn is_of_protocol(program: &Program, rule: &Rule) -> bool {
         && program.helper_kind(rule.head.relation) != Some(HelperKind::Property)
 }
 
+/// Returns the inputs with `@1` by node, and refuses the facts for which there is no request.
 fn given_inputs(program: &Program) -> Result<Vec<Vec<RealFact>>, Abort> {
+    let protocol = protocol_relations(program);
     let mut inputs = vec![Vec::new(); program.nodes.len()];
-    for given in program.facts.iter().filter(|given| is_input(program, given)) {
-        if given.when != When::Step(1) {
-            let message = "`drive` does not support facts for later steps";
-            let error = Diagnostic::at(
-                codes::UNDRIVABLE,
-                given.span,
-                message,
+    for given in program.facts.iter().filter(|given| given.when != When::Always) {
+        let relation = given.fact.relation;
+        let (subject, label, help) = if given.when != When::Step(1) {
+            (
+                "facts for later steps",
                 "real nodes do not count their steps",
-            );
-            return Err(error
-                .help("write this input with `may 1`, and use a guard if it must wait")
-                .into());
-        }
-        inputs[given.node].push(RealFact::of_model(program, &given.fact));
+                "write this input with `may 1`, and use a guard if it must wait",
+            )
+        } else if !is_input(program, given) {
+            if protocol.contains(&relation) {
+                continue;
+            }
+            (
+                "an input that is also a view",
+                "a rule derives this relation too",
+                "give the input a relation of its own, and derive the view from that",
+            )
+        } else if program.is_timer(relation) {
+            (
+                "a timer as an input",
+                "only the real system sets this timer",
+                "list it under `timers` in the reply to `start`",
+            )
+        } else {
+            inputs[given.node].push(RealFact::of_model(program, &given.fact));
+            continue;
+        };
+        let message = format!("`drive` does not support {subject}");
+        return Err(Diagnostic::at(codes::UNDRIVABLE, given.span, message, label)
+            .help(help)
+            .into());
     }
     Ok(inputs)
+}
+
+/// Returns an error if an instance would replace more facts in `check` than here. There, a relation
+/// that only keeps its `@1` facts is an input, but real code can change it.
+pub(crate) fn instance_error(program: &Program) -> Option<Diagnostic> {
+    let only_keeps = |relation| {
+        program.rules_deriving(relation).exactly_one().is_ok_and(Rule::is_exact_persistence)
+    };
+    let given = program.facts.iter().find(|given| only_keeps(given.fact.relation))?;
+    let message = "`drive` cannot tell whether the instance replaces this fact";
+    let error = Diagnostic::at(codes::UNDRIVABLE, given.span, message, "an input, or state?");
+    Some(
+        error.help(
+            "make it a static fact, without `@1` and `keep`, or put the instance in the file",
+        ),
+    )
 }
 
 /// Lemmas and the keys of unreported tables are no goals, since they are about the model's rules.

@@ -357,6 +357,11 @@ pub fn drive(
     if let Some(error) = unsupported::DRIVE.refusal(&model.program) {
         return Err(Error::new(&model.sources, [error]));
     }
+    if settings.instance.is_some()
+        && let Some(error) = crate::contract::instance_error(&model.program)
+    {
+        return Err(Error::new(&model.sources, [error]));
+    }
     settings.check_property_names(&model.program)?;
 
     let given_facts =

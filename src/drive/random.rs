@@ -66,6 +66,12 @@ struct Candidate {
     speed: f64,
 }
 
+/// Whether two inputs have the same fact. A race may decide which rule offers it.
+fn is_same_input(left: &DrivenTrigger, right: &DrivenTrigger) -> bool {
+    use DrivenTrigger::Input;
+    matches!((left, right), (Input { fact, .. }, Input { fact: other, .. }) if fact == other)
+}
+
 pub(crate) struct Walk<'p> {
     program: &'p Program,
     generator: ChaCha8Rng,
@@ -108,7 +114,7 @@ impl<'p> Walk<'p> {
             length: limit(max_length) as usize,
             input_limits: inputs
                 .iter()
-                .map(|rule| limit(rule.limit.unwrap_or(usual_length)))
+                .map(|rule| limit(rule.limit.unwrap_or(max_length)))
                 .collect(),
             prescribed: None,
             faults_left: FaultKind::ALL.map(|kind| (kind, limit(program.faults.max(kind)))).into(),
@@ -247,7 +253,7 @@ impl<'p> Walk<'p> {
 
         let is_allowed = |&(rule, offer): &(usize, &DrivenTrigger)| match &self.prescribed {
             Some(prescribed) if is_optional(program, offer) => {
-                prescribed[node].front() == Some(offer)
+                prescribed[node].front().is_some_and(|next| is_same_input(next, offer))
             }
             _ => execution.inputs_taken[rule] < self.input_limits[rule],
         };

@@ -245,6 +245,16 @@ def first_wins(node, events):
     return {"v": [fact(event)[1:] for event in events if "m " in event][:1], "w": []}, sent
 
 
+def copies_first(node, events):
+    first = [fact(event)[1:] for event in events if "m " in event][:1]
+    sent = [("b", "m 1"), ("b", "m 2")] if events[-1] == "go" else []
+    return {"first": first, "copy": first if "ask" in events else []}, sent
+
+
+def wears_out(node, events):
+    return {"bad": flag(events.count("go") > 70)}, []
+
+
 def cells(node, events):
     return {"v": json.loads(sys.argv[2]) if node == "a" else []}, []
 
