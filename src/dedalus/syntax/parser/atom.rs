@@ -94,39 +94,7 @@ impl Parser<'_> {
             return Reported;
         }
         let found = self.describe_token();
-        let help = match name.text.as_str() {
-            word if let Some((flag, suffix)) = word.split_once('@') => {
-                format!("the parentheses go before the suffix: `{flag}()@{suffix}`")
-            }
-            "notin" | "not" => {
-                "to remove a row of a table, write `delete busy()@next :- …;`".to_string()
-            }
-            "include" => "write `include \"file.ded\";`".to_string(),
-            "invariant" | "always" | "assert" => INVARIANT.to_string(),
-            "eventually" => {
-                "write `finally good;`, which says that `good` becomes permanently true".to_string()
-            }
-            _ if let Some(help) = self.foreign_syntax_help() => help,
-            word if ITEM_KEYWORDS.contains(&word) => {
-                format!(
-                    "as a declaration, `{word}` is followed by a name; as a relation, by its \
-                     arguments in parentheses"
-                )
-            }
-            word => match similar_keyword(word) {
-                Some(keyword)
-                    if matches!(self.kind(), TokenKind::Identifier | TokenKind::String) =>
-                {
-                    format!("did you mean `{keyword}`?")
-                }
-                _ if self.diagnostics.is_empty()
-                    && self.text.contains(&format!("const {word} ")) =>
-                {
-                    format!("compare the constant with a value, as in `{word} == yes`")
-                }
-                _ => format!("write `{word}()` if it has no arguments"),
-            },
-        };
+        let help = self.help_for_bare_name(&name.text);
         self.report(
             Diagnostic::at(
                 codes::ATOM_WITHOUT_PARENTHESES,
@@ -169,6 +137,38 @@ impl Parser<'_> {
             _ => AGGREGATE_HELP,
         };
         self.unexpected_with_code(codes::MALFORMED_AGGREGATE, &expected, help)
+    }
+
+    fn help_for_bare_name(&self, word: &str) -> String {
+        if let Some((flag, suffix)) = word.split_once('@') {
+            return format!("the parentheses go before the suffix: `{flag}()@{suffix}`");
+        }
+        let for_word = match word {
+            "notin" | "not" => Some("to remove a row of a table, write `delete busy()@next :- …;`"),
+            "include" => Some("write `include \"file.ded\";`"),
+            "invariant" | "always" | "assert" => Some(INVARIANT),
+            "eventually" => {
+                Some("write `finally good;`, which says that `good` becomes permanently true")
+            }
+            _ => None,
+        };
+
+        if let Some(help) = for_word.map(str::to_string).or_else(|| self.foreign_syntax_help()) {
+            help
+        } else if ITEM_KEYWORDS.contains(&word) {
+            format!(
+                "as a declaration, `{word}` is followed by a name; as a relation, by its \
+                 arguments in parentheses"
+            )
+        } else if let Some(keyword) = similar_keyword(word)
+            && matches!(self.kind(), TokenKind::Identifier | TokenKind::String)
+        {
+            format!("did you mean `{keyword}`?")
+        } else if self.diagnostics.is_empty() && self.text.contains(&format!("const {word} ")) {
+            format!("compare the constant with a value, as in `{word} == yes`")
+        } else {
+            format!("write `{word}()` if it has no arguments")
+        }
     }
 
     /// Parses `count<X>`, `sum<X; K1, K2>` or `max<(T, V)>`.
