@@ -26,7 +26,7 @@ const MAX_ENDING_STEPS: usize = 256;
 pub fn warnings(case: &CheckCase<'_>) -> Vec<Diagnostic> {
     let mut warnings = Vec::new();
     if matches!(case.answer.goal_status(Goal::Outcome), GoalStatus::Holds(_)) {
-        for input in case.program.may_rules() {
+        for input in case.program.may_rules().filter(|input| !only_waits(case, input)) {
             warnings.extend(racing_input_warning(case.program, input));
         }
     }
@@ -54,6 +54,18 @@ fn pile_up_warning(case: &CheckCase<'_>) -> Option<Diagnostic> {
         warning = warning.with_label(rule.span, label);
     }
     Some(warning.help("let it apply when a timer fires, and not in every step; or remove `timely`"))
+}
+
+/// Whether a guard becomes true for good in every run or in none, so that timing only delays the
+/// input. All its literals must do so, since one that is true only for a while can miss the others.
+fn only_waits(case: &CheckCase<'_>, input: &InputRule) -> bool {
+    let flags = |relation| case.analysis.polarity.flags(relation);
+    let lasts = |rule: &Rule| {
+        rule.positive.iter().all(|atom| !atom.exact && flags(atom.relation).up)
+            && rule.negative.iter().all(|atom| flags(atom.relation).down)
+            && !rule.head.is_aggregated()
+    };
+    !case.program.faults.allow_any() && case.program.rules_deriving(input.offer).all(lasts)
 }
 
 /// Warns if the body of a `may` rule depends on a message, a timer, a `must` step or `restarted`.

@@ -5,10 +5,12 @@
 //! too small for anyone to win at all, the dead rules explain why the properties hold, and stay.
 
 use super::DeadRule;
-use super::rules::{forbidden_relations, isolate_atom};
+use super::rules::{forbidden_relations, isolate_atom, needs_any, switched_off_relations};
 use crate::check::CheckCase;
 use dedalus::program::resolve::ResolveOptions;
-use dedalus::program::{Constant, FaultLimits, Program, Property, Rule};
+use dedalus::program::{
+    Condition, Constant, Expr, FaultLimits, Program, Property, Rule, Value, scalar,
+};
 use dedalus::source::{FileId, Span};
 use dedalus::syntax::ast::{Declaration, ItemKind, NetworkMember, Term};
 use dedalus::syntax::load::SourceInput;
@@ -21,21 +23,22 @@ use verify::read::read;
 /// Two more nodes raise a majority by one, and a single node is its own majority.
 const OTHER_SIZES: [fn(i64) -> i64; 2] = [|size| size + 2, |_| 1];
 
-/// Removes the rules that fire if the roles have other sizes.
+/// Removes the rules that ask for other sizes, and those that fire if the roles have other sizes.
 pub(super) fn excuse(
     case: &CheckCase<'_>,
     properties: &[&Property],
     prober: &Prober<'_>,
     dead: &mut Vec<DeadRule<'_>>,
 ) {
-    if dead.is_empty()
-        || case.program.premises.roles.is_empty()
-        || !are_exercised(properties, prober)
-    {
+    if dead.is_empty() || !are_exercised(properties, prober) {
         return;
     }
+
+    let unused = switched_off_relations(case.program, tests_for_other_size);
+    dead.retain(|it| !tests_for_other_size(it.rule) && !needs_any(case.program, it.rule, &unused));
+
     for resize in OTHER_SIZES {
-        if dead.is_empty() {
+        if dead.is_empty() || case.program.premises.roles.is_empty() {
             return;
         }
         let Some(program) = &resized(case, resize) else { continue };
@@ -50,6 +53,20 @@ pub(super) fn excuse(
             dead.retain(|it| it.rule.span != rule.span || truth == BodyTruth::Unknown);
         }
     }
+}
+
+/// Whether a rule has a false comparison of integer constants, such as `n > 3`.
+fn tests_for_other_size(rule: &Rule) -> bool {
+    let integer = |expr: &Expr| {
+        let is_constant = expr.variables().next().is_none();
+        let value = is_constant.then(|| scalar::evaluate(expr, &|_| Value::Int(0)))?;
+        value.ok().filter(|value| value.integer().is_some())
+    };
+    rule.conditions.iter().any(|condition| {
+        let Condition::Compare { comparator, left, right, .. } = condition else { return false };
+        let (Some(left), Some(right)) = (integer(left), integer(right)) else { return false };
+        scalar::compare(*comparator, left, right, false) == Ok(false)
+    })
 }
 
 /// Whether random runs make each atom true that a violation of the properties would need.

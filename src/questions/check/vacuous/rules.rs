@@ -5,10 +5,7 @@
 //! `bad`, and a rule such as `bad() :- conflict(_, _)` then forbids `conflict` too.
 
 use dedalus::graph::reachable;
-use dedalus::program::{
-    Atom, Condition, Expr, Program, Property, PropertyKind, RelationId, Rule, RuleKind, Term,
-    Value, scalar,
-};
+use dedalus::program::{Atom, Program, Property, PropertyKind, RelationId, Rule, RuleKind, Term};
 use dedalus::syntax::ready_made::is_ready_made;
 use std::collections::{BTreeSet, VecDeque};
 
@@ -25,7 +22,7 @@ pub(crate) fn rules_not_forbidden_by<'p>(
     properties: impl IntoIterator<Item = &'p Property>,
 ) -> Vec<&'p Rule> {
     let forbidden = forbidden_relations(program, properties);
-    let switched_off = switched_off_relations(program);
+    let switched_off = switched_off_relations(program, |rule| is_off_on_purpose(program, rule));
     let meant_to_fire = program.visible_rules().filter(|rule| {
         is_in_user_file(program, rule)
             && !forbidden.contains(&rule.head.relation)
@@ -120,34 +117,24 @@ fn is_in_user_file(program: &Program, rule: &Rule) -> bool {
     !is_ready_made(&program.files[rule.span.file])
 }
 
-fn needs_any(program: &Program, rule: &Rule, relations: &BTreeSet<RelationId>) -> bool {
+pub(super) fn needs_any(program: &Program, rule: &Rule, relations: &BTreeSet<RelationId>) -> bool {
     rule.positive.iter().any(|atom| relations.contains(&program.original(atom.relation)))
 }
 
-/// Like [`Rule::is_switched_off`], but only if a `const` is the cause, and no typo is likely. That
-/// includes a false test of integers, such as `n > 3`, which marks a rule for other sizes.
+/// Like [`Rule::is_switched_off`], but only if a `const` is the cause, and no typo is likely.
 fn is_off_on_purpose(program: &Program, rule: &Rule) -> bool {
-    let integer = |expr: &Expr| {
-        let is_constant = expr.variables().next().is_none();
-        let value = is_constant.then(|| scalar::evaluate(expr, &|_| Value::Int(0)))?;
-        value.ok().filter(|value| value.integer().is_some())
-    };
-    rule.conditions.iter().any(|condition| {
-        if let Condition::Compare { comparator, left, right, .. } = condition
-            && let (Some(left), Some(right)) = (integer(left), integer(right))
-        {
-            return scalar::compare(*comparator, left, right, false) == Ok(false);
-        }
-        program.switched_off.contains(&condition.span())
-    })
+    rule.conditions.iter().any(|condition| program.switched_off.contains(&condition.span()))
 }
 
-/// Returns the relations that stay empty because a `const` has switched off their rules, or those
-/// of relations that they need.
-fn switched_off_relations(program: &Program) -> BTreeSet<RelationId> {
+/// Returns the relations that stay empty because their rules are off, or those of relations that
+/// they need.
+pub(super) fn switched_off_relations(
+    program: &Program,
+    is_off: impl Fn(&Rule) -> bool,
+) -> BTreeSet<RelationId> {
     let rules: Vec<&Rule> = program.rules_and_observers().collect();
     let mut enabled = rules.clone();
-    enabled.retain(|rule| !is_off_on_purpose(program, rule));
+    enabled.retain(|rule| !is_off(rule));
     &empty_relations(program, &enabled) - &empty_relations(program, &rules)
 }
 
