@@ -35,7 +35,7 @@ pub enum RuntimeError {
     #[error("divides by zero")]
     DivisionByZero,
     /// Arithmetic or `sum` on a value that is not an integer.
-    #[error("does arithmetic on a symbol")]
+    #[error("does arithmetic on a non-integer")]
     ArithmeticOnSymbol,
     /// `<`, `<=`, `>` or `>=` between an integer and a symbol, in a column that must hold integers.
     #[error("orders an integer and a symbol")]

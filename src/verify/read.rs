@@ -6,6 +6,7 @@
 //! that is [`bare`] lacks its instance, and one that is [`open`] has unknown inputs.
 
 pub mod bare;
+mod bystanders;
 pub(crate) mod computed_facts;
 pub mod open;
 
@@ -225,6 +226,7 @@ fn check_and_analyze(
 
     lattice_laws::prove(&program, &mut diagnostics);
     let analysis = analyze(&program);
+    diagnostics.extend(bystanders::warnings(&program));
     diagnostics.extend(convergence::warnings(&program, &analysis.dependencies));
     ReadResult { sources, program: Some((program, analysis)), diagnostics, open: None }
 }

@@ -102,10 +102,13 @@ codes! {
          wrong:  st(#a, running);   up(#N) :- st(#N, runnning);\n\
          right:  st(#a, running);   up(#N) :- st(#N, running);";
 
-    SEES_ONE_NODE = "W0207", "an invariant that compares facts of one node",
+    SEES_ONE_NODE = "W0207", "a property that reads one node at a time",
         "The body names no location, so all its atoms are at the same node. \
          But it joins a relation with itself, or\n\
-         joins relations that no node has together. The invariant never compares two nodes.\n\n\
+         joins relations that no node has together. The invariant never compares two nodes.\n\
+         Likewise, one node is enough for `finally` and `reachable`, so a `forall` or \
+         `notin` without a location\n\
+         is satisfied by any node that has none of these facts.\n\n\
          wrong:  nodes a, b;   never two;   up(#a, x);   up(#b, y);   \
          two() :- up(X), up(Y), X != Y;\n\
          right:  nodes a, b;   never two;   up(#a, x);   up(#b, y);   \

@@ -12,10 +12,10 @@ codes! {
          wrong: share(S / N) :- total(S), members(N);\n\
          right: share(Q) :- total(S), members(N), N != 0, Q == S / N;";
 
-    ARITHMETIC_MEETS_SYMBOL = "E0802", "arithmetic on a symbol in a run",
+    ARITHMETIC_MEETS_SYMBOL = "E0802", "arithmetic on a non-integer in a run",
         "In a reachable step, a rule computes with a value that is not an integer. \
          The report names the rule and a\n\
-         shortest run that leads there.\n\n\
+         shortest run that leads there. For sets, write `S | T` and `difference(S, T)`.\n\n\
          wrong: next(N + 1) :- at(N);   at(#a, start);\n\
          right: next(N + 1) :- at(N);   at(#a, 0);";
 

@@ -643,10 +643,17 @@ impl<'a> Drafts<'a> {
         let actual = show_columns(arguments);
         let expected = show_columns(entry.arity + location_arguments(self.spelling));
         let message = format!("`{}` has {actual} here and {expected} before", name.text);
+        let help = if arity < entry.arity {
+            "give every column; in a body, write `_` for one that does not matter"
+        } else if entry.arity > 0 {
+            "give the same columns everywhere; a tuple is one column, as in `latest((T, V))`"
+        } else {
+            "give the same columns everywhere"
+        };
         let mut error = Diagnostic::at(codes::NUMBER_OF_COLUMNS, name.span, message, actual)
             .with_label(entry.span, expected)
-            .help("every atom of a relation has the same number of columns");
-        if self.spelling == Spelling::Hash {
+            .help(help);
+        if self.spelling == Spelling::Hash && arity + 1 == entry.arity {
             error = error.help("a location is not counted, and has a `#` before it: `p(#n, X)`");
         }
         diagnostics.push(error);

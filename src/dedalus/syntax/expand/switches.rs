@@ -4,7 +4,7 @@
 //! A switch is an ordinary comparison, so this module changes no meaning. It only tells a rule that
 //! is off on purpose from one that a typo has disabled, in the program or in `--const`.
 
-use crate::diagnostic::typos::nearest;
+use crate::diagnostic::typos::{is_one_typo_apart, nearest};
 use crate::diagnostic::{Diagnostic, codes};
 use crate::source::Span;
 use crate::syntax::ast::{
@@ -83,7 +83,8 @@ pub(super) fn unknown_override(
     let value = switches.first()?.value;
     let is_known = value == declared || switches.iter().any(|switch| switch.operand == value);
     // If `retries == yes` is the only test, then any other value means no.
-    let is_negation = switches.iter().all(|switch| switch.operand == declared);
+    let is_negation = switches.iter().all(|switch| switch.operand == declared)
+        && !is_misspelled_flag(value, declared);
     // `bug != none` selects any other value, but one that resembles a tested value is a typo.
     let tested = switches.iter().filter_map(|switch| switch.operand.symbol());
     let is_selected =
@@ -101,6 +102,16 @@ pub(super) fn unknown_override(
     let message = format!("no rule tests for the value of `--const {name}={value}`");
     let help = format!("check the spelling: the program compares `{name}` only with {operands}");
     Some(Diagnostic::new(codes::UNKNOWN_SWITCH_VALUE, message).help(help))
+}
+
+/// Whether a value is a typo of the declared one, or of a Boolean. Pairs such as `v1` and `v2`, or
+/// `sync` and `async`, are alternatives.
+fn is_misspelled_flag(value: &TermKind, declared: &TermKind) -> bool {
+    let Some(value) = value.symbol() else { return false };
+    let resembles =
+        |word: &str| word.chars().next() == value.chars().next() && is_one_typo_apart(value, word);
+    !value.ends_with(char::is_numeric)
+        && declared.symbol().into_iter().chain(["true", "false", "yes"]).any(resembles)
 }
 
 /// Counts the terms that are the symbol `name`.

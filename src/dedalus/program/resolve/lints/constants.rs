@@ -4,7 +4,7 @@ use crate::diagnostic::typos::nearest;
 use crate::diagnostic::{Diagnostic, codes};
 use crate::program::resolve::all_rules;
 use crate::program::{
-    Condition, Expr, HeadTerm, NegatedTerm, Program, Rule, SymbolId, Term, Value,
+    Comparator, Condition, Expr, HeadTerm, NegatedTerm, Program, Rule, SymbolId, Term, Value,
 };
 use crate::source::Span;
 use rustc_hash::FxHashSet;
@@ -22,7 +22,8 @@ pub(super) fn check_unknown_symbols(program: &Program, diagnostics: &mut Vec<Dia
     let mut causes = Vec::new();
     let mut consequences = Vec::new();
     for rule in all_rules(program) {
-        for (symbol, span) in required_symbols(rule).into_iter().chain(negated_symbols(rule)) {
+        let read = [required_symbols(rule), negated_symbols(rule), tested_symbols(rule)];
+        for (symbol, span) in read.concat() {
             if possible.contains(&symbol)
                 || reported.contains(&symbol)
                 || reported.len() >= MAX_WARNINGS
@@ -116,7 +117,29 @@ fn negated_symbols(rule: &Rule) -> Vec<(SymbolId, Span)> {
     symbols
 }
 
-/// Returns the symbols in the head and the conditions of a rule.
+/// Returns the symbols that a rule compares with a variable, as in `State in {ready, done}`.
+fn tested_symbols(rule: &Rule) -> Vec<(SymbolId, Span)> {
+    let mut symbols = Vec::new();
+    for condition in &rule.conditions {
+        let exprs = match condition {
+            Condition::Compare {
+                comparator: Comparator::Eq | Comparator::Ne, left, right, ..
+            } => {
+                vec![left, right]
+            }
+            Condition::Member { pattern, value, .. } if pattern.binds().is_empty() => {
+                [pattern.exprs(), vec![value]].concat()
+            }
+            _ => continue,
+        };
+        if exprs.iter().any(|expr| expr.variables().next().is_some()) {
+            symbols.extend(symbols_of(exprs).into_iter().map(|it| (it, condition.span())));
+        }
+    }
+    symbols
+}
+
+/// Returns the symbols that a rule can write: those in its head, and those that it binds.
 fn written_symbols(rule: &Rule) -> Vec<SymbolId> {
     let mut exprs = Vec::new();
     for term in &rule.head.terms {
@@ -126,12 +149,17 @@ fn written_symbols(rule: &Rule) -> Vec<SymbolId> {
     }
     for condition in &rule.conditions {
         match condition {
-            // A mere test of membership takes no symbol out of the set.
-            Condition::Member { pattern, .. } if pattern.binds().is_empty() => {}
-            Condition::Bind { value, .. } | Condition::Member { value, .. } => exprs.push(value),
-            Condition::Compare { left, right, .. } => exprs.extend([left, right]),
+            Condition::Bind { value, .. } => exprs.push(value),
+            Condition::Member { pattern, value, .. } if !pattern.binds().is_empty() => {
+                exprs.push(value);
+            }
+            Condition::Member { .. } | Condition::Compare { .. } => {}
         }
     }
+    symbols_of(exprs)
+}
+
+fn symbols_of(exprs: Vec<&Expr>) -> Vec<SymbolId> {
     let constants = exprs.into_iter().flat_map(Expr::subexpressions).filter_map(as_constant);
     constants.flat_map(symbols_in).collect()
 }

@@ -35,8 +35,9 @@ pub(super) fn check(program: &Program, trees: &[Ast], diagnostics: &mut Vec<Diag
     known.retain(|name| name.len() >= MIN_LETTERS - 1 && !has_digit(name));
 
     // A value from `--const` is more likely to be the misspelled one, and has its own warning.
-    known
-        .retain(|name| !program.given_constants.iter().any(|it| it.ends_with(&format!("={name}"))));
+    let is_given =
+        |name: &str| program.given_constants.iter().any(|it| it.ends_with(&format!("={name}")));
+    known.retain(|name| !is_given(name));
 
     let switches = trees.first().map(|tree| &tree.definitions.switched_off);
     let is_switch = |span: Span| switches.into_iter().flatten().any(|&it| span.starts_within(it));
@@ -51,7 +52,11 @@ pub(super) fn check(program: &Program, trees: &[Ast], diagnostics: &mut Vec<Diag
         },
     );
 
-    for (symbol, span) in suspects {
+    let is_tested_value = |&(symbol, span): &(&str, Span)| {
+        let mut literals = written_items(trees).iter().flat_map(Item::body);
+        is_given(symbol) && literals.any(|it| it.atoms().is_empty() && span.starts_within(it.span))
+    };
+    for (symbol, span) in suspects.into_iter().filter(|it| !is_tested_value(it)) {
         let Some(near) = known.iter().filter(|it| is_one_typo_apart(symbol, it)).min() else {
             continue;
         };
