@@ -179,7 +179,7 @@ fn may_row(program: &Program) -> Option<LabeledRow> {
 fn must_row(program: &Program) -> Option<LabeledRow> {
     let rules = program.environment.inputs.iter().filter(|rule| rule.is_fair);
     let names: Vec<String> =
-        rules.map(|rule| program.relation(rule.relation).name.clone()).collect();
+        rules.map(|rule| program.relation(rule.relation).name.clone()).unique().collect();
     if names.is_empty() {
         return None;
     }

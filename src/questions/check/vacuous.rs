@@ -6,6 +6,7 @@
 //!
 //! - *dead rules*, which fire in no step of any run ([`dead_rules`]),
 //! - literals that keep the rule of a property from ever firing ([`false_literals`]),
+//! - updates of rows that never exist ([`missing_rows`]),
 //! - properties that read a relation at the wrong node ([`wrong_node`]), and
 //! - guards such as `Round < 3` that may end a livelock ([`counter_limits`]).
 //!
@@ -20,6 +21,7 @@ mod counter_limits;
 mod dead_rules;
 pub mod disabled;
 mod false_literals;
+mod missing_rows;
 mod other_sizes;
 pub(crate) mod rules;
 
@@ -27,7 +29,7 @@ pub use counter_limits::limit_in_run;
 
 use super::wrong_node::{self, WrongNode};
 use super::{CheckCase, CheckCommand, properties_with_status};
-use dedalus::diagnostic::codes;
+use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::program::{Program, Property, PropertyKind, RelationId, Rule};
 use dedalus::source::Span;
 use explorer::reduction::Reductions;
@@ -77,6 +79,8 @@ pub struct Vacuity<'p> {
     pub false_literals: Vec<FalseLiteral<'p>>,
     /// The atoms with which a property reads a node that never has their relation.
     pub wrong_nodes: Vec<WrongNode<'p>>,
+    /// The warnings about updates of rows that never exist.
+    pub missing_rows: Vec<Diagnostic>,
     /// The number of rules for which probing could not tell whether they apply. It stays 0 if
     /// `counts` is filled, which then lists these rules.
     pub undecided_rules: usize,
@@ -209,6 +213,7 @@ impl<'p> Vacuity<'p> {
                 && !sources.allows(codes::CANNOT_FAIL, read.span)
         });
         self.wrong_nodes = wrong_node::find(&reads, prober, &variants);
+        self.missing_rows = missing_rows::warnings(prober);
 
         if properties.iter().any(|property| property.kind.is_eventual()) {
             self.limits = counter_limits::reached_limits(case.analysis, prober);

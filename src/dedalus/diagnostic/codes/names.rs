@@ -69,7 +69,8 @@ codes! {
          Its name may be misspelled, or\n\
          its facts may be in a file that is missing on the command line. \
          If its facts are inputs, declare it with\n\
-         `input r(…);` or `event r;`.\n\n\
+         `input r(…);` or `event r;`. The same goes for a row of a table \
+         that rules update, but never add.\n\n\
          wrong:  path(#X, Y) :- lnik(#X, Y);     link(#a, b);\n\
          right:  path(#X, Y) :- link(#X, Y);     link(#a, b);";
 

@@ -233,7 +233,7 @@ pub(super) fn elements_without_sets(program: &Program) -> Option<Diagnostic> {
     }
     let rule = all_rules(program).find(|rule| reads_elements(rule))?;
     let message = "this rule reads the elements of a set, but the program has no set";
-    let help = "write a set as `{X}`; aggregates use angle brackets: `total(sum<X>) :- p(X)`";
+    let help = "write a set as `{X}` or `{R for replica(R)}`, and an aggregate as `sum<X>`";
     Some(Diagnostic::at(codes::OTHER_TYPE, rule.span, message, "needs a set").help(help))
 }
 

@@ -164,11 +164,28 @@ impl Parser<'_> {
             && matches!(self.kind(), TokenKind::Identifier | TokenKind::String)
         {
             format!("did you mean `{keyword}`?")
-        } else if self.diagnostics.is_empty() && self.text.contains(&format!("const {word} ")) {
-            format!("compare the constant with a value, as in `{word} == yes`")
+        } else if let Some(value) = self.value_of_const(word) {
+            let test = match value {
+                "true" | "false" => "== true",
+                "yes" | "no" => "== yes",
+                _ => &format!("!= {}", clip(value)),
+            };
+            format!("compare the constant with a value, as in `{word} {test}`")
         } else {
             format!("write `{word}()` if it has no arguments")
         }
+    }
+
+    /// Looks for `name = value` anywhere in the file. To keep parsing linear, it does so only for
+    /// the first few errors.
+    fn value_of_const(&self, name: &str) -> Option<&str> {
+        const MAX_ERRORS: usize = 16;
+        if self.diagnostics.len() >= MAX_ERRORS {
+            return None;
+        }
+        let mut triples = self.tokens.windows(3);
+        let found = triples.find(|it| self.text_of(it[0]) == name && self.text_of(it[1]) == "=")?;
+        Some(self.text_of(found[2]))
     }
 
     /// Parses `count<X>`, `sum<X; K1, K2>` or `max<(T, V)>`.

@@ -208,6 +208,9 @@ impl Parser<'_> {
         }
         let name = self.name("the name of a value", HELP)?;
         self.expect(TokenKind::Equal, "`=`", HELP)?;
+        if matches!(self.kind(), TokenKind::LeftBrace | TokenKind::LeftParen) {
+            return Err(self.unexpected("an integer or a symbol", super::foreign_syntax::ONE_VALUE));
+        }
         Ok((name, self.constant("a value")?))
     }
 

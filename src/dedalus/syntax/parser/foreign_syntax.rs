@@ -26,6 +26,12 @@ const NO_TYPES: &str = "columns have only names, as in `table job(id -> state);`
 const COUNT_IN_BODY: &str = "count in the head of another rule, `votes(count<V>) :- vote(V);`, \
     or write `size({V for vote(V)})`";
 const NAMES: &str = "the names are separated by `,` and the declaration ends with `;`";
+const ONLY_NAMES: &str =
+    "declare only the name, and write any rule separately: `history ran; ran(J) :- run(J);`";
+const ONE_ROLE: &str = "`among` takes one role; for other nodes, write \
+    `finally never apart() :- log(#a, X), notin log(#b, X);` and its mirror image";
+pub(super) const ONE_VALUE: &str = "a `const` is a single integer or symbol; for a set or a \
+    computed value, write a rule such as `job(J) :- J in 1..n;`";
 const UNEQUAL: &str = "inequality is written `X != Y`";
 const NOT_MEMBER: &str = "`notin` goes before the element: `notin X in S`";
 pub(super) const INVARIANT: &str =
@@ -169,7 +175,18 @@ impl Parser<'_> {
             ItemKind::Declaration(Declaration::Property(..)) if self.kind().is_arrow() => {
                 Some("the head of a rule needs its parentheses: `never bad() :- …;`")
             }
-            ItemKind::Declaration(_) if self.kind() == TokenKind::Identifier => Some(NAMES),
+            ItemKind::Declaration(Declaration::Const(_)) if self.kind().is_operator() => {
+                Some(ONE_VALUE)
+            }
+            ItemKind::Declaration(Declaration::Converge(..)) if self.kind() == TokenKind::Comma => {
+                Some(ONE_ROLE)
+            }
+            ItemKind::Declaration(_) => match self.kind() {
+                TokenKind::Identifier => Some(NAMES),
+                TokenKind::Comma => Some("write a separate declaration for each"),
+                TokenKind::LeftParen => Some(ONLY_NAMES),
+                _ => None,
+            },
             _ => None,
         }
     }

@@ -237,6 +237,9 @@ impl Parser<'_> {
         };
         let expected = match kind {
             ItemKind::Include(_) => "`;` after the file name",
+            ItemKind::Declaration(_) if self.kind() == TokenKind::Comma => {
+                "`;` after the declaration"
+            }
             ItemKind::Declaration(_) => "`,` or `;` after the declaration",
             ItemKind::Fact(fact) if fact.atom.time.is_none() => "`;`, `@` or `:-` after the atom",
             ItemKind::Fact(_) => "`;` or `:-` after the atom",

@@ -114,7 +114,7 @@ impl Checker<'_> {
                 if *function == Function::Versions(None) {
                     self.diagnostics.push(untyped_versions(span));
                 } else if function.is_set_operation() && arguments.iter().any(is_no_set) {
-                    self.diagnostics.push(needs_sets(function, span));
+                    self.diagnostics.push(needs_sets(function, arguments, span));
                 }
             }
         }
@@ -255,7 +255,7 @@ fn is_no_set(expr: &Expr) -> bool {
     }
 }
 
-fn needs_sets(function: &Function, span: Span) -> Diagnostic {
+fn needs_sets(function: &Function, operands: &[Expr], span: Span) -> Diagnostic {
     let (message, help) = match function {
         Function::Union => (
             "`|` needs sets, or a value from a lattice column",
@@ -265,5 +265,12 @@ fn needs_sets(function: &Function, span: Span) -> Diagnostic {
         Function::Difference => ("a difference needs two sets", "remove an element with `S - {X}`"),
         _ => ("`subsets` needs a set", "write a set as `{a, b}` or `1..N`"),
     };
-    Diagnostic::at(codes::OTHER_TYPE, span, message, "an operand is no set").help(help)
+    let has_symbol =
+        operands.iter().any(|it| matches!(it, Expr::Constant(it) if it.symbol().is_some()));
+    let for_symbol = "write `{a}` for one symbol, or `{R for replica(R)}` for a role or a relation";
+    Diagnostic::at(codes::OTHER_TYPE, span, message, "an operand is no set").help(if has_symbol {
+        for_symbol
+    } else {
+        help
+    })
 }

@@ -90,6 +90,10 @@ enum Source<'a> {
     ElementPattern,
     /// It is a symbol such as `"1"`.
     QuotedInteger,
+    /// It is the name of a role, which may be meant as the set of its nodes.
+    RoleName,
+    /// It is a symbol beside `<`, which may be meant as a `const`.
+    OrderedSymbol,
     /// It names a node. That is also a symbol, so it fits among those too.
     NodeName,
     /// It is a symbol that may be a placeholder among values of another kind, like `vacant`.

@@ -29,5 +29,5 @@ pub(super) fn check(
 fn warning(span: Span) -> Diagnostic {
     let message = "this comparison orders sets lexicographically instead of testing inclusion";
     Diagnostic::at(codes::ORDERS_SETS, span, message, "here, `{c}` is greater than `{a, b}`")
-        .help("test each element with `X in S`, or read a lattice column: `lattice r(S: set);`")
+        .help("write `difference(S, T) == {}`, or read a lattice column: `lattice r(S: set);`")
 }

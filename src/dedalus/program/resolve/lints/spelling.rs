@@ -1,5 +1,5 @@
-//! Warns about a symbol that occurs once, and is one letter away from a `const` or from a symbol
-//! that occurs several times. Unlike [`super::constants`], this also covers heads and comparisons.
+//! Warns about a symbol that occurs once, and is one letter or an ending away from a `const` or
+//! from a symbol that occurs several times. Unlike [`super::constants`], this also covers heads.
 
 use super::kinds::written_items;
 use crate::diagnostic::typos::is_one_typo_apart;
@@ -57,7 +57,7 @@ pub(super) fn check(program: &Program, trees: &[Ast], diagnostics: &mut Vec<Diag
         is_given(symbol) && literals.any(|it| it.atoms().is_empty() && span.starts_within(it.span))
     };
     for (symbol, span) in suspects.into_iter().filter(|it| !is_tested_value(it)) {
-        let Some(near) = known.iter().filter(|it| is_one_typo_apart(symbol, it)).min() else {
+        let Some(near) = known.iter().filter(|it| resembles(symbol, it)).min() else {
             continue;
         };
         let quoted = format!("`{symbol}`");
@@ -68,6 +68,12 @@ pub(super) fn check(program: &Program, trees: &[Ast], diagnostics: &mut Vec<Diag
             diagnostics.push(warning.help(format!("did you mean `{near}`?")));
         }
     }
+}
+
+/// Whether two words differ by a typo, or like `abort` and `aborted`.
+fn resembles(left: &str, right: &str) -> bool {
+    let is_past = |word: &str, stem| matches!(word.strip_prefix(stem), Some("ed" | "ted" | "ped"));
+    is_one_typo_apart(left, right) || is_past(left, right) || is_past(right, left)
 }
 
 fn for_each_symbol<'a>(

@@ -72,6 +72,7 @@ fn always_empty(name: &str, span: Span, spelling: Spelling) -> Diagnostic {
     match name {
         "crash" if spelling == Spelling::Hash => warning
             .help("Molly's `crash(Observer, Node, Time)` exists only in programs without `#`"),
+        "subset" | "subseteq" => warning.help("for sets, write `difference(S, T) == {}`"),
         "crashed" | "restarted" => warning
             .help("the built-in `crashed(#N)` and `restarted()` have a location, but no column"),
         _ => warning,

@@ -2,13 +2,15 @@
 //!
 //! We solve the constraints again without each item that touches a conflict. The best suspects are
 //! those whose removal ends the most conflicts. Among them we prefer one that a swap of two
-//! arguments repairs, then one without which fewer symbols must pass for placeholders, and then one
-//! that the rest of the program has the most evidence against.
+//! arguments repairs, above all if its variables then fit the names of the columns. Next comes one
+//! without which fewer symbols must pass for placeholders, and then one that
+//! the rest of the program has the most evidence against.
 
 use super::constraints::{Column, Constraint};
 use super::{Evidence, KindInference, Sorts, Source, ValueKind, solve};
 use crate::diagnostic::{Diagnostic, codes};
 use crate::program::Spelling;
+use crate::program::resolve::occurrences::as_variable;
 use crate::syntax::allow::is_allowed;
 use crate::syntax::ast::{Atom, Item, ItemKind};
 use crate::syntax::singletons::singletons;
@@ -91,9 +93,21 @@ impl<'a> KindInference<'a> {
         // An input is what its author says it is, so a rule is more likely to be wrong.
         let is_fact = |it: &Suspect<'_>| matches!(self.items[it.index].0.kind, ItemKind::Fact(_));
         suspects.sort_by_key(|it| {
-            (is_fact(it), it.repair.is_none(), it.placeholders, Reverse(it.known_columns))
+            let fit = it.repair.map(|(atom, swapped)| self.fitting_names(atom, swapped));
+            (is_fact(it), Reverse(fit), it.placeholders, Reverse(it.known_columns))
         });
         suspects
+    }
+
+    /// Returns how many more variables start with the letter of their column after a swap.
+    fn fitting_names(&self, atom: &Atom, [left, right]: [usize; 2]) -> i32 {
+        let Some(columns) = self.writer.declared.get(&atom.name.text) else { return 0 };
+        let initial = |name: &str| name.chars().next().map(|it| it.to_ascii_lowercase());
+        let fits = |argument: usize, column: usize| {
+            let names = as_variable(&atom.arguments[argument]).zip(columns.names.get(column));
+            i32::from(names.is_some_and(|(variable, it)| initial(variable) == initial(&it.text)))
+        };
+        fits(left, right) + fits(right, left) - fits(left, left) - fits(right, right)
     }
 
     fn find_repair(
@@ -236,8 +250,14 @@ fn advice(suspect: &Suspect<'_>, first: Evidence<'_>, second: Evidence<'_>) -> S
     let specific = [(first, second), (second, first)].into_iter().find_map(|(one, other)| {
         Some(match (one.source, one.kind, other.kind) {
             (Source::Subtraction, _, ValueKind::Collection) => {
-                "between variables, `-` subtracts integers; for sets, write `difference(S, T)`"
+                "between variables, `-` subtracts integers; write `difference(S, T)` for two sets, \
+                 or `S - {X}` for one element"
             }
+            (Source::RoleName, ..) => {
+                "a role is a relation, so write `replica(R)` for each of its nodes, or \
+                 `{R for replica(R)}` for their set"
+            }
+            (Source::OrderedSymbol, ..) => "if you mean a `const`, check its spelling",
             (Source::ElementPattern, ..) => {
                 "`in` ranges over the keys of a map; for its entries, write `K in M, V == at(M, K)`"
             }
@@ -248,7 +268,11 @@ fn advice(suspect: &Suspect<'_>, first: Evidence<'_>, second: Evidence<'_>) -> S
             _ => return None,
         })
     });
-    let general =
-        "check the variables and their order; if you intend this, write `// allow: W0216`";
+    let general = if [first.kind, second.kind].contains(&ValueKind::Collection) {
+        "check the variables, and whether you mean `size(S)` or `{X}`; if you intend this, write \
+         `// allow: W0216`"
+    } else {
+        "check the variables and their order; if you intend this, write `// allow: W0216`"
+    };
     specific.unwrap_or(general).to_string()
 }

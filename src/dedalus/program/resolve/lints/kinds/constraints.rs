@@ -8,7 +8,7 @@ use crate::source::Span;
 use crate::syntax::allow::is_allowed;
 use crate::syntax::ast::{
     Aggregate, Argument, Ast, Atom, BinaryOperator, Comparator, Declaration, Expr, ExprKind,
-    Function, HintLiteral, Item, ItemKind, Literal, LiteralKind, Name, Shorthand, TermKind,
+    Function, HintLiteral, Item, ItemKind, Literal, LiteralKind, Name, Shorthand, TermKind, Time,
 };
 use crate::syntax::expand::{DeclaredColumns, as_term, declared_columns};
 use crate::syntax::unknowns::is_stand_in;
@@ -183,7 +183,10 @@ impl<'a> ConstraintWriter<'a> {
                 ItemKind::Rule(rule) if rule.shorthand != Some(Shorthand::Delete) => &rule.head,
                 _ => continue,
             };
-            for (column, argument) in self.cells(head) {
+            // An update only looks up its key.
+            let is_update = !head.named.is_empty() && matches!(head.time, Some((Time::Next, _)));
+            let unwritten = if is_update { head.arguments.len() } else { 0 };
+            for (column, argument) in self.cells(head).into_iter().skip(unwritten) {
                 let symbol = as_term(argument).and_then(TermKind::symbol);
                 let symbol = symbol.filter(|it| !self.node_names.contains(it) && !is_stand_in(it));
                 written.entry(column).or_default().push(symbol);
@@ -271,6 +274,7 @@ impl<'a> ConstraintWriter<'a> {
                     let slot = self.common([left, right], *span);
                     if !matches!(comparator, Comparator::Eq | Comparator::Ne) {
                         self.orderings.push((slot, *span));
+                        self.forbid_placeholders([left.span, right.span]);
                     }
                 }
                 LiteralKind::Member(element, set) | LiteralKind::NonMember(element, set) => {
@@ -280,6 +284,18 @@ impl<'a> ConstraintWriter<'a> {
                     writer.literals(left);
                     writer.literals(right);
                 }),
+            }
+        }
+    }
+
+    /// Counts a symbol on either side of `<` as a value, since no one orders a placeholder.
+    fn forbid_placeholders(&mut self, sides: [Span; 2]) {
+        for constraint in &mut self.constraints {
+            if let Constraint::Is(_, evidence) = constraint
+                && matches!(evidence.source, Source::Placeholder(_))
+                && sides.contains(&evidence.span)
+            {
+                evidence.source = Source::OrderedSymbol;
             }
         }
     }
@@ -451,6 +467,8 @@ impl<'a> ConstraintWriter<'a> {
             (kind, Source::NodeName)
         } else if name.parse::<i64>().is_ok() {
             (ValueKind::Symbol, Source::QuotedInteger)
+        } else if self.roles.contains(name) {
+            (ValueKind::Symbol, Source::RoleName)
         } else if self.data.contains(name) {
             (ValueKind::Symbol, Source::Value)
         } else {
