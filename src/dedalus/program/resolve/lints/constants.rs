@@ -7,6 +7,7 @@ use crate::program::{
     Comparator, Condition, Expr, HeadTerm, NegatedTerm, Program, Rule, SymbolId, Term, Value,
 };
 use crate::source::Span;
+use crate::syntax::unknowns::is_stand_in;
 use rustc_hash::FxHashSet;
 
 /// Maximum number of warnings about unknown symbols.
@@ -17,12 +18,14 @@ const MAX_WARNINGS: usize = 8;
 pub(super) fn check_unknown_symbols(program: &Program, diagnostics: &mut Vec<Diagnostic>) {
     let possible = possible_symbols(program);
     let introduced: FxHashSet<SymbolId> = all_rules(program).flat_map(introduced_symbols).collect();
+    let has_unknowns = possible.iter().any(|&it| is_stand_in(program.symbols.name(it)));
 
     let mut reported = FxHashSet::default();
     let mut causes = Vec::new();
     let mut consequences = Vec::new();
     for rule in all_rules(program) {
-        let read = [required_symbols(rule), negated_symbols(rule), tested_symbols(rule)];
+        let tested = if has_unknowns { Vec::new() } else { tested_symbols(rule) };
+        let read = [required_symbols(rule), negated_symbols(rule), tested];
         for (symbol, span) in read.concat() {
             if possible.contains(&symbol)
                 || reported.contains(&symbol)
@@ -83,7 +86,9 @@ fn likely_fix(
     }
 
     // As in `p(x) :- q(x);`.
-    let is_used_like_variable = name.len() <= 2 && written_symbols(rule).contains(&symbol);
+    let is_matched = required_symbols(rule).iter().any(|&(required, _)| required == symbol);
+    let is_used_like_variable =
+        name.len() <= 2 && is_matched && symbols_of(rule.exprs().collect()).contains(&symbol);
     let is_named_like_variable =
         rule.variables.iter().any(|variable| variable.to_lowercase() == name);
     if is_used_like_variable || is_named_like_variable {

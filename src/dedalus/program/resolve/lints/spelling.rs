@@ -61,7 +61,9 @@ pub(super) fn check(program: &Program, trees: &[Ast], diagnostics: &mut Vec<Diag
             continue;
         };
         let quoted = format!("`{symbol}`");
-        let is_reported = diagnostics.iter().any(|earlier| earlier.message.contains(&quoted));
+        let is_reported = diagnostics.iter().any(|earlier| {
+            earlier.message.contains(&quoted) || earlier.help.iter().any(|it| it.contains(&quoted))
+        });
         if !is_reported && !is_node(symbol) && !is_switch(span) {
             let message = format!("the symbol {quoted} occurs only once");
             let warning = Diagnostic::at(codes::UNKNOWN_SYMBOL, span, message, "misspelled?");
