@@ -2,13 +2,14 @@
 //!
 //! Goals and guards read three kinds of relation of a node. The adapter *reports* state and events.
 //! We *supply* inputs, the timers that fire, and `restarted`. The rest is *defined* by rules that
-//! are no part of the protocol, or that read only static facts. Anything else is an error.
+//! are no part of the protocol, or that read only static facts. Anything else is an error, and so is
+//! an event that would come from both us and the adapter.
 
 mod moments;
 mod ordering;
 
 use crate::failure::Abort;
-use crate::values::RealFact;
+use crate::values::{RealFact, node_name};
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::graph::reachable;
 use dedalus::program::{
@@ -39,6 +40,10 @@ pub(crate) struct Contract {
     pub program: Program,
     /// The model with only the definitions that goals and history need.
     pub goal_rules: Program,
+    /// The parts of it for invariants and for liveness. They see different snapshots after a crash,
+    /// and a rule of one could fail on that of the other.
+    pub invariant_rules: Program,
+    pub liveness_rules: Program,
     /// The model with only the guards and their definitions.
     pub guard_rules: Program,
     pub properties: Vec<Property>,
@@ -121,6 +126,10 @@ impl Contract {
         let read = &read_by_goals | &read_by_guards;
         moments::check_reports(&origins, if follows { &reported } else { &read })?;
         let goal_rules = origins.slice(&read_by_goals);
+        let [invariant_rules, liveness_rules] = [false, true].map(|is_eventual| {
+            let goals = properties.iter().filter(|it| it.kind.is_eventual() == is_eventual);
+            origins.slice(&origins.cone(goals.map(|it| it.relation)))
+        });
         let contract = Contract {
             ordered: OrderedColumns::new(
                 program,
@@ -129,6 +138,8 @@ impl Contract {
             given: given_inputs(program)?,
             program: program.clone(),
             goal_rules,
+            invariant_rules,
+            liveness_rules,
             guard_rules,
             properties,
             outputs,
@@ -178,6 +189,8 @@ impl Contract {
                 "the protocol rules cannot follow if a node has several inputs with `@1`",
                 "give each input a step of its own, with `may 1` instead of `@1`",
             )
+        } else if !program.node_ids().map(|node| node_name(program, node)).all_unique() {
+            ("two nodes have the same name as a string", "rename the one in quotes")
         } else if !self.outputs.is_empty() && !program.choices.is_empty() && !faults.is_empty() {
             (
                 "two runs cannot tell whether a fault or a race has decided a `choice`",
@@ -319,6 +332,7 @@ impl<'p> Origins<'p> {
             } else if relation.kind == RelationKind::Static {
                 ("static", HELP_FOR_DECLARATIONS)
             } else {
+                require_one_source(program, id)?;
                 of.push(Origin::Reported);
                 continue;
             };
@@ -361,6 +375,7 @@ impl<'p> Origins<'p> {
         let mut missing = self.cone(roots);
         missing.retain(|&relation| self.of[relation] == Origin::Missing);
         let Some(&first) = missing.first() else { return Ok(()) };
+        missing.iter().try_for_each(|&relation| require_one_source(self.program, relation))?;
 
         let names =
             Vec::from_iter(missing.iter().map(|&id| format!("`{}`", self.program.source_name(id))));
@@ -386,6 +401,23 @@ impl<'p> Origins<'p> {
     }
 }
 
+/// Fails if the adapter would have to report an event of which we supply some facts.
+fn require_one_source(program: &Program, id: RelationId) -> Result<(), Abort> {
+    let is_supplied = program.is_timer(id)
+        || program.environment.inputs.iter().any(|input| input.relation == id)
+        || program.facts.iter().any(|it| it.fact.relation == id && is_input(program, it));
+    if !is_supplied || !program.is_event(id) {
+        return Ok(());
+    }
+
+    let relation = program.relation(id);
+    let message =
+        format!("the facts of `{}` would come from both Watershed and the code", relation.name);
+    let label = "an input or a timer, but also a message or a derived event";
+    let error = Diagnostic::at(codes::CANNOT_JUDGE, relation.span, message, label);
+    Err(error.help("use two relations, and do not declare an input as a `message`").into())
+}
+
 /// Returns the relations that nodes keep or send, and all on which those depend.
 fn protocol_relations(program: &Program) -> BTreeSet<RelationId> {
     let of_protocol = || program.rules.iter().filter(|rule| is_of_protocol(program, rule));
@@ -401,7 +433,8 @@ fn default_origin(program: &Program, id: RelationId, is_in_protocol: bool) -> Or
     let mut rules = program.rules_deriving(id);
     let facts = || program.facts.iter().filter(|given| given.fact.relation == id);
     let has_timed_fact = facts().any(|given| given.when != When::Always);
-    let is_blank = relation.is_edb() && !relation.observer && facts().next().is_none();
+    let is_blank =
+        relation.is_edb() && !relation.observer && !relation.builtin && facts().next().is_none();
 
     let is_supplied = if program.is_timer(id) {
         !has_timed_fact && rules.all(|rule| rule.kind == RuleKind::Async)

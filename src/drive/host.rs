@@ -271,9 +271,12 @@ fn read_timers(
         ));
     }
     let read = |timer: &Vec<Json>| match RealFact::from_json(program, timer) {
-        _ if timer.iter().any(has_boolean) => Err(Abort::broken_adapter(
-            "a timer has a Boolean, which would come back as a string".to_string(),
-            "use 0 and 1 instead",
+        Some(fact) if fact.row() != timer[1..] => Err(Abort::broken_adapter(
+            format!(
+                "a timer would come back in another form: {}",
+                excerpt(&Json::from(fact.to_json(program)).to_string())
+            ),
+            "write it in that form, or use only integers and strings",
         )),
         Some(fact) if program.is_timer(fact.relation) => Ok(fact),
         _ => Err(Abort::broken_adapter(
@@ -282,14 +285,6 @@ fn read_timers(
         )),
     };
     timers.into_iter().flatten().map(read).collect()
-}
-
-fn has_boolean(value: &Json) -> bool {
-    match value {
-        Json::Array(parts) => parts.iter().any(has_boolean),
-        Json::Object(fields) => fields.values().any(has_boolean),
-        _ => value.is_boolean(),
-    }
 }
 
 fn addressee(program: &Program, name: &str) -> Result<NodeId, Abort> {

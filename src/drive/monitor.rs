@@ -38,6 +38,8 @@ pub(crate) struct Monitor<'c> {
     contract: &'c Contract,
     properties: &'c [Property],
     goals: Naive<'c>,
+    invariants: Naive<'c>,
+    liveness: Naive<'c>,
     guards: Naive<'c>,
     pub vocabulary: Vocabulary<'c>,
     nodes: Vec<MonitoredNode>,
@@ -55,6 +57,8 @@ impl<'c> Monitor<'c> {
             contract,
             properties,
             goals: Naive::within(&contract.goal_rules, budget.clone()),
+            invariants: Naive::within(&contract.invariant_rules, budget.clone()),
+            liveness: Naive::within(&contract.liveness_rules, budget.clone()),
             guards: Naive::within(&contract.guard_rules, budget.clone()),
             vocabulary: Vocabulary::new(&contract.program),
             nodes: vec![MonitoredNode::default(); count],
@@ -206,7 +210,11 @@ impl<'c> Monitor<'c> {
 
     /// Returns `None` until all nodes have started, and if none is visible.
     fn snapshot(&mut self, nodes: VisibleNodes) -> Result<Option<BTreeSet<Fact>>, Stop> {
-        Ok(snapshot_of(&self.nodes, &self.crashed, &self.history).facts(&mut self.goals, nodes)?)
+        let evaluator = match nodes {
+            VisibleNodes::All => &mut self.invariants,
+            VisibleNodes::Running => &mut self.liveness,
+        };
+        Ok(snapshot_of(&self.nodes, &self.crashed, &self.history).facts(evaluator, nodes)?)
     }
 
     /// Returns the current facts of outputs and choices.

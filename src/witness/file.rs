@@ -42,6 +42,10 @@ pub struct WitnessFile {
     /// The order in which the network delivers messages: `any`, `fifo` or `causal`.
     #[schemars(extend("enum" = ["any", "fifo", "causal"]))]
     pub network: String,
+    /// Whether that order covers all messages, instead of the relations that the program names.
+    /// Only if it is true.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub orders_all: bool,
     /// The nodes that receive at most one message in each step. Only if there are any.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub serial: Vec<String>,
@@ -367,6 +371,9 @@ impl WitnessFile {
             program: program.files.clone(),
             nodes: program.node_ids().map(|node| program.show_node(node)).collect(),
             network: program.order.name().to_string(),
+            orders_all: program.order != DeliveryOrder::Any
+                && program.delivery.connections.is_empty()
+                && program.delivery.causal.is_empty(),
             serial: serial_nodes.map(|node| program.show_node(node)).collect(),
             drift: program.delivery.drift,
             faults: FaultLimitsObject::new(program),

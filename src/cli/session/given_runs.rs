@@ -106,7 +106,7 @@ fn adopt_restrictions(
     program.faults = restrictions.faults(program);
 
     if let Some(order) = options.network.or_else(|| restrictions.order())
-        && order != program.order
+        && (order != program.order || restrictions.orders_all)
     {
         program.replace_order(order);
     }

@@ -176,7 +176,8 @@ fn is_carried(program: &Program, relation: RelationId) -> bool {
         rules.filter(|rule| rule.positive.len() == 1).map(|rule| rule.positive[0].relation)
     };
     let carriers = sole_premises(relation, RuleKind::Inductive);
-    reachable(carriers, |view| sole_premises(view, RuleKind::Deductive)).contains(&relation)
+    program.is_table(relation)
+        || reachable(carriers, |view| sole_premises(view, RuleKind::Deductive)).contains(&relation)
 }
 
 /// A snapshot shows an event together with all effects of its real handler. Protocol rules can

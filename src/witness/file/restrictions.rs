@@ -41,6 +41,8 @@ impl FaultLimitsObject {
 #[serde(default)]
 pub struct WitnessRestrictions {
     network: Option<String>,
+    /// Whether [`Self::order`] covers all messages.
+    pub orders_all: bool,
     serial: Vec<String>,
     drift: Option<u32>,
     faults: Option<FaultLimitsObject>,

@@ -255,6 +255,10 @@ def wears_out(node, events):
     return {"bad": flag(events.count("go") > 70)}, []
 
 
+def replies(node, events):
+    return json.loads(sys.argv[2]), []
+
+
 def cells(node, events):
     return {"v": json.loads(sys.argv[2]) if node == "a" else []}, []
 

@@ -75,6 +75,9 @@ impl RelationCatalog {
             ItemKind::Declaration(Declaration::Table(table)) => {
                 self.record_arity(&table.name, table.keys.len() + table.columns.len());
             }
+            ItemKind::Declaration(Declaration::Message(name, columns)) => {
+                self.record_arity(name, columns.len());
+            }
             ItemKind::Declaration(Declaration::Lattice(lattice)) => {
                 self.record_arity(&lattice.name, lattice.keys.len() + 1);
                 self.merging.insert(lattice.name.text.clone());
