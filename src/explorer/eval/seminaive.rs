@@ -20,6 +20,7 @@ mod distinct;
 mod groups;
 mod machine;
 mod memo;
+mod static_views;
 
 use super::plan::PlannedRule;
 use super::store::step::StepFacts;
@@ -29,6 +30,7 @@ use machine::StepMachine;
 use petgraph::graph::{DiGraph, NodeIndex};
 use semantics::budget::Budget;
 use semantics::eval::{EvalError, LocalStep, StepResult};
+use static_views::StaticView;
 use std::collections::BTreeSet;
 
 /// The result of a local step, with facts from a [`FactTable`]. All lists are sorted and without
@@ -120,7 +122,7 @@ impl SemiNaive {
 
         for stratum in &mut self.strata {
             for component in stratum {
-                component.evaluate(machine)?;
+                component.evaluate_or_repeat(node, machine)?;
             }
             machine.raise_deferred_error()?;
         }
@@ -168,6 +170,7 @@ fn compile_strata(program: &Program, facts: &mut StepFacts) -> Vec<Vec<Component
         }
     }
 
+    let mut can_vary = static_views::varying_sources(program);
     let mut strata: Vec<Vec<Component>> = Vec::new();
     for (component, rules) in rules_by_component.into_iter().enumerate() {
         let Some((_, first_rule)) = rules.first() else { continue };
@@ -176,12 +179,13 @@ fn compile_strata(program: &Program, facts: &mut StepFacts) -> Vec<Vec<Component
             strata.resize_with(stratum + 1, Vec::new);
         }
 
+        let static_view = StaticView::new(&rules, &mut can_vary);
         let is_recursive = |relation: RelationId| component_of[relation] == component;
         let planned_rules = rules
             .into_iter()
             .filter_map(|(id, rule)| PlannedRule::new(program, id, rule, is_recursive, facts))
             .collect();
-        strata[stratum].push(Component::new(program, planned_rules));
+        strata[stratum].push(Component::new(program, planned_rules, static_view));
     }
     strata
 }
@@ -194,14 +198,35 @@ struct Component {
     read_counts: Vec<Vec<u32>>,
     /// Whether a relation of the component has a lattice column (see [`cells`]).
     has_lattice: bool,
+    /// Present if the component reads only static facts.
+    static_view: Option<Box<StaticView>>,
 }
 
 impl Component {
-    fn new(program: &Program, rules: Vec<PlannedRule>) -> Self {
+    fn new(program: &Program, rules: Vec<PlannedRule>, static_view: Option<StaticView>) -> Self {
         let read_counts = rules.iter().map(|rule| vec![0; rule.positive.len()]).collect();
         let has_lattice =
             rules.iter().any(|rule| program.relation(rule.head.relation).lattice.is_some());
-        Component { rules, read_counts, has_lattice }
+        Component { rules, read_counts, has_lattice, static_view: static_view.map(Box::new) }
+    }
+
+    /// Like [`Self::evaluate`], but evaluates a static view only once for each node.
+    fn evaluate_or_repeat(
+        &mut self,
+        node: NodeId,
+        machine: &mut StepMachine,
+    ) -> Result<(), EvalError> {
+        if let Some(derived) = self.static_view.as_mut().and_then(|it| it.look_up(node, machine)) {
+            return machine.assume(derived.iter());
+        }
+
+        self.evaluate(machine)?;
+        if let Some(view) = &mut self.static_view
+            && machine.deferred_error.is_none()
+        {
+            view.store(node, machine);
+        }
+        Ok(())
     }
 
     /// Derives all facts of the component, with only the final values in lattice columns.

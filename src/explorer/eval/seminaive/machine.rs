@@ -18,7 +18,7 @@ use super::memo::{JoinMemo, MAX_KEY_WORDS, MemoLookup};
 use crate::eval::plan::{JoinPlan, PlannedRule};
 use crate::eval::store::step::{ExtentCursor, StepFacts};
 use crate::eval::store::{FactId, FactTable};
-use dedalus::program::{NodeId, Program, RuleId, Value};
+use dedalus::program::{NodeId, Program, RelationId, RuleId, Value};
 use semantics::budget::Budget;
 use semantics::eval::{EvalError, RuntimeError};
 
@@ -121,8 +121,20 @@ impl StepMachine {
         self.sent.clear();
         self.facts.begin_step();
         self.cells.clear();
+        self.assume(input)
+    }
 
-        for &fact in input {
+    /// The facts that a relation has so far.
+    pub(super) fn facts_of(&self, relation: RelationId) -> &[FactId] {
+        self.facts.extent(relation).ids()
+    }
+
+    /// Makes some facts hold in this step, without applying a rule.
+    pub(super) fn assume<'a>(
+        &mut self,
+        facts: impl Iterator<Item = &'a FactId>,
+    ) -> Result<(), EvalError> {
+        for &fact in facts {
             if let Err(error) = self.insert(fact) {
                 return Err(EvalError::RuntimeError { rule: FALLBACK_RULE, error });
             }
