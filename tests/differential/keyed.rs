@@ -161,6 +161,16 @@ fn each_condition_for_independent_keys_is_needed() {
         ),
         (KeysOutputs, "output any; any() :- on(_); on(K)@next :- got(K), notin on(K);"),
         (
+            KeysChoices,
+            "output won; choice any; keep won, any; o(#a, K)@async :- m(K);
+            won(K)@next :- o(K), got(K); any() :- won(_);",
+        ),
+        (
+            KeysInputs,
+            "output hit; keep hit; may 1 poke() :- got(_); hit()@next :- poke(), late();
+            up(#a); ready()@next :- up(); late()@next :- ready();",
+        ),
+        (
             KeysFlicker,
             "never bad; start(#b)@1; up(#b); tick(#a)@async :- start(); just()@next :- tick();
             p(#a) :- got(#a, 1), notin just(#a); p(#a) :- got(#a, 2), notin tick(#a);

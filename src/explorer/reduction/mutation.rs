@@ -122,8 +122,12 @@ pub enum ReductionBug {
     KeysPooled,
     /// A column that merges can be a key.
     KeysMerged,
-    /// An output can be pooled from all keys.
+    /// An output can be pooled from all keys, although it is not kept.
     KeysOutputs,
+    /// A `choice` can be pooled from all keys.
+    KeysChoices,
+    /// An input or a timer can be pooled from all keys.
+    KeysInputs,
     /// Snapshots can show a pooled relation, although arrivals make its facts false.
     KeysFlicker,
     /// Keys count as independent although one cancels the timers of another.

@@ -46,7 +46,8 @@ impl Job<'_> for KeySearch {
         let Some(task) = request.task_to_race() else { return false };
         if !self.has_split && can_use_parts(task) {
             self.has_split = true;
-            self.open = keys::split(task.program, task.options.reductions, request.budget);
+            let choices = task.choices.unwrap_or_default();
+            self.open = keys::split(task.program, choices, task.options.reductions, request.budget);
         }
         !self.open.is_empty()
     }

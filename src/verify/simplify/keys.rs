@@ -26,11 +26,13 @@
 //! 1. The rules for a shared relation read only shared ones.
 //! 2. In each rule, all keyed atoms have the same key, including negated ones and the head, so an
 //!    aggregate groups by it. The positive atoms agree before a condition can fail.
-//! 3. The rules for a pooled relation are deductive and have no aggregate. Only such a rule reads a
-//!    pooled relation, in one positive atom, next to shared ones.
+//! 3. The rules for a pooled relation have no aggregate. Only such a rule reads a pooled relation,
+//!    in one positive atom, next to shared ones. They may keep its facts or send them as messages,
+//!    unless a property depends on it.
 //! 4. A column that merges is no key, and is not pooled.
-//! 5. No output is pooled, and the relation of `finally` is shared. If snapshots show a pooled
-//!    relation of a node, it is an event relation, or no arrival makes one of its facts false.
+//! 5. A pooled output is kept and is no `choice`, and the relation of `finally` is shared. If
+//!    snapshots show a pooled relation of a node, it is an event relation, or no arrival makes one
+//!    of its facts false.
 //! 6. An input has the key of its offer, and a timer that of each keyed rule that cancels it.
 //!
 //! **Why the answer is the same.** Take a run of the program, and remove the messages, timers and
@@ -41,9 +43,17 @@
 //! each pooled fact and each runtime error occurs in some part. By condition 5, a pooled fact that
 //! a snapshot shows is shown in that part too.
 //!
+//! A pooled message has no key, but each copy comes from one step. We leave it in the parts that
+//! send it in this step, of which there is at least one, and there it has the same fate as in the
+//! program. So in each step, the pooled facts of the program are the union of those of the parts.
+//! That would be false for timers, because setting one twice gives only one. A fact could still be
+//! permanent only because the parts take turns in deriving it, but not if its relation is kept:
+//! after the last restart, it stays in any part that has it.
+//!
 //! So if `never` or `finally never` holds in all of the finitely many parts, it holds in the
 //! program. An outcome is the union of those of the parts, and runs with the same inputs and
-//! choices have the same in each part. So if all parts are confluent, the program is too.
+//! choices have the same in each part. So if all parts are confluent, the program is too. (With
+//! both choices and faults that is false, but such a task lists all models and is not split.)
 //!
 //! **The converse is false**, because the parts share channels, steps, faults and limits on inputs.
 //! A counterexample of a part counts only if it can be [lifted](lift) to the whole program.
@@ -56,7 +66,9 @@ mod terms;
 use super::slice::slice_for;
 use conditions::{Division, KeyConditions, Partition};
 use dedalus::plant_bug;
-use dedalus::program::{Comparator, Condition, Expr, Fact, Feature, LocatedFact, Program, Value};
+use dedalus::program::{
+    Comparator, Condition, Expr, Fact, Feature, LocatedFact, Program, RelationId, Value,
+};
 use explorer::reduction::{ReductionBug, Reductions, symmetry};
 use explorer::simulation::Sampler;
 use semantics::budget::Budget;
@@ -114,8 +126,14 @@ impl Part {
     }
 }
 
-/// Returns the parts of a program, or none unless it has at least two independent keys.
-pub(crate) fn split(program: &Program, reductions: Reductions, budget: &Budget) -> Vec<Part> {
+/// Returns the parts of a program, or none unless it has at least two independent keys. Its
+/// outputs include the `choices`.
+pub(crate) fn split(
+    program: &Program,
+    choices: &[RelationId],
+    reductions: Reductions,
+    budget: &Budget,
+) -> Vec<Part> {
     if !program.is_supported_by(supports) {
         return Vec::new();
     }
@@ -123,7 +141,7 @@ pub(crate) fn split(program: &Program, reductions: Reductions, budget: &Budget) 
     // Rules that no goal depends on may mix keys. Like the parts, the slice only adds runs.
     let properties = program.properties.iter().map(|property| property.relation);
     let slice = slice_for(program, properties.chain(program.outputs.iter().copied()));
-    let conditions = KeyConditions::new(&slice, reductions.mutation);
+    let conditions = KeyConditions::new(&slice, choices, reductions.mutation);
     let partitions = inference::promising_partitions(&conditions);
     if partitions.is_empty() {
         return Vec::new();

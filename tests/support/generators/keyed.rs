@@ -120,6 +120,12 @@ const FAIR_GOALS: &[&str] = &[
     "output done;",
     "output done; choice has;",
     "output any; any(V) :- has(_, V);",
+    "output any; keep any; any(V) :- has(_, V);",
+    "output any; keep any; any(#c, V)@async :- $put(K, V), notin has(K, _);",
+    "output any; keep any; durable any; tell(#r1)@async :- $ack(_, _); any()@next :- tell();",
+    "output any; keep any; tell(#c, V)@async :- has(_, V); any(V) :- tell(V);",
+    "output any; keep any; tell(#c, V)@async :- $put(_, V); any(V)@next :- tell(V), notin any(_);",
+    "output has; choice any; keep any; any(V) :- has(_, V);",
     "converge has among r;",
     "finally done;",
 ];

@@ -105,9 +105,9 @@ impl<'p> KeyedRule<'p> {
             return self.reads_only_shared(partition);
         }
 
-        let is_view = self.rule.kind == RuleKind::Deductive && !self.rule.head.is_aggregated();
-        plant_bug!(self.mutation, ReductionBug::KeysAggregated, is_view = true);
-        if head == Division::Pooled && !is_view {
+        let is_aggregated = self.rule.head.is_aggregated();
+        plant_bug!(self.mutation, ReductionBug::KeysAggregated, is_aggregated = false);
+        if head == Division::Pooled && is_aggregated {
             return false;
         }
 
@@ -150,6 +150,32 @@ fn have_one_key<'o>(
     keys.all(|key| equalities.are_equal(first, key))
 }
 
+/// Returns for each relation whether conditions 3 and 5 allow the ways in which it is kept, sent
+/// and compared, should it be pooled.
+fn poolable_relations(
+    program: &Program,
+    choices: &[RelationId],
+    mutation: Option<ReductionBug>,
+) -> Vec<bool> {
+    let mut is_poolable = vec![true; program.relations.len()];
+    let is_observed = program.cone_of_influence(program.properties.iter().map(|it| it.relation));
+    for rule in program.rules_and_observers().filter(|rule| rule.kind != RuleKind::Deductive) {
+        let head = rule.head.relation;
+        let is_passed_on = rule.kind == RuleKind::Inductive || program.is_message(head);
+        plant_bug!(mutation, ReductionBug::KeysInputs, is_passed_on = true);
+        is_poolable[head] &= is_passed_on && !is_observed[head] && !program.relation(head).observer;
+    }
+
+    for &output in &program.outputs {
+        let is_kept = program.rules_deriving(output).any(Rule::is_exact_persistence);
+        plant_bug!(mutation, ReductionBug::KeysOutputs, is_kept = true);
+        let is_choice = choices.contains(&output);
+        plant_bug!(mutation, ReductionBug::KeysChoices, is_choice = false);
+        is_poolable[output] &= is_kept && !is_choice;
+    }
+    is_poolable
+}
+
 /// Tests the partitions of one program.
 pub(super) struct KeyConditions<'p> {
     pub program: &'p Program,
@@ -157,11 +183,17 @@ pub(super) struct KeyConditions<'p> {
     pub rules: Vec<KeyedRule<'p>>,
     /// For each relation, whether snapshots show it, and an arrival can make its facts false.
     may_flicker: Vec<bool>,
+    /// See [`poolable_relations`].
+    is_poolable: Vec<bool>,
     mutation: Option<ReductionBug>,
 }
 
 impl<'p> KeyConditions<'p> {
-    pub(super) fn new(program: &'p Program, mutation: Option<ReductionBug>) -> Self {
+    pub(super) fn new(
+        program: &'p Program,
+        choices: &[RelationId],
+        mutation: Option<ReductionBug>,
+    ) -> Self {
         let may_fail = !is_faultless(program);
         let rules = program.rules_and_observers().enumerate().map(|(index, rule)| {
             let is_observer = index >= program.rules.len();
@@ -176,7 +208,8 @@ impl<'p> KeyConditions<'p> {
             may_flicker[relation] = is_retractable[relation] && !program.is_event(relation);
         }
 
-        KeyConditions { program, rules: rules.collect(), may_flicker, mutation }
+        let is_poolable = poolable_relations(program, choices, mutation);
+        KeyConditions { program, rules: rules.collect(), may_flicker, is_poolable, mutation }
     }
 
     /// Tests conditions 4 and 5 for one relation.
@@ -198,9 +231,7 @@ impl<'p> KeyConditions<'p> {
             Division::Pooled => {
                 let may_flicker = self.may_flicker[id];
                 plant_bug!(self.mutation, ReductionBug::KeysFlicker, may_flicker = false);
-                let is_output = program.outputs.contains(&id);
-                plant_bug!(self.mutation, ReductionBug::KeysOutputs, is_output = false);
-                relation.lattice.is_none() && !is_output && !may_flicker
+                relation.lattice.is_none() && self.is_poolable[id] && !may_flicker
             }
         }
     }

@@ -34,7 +34,10 @@ pub(super) fn promising_partitions(conditions: &KeyConditions<'_>) -> Vec<Partit
 
     let stateful = stateful_relations(program);
     let count_divided = |partition: &Partition| {
-        stateful.iter().filter(|&&relation| partition[relation] != Division::Shared).count()
+        stateful
+            .iter()
+            .filter(|&&relation| matches!(partition[relation], Division::Keyed(_)))
+            .count()
     };
     partitions.retain(|partition| 2 * count_divided(partition) >= stateful.len().max(1));
     partitions.retain(|partition| divides_arrivals(program, partition));
@@ -46,7 +49,7 @@ pub(super) fn promising_partitions(conditions: &KeyConditions<'_>) -> Vec<Partit
 /// Returns whether some message, timer or input has a key. Otherwise, each part has all schedules.
 fn divides_arrivals(program: &Program, partition: &Partition) -> bool {
     let mut sending = program.rules.iter().filter(|rule| rule.kind == RuleKind::Async);
-    sending.any(|rule| partition[rule.head.relation] != Division::Shared)
+    sending.any(|rule| matches!(partition[rule.head.relation], Division::Keyed(_)))
 }
 
 /// Returns the relations that are kept, sent or offered.
