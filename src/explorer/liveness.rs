@@ -671,7 +671,8 @@ impl ResumableSearch for FairSearch<'_> {
 
     fn finish(&mut self, store: &mut dyn StateStore, end: SearchEnd) -> SearchEnd {
         let is_too_large = matches!(end, SearchEnd::Bound(Bound::States | Bound::Transitions));
-        let is_out_of_resources = matches!(end, SearchEnd::Bound(Bound::Time | Bound::Memory));
+        let is_out_of_resources =
+            matches!(end, SearchEnd::Bound(Bound::Time | Bound::Memory | Bound::Interrupt));
         // If the search was about to start over, its states no longer fit its tables.
         let has_valid_states = self.control.is_started && self.cover.states() > 0;
 

@@ -179,7 +179,7 @@ impl ProblemAnswer {
         if matches!(self.basis, Basis::Theorem(_)) {
             return false;
         }
-        self.known.is_too_large() || self.known.bound() == Some(Bound::Interrupt)
+        self.known.is_too_large()
     }
 }
 

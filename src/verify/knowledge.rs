@@ -197,11 +197,13 @@ impl Evidence {
         if let Some(StopReason::Bound(bound)) = self.stop_reason { Some(bound) } else { None }
     }
 
-    /// Returns whether the latest search was too large for a limit.
+    /// Returns whether the latest search was too large for a limit, or for the user's patience.
     pub fn is_too_large(&self) -> bool {
         matches!(
             self.bound(),
-            Some(Bound::States | Bound::Transitions | Bound::Time | Bound::Memory)
+            Some(
+                Bound::States | Bound::Transitions | Bound::Time | Bound::Memory | Bound::Interrupt
+            )
         )
     }
 

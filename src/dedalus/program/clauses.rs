@@ -20,10 +20,16 @@ pub struct FunctionClauses {
     pub instrumented: OnceLock<Vec<Rule>>,
 }
 
+impl FunctionClauses {
+    /// The clauses that a call tries, in order.
+    pub fn evaluated(&self) -> &[Rule] {
+        self.instrumented.get().or(self.written.get()).map_or(&[], Vec::as_slice)
+    }
+}
+
 impl Callable for FunctionClauses {
     fn call(&self, arguments: &[Value]) -> Result<Value, RuntimeError> {
-        let clauses = self.instrumented.get().or(self.written.get());
-        for clause in clauses.into_iter().flatten() {
+        for clause in self.evaluated() {
             if let Some(result) = apply(clause, arguments)? {
                 return Ok(result);
             }

@@ -10,8 +10,8 @@
 //! 1. Exchanging two of them maps the instance onto itself: the network, the facts with their nodes
 //!    and steps, the `serial` nodes, and the nodes and channels that can fail ([`facts`]).
 //! 2. No rule, type or declared function names one of them ([`names`]).
-//! 3. No value that contains one of them is ever ordered, or passed to a declared join or function
-//!    ([`flow`]).
+//! 3. No value that contains one of them is ever ordered, even inside a declared function, or
+//!    passed to a declared join ([`flow`]).
 //!
 //! # Example
 //!
@@ -93,18 +93,18 @@ pub enum SymbolDifference {
     Compared,
     /// The aggregate `min` or `max` selects one of them.
     Selected,
-    /// The function `min` or `max`, or a declared function, reads them.
+    /// The function `min` or `max`, or one that the analysis cannot follow, reads them.
     Applied,
     /// A type with an order or a declared join merges them.
     Merged,
 }
 
-/// A place in the source that distinguishes nodes although their facts are symmetric. A user may be
-/// able to shrink the state space by rewriting it.
+/// A place in the source that distinguishes symbols although their facts are symmetric. A user may
+/// be able to shrink the state space by rewriting it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct SymmetryObstacle {
-    /// The nodes with symmetric facts, sorted.
-    pub nodes: Vec<Value>,
+    /// The nodes or values with symmetric facts, sorted.
+    pub symbols: Vec<Value>,
     /// What distinguishes some of them.
     pub difference: SymbolDifference,
     /// The rule or the comparison. For a type, this is where its relation first appears.
@@ -137,8 +137,8 @@ pub fn classes(program: &Program, mutation: Option<ReductionBug>) -> Vec<Vec<Val
     analyze(program, mutation).classes
 }
 
-/// Returns why nodes with symmetric facts are not in one class: one place for each set of such
-/// nodes.
+/// Returns why symbols with symmetric facts are not in one class, with one place for each such set.
+/// Rules name most values on purpose, so that counts only for nodes.
 pub fn obstacles(program: &Program) -> Vec<SymmetryObstacle> {
     analyze(program, None).obstacles
 }
@@ -212,7 +212,7 @@ fn analyze(program: &Program, mutation: Option<ReductionBug>) -> Symmetries {
             && let Some(&span) = class.iter().find_map(|member| named.get(member))
         {
             obstacles.push(SymmetryObstacle {
-                nodes: class.clone(),
+                symbols: class.clone(),
                 difference: SymbolDifference::Named,
                 span,
             });
@@ -231,11 +231,9 @@ fn analyze(program: &Program, mutation: Option<ReductionBug>) -> Symmetries {
     for (class, asymmetric_use) in candidates.into_iter().zip(uses) {
         match asymmetric_use {
             None => classes.push(class),
-            Some(AsymmetricUse { difference, span }) if has_nodes(&class) => {
-                obstacles.push(SymmetryObstacle { nodes: class, difference, span });
+            Some(AsymmetricUse { difference, span }) => {
+                obstacles.push(SymmetryObstacle { symbols: class, difference, span });
             }
-            // Obstacles are only reported for nodes.
-            Some(_) => {}
         }
     }
     classes.sort();

@@ -46,7 +46,9 @@ pub fn document<'a>(case: &CheckCase<'a>, statistics: &Statistics) -> Document<'
         background.push(classification::row(sources, analysis));
     }
     parts.push(view::rows("answer", background).with_visibility(visibility));
-    parts.extend(size::part(case));
+    let size = size::part(case);
+    let explains_size = size.is_some();
+    parts.extend(size);
     parts.extend(models(case).map(|part| part.with_visibility(visibility)));
 
     // What `--verbose` adds about the rules and the search.
@@ -56,7 +58,9 @@ pub fn document<'a>(case: &CheckCase<'a>, statistics: &Statistics) -> Document<'
     parts.extend(vacuous::firing_counts(case));
     let search = &answer.known.statistics;
     let mut search_rows = view::search(statistics, search);
-    search_rows.extend(size::symmetry_obstacles(case));
+    if !explains_size {
+        search_rows.extend(size::symmetry_obstacles(case));
+    }
     parts.push(view::rows("search", search_rows).with_visibility(PartVisibility::Verbose));
     parts.extend(view::jobs(program, &answer.jobs));
 

@@ -2,7 +2,7 @@
 
 use analysis::Analysis;
 use analysis::infinite::{Counter, CounterExtent, unlimited};
-use dedalus::program::Program;
+use dedalus::program::{Program, Rule};
 use semantics::budget::Bound;
 use verify::knowledge::StateProfile;
 use verify::statistics::SearchStatistics;
@@ -71,7 +71,7 @@ pub fn no_answer(bound: Bound, meaning: &str) -> String {
     }
 }
 
-/// The number of sampled states from which it is worth explaining the size of a search.
+/// The number of states or local steps from which it is worth explaining the size of a search.
 const LARGE_SAMPLE: usize = 1_000;
 
 /// Returns what varies most in a large search, if a limit has left the answer inconclusive.
@@ -79,7 +79,10 @@ pub(crate) fn profile_of_large_search(answer: &ProblemAnswer) -> Option<&StatePr
     if !matches!(answer.basis, Basis::Bound(_)) || !answer.known.is_too_large() {
         return None;
     }
-    answer.known.profile.as_deref().filter(|profile| profile.states >= LARGE_SAMPLE)
+    let local_steps = answer.known.statistics.local_steps as usize;
+    answer.known.profile.as_deref().filter(|profile| {
+        !profile.nodes.is_empty() && local_steps >= LARGE_SAMPLE || profile.states >= LARGE_SAMPLE
+    })
 }
 
 /// Returns the counters that may be the reason for a limit. The rules alone suggest many counters
@@ -117,7 +120,13 @@ fn fewer_variants(program: &Program, profile: &StateProfile) -> Option<String> {
         ));
     }
     let &(relation, _) = profile.relations.first()?;
-    Some(format!("allow fewer values in `{}`", program.source_name(relation)))
+    let name = program.source_name(relation);
+    let is_kept = program.rules_deriving(relation).any(Rule::is_exact_persistence);
+    Some(if is_kept && program.relation(relation).lattice.is_none() {
+        format!("drop the facts of `{name}` that are no longer needed, instead of keeping them all")
+    } else {
+        format!("allow fewer values in `{name}`")
+    })
 }
 
 /// Returns what to try after a limit was reached, as imperative clauses with the most promising
@@ -162,6 +171,8 @@ pub fn advice(
 /// Returns how to get past this particular limit.
 fn remedy(program: &Program, bound: Bound, search: &SearchStatistics) -> String {
     let text = match bound {
+        // The limit also applies to the tables of local states, which can be far larger.
+        Bound::States if search.tables.is_some() => "raise `--max-states`, for example tenfold",
         Bound::States => &suggest_raising("--max-states", search.states),
         Bound::Transitions => &match search.fullest_buffer {
             Some((node, messages)) => {

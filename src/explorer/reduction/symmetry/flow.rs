@@ -26,6 +26,7 @@ use super::abstract_value::{
 use super::{SymbolDifference, located_values, pairs};
 use dedalus::function::Function;
 use dedalus::plant_bug;
+use dedalus::program::clauses::FunctionClauses;
 use dedalus::program::rule::AggregateBehavior;
 use dedalus::program::{
     Comparator, Condition, Destination, Expr, HeadTerm, NegatedTerm, Pattern, Program, RelationId,
@@ -34,7 +35,11 @@ use dedalus::program::{
 use dedalus::source::Span;
 use dedalus::value::CompoundShape;
 use rustc_hash::FxHashMap;
+use std::any::Any;
 use std::collections::BTreeSet;
+
+/// Calls can nest, and so multiply. After this many for one rule, a function counts as asymmetric.
+const MAX_CALLS: usize = 64;
 
 /// An operation that can tell the members of a class apart.
 #[derive(Debug, Clone, Copy)]
@@ -74,6 +79,8 @@ struct Dataflow {
     rows: Vec<Vec<AbstractValue>>,
     /// For each class, the first operation that was found to tell its members apart.
     first_uses: Vec<Option<AsymmetricUse>>,
+    /// What remains of [`MAX_CALLS`] for the current rule.
+    calls_left: usize,
 }
 
 impl Dataflow {
@@ -104,7 +111,7 @@ impl Dataflow {
         }
 
         let first_uses = vec![None; classes.len()];
-        let mut analysis = Dataflow { overlooked, any_node, rows, first_uses };
+        let mut analysis = Dataflow { overlooked, any_node, rows, first_uses, calls_left: 0 };
         for given in &program.facts {
             let row = located_values(program, given).map(|value| describe(value, &class_of));
             analysis.join_row(given.fact.relation, row);
@@ -192,6 +199,7 @@ impl Dataflow {
     /// Describes the location and the columns of what a rule derives, and notes its asymmetric
     /// uses.
     fn derive_row(&mut self, rule: &Rule, locations: Locations) -> Vec<AbstractValue> {
+        self.calls_left = MAX_CALLS;
         let mut variables = vec![AbstractValue::containing(ALL_CLASSES); rule.variables.len()];
         let body_location = self.bind_positive_atoms(rule, locations, &mut variables);
         self.evaluate_conditions(rule, &mut variables);
@@ -395,11 +403,52 @@ impl Dataflow {
                 any_argument
             }
             Function::Min | Function::Max | Function::Versions(_) | Function::UserDefined(_) => {
+                if let Some(clauses) = clauses_of(function)
+                    && any_argument.classes() != NO_CLASSES
+                    && self.calls_left > 0
+                {
+                    self.calls_left -= 1;
+                    return self.evaluate_clauses(clauses, &arguments);
+                }
                 self.note_use(any_argument.classes(), SymbolDifference::Applied, span);
                 AbstractValue::default()
             }
         }
     }
+
+    /// Describes the result of a declared function, as if any of its clauses could apply.
+    ///
+    /// A clause is a rule, so it commutes with a renaming for the same reasons, and the same clause
+    /// is the first to apply. Its guard has only comparisons, so there is no binding to choose.
+    fn evaluate_clauses(&mut self, clauses: &[Rule], arguments: &[AbstractValue]) -> AbstractValue {
+        let mut result = AbstractValue::default();
+        for clause in clauses {
+            let mut variables =
+                vec![AbstractValue::containing(ALL_CLASSES); clause.variables.len()];
+            let parameters = clause.positive.iter().flat_map(|atom| &atom.terms);
+            for (parameter, argument) in parameters.zip(arguments) {
+                if let Term::Variable(variable) = parameter {
+                    variables[*variable] = argument.clone();
+                }
+            }
+            self.evaluate_conditions(clause, &mut variables);
+            for term in &clause.head.terms {
+                result.join(&self.evaluate_head_term(term, &variables, clause.span));
+            }
+        }
+        result
+    }
+}
+
+/// Returns the clauses that a call of a declared function evaluates.
+fn clauses_of(function: &Function) -> Option<&[Rule]> {
+    let Function::UserDefined(declared) = function else { return None };
+    // Such a law is tested on the arguments that a search meets, of which symmetry would hide some.
+    if function.has_unproved_law() {
+        return None;
+    }
+    let body: &dyn Any = &*declared.definition.body;
+    body.downcast_ref().map(FunctionClauses::evaluated)
 }
 
 /// Returns the abstraction of a concrete value.

@@ -184,6 +184,8 @@ fn equality_counting_and_unions_keep_symmetry() {
         "never two; two() :- got(#A, N, X), got(#B, M, Y), N < M, X != Y;",
         "history h; never bad; h(N, X) :- got(N, X); bad(N) :- h(N, X), notin me(#N, X);",
         "timer t; t(#H, N)@async :- got(#H, N, _); delete t(N)@next :- t(N);",
+        "function f(S, X) = S :- X == 0; function f(S, X) = S | {X}; p(f({N}, X)) :- got(N, X);",
+        "function f((T, N)) = N :- T > 0; function g(N) = f((1, N)); p(g(N)) :- got(N, _);",
         "low(min<H>) :- got(#H, _, _);",
         "include \"watershed/linearizable\"; \
             begins_write(N, X) :- got(N, X); ends_write(N, X) :- got(N, X);
@@ -237,6 +239,13 @@ fn each_difference_in_rules_or_facts_is_needed() {
         ("p({1: X}) :- item(X); q(min<X>) :- p(M), X == at(M, 1);", Selected, workers),
         ("p(min(X, Y)) :- item(X), item(Y), X != Y;", Applied, workers),
         ("function f(X, Y) = max(X, Y); p(f(X, Y)) :- item(X), item(Y), X != Y;", Applied, workers),
+        ("function f(X) = {X}; p(f(X)) :- item(X); q(min<S>) :- p(S);", Selected, workers),
+        (
+            "function f(X, Y) = 1 :- X < Y; function f(_, _) = 0;
+            p(X, f(X, Y)) :- item(X), item(Y);",
+            Compared,
+            workers,
+        ),
         ("lattice p(V: max); p(X) :- item(X);", Merged, workers),
         ("lattice p(V: map<min>); p({N: X}) :- got(N, X);", Merged, workers),
         (
@@ -281,7 +290,8 @@ fn a_node_is_not_exchanged_with_another_value() {
 fn an_obstacle_is_the_place_that_distinguishes_nodes() {
     let text = format!("{BASE} p(N) :- got(N, _), got(M, _), N < M;");
     let reported = obstacles(&parse(&text));
-    let [SymmetryObstacle { nodes, difference: SymbolDifference::Compared, span }] = &reported[..]
+    let [SymmetryObstacle { symbols: nodes, difference: SymbolDifference::Compared, span }] =
+        &reported[..]
     else {
         panic!("{reported:?}")
     };

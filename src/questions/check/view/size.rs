@@ -22,7 +22,7 @@ pub(super) fn part<'a>(case: &CheckCase<'_>) -> Option<DocumentPart<'a>> {
         ranking("nodes", &profile.nodes, node_name, "local states"),
     ];
 
-    let rows = Block::Rows(rows.into_iter().flatten().collect());
+    let rows = Block::Rows(rows.into_iter().flatten().chain(symmetry_obstacles(case)).collect());
     let heading = format!("What drives the state space, in a sample of {} states", profile.states);
     Some(DocumentPart::new("size", vec![rows]).heading(heading))
 }
@@ -42,7 +42,7 @@ fn ranking<Id: Copy>(
     Some(LabeledRow::new(label, text))
 }
 
-/// Says why nodes with the same facts are not interchangeable.
+/// Says why nodes or values with the same facts are not interchangeable.
 pub(super) fn symmetry_obstacles(case: &CheckCase<'_>) -> Vec<LabeledRow> {
     // Only the safety and liveness searches, which keep tables of local steps, could have used the
     // symmetry.
@@ -52,9 +52,9 @@ pub(super) fn symmetry_obstacles(case: &CheckCase<'_>) -> Vec<LabeledRow> {
 
     let mut rows = Vec::new();
     for obstacle in symmetry::obstacles(case.program) {
-        let nodes = obstacle.nodes.iter().map(|&node| case.program.symbols.show(node)).join(", ");
+        let names = obstacle.symbols.iter().map(|&it| case.program.symbols.show(it)).join(", ");
         let place = case.sources.file_and_line(obstacle.span);
-        let text = format!("{nodes} have the same facts, but {place} {}", obstacle.verb());
+        let text = format!("{names} have the same facts, but {place} {}", obstacle.verb());
         rows.push(LabeledRow::new("no symmetry", text));
     }
     rows
