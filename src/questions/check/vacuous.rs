@@ -117,6 +117,14 @@ pub fn possibly_vacuous<'p>(program: &'p Program, answer: &ProblemAnswer) -> Vec
     holding
 }
 
+/// Returns a budget with which [`examine`] does not keep the user waiting for a verdict: an eighth
+/// of the transitions behind the answer, or about a second's worth.
+pub fn small_share(answer: &ProblemAnswer, budget: &Budget) -> Budget {
+    const MIN_TRANSITIONS: usize = 1 << 19;
+    let share = (answer.known.statistics.transitions / 8).max(MIN_TRANSITIONS);
+    Budget { max_transitions: share.min(budget.max_transitions), ..budget.clone() }
+}
+
 /// Explains the violated `reachable` properties of a case, and looks for vacuity if its verdict is
 /// positive. With `is_verbose`, also counts how often each rule fires.
 pub fn examine<'p>(

@@ -11,7 +11,7 @@ use crate::session::options::ProgramOptions;
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::source::SourceMap;
 use questions::check::environment::needs_timely;
-use questions::check::vacuous::{examine, possibly_vacuous, unreached};
+use questions::check::vacuous::{examine, possibly_vacuous, small_share, unreached};
 use questions::check::warnings::warnings;
 use questions::check::{CheckCase, view};
 use questions::decide::DecidedInstance;
@@ -69,6 +69,8 @@ pub(crate) fn show(
     let shows_prose = matches!(question.page.format, Format::Text | Format::Html)
         && session.verbosity > Verbosity::Quiet;
     let vacuity = if checks_vacuity {
+        let is_thorough = is_verbose || !session.request.denied.is_empty();
+        let budget = if is_thorough { budget } else { &small_share(answer, budget) };
         Some(examine(&case, request.settings.limits.reductions, is_verbose, budget))
     } else {
         None
