@@ -2,7 +2,7 @@
 //!
 //! A run goes through up to four phases:
 //!
-//! 1. It usually replays an interesting prefix of an earlier run ([`corpus`]).
+//! 1. It usually replays an earlier run up to a rare situation ([`archive`], [`cells`]).
 //! 2. It takes random steps with faults ([`walk`]), from a distribution of its own ([`bias`]).
 //! 3. For `finally` and for outcomes, it continues in rounds until they form a fair loop
 //!    ([`rounds`]).
@@ -17,8 +17,9 @@
 //! work takes about as long as a transition of a fast search, and the amounts that these modules
 //! add to it are estimates of their running time.
 
+mod archive;
 mod bias;
-mod corpus;
+mod cells;
 mod envelopes;
 mod log;
 mod outcomes;
@@ -31,8 +32,8 @@ mod walk;
 
 pub use outcomes::SampledOutcome;
 
+use archive::Archive;
 use bias::{Bias, Focus};
-use corpus::PrefixCorpus;
 use dedalus::program::{DeliveryOrder, Fact, Feature, Program};
 use dedalus::schedule::Schedule;
 use log::Event;
@@ -64,8 +65,10 @@ const MAX_FACTS: usize = 1 << 16;
 /// The tables are emptied after this much work on evaluating rules, which limits their memory.
 const MAX_EVALUATION_WORK: usize = 1 << 26;
 
-/// One in this many runs begins in the initial state, and not with a prefix of an earlier run.
-const FRESH_START_ODDS: u32 = 6;
+/// The first walks are all long, since those find shallow bugs soonest. Episodes then take over:
+/// the odds of a long walk rise by one after this many runs, up to [`MAX_LONG_WALK_ODDS`].
+const RUNS_PER_ODDS: usize = 32;
+const MAX_LONG_WALK_ODDS: usize = 50;
 
 /// One in this many runs adds no faults, because outcomes are compared with the fault-free ones.
 const FAULT_FREE_ODDS: u32 = 4;
@@ -115,7 +118,7 @@ pub struct Sampler<'p> {
 
     run: RandomRun<'p>,
     random: SplitMix64,
-    corpus: PrefixCorpus,
+    archive: Archive,
     outcomes: SampledOutcomes,
     /// The messages that still get a run of their own, which delivers them as early or as late as
     /// it can. They are taken from the first run.
@@ -142,7 +145,7 @@ impl<'p> Sampler<'p> {
             error: None,
             run: RandomRun::new(program, &budget),
             random: SplitMix64::new(0),
-            corpus: PrefixCorpus::default(),
+            archive: Archive::new(program),
             outcomes: SampledOutcomes::default(),
             focuses: Vec::new(),
             is_first_run: true,
@@ -265,7 +268,7 @@ impl<'p> Sampler<'p> {
         self.run.total_steps = total_steps;
 
         self.focuses.clear();
-        self.corpus = PrefixCorpus::default();
+        self.archive = Archive::new(self.run.system.program);
         self.outcomes = SampledOutcomes::default();
     }
 
@@ -365,17 +368,29 @@ impl<'p> Sampler<'p> {
     /// Starts a run, perhaps with a prefix of an earlier one, and takes its random steps.
     fn walk(&mut self, mut bias: Bias) -> Result<(), TransitionError> {
         let steps_left = self.steps_left();
-        let starts_fresh = bias.focus.is_some() || self.random.one_in(FRESH_START_ODDS);
-        let prefix = if starts_fresh { &[] } else { self.corpus.pick(&mut self.random) };
+        let long_walk_odds = (1 + self.run_count / RUNS_PER_ODDS).min(MAX_LONG_WALK_ODDS);
+        let is_long = bias.focus.is_some() || self.random.one_in(long_walk_odds as u32);
+        let starts_fresh = bias.focus.is_some() || (is_long && self.random.one_in(2));
+        let prefix = if starts_fresh { &[] } else { self.archive.pick(&mut self.random) };
         self.run.replay(prefix)?;
         self.run.max_clock = steps_left.min(run::MAX_STEPS as usize) as u32;
+
+        if !is_long && !prefix.is_empty() {
+            bias.restrict_to_episode(&mut self.random, self.run.node_count());
+            // Outcomes are compared only among runs with the same inputs.
+            if self.collects_outcomes && self.random.one_in(2) {
+                bias.inputs_left = Some(0);
+            }
+        }
         bias.account_for_prefix(prefix, self.run.clock);
 
-        // Even a walk that ends with an error may have found interesting prefixes.
-        let result = walk::take_random_steps(&mut self.run, &mut self.random, bias);
+        // Even a walk that ends with an error may have entered new cells.
+        self.archive.begin_walk(&self.run);
+        let result =
+            walk::take_random_steps(&mut self.run, &mut self.archive, &mut self.random, bias);
+        self.archive.end_walk(&self.run.log);
         self.run_count += 1;
         self.last_walk_length = self.run.clock;
-        self.corpus.add(&self.run.log, &self.run.novel_prefixes, &mut self.random);
         result
     }
 

@@ -33,7 +33,11 @@ pub(super) struct Bias {
     pub straggler_odds: u32,
     /// The odds that a delivery brings further messages along.
     pub batch_odds: u32,
+    /// How many more inputs the walk takes from `may` rules with a limit, if not all that it can.
+    pub inputs_left: Option<u32>,
 
+    /// The nodes that take no step in the walk. Bit i stands for those whose index is i modulo 64.
+    paused_nodes: u64,
     /// Determines the delay of each [`DelaySource`].
     seed: u64,
     /// The delays of relations, idle steps and inputs are less than this.
@@ -81,6 +85,19 @@ impl Bias {
         }
     }
 
+    /// Turns the walk into an *episode*: a few steps, which usually have at most one limited input
+    /// and involve only some nodes. An election that a minority misses is a typical one.
+    pub(super) fn restrict_to_episode(&mut self, random: &mut SplitMix64, node_count: u32) {
+        self.max_steps = node_count.max(3) * random.pick(&[3, 6, 12]);
+        self.inputs_left = random.pick(&[Some(1), Some(1), None]);
+        if self.fault_odds > 0 {
+            self.fault_odds = 2 + random.below(self.max_steps.into()) as u32;
+        }
+        for _ in 0..random.below(node_count.into()) {
+            self.paused_nodes |= 1u64.rotate_left(random.below(node_count.into()) as u32);
+        }
+    }
+
     /// Adapts the limits to a run that starts with a prefix. The faults of the prefix are taken
     /// from `faults_left`, whereas its steps come on top of `max_steps`.
     pub(super) fn account_for_prefix(&mut self, prefix: &[Event], prefix_steps: u32) {
@@ -95,6 +112,10 @@ impl Bias {
             };
             *remaining = remaining.saturating_sub(1);
         }
+    }
+
+    pub(super) fn is_paused(&self, node: NodeId) -> bool {
+        self.paused_nodes.rotate_right(node.0) & 1 == 1
     }
 
     /// Returns the delay of a source. It is a hash of the seed, so it stays the same during the run

@@ -10,6 +10,7 @@ use crate::eval::store::FactId;
 use crate::system::network::AddressedFact;
 use dedalus::program::{LocatedFact, NodeId};
 use dedalus::schedule::Schedule;
+use itertools::Itertools;
 use rustc_hash::FxHashMap;
 use search::system::TransitionError;
 use std::collections::BTreeSet;
@@ -98,6 +99,8 @@ impl OutcomeKey {
 pub(super) struct SampledOutcomes {
     outcomes: Vec<SampledOutcome>,
     indices: FxHashMap<OutcomeKey, usize>,
+    /// Whether [`Self::forget_undisputed`] has stopped making much room.
+    is_full: bool,
 }
 
 impl SampledOutcomes {
@@ -111,6 +114,10 @@ impl SampledOutcomes {
         run: &mut RandomRun<'_>,
         fair_loop: &FairLoop,
     ) -> Result<(), TransitionError> {
+        if self.outcomes.len() == MAX_OUTCOMES && !self.is_full {
+            self.forget_undisputed();
+        }
+
         let key = OutcomeKey::new(run, fair_loop)?;
         if let Some(&index) = self.indices.get(&key) {
             let known = &mut self.outcomes[index];
@@ -131,6 +138,20 @@ impl SampledOutcomes {
             self.outcomes.push(outcome);
         }
         Ok(())
+    }
+
+    /// Forgets each outcome that is the only one for its inputs. Otherwise, a program with many
+    /// sequences of inputs would leave no room for a divergence that takes long to find.
+    fn forget_undisputed(&mut self) {
+        let counts = self.indices.keys().counts_by(|key| key.inputs.clone());
+        let keys = self.indices.drain().sorted_by_key(|&(_, index)| index);
+        for ((key, _), outcome) in keys.zip(std::mem::take(&mut self.outcomes)) {
+            if counts[&key.inputs] > 1 {
+                self.indices.insert(key, self.outcomes.len());
+                self.outcomes.push(outcome);
+            }
+        }
+        self.is_full = self.outcomes.len() > MAX_OUTCOMES / 2;
     }
 
     /// Returns a shortened run with the outcome that has this index.

@@ -21,7 +21,7 @@ use crate::system::cache::DirectMappedCache;
 use crate::system::local::{LocalId, LocalTransition, NOTHING_SENT, StepKey};
 use crate::system::network::{AddressedFact, EMPTY_BUFFER, EMPTY_INBOX};
 use dedalus::program::{Fact, NodeId, Program, RelationId};
-use rustc_hash::{FxHashMap, FxHashSet};
+use rustc_hash::FxHashMap;
 use search::system::{System as _, TransitionChoice, TransitionError};
 use search::words::ListInterner;
 use semantics::budget::{Bound, Budget};
@@ -100,9 +100,6 @@ pub(super) struct RandomRun<'p> {
     pub crashed: Vec<bool>,
     /// For each property, whether it is a `never` property that the run has violated.
     pub violated: Vec<bool>,
-    /// The length of the log after each step that has led to a new snapshot or, in a program
-    /// without observers, to a new local state.
-    pub novel_prefixes: Vec<usize>,
 
     // Statistics of all runs.
     /// The local steps after which a `never` property was violated. Each has the properties that it
@@ -122,7 +119,6 @@ pub(super) struct RandomRun<'p> {
     output_sets: DirectMappedCache<StepKey, u32>,
     /// What it does to deliver a single fact to a node in a local state.
     pub delivery_effects: DirectMappedCache<(NodeId, LocalId, FactId), DeliveryEffect>,
-    reached_local_states: FxHashSet<(NodeId, LocalId)>,
     /// Interns the inboxes with several facts.
     batches: ListInterner<FactId>,
 }
@@ -146,7 +142,6 @@ impl<'p> RandomRun<'p> {
             max_clock: MAX_STEPS,
             crashed: vec![false; program.nodes.len()],
             violated: vec![false; program.properties.len()],
-            novel_prefixes: Vec::new(),
 
             violating_steps: FxHashMap::default(),
             hits: vec![None; program.properties.len()],
@@ -156,7 +151,6 @@ impl<'p> RandomRun<'p> {
             last_taken_in: DirectMappedCache::default(),
             output_sets: DirectMappedCache::default(),
             delivery_effects: DirectMappedCache::default(),
-            reached_local_states: FxHashSet::default(),
             batches: ListInterner::default(),
         }
     }
@@ -172,7 +166,6 @@ impl<'p> RandomRun<'p> {
         self.max_clock = MAX_STEPS;
         self.crashed.fill(false);
         self.violated.fill(false);
-        self.novel_prefixes.clear();
 
         self.total_steps += 1;
         self.scheduling_work += self.state.len();
@@ -324,6 +317,12 @@ impl<'p> RandomRun<'p> {
         self.system.program.is_obligation(self.fact(offer).relation)
     }
 
+    /// Returns the index of the `may` rule from which an offer comes, if that rule has a limit.
+    pub(super) fn limited_rule(&self, offer: FactId) -> Option<usize> {
+        let SentKind::Offer { rule } = self.sent_kind(offer) else { return None };
+        if self.system.program.environment.inputs[rule].limit.is_some() { Some(rule) } else { None }
+    }
+
     /// Returns the input fact that a node gets by accepting an offer.
     fn input_fact(&mut self, offer: FactId) -> FactId {
         let input = self.system.program.input_of(self.fact(offer));
@@ -431,14 +430,13 @@ impl<'p> RandomRun<'p> {
         self.log.push(Event::Step { key: step.key, sent });
     }
 
-    /// Applies a step to [`Self::state`], and notes whether the result is novel or a violation.
+    /// Applies a step to [`Self::state`], and notes whether the result is a violation.
     fn update_state(
         &mut self,
         step: EvaluatedStep,
         injections: u32,
     ) -> Result<(), TransitionError> {
         let node = step.key.node;
-        let observer_work_before = self.system.observer_work;
 
         // The system sees a step that neither receives nor sends, so its buffers stay empty.
         let choice = TransitionChoice { node, inbox: EMPTY_INBOX, rest: EMPTY_BUFFER, injections };
@@ -446,18 +444,6 @@ impl<'p> RandomRun<'p> {
         let violates_invariant =
             self.system.write_successor(&self.state, choice, result, &mut self.next_state)?;
         std::mem::swap(&mut self.state, &mut self.next_state);
-
-        let is_novel = if self.system.has_snapshots {
-            // Observers are memoized, so they only do work on a snapshot that is new to them.
-            self.system.observer_work > observer_work_before
-        } else if result.next == step.key.local {
-            false
-        } else {
-            self.reached_local_states.insert((node, result.next))
-        };
-        if is_novel {
-            self.novel_prefixes.push(self.log.len());
-        }
 
         if violates_invariant {
             self.note_violations(step)?;

@@ -9,6 +9,7 @@
 //! steps, as heartbeats do, whatever these steps send gets an additional delay, so that the slow
 //! messages get their turn.
 
+use super::archive::Archive;
 use super::bias::{Bias, DelaySource};
 use super::envelopes::{ALL_COPIES, Envelope, UNDRAWN_WEIGHT};
 use super::log::{Event, SentMask};
@@ -39,13 +40,21 @@ const MAX_REPEATS_PER_NODE: u32 = 4;
 /// Takes random steps until nothing new happens, or the run has the length that its bias allows.
 pub(super) fn take_random_steps(
     run: &mut RandomRun<'_>,
+    archive: &mut Archive,
     random: &mut SplitMix64,
     bias: Bias,
 ) -> Result<(), TransitionError> {
     let nodes = vec![NodeActions::default(); run.node_count() as usize];
     let max_repeats = MAX_REPEATS_PER_NODE * run.node_count();
-    let mut walk =
-        RandomWalk { run, random, bias, nodes, repeats: 0, cumulative_weights: Vec::new() };
+    let mut walk = RandomWalk {
+        run,
+        archive,
+        random,
+        bias,
+        nodes,
+        repeats: 0,
+        cumulative_weights: Vec::new(),
+    };
     for node in walk.run.node_ids() {
         walk.reset_weights(node);
     }
@@ -103,6 +112,7 @@ struct NodeActions {
 
 struct RandomWalk<'w, 'p> {
     run: &'w mut RandomRun<'p>,
+    archive: &'w mut Archive,
     random: &'w mut SplitMix64,
     bias: Bias,
     nodes: Vec<NodeActions>,
@@ -119,7 +129,7 @@ impl RandomWalk<'_, '_> {
         let mut total = 0;
         self.cumulative_weights.clear();
         for (node, actions) in NodeId::enumerate(&self.nodes) {
-            let may_step = self.run.may_step(node);
+            let may_step = self.may_step(node);
             for weight in [actions.idle_weight, actions.input_weight] {
                 if may_step {
                     total += weight;
@@ -144,6 +154,10 @@ impl RandomWalk<'_, '_> {
         Some(if chosen % 2 == 0 { Action::Idle(node) } else { Action::Input(node) })
     }
 
+    fn may_step(&self, node: NodeId) -> bool {
+        self.run.may_step(node) && !self.bias.is_paused(node)
+    }
+
     /// Converts a delay to a weight. Each repeated step counts as a further unit of delay.
     fn weight(&self, delay: u32) -> u64 {
         let log_weight = MAX_LOG_WEIGHT.saturating_sub(delay + self.repeats).max(MIN_LOG_WEIGHT);
@@ -165,7 +179,7 @@ impl RandomWalk<'_, '_> {
     fn delivery_weight(&mut self, index: usize) -> u64 {
         let Envelope { to, fact, is_blocked, deferred_in, .. } = self.run.envelopes[index];
         let local = local(&self.run.state, to);
-        if is_blocked || deferred_in == Some(local) || !self.run.may_step(to) {
+        if is_blocked || deferred_in == Some(local) || !self.may_step(to) {
             return 0;
         }
 
@@ -219,12 +233,22 @@ impl RandomWalk<'_, '_> {
 
     /// Takes a step with a random input, or defers the inputs of the node if none is offered.
     fn try_input(&mut self, node: NodeId) -> Result<(), TransitionError> {
-        let offers = self.run.offers(node)?;
+        let mut offers = self.run.offers(node)?;
+        if self.bias.inputs_left == Some(0) {
+            offers.retain(|&offer| self.run.limited_rule(offer).is_none());
+        }
         if offers.is_empty() {
             self.nodes[node].input_weight = 0;
             return Ok(());
         }
-        self.run.accept(self.random.pick(&offers));
+
+        let offer = self.random.pick(&offers);
+        if let Some(left) = &mut self.bias.inputs_left
+            && self.run.limited_rule(offer).is_some()
+        {
+            *left -= 1;
+        }
+        self.run.accept(offer);
         self.take_step(node)
     }
 
@@ -337,7 +361,9 @@ impl RandomWalk<'_, '_> {
 
         self.nodes[node].last_observable = Some(Observable::from(step.result));
         self.reset_weights(node);
-        self.run.commit(step, &faults)
+        self.run.commit(step, &faults)?;
+        self.archive.visit(self.run, node);
+        Ok(())
     }
 
     /// Draws the faults of a step that sends these facts, and deducts them from those that are
