@@ -43,7 +43,8 @@ macro_rules! with_searches {
             $($row,)*
             (KEY_SEARCH, Retried { from: 8 * K, percent: 400 }),
             (REPEATING_SEARCH, Steady { from: 64 * K, to: usize::MAX, percent: 25 }),
-            (RELAXED_SEARCH, Retried { from: 16 * K, percent: 50 }),
+            (RELAXED_SEARCH, Once { at: 16 * K, work: 8 * K }),
+            (RELAXED_SEARCH, Steady { from: 16 * K, to: usize::MAX, percent: 40 }),
             (LEAD_SEARCH, Lead),
         ]
     };
@@ -55,8 +56,9 @@ const CHECK: &[(JobKind, WorkShare)] = with_searches![
     // A unit of simulation is much cheaper than a transition of the search. Its share starts high,
     // because most bugs that it finds at all show up in the first runs.
     (SIMULATION, Steady { from: 6 * K, to: 32 * K, percent: 240 }),
-    (SIMULATION, Steady { from: 32 * K, to: M, percent: 120 }),
+    (SIMULATION, Steady { from: 32 * K, to: 256 * K, percent: 120 }),
     // By now the search has taken a while, so a bug that it has not found is far from the start.
+    (SIMULATION, Steady { from: 256 * K, to: M, percent: 720 }),
     (SIMULATION, Steady { from: M, to: 8 * M, percent: 480 }),
     // The first batches are paid for when the clock has about doubled again.
     (SIMULATION_BATCHES, Steady { from: 2 * M, to: usize::MAX, percent: 240 }),

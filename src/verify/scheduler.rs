@@ -11,7 +11,7 @@ use crate::answer::{JobSummary, ProblemAnswer, RuntimeFailure};
 use crate::confirm::{Replays, audit_proofs};
 use crate::knowledge::{Evidence, Knowledge, KnownStatus, StopReason};
 use crate::other_instances::OtherInstances;
-use crate::plan::job::{Job, JobReport, JobRequest, JobResult, LeadStatus, Resources};
+use crate::plan::job::{Job, JobReport, JobRequest, JobResult, LeadStatus, Resources, WorkAhead};
 use crate::plan::{JobKind, JobMethod, Plan, WorkClock, WorkShare};
 use crate::problem::{Goal, Problem};
 use crate::task::{ProgramArena, Task, TaskEnd};
@@ -19,7 +19,10 @@ pub use explorer::driver::Storage;
 use search::explore::SearchProgress;
 use semantics::budget::{Bound, Budget};
 use semantics::mechanism::Mechanism;
+use semantics::threads::STACK_BYTES;
 use std::collections::BTreeMap;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::thread;
 use tracing::{debug, info, info_span};
 
 /// The limits that can end the process in the middle of a job, so that only an [interim
@@ -302,7 +305,15 @@ impl<'d, 'c: 'd> Scheduler<'d, 'c> {
 
         info!(job = name, clock = clock.work, share = work, "running a job");
         let _span = info_span!("job", name).entered();
-        let report = job.advance(&request, &mut self.resources);
+        let mut job = self.jobs.remove(name).expect("the job was just created");
+        let ahead = self.jobs.values_mut().find_map(|other| other.work_ahead());
+        let mut advance = || job.advance(&request, &mut self.resources);
+        let report = match ahead {
+            Some(ahead) if row.is_search() => beside(ahead, self.budget, advance),
+            _ => advance(),
+        };
+        self.jobs.insert(name, job);
+
         self.rows[index].last_used = Some(clock.work);
         if row.is_lead() {
             self.lead_work += report.work;
@@ -500,6 +511,25 @@ impl<'d, 'c: 'd> Scheduler<'d, 'c> {
         debug!(verdict = answer.verdict.name(), basis = %answer.basis, "all jobs have ended");
         Ok((ProblemAnswer { jobs: self.summaries, ..answer }, self.elsewhere))
     }
+}
+
+/// Calls `search`. If a processor is free, it works ahead in the meantime, and is left to the
+/// search once that is done.
+fn beside<T>(ahead: &mut dyn WorkAhead, budget: &Budget, search: impl FnOnce() -> T) -> T {
+    let Some(permit) = budget.threads.try_reserve() else { return search() };
+    let has_paused = AtomicBool::new(false);
+    thread::scope(|scope| {
+        // If the system has no thread left, the job does this work in its own turn.
+        let _ = thread::Builder::new().stack_size(STACK_BYTES).spawn_scoped(scope, || {
+            while !ahead.is_done() && !has_paused.load(Ordering::Relaxed) {
+                ahead.step();
+            }
+            drop(permit);
+        });
+        let result = search();
+        has_paused.store(true, Ordering::Relaxed);
+        result
+    })
 }
 
 /// Returns the answer as it would be if all work ended now.

@@ -153,4 +153,11 @@ impl<'d> Task<'d> {
             && self.options.reductions.uses(Mechanism::Tables)
             && program.is_supported_by(explorer::safety::supports)
     }
+
+    /// Returns a copy for a search that keeps its states beside those of the lead search. When
+    /// memory gets scarce, it ends and leaves all of it to the latter.
+    pub(crate) fn for_race(&self) -> Self {
+        let budget = Budget { max_memory: self.budget.max_memory / 3 * 2, ..self.budget.clone() };
+        Task { budget, ..self.clone() }
+    }
 }

@@ -1,16 +1,15 @@
 //! Races the lead search on a [relaxed](relaxation) program, which has more runs but often fewer
-//! states. Its counterexamples therefore do not count. Each attempt starts over, with more work.
+//! states. Its counterexamples therefore do not count. It pauses between its turns.
 
 use super::lead_search::{LEAD_SEARCH, show_progress};
 use crate::exhaustive::ExhaustiveSearch;
-use crate::knowledge::{Evidence, KnownStatus, StopReason};
+use crate::knowledge::{Evidence, KnownStatus};
 use crate::plan::JobKind;
 use crate::plan::job::{Job, JobReport, JobRequest, JobResult, Resources};
 use crate::simplify::relaxation;
 use crate::task::{Algorithm, ProgramArena, Task};
 use dedalus::program::Program;
 use explorer::driver::Storage;
-use semantics::budget::{Bound, Budget};
 use semantics::mechanism::Mechanism;
 use tracing::info;
 
@@ -28,16 +27,24 @@ pub(super) const RELAXED_SEARCH: JobKind = JobKind {
 struct RelaxedSearch<'d> {
     programs: &'d ProgramArena,
     /// The variants of the lead search's task that may still win.
-    variants: Vec<Task<'d>>,
+    variants: Vec<Variant<'d>>,
     /// The algorithm that the lead search used when the variants were chosen.
     lead_algorithm: Option<Algorithm>,
 }
 
-/// What one attempt at a variant means for the race.
+/// A relaxed task with its paused search.
+struct Variant<'d> {
+    task: Task<'d>,
+    search: ExhaustiveSearch<'d>,
+    /// The work of all its turns so far.
+    allowed_work: usize,
+}
+
+/// What one turn of a variant means for the race.
 enum Attempt {
     /// This result ends the task.
     Won(Box<JobResult>),
-    /// The variant gets another attempt when the job is due again.
+    /// The variant continues when the job is due again.
     NeedsMoreWork,
     /// More work would not help.
     Hopeless { reason: &'static str },
@@ -62,9 +69,10 @@ impl<'d> Job<'d> for RelaxedSearch<'d> {
         resources: &mut Resources<'_>,
     ) -> JobReport {
         let mut total_work = 0;
-        for variant in std::mem::take(&mut self.variants) {
-            let (attempt, work) = self.attempt(&variant, request, resources);
-            total_work += work;
+        for mut variant in std::mem::take(&mut self.variants) {
+            let work_before = variant.search.work;
+            let attempt = variant.advance(request, resources);
+            total_work += variant.search.work - work_before;
             match attempt {
                 Attempt::Won(result) => {
                     info!("dropping the lead search, because a racing search has overtaken it");
@@ -79,36 +87,33 @@ impl<'d> Job<'d> for RelaxedSearch<'d> {
 }
 
 impl<'d> RelaxedSearch<'d> {
-    fn choose_variants(&self, task: &Task<'d>) -> Vec<Task<'d>> {
-        let with_program = |program| Task { program: self.programs.alloc(program), ..task.clone() };
+    fn choose_variants(&self, task: &Task<'d>) -> Vec<Variant<'d>> {
+        let with_program = |program| {
+            let task = Task { program: self.programs.alloc(program), ..task.for_race() };
+            let search = ExhaustiveSearch::new(task.clone(), self.programs);
+            Variant { task, search, allowed_work: 0 }
+        };
         relaxed_programs(task).into_iter().map(with_program).collect()
     }
+}
 
-    /// Searches a variant from the start, with the work of a request. Also returns the work done.
-    fn attempt(
-        &self,
-        variant: &Task<'d>,
-        request: &JobRequest<'_, 'd>,
-        resources: &mut Resources<'_>,
-    ) -> (Attempt, usize) {
-        let budget = Budget { max_states: variant.budget.max_states, ..request.limits() };
-        let mut search = ExhaustiveSearch::new(Task { budget, ..variant.clone() }, self.programs);
-
-        let attempt = loop {
-            let has_fallen_back =
-                search.algorithms.ends_with(&[Algorithm::Safety, Algorithm::Liveness]);
-            if has_fallen_back {
-                break Attempt::Hopeless { reason: "the safety search cannot handle it" };
+impl Variant<'_> {
+    /// Continues the search with the work of a request.
+    fn advance(&mut self, request: &JobRequest<'_, '_>, resources: &mut Resources<'_>) -> Attempt {
+        let Variant { task, search, allowed_work } = self;
+        *allowed_work += request.work;
+        while search.work < *allowed_work {
+            if search.algorithms.ends_with(&[Algorithm::Safety, Algorithm::Liveness]) {
+                return Attempt::Hopeless { reason: "the safety search cannot handle it" };
             }
 
-            let is_over_budget = search.work > request.work;
-            let dismiss = is_over_budget || search.progress.violates_invariant;
+            let dismiss = search.progress.violates_invariant;
             if let Some(evidence) = search.step(&mut Storage::Memory, dismiss) {
-                break assess_relaxed(evidence, variant);
+                return assess_relaxed(evidence, task);
             }
             show_progress(request.lead.progress.after(0, search.work), request, resources);
-        };
-        (attempt, search.work)
+        }
+        Attempt::NeedsMoreWork
     }
 }
 
@@ -138,10 +143,5 @@ fn assess_relaxed(evidence: Evidence, task: &Task<'_>) -> Attempt {
     if evidence.has_violation() || !evidence.contested.is_empty() {
         return Attempt::Hopeless { reason: "the relaxed program has a counterexample" };
     }
-    match evidence.stop_reason {
-        Some(StopReason::Dismissed | StopReason::Bound(Bound::Transitions)) => {
-            Attempt::NeedsMoreWork
-        }
-        _ => Attempt::Hopeless { reason: "it leaves a goal open, and not for lack of work" },
-    }
+    Attempt::Hopeless { reason: "it leaves a goal open" }
 }

@@ -14,7 +14,6 @@ use crate::simplify::{relaxation, simplified};
 use crate::task::{Algorithm, ProgramArena, Task};
 use dedalus::program::{Program, RelationId, Rule, RuleKind};
 use explorer::driver::Storage;
-use semantics::budget::Budget;
 use semantics::mechanism::Mechanism;
 use tracing::info;
 
@@ -88,7 +87,7 @@ fn start<'d>(task: &Task<'d>, programs: &'d ProgramArena) -> Race<'d> {
         return Race::Lost;
     }
 
-    let mut task = task.clone();
+    let mut task = task.for_race();
     let relaxed = relaxation::candidates_for_safety(program).into_iter().next();
     let is_relaxed = relaxed.is_some();
     if let Some(relaxed) = relaxed {
@@ -97,8 +96,6 @@ fn start<'d>(task: &Task<'d>, programs: &'d ProgramArena) -> Race<'d> {
     }
 
     task.algorithm = Algorithm::Repeating;
-    // When memory gets scarce, this search ends and leaves it all to the lead search.
-    task.budget = Budget { max_memory: task.budget.max_memory / 3 * 2, ..task.budget };
     let search = Box::new(ExhaustiveSearch::new(task, programs));
     Race::Running { search, allowed_work: 0, is_relaxed }
 }

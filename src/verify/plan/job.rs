@@ -49,6 +49,20 @@ pub(crate) trait Job<'d> {
     fn dismiss(&mut self, _: &mut Resources<'_>) -> JobReport {
         JobReport::default()
     }
+
+    /// Returns what a spare thread can do for the next request while a search works.
+    fn work_ahead(&mut self) -> Option<&mut dyn WorkAhead> {
+        None
+    }
+}
+
+/// Work with which a job's next request will begin, whatever it asks. The job's report therefore
+/// does not depend on how much of it was done earlier.
+pub(crate) trait WorkAhead: Send {
+    fn is_done(&self) -> bool;
+
+    /// Does a little of it.
+    fn step(&mut self);
 }
 
 /// What a job is asked to do.
