@@ -2,8 +2,8 @@
 //!
 //! Goals and guards read three kinds of relation of a node. The adapter *reports* state and events.
 //! We *supply* inputs, the timers that fire, and `restarted`. The rest is *defined* by rules that
-//! are no part of the protocol, or that read only static facts. Anything else is an error, and so is
-//! an event that would come from both us and the adapter.
+//! are no part of the protocol, or that read only static facts. Anything else is an error, and so
+//! is an event that would come from both us and the adapter.
 
 mod moments;
 mod ordering;
