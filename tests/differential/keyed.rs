@@ -167,7 +167,8 @@ fn each_condition_for_independent_keys_is_needed() {
         ),
         (
             KeysInputs,
-            "output hit; keep hit; may 1 poke() :- got(_); hit()@next :- poke(), late();
+            "output hit, got; keep hit; may 1 poke() :- due(_); hit()@next :- poke(), late();
+            due(K)@next :- go(K), K == 1; wait(K)@next :- go(K), K == 2; due(K)@next :- wait(K);
             up(#a); ready()@next :- up(); late()@next :- ready();",
         ),
         (

@@ -53,7 +53,7 @@
 //! So if `never` or `finally never` holds in all of the finitely many parts, it holds in the
 //! program. An outcome is the union of those of the parts, and runs with the same inputs and
 //! choices have the same in each part. So if all parts are confluent, the program is too. (With
-//! both choices and faults that is false, but such a task lists all models and is not split.)
+//! both choices and faults that is false, but such a task treats its choices as plain outputs.)
 //!
 //! **The converse is false**, because the parts share channels, steps, faults and limits on inputs.
 //! A counterexample of a part counts only if it can be [lifted](lift) to the whole program.
