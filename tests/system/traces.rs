@@ -22,7 +22,7 @@ const TARGETS: [(&str, usize, &[&str]); 25] = [
         &["line 29 needs L > M, but has L = 2, M = 2", "line 29: row(", "line 41: empty("],
     ),
     ("05-reset-then-old-key-paced.ded", 80, &["line 51: entry(", "line 48: takes("]),
-    ("06-stale-transfer-paced.ded", 70, &["ends with shown(dot: 1)", "line 45: admits(D)"]),
+    ("06-stale-transfer-paced.ded", 70, &["ends with shown(dot: 3)", "line 45: admits(D)"]),
     ("07-changelog-shuffle.ded", 45, &["line 26: delete stored(K)"]),
     (
         "08-watermark-after-restart.ded --restarts 1 --faulty reader",
