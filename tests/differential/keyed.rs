@@ -3,6 +3,7 @@
 //!
 //! The searches that race each other get a plan each, so that none can hide the mistake of another.
 
+use dedalus::program::Program;
 use explorer::reduction::{ReductionBug, Reductions};
 use rayon::prelude::*;
 use semantics::budget::Budget;
@@ -11,6 +12,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::LazyLock;
 use support::generators::keyed::keyed;
 use support::generators::protocols::Protocol;
+use support::oracles::unreduced::omits_certain_facts;
 use support::seeds;
 use verify::plan::{JobKind, StopCondition, WorkShare};
 use verify::ultimate_models::ExhaustiveOptions;
@@ -38,7 +40,11 @@ fn search(problem: &Problem<'_>, job: usize, options: ExhaustiveOptions) -> Opti
 }
 
 /// Fails if two answers contradict each other. A counterexample may hide a runtime error.
-fn compare(right: Option<&ProblemAnswer>, given: Option<&ProblemAnswer>) -> Result<(), String> {
+fn compare(
+    program: &Program,
+    right: Option<&ProblemAnswer>,
+    given: Option<&ProblemAnswer>,
+) -> Result<(), String> {
     let (Some(right), Some(given)) = (right, given) else {
         let is_verified = right
             .or(given)
@@ -55,6 +61,7 @@ fn compare(right: Option<&ProblemAnswer>, given: Option<&ProblemAnswer>) -> Resu
     }
     if right.known.outcome.holds()
         && given.known.outcome.holds()
+        && !omits_certain_facts(program, &right.known, &given.known)
         && let (Some(right), Some(given)) = (&right.known.certain, &given.known.certain)
         && right != given
     {
@@ -90,7 +97,8 @@ fn check(protocol: &Protocol, seed: u64, bug: Option<ReductionBug>) -> Result<Ve
     for (index, job) in JOBS.into_iter().enumerate() {
         let given = catch_unwind(AssertUnwindSafe(|| search(&problem, index, options)))
             .map_err(|_| format!("{job} panics"))?;
-        compare(right.as_ref(), given.as_ref()).map_err(|what| format!("{job}: {what}"))?;
+        compare(&program, right.as_ref(), given.as_ref())
+            .map_err(|what| format!("{job}: {what}"))?;
 
         if let Some(given) = given
             && given.jobs.iter().any(|summary| summary.name == job && !summary.decided.is_empty())

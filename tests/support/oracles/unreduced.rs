@@ -53,7 +53,11 @@ pub fn compare(program: &Program, whole: &Evidence, reduced: &Evidence) -> Verif
     ];
     // A search that was dismissed and started again for the other goals has not listed all facts.
     let are_listed = whole.certain.is_some() == reduced.certain.is_some();
+    let omits_certain = omits_certain_facts(program, whole, reduced);
     for (what, whole, reduced) in pairs {
+        if what == "certain" && omits_certain {
+            continue;
+        }
         if are_listed && whole != reduced {
             let list =
                 |facts: &[LocatedFact]| facts.iter().map(show).collect::<Vec<_>>().join(", ");
@@ -68,6 +72,15 @@ pub fn compare(program: &Program, whole: &Evidence, reduced: &Evidence) -> Verif
         return Verified::Different("the ultimate models differ".to_string());
     }
     Verified::Same
+}
+
+/// Returns whether `reduced` may list fewer certain facts, and lists no wrong one. A verdict up to
+/// `choice` need not rule out spurious choices, which hide such facts.
+pub fn omits_certain_facts(program: &Program, whole: &Evidence, reduced: &Evidence) -> bool {
+    let is_certain = |fact| whole.certain.as_ref().is_some_and(|all| all.contains(fact));
+    !program.choices.is_empty()
+        && !reduced.models_complete
+        && reduced.certain.iter().flatten().all(is_certain)
 }
 
 fn is_complete(known: &Evidence) -> bool {
