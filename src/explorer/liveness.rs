@@ -15,7 +15,7 @@
 //! |---|---|
 //! | [`messages`], [`counters`], [`steps`] | the steps of one node, each evaluated once |
 //! | [`configurations`], [`transitions`] | one node with the messages in flight to it |
-//! | [`states`], [`faults`], [`observers`] | the whole system |
+//! | [`states`], [`faults`], [`observers`], [`causal`] | the whole system |
 //! | [`ids`], [`tables`] | interning and memoization |
 //! | [`stems`], [`expansion`] | the search for stems |
 //! | [`restart`], [`warm_up`] | why it starts over |
@@ -58,10 +58,11 @@
 //! # Spurious counterexamples
 //!
 //! Lasting messages add runs, so a counterexample counts only if it replays. If it does not, the
-//! search is repeated with more [`Precision`](configurations::Precision). If that does not help
-//! either, or if the program exceeds a built-in limit, the search asks for a fallback. The
-//! caller then falls back on the reference search, which counts copies.
+//! search is repeated with more [`Precision`](configurations::Precision), and then without
+//! [`superseded`] messages. If that does not help either, or if the program exceeds a built-in
+//! limit, the caller falls back on the reference search, which counts copies.
 
+mod causal;
 mod comparison;
 mod components;
 mod configurations;
@@ -92,6 +93,7 @@ mod sampling;
 mod states;
 mod stems;
 mod steps;
+mod superseded;
 pub(crate) mod symmetry;
 mod tables;
 mod transitions;
@@ -137,8 +139,10 @@ pub fn supports(feature: Feature) -> bool {
         Drift => false,
         // The messages of a step get successive ranks, if `FairSearch::new` finds that this fits.
         SortedSends => true,
-        // What a node can receive depends on the others, but a configuration is about one node.
-        Causal | Durations => false,
+        // Configurations have vector clocks.
+        Causal => true,
+        // A timer waits for those of other nodes, but a configuration is about one node.
+        Durations => false,
     }
 }
 
@@ -328,6 +332,11 @@ impl<'p> FairSearch<'p> {
     /// The number of moves that the search has taken since its last start.
     pub fn moves(&self) -> usize {
         self.cover.transitions
+    }
+
+    /// The number of rules and resulting facts, summed over all local steps that were evaluated.
+    pub fn evaluation_work(&self) -> usize {
+        self.stems.tables.steps.system.steps.work()
     }
 
     /// Returns what the reductions have left out.

@@ -142,9 +142,19 @@ impl<'p> SafetySearch<'p> {
         &self.move_system.node_states.system
     }
 
+    /// The program that is searched.
+    pub fn program(&self) -> &'p Program {
+        self.system().program
+    }
+
     /// The number of transitions between global states since the search last started over.
     pub fn moves(&self) -> usize {
         self.cover.transitions
+    }
+
+    /// The number of rules and resulting facts, summed over all local steps that were evaluated.
+    pub fn evaluation_work(&self) -> usize {
+        self.system().steps.work()
     }
 
     /// Returns what the reductions have left out.

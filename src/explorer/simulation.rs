@@ -13,9 +13,9 @@
 //! exactly and use no reduction, so whatever they find is real. If they find nothing, that proves
 //! nothing.
 //!
-//! *Work* is counted instead of timed, so the same program always gets the same runs. A unit of
-//! work takes about as long as a transition of a fast search, and the amounts that these modules
-//! add to it are estimates of their running time.
+//! *Work* is counted instead of timed, so the same program always gets the same runs. Ten units
+//! take about as long as a transition of a large search, and the amounts that these modules add
+//! are estimates of their running time.
 
 mod archive;
 mod bias;
@@ -161,7 +161,7 @@ impl<'p> Sampler<'p> {
         self.random = SplitMix64::new(seed);
     }
 
-    /// The work so far, in units of about one transition of a search.
+    /// The [work](self) so far.
     pub fn work(&self) -> usize {
         self.earlier_work + self.run.total_work()
     }

@@ -64,6 +64,8 @@ mechanisms! {
     SeparateInvariants = "separate-invariants",
     /// Drops the history that no liveness property reads.
     UnreadHistory = "unread-history",
+    /// Drops the kept facts that no rule can use again.
+    ExpiredFacts = "expired-facts",
 
     // The reductions, in `explorer::reduction`.
     /// The searches on tables of local steps, on which all other reductions build.
@@ -80,6 +82,8 @@ mechanisms! {
     Projection = "projection",
     /// Drops messages without any future effect.
     DeadMessages = "dead-messages",
+    /// Keeps an old heartbeat from arriving after a newer one on an ordered channel.
+    SupersededMessages = "superseded-messages",
     /// Identifies states that differ only in names.
     Symmetry = "symmetry",
     /// Does the same for local states. It builds on symmetry.

@@ -94,10 +94,16 @@ impl Threads {
         if earlier + 1 < self.count() { Some(permit) } else { None }
     }
 
+    /// Whether some processor besides the caller's is not reserved.
+    #[inline]
+    pub fn has_spare(&self) -> bool {
+        self.permits.load(Ordering::Relaxed) + 1 < self.count()
+    }
+
     /// Calls `work` once on each thread that could be started, with the number of the thread. The
     /// caller has number 0.
     fn broadcast(&self, work: &(dyn Fn(usize) + Sync)) {
-        if self.permits.load(Ordering::Relaxed) + 1 >= self.count() {
+        if !self.has_spare() {
             return work(0);
         }
         let start = || {

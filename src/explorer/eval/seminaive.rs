@@ -128,7 +128,7 @@ impl SemiNaive {
         }
 
         for rule in &self.temporal_rules {
-            machine.apply_to_all_facts(rule)?;
+            machine.apply_once(rule)?;
         }
         machine.finish_step(result)
     }
@@ -198,6 +198,7 @@ struct Component {
     read_counts: Vec<Vec<u32>>,
     /// Whether a relation of the component has a lattice column (see [`cells`]).
     has_lattice: bool,
+    is_recursive: bool,
     /// Present if the component reads only static facts.
     static_view: Option<Box<StaticView>>,
 }
@@ -207,7 +208,14 @@ impl Component {
         let read_counts = rules.iter().map(|rule| vec![0; rule.positive.len()]).collect();
         let has_lattice =
             rules.iter().any(|rule| program.relation(rule.head.relation).lattice.is_some());
-        Component { rules, read_counts, has_lattice, static_view: static_view.map(Box::new) }
+        let is_recursive = rules.iter().any(|rule| !rule.recursive_atoms.is_empty());
+        Component {
+            rules,
+            read_counts,
+            has_lattice,
+            is_recursive,
+            static_view: static_view.map(Box::new),
+        }
     }
 
     /// Like [`Self::evaluate`], but evaluates a static view only once for each node.
@@ -251,6 +259,10 @@ impl Component {
     }
 
     fn iterate_to_fixpoint(&mut self, machine: &mut StepMachine) -> Result<(), EvalError> {
+        if !self.is_recursive {
+            return self.rules.iter().try_for_each(|rule| machine.apply_once(rule));
+        }
+
         for (rule, read_counts) in self.rules.iter().zip(&mut self.read_counts) {
             machine.apply_to_all_facts(rule)?;
             machine.update_read_counts(read_counts);

@@ -27,6 +27,7 @@
 //! buffers. Both are therefore sound at any time, and doing them too soon only costs precision.
 //! [`SendMode`] and [`Precision`] say when we do them.
 
+use super::causal::Past;
 use super::counters::CounterSet;
 use super::ids::{ConfigurationId, List, LocalRef, MessageId, SnapshotWord};
 use super::tables::FairTables;
@@ -72,6 +73,8 @@ pub(super) struct Configuration {
     pub counters: CounterSet,
     /// The snapshot after the latest step if [`FairTables::tests_every_snapshot`], and otherwise 0.
     pub snapshot: SnapshotWord,
+    /// The steps that precede the next one of this node. Empty without `causal`.
+    pub past: Past,
     /// The due copies, sorted.
     pub due: List<MessageCopy>,
     pub lasting: List<MessageId>,
@@ -108,12 +111,14 @@ pub(super) struct MessageCopy {
     /// Its position on its ordered channel, counted from 0 at the front. Messages that were sent in
     /// the same step share a rank unless `fifo … by` sorts them, and unordered ones have rank 0.
     pub rank: u32,
+    /// The past of the step that has sent it, if it is causal and not lasting. Otherwise empty.
+    pub stamp: Past,
 }
 
 impl MessageCopy {
     /// Returns a copy that waits for no other.
     pub(super) fn at_front(message: MessageId) -> Self {
-        MessageCopy { message, rank: 0 }
+        MessageCopy { message, rank: 0, stamp: List::EMPTY }
     }
 
     pub(super) fn is_at_front(&self) -> bool {
@@ -187,18 +192,19 @@ impl FairTables<'_> {
             return id;
         }
 
-        let Configuration { local, counters, snapshot, .. } = configuration;
+        let Configuration { local, counters, snapshot, past, .. } = configuration;
         let due = self.steps.list(configuration.due);
         let has_duplicates = due.windows(2).any(|pair| pair[0].message == pair[1].message);
-        let mut class = vec![local.0, counters.0, snapshot];
+        let mut class = vec![local.0, counters.0, snapshot, past.0];
         let mut coverable_due = Vec::new();
-        for &MessageCopy { message, rank } in due {
+        for &MessageCopy { message, rank, stamp } in due {
             let is_coverable = self.steps.message(message).channel.is_none()
                 && self.learned.lasting_relations.contains(self.steps.relation_of(message));
             if is_coverable {
                 coverable_due.push(message);
             } else {
-                class.extend([message.0, rank]);
+                plant_bug!(self.steps.mutation, ReductionBug::CoverStamps, stamp = Past::EMPTY);
+                class.extend([message.0, rank, stamp.0]);
             }
         }
 
@@ -248,13 +254,14 @@ impl FairTables<'_> {
         let mut due = buffer.due;
         due.sort_unstable();
 
-        // A lasting message keeps at most its first due copy.
+        // A lasting message keeps at most its first due copy, without a stamp.
         if !lasting.is_empty() {
             for index in (0..due.len()).rev() {
                 let message = due[index].message;
                 if !self.steps.contains(lasting, message) {
                     continue;
                 }
+                due[index].stamp = List::EMPTY;
                 let is_first_copy = index == 0 || due[index - 1].message != message;
                 if !is_first_copy || !self.stays_due(base.local, message)? {
                     due.remove(index);
@@ -304,6 +311,7 @@ impl FairTables<'_> {
         &mut self,
         configuration: ConfigurationId,
         messages: List<MessageId>,
+        stamp: Past,
         sending: SendMode,
     ) -> Result<ConfigurationId, SearchStop> {
         let messages = self.steps.list(messages).to_vec();
@@ -322,7 +330,12 @@ impl FairTables<'_> {
             }
             if !self.is_dead(base.local, base.counters, message)? {
                 let ahead = self.steps.count_queued_before(message, &messages);
-                self.enqueue(configuration, &mut buffer, message, ahead, sending);
+                let rank = self.rank_at_back(configuration, message) + ahead;
+                let is_causal = self.steps.is_causal(message);
+                plant_bug!(self.steps.mutation, ReductionBug::CausalUnlisted, is_causal = true);
+                let stamp = if is_causal { stamp } else { List::EMPTY };
+                let copy = MessageCopy { message, rank, stamp };
+                self.enqueue(configuration, &mut buffer, copy, sending);
             }
         }
 
@@ -335,16 +348,15 @@ impl FairTables<'_> {
         self.intern_without_dead(base, buffer)
     }
 
-    /// Adds a message to `buffer`. `before` is the configuration before the step that sends it, and
-    /// `ahead` is the number of messages that this step queues before it.
+    /// Adds a copy to `buffer`. `before` is the configuration before the step that sends it.
     fn enqueue(
         &mut self,
         before: ConfigurationId,
         buffer: &mut BufferDraft,
-        id: MessageId,
-        ahead: u32,
+        copy: MessageCopy,
         sending: SendMode,
     ) {
+        let id = copy.message;
         let message = *self.steps.message(id);
         let earlier_copies = number(self.count_due(before, id));
         let becomes_lasting = match sending {
@@ -366,8 +378,7 @@ impl FairTables<'_> {
                 self.cache.newly_lasting = Some(relation);
             }
         } else {
-            let rank = self.rank_at_back(before, id) + ahead;
-            buffer.due.push(MessageCopy { message: id, rank });
+            buffer.due.push(copy);
             self.steps.table.messages[id].max_copies = message.max_copies.max(earlier_copies + 1);
         }
     }

@@ -98,6 +98,7 @@ impl FairTables<'_> {
         }
 
         let may_guess = self.reductions.uses(Mechanism::DeadMessages)
+            && !self.steps.is_causal(message)
             && !self.is_warming_up
             && !self.learned.uses_orbits;
         let is_testable_alone = may_guess && self.steps.acts_alone(local, message);

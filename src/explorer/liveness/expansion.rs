@@ -134,7 +134,10 @@ impl TableAccess<'_, '_> {
     ) -> Result<Inline<TransitionId>, SearchStop> {
         let may_reorder =
             self.may_reorder && !self.learned.uses_orbits && !self.learned.takes_all_moves;
+        let sends_stamps = self.has_pasts;
+        plant_bug!(self.steps.mutation, ReductionBug::EagerStamps, sends_stamps = false);
         if may_reorder
+            && !sends_stamps
             && self.reductions.uses(Mechanism::EagerSteps)
             && let Some(transition) = self.find_eager_transition(state)?
         {

@@ -221,7 +221,8 @@ impl TableAccess<'_, '_> {
         let Saturation { next, mail, steps } =
             self.ask_struct(TableQuery::Saturation { configuration: state.nodes[node] })?;
         state.nodes[node] = next;
-        self.send(state, mail, SendMode::Repeated)?;
+        let no_stamp = List::EMPTY;
+        self.send(state, mail, no_stamp, SendMode::Repeated)?;
         Ok(steps)
     }
 }

@@ -82,7 +82,9 @@ pub fn supports(feature: Feature) -> bool {
         // `needs_every_snapshot` is tested separately.
         Outcome | Choice | LocalNever | GlobalNever | Reachable | Finally | Lattices
         | SeenCrashes => true,
+        // Only for persistent sets, as `causal.rs` explains.
+        Causal => true,
         // These depend on the order of steps at different nodes.
-        Drift | History | Causal | Durations => false,
+        Drift | History | Durations => false,
     }
 }

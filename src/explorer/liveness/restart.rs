@@ -64,6 +64,10 @@ enum RestartReason<'p> {
     OrbitsRefuted,
     /// See [`Precision`].
     PrecisionRaised,
+    /// See [`super::superseded`].
+    LastingOrdered,
+    /// See [`super::superseded`].
+    NotSuperseded,
 }
 
 impl fmt::Display for RestartReason<'_> {
@@ -101,6 +105,13 @@ impl fmt::Display for RestartReason<'_> {
                 "orbits assume that nodes eventually stop communicating, but the known steps may \
                  send or receive forever",
             ),
+            Self::LastingOrdered => f.write_str(
+                "a possible violation or outcome could not be confirmed, so it keeps old resent \
+                 messages from arriving after newer ones",
+            ),
+            Self::NotSuperseded => {
+                f.write_str("it has found more messages that can follow another on its channel")
+            }
             Self::PrecisionRaised => f.write_str(
                 "a possible violation or outcome could not be confirmed, so it tracks resent \
                  messages more precisely (level 2)",
@@ -207,7 +218,7 @@ impl FairSearch<'_> {
         Ok(())
     }
 
-    /// Returns whether the guesses about orbits and dead messages hold for all known steps, and
+    /// Returns whether the guesses about orbits and messages hold for all known steps, and
     /// requests a restart if they do not.
     pub(super) fn confirm_guesses(&mut self) -> Result<bool, SearchStop> {
         let tables = &mut self.stems.tables;
@@ -220,6 +231,11 @@ impl FairSearch<'_> {
             // Back to the initial setting. A later review can switch symmetry on again.
             self.control.uses_symmetry = self.options.is_large;
             self.request_restart(RestartReason::OrbitsRefuted);
+            return Ok(false);
+        }
+
+        if tables.has_new_followers()? {
+            self.request_restart(RestartReason::NotSuperseded);
             return Ok(false);
         }
 
@@ -284,6 +300,15 @@ impl FairSearch<'_> {
             tables.learned.repeated_relations = RelationSubset::empty(tables.steps.program);
             tables.learned.precision = Precision::Joined;
             self.request_restart(RestartReason::RepetitionRefuted);
+            return None;
+        }
+
+        if tables.learned.precision == Precision::Separate && tables.could_order_lasting() {
+            tables.learned.orders_lasting = true;
+            tables.learned.takes_all_moves = true;
+            tables.learned.uses_orbits = false;
+            self.control.has_considered_orbits = true;
+            self.request_restart(RestartReason::LastingOrdered);
             return None;
         }
 

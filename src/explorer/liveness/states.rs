@@ -1,5 +1,6 @@
 //! Global states, and what a transition of one node does to them.
 
+use super::causal::Past;
 use super::configurations::{Configuration, SendMode};
 use super::faults::FaultVariant;
 use super::ids::{ConfigurationId, MessageId, TransitionId};
@@ -92,13 +93,14 @@ impl TableAccess<'_, '_> {
         &mut self,
         state: &mut GlobalState,
         mail: Mail,
+        stamp: Past,
         sending: SendMode,
     ) -> Result<(), SearchStop> {
         for index in 0..self.steps.list(mail).len() {
             let MessagesTo { to, messages } = self.steps.list(mail)[index];
             let configuration = state.nodes[to];
             state.nodes[to] =
-                self.ask(TableQuery::WithMessages { configuration, messages, sending })?;
+                self.ask(TableQuery::WithMessages { configuration, messages, stamp, sending })?;
         }
         Ok(())
     }
@@ -115,7 +117,18 @@ impl TableAccess<'_, '_> {
         variant: FaultVariant,
         sending: SendMode,
     ) -> Result<(), SearchStop> {
-        let Transition { to, step, kind, .. } = self.transition(transition);
+        let Transition { mut to, step, kind, .. } = self.transition(transition);
+        let can_repeat = kind == TransitionKind::Free && !variant.crashes();
+        let sending =
+            if can_repeat && sending != SendMode::Exact { SendMode::Repeated } else { sending };
+
+        let changes_pasts = self.has_pasts && sending != SendMode::Repeated;
+        let mut stamp = Past::EMPTY;
+        if changes_pasts && self.steps.sent(step).iter().any(|&sent| self.steps.is_causal(sent)) {
+            to = self.ask(TableQuery::WithSendingStep { configuration: to })?;
+            stamp = self[to].past;
+        }
+
         let node = self.steps.node(step);
         state.nodes[node] = if variant.crashes() {
             self.ask(TableQuery::AfterCrash { configuration: to })?
@@ -124,11 +137,8 @@ impl TableAccess<'_, '_> {
         };
         state.adversary = variant.adversary;
 
-        let can_repeat = kind == TransitionKind::Free && !variant.crashes();
-        let sending =
-            if can_repeat && sending != SendMode::Exact { SendMode::Repeated } else { sending };
-        self.send(state, variant.mail, sending)?;
-        self.send(state, variant.duplicate_mail, sending)?;
+        self.send(state, variant.mail, stamp, sending)?;
+        self.send(state, variant.duplicate_mail, stamp, sending)?;
 
         // If the step has used up a counter, every node has to know.
         let counters = variant.counters;
@@ -139,6 +149,9 @@ impl TableAccess<'_, '_> {
             }
         }
 
+        if changes_pasts {
+            self.forget_finished_steps(state)?;
+        }
         if self.steps[step].effect.recorded.is_some() {
             let GlobalState { history, adversary, .. } = *state;
             state.history = self.ask(TableQuery::HistoryAfter { step, history, adversary })?;

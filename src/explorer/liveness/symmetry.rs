@@ -83,11 +83,12 @@ impl Renamer<'_> {
         node: NodeId,
         configuration: ConfigurationId,
     ) -> ConfigurationId {
-        let Configuration { local, counters, snapshot, .. } = tables[configuration];
+        let Configuration { local, counters, snapshot, past, .. } = tables[configuration];
         let BufferDraft { mut due, mut lasting } = tables.buffer(configuration);
         let steps = &mut tables.steps;
         for copy in &mut due {
             copy.message = self.message(steps, copy.message);
+            copy.stamp = steps.renamed_past(copy.stamp, self.node_images);
         }
         due.sort_unstable();
         for message in &mut lasting {
@@ -98,6 +99,7 @@ impl Renamer<'_> {
             local: self.local(steps, local),
             counters,
             snapshot: self.system_word(steps, StatePart::Snapshot(node), snapshot),
+            past: steps.renamed_past(past, self.node_images),
             due: steps.intern(&due),
             lasting: steps.intern_set(lasting),
         };

@@ -10,6 +10,7 @@
 //! possible.
 
 use super::FairSearchOptions;
+use super::causal::{Past, SendingStep};
 use super::configurations::{Configuration, ConfigurationEntry, Precision, SendMode};
 use super::counters::CounterSet;
 use super::cycles::CycleAnalysis;
@@ -24,12 +25,13 @@ use crate::reduction::Reductions;
 use crate::reduction::projection::InvariantTester;
 use crate::reduction::renaming::Renaming;
 use bytemuck::{Pod, cast};
-use dedalus::program::{NodeId, Program, RelationId};
+use dedalus::program::{Feature, NodeId, Program, RelationId};
 use rustc_hash::FxHashMap;
 use search::system::SearchStop;
 use search::words::{growth_of, map_growth};
 use semantics::budget::{Bound, Budget};
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
 
 /// The units of work between two checks of time and memory.
 const WORK_PER_BUDGET_CHECK: usize = 256;
@@ -46,7 +48,16 @@ pub(super) enum TableQuery {
     /// The steps that the search takes at once, such as retries.
     Saturation { configuration: ConfigurationId },
     /// A configuration after messages were sent to it.
-    WithMessages { configuration: ConfigurationId, messages: List<MessageId>, sending: SendMode },
+    WithMessages {
+        configuration: ConfigurationId,
+        messages: List<MessageId>,
+        stamp: Past,
+        sending: SendMode,
+    },
+    /// A configuration after its node has sent causal messages.
+    WithSendingStep { configuration: ConfigurationId },
+    /// A configuration after the last causal copy of some step has arrived, at any node.
+    WithoutSendingStep { configuration: ConfigurationId, step: SendingStep },
     /// A configuration after a limit on restarts or inputs was used up.
     WithCounters { configuration: ConfigurationId, counters: CounterSet },
     /// A configuration after its node has crashed.
@@ -89,6 +100,8 @@ impl TableQuery {
             Self::ClosureSummary { .. }
             | Self::Saturation { .. }
             | Self::WithMessages { .. }
+            | Self::WithSendingStep { .. }
+            | Self::WithoutSendingStep { .. }
             | Self::WithCounters { .. }
             | Self::AfterCrash { .. }
             | Self::FaultVariants { .. }
@@ -120,6 +133,8 @@ pub(super) struct ConfigurationCache {
     answers: FxHashMap<TableQuery, u32>,
     /// The answers that [`FairTables::analyze_known_steps`] forgets.
     guesses: FxHashMap<TableQuery, u32>,
+    /// What the search assumes can be sent with or after each message ([`super::superseded`]).
+    pub followers: BTreeMap<MessageId, List<MessageId>>,
     /// A relation that has got its first lasting message (one whose copies are not counted) since
     /// the last start. That invalidates [`ConfigurationEntry::class`], so the search has to start
     /// over.
@@ -132,9 +147,11 @@ pub(super) struct ConfigurationCache {
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub(super) struct SearchMemory {
     pub precision: Precision,
+    /// See [`super::superseded`].
+    pub orders_lasting: bool,
     /// See [`super::symmetry::orbits`].
     pub uses_orbits: bool,
-    /// Whether partial-order reduction is off, because it has saved too few states.
+    /// Whether partial-order reduction is off, usually because it has saved too few states.
     pub takes_all_moves: bool,
     /// The symmetric images of the first this many known steps are known too.
     pub renamed_steps: usize,
@@ -169,6 +186,8 @@ pub(super) struct FairTables<'p> {
     pub reductions: Reductions,
     /// Whether partial-order reduction is sound for the program.
     pub may_reorder: bool,
+    /// Whether some messages are [causal](super::causal).
+    pub has_pasts: bool,
     pub node_count: usize,
     /// Whether the snapshots of stems are tested, and not only those of loops. See
     /// [`needs_every_snapshot`].
@@ -213,6 +232,7 @@ impl<'p> FairTables<'p> {
             renaming: None,
             reductions: options.reductions,
             may_reorder: !tests_every_snapshot && program.is_supported_by(partial_order::supports),
+            has_pasts: program.has(Feature::Causal),
             node_count,
             tests_every_snapshot,
             invariants: InvariantTester::new(program, options.reductions),
@@ -322,8 +342,14 @@ impl<'p> FairTables<'p> {
                 let saturation = self.saturation(configuration)?;
                 self.steps.intern(&[saturation]).0
             }
-            TableQuery::WithMessages { configuration, messages, sending } => {
-                self.with_messages(configuration, messages, sending)?.0
+            TableQuery::WithMessages { configuration, messages, stamp, sending } => {
+                self.with_messages(configuration, messages, stamp, sending)?.0
+            }
+            TableQuery::WithSendingStep { configuration } => {
+                self.with_sending_step(configuration).0
+            }
+            TableQuery::WithoutSendingStep { configuration, step } => {
+                self.without_sending_step(configuration, step).0
             }
             TableQuery::WithCounters { configuration, counters } => {
                 self.with_counters(configuration, counters)?.0

@@ -16,6 +16,7 @@ use super::ids::{
 use super::steps::{StepAction, StepInfo};
 use super::tables::FairTables;
 use crate::reduction::ReductionBug;
+use crate::system::local::{Prospect, offer_relations};
 use dedalus::plant_bug;
 use search::system::SearchStop;
 use search::words::number;
@@ -106,6 +107,33 @@ impl FairTables<'_> {
         Ok(range.map(TransitionId))
     }
 
+    /// Lets all threads evaluate the local steps that [`Self::transitions`] is going to need.
+    pub(super) fn evaluate_ahead(&mut self, upcoming: impl Iterator<Item = ConfigurationId>) {
+        if !self.steps.system.steps.can_evaluate_ahead(&self.steps.budget.threads) {
+            return;
+        }
+        let is_new =
+            |&id: &ConfigurationId| self.entry(id).transitions.is_none() && !self.has_crashed(id);
+        let prospects = upcoming.filter(is_new).map(|id| self.prospect(id)).collect();
+        self.steps.system.steps.evaluate_ahead(prospects, &self.steps.budget.threads);
+    }
+
+    fn prospect(&self, from: ConfigurationId) -> Prospect {
+        let Configuration { local, counters, .. } = self[from];
+        let program = self.steps.program;
+        let messages = self.due_messages(from).chain(self.lasting(from).iter().copied());
+        let messages = messages.map(|id| self.steps.message(id));
+        let evaluated =
+            messages.filter(|message| message.channel.is_none() && !message.is_staged());
+        let is_left = |rule| counters.includes(CounterSet::of_input_rule(program, rule));
+        Prospect {
+            node: self.steps.local(local).node,
+            local: self.steps.local(local).id,
+            messages: evaluated.map(|message| message.fact).collect(),
+            offers: offer_relations(program, is_left),
+        }
+    }
+
     /// Returns the idle transition from a configuration, if it has one that is already computed.
     pub(crate) fn idle_transition(&self, from: ConfigurationId) -> Option<TransitionId> {
         let mut transitions = self.entry(from).transitions.clone()?;
@@ -154,6 +182,9 @@ impl FairTables<'_> {
 
         copies.dedup();
         for copy in copies.into_iter().filter(MessageCopy::is_at_front) {
+            if !self.is_causally_ready(from, &[copy]) {
+                continue;
+            }
             let step = self.steps.receiving_step(local, copy.message)?;
             self.add_transition(from, step, &[copy])?;
         }
@@ -196,7 +227,8 @@ impl FairTables<'_> {
         }
 
         let batches = subsets.into_iter().filter(|subset| subset.len() > 1);
-        Ok(batches.map(|subset| subset.select(&copies)).collect())
+        let batches = batches.map(|subset| subset.select(&copies));
+        Ok(batches.filter(|batch| self.is_causally_ready(from, batch)).collect())
     }
 
     /// Returns those of `earlier_copies` that a batch with `copy` must contain. These are the due
@@ -253,13 +285,15 @@ impl FairTables<'_> {
         copies: &[MessageCopy],
     ) -> Result<(), SearchStop> {
         self.count_work()?;
+        let Some(lasting) = self.lasting_after(from, copies)? else { return Ok(()) };
         if !self.steps[step_id].is_known {
             self.test_idempotence(step_id)?;
         }
         self.steps.learn(step_id);
         let step = self.steps[step_id];
 
-        let mut base = Configuration { local: step.effect.to, ..self[from] };
+        let past = self.steps.past_after(self[from].past, copies);
+        let mut base = Configuration { local: step.effect.to, past, lasting, ..self[from] };
         if self.tests_every_snapshot {
             base.snapshot = self.snapshot_after(&step)?;
         }
@@ -268,7 +302,7 @@ impl FairTables<'_> {
         let to = if is_due_unchanged && base == self[from] {
             from
         } else {
-            let lasting = self.lasting(from).to_vec();
+            let lasting = self.steps.list(lasting).to_vec();
             self.intern_without_dead(base, BufferDraft { due, lasting })?
         };
 

@@ -100,6 +100,18 @@ pub enum ReductionBug {
     EagerFaults,
     /// A step is eager although it can repeat forever.
     EagerForever,
+    /// A step is eager although that adds to the past of later causal messages.
+    EagerStamps,
+    /// A causal copy waits for one that was sent concurrently.
+    CausalConcurrent,
+    /// A message that `causal` does not list gets a stamp.
+    CausalUnlisted,
+    /// A state covers another although their causal copies have different pasts.
+    CoverStamps,
+    /// A message supersedes those of other channels.
+    SupersedesAll,
+    /// A message still supersedes another after a step was found that sends that one later.
+    StaleFollowers,
     /// Only the outcomes of maximal fair components count, although outputs flicker.
     Steady,
     /// Under symmetry reduction, the renamed images of the outcomes are not added.
@@ -110,6 +122,18 @@ pub enum ReductionBug {
     SampleProves,
     /// Outcomes count as real without a replay although messages are lasting.
     Unreplayed,
+    /// Facts expire although a view of them can fail.
+    ExpiryHidesErrors,
+    /// Facts expire although a rule without a guard sends them.
+    ExpirySent,
+    /// Facts expire although a rule reads them for two keys.
+    ExpiryJoined,
+    /// Facts expire although a property sees them.
+    ExpiryObserved,
+    /// A restart forgets that durable facts have expired.
+    ExpiryVolatile,
+    /// Nothing checks whether the key of an expired fact comes back.
+    ExpiryUnchecked,
     /// A relation without columns is shared among keys, although it depends on them.
     KeysLeak,
     /// Keys count as independent although a rule joins two of them.

@@ -64,6 +64,10 @@ impl MonotoneSystem for MoveSystem<'_> {
             && self.find_violations(state, &mut expansion.violated).is_ok()
     }
 
+    fn prepare(&mut self, states: &mut dyn Iterator<Item = &[u32]>) {
+        self.node_states.evaluate_ahead(states);
+    }
+
     fn words(&self) -> Vec<WordOrder> {
         let system = &self.node_states.system;
         if !self.node_states.reductions.uses(Mechanism::Covering) {

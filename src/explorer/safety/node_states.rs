@@ -15,7 +15,7 @@ use crate::reduction::{ReductionBug, Reductions};
 use crate::system::asynchronous::adversary::NO_INJECTIONS;
 use crate::system::asynchronous::parts::{Parts as _, StatePart};
 use crate::system::asynchronous::{AsynchronousSystem, buffer, local, set_buffer, set_local};
-use crate::system::local::LocalId;
+use crate::system::local::{LocalId, Prospect, offer_relations};
 use crate::system::network::EMPTY_BUFFER;
 use crate::system::network::traffic::Traffic;
 use bytemuck::{Pod, Zeroable, cast_slice};
@@ -381,6 +381,35 @@ impl<'p> NodeStates<'p> {
         } else {
             Ok(Vec::new())
         }
+    }
+
+    /// Lets all threads evaluate the local steps that [`Self::list_steps`] is going to need.
+    pub(super) fn evaluate_ahead(&mut self, states: &mut dyn Iterator<Item = &[u32]>) {
+        if !self.system.steps.can_evaluate_ahead(&self.budget.threads) {
+            return;
+        }
+        let mut prospects = Vec::new();
+        for state in states {
+            let nodes = self.system.program.node_ids();
+            prospects.extend(nodes.filter_map(|node| self.prospect(self.read(state, node))));
+        }
+        self.system.steps.evaluate_ahead(prospects, &self.budget.threads);
+    }
+
+    fn prospect(&self, node_state: NodeState) -> Option<Prospect> {
+        let NodeState { node, local, buffer, adversary: word, .. } = node_state;
+        let adversary = self.system.adversary.as_ref();
+        let is_listed =
+            self.ids.get(&node_state).is_some_and(|&id| self.entries[id].steps.is_some());
+        if is_listed || adversary.is_some_and(|it| !it.may_step(word, node)) {
+            return None;
+        }
+
+        let may_wait = self.system.is_ordered() || self.layout.precedence.is_some();
+        let messages = if may_wait { Vec::new() } else { self.system.traffic().facts(buffer) };
+        let is_left = |rule| adversary.is_some_and(|it| it.allows_input(word, rule));
+        let offers = offer_relations(self.system.program, is_left);
+        Some(Prospect { node, local, messages, offers })
     }
 
     /// Takes all steps from a node state, and adds them to the table.

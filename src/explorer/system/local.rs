@@ -9,18 +9,22 @@
 //!
 //! Other crates see only [`LocalId`] and [`ObservedRelations`].
 
+mod ahead;
 mod observation;
 mod outputs;
 mod states;
 
+pub(crate) use ahead::{Prospect, offer_relations};
 pub use observation::ObservedRelations;
 pub(crate) use observation::{EMPTY_SNAPSHOT, UNDEFINED_SNAPSHOT};
 pub(crate) use outputs::FactBounds;
 
 use super::cache::DirectMappedCache;
 use super::network::{AddressedFact, EMPTY_INBOX};
+use crate::eval::is_self_contained;
 use crate::eval::seminaive::{InternedStepResult, SemiNaive};
 use crate::eval::store::FactId;
+use ahead::StepsAhead;
 use dedalus::program::{Fact, NodeId, Program, RelationId, RuleId, Value};
 use outputs::OutputTables;
 use rustc_hash::FxHashMap;
@@ -113,6 +117,9 @@ pub(crate) struct LocalSteps {
     idle_snapshots: DirectMappedCache<(NodeId, LocalId), u32>,
     /// Idle steps that were recently evaluated for a snapshot. A search is about to take them.
     prefetched_idle_steps: FxHashMap<(NodeId, LocalId), EvaluatedStep>,
+    ahead: StepsAhead,
+    /// Whether there are several threads, and the program [allows them](is_self_contained).
+    may_work_ahead: bool,
 
     /// The input of the latest call of [`Self::run_evaluator`].
     input: Vec<FactId>,
@@ -150,6 +157,8 @@ impl LocalSteps {
             transitions: DirectMappedCache::default(),
             idle_snapshots: DirectMappedCache::default(),
             prefetched_idle_steps: FxHashMap::default(),
+            ahead: StepsAhead::default(),
+            may_work_ahead: budget.threads.count() > 1 && is_self_contained(program),
             input: Vec::new(),
             result: InternedStepResult::default(),
             latest_step: EvaluatedStep::default(),
@@ -279,9 +288,13 @@ impl LocalSteps {
         local: LocalId,
         delivered: &[FactId],
     ) -> Result<(), TransitionError> {
-        self.states[node].write_input(local, &mut self.input);
-        self.input.extend_from_slice(delivered);
-        self.evaluator.step_into(node, &self.input, &mut self.result)?;
+        if let Some(result) = self.ahead.take(node, local, delivered) {
+            self.result = result;
+        } else {
+            self.states[node].write_input(local, &mut self.input);
+            self.input.extend_from_slice(delivered);
+            self.evaluator.step_into(node, &self.input, &mut self.result)?;
+        }
         self.work += self.rule_count + self.result.derived.len() + self.result.sent.len();
         Ok(())
     }

@@ -52,14 +52,24 @@ impl LatticeCells {
     ///
     /// # Errors
     /// Fails if the values cannot be joined, for example because the result is too large.
+    #[inline]
     pub(super) fn merge(
         &mut self,
         table: &mut FactTable,
         id: FactId,
     ) -> Result<Option<FactId>, RuntimeError> {
-        if self.lattices.is_empty() {
+        if self.lattices.is_empty() || self.lattice(table.get(id).relation).is_none() {
             return Ok(Some(id));
         }
+        self.join_into_cell(table, id)
+    }
+
+    #[inline(never)]
+    fn join_into_cell(
+        &mut self,
+        table: &mut FactTable,
+        id: FactId,
+    ) -> Result<Option<FactId>, RuntimeError> {
         let fact = table.get(id);
         let Some(lattice) = self.lattice(fact.relation) else { return Ok(Some(id)) };
         let Some((&value, key)) = fact.values.split_last() else { return Ok(Some(id)) };

@@ -158,6 +158,13 @@ impl StepMachine {
         Ok(())
     }
 
+    /// Applies a rule that is not recursive. In most steps, most rules lack some fact.
+    #[inline]
+    pub(super) fn apply_once(&mut self, rule: &PlannedRule) -> Result<(), EvalError> {
+        let has_facts = |&relation: &RelationId| self.facts.extent(relation).size() > 0;
+        if rule.positive.iter().all(has_facts) { self.apply_to_all_facts(rule) } else { Ok(()) }
+    }
+
     /// Applies a rule once to all facts that are derived so far.
     pub(super) fn apply_to_all_facts(&mut self, rule: &PlannedRule) -> Result<(), EvalError> {
         let sizes = rule.positive.iter().map(|&relation| self.facts.extent(relation).size());

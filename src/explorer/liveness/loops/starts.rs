@@ -291,6 +291,7 @@ impl<'t, 'p> StartFinder<'t, 'p> {
         }
 
         let mut start = GlobalState { nodes: nodes.clone(), ..stem.state };
+        TableAccess::Write(self.tables).forget_finished_steps(&mut start)?;
         let counts_exactly = self.tables.learned.cycles.timers_wait_for_quiet;
         if !counts_exactly {
             TableAccess::Write(self.tables).saturate_all_nodes(&mut start)?;

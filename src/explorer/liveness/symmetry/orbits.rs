@@ -39,15 +39,14 @@ pub(crate) fn orbits_support(feature: Feature) -> bool {
         // Outcomes are closed under renaming afterward, and a renaming preserves each property.
         Outcome | Choice | Finally | LocalNever | GlobalNever | Reachable | Lattices => true,
         // A renaming covers the channels, the history and the faults so far.
-        Serial | Fifo | History | Omissions | Duplications | Restarts | Crashes | SeenCrashes => {
-            true
-        }
+        Serial | Fifo | Causal | History | Omissions | Duplications | Restarts | Crashes
+        | SeenCrashes => true,
         // Timers and inputs are messages here, so getting them forever counts as communicating.
         Timers | Timely | Inputs | Must => true,
         // No renaming changes the column by which messages are sorted.
         SortedSends => true,
         // The liveness search does not support these.
-        Drift | Causal | Durations => false,
+        Drift | Durations => false,
     }
 }
 
