@@ -144,6 +144,17 @@ impl<'d> ExhaustiveSearch<'d> {
         }
     }
 
+    /// The work that the current search on tables has spent on evaluating rules, in transitions.
+    pub(crate) fn evaluation_work(&self) -> usize {
+        /// Rules and facts of a local step that together take about as long as a transition.
+        const UNITS_PER_TRANSITION: usize = 64;
+        match &self.stage {
+            Stage::Safety(driver) => driver.search.evaluation_work() / UNITS_PER_TRANSITION,
+            Stage::Liveness(driver) => driver.search.evaluation_work() / UNITS_PER_TRANSITION,
+            _ => 0,
+        }
+    }
+
     fn record_progress(&mut self, progress: SearchProgress) {
         // The count drops to 0 between two searches.
         self.work += progress.transitions.saturating_sub(self.progress.transitions);
@@ -152,7 +163,9 @@ impl<'d> ExhaustiveSearch<'d> {
 
     fn start(&mut self, algorithm: Algorithm, storage: &mut Storage<'_>) -> Stage<'d> {
         let stage = match algorithm {
-            Algorithm::Safety => Stage::Safety(Box::new(safety::start(&self.task, storage))),
+            Algorithm::Safety => {
+                Stage::Safety(Box::new(safety::start(&self.task, self.programs, storage)))
+            }
             Algorithm::Liveness | Algorithm::Repeating => {
                 let Some(driver) = liveness::start(&self.task, storage) else {
                     let reason = "the liveness search is off, or does not support the program";
@@ -187,13 +200,25 @@ impl<'d> ExhaustiveSearch<'d> {
             info!(?end, "falling back on the liveness search");
             return Stage::Start(Algorithm::Liveness);
         }
+        let has_expiring_facts = safety::has_expiring_facts(&self.task, &driver.search);
+        if has_expiring_facts && end == SearchEnd::Failure {
+            return self.restart_with_expired_facts();
+        }
         match safety::evidence(&self.task, driver.search, end) {
             Ok(evidence) => Stage::Ended(Box::new(shorten_violations(&self.task, evidence))),
+            Err(safety::SpuriousRun) if has_expiring_facts => self.restart_with_expired_facts(),
             Err(safety::SpuriousRun) => self.restart_with_dead_messages(),
         }
     }
 
-    /// Removes the only legitimate cause of a spurious run: the safety search has dropped dead
+    fn restart_with_expired_facts(&mut self) -> Stage<'d> {
+        info!("restarting the safety search with all facts, because an expired one may matter");
+        let reductions = &mut self.task.options.reductions;
+        *reductions = reductions.without(Mechanism::ExpiredFacts);
+        Stage::Start(Algorithm::Safety)
+    }
+
+    /// Removes the last legitimate cause of a spurious run: the safety search has dropped dead
     /// messages (which can no longer affect their addressee) from an ordered channel, where they
     /// hold up the later ones.
     fn restart_with_dead_messages(&mut self) -> Stage<'d> {

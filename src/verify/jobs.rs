@@ -44,7 +44,9 @@ macro_rules! with_searches {
             (KEY_SEARCH, Retried { from: 8 * K, percent: 400 }),
             (REPEATING_SEARCH, Steady { from: 64 * K, to: usize::MAX, percent: 25 }),
             (RELAXED_SEARCH, Once { at: 16 * K, work: 8 * K }),
-            (RELAXED_SEARCH, Steady { from: 16 * K, to: usize::MAX, percent: 40 }),
+            (RELAXED_SEARCH, Steady { from: 16 * K, to: 512 * K, percent: 40 }),
+            // A relaxed program that has had no counterexample for so long probably has none.
+            (RELAXED_SEARCH, Steady { from: 512 * K, to: usize::MAX, percent: 80 }),
             (LEAD_SEARCH, Lead),
         ]
     };

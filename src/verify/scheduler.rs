@@ -14,7 +14,7 @@ use crate::other_instances::OtherInstances;
 use crate::plan::job::{Job, JobReport, JobRequest, JobResult, LeadStatus, Resources, WorkAhead};
 use crate::plan::{JobKind, JobMethod, Plan, WorkClock, WorkShare};
 use crate::problem::{Goal, Problem};
-use crate::task::{ProgramArena, Task, TaskEnd};
+use crate::task::{LARGE_SEARCH, ProgramArena, Task, TaskEnd};
 pub use explorer::driver::Storage;
 use search::explore::SearchProgress;
 use semantics::budget::{Bound, Budget};
@@ -181,6 +181,8 @@ struct Scheduler<'d, 'c> {
     lead_work_before_task: usize,
     /// The work of all searches that have raced the lead search.
     racing_work: usize,
+    /// The greatest [`LeadStatus::evaluation_work`] so far.
+    evaluation_work: usize,
     /// The states of the lead searches that other searches have replaced.
     abandoned_states: usize,
 
@@ -216,6 +218,7 @@ impl<'d, 'c: 'd> Scheduler<'d, 'c> {
             lead_work: 0,
             lead_work_before_task: 0,
             racing_work: 0,
+            evaluation_work: 0,
             abandoned_states: 0,
             known: Knowledge::new(Evidence::open(&problem.program)),
             replays: Some(Replays::default()),
@@ -309,7 +312,9 @@ impl<'d, 'c: 'd> Scheduler<'d, 'c> {
         let ahead = self.jobs.values_mut().find_map(|other| other.work_ahead());
         let mut advance = || job.advance(&request, &mut self.resources);
         let report = match ahead {
-            Some(ahead) if row.is_search() => beside(ahead, self.budget, advance),
+            Some(ahead) if row.kind.method != JobMethod::Testing => {
+                beside(ahead, self.budget, advance)
+            }
             _ => advance(),
         };
         self.jobs.insert(name, job);
@@ -331,8 +336,13 @@ impl<'d, 'c: 'd> Scheduler<'d, 'c> {
     /// catch up.
     ///
     /// For the proofs that are retried during a search, the work of racing searches counts too,
-    /// because it can take most of the time.
+    /// because it can take most of the time. So can the evaluation of rules, which counts for
+    /// random runs once the search is large. They would otherwise starve if steps are costly.
     fn clock_for(&self, row: Row) -> WorkClock {
+        if row.kind.method == JobMethod::Testing && matches!(row.share, WorkShare::Steady { .. }) {
+            let evaluation = self.evaluation_work.saturating_sub(LARGE_SEARCH / 2);
+            return WorkClock { work: self.clock.work + evaluation, ..self.clock };
+        }
         if row.kind.method == JobMethod::Proof && matches!(row.share, WorkShare::Retried { .. }) {
             return WorkClock { work: self.clock.work + self.racing_work, ..self.clock };
         }
@@ -414,6 +424,7 @@ impl<'d, 'c: 'd> Scheduler<'d, 'c> {
             JobResult::Nothing => {}
             JobResult::Paused(lead) => {
                 self.note_states(lead.progress.states);
+                self.evaluation_work = self.evaluation_work.max(lead.evaluation_work);
                 self.lead = lead;
             }
             JobResult::Evidence(mut evidence) => {
@@ -513,10 +524,10 @@ impl<'d, 'c: 'd> Scheduler<'d, 'c> {
     }
 }
 
-/// Calls `search`. If a processor is free, it works ahead in the meantime, and is left to the
-/// search once that is done.
-fn beside<T>(ahead: &mut dyn WorkAhead, budget: &Budget, search: impl FnOnce() -> T) -> T {
-    let Some(permit) = budget.threads.try_reserve() else { return search() };
+/// Calls `job`. If a processor is free, it works ahead in the meantime, and is left to the job
+/// once that is done.
+fn beside<T>(ahead: &mut dyn WorkAhead, budget: &Budget, job: impl FnOnce() -> T) -> T {
+    let Some(permit) = budget.threads.try_reserve() else { return job() };
     let has_paused = AtomicBool::new(false);
     thread::scope(|scope| {
         // If the system has no thread left, the job does this work in its own turn.
@@ -526,7 +537,7 @@ fn beside<T>(ahead: &mut dyn WorkAhead, budget: &Budget, search: impl FnOnce() -
             }
             drop(permit);
         });
-        let result = search();
+        let result = job();
         has_paused.store(true, Ordering::Relaxed);
         result
     })

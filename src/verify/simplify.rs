@@ -10,12 +10,14 @@
 //! | [`needed_faults`] | drops message loss and crashes, which `never` cannot tell from delays |
 //! | [`invariants`] | gives safety and liveness separate searches |
 //! | [`history`] | drops the history that no liveness property reads |
+//! | [`expiry`] | drops the kept facts that no rule can use again |
 //! | [`keys`] | splits a program into one part for each independent key |
 //! | [`relaxation`] | over-approximates the runs, for example by ignoring the order of channels |
 //! | [`choice`] | reduces confluence up to `choice` and inputs to searches for ultimate models |
 
 pub(crate) mod choice;
-pub(crate) mod history;
+pub(crate) mod expiry;
+pub mod history;
 pub(crate) mod invariants;
 pub(crate) mod keys;
 pub mod needed_faults;
@@ -28,7 +30,8 @@ use semantics::mechanism::Mechanism;
 
 /// All simplifications, each with the features that it supports. A simplification is off for a
 /// program with any other feature.
-pub const SUPPORT: [(&str, SupportsFeature); 7] = [
+pub const SUPPORT: [(&str, SupportsFeature); 8] = [
+    (expiry::NAME, expiry::supports),
     (history::NAME, history::supports),
     (keys::NAME, keys::supports),
     (invariants::NAME, invariants::supports),

@@ -11,7 +11,7 @@ use semantics::mechanism::Mechanism;
 use std::collections::{BTreeMap, BTreeSet};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::Path;
-use support::generators::liveness::program;
+use support::generators::liveness::{BALLOTS, HEARTBEATS, TRIANGLES, from_template, program};
 use support::load::Source;
 use support::oracles::unreduced::{Verified, compare};
 use support::repository::{files_below, root};
@@ -80,7 +80,31 @@ fn check(
 
 #[test]
 fn random_protocols_have_the_answers_of_the_reference_search() {
-    let count = seeds::count(seeds::size(300, 10_000));
+    compare_programs(300, &program, "level 1").at_least(1, 3);
+}
+
+#[test]
+fn random_causal_protocols_agree() {
+    compare_programs(100, &|seed| from_template(TRIANGLES, seed), "level 1").at_least(1, 3);
+}
+
+#[test]
+fn random_ordered_heartbeats_agree() {
+    compare_programs(60, &|seed| from_template(HEARTBEATS, seed), "level 2").at_least(1, 10);
+}
+
+#[test]
+fn random_expiring_votes_agree() {
+    compare_programs(100, &|seed| from_template(BALLOTS, seed), "level 1").at_least(1, 3);
+}
+
+/// Returns the share of the programs that were decided at this level.
+fn compare_programs(
+    sample: u64,
+    program: &(dyn Fn(u64) -> Option<(String, Program)> + Sync),
+    level: &'static str,
+) -> seeds::Share<'static> {
+    let count = seeds::count(seeds::size(sample, 10_000));
     let result = |seed: u64| {
         let Some((text, program)) = program(seed) else { return "invalid" };
         let detail = if seed.is_multiple_of(3) && program.outputs_declared {
@@ -102,6 +126,9 @@ fn random_protocols_have_the_answers_of_the_reference_search() {
                 ExhaustiveOptions { max_models: 0, detail: OutcomeDetail::Facts, ..options };
             checked = check(&program, Some(&right), sampling).and(checked);
         }
+        if checked == Ok("open on the tables only") {
+            println!("seed {seed} is open on the tables only\n{text}");
+        }
         checked.inspect_err(|what| println!("seed {seed}: {what}\n{text}")).unwrap_or("wrong")
     };
     let mut tally: BTreeMap<&str, u64> = BTreeMap::new();
@@ -110,7 +137,7 @@ fn random_protocols_have_the_answers_of_the_reference_search() {
     }
     println!("{tally:?}");
     assert!(!tally.contains_key("wrong"));
-    seeds::share("level 1", tally.get("level 1").copied().unwrap_or(0), count).at_least(1, 3);
+    seeds::share(level, tally.get(level).copied().unwrap_or(0), count)
 }
 
 /// Compares the two searches directly if they test every snapshot, because [`verify::decide`]
@@ -133,8 +160,8 @@ fn check_snapshots(program: &Program, options: ExhaustiveOptions) -> Result<(), 
     }
 }
 
-/// The deliberate bugs of this search.
-const BUGS: [ReductionBug; 38] = {
+/// The deliberate bugs of this search, and of expiring facts.
+const BUGS: [ReductionBug; 50] = {
     use ReductionBug::*;
     [
         NeverLasting,
@@ -175,12 +202,25 @@ const BUGS: [ReductionBug; 38] = {
         DeadAfterRestart,
         DeadImages,
         SilentHistory,
+        EagerStamps,
+        CausalConcurrent,
+        CausalUnlisted,
+        CoverStamps,
+        SupersedesAll,
+        StaleFollowers,
+        ExpiryHidesErrors,
+        ExpirySent,
+        ExpiryJoined,
+        ExpiryObserved,
+        ExpiryVolatile,
+        ExpiryUnchecked,
     ]
 };
 
 #[test]
 fn every_deliberate_bug_of_the_search_is_listed() {
-    let files = files_below(&root().join("src/explorer/liveness"), "rs");
+    let mut files = files_below(&root().join("src/explorer/liveness"), "rs");
+    files.push(root().join("src/verify/simplify/expiry.rs"));
     let code: String =
         files.iter().map(|file| std::fs::read_to_string(file).expect("a readable file")).collect();
     let names = code

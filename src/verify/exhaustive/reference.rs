@@ -223,7 +223,7 @@ impl<'d> ReferenceSearches<'d> {
             !evidence.undecided.is_empty() || (is_limited_by_cap && may_be_confluent);
         let is_property_undecided = is_complete && evidence.has_open_property();
         let greater_cap_may_help = is_outcome_undecided || is_property_undecided;
-        // With a precedence, the liveness search has not had its turn at the properties yet.
+        // With a precedence, the liveness search has had no turn, or one with fewer reductions.
         let is_worth_relaxing = is_outcome_undecided
             || (is_property_undecided && relaxation::has_precedence(task.program));
         let relaxation_may_help =

@@ -1,8 +1,9 @@
 //! Starts the safety search ([`explorer::safety`]), and turns its result into evidence.
 
 use crate::knowledge::{Evidence, KnownStatus, StopReason};
+use crate::simplify::expiry::with_expiring_facts;
 use crate::statistics::SearchStatistics;
-use crate::task::Task;
+use crate::task::{ProgramArena, Task};
 use dedalus::program::{Feature, Program};
 use dedalus::schedule::Schedule;
 use explorer::driver::{Driver, ResumableSearch as _, SearchEnd, Storage};
@@ -13,11 +14,21 @@ use semantics::violation::violating_part;
 use witness::unblock::deliver_blocking_messages;
 
 /// Starts the search for a task, which must be [about safety](Task::is_about_safety).
-pub(super) fn start<'d>(task: &Task<'d>, storage: &mut Storage<'_>) -> Driver<SafetySearch<'d>> {
-    let search =
-        SafetySearch::new(task.program, &task.budget.search_share(), task.options.reductions);
+pub(super) fn start<'d>(
+    task: &Task<'d>,
+    programs: &'d ProgramArena,
+    storage: &mut Storage<'_>,
+) -> Driver<SafetySearch<'d>> {
+    let expiring = with_expiring_facts(task.program, task.options.reductions);
+    let program = expiring.map_or(task.program, |program| programs.alloc(program));
+    let search = SafetySearch::new(program, &task.budget.search_share(), task.options.reductions);
     let checkpoint_identity = (task.program, task.options);
     Driver::new(search, &checkpoint_identity, storage)
+}
+
+/// Returns whether a search drops [expired facts](crate::simplify::expiry).
+pub(super) fn has_expiring_facts(task: &Task<'_>, search: &SafetySearch<'_>) -> bool {
+    !std::ptr::eq(task.program, search.program())
 }
 
 /// A counterexample of the search does not replay.
@@ -40,10 +51,10 @@ pub(super) fn evidence(
     let mut evidence =
         Evidence { statistics, stop_reason: StopReason::from_end(end), ..Evidence::open(program) };
 
+    let may_be_spurious = program.has(Feature::Fifo) || has_expiring_facts(task, &search);
     for (index, property) in program.properties.iter().enumerate() {
         match find_run(&mut search, Some(index), program, budget) {
-            // Only with ordered channels can a run be spurious, so only then is it tested here.
-            Ok(Some(run)) if program.has(Feature::Fifo) => {
+            Ok(Some(run)) if may_be_spurious => {
                 match violating_part(program, &run, property, budget) {
                     Ok(Some(prefix)) => evidence.properties[index] = KnownStatus::Fails(prefix),
                     Ok(None) => return Err(SpuriousRun),
@@ -73,7 +84,7 @@ pub(super) fn evidence(
     }
 
     if evidence.is_too_large() && !evidence.has_violation() {
-        evidence.profile = search.profile().map(Box::new);
+        evidence.profile = search.profile().map(|profile| Box::new(profile.within(program)));
     }
     Ok(evidence)
 }

@@ -9,7 +9,6 @@
 pub(super) mod batches;
 
 use crate::knowledge::{DivergentRuns, Evidence, KnownStatus, UltimateModel};
-use crate::parallel::remote::is_self_contained;
 use crate::plan::job::{Job, JobReport, JobRequest, JobResult, Resources, WorkAhead};
 use crate::plan::{JobKind, JobMethod, StopCondition};
 use crate::problem::{Goal, Goals, InputDomain};
@@ -18,6 +17,7 @@ use crate::simplify::slice::slice_for_invariants;
 use crate::task::{LARGE_SEARCH, ProgramArena};
 use dedalus::program::{LocatedFact, Program};
 use dedalus::schedule::Schedule;
+use explorer::eval::is_self_contained;
 use explorer::simulation::{SampledOutcome, Sampler, supports};
 use semantics::budget::Budget;
 use semantics::mechanism::Mechanism;

@@ -9,7 +9,6 @@
 //! of the command, which the processes must have compared when they connected.
 
 use super::RemoteWorker;
-use dedalus::program::Program;
 use semantics::budget::Budget;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -84,12 +83,4 @@ pub fn encode(value: &impl Serialize) -> Option<Vec<u8>> {
 /// Reads what [`encode`] wrote, or returns `None` if it is malformed.
 pub fn decode<T: DeserializeOwned>(bytes: &[u8]) -> Option<T> {
     postcard::from_bytes(bytes).ok()
-}
-
-/// Returns whether evaluating a program leaves no trace in it. Otherwise, it logs operands for path
-/// conditions, or its declared types and functions may keep samples for testing their laws. Its
-/// copies share these records, so nobody may work ahead on them, let alone in another process.
-pub(crate) fn is_self_contained(program: &Program) -> bool {
-    // Logs and declarations refuse to be serialized.
-    encode(program).is_some()
 }

@@ -158,14 +158,14 @@ fn a_program_with_a_log_is_not_self_contained() {
     use dedalus::program::rule::HeadTerm;
 
     let mut program = support::load::program("nodes a; p(#a, 1); q(max<X>) :- p(X);");
-    assert!(remote::is_self_contained(&program));
+    assert!(explorer::eval::is_self_contained(&program));
 
     for term in program.rules.iter_mut().flat_map(|rule| &mut rule.head.terms) {
         if let HeadTerm::Aggregate(aggregate) = term {
             aggregate.log = Some(Arc::default());
         }
     }
-    assert!(!remote::is_self_contained(&program));
+    assert!(!explorer::eval::is_self_contained(&program));
 }
 
 #[test]

@@ -50,7 +50,7 @@ pub(crate) trait Job<'d> {
         JobReport::default()
     }
 
-    /// Returns what a spare thread can do for the next request while a search works.
+    /// Returns what a spare thread can do for the next request while another job works.
     fn work_ahead(&mut self) -> Option<&mut dyn WorkAhead> {
         None
     }
@@ -144,6 +144,8 @@ pub(crate) struct LeadStatus {
     pub progress: SearchProgress,
     /// The part of its work that came from a checkpoint.
     pub restored_work: usize,
+    /// What evaluating rules has cost its algorithm, beyond the transitions that `progress` counts.
+    pub evaluation_work: usize,
 }
 
 /// What a job may change apart from its own state.

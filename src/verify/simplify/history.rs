@@ -15,7 +15,8 @@ use dedalus::program::{Feature, Program};
 use semantics::budget::Budget;
 use semantics::violation::violating_part;
 
-pub(crate) const NAME: &str = "relevant history";
+/// The name of this simplification among the stages of a job.
+pub const NAME: &str = "relevant history";
 
 /// Returns whether the argument above covers programs with a feature.
 pub(super) fn supports(feature: Feature) -> bool {

@@ -21,9 +21,8 @@
 //! if only the order of channels is removed.
 //!
 //! **Causal order and durations** are such restrictions too, and the first that we drop, because
-//! the liveness search does not support them. For properties, that works even with inputs and
-//! `timely`: each run with these restrictions is a run without them, and so is each of its waiting
-//! loops.
+//! they cost the most reductions. For properties, that works even with inputs and `timely`: each
+//! run with these restrictions is a run without them, and so is each of its waiting loops.
 //!
 //! **Why rules can be dropped.** Take the slice of a program that its outputs and properties depend
 //! on ([`super::slice`]). A fair run of the program, without the other messages, is a fair run
@@ -65,8 +64,7 @@ pub(crate) fn unordered(program: &Program) -> Program {
     relaxed
 }
 
-/// Returns whether the program orders messages or timers in a way that the liveness search does not
-/// support.
+/// Returns whether the program orders messages or timers in a way that plain channels cannot.
 pub(crate) fn has_precedence(program: &Program) -> bool {
     program.has(Feature::Causal)
         || program.has(Feature::Durations)

@@ -54,6 +54,65 @@ q()@next :- $%; | w(#P)@async :- $, peer(P); q() :- w();
 o() :- q()%; | o() :- $%;
 g() :- q(#A), p(#B), A != B; | g() :- o(#A), notin p(#B), peer(#A, B);";
 
+/// Messages that reach a node both directly and through another, under causal delivery.
+pub const TRIANGLES: &str = "
+nodes a, b, c; on(#a); timer tick; keep p, q;
+peer(#a, b); peer(#a, c); peer(#b, c); | peer(#a, b); peer(#a, c); peer(#b, c); peer(#c, b); \
+    | peer(#a, b); peer(#a, c); peer(#b, c); peer(#c, a);
+causal; | causal; | causal; | causal m, n; | causal m, k; | causal m, n; fifo n, k; | causal n, k; fifo;
+serial; | serial; | serial b, c; |
+output q; | output p, q; | output o; choice q; | finally never o; | finally never g; | never g; output q; \
+    | finally never h; history h; h() :- $, q();
+| | | | timely;
+go(#a)@1; | go(#a)@1; | go(#a)@1; go(#a)@2; | go(#a)@1; go(#b)@1;
+m(#P)@async :- go(), peer(P);
+n(#P)@async :- m(), peer(P)%; | n(#P)@async :- tick(), peer(P); | n(#P)@async :- $, peer(P)%;
+k(#P)@async :- go(), peer(P); | k(#P)@async :- n(), peer(P)%; | k(#P)@async :- $, peer(P)%;
+tick()@async :- go(); | tick()@async :- m()%; | tick()@async :- $%;
+| | | | tick()@async :- tick()%; | m(#P)@async :- tick(), peer(P)%;
+p()@next :- m(); | p() :- m(); | p()@next :- $%;
+q()@next :- n(), notin p(); | q()@next :- k(), notin p(); | q()@next :- $%;
+| | durable p; | may 1 act(#b) :- peer(#b, c)%; ! | must act() :- on(), notin p(); p()@next :- act(); !
+o() :- q()%; | o() :- $%;
+g() :- q(#A), p(#B), A != B; | g() :- q(#c), notin q(#b);";
+
+/// Heartbeats on ordered channels, whose contents change, and sometimes change back.
+pub const HEARTBEATS: &str = "
+nodes a, b; on(#a); peer(#a, b); peer(#b, a); | nodes a, b, c; on(#a); peer(#a, b); peer(#a, c); \
+    | nodes a, b, c; on(#a); on(#c); peer(#a, b); peer(#c, b);
+fifo; | fifo; | fifo m, n; | fifo m, n; fifo k; | fifo m, k; fifo n; | causal;
+serial; | serial; |
+output q; | output p, q; | finally never o; | finally never g; | never o; output p;
+timer tick; go()@1; tick()@async :- go(), on(); keep q;
+m(#P)@async :- on(), peer(P), notin p(); | m(#P)@async :- on(), peer(P), notin p(); | m(#P)@async :- on(), peer(P)%;
+n(#P)@async :- on(), peer(P), p(); | n(#P)@async :- on(), peer(P), p(); | n(#P)@async :- tick(), peer(P);
+k(#P)@async :- $, peer(P)%; | k(#P)@async :- go(), peer(P); | k(#P)@async :- on(), peer(P), notin p();
+p()@next :- tick(); p()@next :- n();
+keep p; | keep p; durable p; | p()@next :- p(), notin $;
+q()@next :- m(), p(); | q()@next :- m(), p(); q()@next :- k(), p(); | q()@next :- $%;
+| | | | timely; | may 1 act() :- on()%; ! | tick()@async :- $%;
+o() :- q(); | o() :- q()%;
+g() :- q(#A), p(#B), A != B;";
+
+/// Votes that are kept, and mostly read for the current ballot.
+pub const BALLOTS: &str = "
+nodes a, b, c; peer(#a, b); peer(#a, c); | nodes a, b; peer(#a, a); peer(#a, b);
+serial; | serial; | serial; fifo; | | serial; causal;
+table ballot(-> number); ballot(#a, 0)@1; keep vote, won; may 2 start() :- ballot(_);
+next(B + 1) :- start(), ballot(B); | next(B + 1) :- start(), ballot(B); | next(1 - B) :- start(), ballot(B);
+ballot(B)@next :- next(B); ask(#P, B)@async :- next(B), peer(P); reply(#a, self, B)@async :- ask(B);
+| | vote(#a, b, 0)@1; | vote(self, B)@next :- next(B); | vote(self, B)@next :- ballot(B);
+vote(R, B)@next :- reply(R, B), ballot(B); | vote(R, B)@next :- reply(R, B); | vote(R, B) :- reply(R, B);
+| | durable vote; | durable vote, ballot; | durable ballot;
+tally(B, count<R>) :- vote(R, B); | tally(B, size({R for vote(R, B)})) :- ballot(B); \
+    | lattice all(B, S: set); all(B, {R}) :- vote(R, B); tally(B, 2) :- all(B, S), size(S) > 1;
+won(B)@next :- ballot(B), tally(B, N), N > 1; | won(B)@next :- ballot(B), vote(_, B), notin vote(b, B); \
+    | won(B)@next :- ballot(B), tally(B, 2), vote(_, C), C != B;
+| | | | won(B)@next :- tally(B, 2); | won(#a, B)@async :- vote(b, B), start();
+never bad; bad() :- won(0); | never bad; bad() :- won(1), won(2); | never bad; bad() :- won(2), notin won(1); \
+    | never bad; bad() :- won(B), notin tally(B, _); | never bad; bad() :- ballot(B), tally(B, 3); | never g;
+g() :- won(#a, 2), vote(#a, b, 1), notin ask(#b, 2); | g() :- won(#a, B), ask(#b, B);";
+
 const CAUSES: &str = "m()|m()|n()|n()|k()|k()|tick()|tick()|go()";
 
 const GUARDS: &str = "|||, p()|, q()|, on()|, notin p()|, notin p()|, notin q()|, notin on()";
@@ -76,8 +135,12 @@ fn draw(random: &mut ChaCha8Rng, alternatives: &str) -> String {
 }
 
 pub fn program(seed: u64) -> Option<(String, Program)> {
+    from_template(if seed % 5 == 4 { RELAYS } else { TEMPLATE }, seed)
+}
+
+/// Draws a program from one template, with random faults.
+pub fn from_template(template: &str, seed: u64) -> Option<(String, Program)> {
     let random = &mut ChaCha8Rng::seed_from_u64(seed);
-    let template = if seed % 5 == 4 { RELAYS } else { TEMPLATE };
     let mut lines: Vec<String> = template.lines().map(|line| draw(random, line)).collect();
     // An observer rule without a property is an error.
     if !lines.concat().contains("never g") {

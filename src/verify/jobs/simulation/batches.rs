@@ -3,13 +3,14 @@
 
 use super::{RandomRuns, SIMULATION, wanted_goals};
 use crate::knowledge::Evidence;
-use crate::parallel::remote::{UnitKind, UnitRequest, decode, encode, is_self_contained};
+use crate::parallel::remote::{UnitKind, UnitRequest, decode, encode};
 use crate::parallel::{UnitWatcher, Work, with_queue};
 use crate::plan::job::{Job, JobReport, JobRequest, JobResult, Resources};
 use crate::plan::{JobKind, StopCondition};
 use crate::problem::Goals;
 use crate::task::ProgramArena;
 use dedalus::program::Program;
+use explorer::eval::is_self_contained;
 use semantics::budget::Budget;
 use serde::{Deserialize, Serialize};
 
