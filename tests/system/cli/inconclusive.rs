@@ -97,6 +97,22 @@ fn a_signal_ends_a_search_with_a_report() {
     }
 }
 
+#[test]
+fn an_interrupted_search_says_what_has_made_it_large() {
+    let directory = support::command::directory();
+    let text = format!("fifo;\n{} never bad;", support::generators::HUGE_RING);
+    let program = support::command::file(directory.path(), "ring.ded", &text);
+    let mut command = binary();
+    command.arg("check").arg(&program).args(["--no-theorems", "--timeout", "600"]);
+    let child = command.stdout(Stdio::piped()).stderr(Stdio::null()).spawn().expect("it starts");
+    signal_after(&child, "-INT", Duration::from_millis(500));
+
+    let output = child.wait_with_output().expect("it ends");
+    let answer = String::from_utf8_lossy(&output.stdout);
+    assert!(answer.contains("What drives the state space"), "{answer}");
+    assert!(answer.contains("`fifo` at") && answer.contains("ring.ded:1"), "{answer}");
+}
+
 /// The search continues because `other` is undecided. It must report the known violation after a
 /// signal.
 #[test]

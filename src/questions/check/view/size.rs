@@ -1,9 +1,10 @@
-//! Explains why a state space is large: what varies most in it, and what prevents symmetry
-//! reduction.
+//! Explains why a state space is large: what varies most in it, and what prevents reductions.
 
 use crate::check::CheckCase;
 use crate::view::advice::profile_of_large_search;
-use dedalus::program::RelationId;
+use dedalus::program::{Feature, RelationId};
+use dedalus::syntax::ast::{Declaration, ItemKind};
+use dedalus::syntax::parser::parse;
 use explorer::reduction::symmetry;
 use itertools::Itertools;
 use report::document::{Block, DocumentPart, LabeledRow};
@@ -22,7 +23,8 @@ pub(super) fn part<'a>(case: &CheckCase<'_>) -> Option<DocumentPart<'a>> {
         ranking("nodes", &profile.nodes, node_name, "local states"),
     ];
 
-    let rows = Block::Rows(rows.into_iter().flatten().chain(symmetry_obstacles(case)).collect());
+    let obstacles = symmetry_obstacles(case).into_iter().chain(costly_declarations(case));
+    let rows = Block::Rows(rows.into_iter().flatten().chain(obstacles).collect());
     let heading = format!("What drives the state space, in a sample of {} states", profile.states);
     Some(DocumentPart::new("size", vec![rows]).heading(heading))
 }
@@ -58,4 +60,54 @@ pub(super) fn symmetry_obstacles(case: &CheckCase<'_>) -> Vec<LabeledRow> {
         rows.push(LabeledRow::new("no symmetry", text));
     }
     rows
+}
+
+/// Names the first declaration of each kind that has switched off a reduction of the search.
+fn costly_declarations(case: &CheckCase<'_>) -> Vec<LabeledRow> {
+    let items = case.sources.files().flat_map(|(file, _)| parse(case.sources, file).0.items);
+    let costs = items.filter_map(|item| {
+        let ItemKind::Declaration(declaration) = &item.kind else { return None };
+        Some((item.span, lost_reduction(case, declaration)?))
+    });
+
+    let mut rows = Vec::new();
+    for (span, (keyword, effect)) in costs.unique_by(|&(_, cost)| cost) {
+        let place = case.sources.file_and_line(span);
+        rows.push(LabeledRow::new("slowed by", format!("`{keyword}` at {place}, which {effect}")));
+    }
+    rows
+}
+
+/// Returns the keyword of a declaration and what it costs the search that has run, if anything.
+fn lost_reduction(
+    case: &CheckCase<'_>,
+    declaration: &Declaration,
+) -> Option<(&'static str, &'static str)> {
+    use Feature::{Causal, Drift, Durations, Fifo, History};
+    let (keyword, feature) = match declaration {
+        Declaration::Fifo(..) => ("fifo", Fifo),
+        Declaration::Causal(_) => ("causal", Causal),
+        Declaration::Drift(_) => ("drift", Drift),
+        Declaration::History(_) => ("history", History),
+        Declaration::Timer(chains) if chains.iter().any(|chain| chain.len() > 1) => {
+            ("timer", Durations)
+        }
+        _ => return None,
+    };
+
+    // The safety search has level 0, and the reference search has none.
+    let level = case.answer.known.statistics.tables.map(|savings| savings.level);
+    let has_all_history = || {
+        let mut stages = case.answer.jobs.iter().flat_map(|job| &job.stages);
+        !stages.contains(&verify::simplify::history::NAME)
+    };
+    let effect = match (feature, level) {
+        (Fifo | Causal, Some(0)) => "keeps a state from standing for those with fewer messages",
+        (Drift | Durations, Some(0)) => "makes the order of steps at different nodes matter",
+        (Drift | Durations, None) => "turns off all reductions for confluence and liveness",
+        (Causal, Some(_)) => "turns off partial-order reduction among the messages to one node",
+        (History, Some(1..)) if has_all_history() => "turns off partial-order reduction",
+        _ => return None,
+    };
+    if case.program.has(feature) { Some((keyword, effect)) } else { None }
 }
