@@ -81,6 +81,8 @@ pub struct DocumentPart<'a> {
     pub name: &'static str,
     /// The heading. If it is empty, a page shows the name instead, and a terminal shows nothing.
     pub heading: String,
+    /// The name by which a [`LinkTarget::Heading`] refers to the heading. It is unique on the page.
+    pub anchor: Option<String>,
     /// Where the part is shown.
     pub shown: PartVisibility,
     /// The content.
@@ -97,6 +99,12 @@ impl<'a> DocumentPart<'a> {
     #[must_use]
     pub fn heading(self, heading: impl Into<String>) -> Self {
         DocumentPart { heading: heading.into(), ..self }
+    }
+
+    /// Makes the heading a target for [`Text::link_to_heading`].
+    #[must_use]
+    pub fn with_anchor(self, anchor: String) -> Self {
+        DocumentPart { anchor: Some(anchor), ..self }
     }
 
     /// Sets where the part is shown.
@@ -129,6 +137,8 @@ pub enum Block<'a> {
     Tree(ExplanationGraph),
     /// A table: its header and its rows, each with its tone.
     Table(Vec<String>, Vec<(Tone, Vec<String>)>),
+    /// A table whose cells may contain links. A terminal does not show it.
+    LinkedTable(Vec<String>, Vec<(Tone, Vec<Text>)>),
     /// A chart, which a terminal does not show.
     Chart {
         /// An `svg` element. A page includes it verbatim, so its text must be escaped already.
@@ -176,12 +186,14 @@ pub enum TextPiece {
 }
 
 /// Where a link on a page leads.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub enum LinkTarget {
     /// A line of a file, counted from 1.
     Line(FileId, usize),
     /// The index of a synchronous run on the page, and the index of one of its rounds.
     Round(usize, usize),
+    /// The heading of the part with this [`DocumentPart::anchor`].
+    Heading(String),
 }
 
 impl Text {
@@ -201,6 +213,11 @@ impl Text {
     pub fn linked(words: String, sources: &SourceMap, span: Span) -> Text {
         let (line, _) = sources.line_column(span);
         Text(vec![TextPiece::Link(words, LinkTarget::Line(span.file, line))])
+    }
+
+    /// Returns a link to the part with this [`DocumentPart::anchor`], labeled with `words`.
+    pub fn link_to_heading(words: impl Into<String>, anchor: String) -> Text {
+        Text(vec![TextPiece::Link(words.into(), LinkTarget::Heading(anchor))])
     }
 
     /// Returns a list of facts.

@@ -153,7 +153,11 @@ impl Writer {
                 @for (index, part) in section.parts.iter().enumerate() {
                     @if !part.heading.is_empty() {
                         @let heading = prose(&part.heading);
-                        @if index == 0 { h2 { (heading) } } @else { h3 { (heading) } }
+                        @if index == 0 {
+                            h2 id=[&part.anchor] { (heading) }
+                        } @else {
+                            h3 id=[&part.anchor] { (heading) }
+                        }
                     }
                     @for block in &part.blocks { (self.block(block)) }
                 }
@@ -192,7 +196,8 @@ impl Writer {
             Block::Observed(trace, sources) => self.trace(trace, sources),
             Block::Rounds(program, runs) => self.rounds(program, runs),
             Block::Tree(reasons) => explanation(reasons),
-            Block::Table(header, rows) => table(header, rows),
+            Block::Table(header, rows) => table(header, rows, |cell| prose(cell)),
+            Block::LinkedTable(header, rows) => table(header, rows, text),
             Block::Chart { svg, caption } => html! {
                 figure .chart { (PreEscaped(svg)) figcaption .note { (text(caption)) } }
             },
@@ -240,13 +245,13 @@ impl Writer {
     }
 }
 
-fn table(header: &[String], rows: &[(Tone, Vec<String>)]) -> Markup {
+fn table<C>(header: &[String], rows: &[(Tone, Vec<C>)], render: impl Fn(&C) -> Markup) -> Markup {
     html! {
         div .grid tabindex="0" {
             table {
                 tr { @for cell in header { th scope="col" { (escape::lines(cell)) } } }
                 @for (tone, cells) in rows {
-                    tr class=[row_class(*tone)] { @for cell in cells { td { (prose(cell)) } } }
+                    tr class=[row_class(*tone)] { @for cell in cells { td { (render(cell)) } } }
                 }
             }
         }
@@ -302,7 +307,7 @@ pub(crate) fn text(text: &Text) -> Markup {
             @match piece {
                 TextPiece::Plain(words) => (prose(words)),
                 TextPiece::Link(words, target) => {
-                    a href={ "#" (anchor(*target)) } { (escape::lines(words)) }
+                    a href={ "#" (anchor(target)) } { (escape::lines(words)) }
                 },
                 TextPiece::Facts(facts) => (fact_list(facts)),
             }
@@ -342,10 +347,11 @@ pub(crate) fn prose(words: &str) -> Markup {
     }
 }
 
-fn anchor(target: LinkTarget) -> String {
+fn anchor(target: &LinkTarget) -> String {
     match target {
-        LinkTarget::Line(file, line) => listing::anchor(file, line),
-        LinkTarget::Round(run, round) => trace::anchor(run, &crate::rounds::label(round, 0)),
+        LinkTarget::Line(file, line) => listing::anchor(*file, *line),
+        LinkTarget::Round(run, round) => trace::anchor(*run, &crate::rounds::label(*round, 0)),
+        LinkTarget::Heading(anchor) => anchor.clone(),
     }
 }
 

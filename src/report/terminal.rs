@@ -124,7 +124,10 @@ impl Writer {
             }
             Block::Tree(reasons) => self.write_tree(reasons),
             Block::Table(header, rows) => self.write_table(header, rows),
-            Block::Chart { .. } | Block::Program(..) | Block::Marked(..) => {}
+            Block::LinkedTable(..)
+            | Block::Chart { .. }
+            | Block::Program(..)
+            | Block::Marked(..) => {}
         }
     }
 

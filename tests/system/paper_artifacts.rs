@@ -50,6 +50,7 @@ fn executable() -> Executable<'static> {
         threaded_commands: &[],
         timeout: Duration::from_secs(300),
         parallelism: 2,
+        collects_evidence: false,
         interrupted: &INTERRUPTED,
     }
 }

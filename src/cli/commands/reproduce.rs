@@ -113,6 +113,7 @@ pub fn run(arguments: &ReproduceArguments, session: &mut Session) -> Result<Exit
         threaded_commands: &commands_with_option(&tool, "threads"),
         timeout: timeout.unwrap_or(DEFAULT_TIMEOUT),
         parallelism: threads.unwrap_or(DEFAULT_THREADS),
+        collects_evidence: session.request.format == Format::Html,
         interrupted: &interrupted,
     };
     // Neither a clone of the authors' programs nor the unpacked artifacts have files to update.
@@ -333,7 +334,7 @@ fn print_list(artifacts: &[Artifact], format: Format, session: &mut Session) -> 
         let published = artifact.count_published();
         let own = artifact.rows.iter().filter(|row| !row.is_published()).count();
         format!(
-            "{:<width$}  {published:>3} published  {own:>3} own  {}\n",
+            "{:<width$}  {published:>3} results  {own:>3} own  {}\n",
             artifact.name, artifact.paper
         )
     };

@@ -25,7 +25,9 @@ pub struct Artifact {
     pub folder: PathBuf,
     /// The authors, title and publication of the paper.
     pub paper: String,
-    /// What we read to learn the published results.
+    /// A short title for the web page.
+    pub title: String,
+    /// What we read to learn the published results, unless a row says otherwise.
     pub read: SourceMaterial,
     /// The rows in the order of the file, but with our own expectations after all published
     /// results.
@@ -50,12 +52,61 @@ impl Artifact {
 pub enum SourceMaterial {
     /// The paper itself.
     Paper,
+    /// A manuscript by the authors, such as their LaTeX, which may differ from the paper.
+    Draft,
     /// The authors' programs and data, but not the text of the paper.
     Programs,
     /// Only the abstract.
     Abstract,
     /// A digest of the paper by a third party.
     Digest,
+    /// Other work by a third party, such as the tests of another tool.
+    ThirdParty,
+}
+
+impl SourceMaterial {
+    /// Returns the total toward which results from this material count.
+    pub fn origin(self) -> Origin {
+        match self {
+            SourceMaterial::Paper | SourceMaterial::Abstract => Origin::Paper,
+            SourceMaterial::Draft | SourceMaterial::Programs => Origin::Authors,
+            SourceMaterial::Digest | SourceMaterial::ThirdParty => Origin::ThirdParty,
+        }
+    }
+
+    /// Returns the words for tables.
+    pub(crate) fn in_words(self) -> &'static str {
+        match self {
+            SourceMaterial::Paper => "paper",
+            SourceMaterial::Draft => "draft",
+            SourceMaterial::Programs => "code or data",
+            SourceMaterial::Abstract => "abstract",
+            SourceMaterial::Digest => "digest",
+            SourceMaterial::ThirdParty => "third party",
+        }
+    }
+}
+
+/// The kinds of sources whose results are counted separately, from the most to the least direct.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Origin {
+    /// The text of a paper.
+    Paper,
+    /// The authors' drafts, code and data.
+    Authors,
+    /// Anyone else.
+    ThirdParty,
+}
+
+impl Origin {
+    /// Returns the words that complete "results from".
+    pub(crate) fn in_words(self) -> &'static str {
+        match self {
+            Origin::Paper => "a paper's text",
+            Origin::Authors => "the authors' drafts, code and data",
+            Origin::ThirdParty => "third parties",
+        }
+    }
 }
 
 /// A published verdict or number, with the command that computes it.
@@ -68,6 +119,8 @@ pub struct ArtifactRow {
     /// The document or repository in which the published result was read. Empty for our own
     /// expectations.
     pub source: String,
+    /// What kind of material the source is.
+    pub read: SourceMaterial,
     /// The section, figure, example, table or file in the source.
     pub place: String,
     /// What the paper claims, in a short phrase.
@@ -107,7 +160,7 @@ impl ArtifactRow {
 pub enum ExpectedResult {
     /// The published value.
     Published,
-    /// A different value, because the published one is wrong.
+    /// A different value, because the one in the paper or draft is wrong.
     Erratum {
         /// The correct value.
         here: String,
@@ -149,15 +202,13 @@ pub struct Figure {
     pub command: Vec<String>,
 }
 
-/// A line chart with the published curves in one panel, and ours in another.
+/// A line chart with the published curves in one panel, and ours in another. Both have the same
+/// axes, so they must measure the same thing.
 #[derive(Debug, Clone, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Chart {
-    /// The file to write, relative to the folder. A timed chart has none, because it varies.
-    pub file: Option<String>,
-    /// Whether to plot the running times of the rows in seconds, instead of their values.
-    #[serde(default)]
-    pub timed: bool,
+    /// The file to write, relative to the folder.
+    pub file: String,
     /// The title of the chart.
     pub title: String,
     /// Where the data comes from, and how far the panels can be compared.
@@ -167,14 +218,16 @@ pub struct Chart {
     pub x: String,
     /// The label of the vertical axis.
     pub y: String,
-    /// The label of the published vertical axis, if it measures something else than ours. The
-    /// panels then have separate scales.
-    pub published_y: Option<String>,
     /// The curves.
     pub series: Vec<Series>,
 }
 
 impl Chart {
+    /// Returns whether the chart has published points, and not only our own measurements.
+    pub(crate) fn is_comparison(&self) -> bool {
+        self.series.iter().any(|series| !series.published.is_empty())
+    }
+
     /// Returns the names of the rows that the chart plots.
     pub fn row_names(&self) -> impl Iterator<Item = &str> {
         self.series.iter().flat_map(|series| &series.rows).map(|(_, name)| name.as_str())

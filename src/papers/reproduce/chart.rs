@@ -43,7 +43,6 @@ pub(crate) fn draw(chart: &Chart, ours: Vec<Curve>) -> Result<String, String> {
 /// A pair of axes that start at zero, with a curve for each series. Curves may be empty.
 struct Panel<'a> {
     title: &'a str,
-    y_label: &'a str,
     x_max: f64,
     y_max: f64,
     curves: Vec<Curve>,
@@ -51,22 +50,17 @@ struct Panel<'a> {
 
 /// Returns the published panel, if it has any points, and ours.
 fn panels(chart: &Chart, ours: Vec<Curve>) -> Vec<Panel<'_>> {
-    let mut ours = Panel::new("Watershed", &chart.y, ours);
+    let mut ours = Panel::new("Watershed", ours);
     let curves: Vec<Curve> = chart.series.iter().map(|series| series.published.clone()).collect();
-    if curves.iter().all(Vec::is_empty) {
+    if !chart.is_comparison() {
         return vec![ours];
     }
 
-    let mut published = Panel::new("Published", &chart.y, curves);
+    let mut published = Panel::new("The authors' data", curves);
     ours.x_max = ours.x_max.max(published.x_max);
     published.x_max = ours.x_max;
-    if let Some(label) = &chart.published_y {
-        published.y_label = label;
-        ours.title = "Watershed (different measure and scale)";
-    } else {
-        ours.y_max = ours.y_max.max(published.y_max);
-        published.y_max = ours.y_max;
-    }
+    ours.y_max = ours.y_max.max(published.y_max);
+    published.y_max = ours.y_max;
     vec![published, ours]
 }
 
@@ -82,10 +76,10 @@ fn draw_panels(chart: &Chart, panels: &[Panel<'_>], svg: &mut String) -> Drawn {
 
 impl<'a> Panel<'a> {
     /// Fits the axes to the curves, with room for the legend above them.
-    fn new(title: &'a str, y_label: &'a str, curves: Vec<Curve>) -> Self {
+    fn new(title: &'a str, curves: Vec<Curve>) -> Self {
         let x_max = curves.iter().flatten().map(|&(x, _)| x).fold(1.0, f64::max);
         let y_max = curves.iter().flatten().map(|&(_, y)| y).fold(0.1, f64::max);
-        Panel { title, y_label, x_max: 1.05 * x_max, y_max: 1.45 * y_max, curves }
+        Panel { title, x_max: 1.05 * x_max, y_max: 1.45 * y_max, curves }
     }
 
     fn draw(&self, chart: &Chart, area: &DrawingArea<SVGBackend<'_>, Shift>) -> Drawn {
@@ -97,7 +91,7 @@ impl<'a> Panel<'a> {
             .build_cartesian_2d(0.0..self.x_max, 0.0..self.y_max)?;
         plot.configure_mesh()
             .x_desc(escape::line(&chart.x).to_string())
-            .y_desc(escape::line(self.y_label).to_string())
+            .y_desc(escape::line(&chart.y).to_string())
             .x_labels(8)
             .y_labels(8)
             .x_label_formatter(&|&x| tick_label(x))

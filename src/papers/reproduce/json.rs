@@ -1,9 +1,10 @@
 //! The answer of `reproduce` as JSON. The doc comments of these types are published in the schema.
 
-use crate::keywords::{PaperSource, ReproduceVerdict, RowStatus};
+use crate::keywords::{OriginName, PaperSource, ReproduceVerdict, RowStatus};
 use crate::reproduced::ArtifactResults;
+use crate::tally::{Tally, Totals};
 use crate::view::verdict;
-use crate::{Artifact, ArtifactRow, ExpectedResult, RowResult, SourceMaterial, VERSION};
+use crate::{Artifact, ArtifactRow, ClaimStatus, ExpectedResult, Origin, RowResult, VERSION};
 use questions::json::{DiagnosticObject, Statistics};
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -12,11 +13,13 @@ use serde::Serialize;
 #[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct ReproduceObject {
     /// `inconclusive` if the command was interrupted. Otherwise `disagree` if a row disagrees,
-    /// `not-yet` if a row has no answer yet, `mixed` if there are errata or known differences, and
-    /// else `agree`. `null` with `--list`, which runs nothing.
+    /// `not-yet` if a row has no answer yet, `mixed` if there are errata, draft errors or known
+    /// differences, and else `agree`. `null` with `--list`, which runs nothing.
     pub verdict: Option<ReproduceVerdict>,
     /// The version of Watershed that computed the results.
     pub version: String,
+    /// The counts over all artifacts, for each origin that has results. Empty with `--list`.
+    pub totals: Vec<TallyObject>,
     /// The artifacts of which rows were run, sorted by name. After an interrupt, only those that
     /// were finished.
     pub artifacts: Vec<ArtifactObject>,
@@ -26,6 +29,29 @@ pub struct ReproduceObject {
     pub statistics: Statistics,
 }
 
+/// The number of results with each status, among those that have one origin.
+#[derive(Debug, Clone, Serialize, JsonSchema)]
+pub struct TallyObject {
+    /// `paper` for a paper's text, `authors` for their drafts, code and data, or `third-party`.
+    pub origin: OriginName,
+    /// All results except those that are not comparable.
+    pub total: usize,
+    /// Results for which we compute the value in the source.
+    pub agree: usize,
+    /// Errors in a paper that we have seen.
+    pub erratum: usize,
+    /// Errors in a draft, which the paper may not have.
+    pub draft_error: usize,
+    /// Results for which we get another answer, for a known reason.
+    pub differs: usize,
+    /// Results that no command can check yet.
+    pub not_yet: usize,
+    /// Results for which the answer is not the recorded one.
+    pub disagree: usize,
+    /// Results that are not comparable.
+    pub beside: usize,
+}
+
 /// A paper with its published results.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct ArtifactObject {
@@ -33,11 +59,13 @@ pub struct ArtifactObject {
     pub name: String,
     /// The title of the paper.
     pub paper: String,
-    /// What we read: the `paper`, only its `abstract`, the authors' `programs`, or a third party's
-    /// `digest`.
+    /// What we read, unless a row says otherwise: the `paper`, only its `abstract`, the authors'
+    /// `draft` or `programs` and data, someone else's `digest`, or other `third-party` work.
     pub read: PaperSource,
     /// The verdict on the rows of this artifact. `null` with `--list`.
     pub verdict: Option<ReproduceVerdict>,
+    /// The counts for each origin that has results. Empty with `--list`.
+    pub totals: Vec<TallyObject>,
     /// The published results, in the order of the file. With `--own` and `--list`, rows without a
     /// published result follow.
     pub rows: Vec<RowObject>,
@@ -53,6 +81,8 @@ pub struct RowObject {
     /// The document or repository in which the published result was read. Empty for our own
     /// expectations.
     pub source: String,
+    /// What kind of material the source is. `null` for our own expectations.
+    pub read: Option<PaperSource>,
     /// The place in the source.
     pub place: String,
     /// The claim of the paper.
@@ -61,10 +91,10 @@ pub struct RowObject {
     pub published: String,
     /// The result of this tool. `null` if there is none.
     pub here: Option<String>,
-    /// `agree`, `erratum`, `differs`, `beside`, `own`, `not yet` or `disagree`; `null` with
-    /// `--list`.
+    /// `agree`, `erratum`, `draft error`, `differs`, `beside`, `own`, `not yet` or `disagree`;
+    /// `null` with `--list`.
     pub status: Option<RowStatus>,
-    /// Why the row is an erratum, why it disagrees, or what is missing. Otherwise empty.
+    /// Why the source is wrong, why the row disagrees, or what is missing. Otherwise empty.
     pub reason: String,
     /// A note from the artifact.
     pub note: String,
@@ -86,9 +116,16 @@ impl ReproduceObject {
         let object = |reproduced: &ArtifactResults| {
             let rows =
                 reproduced.rows().map(|(row, result)| RowObject::new(row, Some(result))).collect();
-            ArtifactObject::new(&reproduced.artifact, Some(reproduced.verdict().into()), rows)
+            let verdict = Some(reproduced.verdict().into());
+            ArtifactObject::new(&reproduced.artifact, verdict, tallies([reproduced]), rows)
         };
-        Self::from_parts(verdict, all.iter().map(object).collect(), diagnostics, statistics)
+        Self::from_parts(
+            verdict,
+            tallies(all),
+            all.iter().map(object).collect(),
+            diagnostics,
+            statistics,
+        )
     }
 
     /// Creates the object for `--list`, which runs nothing.
@@ -99,13 +136,20 @@ impl ReproduceObject {
     ) -> Self {
         let object = |artifact: &Artifact| {
             let rows = artifact.rows.iter().map(|row| RowObject::new(row, None)).collect();
-            ArtifactObject::new(artifact, None, rows)
+            ArtifactObject::new(artifact, None, Vec::new(), rows)
         };
-        Self::from_parts(None, artifacts.iter().map(object).collect(), diagnostics, statistics)
+        Self::from_parts(
+            None,
+            Vec::new(),
+            artifacts.iter().map(object).collect(),
+            diagnostics,
+            statistics,
+        )
     }
 
     fn from_parts(
         verdict: Option<ReproduceVerdict>,
+        totals: Vec<TallyObject>,
         artifacts: Vec<ArtifactObject>,
         diagnostics: Vec<DiagnosticObject>,
         statistics: Statistics,
@@ -113,6 +157,7 @@ impl ReproduceObject {
         ReproduceObject {
             verdict,
             version: VERSION.to_string(),
+            totals,
             artifacts,
             diagnostics,
             statistics,
@@ -120,18 +165,40 @@ impl ReproduceObject {
     }
 }
 
+fn tallies<'a>(artifacts: impl IntoIterator<Item = &'a ArtifactResults>) -> Vec<TallyObject> {
+    let totals = Totals::new(artifacts);
+    totals.by_origin.iter().map(|(&origin, tally)| TallyObject::new(origin, tally)).collect()
+}
+
+impl TallyObject {
+    fn new(origin: Origin, tally: &Tally) -> Self {
+        TallyObject {
+            origin: origin.into(),
+            total: tally.total(),
+            agree: tally.count(ClaimStatus::Agree),
+            erratum: tally.count(ClaimStatus::Erratum),
+            draft_error: tally.count(ClaimStatus::DraftError),
+            differs: tally.count(ClaimStatus::Differs),
+            not_yet: tally.count(ClaimStatus::NotYet),
+            disagree: tally.count(ClaimStatus::Disagree),
+            beside: tally.count(ClaimStatus::Beside),
+        }
+    }
+}
+
 impl ArtifactObject {
-    fn new(artifact: &Artifact, verdict: Option<ReproduceVerdict>, rows: Vec<RowObject>) -> Self {
+    fn new(
+        artifact: &Artifact,
+        verdict: Option<ReproduceVerdict>,
+        totals: Vec<TallyObject>,
+        rows: Vec<RowObject>,
+    ) -> Self {
         ArtifactObject {
             name: artifact.name.clone(),
             paper: artifact.paper.clone(),
-            read: match artifact.read {
-                SourceMaterial::Paper => PaperSource::Paper,
-                SourceMaterial::Programs => PaperSource::Programs,
-                SourceMaterial::Abstract => PaperSource::Abstract,
-                SourceMaterial::Digest => PaperSource::Digest,
-            },
+            read: artifact.read.into(),
             verdict,
+            totals,
             rows,
         }
     }
@@ -151,6 +218,7 @@ impl RowObject {
             name: row.name.clone(),
             result: row.result_name().to_string(),
             source: row.source.clone(),
+            read: row.is_published().then(|| row.read.into()),
             place: row.place.clone(),
             claim: row.claim.clone(),
             published: row.published.clone(),

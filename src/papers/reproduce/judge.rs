@@ -1,10 +1,10 @@
 //! Compares the output of a command with the expected result of its row.
 
-use crate::artifact::{ArtifactRow, ExpectedResult};
+use crate::artifact::{ArtifactRow, ExpectedResult, SourceMaterial};
+use crate::evidence::Evidence;
 use crate::rows::ProcessOutcome;
 use itertools::Itertools;
 use serde_json::Value;
-use std::time::Duration;
 
 /// How the computed value of a row compares with the published one. A result with several rows
 /// has the greatest of their statuses.
@@ -14,8 +14,10 @@ pub enum ClaimStatus {
     Beside,
     /// The value is the published one.
     Agree,
-    /// The published value is wrong. The command computed the correct value, with a witness.
+    /// The paper itself is wrong. The command computed the correct value, with a witness.
     Erratum,
+    /// Like an erratum, but in a draft, so the paper may well be right.
+    DraftError,
     /// The value differs from the published one, in the way that the row expects and explains.
     Differs,
     /// The paper has no value. The command computed the expected value.
@@ -28,9 +30,10 @@ pub enum ClaimStatus {
 
 impl ClaimStatus {
     /// The statuses of the results that count toward the total.
-    pub(crate) const COMPARABLE: [ClaimStatus; 5] = [
+    pub(crate) const COMPARABLE: [ClaimStatus; 6] = [
         ClaimStatus::Agree,
         ClaimStatus::Erratum,
+        ClaimStatus::DraftError,
         ClaimStatus::Differs,
         ClaimStatus::NotYet,
         ClaimStatus::Disagree,
@@ -43,6 +46,7 @@ impl ClaimStatus {
             ClaimStatus::Own => "as expected",
             ClaimStatus::Agree => "agree",
             ClaimStatus::Erratum => "erratum",
+            ClaimStatus::DraftError => "draft error",
             ClaimStatus::Differs => "differs",
             ClaimStatus::NotYet => "not yet",
             ClaimStatus::Disagree => "disagree",
@@ -59,13 +63,13 @@ pub struct RowResult {
     pub here: Option<String>,
     /// The reason why the row disagrees, or what is missing. Otherwise empty.
     pub reason: String,
-    /// The wall time that the command reported, if it gave the expected answer.
-    pub time: Option<Duration>,
+    /// The programs and the answer as text, if they were collected for the web page.
+    pub evidence: Option<Evidence>,
 }
 
 impl RowResult {
     fn disagree(here: Option<String>, reason: impl Into<String>) -> RowResult {
-        RowResult { status: ClaimStatus::Disagree, here, reason: reason.into(), time: None }
+        RowResult { status: ClaimStatus::Disagree, here, reason: reason.into(), evidence: None }
     }
 }
 
@@ -73,7 +77,10 @@ impl RowResult {
 pub(crate) fn judge(row: &ArtifactRow, outcome: Option<&ProcessOutcome>) -> RowResult {
     let (expected, status) = match &row.expectation {
         ExpectedResult::Published => (&row.published, ClaimStatus::Agree),
-        ExpectedResult::Erratum { here, .. } => (here, ClaimStatus::Erratum),
+        ExpectedResult::Erratum { here, .. } if row.read == SourceMaterial::Paper => {
+            (here, ClaimStatus::Erratum)
+        }
+        ExpectedResult::Erratum { here, .. } => (here, ClaimStatus::DraftError),
         ExpectedResult::Differs { here } => (here, ClaimStatus::Differs),
         ExpectedResult::NotComparable { here } => (here, ClaimStatus::Beside),
         ExpectedResult::Own { here } => (here, ClaimStatus::Own),
@@ -82,7 +89,7 @@ pub(crate) fn judge(row: &ArtifactRow, outcome: Option<&ProcessOutcome>) -> RowR
                 status: ClaimStatus::NotYet,
                 here: None,
                 reason: reason.clone(),
-                time: None,
+                evidence: None,
             };
         }
     };
@@ -110,17 +117,13 @@ pub(crate) fn judge(row: &ArtifactRow, outcome: Option<&ProcessOutcome>) -> RowR
     if here.as_ref() != Some(expected) {
         return RowResult::disagree(here, format!("expected {expected}"));
     }
-    if status == ClaimStatus::Erratum && !has_witness(&answer.object) {
+    if matches!(row.expectation, ExpectedResult::Erratum { .. }) && !has_witness(&answer.object) {
         return RowResult::disagree(
             here,
             "an erratum needs a witness, and the command printed none",
         );
     }
-    RowResult { status, here, reason: String::new(), time: wall_time(&answer.object) }
-}
-
-fn wall_time(object: &Value) -> Option<Duration> {
-    Duration::try_from_secs_f64(object["statistics"]["wall_seconds"].as_f64()?).ok()
+    RowResult { status, here, reason: String::new(), evidence: None }
 }
 
 struct JsonAnswer {
@@ -223,6 +226,7 @@ mod tests {
             name: "a row".to_string(),
             part_of: None,
             source: String::new(),
+            read: SourceMaterial::Paper,
             place: String::new(),
             claim: String::new(),
             published: "confluent".to_string(),

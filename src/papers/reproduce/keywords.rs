@@ -11,16 +11,25 @@ questions::keywords! {
         Inconclusive = "inconclusive",
     }
     /// Where published results were read.
-    PaperSource {
+    PaperSource from crate::SourceMaterial {
         Paper = "paper",
+        Draft = "draft",
         Programs = "programs",
         Abstract = "abstract",
         Digest = "digest",
+        ThirdParty = "third-party",
+    }
+    /// The kind of source under which a result is counted.
+    OriginName from crate::Origin {
+        Paper = "paper",
+        Authors = "authors",
+        ThirdParty = "third-party",
     }
     /// How a result compares with the published one.
     RowStatus from crate::ClaimStatus {
         Agree = "agree",
         Erratum = "erratum",
+        DraftError = "draft error",
         Beside = "beside",
         Own = "own",
         NotYet = "not yet",

@@ -11,13 +11,15 @@
 //! | [`artifact`] | Reads and validates the description of an artifact. |
 //! | [`rows`] | Runs each command in a process of its own. |
 //! | [`judge`](mod@judge) | Compares the output of a command with what its row expects. |
-//! | [`tally`] | Groups rows into published results, and counts these. |
+//! | [`evidence`] | Collects the programs and the answer that the web page shows for a row. |
+//! | [`tally`] | Groups rows into results, and counts these by their [`Origin`]. |
 //! | [`chart`] | Plots published curves beside ours. |
 //! | [`reproduced`] | Collects the results, and generates `results.md` and the charts. |
 //! | [`view`], [`json`], [`keywords`] | The answer as a document and as JSON. |
 
 mod artifact;
 mod chart;
+mod evidence;
 pub mod json;
 mod judge;
 pub mod keywords;
@@ -27,9 +29,10 @@ mod tally;
 pub mod view;
 
 pub use artifact::{
-    Artifact, ArtifactRow, Chart, ExpectedResult, Figure, SourceMaterial, artifact_file_name,
-    find_artifacts, read_artifact,
+    Artifact, ArtifactRow, Chart, ExpectedResult, Figure, Origin, SourceMaterial,
+    artifact_file_name, find_artifacts, read_artifact,
 };
+pub use evidence::{Evidence, ProgramFile};
 pub use judge::{ClaimStatus, RowResult};
 pub use rows::{Executable, ProcessOutcome, run_figure, run_rows};
 
@@ -41,7 +44,7 @@ pub const VERSION: &str = env!("CARGO_PKG_VERSION");
 pub enum ArtifactVerdict {
     /// Each comparable row has the published answer.
     Agree,
-    /// Each row has the expected answer, but some of these are errata or known differences.
+    /// Each row has the expected answer, but some of these contradict their source.
     Mixed,
     /// Some row has no answer yet.
     NotYet,
@@ -57,7 +60,9 @@ impl ArtifactVerdict {
     ) -> ArtifactVerdict {
         let verdicts = statuses.into_iter().filter_map(|status| match status {
             ClaimStatus::Agree | ClaimStatus::Own => Some(ArtifactVerdict::Agree),
-            ClaimStatus::Erratum | ClaimStatus::Differs => Some(ArtifactVerdict::Mixed),
+            ClaimStatus::Erratum | ClaimStatus::DraftError | ClaimStatus::Differs => {
+                Some(ArtifactVerdict::Mixed)
+            }
             ClaimStatus::NotYet => Some(ArtifactVerdict::NotYet),
             ClaimStatus::Disagree => Some(ArtifactVerdict::Disagree),
             ClaimStatus::Beside => None,

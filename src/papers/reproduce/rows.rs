@@ -1,8 +1,9 @@
 //! Runs the commands of rows in separate processes, several at a time, with a time limit.
 
 use crate::artifact::{Artifact, ArtifactRow};
+use crate::evidence::{Evidence, read_programs};
 use crate::judge::{RowResult, describe_exit, is_normal_exit, judge};
-use std::io::Read as _;
+use std::io::{self, PipeReader, Read as _};
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
 use std::sync::Mutex;
@@ -23,6 +24,8 @@ pub struct Executable<'a> {
     pub timeout: Duration,
     /// The number of rows that run at the same time.
     pub parallelism: usize,
+    /// Whether to collect the [`Evidence`] of each row, which runs its command a second time.
+    pub collects_evidence: bool,
     /// Set when the user interrupts `reproduce`, which kills all processes.
     pub interrupted: &'a AtomicBool,
 }
@@ -40,7 +43,7 @@ pub enum ProcessOutcome {
     Ended {
         /// The exit code, or `None` if a signal ended the process.
         code: Option<i32>,
-        /// The standard output.
+        /// What the process printed.
         output: String,
     },
     /// The process was killed, because it reached the time limit or the user interrupted
@@ -48,6 +51,13 @@ pub enum ProcessOutcome {
     TimedOut,
     /// The process could not be started. The text is the reason.
     NotStarted(String),
+}
+
+/// Which output of a process is kept.
+#[derive(Clone, Copy)]
+enum Capture {
+    Stdout,
+    StdoutAndStderr,
 }
 
 /// Runs the rows for which `wanted` is true, several at a time, and compares the results with the
@@ -89,15 +99,28 @@ fn run_row(folder: &Path, row: &ArtifactRow, executable: &Executable<'_>) -> Row
     if row.command.is_empty() {
         return judge(row, None);
     }
-    let outcome = run_command(folder, &json_arguments(row, executable), executable);
-    judge(row, Some(&outcome))
+    let run = |format, capture| {
+        run_command(folder, &row_arguments(row, format, executable), capture, executable)
+    };
+    let mut result = judge(row, Some(&run("json", Capture::Stdout)));
+
+    if executable.collects_evidence {
+        // If a program is rejected, the error message is the answer.
+        let answer = match run("text", Capture::StdoutAndStderr) {
+            ProcessOutcome::Ended { output, .. } => output,
+            ProcessOutcome::TimedOut => "(the command took longer than `--timeout`)".to_string(),
+            ProcessOutcome::NotStarted(error) => error,
+        };
+        result.evidence = Some(Evidence { answer, programs: read_programs(folder, &row.command) });
+    }
+    result
 }
 
-/// Returns the arguments of a row, with options for JSON output and one thread. These come first,
+/// Returns the arguments of a row, with options for the format and one thread. These come first,
 /// because `equiv` treats everything after `--` as files.
-fn json_arguments(row: &ArtifactRow, executable: &Executable<'_>) -> Vec<String> {
+fn row_arguments(row: &ArtifactRow, format: &str, executable: &Executable<'_>) -> Vec<String> {
     let (command, rest) = row.command.split_first().expect("a row that is run has a command");
-    let mut arguments = vec![command.clone(), "--format".to_string(), "json".to_string()];
+    let mut arguments = vec![command.clone(), "--format".to_string(), format.to_string()];
     let sets_threads =
         rest.iter().any(|argument| argument == "--threads" || argument.starts_with("--threads="));
     if executable.threaded_commands.contains(&command.as_str()) && !sets_threads {
@@ -116,7 +139,7 @@ pub fn run_figure(
     command: &[String],
     executable: &Executable<'_>,
 ) -> Result<String, String> {
-    match run_command(folder, command, executable) {
+    match run_command(folder, command, Capture::Stdout, executable) {
         ProcessOutcome::Ended { code, output } if is_normal_exit(code) && is_picture(&output) => {
             Ok(output)
         }
@@ -135,27 +158,46 @@ fn is_picture(text: &str) -> bool {
     (text.starts_with("<svg") || text.starts_with("<?xml")) && text.trim_end().ends_with("</svg>")
 }
 
-fn run_command(folder: &Path, arguments: &[String], executable: &Executable<'_>) -> ProcessOutcome {
+fn run_command(
+    folder: &Path,
+    arguments: &[String],
+    capture: Capture,
+    executable: &Executable<'_>,
+) -> ProcessOutcome {
     tracing::debug!(?folder, ?arguments, "running a command");
-    let child = Command::new(executable.file)
+    match spawn(executable.file, folder, arguments, capture) {
+        Ok((child, pipe)) => wait_for(child, pipe, executable),
+        Err(error) => ProcessOutcome::NotStarted(error.to_string()),
+    }
+}
+
+/// Starts the executable `file` in `folder`, and returns the process and a pipe with its output.
+fn spawn(
+    file: &Path,
+    folder: &Path,
+    arguments: &[String],
+    capture: Capture,
+) -> io::Result<(Child, PipeReader)> {
+    let (reader, writer) = io::pipe()?;
+    let stderr = match capture {
+        Capture::Stdout => Stdio::null(),
+        Capture::StdoutAndStderr => writer.try_clone()?.into(),
+    };
+    let child = Command::new(file)
         .args(arguments)
         .current_dir(folder)
         .env("NO_COLOR", "1")
         .env_remove("CLICOLOR_FORCE")
         .stdin(Stdio::null())
-        .stdout(Stdio::piped())
-        .stderr(Stdio::null())
-        .spawn();
-    match child {
-        Ok(child) => wait_for(child, executable),
-        Err(error) => ProcessOutcome::NotStarted(error.to_string()),
-    }
+        .stdout(writer)
+        .stderr(stderr)
+        .spawn()?;
+    Ok((child, reader))
 }
 
 /// Waits for a process. Kills it if it reaches the time limit or if the user interrupts
 /// `reproduce`.
-fn wait_for(mut child: Child, executable: &Executable<'_>) -> ProcessOutcome {
-    let mut pipe = child.stdout.take().expect("standard output was asked for");
+fn wait_for(mut child: Child, mut pipe: PipeReader, executable: &Executable<'_>) -> ProcessOutcome {
     // Another thread reads the output, because a process with a full pipe does not end.
     let reader = std::thread::spawn(move || {
         let mut output = Vec::new();

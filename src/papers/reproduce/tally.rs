@@ -1,7 +1,9 @@
 //! Groups rows into results, so that a figure or a theorem counts once however many rows check it.
+//! Results are counted by origin, because agreeing with a digest is not agreeing with the paper.
 
 use crate::reproduced::ArtifactResults;
-use crate::{ArtifactRow, ClaimStatus, RowResult};
+use crate::{ArtifactRow, ClaimStatus, Origin, RowResult};
+use std::collections::BTreeMap;
 use std::fmt;
 
 /// The rows that check one published result, or one expectation of our own.
@@ -12,6 +14,13 @@ pub(crate) struct RowGroup<'a> {
     pub status: ClaimStatus,
     /// All rows, in the order of the file.
     pub rows: Vec<(&'a ArtifactRow, &'a RowResult)>,
+}
+
+impl RowGroup<'_> {
+    /// Returns the least direct origin of the rows.
+    fn origin(&self) -> Origin {
+        self.rows.iter().map(|(row, _)| row.read.origin()).fold(Origin::Paper, Origin::max)
+    }
 }
 
 /// Groups the rows that were run by the result that they check, in the order of the file.
@@ -32,18 +41,11 @@ pub(crate) fn group_rows(reproduced: &ArtifactResults) -> Vec<RowGroup<'_>> {
     groups
 }
 
-/// The statuses of published results. It is displayed as in
-/// `3 of 4 published results agree (erratum: 1); 2 more not comparable`.
+/// The statuses of the results that have one origin.
+#[derive(Default)]
 pub(crate) struct Tally(Vec<ClaimStatus>);
 
 impl Tally {
-    /// Collects the published results of these artifacts.
-    pub(crate) fn new<'a>(artifacts: impl IntoIterator<Item = &'a ArtifactResults>) -> Tally {
-        let groups = artifacts.into_iter().flat_map(group_rows);
-        let published = groups.filter(|group| group.first.is_published());
-        Tally(published.map(|group| group.status).collect())
-    }
-
     /// Returns the number of results with this status.
     pub(crate) fn count(&self, status: ClaimStatus) -> usize {
         self.0.iter().filter(|&&other| other == status).count()
@@ -54,30 +56,65 @@ impl Tally {
         self.0.len() - self.count(ClaimStatus::Beside)
     }
 
-    fn exceptions(&self) -> Vec<String> {
-        ClaimStatus::COMPARABLE
+    /// Returns the worst status of the comparable results, or `Beside` if there are none.
+    pub(crate) fn worst(&self) -> ClaimStatus {
+        self.0.iter().copied().max().unwrap_or(ClaimStatus::Beside)
+    }
+
+    /// Returns a suffix such as ` (erratum: 1, differs: 2)`, which is empty if all results agree.
+    fn exceptions(&self) -> String {
+        let counts: Vec<String> = ClaimStatus::COMPARABLE
             .into_iter()
             .filter(|&status| status != ClaimStatus::Agree && self.count(status) > 0)
             .map(|status| format!("{}: {}", status.in_words(), self.count(status)))
-            .collect()
+            .collect();
+        if counts.is_empty() { String::new() } else { format!(" ({})", counts.join(", ")) }
     }
 }
 
-impl fmt::Display for Tally {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        if self.0.is_empty() {
-            return write!(f, "no published results");
-        }
-        let agreeing = self.count(ClaimStatus::Agree);
-        write!(f, "{agreeing} of {} published results agree", self.total())?;
+/// The results of some artifacts, counted by origin. They are displayed as in `3 of 4 results from
+/// a paper's text agree (erratum: 1); 1 of 1 from third parties; 2 more not comparable`.
+pub(crate) struct Totals {
+    /// A tally for each origin that has results.
+    pub by_origin: BTreeMap<Origin, Tally>,
+}
 
-        let exceptions = self.exceptions();
-        if !exceptions.is_empty() {
-            write!(f, " ({})", exceptions.join(", "))?;
+impl Totals {
+    /// Counts the results of these artifacts, without our own expectations.
+    pub(crate) fn new<'a>(artifacts: impl IntoIterator<Item = &'a ArtifactResults>) -> Totals {
+        let mut by_origin: BTreeMap<Origin, Tally> = BTreeMap::new();
+        for group in artifacts.into_iter().flat_map(group_rows) {
+            if group.first.is_published() {
+                by_origin.entry(group.origin()).or_default().0.push(group.status);
+            }
         }
+        Totals { by_origin }
+    }
+
+    /// Returns the number of results with this status, whatever their origin.
+    pub(crate) fn count(&self, status: ClaimStatus) -> usize {
+        self.by_origin.values().map(|tally| tally.count(status)).sum()
+    }
+}
+
+impl fmt::Display for Totals {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let mut clauses = Vec::new();
+        for (origin, tally) in self.by_origin.iter().filter(|(_, tally)| tally.total() > 0) {
+            let share = format!("{} of {}", tally.count(ClaimStatus::Agree), tally.total());
+            let (origin, exceptions) = (origin.in_words(), tally.exceptions());
+            if clauses.is_empty() {
+                clauses.push(format!("{share} results from {origin} agree{exceptions}"));
+            } else {
+                clauses.push(format!("{share} from {origin}{exceptions}"));
+            }
+        }
+
         match self.count(ClaimStatus::Beside) {
-            0 => Ok(()),
-            count => write!(f, "; {count} more not comparable"),
+            0 if clauses.is_empty() => write!(f, "no published results"),
+            _ if clauses.is_empty() => write!(f, "no comparable results"),
+            0 => write!(f, "{}", clauses.join("; ")),
+            count => write!(f, "{}; {count} more not comparable", clauses.join("; ")),
         }
     }
 }

@@ -1,9 +1,13 @@
 //! The answer of `reproduce` as a document. A terminal shows a table for each artifact and then a
-//! summary, whereas a web page starts with the summary and the charts.
+//! summary, whereas the web page starts with the summary.
 
-use crate::reproduced::{ArtifactResults, TableRemark, one_line, published_header, remarks};
-use crate::tally::{RowGroup, Tally, group_rows};
-use crate::{ArtifactRow, ArtifactVerdict, ClaimStatus, RowResult, VERSION};
+mod web;
+
+pub use web::page;
+
+use crate::reproduced::{ArtifactResults, TableRemark, one_line, remarks};
+use crate::tally::{RowGroup, Totals, group_rows};
+use crate::{Artifact, ArtifactRow, ArtifactVerdict, ClaimStatus, RowResult, VERSION};
 use report::document::{Block, Document, DocumentPart, Headline};
 use report::style::Tone;
 use report::wrap::shorten;
@@ -13,15 +17,6 @@ const MAX_CELL_WIDTH: usize = 44;
 
 /// A result with more rows than this, such as a curve, lists them only with `--verbose`.
 const MAX_LISTED_ROWS: usize = 8;
-
-const ABOUT_FIGURES: &str = "The authors' data is on the left, and what Watershed has just \
-    computed is on the right. Each dot is a measurement.";
-
-const ABOUT_PAPERS: &str = "A figure, example or theorem counts once, with the worst status of \
-    its checks (↳). Theorems are tested on instances, not proved. An erratum is a statement or \
-    listing that fails as written in our source, and a result differs if we get another answer \
-    but cannot attribute it to the source alone. Claims that a paper makes in prose are \
-    translated into the answer that they imply for our program.";
 
 /// Returns the first line of the answer. `is_interrupted` says that not all artifacts were checked.
 pub fn headline(artifacts: &[ArtifactResults], is_interrupted: bool) -> Headline {
@@ -34,21 +29,21 @@ pub fn headline(artifacts: &[ArtifactResults], is_interrupted: bool) -> Headline
 }
 
 fn describe_counts(artifacts: &[ArtifactResults]) -> String {
-    let tally = Tally::new(artifacts);
+    let totals = Totals::new(artifacts);
     let rows = artifacts.iter().flat_map(ArtifactResults::rows);
     let own: Vec<_> = rows.filter(|(row, _)| !row.is_published()).collect();
     if own.is_empty() {
-        return tally.to_string();
+        return totals.to_string();
     }
     let holding = own.iter().filter(|(_, result)| result.status == ClaimStatus::Own).count();
-    format!("{tally}; {holding} of {} own expectations hold", own.len())
+    format!("{totals}; {holding} of {} own expectations hold", own.len())
 }
 
 /// Returns the answer without the results of each artifact, which are printed when they are known.
 pub fn summary<'a>(artifacts: &[ArtifactResults], is_interrupted: bool) -> Document<'a> {
     let mut parts = Vec::new();
     if artifacts.len() > 1 {
-        parts.push(DocumentPart::new("summary", vec![summary_table(artifacts)]));
+        parts.push(DocumentPart::new("summary", vec![SummaryTable::new(artifacts).in_terminal()]));
     }
 
     let mut summary = vec![format!("Computed by Watershed {VERSION}.").into()];
@@ -63,38 +58,57 @@ pub fn summary<'a>(artifacts: &[ArtifactResults], is_interrupted: bool) -> Docum
     }
 }
 
-/// Returns the whole answer for a web page: the summary, the charts, and a table for each paper.
-pub fn page<'a>(
-    artifacts: &[ArtifactResults],
-    is_interrupted: bool,
-    is_verbose: bool,
-) -> Document<'a> {
-    let mut document = summary(artifacts, is_interrupted);
-    if artifacts.iter().any(|reproduced| reproduced.charts().next().is_some()) {
-        document.parts.push(DocumentPart::new("figures", vec![Block::Text(ABOUT_FIGURES.into())]));
-        document.parts.extend(artifacts.iter().map(charts));
-    }
-    document.parts.push(DocumentPart::new("papers", vec![Block::Text(ABOUT_PAPERS.into())]));
-    document.parts.extend(artifacts.iter().map(|reproduced| paper(reproduced, is_verbose)));
-    document
+/// The counts of each artifact by origin, followed by the totals if there are several artifacts.
+struct SummaryTable<'a> {
+    header: Vec<String>,
+    lines: Vec<SummaryLine<'a>>,
 }
 
-/// Returns a table that counts the statuses in each artifact.
-fn summary_table<'a>(artifacts: &[ArtifactResults]) -> Block<'a> {
-    let mut header = vec!["artifact"];
-    header.extend(ClaimStatus::COMPARABLE.map(ClaimStatus::in_words));
-    header.extend(["total", ClaimStatus::Beside.in_words()]);
+/// The counts for one origin.
+struct SummaryLine<'a> {
+    /// `None` in the totals.
+    artifact: Option<&'a Artifact>,
+    tone: Tone,
+    /// The cells after the name of the artifact.
+    cells: Vec<String>,
+}
 
-    let mut body = Vec::new();
-    for reproduced in artifacts {
-        let tally = Tally::new([reproduced]);
-        let mut cells = vec![reproduced.artifact.name.clone()];
-        cells.extend(ClaimStatus::COMPARABLE.map(|status| tally.count(status).to_string()));
-        cells.push(tally.total().to_string());
-        cells.push(tally.count(ClaimStatus::Beside).to_string());
-        body.push((tone_of_row(reproduced.verdict()), cells));
+impl<'a> SummaryTable<'a> {
+    /// Creates the table, with a column for each status that occurs.
+    fn new(artifacts: &'a [ArtifactResults]) -> Self {
+        let overall = Totals::new(artifacts);
+        let mut statuses = ClaimStatus::COMPARABLE.to_vec();
+        statuses.retain(|&status| overall.count(status) > 0);
+        let mut header = vec!["paper", "compared with"];
+        header.extend(statuses.iter().map(|status| status.in_words()));
+        header.extend(["total", ClaimStatus::Beside.in_words()]);
+
+        let mut lines = Vec::new();
+        let mut add_lines = |artifact, totals: Totals| {
+            for (origin, tally) in totals.by_origin {
+                let mut cells = vec![origin.in_words().to_string()];
+                cells.extend(statuses.iter().map(|&status| tally.count(status).to_string()));
+                cells.push(tally.total().to_string());
+                cells.push(tally.count(ClaimStatus::Beside).to_string());
+                lines.push(SummaryLine { artifact, tone: tone_of_row(tally.worst()), cells });
+            }
+        };
+        for reproduced in artifacts {
+            add_lines(Some(&reproduced.artifact), Totals::new([reproduced]));
+        }
+        if artifacts.len() > 1 {
+            add_lines(None, overall);
+        }
+        SummaryTable { header: header.into_iter().map(str::to_string).collect(), lines }
     }
-    Block::Table(header.into_iter().map(str::to_string).collect(), body)
+
+    fn in_terminal<'b>(self) -> Block<'b> {
+        let body = self.lines.into_iter().map(|line| {
+            let name = line.artifact.map_or("total", |artifact| &artifact.name);
+            (line.tone, [vec![name.to_string()], line.cells].concat())
+        });
+        Block::Table(self.header, body.collect())
+    }
 }
 
 /// Returns the verdict on all rows of all artifacts.
@@ -112,46 +126,36 @@ fn tone(verdict: ArtifactVerdict) -> Tone {
     }
 }
 
-/// In a table, only the rows that need attention get the tone of their verdict.
-fn tone_of_row(verdict: ArtifactVerdict) -> Tone {
-    if verdict == ArtifactVerdict::Agree { Tone::Strong } else { tone(verdict) }
+/// In a table, only the rows that need attention are colored.
+fn tone_of_row(status: ClaimStatus) -> Tone {
+    match status {
+        ClaimStatus::Disagree => Tone::Bad,
+        ClaimStatus::NotYet
+        | ClaimStatus::Differs
+        | ClaimStatus::Erratum
+        | ClaimStatus::DraftError => Tone::Open,
+        ClaimStatus::Beside => Tone::Faint,
+        ClaimStatus::Agree | ClaimStatus::Own => Tone::Strong,
+    }
 }
 
 /// Returns the results of an artifact for a terminal: a table, with remarks below it. The remarks
 /// on measurements that are not comparable need `is_verbose`.
 pub fn artifact<'a>(reproduced: &ArtifactResults, is_verbose: bool) -> DocumentPart<'a> {
-    let header = ["result", "place", published_header(reproduced.artifact.read), "here", "status"];
+    let header = ["result", "read in", "place", "theirs", "ours", "status"];
     let body = lines(reproduced, is_verbose).iter().map(Line::in_terminal).collect();
     let rows_to_explain =
         reproduced.rows().filter(|(_, result)| is_verbose || result.status != ClaimStatus::Beside);
     let blocks = vec![
         Block::Table(header.map(str::to_string).to_vec(), body),
         remark_list(remarks(rows_to_explain)),
-        Block::Text(format!("  {}", reproduced.describe_sources()).into()),
+        source_list(reproduced),
     ];
     DocumentPart::new("artifact", blocks).heading(&reproduced.artifact.name)
 }
 
-/// Returns the results of an artifact for a web page, which has room for the claims too.
-fn paper<'a>(reproduced: &ArtifactResults, is_verbose: bool) -> DocumentPart<'a> {
-    let artifact = &reproduced.artifact;
-    let header = ["result", "place", "claim", published_header(artifact.read), "here", "status"];
-    let body = lines(reproduced, is_verbose).iter().map(Line::on_page).collect();
-    let blocks = vec![
-        Block::Text(format!("{}. {}", artifact.paper, reproduced.describe_sources()).into()),
-        Block::Table(header.map(str::to_string).to_vec(), body),
-        remark_list(remarks(reproduced.rows())),
-    ];
-    let heading = format!("{}: {}", artifact.name, Tally::new([reproduced]));
-    DocumentPart::new("papers", blocks).heading(heading)
-}
-
-fn charts<'a>(reproduced: &ArtifactResults) -> DocumentPart<'a> {
-    let blocks = reproduced.charts().map(|chart| match reproduced.draw_chart(chart) {
-        Ok(svg) => Block::Chart { svg, caption: one_line(&chart.caption).into() },
-        Err(reason) => Block::Text(format!("Cannot draw \"{}\": {reason}.", chart.title).into()),
-    });
-    DocumentPart::new("figures", blocks.collect()).heading(&reproduced.artifact.name)
+fn source_list<'a>(reproduced: &ArtifactResults) -> Block<'a> {
+    Block::List(reproduced.describe_sources().into_iter().map(Into::into).collect())
 }
 
 fn remark_list<'a>(remarks: Vec<TableRemark>) -> Block<'a> {
@@ -186,8 +190,9 @@ fn lines(reproduced: &ArtifactResults, is_verbose: bool) -> Vec<Line<'_>> {
 
 /// A line in the table of an artifact.
 struct Line<'a> {
+    /// The row that the line shows, or the first of its group.
+    row: &'a ArtifactRow,
     name: String,
-    place: &'a str,
     claim: &'a str,
     published: &'a str,
     here: &'a str,
@@ -197,8 +202,8 @@ struct Line<'a> {
 impl<'a> Line<'a> {
     fn of_row(row: &'a ArtifactRow, result: &'a RowResult) -> Self {
         Line {
+            row,
             name: row.name.clone(),
-            place: &row.place,
             claim: &row.claim,
             published: if row.published.is_empty() { "-" } else { &row.published },
             here: result.here.as_deref().unwrap_or("-"),
@@ -208,8 +213,8 @@ impl<'a> Line<'a> {
 
     fn of_group(group: &RowGroup<'a>) -> Self {
         Line {
+            row: group.first,
             name: format!("{} ({} checks)", group.first.result_name(), group.rows.len()),
-            place: &group.first.place,
             claim: "",
             published: "",
             here: "",
@@ -217,23 +222,16 @@ impl<'a> Line<'a> {
         }
     }
 
-    fn tone(&self) -> Tone {
-        match self.status {
-            ClaimStatus::Disagree => Tone::Bad,
-            ClaimStatus::NotYet | ClaimStatus::Differs | ClaimStatus::Erratum => Tone::Open,
-            ClaimStatus::Beside => Tone::Faint,
-            ClaimStatus::Agree | ClaimStatus::Own => Tone::Strong,
-        }
+    /// Returns the kind of material in which we read the result.
+    fn read_in(&self) -> &'static str {
+        if self.row.is_published() { self.row.read.in_words() } else { "-" }
     }
 
     fn in_terminal(&self) -> (Tone, Vec<String>) {
-        let cells = [&self.name, self.place, self.published, self.here, self.status.in_words()];
-        (self.tone(), cells.map(|cell| shorten(&one_line(cell), MAX_CELL_WIDTH)).to_vec())
-    }
-
-    fn on_page(&self) -> (Tone, Vec<String>) {
         let status = self.status.in_words();
-        let cells = [&self.name, self.place, self.claim, self.published, self.here, status];
-        (self.tone(), cells.map(one_line).to_vec())
+        let cells =
+            [&self.name, self.read_in(), &self.row.place, self.published, self.here, status];
+        let cells = cells.map(|cell| shorten(&one_line(cell), MAX_CELL_WIDTH));
+        (tone_of_row(self.status), cells.to_vec())
     }
 }

@@ -101,7 +101,7 @@ pub struct GoalObject {
     /// The kinds of faults under which it also holds, in any number: `omissions`, `crashes`,
     /// `duplications`, `restarts`.
     pub covers: Vec<&'static str>,
-    /// Why it follows from commuting updates, in words.
+    /// Why it follows from commuting updates or from quiescence, in words.
     pub reasons: Vec<String>,
     /// Without a proof: the obligation that failed, if `story` is a counterexample to one.
     pub obligation: Option<String>,

@@ -10,13 +10,13 @@ use serde::{Deserialize, Serialize};
 /// The maximum number of faults of each kind in a run.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct FaultLimitsObject {
-    /// The maximum number of lost messages.
+    /// The maximum number of omissions.
     pub omissions: u32,
     /// The maximum number of crashes.
     pub crashes: u32,
     /// The maximum number of restarts.
     pub restarts: u32,
-    /// The maximum number of duplicated messages.
+    /// The maximum number of duplications.
     pub duplications: u32,
     /// The nodes whose steps can have faults. `null` if all can.
     pub faulty: Option<Vec<String>>,

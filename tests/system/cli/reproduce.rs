@@ -38,7 +38,11 @@ fn rows_that_agree_are_a_yes() {
     let all = artifact(AGREE);
     let output = reproduce(all.path(), &[]);
     assert_eq!(output.code, Some(0), "{output:?}");
-    assert!(output.stdout.contains("agree: 1 of 1 published results agree\n"), "{}", output.stdout);
+    assert!(
+        output.stdout.contains("agree: 1 of 1 results from a paper's text agree\n"),
+        "{}",
+        output.stdout
+    );
     // There is no `results.md`, and a warning says so.
     assert!(
         output.stderr.contains("W1501") && !all.path().join("small/results.md").exists(),
@@ -63,7 +67,7 @@ fn a_row_that_disagrees_is_a_no_even_beside_one_that_is_missing() {
     assert_eq!(output.code, Some(1), "{output:?}");
     for part in [
         "expected diffluent",
-        "disagree: 0 of 2 published results agree (not yet: 1, disagree: 1)",
+        "disagree: 0 of 2 results from a paper's text agree (not yet: 1, disagree: 1)",
         "lattices",
     ] {
         assert!(output.stdout.contains(part), "{part} is not in\n{}", output.stdout);
@@ -74,8 +78,8 @@ fn a_row_that_disagrees_is_a_no_even_beside_one_that_is_missing() {
 #[test]
 fn a_difference_is_listed_and_counted() {
     for (kind, total) in [
-        ("differs", "\nmixed: 1 of 2 published results agree (differs: 1)"),
-        ("beside", "\nagree: 1 of 1 published results agree; 1 more not comparable"),
+        ("differs", "\nmixed: 1 of 2 results from a paper's text agree (differs: 1)"),
+        ("beside", "\nagree: 1 of 1 results from a paper's text agree; 1 more not comparable"),
     ] {
         let all = artifact(&format!(
             "{AGREE}[[row]]\nname = \"outlier\"\nkind = \"{kind}\"\npublished = \"diffluent\"\nhere = \"confluent\"\n\
@@ -93,9 +97,9 @@ fn a_figure_counts_once_with_its_worst_status() {
     let wrong = point("b").replace("diffluent.ded", "confluent.ded");
     let beside = point("b") + "kind = 'beside'\nhere = 'diffluent'\n";
     for (second, headline) in [
-        (point("b"), "agree: 1 of 1 published results agree\n"),
-        (beside, "agree: 1 of 1 published results agree\n"),
-        (wrong, "disagree: 0 of 1 published results agree (disagree: 1)\n"),
+        (point("b"), "agree: 1 of 1 results from a paper's text agree\n"),
+        (beside, "agree: 1 of 1 results from a paper's text agree\n"),
+        (wrong, "disagree: 0 of 1 results from a paper's text agree (disagree: 1)\n"),
     ] {
         let all = artifact(&[point("a"), second, point("c")].concat());
         assert_eq!(reproduce(all.path(), &["-q"]).stdout, headline);
@@ -120,12 +124,26 @@ const CURVE: &str = "
 
 #[test]
 fn the_page_plots_published_curves_beside_ours() {
-    let timed = CURVE.replace("file = 'curve.svg'", "timed = true\npublished_y = 'minutes'");
-    for (description, has_own_scale) in [(CURVE, false), (&timed, true)] {
+    let without_published = CURVE.replace("published = [[1, 1], [2, 5]], ", "");
+    for (description, points) in [(CURVE, 3), (&without_published, 0)] {
         let page = reproduce(artifact(description).path(), &["--format", "html"]).stdout;
         assert!(page.starts_with("<!DOCTYPE") && !page.contains("<script"), "{page}");
-        assert_eq!(page.matches("<circle").count(), 3, "{page}");
-        assert_eq!(page.contains("different measure and scale"), has_own_scale, "{page}");
+        assert_eq!(page.matches("<circle").count(), points, "{page}");
+    }
+}
+
+#[test]
+fn the_page_links_each_result_to_its_program_and_answer() {
+    let page = reproduce(artifact(AGREE).path(), &["--format", "html"]).stdout;
+    assert!(page.contains("<main><section id=\"summary\">"), "{page}");
+    for (anchor, content) in [
+        ("paper-small", "A paper."),
+        ("answer-small-0", "\ndiffluent: "),
+        ("program-small-0", DIFFLUENT),
+    ] {
+        let (before, after) = page.split_once(&format!("id=\"{anchor}\"")).expect("a target");
+        assert!(before.contains(&format!("href=\"#{anchor}\"")), "{anchor}: {page}");
+        assert!(after.contains(content), "{anchor}: {page}");
     }
 }
 
@@ -135,7 +153,7 @@ fn results_cite_their_source_and_the_version() {
         "source = \"preprint\"\n{AGREE}{}source = \"data\"\n",
         AGREE.replace("join", "other")
     ));
-    assert!(reproduce(all.path(), &[]).stdout.contains("Sources: data; preprint."));
+    assert!(reproduce(all.path(), &[]).stdout.contains("From a paper's text: data; preprint."));
     let json = reproduce(all.path(), &["--format", "json"]).json();
     let rows = &json["artifacts"][0]["rows"];
     assert_eq!([&rows[0]["source"], &rows[1]["source"]], ["preprint", "data"]);
@@ -177,7 +195,7 @@ fn errata_need_their_witness() {
     let with = reproduce(erratum("diffluent", "confluent", "diffluent").path(), &["-q"]);
     assert_eq!(
         (with.code, with.stdout.as_str()),
-        (Some(0), "mixed: 0 of 1 published results agree (erratum: 1)\n"),
+        (Some(0), "mixed: 0 of 1 results from a paper's text agree (erratum: 1)\n"),
         "{with:?}"
     );
     let without = reproduce(erratum("confluent", "diffluent", "confluent").path(), &[]);
@@ -245,7 +263,8 @@ fn published_results_are_counted_alone() {
         "{published:?}"
     );
     let wrong = reproduce(all.path(), &["--own"]);
-    let counted = "disagree: 1 of 1 published results agree; 0 of 1 own expectations hold";
+    let counted =
+        "disagree: 1 of 1 results from a paper's text agree; 0 of 1 own expectations hold";
     let counted = &format!("{counted}\n  Computed by Watershed {}.\n", env!("CARGO_PKG_VERSION"));
     assert_eq!((wrong.code, wrong.stdout.ends_with(counted)), (Some(1), true), "{wrong:?}");
     assert!(wrong.stdout.find("join") < wrong.stdout.find("mine"), "{wrong:?}");
@@ -260,20 +279,37 @@ fn published_results_are_counted_alone() {
 }
 
 #[test]
-fn what_was_read_in_a_digest_is_marked() {
-    let all = artifact(AGREE);
-    let file = all.path().join("small/published.toml");
-    let text = std::fs::read_to_string(&file).expect("rows");
-    assert!(!reproduce(all.path(), &[]).stdout.contains("digest"));
-    std::fs::write(&file, text.replace("read = \"paper\"", "read = \"digest\"")).expect("rows");
-    let output = reproduce(all.path(), &["--write"]);
-    let results = std::fs::read_to_string(all.path().join("small/results.md")).expect("results.md");
-    for shown in [output.stdout, results] {
-        assert!(
-            shown.contains("published (digest)") && shown.contains("not in the paper"),
-            "{shown}"
-        );
+fn results_are_counted_by_their_least_direct_source() {
+    let row = |read: &str| format!("{}read = '{read}'\n", AGREE.replace("join", read));
+    let mixed = row("paper") + "part_of = 'digest'\n";
+    let all = artifact(
+        &[AGREE.to_string(), row("draft"), row("programs"), mixed, row("digest")].concat(),
+    );
+    assert_eq!(
+        reproduce(all.path(), &["-q"]).stdout,
+        "agree: 1 of 1 results from a paper's text agree; \
+         2 of 2 from the authors' drafts, code and data; 1 of 1 from third parties\n"
+    );
+
+    let json = reproduce(all.path(), &["--format", "json"]).json();
+    for (index, origin, count) in [(0, "paper", 1), (1, "authors", 2), (2, "third-party", 1)] {
+        assert_eq!(json["totals"][index]["origin"], origin);
+        assert_eq!(json["totals"][index]["agree"], count);
     }
+    assert_eq!(json["artifacts"][0]["totals"], json["totals"]);
+    assert_eq!(json["artifacts"][0]["rows"][1]["read"], "draft");
+}
+
+#[test]
+fn only_a_paper_has_errata() {
+    let row = "[[row]]\nname = 'e'\nkind = 'erratum'\npublished = 'confluent'\nhere = 'diffluent'\n\
+               erratum = 'why'\ncommand = ['check', 'diffluent.ded']\nsource = 'the LaTeX'\n";
+    let draft = reproduce(artifact(&format!("{row}read = 'draft'")).path(), &[]).stdout;
+    assert!(draft.contains("(draft error): in the LaTeX: why"), "{draft}");
+    assert!(!draft.contains("erratum"), "{draft}");
+
+    let digest = reproduce(artifact(&format!("{row}read = 'digest'")).path(), &[]);
+    assert!(digest.stderr.contains("expected the paper or a draft"), "{digest:?}");
 }
 
 /// The clone has the layout of the authors' repository, with a small program in the place of one of
@@ -389,7 +425,11 @@ fn malformed_descriptions_are_refused_with_their_place() {
             "found `a`, which is not yet",
         ),
         (&CURVE.replace("[2, 5]", "[2, nan]"), "expected a coordinate"),
-        (&CURVE.replace("file = 'curve.svg'", ""), "expected either `file` or `timed = true`"),
+        (&CURVE.replace("file = 'curve.svg'", ""), "missing field `file`"),
+        (
+            &CURVE.replace("value =", "kind = 'beside'\nhere = '1'\nvalue ="),
+            "expected a comparable row",
+        ),
         (&format!("{AGREE}part_of = ' '"), "expected a text as `part_of`"),
         ("[[row\n", "E1501"),
     ] {
@@ -420,7 +460,7 @@ fn names_are_looked_up() {
     );
     let listed = reproduce(all.path(), &["--list"]);
     assert_eq!(
-        (listed.code, listed.stdout.contains("small    1 published    0 own  A paper")),
+        (listed.code, listed.stdout.contains("small    1 results    0 own  A paper")),
         (Some(0), true),
         "{listed:?}"
     );

@@ -4,9 +4,10 @@
 
 codes! {
     MALFORMED_ARTIFACT = "E1501", "an invalid `published.toml` or `authors.toml`",
-        "A `published.toml` has `paper`, `read` (paper, programs, \
-         abstract or digest) and a `[[row]]` for each published\n\
-         result. A row has a `name`, and optionally `place`, \
+        "A `published.toml` has `paper`, `read` (paper, abstract, draft, programs, \
+         digest or third-party),\n\
+         optionally a short `title`, and a `[[row]]` for each result.\n\
+         A row has a `name`, and optionally `place`, \
          `claim`, `value` (a JSON pointer, by default\n\
          /verdict), `exit`, `note` and `slow`. The other keys of a row depend on its `kind`:\n\
          \x20 verdict (the default): published, command        \
@@ -16,16 +17,14 @@ codes! {
          \x20 differs: published, command, here, note\n\
          `source` names the document, for the file or for one row. \
          In `value`, `/*` maps over a list.\n\
-         An erratum needs read = \"paper\", or by_authors_program \
-         = true if their own program shows the fault.\n\
+         An erratum needs read = \"paper\", and counts as a draft error with read = \"draft\".\n\
+         A row may have its own `read`.\n\
          The command of a row prints a JSON object and writes no file. \
          A `[[figure]]` has file, title and command.\n\
          Rows with the same `part_of`, such as the points of a figure, count as one result.\n\
-         A `[[chart]]` has title, x, y and series = [{ name, \
+         A `[[chart]]` has file, title, x, y and series = [{ name, \
          published = [[x, y]], rows = [[x, row]] }], and\n\
-         optionally caption and published_y. It has either a file, \
-         or timed = true to plot the running times\n\
-         of its rows, which only the web page shows. `authors.toml` has rows for the\n\
+         optionally caption. Its curves must be comparable. `authors.toml` has rows for the\n\
          authors' own programs, and says where these are: programs = { repository, folder }.\n\n\
          wrong: name = \"marriage\"   kind = \"erratum\"   \
          published = \"confluent\"   command = [\"check\", \"m.ded\"]\n\

@@ -26,6 +26,9 @@ const START_OF_FILE: Range<usize> = 0..0;
 #[serde(deny_unknown_fields)]
 struct Written {
     paper: String,
+    /// Defaults to the name of the folder.
+    title: Option<String>,
+    /// The default for the `read` of rows.
     read: SourceMaterial,
     /// The default for the `source` of rows. It defaults to `paper` in turn.
     source: Option<String>,
@@ -56,6 +59,7 @@ struct WrittenRow {
     #[serde(default)]
     kind: WrittenKind,
     source: Option<String>,
+    read: Option<SourceMaterial>,
     #[serde(default)]
     place: String,
     #[serde(default)]
@@ -71,9 +75,6 @@ struct WrittenRow {
     here: Option<String>,
     /// Why the published value is wrong.
     erratum: Option<String>,
-    /// Whether the authors' own program backs the erratum.
-    #[serde(default)]
-    by_authors_program: bool,
     /// Why we cannot answer yet.
     reason: Option<String>,
     #[serde(default)]
@@ -140,7 +141,7 @@ pub fn read_artifact(
         validator.check_command(&figure.get_ref().command, &figure.span());
     }
     for chart in &written.chart {
-        validator.check_chart_file(chart.get_ref(), &chart.span());
+        validator.check_picture_file(&chart.get_ref().file, &chart.span());
         validator.check_chart_points(chart.get_ref(), &chart.span());
         validator.check_chart_rows(chart.get_ref(), &chart.span(), &rows);
     }
@@ -152,6 +153,7 @@ pub fn read_artifact(
         name: name.to_string(),
         folder: programs_folder.unwrap_or(artifact_folder),
         paper: written.paper,
+        title: written.title.unwrap_or_else(|| name.to_string()),
         read: written.read,
         rows,
         figures: written.figure.into_iter().map(Spanned::into_inner).collect(),
@@ -216,7 +218,7 @@ impl Validator<'_> {
             self.check_row(&row);
             let is_valid = self.errors.len() == errors_before;
             if is_valid {
-                rows.push(row.into_row(default_source));
+                rows.push(row.into_row(default_source, self.material));
             }
         }
         let (published, own): (Vec<_>, Vec<_>) =
@@ -300,11 +302,12 @@ impl Validator<'_> {
             self.report(span, message);
         }
 
-        let is_firsthand = self.material == SourceMaterial::Paper || row.by_authors_program;
+        let read = row.read.unwrap_or(self.material);
+        let is_firsthand = matches!(read, SourceMaterial::Paper | SourceMaterial::Draft);
         if row.kind == WrittenKind::Erratum && !is_firsthand {
-            let evidence = "the paper itself, or the authors' own program";
-            let message =
-                format!("expected {evidence} behind an erratum (`{name}`), found neither");
+            let message = format!(
+                "expected the paper or a draft behind an erratum (`{name}`), found neither"
+            );
             self.report(span, message);
         }
 
@@ -346,15 +349,6 @@ impl Validator<'_> {
         }
     }
 
-    fn check_chart_file(&mut self, chart: &Chart, span: &Range<usize>) {
-        if chart.timed == chart.file.is_some() {
-            self.report(span, "expected either `file` or `timed = true` in a chart");
-        }
-        if let Some(file) = &chart.file {
-            self.check_picture_file(file, span);
-        }
-    }
-
     fn check_chart_points(&mut self, chart: &Chart, span: &Range<usize>) {
         for series in &chart.series {
             let published = series.published.iter().flat_map(|&(x, y)| [x, y]);
@@ -377,6 +371,11 @@ impl Validator<'_> {
                 Some(ArtifactRow { expectation: ExpectedResult::NotYet { .. }, .. }) => {
                     format!("expected a row with a value, found `{name}`, which is not yet")
                 }
+                Some(ArtifactRow { expectation: ExpectedResult::NotComparable { .. }, .. })
+                    if chart.is_comparison() =>
+                {
+                    format!("expected a comparable row beside a published curve, found `{name}`")
+                }
                 Some(_) => continue,
             };
             self.report(span, message);
@@ -386,7 +385,7 @@ impl Validator<'_> {
 
 impl WrittenRow {
     /// Fills in the defaults of a row that has been validated.
-    fn into_row(self, default_source: &str) -> ArtifactRow {
+    fn into_row(self, default_source: &str, default_read: SourceMaterial) -> ArtifactRow {
         let here = self.here.unwrap_or_default();
         let expectation = match self.kind {
             WrittenKind::Verdict => ExpectedResult::Published,
@@ -410,6 +409,7 @@ impl WrittenRow {
             name: self.name.into_inner(),
             part_of: self.part_of,
             source,
+            read: self.read.unwrap_or(default_read),
             place: self.place,
             claim: self.claim,
             published: self.published,
