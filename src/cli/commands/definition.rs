@@ -8,16 +8,13 @@ use std::ffi::OsString;
 
 /// The commands by their use, in the order of `watershed --help`. It omits `completions` and `man`,
 /// which are for packagers.
-const GROUPS: [(&str, &[&str]); 3] = [
-    (
-        "Verify and debug",
-        &[
-            "check", "prove", "test", "run", "replay", "serve", "drive", "conform", "explore",
-            "equiv",
-        ],
-    ),
-    ("Edit and learn", &["fmt", "expand", "explain", "lsp", "help"]),
-    ("From research papers", &["classify", "faults", "coordinate", "flow", "reclaim", "reproduce"]),
+const GROUPS: [(&str, &[&str]); 6] = [
+    ("Verify a design", &["check", "prove", "faults", "equiv", "test"]),
+    ("Find what it needs", &["coordinate", "classify", "flow", "reclaim"]),
+    ("Test your real code", &["drive", "conform"]),
+    ("Look at runs", &["run", "replay", "explore", "serve"]),
+    ("Edit", &["fmt", "expand", "lsp"]),
+    ("Learn", &["explain", "reproduce", "help"]),
 ];
 
 /// The options that few users need, so that no command lists them for `-h`. `--help` lists them.

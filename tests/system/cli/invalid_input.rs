@@ -317,12 +317,9 @@ fn the_help_lists_everyday_commands_first_and_omits_those_for_packagers() {
     let groups = help.lines().take_while(|&line| line != "Options:");
     let first_words = groups.filter_map(|line| line.strip_prefix("  ")?.split(' ').next());
     let listed: Vec<&str> = first_words.filter(|name| !name.is_empty()).collect();
-    let everyday =
-        "check prove test run replay serve drive conform explore equiv fmt expand explain lsp help";
-    assert_eq!(
-        listed.join(" "),
-        format!("{everyday} classify faults coordinate flow reclaim reproduce")
-    );
+    let verifying = "check prove faults equiv test coordinate classify flow reclaim drive conform";
+    let others = "run replay explore serve fmt expand lsp explain reproduce help";
+    assert_eq!(listed.join(" "), format!("{verifying} {others}"));
     let tool = cli::commands::command();
     let names = tool.get_subcommands().map(clap::Command::get_name);
     let omitted: Vec<&str> = names.filter(|name| !listed.contains(name)).collect();
