@@ -24,13 +24,17 @@ TWINS = ROOT / "benchmarks/peers/twins"
 EXAMPLES = Path("Examples/specifications")
 
 
-@dataclass
+@dataclass(frozen=True)
 class Model:
     """A TLA+ module, with the configuration and definitions that give it the bounds and the property of a program."""
 
     module: Path
     configuration: str
     definitions: str = ""
+    # Pairs of a regular expression and its replacement, which are applied to a copy of the module.
+    edits: tuple = ()
+    # Whether both tools should find a counterexample.
+    is_mutant: bool = False
 
 
 @dataclass
@@ -130,12 +134,96 @@ def registers():
     return Row("Shared registers", "some process reads 1", "", "peers/twins/regular-registers.ded", model)
 
 
+def caspaxos():
+    # As in our program, a value is the set of ballots that changed it.
+    definitions = r"""
+Ballots == 1 .. 3
+Changes == SUBSET Ballots
+NoChanges == {}
+Change(b, v) == v \cup {b}
+Renamings == Permutations(Acceptors)
+Asked == {m \in msgs : m.type = "accept-req"}
+OneValue == \A m, n \in Asked : m.bal = n.bal => m = n
+NoneLost == \A m, n \in {a \in Asked : AcceptedByQuorum(a.bal)} : m.bal < n.bal => m.bal \in n.newVal"""
+    configuration = """SPECIFICATION Spec SYMMETRY Renamings INVARIANTS OneValue NoneLost
+        CONSTANTS Acceptors = {a1, a2, a3} Ballot <- Ballots
+        Values <- Changes InitialValue <- NoChanges Mutator <- Change"""
+    model = Model(Path("caspaxos-tla/CASPaxos"), configuration, definitions)
+    return Row("CASPaxos", "no chosen change is lost", "", "industry/caspaxos.ded", model)
+
+
+def percolator():
+    configuration = """INIT Init NEXT Next CONSTANTS k1 = k1 k2 = k2 c1 = c1 c2 = c2 KEY <- Keys
+        OPTIMISTIC_CLIENT = {c2} PESSIMISTIC_CLIENT = {c1} CLIENT_PRIMARY <- ClientPrimary
+        CLIENT_READ_KEY <- ClientReadKeys CLIENT_WRITE_KEY <- ClientWriteKeys
+        INVARIANTS UniqueCommitOrAbort CommitConsistency AbortConsistency WriteConsistency UniqueLockOrWrite
+        UniqueWrite OptimisticReadSnapshotIsolation PessimisticReadSnapshotIsolation"""
+    model = Model(Path("tla-plus/DistributedTransaction/Test3"), configuration)
+    return Row("TiDB transactions", "atomicity, snapshot reads", "", "industry/percolator.ded", model)
+
+
+def ledger():
+    symbols = "Nil OK Unknown NoSuchEntry NeedMoreResponses CLIENT_WITHDRAWN RECOVERY_ABORTED".split()
+    symbols += [f"STATUS_{status}" for status in ("OPEN", "IN_RECOVERY", "CLOSED")]
+    symbols += [f"{call}{part}Message" for call in ("AddEntry", "Fence", "Read") for part in ("Request", "Response")]
+    configuration = f"""
+        SPECIFICATION Spec SYMMETRY Symmetry INVARIANTS NoDivergenceBetweenClientAndMetaData AllAckedEntriesAreReadable
+        CONSTANTS Bookies = {{b1, b2, b3, b4}} Clients = {{c1, c2}}
+        WriteQuorum = 3 AckQuorum = 2 SendLimit = 1 InflightLimit = 1
+        {" ".join(f"{name} = {name}" for name in symbols)}"""
+    model = Model(Path("bookkeeper-tlaplus/BookKeeperProtocol"), configuration)
+    difference = "TLC also tracks lost messages"
+    return Row("BookKeeper ledger", "confirmed entries survive", difference, "industry/ledger.ded", model)
+
+
+def reconfig():
+    configuration = """SPECIFICATION Spec SYMMETRY ServerSymmetry CONSTRAINT StateConstraint
+        INVARIANTS OnePrimaryPerTerm LeaderCompleteness StateMachineSafety
+        CONSTANTS Server = {s1, s2, s3} MaxTerm = 2 MaxLogLen = 1 MaxConfigVersion = 3
+        Primary = Primary Secondary = Secondary Nil = Nil"""
+    model = Model(Path("logless-reconfig/MCMongoRaftReconfig"), configuration)
+    arguments = "industry/reconfig.ded --const terms=2 --const entries=1"
+    return Row("MongoDB reconfiguration", "election and log safety", "", arguments, model)
+
+
+def tendermint(is_mutant):
+    # The module was written for Apalache. TLC would enumerate each subset of the faulty messages, and of the evidence.
+    definitions = r"""
+CONSTANTS p1, p2, p3, liar
+Turns == (0 :> p1) @@ (1 :> liar)
+AllLies == /\ msgsPropose = [r \in Rounds |-> IF Turns[r] = liar THEN FaultyProposals(r) ELSE {}]
+           /\ msgsPrevote = [r \in Rounds |-> FaultyPrevotes(r)]
+           /\ msgsPrecommit = [r \in Rounds |-> FaultyPrecommits(r)]
+           /\ Init
+Renamings == Permutations({p2, p3}) \cup Permutations(ValidValues)"""
+    configuration = """INIT AllLies NEXT Next SYMMETRY Renamings INVARIANTS Agreement Validity
+        CONSTANTS p1 = p1 p2 = p2 p3 = p3 liar = liar Corr = {p1, p2, p3} Faulty = {liar} N = 4 T = 1
+        ValidValues = {red, blue} InvalidValues = {junk} MaxRound = 1 Proposer <- Turns"""
+    no_bookkeeping = (r"(evidence|action)' = .*", r"UNCHANGED \1")
+    no_subsets = (r"(MyEvidence \\in) SUBSET (.*):", r"\1 {\2}:")
+    ignores_lock = (r"lockedValue\[p\] = v", "TRUE")
+    module = Path("spec/spec/light-client/accountability/TendermintAcc_004_draft")
+    edits = (no_bookkeeping, no_subsets, ignores_lock) if is_mutant else (no_bookkeeping, no_subsets)
+    return Model(module, configuration, definitions, edits, is_mutant)
+
+
+def tendermint_mutant(name, difference, program):
+    model = tendermint(is_mutant=True)
+    arguments = f"industry/{program}.ded --const bug=ignores_lock"
+    return Row(f"Tendermint mutant‡, {name}", "find the disagreement", difference, arguments, model)
+
+
+TENDERMINT = tendermint_mutant("messages", "Watershed simulates, TLC searches", "tendermint")
 CONVERGENCE = counter("convergence", "apart", "PROPERTY Converges")
 OVERCOUNT = counter("no overcount", "ahead", "INVARIANT Safety SYMMETRY Renamings")
 ROWS = [CONVERGENCE, or_set(), transfers(), allocator(), termination(), paxos(), multi_paxos(), raft()]
 ROWS += [OVERCOUNT, registers()]
+ROWS += [caspaxos(), percolator(), ledger(), reconfig()]
+ROWS += [tendermint_mutant("one node", "", "tendermint-one"), TENDERMINT]
+# The rows that need more than the default limit, and so run only if `--only` names them.
+SLOW = [Row("Correct Tendermint", "agreement", "", "industry/tendermint.ded", tendermint(is_mutant=False))]
 # The rows that the project's README shows.
-SHORT = [CONVERGENCE, or_set(), transfers(), paxos(), OVERCOUNT]
+SHORT = [CONVERGENCE, or_set(), paxos(), registers(), reconfig(), TENDERMINT]
 # A model with one state, which measures how long TLC takes to start.
 TRIVIAL = Model(TWINS / "Naturals", "INIT Init NEXT Next", "VARIABLE x\nInit == x = 0\nNext == UNCHANGED x")
 
@@ -180,23 +268,30 @@ def fail(message):
 
 
 def run_watershed(row, arguments):
-    """Checks a program, and fails unless a search confirms its property or runs out of time."""
+    """Checks a program, and fails unless a search gives the expected verdict or runs out of time."""
     command = [arguments.watershed, "check", *row.arguments.split(), "--no-theorems", "--threads=1", "--format=json"]
     run = measure(command, ROOT / "benchmarks", arguments.limit)
     if not run.is_stopped:
         start = re.search(r"^\{", run.output, re.MULTILINE)
         answer = json.JSONDecoder().raw_decode(run.output, start.start())[0] if start else {}
-        if answer.get("verdict") not in ("holds", "confluent") or answer["basis"] != "explored":
-            fail(f"Watershed's search does not confirm {row.arguments}:\n{run.output}")
+        verdicts, basis = (["violated"], "runs") if row.model.is_mutant else (["holds", "confluent"], "explored")
+        if answer.get("verdict") not in verdicts or answer["basis"] != basis:
+            fail(f"Watershed's search does not give the expected verdict on {row.arguments}:\n{run.output}")
         run.states = answer["statistics"]["states"]
     return run
 
 
 def run_tlc(model, arguments):
-    """Checks a model, and fails unless TLC confirms its property or runs out of time."""
+    """Checks a model, and fails unless TLC gives the expected verdict or runs out of time."""
     with tempfile.TemporaryDirectory() as folder:
         for module in (arguments.models / model.module).parent.glob("*.tla"):
             shutil.copy(module, folder)
+        for pattern, replacement in model.edits:
+            copy = Path(folder, f"{model.module.name}.tla")
+            text, count = re.subn(pattern, replacement, copy.read_text())
+            if not count:
+                fail(f"nothing in {copy.name} matches {pattern}")
+            copy.write_text(text)
         text = f"---- MODULE Check ----\nEXTENDS {model.module.name}, FiniteSets, TLC\n{model.definitions}\n====\n"
         Path(folder, "Check.tla").write_text(text)
         Path(folder, "Check.cfg").write_text(model.configuration + "\n")
@@ -205,8 +300,9 @@ def run_tlc(model, arguments):
         options = "-workers 1 -deadlock -checkpoint 0 -lncheck final".split()
         run = measure([*java, "tlc2.TLC", *options, "Check"], folder, arguments.limit)
     if not run.is_stopped:
-        if "No error has been found" not in run.output:
-            fail(f"TLC does not confirm {model.module.name}:\n{run.output}")
+        expected = r"Invariant \w+ is violated" if model.is_mutant else "No error has been found"
+        if not re.search(expected, run.output):
+            fail(f"TLC does not give the expected verdict on {model.module.name}:\n{run.output}")
         run.states = int(re.findall(r"(\d+) distinct states found", run.output)[-1])
     return run
 
@@ -217,9 +313,9 @@ HEADINGS += ["TLC (MB)", "Watershed (MB)", "Arguments of `check`"]
 ALIGNMENTS = ["---"] * 2 + ["---:"] * 6 + ["---"]
 
 
-def compare(row, arguments):
-    """Runs both tools, and returns a cell for each heading."""
-    runs = [run_tlc(row.model, arguments), run_watershed(row, arguments)]
+def compare(row, tlc_run, arguments):
+    """Runs Watershed, and returns a cell for each heading."""
+    runs = [tlc_run, run_watershed(row, arguments)]
     cells = [row.name, row.question + (row.difference and f"; {row.difference}")]
     cells += [run.time(arguments.limit) for run in runs] + [run.count() for run in runs]
     return [*cells, *(f"{run.megabytes:,.0f}" for run in runs), f"`{row.arguments}`"]
@@ -238,12 +334,15 @@ def notes(arguments):
     """Measures TLC's start-up, and returns a short and a long note for the tables."""
     runs = [run_tlc(TRIVIAL, arguments) for _ in range(3)]
     start_up = statistics.median(run.seconds for run in runs)
-    tlc = re.search(r"TLC2 Version (.*)", runs[0].output)[1]
+    # A build from source reports the time of day as its version, so prefer the commit.
+    version, commit = re.search(r"TLC2 Version (.*?)(?: \(rev: (\w+)\))?\n", runs[0].output).groups()
+    tlc = f"(commit {commit})" if commit else version
     java, watershed = (
         " ".join(subprocess.check_output([tool, "--version"], text=True).split()[:2])
         for tool in ("java", arguments.watershed)
     )
     short = f"TLC's times include {start_up:.1f} s of start-up. † We wrote this TLA⁺ model; the others are published."
+    short += "\n‡ We adapted this one for TLC, and planted the bug."
     return short, textwrap.fill(f"{short} Measured with TLC {tlc} on {java}, and {watershed}.", 120)
 
 
@@ -263,7 +362,7 @@ def parse_arguments():
 
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("tlc", type=path, help="folder with TLC's jar files, and the modules that the models extend")
-    parser.add_argument("models", type=path, help="folder with the repositories Examples and raft-tlaplus")
+    parser.add_argument("models", type=path, help="folder with the repositories that README.md lists")
     parser.add_argument("--watershed", type=path, default=f"{ROOT}/target/release/watershed", help="binary to measure")
     parser.add_argument("--limit", type=int, default=60, help="maximum CPU seconds for each run (60)")
     parser.add_argument("--heap", default="2g", help="maximum size of Java's heap (2g)")
@@ -271,7 +370,7 @@ def parse_arguments():
     group.add_argument("--only", default="", help="run only the rows whose name contains this text")
     group.add_argument("--write", action="store_true", help="rewrite the tables in the READMEs and the book")
     arguments = parser.parse_args()
-    arguments.rows = [row for row in ROWS if arguments.only in row.name]
+    arguments.rows = [row for row in ROWS + SLOW if arguments.only in row.name] if arguments.only else ROWS
     if not arguments.rows:
         parser.error("no row matches --only")
     for row in arguments.rows:
@@ -283,9 +382,11 @@ def main():
     arguments = parse_arguments()
     short_note, note = notes(arguments)
     print(f"{note}\n\n{table([], len(HEADINGS))}")
-    results = []
+    results, tlc_runs = [], {}
     for row in arguments.rows:
-        results.append(compare(row, arguments))
+        if row.model not in tlc_runs:
+            tlc_runs[row.model] = run_tlc(row.model, arguments)
+        results.append(compare(row, tlc_runs[row.model], arguments))
         print(line(results[-1]), flush=True)
     if arguments.write:
         rewrite("benchmarks/README.md", f"{table(results, len(HEADINGS))}\n\n{note}")

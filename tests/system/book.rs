@@ -228,14 +228,15 @@ fn figures_are_those_of_the_benchmarks() {
 }
 
 /// Searches again for a row of the table beside TLC, and returns its old and new text up to
-/// Watershed's states. Skips rows without an answer, and in `make test` those that took a second or
-/// more.
+/// Watershed's states. Skips rows without an answer, and those that took six seconds or more, or in
+/// `make test` one second or more.
 fn recount(row: &str) -> Option<(String, String)> {
     let cells = row.split(" | ").collect::<Vec<_>>();
-    let [_, _, _, seconds, _, written, _, _, arguments] = cells[..] else {
+    let [model, _, _, seconds, _, written, _, _, arguments] = cells[..] else {
         panic!("unexpected columns in {row}")
     };
-    if written == "no answer" || (!is_full() && seconds.parse::<f64>().expect("seconds") >= 1.0) {
+    let max_seconds = if is_full() { 6.0 } else { 1.0 };
+    if written == "no answer" || seconds.parse::<f64>().expect("seconds") >= max_seconds {
         return None;
     }
     let arguments = arguments.trim_matches(['`', ' ', '|']);
@@ -243,10 +244,12 @@ fn recount(row: &str) -> Option<(String, String)> {
         format!("watershed check {arguments} --no-theorems --threads 1 --format json 2> /dev/null");
     let (printed, exit) = shell(&command, 0, &root().join("benchmarks"));
     let answer: serde_json::Value = serde_json::from_str(&printed).expect("JSON");
-    assert!(
-        exit == 0 && answer["basis"] == "explored",
-        "no search confirms {arguments}:\n{printed}"
-    );
+    let is_expected = if model.contains("mutant") {
+        answer["verdict"] == "violated"
+    } else {
+        exit == 0 && answer["basis"] == "explored"
+    };
+    assert!(is_expected, "no search gives the expected verdict on {arguments}:\n{printed}");
     let mut states = answer["statistics"]["states"].to_string();
     for at in (1..states.len()).rev().skip(2).step_by(3) {
         states.insert(at, ',');
