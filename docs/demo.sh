@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# The README's store, from its bug to a proof of the fix, and a program whose outcome depends on timing.
+# The story of the README: a race, the proof of its repair, published results, faults and real code.
 # `make demo` builds the binary first.
 set -euo pipefail
 cd "$(dirname "$0")/.."
@@ -7,7 +7,7 @@ cd "$(dirname "$0")/.."
 binary=${WATERSHED:-${CARGO_TARGET_DIR:-target}/demo/watershed}
 directory=$(mktemp -d)
 trap 'rm -rf "$directory"' EXIT
-program=examples/intro.ded
+program=examples/cart.ded
 
 plain() { printf '\n%s\n' "$*"; }
 if [ -t 1 ]; then
@@ -33,30 +33,32 @@ answers() {
   fi
 }
 
-plain "A replicated store in which the last writer wins ($program). Do its replicas converge?"
+plain "A shopping cart ($program). It states no property, only that 'ordered' is its result."
 echo
-cat "$program"
-answers 1 check "$program" --witness "$directory/bug.json"
+sed -n '/^nodes/,$p' "$program"
 
-plain "Two writes got the same timestamp. The saved run can be replayed without any search:"
-answers 0 replay "$program" --schedule "$directory/bug.json" --quiet
-
-plain "The fix breaks ties by value, with (T, V) > (U, W) instead of T > U."
-sed 's/_), T > U/W), (T, V) > (U, W)/' "$program" > "$directory/fixed.ded"
-answers 0 check "$directory/fixed.ded" --quiet
+plain "If the server does not wait for all updates, two runs end differently:"
+answers 1 check "$program" --const bug=no_wait
 
 if [ -s .z3/options ]; then
-  plain "A proof for any number of replicas needs Z3, which this build lacks. 'make setup' says why."
+  plain "With the wait, they do not. A proof for any cart needs Z3, which this build lacks ('make setup' says why)."
+  answers 0 check "$program" --quiet
 else
-  plain "That search covered two replicas and two writes, whereas a proof covers any number of them:"
-  answers 0 prove "$directory/fixed.ded" --quiet
+  plain "With the wait, they never do, whatever the customer clicks:"
+  answers 0 prove "$program" --quiet
+
+  plain "The question comes from a paper, whose results we compare with ours:"
+  answers 0 reproduce confluence-2012 --quiet
 fi
 
-ceremony=paper-artifacts/confluence-2012/programs/marriage.ded
-plain "Can timing change the outcome? In the marriage ceremony of Marczak et al., the classifier cannot rule that out:"
-answers 0 classify "$ceremony"
+plain "So far, the network was reliable. Which faults does the cart survive?"
+answers 1 faults "$program" --quiet
 
-plain "And indeed, two runs end differently, because a vow that is late looks like one that is missing:"
-answers 1 check "$ceremony"
+plain "What does a stream job need from its network?"
+answers 0 coordinate examples/windows.ded --network any --quiet -o "$directory/ordered.ded"
+
+plain "And a counterexample runs on real code, here a replicated store in Python:"
+answers 1 check examples/intro.ded --witness "$directory/bug.json" --quiet
+answers 1 drive examples/intro.ded --schedule "$directory/bug.json" --quiet -- python3 examples/intro.py
 
 plain "Next: 'make install', the tutorial in docs/tutorial.md, and the models in examples/."
