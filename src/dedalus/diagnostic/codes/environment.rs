@@ -24,7 +24,10 @@ codes! {
         "A history relation starts empty. Its rules have no `@`, \
          and read one step of one node, `crashed`, and the\n\
          history of earlier steps. Only properties, \
-         observer rules and history rules can read it.\n\n\
+         observer rules and history rules can read it.\n\
+         Below, `seen` means \"at some time\". To say that facts of several nodes held at once, \
+         also record when each\n\
+         ends, as in the book's pattern \"State leads-to across nodes\".\n\n\
          wrong: history both; never both; up(#a); up(#b); both() :- up(#a), up(#b);\n\
          right: history seen; never both; up(#a); up(#b); \
          seen(N) :- up(#N); both() :- seen(a), seen(b);";

@@ -67,8 +67,8 @@ codes! {
          right: const low = high, high = 3;";
 
     MISPLACED_FORALL = "E1808", "a misplaced `forall`",
-        "`forall` is allowed in the body of a rule, but not in a lemma, \
-         an assumption or a fact. Only the rules of\n\
+        "`forall` is allowed in the body of a rule and in a lemma about states, \
+         but nowhere else. Only the rules of\n\
          properties can range over locations, history and `crashed`, \
          because a node sees nothing but its own facts. In\n\
          a recursive rule, each variable that the `forall` shares with \

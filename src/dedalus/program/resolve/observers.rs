@@ -414,7 +414,8 @@ fn across_nodes_error(
             format!("a rule for `{name}` reads facts at {body_node} and at {remote_node}");
         let help = "let the other node send its facts with an `@async` rule, and read them where \
                     they arrive";
-        error(codes::BODY_ACROSS_NODES, message).help(help)
+        let atomic = "for an atomic action, see \"Read several nodes in one step\" in the book";
+        error(codes::BODY_ACROSS_NODES, message).help(help).help(atomic)
     } else if is_helper {
         let message = format!("the head and body of the rule for `{name}` are at different nodes");
         let help = "write the location of the head in the body too, such as `replica(#R, R)`";

@@ -244,7 +244,8 @@ impl Locator<'_> {
                 let read = self.names[atom.relation];
                 let message =
                     format!("a history rule reads `{read}`, which an observer rule derives");
-                let help = "write the body of that rule here, or declare its head with `history`";
+                let help = "if that rule reads one node, write its body here; otherwise, see \
+                            \"State leads-to across nodes\" in the book";
                 reject(atom.span, message, "expected a fact of one step, or history", help);
                 continue;
             }
@@ -259,8 +260,8 @@ impl Locator<'_> {
                 let second = atom.location.show(self.symbols);
                 let message =
                     format!("a history rule for `{name}` reads facts at {first} and at {second}");
-                let help = "a history rule sees one step of one node; record the other node in \
-                            another history relation";
+                let help = "a history rule sees one step of one node; record when each fact \
+                            begins and ends, as in \"State leads-to across nodes\" in the book";
                 reject(atom.location_span, message, "expected one node", help);
             }
         }
