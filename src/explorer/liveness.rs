@@ -93,7 +93,7 @@ mod sampling;
 mod states;
 mod stems;
 mod steps;
-mod superseded;
+pub(crate) mod superseded;
 pub(crate) mod symmetry;
 mod tables;
 mod transitions;

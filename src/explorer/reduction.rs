@@ -25,6 +25,7 @@
 //! | Lipton's reduction | interleavings of unnoticed steps | `liveness/moves.rs` |
 //! | coverability | states that another state subsumes | `liveness/stems.rs` |
 //! | lasting messages† | counts of resent messages | `liveness/configurations.rs` |
+//! | superseded messages† | old resent messages after new ones | `liveness/superseded.rs` |
 //! | dead messages† | messages without any future effect | `liveness/dead.rs` |
 //! | repetition | which requests have arrived | `liveness/repetition.rs` |
 //! | staging† | batches of stored messages | `liveness/monotonicity/staging.rs` |
@@ -90,10 +91,12 @@ pub struct Reductions {
 }
 
 /// The searches on tables and their reductions, each with the features that it supports.
-pub const SUPPORT: [(&str, SupportsFeature); 7] = [
+pub const SUPPORT: [(&str, SupportsFeature); 9] = [
     ("safety on tables", crate::safety::supports),
     ("fair runs on tables", crate::liveness::supports),
     ("partial order", crate::liveness::partial_order::supports),
+    ("eager steps", crate::liveness::partial_order::eager_steps_support),
+    ("superseded messages", crate::liveness::superseded::supports),
     ("staging", crate::liveness::monotonicity::staging_supports),
     ("dead messages in batches", crate::liveness::monotonicity::additivity_supports),
     ("early facts", crate::liveness::monotonicity::early_facts_support),

@@ -132,12 +132,14 @@ impl TableAccess<'_, '_> {
         state: &GlobalState,
         expansion: &mut Expansion,
     ) -> Result<Inline<TransitionId>, SearchStop> {
-        let may_reorder =
-            self.may_reorder && !self.learned.uses_orbits && !self.learned.takes_all_moves;
-        let sends_stamps = self.has_pasts;
-        plant_bug!(self.steps.mutation, ReductionBug::EagerStamps, sends_stamps = false);
+        let may_reorder = self.may_reorder
+            && !self.learned.uses_orbits
+            && !self.learned.orders_lasting
+            && !self.learned.takes_all_moves;
+        let may_be_eager = self.may_be_eager;
+        plant_bug!(self.steps.mutation, ReductionBug::EagerStamps, may_be_eager = true);
         if may_reorder
-            && !sends_stamps
+            && may_be_eager
             && self.reductions.uses(Mechanism::EagerSteps)
             && let Some(transition) = self.find_eager_transition(state)?
         {

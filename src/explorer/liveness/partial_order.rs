@@ -82,9 +82,22 @@ pub fn supports(feature: Feature) -> bool {
         // `needs_every_snapshot` is tested separately.
         Outcome | Choice | LocalNever | GlobalNever | Reachable | Finally | Lattices
         | SeenCrashes => true,
-        // Only for persistent sets, as `causal.rs` explains.
+        // The steps of each node keep their order, and with it their pasts.
         Causal => true,
         // These depend on the order of steps at different nodes.
         Drift | History | Durations => false,
+    }
+}
+
+/// Returns whether the argument for eager steps, which reorder the steps of one node, covers
+/// programs with a feature.
+pub fn eager_steps_support(feature: Feature) -> bool {
+    use Feature::*;
+    match feature {
+        // A node that receives sooner sends greater stamps.
+        Causal => false,
+        Serial | Fifo | SortedSends | Omissions | Crashes | Restarts | Duplications | Timers
+        | Timely | Inputs | Must | Outcome | Choice | LocalNever | GlobalNever | Reachable
+        | Finally | Lattices | SeenCrashes | Drift | History | Durations => supports(feature),
     }
 }

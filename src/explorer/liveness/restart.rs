@@ -299,6 +299,8 @@ impl FairSearch<'_> {
         {
             tables.learned.repeated_relations = RelationSubset::empty(tables.steps.program);
             tables.learned.precision = Precision::Joined;
+            // The argument for superseded messages does not cover joined states.
+            tables.learned.orders_lasting = false;
             self.request_restart(RestartReason::RepetitionRefuted);
             return None;
         }

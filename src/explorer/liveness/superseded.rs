@@ -27,7 +27,7 @@
 //!
 //! Partial-order reduction is off, since it lets a due copy arrive before the lasting ones ahead of
 //! it, which would now discard them. Orbits leave out images of the known steps, so they are off
-//! too.
+//! too. Saturation discards nothing, which only adds runs.
 
 use super::configurations::MessageCopy;
 use super::ids::{ConfigurationId, List, MessageId};
@@ -35,12 +35,28 @@ use super::tables::FairTables;
 use crate::reduction::ReductionBug;
 use dedalus::graph::reachable;
 use dedalus::plant_bug;
-use dedalus::program::RelationId;
+use dedalus::program::{Feature, RelationId};
 use search::system::SearchStop;
 use semantics::mechanism::Mechanism;
 
 /// Collecting this many followers takes about one unit of work.
 const MESSAGES_PER_WORK: usize = 32;
+
+/// Returns whether the argument covers programs with a feature.
+pub(crate) fn supports(feature: Feature) -> bool {
+    use Feature::*;
+    match feature {
+        // Messages of one step never supersede each other, and a timer is on no channel.
+        Fifo | SortedSends | Causal | Serial | Timers | Timely | Inputs | Must => true,
+        // No fault lets a copy overtake those of earlier steps, and a restart is a known step.
+        Omissions | Duplications | Crashes | Restarts => true,
+        // Only runs that the program does not have are removed.
+        Outcome | Choice | LocalNever | GlobalNever | Reachable | Finally | Lattices | History
+        | SeenCrashes => true,
+        // The liveness search does not support these.
+        Drift | Durations => false,
+    }
+}
 
 impl FairTables<'_> {
     /// Returns whether ordering lasting messages would be new, and could remove runs.
@@ -51,6 +67,7 @@ impl FairTables<'_> {
                 && program.connection(relation).is_some()
         };
         self.reductions.uses(Mechanism::SupersededMessages)
+            && program.is_supported_by(supports)
             && !self.learned.orders_lasting
             && RelationId::range(program.relations.len()).any(is_affected)
     }

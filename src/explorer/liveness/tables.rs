@@ -186,6 +186,8 @@ pub(super) struct FairTables<'p> {
     pub reductions: Reductions,
     /// Whether partial-order reduction is sound for the program.
     pub may_reorder: bool,
+    /// Whether that includes eager steps.
+    pub may_be_eager: bool,
     /// Whether some messages are [causal](super::causal).
     pub has_pasts: bool,
     pub node_count: usize,
@@ -232,6 +234,7 @@ impl<'p> FairTables<'p> {
             renaming: None,
             reductions: options.reductions,
             may_reorder: !tests_every_snapshot && program.is_supported_by(partial_order::supports),
+            may_be_eager: program.is_supported_by(partial_order::eager_steps_support),
             has_pasts: program.has(Feature::Causal),
             node_count,
             tests_every_snapshot,

@@ -206,6 +206,7 @@ impl<'p> Expiry<'p> {
     fn apply(&self) -> Program {
         let mut program = self.program.clone();
         let Relation { ref name, arity, span, .. } = *self.program.relation(self.kept);
+        // Each gets a new highest stratum, so its rules see all that the step derives.
         let [live, expired, revived] = ["live", "expired", "revived"]
             .map(|role| program.add_relation(Relation::derived(format!("{role} {name}"), 1, span)));
         let is_durable = program.is_durable(self.kept);
