@@ -31,6 +31,7 @@ mod order;
 mod origin;
 pub mod premises;
 mod property;
+mod records;
 mod relation;
 pub mod resolve;
 pub mod rule;

@@ -17,7 +17,6 @@ pub mod seminaive;
 mod sharing;
 pub mod store;
 
-use dedalus::program::Program;
 use semantics::simulate::Simulator;
 use sharing::SharingEvaluator;
 
@@ -25,12 +24,4 @@ use sharing::SharingEvaluator;
 /// the results of steps, so it must be used for only one program.
 pub fn fast_simulator() -> Simulator {
     Simulator::with_evaluator(|program, budget| Box::new(SharingEvaluator::new(program, budget)))
-}
-
-/// Returns whether evaluating a program leaves no trace in it. Otherwise, it logs operands for path
-/// conditions, or its declared types and functions may keep samples for testing their laws. Its
-/// copies share these records, so nobody may work ahead on them, let alone in another process.
-pub fn is_self_contained(program: &Program) -> bool {
-    // Logs and declarations refuse to be serialized.
-    postcard::experimental::serialized_size(program).is_ok()
 }

@@ -21,7 +21,6 @@ pub(crate) use outputs::FactBounds;
 
 use super::cache::DirectMappedCache;
 use super::network::{AddressedFact, EMPTY_INBOX};
-use crate::eval::is_self_contained;
 use crate::eval::seminaive::{InternedStepResult, SemiNaive};
 use crate::eval::store::FactId;
 use ahead::StepsAhead;
@@ -118,7 +117,8 @@ pub(crate) struct LocalSteps {
     /// Idle steps that were recently evaluated for a snapshot. A search is about to take them.
     prefetched_idle_steps: FxHashMap<(NodeId, LocalId), EvaluatedStep>,
     ahead: StepsAhead,
-    /// Whether there are several threads, and the program [allows them](is_self_contained).
+    /// Whether there are several threads, and the program
+    /// [allows them](Program::is_self_contained).
     may_work_ahead: bool,
 
     /// The input of the latest call of [`Self::run_evaluator`].
@@ -158,7 +158,7 @@ impl LocalSteps {
             idle_snapshots: DirectMappedCache::default(),
             prefetched_idle_steps: FxHashMap::default(),
             ahead: StepsAhead::default(),
-            may_work_ahead: budget.threads.count() > 1 && is_self_contained(program),
+            may_work_ahead: budget.threads.count() > 1 && program.is_self_contained(),
             input: Vec::new(),
             result: InternedStepResult::default(),
             latest_step: EvaluatedStep::default(),

@@ -15,7 +15,6 @@ use crate::plan::job::{Job, JobReport, JobRequest, JobResult, Resources};
 use crate::simplify::keys::{self, Part, lift};
 use crate::task::{LARGE_SEARCH, Task};
 use dedalus::program::{Feature, Program};
-use explorer::eval::is_self_contained;
 use parts::{PartResult, PartSearches, PartSummary};
 use semantics::budget::{Bound, Budget};
 use semantics::mechanism::Mechanism;
@@ -120,7 +119,7 @@ fn search_parts(
     let budget = Budget { max_states: task.budget.max_states, ..request.limits() };
 
     with_queue(&searches, &budget, &resources.storage.remote_workers(), |queue| {
-        if is_self_contained(task.program) {
+        if task.program.is_self_contained() {
             (0..parts.len()).for_each(|index| queue.offer(index));
         }
 

@@ -17,7 +17,6 @@ use crate::simplify::slice::slice_for_invariants;
 use crate::task::{LARGE_SEARCH, ProgramArena};
 use dedalus::program::{LocatedFact, Program};
 use dedalus::schedule::Schedule;
-use explorer::eval::is_self_contained;
 use explorer::simulation::{SampledOutcome, Sampler, supports};
 use semantics::budget::Budget;
 use semantics::mechanism::Mechanism;
@@ -63,7 +62,7 @@ impl<'d> Job<'d> for SimulationJob<'d> {
         // functions record their arguments, which would show how far the thread has got.
         let expected = request.work.min(self.last_share);
         self.last_share = request.work;
-        if expected >= MIN_WORK_AHEAD && is_self_contained(runs.program) {
+        if expected >= MIN_WORK_AHEAD && runs.program.is_self_contained() {
             runs.promised_work = runs.allowed_work + expected;
         }
         JobReport::new(JobResult::Evidence(evidence), work)

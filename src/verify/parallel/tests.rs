@@ -158,14 +158,27 @@ fn a_program_with_a_log_is_not_self_contained() {
     use dedalus::program::rule::HeadTerm;
 
     let mut program = support::load::program("nodes a; p(#a, 1); q(max<X>) :- p(X);");
-    assert!(explorer::eval::is_self_contained(&program));
+    assert!(program.is_self_contained());
 
     for term in program.rules.iter_mut().flat_map(|rule| &mut rule.head.terms) {
         if let HeadTerm::Aggregate(aggregate) = term {
             aggregate.log = Some(Arc::default());
         }
     }
-    assert!(!explorer::eval::is_self_contained(&program));
+    assert!(!program.is_self_contained());
+}
+
+#[test]
+fn a_declared_function_is_self_contained_unless_it_calls_one_with_an_unproved_law() {
+    for (inner, expected) in [("function", true), ("monotone", false)] {
+        let program = support::load::program(&format!(
+            "nodes a; p(#a, 1);
+             {inner} capped(N: max, M): max = min(N, at(M, k));
+             function outer(N) = capped(N, {{k: 2}});
+             q(outer(N)) :- p(N);"
+        ));
+        assert_eq!(program.is_self_contained(), expected, "{inner}");
+    }
 }
 
 #[test]

@@ -19,7 +19,7 @@ const BASE: &str = "nodes hub, worker[2]; item(u)@1; item(v)@1; me(#N, N) :- wor
 fn parse(text: &str) -> Program {
     let mut loaded = load(&[SourceInput::Text { name: "test.ded".into(), text: text.into() }]);
     let options = resolve::ResolveOptions::default();
-    let LoadedSources { sources, trees, diagnostics } = &mut loaded;
+    let LoadedSources { sources, trees, diagnostics, .. } = &mut loaded;
     resolve::forall::write_out(sources, trees, &options, diagnostics);
 
     let (program, diagnostics) = resolve::resolve(&loaded.sources, &loaded.trees, &options);

@@ -227,3 +227,48 @@ impl LocalSteps {
         }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use semantics::budget::Budget;
+    use std::num::NonZeroUsize;
+
+    const PROGRAM: &str = "nodes a, b, c, d; p(1)@1; q(#self, X + 1) :- p(X);";
+
+    fn evaluate_first_steps_ahead(program: &Program, steps: &mut LocalSteps) {
+        let prospects = Vec::from_iter(program.node_ids().map(|node| {
+            let local = steps.initial(node);
+            Prospect { node, local, messages: Vec::new(), offers: Vec::new() }
+        }));
+        steps.evaluate_ahead(prospects, &Threads::new(NonZeroUsize::new(2).expect("not 0")));
+    }
+
+    fn take_first_steps(program: &Program, steps: &mut LocalSteps) -> Vec<Vec<FactId>> {
+        Vec::from_iter(program.node_ids().map(|node| {
+            let local = steps.initial(node);
+            steps.run_evaluator(node, local, &[]).expect("no rule fails");
+            steps.result.derived.clone()
+        }))
+    }
+
+    #[test]
+    fn a_step_with_a_new_fact_is_left_to_the_search() {
+        let program = support::load::program(PROGRAM);
+        let mut steps = LocalSteps::new(&program, &Budget::default());
+        evaluate_first_steps_ahead(&program, &mut steps);
+        assert!(steps.ahead.results.is_empty());
+    }
+
+    #[test]
+    fn the_search_uses_the_results_of_the_workers() {
+        let program = support::load::program(PROGRAM);
+        let mut steps = LocalSteps::new(&program, &Budget::default());
+        let expected = take_first_steps(&program, &mut steps);
+
+        evaluate_first_steps_ahead(&program, &mut steps);
+        assert_eq!(steps.ahead.results.len(), 4);
+        assert_eq!(take_first_steps(&program, &mut steps), expected);
+        assert!(steps.ahead.results.is_empty());
+    }
+}

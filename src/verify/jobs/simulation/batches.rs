@@ -10,7 +10,6 @@ use crate::plan::{JobKind, StopCondition};
 use crate::problem::Goals;
 use crate::task::ProgramArena;
 use dedalus::program::Program;
-use explorer::eval::is_self_contained;
 use semantics::budget::Budget;
 use serde::{Deserialize, Serialize};
 
@@ -57,7 +56,7 @@ impl Job<'_> for BatchJob {
         };
 
         with_queue(&batches, request.budget, &resources.storage.remote_workers(), |queue| {
-            if is_self_contained(&batches.program) {
+            if batches.program.is_self_contained() {
                 seeds.clone().for_each(|seed| queue.offer(seed));
             }
 
