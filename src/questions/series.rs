@@ -12,6 +12,7 @@ use dedalus::program::Program;
 use dedalus::schedule::Schedule;
 use dedalus::source::SourceMap;
 use search::explore::SearchProgress;
+use semantics::StepRecord;
 use semantics::budget::Budget;
 use semantics::divergence::check_divergence;
 use semantics::replay::check_lasso_in;
@@ -68,6 +69,16 @@ impl CounterexampleRuns {
         match self {
             CounterexampleRuns::Violation(run) => std::slice::from_ref(&run.schedule),
             CounterexampleRuns::Divergence(runs) => &runs.schedules,
+        }
+    }
+
+    /// Returns the steps of all runs.
+    pub fn records(&self) -> Vec<&StepRecord> {
+        match self {
+            CounterexampleRuns::Violation(run) => run.violation.records.iter().collect(),
+            CounterexampleRuns::Divergence(pair) => {
+                pair.runs.iter().flat_map(|run| &run.records).collect()
+            }
         }
     }
 

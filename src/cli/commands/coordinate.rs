@@ -47,9 +47,9 @@ pub struct CoordinateArguments {
     #[arg(long, help_heading = None, value_name = "KIND", conflicts_with = "full")]
     only: Option<OnlyOption>,
     /// Write the rewrite P(S) of Marczak et al., in which every rule with a negation or an
-    /// aggregate waits until its input is complete, and every message is acknowledged. Unlike the
-    /// printed rules, ours resend only with `--omissions`, acknowledge the message itself instead
-    /// of a copy, and never withdraw a seal
+    /// aggregate waits until its input is complete, and those messages are acknowledged. Unlike
+    /// the printed rules, ours resend only with `--omissions`, acknowledge the message itself
+    /// instead of a copy, and never withdraw a seal. Events and messages are kept first
     #[arg(long, help_heading = None)]
     full: bool,
     /// Read the prices from this TOML file, which `watershed explain E1402` describes

@@ -3,7 +3,7 @@
 //! Shorthands add *helpers* such as `entry_row` or `may put`, whose names mean nothing to the
 //! author. So messages, traces and JSON either leave them out, or use [`Program::source_name`].
 
-use super::{HelperKind, Program, RelationId};
+use super::{HelperKind, Program, RelationId, Rule};
 
 impl Program {
     /// Returns whether a relation was generated. That includes the [hidden](Self::is_hidden) ones.
@@ -19,6 +19,11 @@ impl Program {
     /// Returns whether `once` has generated a relation, for its body or for what it has sent.
     pub fn is_helper_of_once(&self, relation: RelationId) -> bool {
         self.helper_kind(relation) == Some(HelperKind::Once)
+    }
+
+    /// Returns whether a rule is the one that sends the messages of a `once` rule.
+    pub fn sends_once(&self, rule: &Rule) -> bool {
+        rule.negative.iter().any(|atom| self.is_helper_of_once(atom.relation))
     }
 
     /// Returns the relation that a helper serves, such as the table that it updates, or the head of

@@ -276,7 +276,7 @@ pub(crate) fn describe_aim(aim: &Aim) -> String {
         1 => format!("the only model that the program can end with{caveat}"),
         count => format!(
             "one of the {count} models that the program can end with{caveat}; `--aim FACT` \
-             chooses another"
+             asks for another"
         ),
     }
 }

@@ -342,7 +342,7 @@ impl Coordination {
         watch(SeriesUpdate::Started("rewrites", self));
         let rewrites = self.search_rewrites(settings, budget, watch)?;
 
-        // If no declarations help, the rules have to change, whether or not we find out how.
+        // That no declarations help is an answer, whether or not we find a rewrite.
         // But if an option of the user may have cost us a rewrite, we name the limit.
         let limits = &settings.limits;
         let has_defaults = limits.max_transitions.is_none() && limits.reductions == Reductions::ALL;
@@ -408,8 +408,10 @@ impl Coordination {
         }
         if wants_full && full.is_none() {
             let message = "the program has no stratified model, so there is no rewrite P(S)";
-            let help = "without `--full`, `coordinate` also tries other coordination";
-            return Err(Diagnostic::new(codes::NO_STRATIFIED_MODEL, message).help(help).into());
+            let error = Diagnostic::new(codes::NO_STRATIFIED_MODEL, message)
+                .help("`watershed classify -v` lists the rules that keep it out of DedalusS")
+                .help("without `--full`, `coordinate` looks for an order that fixes some outcome");
+            return Err(error.into());
         }
 
         let chosen = match &answered.outcome {

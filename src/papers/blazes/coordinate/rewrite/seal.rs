@@ -237,7 +237,7 @@ fn write_seals(
 /// Makes sure that messages stay in the outbox, so that later steps can count and acknowledge them.
 ///
 /// If inductive rules keep `@next`, a message may be derived in one step only. The same is true of
-/// a lattice value, which the next value replaces, and of a `once` rule, which would not resend.
+/// a lattice value, which the next value replaces, and of a `once` rule.
 fn write_outbox(
     context: &RewriteContext<'_>,
     plan: &Sealing,
@@ -245,7 +245,9 @@ fn write_outbox(
     writer: &mut CoordinationWriter<'_>,
 ) {
     context.write_lattice_outbox(channel, writer);
-    if plan.keeps_next || context.is_lattice(channel) || resends(context.program) {
+    let program = context.program;
+    let sends_once = program.sends_once(&program.rules[context.channels.channels[channel].rule]);
+    if plan.keeps_next || context.is_lattice(channel) || sends_once || resends(program) {
         let xs = context.columns(channel);
         writer.persist(&context.name(channel, "to"), &format!(", N{xs}"));
     }

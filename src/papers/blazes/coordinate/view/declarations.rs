@@ -83,9 +83,11 @@ fn describe_conflict(conflict: &[Arc<RejectedDeclarations>]) -> String {
     });
     let goals = conjoined(&Vec::from_iter(goals.unique()), MAX_GOALS);
     if disables_protocol(conflict) {
-        format!("no guarantees make {goals} hold without disabling the protocol")
+        format!(
+            "no guarantees that a plan can add make {goals} hold without disabling the protocol"
+        )
     } else {
-        format!("no guarantees make {goals} hold, so the rules have to change")
+        format!("no guarantees that a plan can add make {goals} hold")
     }
 }
 
@@ -161,7 +163,7 @@ fn conflict_parts<'a>(
     let mut kinds = Vec::new();
     for rejected in conflict {
         let condition = match conflict {
-            [_] => "Whatever is guaranteed".to_string(),
+            [_] => "With any of these guarantees".to_string(),
             _ => with_plan(&rejected.plan),
         };
         let mut part = objection_part(&condition, rejected, shell_words);
@@ -271,8 +273,25 @@ fn next_steps(answer: &Coordination, searched: &DeclarationAnswer) -> Vec<String
         DeclarationResult::Impossible(conflict) if disables_protocol(conflict) => {
             "if those rules need not fire, write `// allow: W0707` above them"
         }
+        DeclarationResult::Impossible(conflict) if has_unsorted_sends(conflict) => {
+            "`fifo` does not order the messages of one step, so if yours have an order, declare \
+             `fifo … by COLUMN;` and try again"
+        }
         DeclarationResult::Open(..) => "raise the limit, or try a smaller size with `--const`",
         _ => return Vec::new(),
     };
     vec![step.to_string()]
+}
+
+/// Returns whether a step of a counterexample sends one node several messages without a `by`.
+fn has_unsorted_sends(conflict: &[Arc<RejectedDeclarations>]) -> bool {
+    conflict.iter().any(|rejected| {
+        let Objection::Refuted(counterexample) = &rejected.objection else { return false };
+        let program = &counterexample.program;
+        let is_unsorted = |id| program.is_message(id) && !program.sorted_messages().contains(&id);
+        counterexample.runs.records().into_iter().any(|record| {
+            let unsorted = record.sent.iter().filter(|sent| is_unsorted(sent.fact.relation));
+            !unsorted.map(|sent| sent.node).all_unique()
+        })
+    })
 }

@@ -4,6 +4,7 @@ use crate::coordinate::answer::{
     CoordinateCase, PlanChange, aim_note, describe_aim, describe_check, describe_full_rewrite,
     describe_model, describe_price, describe_run, loss_warning, plan_name,
 };
+use crate::coordinate::rewrite::CoordinationPlan;
 use crate::coordinate::{Coordinated, PlanResult};
 use crate::keywords::CoordinateVerdict;
 use dedalus::schedule::Schedule;
@@ -154,15 +155,27 @@ fn rejected_plans<'a>(case: &CoordinateCase<'_>) -> Option<DocumentPart<'a>> {
     let lines = case.rejected().map(|attempt| {
         let plan = plan_name(case.program, &case.answered.channels, &attempt.plan);
         let failure = attempt.failure.as_ref().map(ToString::to_string).unwrap_or_default();
-        format!("{}: {plan}: {failure}", attempt.price.total(case.prices))
+        let places = waiting_places(case, &attempt.plan);
+        format!("{}: {plan}{places}: {failure}", attempt.price.total(case.prices))
     });
     let items: Vec<Text> = lines.unique().map(Text::from).collect();
     if items.is_empty() || case.wants_full {
         return None;
     }
 
-    let heading = "Cheaper plans that do not work, or are not known to";
+    let heading = "Other plans that do not work, or are not known to";
     Some(DocumentPart::new("cheaper plans", vec![Block::List(items)]).heading(heading))
+}
+
+/// Says which rules wait, as in " (cart.ded:30)", since plans can differ in nothing else.
+fn waiting_places(case: &CoordinateCase<'_>, plan: &CoordinationPlan) -> String {
+    let CoordinationPlan::Seals(sealing) = plan else { return String::new() };
+    if sealing.points.is_empty() {
+        return String::new();
+    }
+    let rules = sealing.points.iter().map(|&point| case.answered.channels.points[point].rule);
+    let places = rules.map(|rule| case.sources.file_and_line(case.program.rules[rule].span));
+    format!(" ({})", places.unique().join(", "))
 }
 
 /// Returns the two runs of the program without the plan. A terminal only names their race.
