@@ -108,6 +108,10 @@ impl<'a> Search<'a> {
             self.explain_arrival(path, message, step);
             return;
         }
+        if clauses.is_generated(fact.relation) && !clauses.is_stored(fact.relation) {
+            self.explain_view(path, fact, step.index);
+            return;
+        }
 
         let Some(support) = self.support(step, fact, &[Action::Write, Action::Derive]) else {
             return;
