@@ -214,10 +214,13 @@ impl Campaign {
         assert!(accepted * 2 >= supported, "the command refuses most pairs");
     }
 
-    /// Returns whether the command says that it does not support a word of this ingredient.
+    /// Returns whether the command says that it does not support this ingredient at all.
     fn is_unsupported(&self, index: usize) -> bool {
-        let alone = || self.reference(self.case(&Case::from([index])));
-        INGREDIENTS[index].hides && alone().is_ok_and(|alone| alone.output.stderr.contains("E2110"))
+        let Ok(alone) = self.reference(self.case(&Case::from([index]))) else { return false };
+        let errors = &alone.output.stderr;
+        // The help of `faults` also lists the options of its table, which rounds do not have.
+        errors.contains("for synchronous rounds")
+            || (INGREDIENTS[index].hides && errors.contains("E2110"))
     }
 }
 

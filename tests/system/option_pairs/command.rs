@@ -22,7 +22,8 @@ const SPECIFICATION: &str = "pre(X) :- first(X); post(X) :- got(X), got(1);";
 const LOG: &str = r#"{"node": "b", "received": "m(#b, 2)", "holds": ["got(2)"]}"#;
 
 /// The adapter for `drive`. It sends nothing, so that there is a failure to shrink and to save.
-const ADAPTER: &str = r#"while read line; do echo '{"state": {"got": []}, "timers": []}'; done"#;
+const ADAPTER: &str =
+    r#"while read line; do echo '{"state": {"got": [], "first": []}, "timers": []}'; done"#;
 
 /// The options that `drive` refuses beside `--schedule`.
 const ONLY_FOR_RANDOM_RUNS: [&str; 7] =
