@@ -311,6 +311,7 @@ fn event_construct(program: &Program, relation: RelationId) -> Construct {
 /// Finds the async rules whose messages are not persisted.
 fn unguarded_async_reasons(program: &Program) -> Vec<Exclusion> {
     let guarded = persistence::guarded(program);
+    let carried = persistence::carried_messages(program);
     let mut reasons = Vec::new();
     for (id, rule) in RuleId::enumerate(&program.rules) {
         let relation = rule.head.relation;
@@ -319,7 +320,11 @@ fn unguarded_async_reasons(program: &Program) -> Vec<Exclusion> {
         }
 
         // Timers and inputs are implemented as async rules too.
-        let (construct, problem) = if program.is_message(relation) {
+        let (construct, problem) = if carried.contains(&relation) {
+            let problem = "is sent, but no rule persists all its facts at every node, as the class \
+                           requires";
+            (Construct::Message, problem)
+        } else if program.is_message(relation) {
             let problem = "is sent but never persisted: a message is visible only in the step it \
                            arrives in";
             (Construct::Message, problem)

@@ -8,7 +8,8 @@
 //! the rest of the body, and never creates a new one. Mutable relations in Dedalus use such a rule
 //! with `notin p_del(X̄)`.
 
-use dedalus::program::{Atom, Program, RelationKind, Rule};
+use dedalus::program::{Atom, Program, RelationId, RelationKind, Rule};
+use std::collections::BTreeSet;
 
 /// Returns for each relation whether it has its exact persistence rule. Indexed by
 /// [`dedalus::program::RelationId`].
@@ -36,4 +37,11 @@ fn heads(program: &Program, wanted: impl Fn(&Rule) -> bool) -> Vec<bool> {
         marked[rule.head.relation] = true;
     }
     marked
+}
+
+/// Returns the messages that some rule carries into the next step, if only at one node or under a
+/// condition.
+pub(crate) fn carried_messages(program: &Program) -> BTreeSet<RelationId> {
+    let carrying = program.rules.iter().filter(|rule| rule.repeated_atom().is_some());
+    carrying.map(|rule| rule.head.relation).filter(|&id| program.is_message(id)).collect()
 }

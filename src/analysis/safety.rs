@@ -43,7 +43,7 @@ use crate::Analysis;
 use crate::dependency::{CycleFinder, Dependencies};
 use crate::idempotence::can_be_kept;
 use crate::infinite::CounterExtent;
-use crate::persistence::guarded;
+use crate::persistence::{carried_messages, guarded};
 use crate::ranges::Ranges;
 use crate::recurrence::{Recurrence, temporal_components};
 use dedalus::diagnostic::{Diagnostic, codes};
@@ -238,6 +238,10 @@ pub fn unintended(program: &Program, analysis: &Analysis) -> Vec<Instability> {
     let unprompted = Recurrence::with_ending_rules(program, dependencies, |rule| {
         is_timer_or_input(rule.head.relation)
     });
+    // `once` sends again only if its body comes and goes, whose cause gets a warning of its own.
+    let resending = Recurrence::with_ending_rules(program, dependencies, |rule| {
+        is_timer_or_input(rule.head.relation) || program.sends_once(rule)
+    });
     let is_explained = |&rule: &RuleId| {
         is_timer_or_input(head(rule)) || counting.contains(&dependencies.component(head(rule)))
     };
@@ -253,7 +257,7 @@ pub fn unintended(program: &Program, analysis: &Analysis) -> Vec<Instability> {
             }
             Instability::Resent { relation, rules, can_be_kept } => {
                 let mut rules = rules.clone();
-                rules.retain(|&rule| unprompted.is_recurrent_rule(rule));
+                rules.retain(|&rule| resending.is_recurrent_rule(rule));
                 if !rules.is_empty() {
                     unintended.push(Instability::Resent {
                         relation: *relation,
@@ -293,10 +297,12 @@ pub fn warning(program: &Program, instability: &Instability) -> Diagnostic {
         }
         Instability::Resent { relation, rules, can_be_kept } => {
             let name = program.source_name(*relation);
-            let message = format!(
-                "`{name}` may be sent repeatedly, and holds only in the steps in which a copy \
-                 arrives"
-            );
+            let lifetime = if carried_messages(program).contains(relation) {
+                "is kept only at some nodes or under a condition"
+            } else {
+                "holds only in the steps in which a copy arrives"
+            };
+            let message = format!("`{name}` may be sent repeatedly, and {lifetime}");
             let label = "sent in each step in which the body is true";
             let mut warning = Diagnostic::at(codes::SENT_FOR_EVER, span(rules[0]), message, label);
             for &other in rules[1..].iter().take(MAX_FURTHER_RULES) {

@@ -118,7 +118,7 @@ pub fn expand_facts_and_foralls(
     mut loaded: LoadedSources,
     options: &resolve::ResolveOptions,
 ) -> LoadedSources {
-    let LoadedSources { sources, trees, diagnostics } = &mut loaded;
+    let LoadedSources { sources, trees, diagnostics, .. } = &mut loaded;
     computed_facts::expand(sources, trees, options, diagnostics);
     resolve::forall::write_out(sources, trees, options, diagnostics);
     loaded
@@ -148,6 +148,7 @@ fn read_open(
 ) -> ReadResult {
     let stand_ins = unknowns.placeholder_valuation(&loaded.trees);
     let with_stand_ins = LoadedSources {
+        doubts_spelling: loaded.doubts_spelling,
         sources: loaded.sources.clone(),
         trees: stand_ins.apply(&loaded.trees),
         diagnostics: std::mem::take(&mut loaded.diagnostics),

@@ -21,7 +21,7 @@ impl SettlingObstacle {
                 format!("the timer `{name}` may fire again and again")
             }
             ObstacleCause::Unkept => {
-                format!("`{name}` may be sent forever and is not kept, so it comes and goes")
+                format!("`{name}` has no `keep`, so it may come and go if it is resent")
             }
             ObstacleCause::Cycle => {
                 format!(

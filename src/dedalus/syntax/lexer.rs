@@ -396,11 +396,14 @@ fn invalid_character_help(rest: &str) -> &'static str {
         '\\' if rest.starts_with("\\in") && !rest.starts_with("\\int") => {
             "write an atom such as `replica(X)`, or `X in S` for a set"
         }
-        '\'' if rest[1..].trim_start().starts_with('=') => {
+        '\'' if rest[1..].trim_start().starts_with(['=', '(', '[']) => {
             "write the next state with a rule: `state(done)@next :- …;`"
         }
         '&' | '∧' | '/' => "the literals of a body are separated by `,`",
         '\'' | '‘' | '’' | '“' | '”' | '`' => "symbols are quoted with `\"`",
+        '~' if rest.starts_with("~>") => {
+            "for leads-to, see \"Answer every request\" among the book's patterns"
+        }
         '~' => "a negated atom is written `notin p(X)`",
         '∨' => "write one rule for each alternative",
         '\\' if rest.starts_with(TLA_OR) => "write one rule for each alternative",

@@ -87,6 +87,8 @@ pub struct LoadedSources {
     pub trees: Vec<Ast>,
     /// Problems with files and syntax.
     pub diagnostics: Vec<Diagnostic>,
+    /// Whether it is unclear how the program writes locations. If so, there is an error.
+    pub doubts_spelling: bool,
 }
 
 impl LoadedSources {
@@ -110,8 +112,7 @@ impl LoadedSources {
     /// Returns whether a file is missing or the spelling is in doubt, so that further errors may be
     /// spurious.
     pub fn is_unreadable(&self) -> bool {
-        let is_about_spelling = |error: &Diagnostic| error.code == codes::UNMARKED_LOCATIONS;
-        self.has_unreadable_file() || self.diagnostics.iter().any(is_about_spelling)
+        self.has_unreadable_file() || self.doubts_spelling
     }
 
     /// Returns the formatted text of the first file, or `None` if there are errors.
@@ -153,9 +154,11 @@ pub fn load(inputs: &[SourceInput]) -> LoadedSources {
     }
     loader.loaded.diagnostics.extend(singletons::warnings(&loader.loaded.trees));
     expand::split_properties(&mut loader.loaded.trees);
+    let spelling_error = super::spelling::check(&loader.loaded.trees);
+    loader.loaded.doubts_spelling = spelling_error.is_some();
     // An item with a syntax error is not in the trees, and may have had the `#`.
     if !any_error(&loader.loaded.diagnostics) {
-        loader.loaded.diagnostics.extend(super::spelling::check(&loader.loaded.trees));
+        loader.loaded.diagnostics.extend(spelling_error);
     }
     let private_relations = loader.add_ready_made();
 

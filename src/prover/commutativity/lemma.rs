@@ -194,7 +194,7 @@ impl Attempt<'_, '_, '_> {
             let once = self.apply(&mut query, &state, &update.batch);
             let twice = self.apply(&mut query, &once, &update.batch);
 
-            let title = format!("{} is idempotent", self.names([predicate]));
+            let title = format!("{} is idempotent, or applied only once", self.names([predicate]));
             let sides = [
                 Side { label: "only one copy gives", state: once },
                 Side { label: "only two copies give", state: twice },

@@ -218,10 +218,10 @@ fn headline(program: &Program, analysis: &Analysis) -> Headline {
     let meaning = if program.outputs.is_empty() {
         "the program has no outputs that could depend on timing".to_string()
     } else if confluent_outputs(program, analysis) == program.outputs {
-        "the form of the rules guarantees confluence, on any network without faults".to_string()
+        "the form of these rules guarantees confluence, on any network without faults".to_string()
     } else if let Some(race) = races.iter().min_by_key(|race| race.construct) {
         let consequence = if class == Class::DedalusS {
-            "but coordination can make the program confluent"
+            "and if it does, coordination can make the program confluent"
         } else {
             "so the form of the rules does not guarantee confluence"
         };

@@ -228,7 +228,7 @@ impl BareProgram {
     /// Reads the program with an instance, in which the names of `definitions` stand for their
     /// values.
     fn read(&self, text: &str, definitions: &ConstDefinitions) -> ReadResult {
-        let LoadedSources { sources, trees, mut diagnostics } =
+        let LoadedSources { sources, trees, mut diagnostics, .. } =
             expand_facts_and_foralls(self.load(text, definitions), &self.options);
 
         // An instance must not have unknown inputs, but stand-ins let us find its other errors too.
@@ -273,7 +273,7 @@ impl BareProgram {
             let (tree, _) = parser::parse(&sources, file);
             trees.push(tree);
         }
-        LoadedSources { sources, trees, diagnostics }
+        LoadedSources { sources, trees, diagnostics, doubts_spelling: false }
     }
 }
 

@@ -44,11 +44,11 @@ const DEFAULT_SWEEP_EOT: u64 = 10;
 pub(super) struct RoundOptions {
     /// Number of rounds (EOT, end of time). The specification is checked in the last round
     /// [default: 3; 10 with `--sweep`]
-    #[arg(long, value_name = "N", allow_hyphen_values = true)]
+    #[arg(long, alias = "EOT", value_name = "N", allow_hyphen_values = true)]
     eot: Option<String>,
     /// Lose only messages that are sent before this round (EFF, end of finite failures) [default:
     /// 2; EOT - 1 with `--sweep`]
-    #[arg(long, value_name = "N", allow_hyphen_values = true)]
+    #[arg(long, alias = "EFF", value_name = "N", allow_hyphen_values = true)]
     eff: Option<String>,
     /// Choose what a crashed node stops doing [default: sends]
     #[arg(long = "crash-effect", value_enum, value_name = "EFFECT")]

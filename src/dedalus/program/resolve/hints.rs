@@ -129,6 +129,13 @@ fn needs_hash(program: &Program, id: RelationId) -> bool {
     program.spelling == Spelling::Hash && !program.environment.unlocated.contains(&id)
 }
 
+/// Refuses a term such as `{a, b}` or `1..3` after `in`.
+fn refuse_built_set(set: &Expr) -> Result<(), HintError> {
+    let help = "a lemma cannot build a set, so compare instead: `X != a, X != b` says that `X` is \
+        not in `{a, b}`, and `notin (X != a, X != b)` that it is";
+    if set.is_set_term() { reject(set.span, help) } else { Ok(()) }
+}
+
 struct HintReader<'r> {
     program: &'r Program,
     /// Whether the hint describes one state of the system, as opposed to a whole run.
@@ -187,6 +194,7 @@ impl<'r> HintReader<'r> {
                         self.add_atom(&mut cube, *aspect, atom, stamp)?
                     }
                     LiteralKind::NonMember(element, set) => {
+                        refuse_built_set(set)?;
                         // The lookup of `at(M, K)` would be negated too, unlike in a rule.
                         self.require_bound(set)?;
                         self.require_bound(element)?;
@@ -362,6 +370,7 @@ impl<'r> HintReader<'r> {
     fn add_condition(&mut self, cube: &mut Cube, literal: &'r Literal) -> Result<(), HintError> {
         match &literal.kind {
             LiteralKind::Member(element, set) => {
+                refuse_built_set(set)?;
                 let set = self.whole(cube, set)?;
                 self.destructure(cube, Destructor::Member, set, [element])
             }

@@ -6,6 +6,7 @@ use super::{Parsed, Parser, Reported};
 use crate::aggregate::AggregateFunction;
 use crate::diagnostic::{Diagnostic, codes};
 use crate::source::Span;
+use crate::syntax::aspect::Aspect;
 use crate::syntax::ast::{Aggregate, Argument, Atom, Name, Time};
 use crate::syntax::lexer::clip;
 use crate::syntax::token::TokenKind;
@@ -155,6 +156,10 @@ impl Parser<'_> {
 
         if let Some(help) = for_word.map(str::to_string).or_else(|| self.foreign_syntax_help()) {
             help
+        } else if self.kind() == TokenKind::Identifier
+            && Aspect::WITH_KEYWORD.iter().any(|aspect| aspect.prefix().trim_end() == word)
+        {
+            format!("only a lemma can say `{word}`: `lemma never {word} …;`")
         } else if ITEM_KEYWORDS.contains(&word) {
             format!(
                 "as a declaration, `{word}` is followed by a name; as a relation, by its \

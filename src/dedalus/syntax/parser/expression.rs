@@ -300,7 +300,7 @@ impl Parser<'_> {
         let (found, help) = match term.kind {
             TermKind::Variable(_) | TermKind::Anonymous => (
                 "a variable",
-                "write a symbol that starts with an upper-case letter or `_` in quotes",
+                "start the name with a lower-case letter; a symbol can also go in quotes",
             ),
             TermKind::Unknown(_) => (
                 "an unknown constant",

@@ -96,7 +96,8 @@ const TOP_HELP: &str =
 /// Reads a graph with annotated paths. It may be incomplete if an error is reported.
 fn read_graph(root: &YamlNode, reader: &mut YamlReader) -> FlowGraph {
     if !root.is_mapping() {
-        reader.report_wrong_shape(root, "a mapping of components", TOP_HELP);
+        let help = "`flow` reads YAML that begins with `components:`, or with `program: FILE.ded`";
+        reader.report_wrong_shape(root, "a mapping of components", help);
         return FlowGraph::default();
     }
     let Sections { components, streams, injective } = read_sections(root, reader);

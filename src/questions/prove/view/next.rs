@@ -20,7 +20,8 @@ pub(super) fn steps(proof: &ProveCase<'_>) -> Vec<String> {
     if let Some(counterexample) = &proof.found.other_instances.counterexample
         && counterexample.assumption.is_some()
     {
-        let step = "if such inputs cannot occur, add the suggested assumption to the program";
+        let step = "if such inputs cannot occur, say so with `assume`; the suggestion is only a \
+            guess at what is wrong with them";
         steps.push(step.to_string());
     }
     if proof.verdict() == Verdict::Inconclusive {
@@ -48,11 +49,20 @@ fn steps_toward_proof(proof: &ProveCase<'_>) -> Vec<String> {
             return steps;
         }
     }
+    // Where an unfinished proof has stopped says nothing about what it lacks.
+    if proof.found.cut.is_some() {
+        let step = "the proof was cut short and may lack nothing, so let it finish, or select \
+            one goal with `--property`";
+        steps.push(step.to_string());
+        return steps;
+    }
     if let Some(attempt) = proof.found.own_answer.known.findings.last()
         && let Some(relation) = attempt.differing
     {
         let name = program.source_name(relation);
-        steps.push(format!("the first relation on which runs may differ is `{name}`"));
+        steps.push(format!(
+            "the proof gets as far as `{name}`, and cannot show that runs agree on it"
+        ));
     }
     let has_unknown_constants = proof.valuation.is_some_and(|text| text.starts_with('?'));
     if has_unknown_constants {
@@ -100,12 +110,12 @@ fn steps_toward_proof(proof: &ProveCase<'_>) -> Vec<String> {
 /// be a real run.
 fn advice_on_story(story: &CandidateCounterexample) -> String {
     let text = if story.is_reached == Some(true) {
-        "change the rules so that both results agree; or, if only one order is possible or later \
-         messages repair the difference, say in lemmas what the nodes store once all have arrived"
+        "if both results can occur and last, change the rules so that they agree; otherwise, say \
+         in lemmas what the nodes store once all messages have arrived"
     } else if story.remedy == Remedy::Rank {
         "if such steps cannot go on forever, name a view that they shrink and that no other step \
-         grows, as in `rank owed(C) :- kept dirty(#C);`, or else \
-         rule out this state with `lemma never`"
+         grows, as in `rank owed(C) :- kept dirty(#C);`, or else rule out this state with \
+         `lemma never`; if they can, only `check` decides this goal"
     } else if let Some(lemma) = &story.suggested_lemma {
         &format!(
             "`lemma never {lemma};` would exclude this state, but it is only a guess from \
