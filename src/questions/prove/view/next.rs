@@ -4,7 +4,7 @@ use super::failed_proofs;
 use crate::prove::proof::ProveCase;
 use crate::view;
 use dedalus::aggregate::AggregateFunction;
-use dedalus::program::{HeadTerm, Property, PropertyKind, Rule};
+use dedalus::program::{HeadTerm, Property, PropertyKind, RelationId, Rule};
 use dedalus::source::Span;
 use prover::{CandidateCounterexample, HintStatus, Remedy};
 use verify::{Goal, GoalStatus, Verdict};
@@ -17,17 +17,37 @@ pub(super) fn steps(proof: &ProveCase<'_>) -> Vec<String> {
             "add `--restarts 1` to try extending this proof to any finite number of restarts";
         steps.push(step.to_string());
     }
-    if let Some(counterexample) = &proof.found.other_instances.counterexample
-        && counterexample.assumption.is_some()
-    {
-        let step = "if such inputs cannot occur, say so with `assume`; the suggestion is only a \
-            guess at what is wrong with them";
-        steps.push(step.to_string());
-    }
+    steps.extend(advice_on_inputs(proof));
     if proof.verdict() == Verdict::Inconclusive {
         steps.extend(steps_toward_proof(proof));
     }
     steps
+}
+
+/// Says how to rule out the instance of a counterexample, unless the answer has done so already.
+fn advice_on_inputs(proof: &ProveCase<'_>) -> Option<String> {
+    let counterexample = proof.found.other_instances.counterexample.as_ref()?;
+    if counterexample.assumption.is_some() {
+        let step = "if such inputs cannot occur, say so with `assume`; the suggestion is only a \
+            guess at what is wrong with them";
+        return Some(step.to_string());
+    }
+    // Unknown inputs cannot be fixed.
+    if proof.found.varied_events.is_some() || proof.valuation.is_some() {
+        return None;
+    }
+
+    let program = proof.program;
+    let can_be_fixed = |id: &RelationId| {
+        let has_facts = program.facts.iter().any(|given| given.fact.relation == *id);
+        has_facts && !program.premises.roles.contains(id)
+    };
+    let inputs = view::scope::free_inputs(program).filter(can_be_fixed);
+    let names = Vec::from_iter(inputs.map(|id| program.relation(id).name.as_str())).join(", ");
+    if names.is_empty() {
+        return None;
+    }
+    Some(format!("a proof varies the inputs; `assume fixed {names};` keeps them as written"))
 }
 
 fn may_extend_to_restarts(proof: &ProveCase<'_>) -> bool {
