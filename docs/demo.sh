@@ -44,7 +44,7 @@ if [ -s .z3/options ]; then
   plain "With the wait, they do not. A proof for any cart needs Z3, which this build lacks ('make setup' says why)."
   answers 0 check "$program" --quiet
 else
-  plain "With the wait, they never do, whatever the customer clicks:"
+  plain "With the wait, they never do, for any clicks before the checkout:"
   answers 0 prove "$program" --quiet
 
   plain "The question comes from a paper, whose results we compare with ours:"

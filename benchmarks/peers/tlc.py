@@ -213,15 +213,19 @@ def tendermint_mutant(name, difference, program):
     return Row(f"Tendermint mutant‡, {name}", "find the disagreement", difference, arguments, model)
 
 
-TENDERMINT = tendermint_mutant("messages", "Watershed simulates, TLC searches", "tendermint")
+def correct_tendermint(name, program):
+    return Row(f"Tendermint‡, {name}", "agreement", "", f"industry/{program}.ded", tendermint(is_mutant=False))
+
+
+TENDERMINT = correct_tendermint("messages", "tendermint")
 CONVERGENCE = counter("convergence", "apart", "PROPERTY Converges")
 OVERCOUNT = counter("no overcount", "ahead", "INVARIANT Safety SYMMETRY Renamings")
 ROWS = [CONVERGENCE, or_set(), transfers(), allocator(), termination(), paxos(), multi_paxos(), raft()]
 ROWS += [OVERCOUNT, registers()]
 ROWS += [caspaxos(), percolator(), ledger(), reconfig()]
-ROWS += [tendermint_mutant("one node", "", "tendermint-one"), TENDERMINT]
-# The rows that need more than the default limit, and so run only if `--only` names them.
-SLOW = [Row("Correct Tendermint", "agreement", "", "industry/tendermint.ded", tendermint(is_mutant=False))]
+ROWS += [tendermint_mutant("one node", "", "tendermint-one")]
+ROWS += [tendermint_mutant("messages", "Watershed simulates, TLC searches", "tendermint")]
+ROWS += [correct_tendermint("one node", "tendermint-one"), TENDERMINT]
 # The rows that the project's README shows.
 SHORT = [CONVERGENCE, or_set(), paxos(), registers(), reconfig(), TENDERMINT]
 # A model with one state, which measures how long TLC takes to start.
@@ -342,7 +346,7 @@ def notes(arguments):
         for tool in ("java", arguments.watershed)
     )
     short = f"TLC's times include {start_up:.1f} s of start-up. † We wrote this TLA⁺ model; the others are published."
-    short += "\n‡ We adapted this one for TLC, and planted the bug."
+    short += "\n‡ We adapted this one for TLC."
     return short, textwrap.fill(f"{short} Measured with TLC {tlc} on {java}, and {watershed}.", 120)
 
 
@@ -370,7 +374,7 @@ def parse_arguments():
     group.add_argument("--only", default="", help="run only the rows whose name contains this text")
     group.add_argument("--write", action="store_true", help="rewrite the tables in the READMEs and the book")
     arguments = parser.parse_args()
-    arguments.rows = [row for row in ROWS + SLOW if arguments.only in row.name] if arguments.only else ROWS
+    arguments.rows = [row for row in ROWS if arguments.only in row.name]
     if not arguments.rows:
         parser.error("no row matches --only")
     for row in arguments.rows:
