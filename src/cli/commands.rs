@@ -210,6 +210,7 @@ impl Exit {
     }
 
     /// Returns the exit that has this code, or [`Exit::Invalid`] if none has it.
+    #[cfg(feature = "timely")]
     pub(crate) fn from_code(code: u8) -> Exit {
         match code {
             0 => Exit::Yes,

@@ -12,6 +12,7 @@ pub fn with_fresh_context<T: Send + Sync>(body: impl FnOnce() -> T + Send + Sync
     body()
 }
 
+#[derive(Default)]
 pub struct GroundSolver;
 
 impl GroundSolver {

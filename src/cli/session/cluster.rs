@@ -213,7 +213,7 @@ impl SearchBackend {
 
 /// Returns the error that this build of watershed cannot distribute a search.
 #[cfg(not(feature = "timely"))]
-pub fn join(
+pub(crate) fn join(
     _: &Topology,
     _: &verify::read::Model,
     _: &str,
