@@ -42,10 +42,6 @@ pub(crate) fn read_programs(folder: &Path, command: &[String]) -> Vec<ProgramFil
             && let Ok((name, text)) = read_text(&SourceInput::Path(path.clone()))
         {
             files.push(program_file(&name, &text));
-            // A dataflow graph may derive its annotations from a program.
-            if let Some(program) = text.lines().find_map(|line| line.strip_prefix("program:")) {
-                inputs.push(SourceInput::Path(path.with_file_name(program.trim())));
-            }
         }
     }
 

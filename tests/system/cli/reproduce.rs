@@ -133,6 +133,16 @@ fn the_page_plots_published_curves_beside_ours() {
 }
 
 #[test]
+fn the_page_shows_no_file_that_a_command_may_not_read() {
+    let all = artifact("[[row]]\nname = 'r'\npublished = 'x'\ncommand = ['flow', 'graph.yaml']");
+    std::fs::write(all.path().join("private"), "SECRET").expect("a file");
+    std::fs::write(all.path().join("small/graph.yaml"), "program: ../private").expect("a graph");
+
+    let page = reproduce(all.path(), &["--format", "html"]).stdout;
+    assert!(page.contains("E0612") && !page.contains("SECRET"), "{page}");
+}
+
+#[test]
 fn the_page_links_each_result_to_its_program_and_answer() {
     let page = reproduce(artifact(AGREE).path(), &["--format", "html"]).stdout;
     assert!(page.contains("<main><section id=\"summary\">"), "{page}");

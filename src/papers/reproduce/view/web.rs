@@ -21,7 +21,7 @@ const ABOUT_FIGURES: &str = "We plot a curve only if we measure the same quantit
 const ABOUT_ANSWERS: &str = "The tables compare a value from the JSON output of each command. \
     Here is what the same command printed as text, in the folder of its paper.";
 
-const ABOUT_PROGRAMS: &str = "These are the files that the commands above read.";
+const ABOUT_PROGRAMS: &str = "These are the files that the commands above name or include.";
 
 /// Returns the whole answer for a web page.
 pub fn page<'a>(
