@@ -43,7 +43,7 @@
 //! | [`congruence`] | that aggregates and recursions differ only if what they read does |
 //! | [`counting`] | that a subset with as many elements is the same set |
 //! | [`fairness`] | what both runs have in common, and what the second is sure to do |
-//! | [`tables`] | that keys hold, and that sequence numbers rise |
+//! | [`tables`] | that keys hold, that sequence numbers rise, and that messages do not repeat |
 //! | [`lemmas`] | the written and the inferred lemmas |
 //!
 //! [`search`] and [`instantiation`] only decide what to try. [`crate::confluence`] concludes from
@@ -228,12 +228,15 @@ impl<'p> Prover<'p> {
                 theory.inclusion_hypothesis(*predicate, Some(*better), phase)
             }
             Sequence(machine) => theory.prefix_hypothesis(machine, phase),
-            Table(_) | Unique(..) | SameSends(_) | Late(_) | Ultimate(_) => Vec::new(),
+            Table(_) | Unique(..) | SameSends(_) | SentOnce(_) | Late(_) | Ultimate(_) => {
+                Vec::new()
+            }
         };
         let whole = match claim {
             _ if !self.is_proved(assumed) => Vec::new(),
             Table(table) => theory.table_laws(table),
             Unique(predicate, width) => theory.uniqueness_laws(*predicate, *width),
+            SentOnce(message) => vec![theory.single_send_law(*message)],
             Ever(predicate) if phase.compares_runs() => theory.inclusion_laws(*predicate),
             _ => Vec::new(),
         };
@@ -256,6 +259,9 @@ impl StepTheory<'_> {
             }
             ProofClaim::Confluence(Sequence(machine)) => Some(self.prefix_obligations(machine)),
             ProofClaim::Confluence(SameSends(message)) => Some(self.send_obligations(*message)),
+            ProofClaim::Confluence(SentOnce(message)) => {
+                Some(vec![self.single_send_obligation(*message)])
+            }
             ProofClaim::Confluence(Table(table)) => Some(self.table_obligations(table)),
             ProofClaim::Confluence(Unique(predicate, width)) => {
                 Some(vec![self.uniqueness_obligation(*predicate, *width)])

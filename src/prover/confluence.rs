@@ -46,6 +46,8 @@ pub(crate) enum ConfluenceClaim {
     Sequence(Machine),
     /// Only steps with an input send this message, and a node's k-th such step sends the same.
     SameSends(PredicateId),
+    /// In each run, no two steps send the same fact of this message.
+    SentOnce(PredicateId),
     /// This holds in each of the runs.
     Table(TableClaim),
     /// In each run, facts that agree in this many leading columns are equal, even at different
@@ -65,6 +67,7 @@ impl ConfluenceClaim {
             Ever(predicate)
             | Best(predicate, _)
             | SameSends(predicate)
+            | SentOnce(predicate)
             | Unique(predicate, _)
             | Late(predicate)
             | Ultimate(predicate) => vec![*predicate],
@@ -75,7 +78,7 @@ impl ConfluenceClaim {
 
     /// Whether it speaks of each run on its own.
     pub(crate) fn is_about_one_run(&self) -> bool {
-        matches!(self, Table(_) | Unique(..))
+        matches!(self, SentOnce(_) | Table(_) | Unique(..))
     }
 
     /// Returns the claim in words, given the names of its predicates.
@@ -89,6 +92,7 @@ impl ConfluenceClaim {
             }
             Sequence(_) => format!("all runs take {names} through the same states"),
             SameSends(_) => format!("a node's inputs determine the {names} that it sends"),
+            SentOnce(_) => format!("no fact of {names} is sent twice"),
             Table(TableClaim { progress, .. }) => match progress {
                 None => format!("{names} has one row for each key"),
                 Some((_, Direction::Up)) => format!("{names} only rises"),

@@ -166,7 +166,7 @@ impl StepTheory<'_> {
         let step = |moment| self.step(moment, &row[0]);
         let is_initial = self.is_initial(predicate, &row);
         let writes = [fact(Next, &v), before(&v, &t), !fact(Stored, &v), self.chance(&v)];
-        let drops = [step(&v), fact(Holds, &v), before(&v, &t), !fact(Next, &v), self.chance(&v)];
+        let drops = self.drops(predicate);
         let is_missing = False(fact(Stored, &t));
 
         let is_carried = self.prover.structure.is_carried[predicate];
@@ -189,11 +189,10 @@ impl StepTheory<'_> {
                     .on([Needed(fact(Stored, &t)), True(step(&u))])
                     .costing(if is_carried { 2 * UPDATE_COST } else { 0 }),
                 Law::given([fact(Holds, &u), before(&u, &t), !fact(Stored, &t)])
-                    .case(drops.clone().into_iter().chain([up_to(&u, &v)]))
+                    .case(drops.into_iter().chain([up_to(&u, &v)]))
                     .on([is_missing.clone(), True(fact(Holds, &u))])
                     .costing(DROP_COST),
-                Law::given([fact(Next, &u), before(&u, &t), !fact(Stored, &t)])
-                    .case(drops.into_iter().chain([before(&u, &v)]))
+                self.dropped_after_write(predicate)
                     .on([is_missing, Needed(fact(Next, &u))])
                     .costing(UPDATE_COST),
             ]);
@@ -203,6 +202,24 @@ impl StepTheory<'_> {
             laws.push(Law::given([fact(Stored, &t), step(&t)]).derives(is_first));
         }
         laws
+    }
+
+    /// Returns the literals that a step V before T has a fact, and does not store it again.
+    fn drops(&self, predicate: PredicateId) -> [ClauseLiteral; 5] {
+        let [t, _, v] = moments();
+        let row = self.encoding.row(predicate);
+        let fact = |stage| self.at(stage, predicate, &v, &row);
+        [self.step(&v, &row[0]), fact(Holds), before(&v, &t), !fact(Next), self.chance(&v)]
+    }
+
+    /// Returns the law, still without cues, that a fact which the step U has stored is missing at T
+    /// only if a step in between has dropped it.
+    pub(super) fn dropped_after_write(&self, predicate: PredicateId) -> Law {
+        let [t, u, v] = moments();
+        let row = self.encoding.row(predicate);
+        let fact = |stage, moment| self.at(stage, predicate, moment, &row);
+        Law::given([fact(Next, &u), before(&u, &t), !fact(Stored, &t)])
+            .case(self.drops(predicate).into_iter().chain([before(&u, &v)]))
     }
 
     /// What arrives was sent earlier, or is an input that the idle step offers.

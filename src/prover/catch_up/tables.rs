@@ -8,10 +8,13 @@
 //! These claims are about one run, and are proved together by induction on its steps. The
 //! hypothesis is that they hold before the step S, and of all that is stored when it starts. That
 //! includes the initial rows, so their obligation gets no hypothesis.
+//!
+//! If the number rises whenever a message is sent, as in a scan of a log, then no fact of that
+//! message is *sent twice*. This claim needs no induction of its own, only the proved ones.
 
-use super::law::Cue::{Mentioned, Needed, True};
+use super::law::Cue::{False, Mentioned, Needed, True};
 use super::law::{Law, before, current, equal_rows, moments, run_of, up_to};
-use super::steps::Stage::{self, Holds, Next, Stored};
+use super::steps::Stage::{self, Holds, Next, Sent, Stored};
 use super::steps::{StepTheory, copy_name, timed};
 use super::{CatchUpObligation, Phase};
 use crate::claims::ClaimId;
@@ -202,6 +205,34 @@ impl StepTheory<'_> {
         let fact = self.at(stage, predicate, &t, &row);
         let name = &self.rules.predicates[predicate].name;
         determined(name, fact, &truth(true), &run_of(&t), &row, &Vec::from_iter(0..width))
+    }
+
+    /// The earlier step can be at any node, since equal messages from two senders are two copies.
+    pub(super) fn single_send_obligation(&self, message: PredicateId) -> CatchUpObligation {
+        let sent_twice = self.single_send_law(message).now().premise;
+        let title = format!("no fact of {} is sent twice", self.names([message]));
+        let mut violation = vec![Law::fact(sent_twice)];
+
+        // These laws hold anyway. Their cues make the solver ask why the sender has forgotten the
+        // earlier step, which `once` remembers.
+        let [t, u] = moments();
+        let is_mutable =
+            |&it: &PredicateId| self.rules.has_state(it) && !self.rules.predicates[it].is_kept;
+        let cone = &self.prover.global_cone([message]) & &self.local;
+        for memory in cone.into_iter().filter(is_mutable) {
+            let row = self.encoding.row(memory);
+            let is_missing = False(self.at(Stored, memory, &t, &row));
+            let has_sent = True(self.at(Sent, message, &u, &self.other_row(message, &[])));
+            violation.push(self.dropped_after_write(memory).on([is_missing, has_sent]));
+        }
+        CatchUpObligation { title, phase: Phase::Unconditional, violation }
+    }
+
+    pub(super) fn single_send_law(&self, message: PredicateId) -> Law {
+        let [t, u] = moments();
+        let row = self.encoding.row(message);
+        let is_sent = |moment| self.at(Sent, message, moment, &row);
+        Law::given([is_sent(&t), is_sent(&u), before(&u, &t)])
     }
 
     pub(super) fn table_hypothesis(&self, claim: &TableClaim) -> Vec<Law> {

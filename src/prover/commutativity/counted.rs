@@ -18,6 +18,7 @@
 
 use super::lemma::Pairs;
 use super::operations::Broadcasts;
+use super::plans::Dissemination;
 use super::{Attempt, LocalEcho, Unproved};
 use crate::ProofAssumption;
 use crate::translate::rules::{ArrivalKind, ClauseLiteral, PredicateId};
@@ -81,6 +82,9 @@ impl Attempt<'_, '_, '_> {
             }
             if may_count && self.probe(|attempt| attempt.require_once(echo)) {
                 return Ok(format!("updates ({names}) commute, and each is applied once"));
+            }
+            if self.plan.dissemination == Dissemination::Runs && self.are_updates_sent_once() {
+                return Ok(format!("updates ({names}) commute, and each is sent only once"));
             }
             // Unlike the probe, this may guess invariants, and explains a failure.
             self.require_again()?;

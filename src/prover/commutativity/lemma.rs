@@ -55,8 +55,8 @@ pub(super) enum Pairs {
 impl Attempt<'_, '_, '_> {
     /// Requires that a run has finitely many different updates.
     pub(super) fn require_finite(&mut self) -> Result<(), Unproved> {
-        let title = "a run has finitely many different updates, \
-                     which this argument knows only if limited `may` rules drive all counters";
+        let title = "a run has finitely many different updates; for that, each rule that counts \
+                     needs a limited `may` input, or a bound such as `N < 9` or `log(N, _)`";
         let holds = are_finite(self.rules, &self.plan.updates, &self.plan.brief);
         self.require_true("finite", title, holds)
     }

@@ -8,6 +8,10 @@
 //! the repetitions of the updates and the order of sending are the same, so the updates may be
 //! [counted](super::counted). [Catch-up](crate::catch_up) proves these claims.
 //!
+//! Updates need not be idempotent either if no fact of them is sent twice, as `once` or a scan of a
+//! log ensures. Without faults, a node then applies each exactly once, so the lemma never has a
+//! repetition to remove. That says nothing about their order, so any two must commute.
+//!
 //! # Example
 //!
 //! ```dedalus
@@ -22,7 +26,7 @@
 
 use super::counted::Repetitions;
 use super::{Attempt, LocalEcho, Unproved};
-use crate::confluence::ConfluenceClaim::{self, Ever, SameSends};
+use crate::confluence::ConfluenceClaim::{self, Ever, SameSends, SentOnce};
 use crate::translate::rules::{ArrivalKind, ClauseLiteral, PredicateId};
 use dedalus::plant_bug;
 use dedalus::program::RuleKind;
@@ -98,11 +102,32 @@ impl Attempt<'_, '_, '_> {
         are_all && are_messages && self.program.compares_inputs() && self.rely_on(&claims)
     }
 
+    /// Whether all updates are messages of which no run sends a fact twice.
+    pub(super) fn are_updates_sent_once(&mut self) -> bool {
+        plant_bug!(self.omitted, "sent once", return true);
+        let claims = Vec::from_iter(self.plan.updates.iter().copied().map(SentOnce));
+        let prover = &self.induction.prover;
+        if !claims.iter().all(|claim| prover.is_well_formed(claim)) {
+            return false;
+        }
+        self.try_to_prove(&prover.single_send_claims(&self.plan.updates));
+        self.rest_on(&claims)
+    }
+
     /// Tries to prove some claims, and if that succeeds, lets this proof rest on them.
     fn rely_on(&mut self, claims: &[ConfluenceClaim]) -> bool {
+        self.try_to_prove(claims);
+        self.rest_on(claims)
+    }
+
+    fn try_to_prove(&mut self, claims: &[ConfluenceClaim]) {
         if !self.induction.is_checking_certificate() {
             self.induction.prover.try_updates(claims);
         }
+    }
+
+    /// Returns whether some claims are proved, and if so, records that this proof needs them.
+    fn rest_on(&mut self, claims: &[ConfluenceClaim]) -> bool {
         let Some(proofs) = self.induction.prover.proofs_of(claims) else { return false };
         self.induction.outline.needs.extend(proofs);
         true

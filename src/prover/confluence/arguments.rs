@@ -48,7 +48,9 @@ impl Prover<'_> {
             }
             Ever(predicate) => self.arguments_for_ever(predicate),
             Late(predicate) => self.arguments_for_late(predicate),
-            Best(..) | Sequence(_) | SameSends(_) | Table(_) | Unique(..) => Vec::new(),
+            Best(..) | Sequence(_) | SameSends(_) | SentOnce(_) | Table(_) | Unique(..) => {
+                Vec::new()
+            }
         }
     }
 

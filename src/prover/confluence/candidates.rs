@@ -31,6 +31,8 @@ impl Prover<'_> {
             SameSends(message) => {
                 local(message).is_some_and(|it| it.arrival == Some(ArrivalKind::Message))
             }
+            SentOnce(message) => local(message)
+                .is_some_and(|it| it.arrival == Some(ArrivalKind::Message) && !it.is_part),
             Unique(predicate, width) => local(predicate).is_some_and(|it| *width < it.sorts.len()),
             Sequence(machine) => self.machines().contains(machine),
             Table(table) => self.table_claims().contains(table),
@@ -47,6 +49,17 @@ impl Prover<'_> {
                 && !self.structure.is_deterministic[predicate]
         });
         cone.sorted_by_key(|&predicate| self.structure.component[predicate]).collect()
+    }
+
+    /// Returns the claims that some messages, and all that lead to them, are sent only once. Each
+    /// may need those before it, as when a node forwards what it receives.
+    pub(crate) fn single_send_claims(
+        &self,
+        messages: &BTreeSet<PredicateId>,
+    ) -> Vec<ConfluenceClaim> {
+        let cone = self.global_cone(messages.iter().copied()).into_iter();
+        let upstream_first = cone.sorted_by_key(|&predicate| self.structure.component[predicate]);
+        upstream_first.map(SentOnce).filter(|claim| self.is_well_formed(claim)).collect()
     }
 
     pub(crate) fn choices(&self) -> Vec<PredicateId> {

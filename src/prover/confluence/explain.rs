@@ -68,7 +68,7 @@ impl Prover<'_> {
                     names(vec![subject])
                 ))
             }
-            Table(TableClaim { progress: None, .. }) | Unique(..) => None,
+            SentOnce(_) | Table(TableClaim { progress: None, .. }) | Unique(..) => None,
             Best(..) if !self.rules.has_state(subject) => None,
             _ => Some(claim.describe(&names(claim.predicates()))),
         }

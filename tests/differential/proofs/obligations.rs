@@ -227,6 +227,11 @@ const MUTANTS: &[(&str, &str)] = &[
          m(#b, 0)@async :- p(), s();",
     ),
     (
+        "sent once",
+        "RACE COUNTER serial; keep s; s()@next :- q(); m(#b, 0)@async :- q();
+         m(#b, 0)@async :- p(), s();",
+    ),
+    (
         "only arrives",
         "RACE serial; keep s, v; s()@next :- q(); m(#a)@async :- p(#a), s(#a);
          m() :- p(); v()@next :- m(), notin p();",
