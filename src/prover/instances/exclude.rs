@@ -15,39 +15,58 @@ use semantics::assumptions::{why_not_once, why_not_shared};
 type FindViolation = fn(&Program, RelationId) -> Option<String>;
 
 impl InstanceGenerator {
-    /// Returns a declaration that excludes an instance, such as
+    /// Returns a declaration that excludes both instances, such as
     /// `assume never leader(#N), leader(#N2), N != N2;`.
-    pub fn assumption_excluding(&self, instance: &GeneratedInstance) -> Option<String> {
-        let unwanted = &instance.program;
-        if let Some(event) = self.separating_relation(unwanted, RelationKind::Event, why_not_once) {
-            return Some(format!("assume once {event};"));
+    ///
+    /// Pass a counterexample both before and after shrinking. An assumption that only the shrunk
+    /// one violates would not help.
+    pub fn assumption_excluding(&self, instances: [&GeneratedInstance; 2]) -> Option<String> {
+        let unwanted = instances.map(|instance| &instance.program);
+        let is_violated = |id, find_violation: FindViolation| {
+            unwanted.iter().all(|instance| find_violation(instance, id).is_some())
+        };
+
+        let single = self.satisfying_relations(RelationKind::Event, why_not_once);
+        if let Some(id) = single.into_iter().find(|&id| is_violated(id, why_not_once)) {
+            return Some(format!("assume once {};", self.program.relation(id).name));
         }
-        // A single node shares everything, which says nothing about the author's intent.
-        if self.program.nodes.len() > 1
-            && let Some(relation) =
-                self.separating_relation(unwanted, RelationKind::Static, why_not_shared)
-        {
-            return Some(format!("assume shared {relation};"));
+        let shared = self.shared_by_own_nodes();
+        if let Some(id) = shared.into_iter().find(|&id| is_violated(id, why_not_shared)) {
+            return Some(format!("assume shared {};", self.program.relation(id).name));
         }
-        let Some(cube) = self.separating_cube(unwanted) else { return self.positivity(unwanted) };
+        let Some(cube) = self.separating_cube(unwanted) else { return self.lower_bound(unwanted) };
         Some(format!("assume never {};", cubes::show(&cube, &self.program, &self.rules)))
     }
 
-    /// Returns the assumption that a column is positive, if it is in the program's own instance but
-    /// not in `unwanted`.
-    fn positivity(&self, unwanted: &Program) -> Option<String> {
-        for input in &self.relations {
+    /// Returns the instance in which all nodes have each fact of the relations that they share in
+    /// the program's own instance. Returns `None` if that changes nothing, or is excluded.
+    pub fn with_shared_facts(&self, instance: &GeneratedInstance) -> Option<GeneratedInstance> {
+        let nodes = instance.nodes();
+        let mut inputs = instance.inputs.clone();
+        let shared = self.shared_by_own_nodes();
+        for input in instance.inputs.iter().filter(|input| shared.contains(&input.fact.relation)) {
+            inputs.extend(nodes.iter().map(|&node| input.at_node(node)));
+        }
+        if inputs == instance.inputs { None } else { self.build(&nodes, inputs) }
+    }
+
+    /// Returns the assumption that a column is not negative, or else that it is positive, if it is
+    /// in the program's own instance but in none of the `unwanted` ones.
+    fn lower_bound(&self, unwanted: [&Program; 2]) -> Option<String> {
+        for (bound, input) in [0, 1].into_iter().cartesian_product(&self.relations) {
             let relation = self.program.relation(input.id);
             for column in 0..relation.arity {
-                let own = least_integer(&self.program, input.id, column);
-                let other = least_integer(unwanted, input.id, column);
-                if matches!((own, other), (Some(1..), Some(..=0))) {
+                let is_below =
+                    |instance| least_integer(instance, input.id, column).map(|least| least < bound);
+                if is_below(&self.program) == Some(false)
+                    && unwanted.map(is_below) == [Some(true); 2]
+                {
                     let mut terms = vec!["_"; relation.arity];
                     terms[column] = "X";
                     let location =
                         if self.program.spelling == Spelling::FirstColumn { "_" } else { "#_" };
                     return Some(format!(
-                        "assume never {}({location}, {}), X < 1;",
+                        "assume never {}({location}, {}), X < {bound};",
                         relation.name,
                         terms.join(", ")
                     ));
@@ -57,27 +76,30 @@ impl InstanceGenerator {
         None
     }
 
-    /// Returns the name of an input relation that has a violation in `unwanted`, whereas the
-    /// program's own instance has facts of it but no violation.
-    fn separating_relation(
-        &self,
-        unwanted: &Program,
-        kind: RelationKind,
-        find_violation: FindViolation,
-    ) -> Option<&str> {
-        let program = &self.program;
-        let id = self.relations.iter().map(|relation| relation.id).find(|&id| {
-            program.relation(id).kind == kind
-                && program.facts.iter().any(|given| given.fact.relation == id)
-                && find_violation(program, id).is_none()
-                && find_violation(unwanted, id).is_some()
-        })?;
-        Some(&program.relation(id).name)
+    /// Returns the inputs of which all nodes have the same facts in the program's own
+    /// instance. A single node shares everything, which says nothing about the author's intent.
+    fn shared_by_own_nodes(&self) -> Vec<RelationId> {
+        if self.program.nodes.len() < 2 {
+            return Vec::new();
+        }
+        self.satisfying_relations(RelationKind::Static, why_not_shared)
     }
 
-    /// Returns a cube with one or two atoms that `unwanted` matches, and the program's own instance
-    /// does not.
-    fn separating_cube(&self, unwanted: &Program) -> Option<Cube> {
+    /// Returns the inputs of a kind of which the program's own instance has facts, but no
+    /// violation.
+    fn satisfying_relations(&self, kind: RelationKind, why_not: FindViolation) -> Vec<RelationId> {
+        let program = &self.program;
+        let satisfies = |&id: &RelationId| {
+            program.relation(id).kind == kind
+                && program.facts.iter().any(|given| given.fact.relation == id)
+                && why_not(program, id).is_none()
+        };
+        self.relations.iter().map(|relation| relation.id).filter(satisfies).collect()
+    }
+
+    /// Returns a cube with one or two atoms that the `unwanted` instances match, and the program's
+    /// own does not.
+    fn separating_cube(&self, unwanted: [&Program; 2]) -> Option<Cube> {
         let rules = &self.rules;
         let predicates = || self.relations.iter().map(|relation| predicate_of(relation.id));
         let with_one_atom =
@@ -88,10 +110,10 @@ impl InstanceGenerator {
             .sorted_by_key(rank);
 
         let allowed = self.given_facts(&self.program);
-        let excluded = self.given_facts(unwanted);
+        let excluded = unwanted.map(|instance| self.given_facts(instance));
         with_one_atom.chain(with_two_atoms).find(|cube| {
             let mut matcher = CubeMatcher::new(cube);
-            matcher.matches(&excluded) && !matcher.matches(&allowed)
+            excluded.iter().all(|facts| matcher.matches(facts)) && !matcher.matches(&allowed)
         })
     }
 

@@ -65,6 +65,29 @@ impl InstanceGenerator {
         self.repair(&nodes, inputs, random)
     }
 
+    /// Like [`Self::instance`], but one integer is below all that the program has in such a column.
+    /// For example, a timestamp is older than the first watermark.
+    pub fn with_low_integer(&self, seed: u64) -> Option<GeneratedInstance> {
+        let random = &mut ChaCha8Rng::seed_from_u64(seed);
+        let base = self.original_or_random(seed)?;
+        let nodes = base.nodes();
+        let mut inputs = base.inputs;
+
+        let mut choices = Vec::new();
+        for input in &inputs {
+            let Some(relation) = self.input_relation(input.fact.relation) else { continue };
+            for (column, domain) in relation.domains.iter().enumerate() {
+                choices.extend(domain.least_integer().map(|least| (input.clone(), column, least)));
+            }
+        }
+
+        let (mut input, column, least) = choices.choose(random)?.clone();
+        inputs.remove(&input);
+        input.fact.values[column] = Value::Int(least.checked_sub(1)?);
+        inputs.insert(input);
+        self.repair(&nodes, inputs, random)
+    }
+
     /// Removes an input, adds a similar one, or adds a random one.
     fn mutate(
         &self,

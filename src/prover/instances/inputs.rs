@@ -21,6 +21,13 @@ pub(super) enum Domain {
     Values(Vec<Value>),
 }
 
+impl Domain {
+    pub(super) fn least_integer(&self) -> Option<i64> {
+        let Domain::Values(values) = self else { return None };
+        values.iter().filter_map(|value| value.integer()).min()
+    }
+}
+
 #[derive(Debug)]
 pub(super) struct InputRelation {
     pub id: RelationId,

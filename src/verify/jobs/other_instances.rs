@@ -32,6 +32,11 @@ const SETUP_WORK: usize = 1 << 10;
 /// The random runs after a search that gave up take about as long as this many transitions.
 const SIMULATION_WORK: usize = 1 << 16;
 
+/// One in this many random instances has an unusually low integer. They start late, because an
+/// instance with ordinary values makes a better counterexample.
+const LOW_INTEGER_PERIOD: u64 = 8;
+const FIRST_LOW_INTEGER: u64 = 64;
+
 /// The maximum work for shrinking an instance, in transitions.
 const MAX_SHRINKING_WORK: usize = 1 << 21;
 
@@ -161,8 +166,11 @@ impl<'s> RandomSearch<'s> {
             }
 
             info!(seed = self.seed, "shrinking a random instance that refutes a goal");
-            let smallest = self.shrink(instance);
-            if let Some(counterexample) = self.confirm(&smallest) {
+            let smallest = self.shrink(instance.clone());
+            // Shrinking leaves shared facts at one node, which `assume shared` would then blame.
+            let shared = self.generator.with_shared_facts(&smallest);
+            let smallest = shared.filter(|shared| self.try_to_refute(shared)).unwrap_or(smallest);
+            if let Some(counterexample) = self.confirm(&smallest, &instance) {
                 return Some(counterexample);
             }
             info!("discarding the instance, because it refutes nothing when read from its text");
@@ -178,8 +186,11 @@ impl<'s> RandomSearch<'s> {
     fn generate_unseen(&mut self) -> Option<GeneratedInstance> {
         self.seed += 1;
         self.work_spent += SETUP_WORK;
+        let wants_low_integer =
+            self.seed >= FIRST_LOW_INTEGER && self.seed.is_multiple_of(LOW_INTEGER_PERIOD);
         let instance = match self.size {
             Size::Tiny => self.generator.tiny(self.seed)?,
+            Size::Any if wants_low_integer => self.generator.with_low_integer(self.seed)?,
             Size::Any => self.generator.instance(self.seed)?,
         };
         let is_new = self.seen.insert(self.generator.text(&instance));
@@ -241,7 +252,12 @@ impl<'s> RandomSearch<'s> {
     }
 
     /// Reads an instance from its text, as if the user had written it, and decides it again.
-    fn confirm(&self, instance: &GeneratedInstance) -> Option<RandomCounterexample> {
+    /// It was shrunk from `original`.
+    fn confirm(
+        &self,
+        instance: &GeneratedInstance,
+        original: &GeneratedInstance,
+    ) -> Option<RandomCounterexample> {
         let text = self.generator.text(instance);
         let read = self.bare.with_instance(&text);
         let (program, _) = read.program.as_ref()?;
@@ -259,7 +275,7 @@ impl<'s> RandomSearch<'s> {
         Some(RandomCounterexample {
             answer,
             instance: refuting?,
-            assumption: self.generator.assumption_excluding(instance),
+            assumption: self.generator.assumption_excluding([instance, original]),
         })
     }
 }
