@@ -176,6 +176,7 @@ pub fn resolve(
         lints::impossible_inputs::check(&program, &mut diagnostics);
         diagnostics.extend(premises::lemma_beside_timely(&program));
         hints::read(&mut program, trees, &mut diagnostics);
+        lints::restarts::check(&program, &mut diagnostics);
         moments::align(&mut program, &mut diagnostics);
         lints::crashes::check(&program, &mut diagnostics);
     }

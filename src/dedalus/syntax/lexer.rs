@@ -397,7 +397,8 @@ fn invalid_character_help(rest: &str) -> &'static str {
             "write an atom such as `replica(X)`, or `X in S` for a set"
         }
         '\'' if rest[1..].trim_start().starts_with(['=', '(', '[']) => {
-            "write the next state with a rule: `state(done)@next :- …;`"
+            "write the next state with a rule, `state(done)@next :- …;`, and to compare two \
+             states, keep a copy: `previous(V)@next :- state(V);`"
         }
         '&' | '∧' | '/' => "the literals of a body are separated by `,`",
         '\'' | '‘' | '’' | '“' | '”' | '`' => "symbols are quoted with `\"`",

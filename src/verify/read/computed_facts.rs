@@ -305,6 +305,9 @@ impl Expander<'_> {
             diagnostics.push(self.no_facts_diagnostic(rule, span));
             return None;
         }
+        if facts.len() > 1 && rule.head.arguments.iter().any(Argument::is_unknown) {
+            diagnostics.push(shared_unknown_warning(&rule.head, facts.len()));
+        }
         let items = facts.into_iter().map(|item| item.kind).collect();
         Some(Replacement { items, is_deferred: false })
     }
@@ -537,6 +540,12 @@ fn check_unknowns_are_independent(rule: &Rule, span: Span, read: &Unknowns) -> O
     Some(Diagnostic::at(codes::NOT_STATIC, span, message, "expected known facts").help(help))
 }
 
+fn shared_unknown_warning(head: &Atom, count: usize) -> Diagnostic {
+    let message = format!("these {count} facts of `{}` share the same unknown value", head.name);
+    Diagnostic::at(codes::SHARED_UNKNOWN, head.span, message, "never differs among them")
+        .help("to let them differ, write each fact with an unknown of its own")
+}
+
 fn is_unknown_fact(rule: &Rule) -> bool {
     is_maybe(rule) || rule.head.arguments.iter().any(Argument::is_unknown)
 }
@@ -570,10 +579,15 @@ fn not_static_error(atom: &Atom, cause: Option<(Span, NotStatic)>) -> Diagnostic
         error = error.with_label(span, cause.label());
     }
 
-    let help = if let Some((_, NotStatic::Unknown)) = cause {
-        "one `maybe` fact cannot depend on another: read both in a fact without `maybe`"
-    } else {
-        "read only `node`, roles, and relations that have facts without `@` and no rules"
+    let help = match cause {
+        Some((_, NotStatic::Unknown)) => {
+            "one `maybe` fact cannot depend on another: read both in a fact without `maybe`"
+        }
+        Some((_, NotStatic::Derived)) => {
+            "facts are computed before any rule runs; if that rule reads only constants and facts \
+             without `@`, as in `P in 0..3`, repeat its body here"
+        }
+        _ => "read only `node`, roles, and relations that have facts without `@` and no rules",
     };
     error.help(help)
 }

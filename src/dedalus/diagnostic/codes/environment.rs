@@ -204,6 +204,21 @@ codes! {
          write `node(N), notin crashed(#N)`. If this `forall` has the\n\
          rule's only `#`, it already skips crashed nodes.";
 
+    HIDDEN_BY_RESTART = "W2133", "a property of a step that cannot see a restart",
+        "An invariant compares a relation with a copy of its previous contents. A restart resets \
+         both, so the invariant\n\
+         never sees what the restart has done to the original.\n\n\
+         unsure: previous(T)@next :- term(T);\n\
+         sure:   previous(T)@next :- term(T); durable previous;";
+
+    SHARED_UNKNOWN = "W2134", "facts that share one unknown constant",
+        "An unknown constant has a single value, even if a body gives several facts with it. \
+         So no case is checked in\n\
+         which these facts differ. For a value at each node, write a fact for each, \
+         or choose with `maybe`.\n\n\
+         unsure: nodes p[2]; x(#P, ?v)@1 :- p(P);\n\
+         sure:   nodes p[2]; x(#p1, ?v)@1; x(#p2, ?w)@1;";
+
     NO_EFFECT = "W2140", "a `choice`, `fifo`, `causal` or `durable` declaration without an effect",
         "`choice` applies only if the program asks for confluence, \
          `fifo` only to messages, and `durable` only to timers and\n\

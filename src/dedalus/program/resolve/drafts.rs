@@ -503,10 +503,16 @@ impl<'a> Drafts<'a> {
                 "write it after the head, because it says when the head holds: \
                  `p(X){suffix} :- q(X);`"
             );
-            Some(
+            let mut error =
                 Diagnostic::at(codes::MISPLACED_SUFFIX, span, message, "belongs after the head")
-                    .help(help),
-            )
+                    .help(help);
+            if matches!(time, Time::Next) {
+                error = error.help(
+                    "no rule can read the next state; to compare two states, keep a copy such as \
+                     `previous(V)@next :- x(V);`",
+                );
+            }
+            Some(error)
         } else {
             // This is only a warning, because programs written for Molly have such suffixes.
             let message = format!("`{suffix}` on a body atom is ignored");

@@ -36,6 +36,7 @@ pub(super) mod underived;
 // Run at the end of `resolve`, because they need event relations, hints or hidden relations.
 pub(super) mod crashes;
 pub(super) mod impossible_inputs;
+pub(super) mod restarts;
 pub(super) mod unread;
 
 use super::drafts::Drafts;

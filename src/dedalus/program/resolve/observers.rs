@@ -356,7 +356,7 @@ fn nonlocal_error(
             let help = "a rule that reads several nodes may only observe: no `@next` or `@async` \
                         rule may depend on it";
             error = error.with_label(dependent, label).help(help);
-        } else {
+        } else if !matches!(access, NonlocalAccess::OtherNode(remote) if remote.is_head) {
             error = error.help(format!(
                 "if the rule describes what must not happen, declare it: `never {name};`"
             ));

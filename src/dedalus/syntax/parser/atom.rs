@@ -148,9 +148,10 @@ impl Parser<'_> {
             "notin" | "not" => Some("to remove a row of a table, write `delete busy()@next :- …;`"),
             "include" => Some("write `include \"file.ded\";`"),
             "invariant" | "always" | "assert" => Some(INVARIANT),
-            "eventually" => {
-                Some("write `finally good;`, which says that `good` becomes permanently true")
-            }
+            "eventually" => Some(
+                "write `finally good;` if `good` must become permanently true, and add \
+                 `keep good;` if once is enough",
+            ),
             _ => None,
         };
 

@@ -169,8 +169,13 @@ impl Parser<'_> {
     fn assumption(&mut self) -> Parsed<Assumption> {
         let left = self.expression()?;
         let Some(comparator) = self.peek_comparator() else {
-            let help = "compare unknown constants, `assume ?a != ?b;`, or exclude inputs, \
-                `assume never p(#A), q(#A);`";
+            let help = if self.word() == "in" {
+                "give bounds, `assume ?v >= 1, ?v <= 3;`, or exclude the other values of an \
+                 input, `assume never color(C), C != red, C != blue;`"
+            } else {
+                "compare unknown constants, `assume ?a != ?b;`, or exclude inputs, \
+                 `assume never p(#A), q(#A);`"
+            };
             return Err(self.unexpected("a comparison", help));
         };
         self.skip_comparator();

@@ -3,12 +3,12 @@
 use crate::check::{CheckCase, CheckCommand};
 use crate::view::{self, advice};
 use analysis::Class;
-use dedalus::program::{Fault, Program, Promise};
+use dedalus::program::{Fault, InitialFact, Program, Promise, When};
 use itertools::Itertools;
 use report::document::DocumentPart;
 use report::words::counted;
 use verify::answer::ReplayedViolation;
-use verify::{Basis, GoalStatus, Scope, Verdict};
+use verify::{Basis, Goal, GoalStatus, Scope, Verdict};
 
 /// Returns the last parts of the answer.
 pub(super) fn parts<'a>(case: &CheckCase<'_>) -> [DocumentPart<'a>; 2] {
@@ -79,6 +79,7 @@ fn advice_on_specification(program: &Program) -> Option<String> {
 }
 
 fn advice_on_verdict(case: &CheckCase<'_>) -> Option<&'static str> {
+    let starts_with_broken_key = |run| breaks_key_initially(case.program, run);
     match case.answer.verdict {
         Verdict::Diffluent if contests_event_by_default(case) => Some(
             "without a declaration such as `output result;`, even messages count as \
@@ -90,6 +91,14 @@ fn advice_on_verdict(case: &CheckCase<'_>) -> Option<&'static str> {
         Verdict::Violated if case.answer.violations.iter().any(breaks_key_in_batch) => Some(
             "if two messages in one step break the key, `serial;` makes nodes handle one at \
              a time",
+        ),
+        Verdict::Violated if case.answer.violations.iter().any(starts_with_broken_key) => Some(
+            "all `@1` facts hold at once; to try several initial values, write one fact for each \
+             row, with an unknown of its own such as `?v`",
+        ),
+        Verdict::Violated if is_unreachable_for_some_inputs(case) => Some(
+            "`reachable` must hold for all values of the unknown inputs; if one is enough, select \
+             it with `--valuation`",
         ),
         Verdict::Confluent if prove_may_help(case) => {
             Some("`watershed prove` looks for a proof for any number of nodes and any input")
@@ -121,6 +130,30 @@ fn coordinate_may_help(case: &CheckCase<'_>) -> bool {
 fn breaks_key_in_batch(run: &ReplayedViolation) -> bool {
     matches!(run.property.promise, Some(Promise::Key(_)))
         && run.schedule.steps().any(|step| step.deliver.len() > 1)
+}
+
+/// Returns whether a run violates a key of which the initial facts already have two rows.
+fn breaks_key_initially(program: &Program, run: &ReplayedViolation) -> bool {
+    let Some(Promise::Key(relation)) = run.property.promise else { return false };
+    program.keys.iter().filter(|key| key.relation == relation).any(|key| {
+        // The `@1` facts of a table that nothing writes have become static.
+        let is_initial_row = |given: &&InitialFact| {
+            given.fact.relation == relation
+                && (given.when == When::Step(1) || program.relation(relation).normalised)
+        };
+        let node_and_key = |given: &InitialFact| {
+            (given.node, Vec::from_iter(key.columns.iter().map(|&at| given.fact.values[at])))
+        };
+        !program.facts.iter().filter(is_initial_row).map(node_and_key).all_unique()
+    })
+}
+
+fn is_unreachable_for_some_inputs(case: &CheckCase<'_>) -> bool {
+    let CheckCase { program, answer, .. } = *case;
+    let is_unreachable =
+        |goal: Goal| goal.is_reachability(program) && answer.goal_status(goal) == GoalStatus::Fails;
+    case.valuations.is_some_and(|searched| !searched.cause.is_empty())
+        && answer.goals.iter().any(is_unreachable)
 }
 
 /// Returns whether `prove` has a good chance of extending confluence to all instances. With faults,
