@@ -170,8 +170,8 @@ impl<'a> Search<'a> {
         Some(step)
     }
 
-    /// Answers [`Question::Misses`]: looks for a lost message or a cancelled timer, and asks why no
-    /// rule makes up for it.
+    /// Answers [`Question::Misses`]: looks for a message that is lost or goes to a crashed node, or
+    /// a cancelled timer, and asks why no rule makes up for it.
     pub(super) fn explain_missing_event(
         &mut self,
         mut path: Path,
@@ -179,12 +179,21 @@ impl<'a> Search<'a> {
         window: Window,
     ) {
         let Search { clauses, run, .. } = *self;
+        let goes_to_crashed_node = |message: &&Fact| {
+            FactPattern::from_fact(message).location().is_some_and(|node| run.has_crashed(node))
+        };
+
         // Walk backward and collect what arrives, since a loss is harmless if another copy follows.
         let mut arrive_later = Vec::new();
         for step in run.steps[..window.end].iter().rev() {
             let is_missed = |fact: &&Fact| wanted.matches(fact) && !arrive_later.contains(fact);
             if let Some(message) = step.lost_messages().find(is_missed) {
                 path = self.note_loss(path, step, message);
+                break;
+            }
+            if let Some(message) = step.messages().filter(goes_to_crashed_node).find(is_missed) {
+                let text = format!("{}, which crashes", clauses.describe_send(message));
+                path = self.note_fault(path, step, text, Vec::new());
                 break;
             }
             if let Some(timer) =
