@@ -5,7 +5,7 @@ use crate::json::Statistics;
 use crate::keywords::{Survival, ToleranceVerdict};
 use crate::series::Counterexample;
 use crate::view::{self, MAX_GOALS, MAX_NAMES, advice, scope};
-use dedalus::program::{Fault, Feature};
+use dedalus::program::{Fault, FaultKind, Feature};
 use itertools::Itertools;
 use report::document::{Block, Document, DocumentPart, Headline, LabeledRow, PartVisibility, Text};
 use report::style::Tone;
@@ -222,6 +222,12 @@ fn next_steps(case: &ToleranceCase<'_>) -> Vec<String> {
             }
             if program.faults.nodes.is_none() && !case.table.columns[0].has(Survival::No) {
                 steps.push("`--faulty` lets only some nodes or roles fail".to_string());
+            }
+            let needs_disk =
+                |(column, _): &(&FaultColumn, _)| column.kind == Some(FaultKind::Restart);
+            if failures(case.table).iter().any(needs_disk) {
+                let step = "`watershed coordinate --restarts 1` says whether `durable` state helps";
+                steps.push(step.to_string());
             }
         }
         ToleranceVerdict::Inconclusive => {

@@ -169,7 +169,7 @@ pub fn advice(
 }
 
 /// Returns how to get past this particular limit.
-fn remedy(program: &Program, bound: Bound, search: &SearchStatistics) -> String {
+pub fn remedy(program: &Program, bound: Bound, search: &SearchStatistics) -> String {
     let text = match bound {
         // The limit also applies to the tables of local states, which can be far larger.
         Bound::States if search.tables.is_some() => "raise `--max-states`, for example tenfold",

@@ -221,7 +221,7 @@ fn headline(program: &Program, analysis: &Analysis) -> Headline {
         "the form of these rules guarantees confluence, on any network without faults".to_string()
     } else if let Some(race) = races.iter().min_by_key(|race| race.construct) {
         let consequence = if class == Class::DedalusS {
-            "and if it does, coordination can make the program confluent"
+            "and if `check` finds that it does, coordination can make the program confluent"
         } else {
             "so the form of the rules does not guarantee confluence"
         };

@@ -274,10 +274,7 @@ pub(crate) fn describe_aim(aim: &Aim) -> String {
         }
         0 => "a model that the program can end with (none is known yet)".to_string(),
         1 => format!("the only model that the program can end with{caveat}"),
-        count => format!(
-            "one of the {count} models that the program can end with{caveat}; `--aim FACT` \
-             asks for another"
-        ),
+        count => format!("one of the {count} models that the program can end with{caveat}"),
     }
 }
 
@@ -296,6 +293,10 @@ pub(crate) fn aim_note(case: &CoordinateCase<'_>) -> Option<&'static str> {
         None => Some("it is unknown whether the program without the plan can have this outcome"),
     }
 }
+
+/// What to do about a [`loss_warning`].
+pub(crate) const LOSS_ADVICE: &str = "if messages can be lost, they must be resent until they are \
+    acknowledged, either by your rules or by a plan for `--omissions 1`, if there is one";
 
 /// Returns a warning if the chosen plan fails with a lost message, and the program without the plan
 /// is not known to fail.

@@ -1,6 +1,6 @@
 //! Tries declarations and rewrites, and derives the verdict of `coordinate` from both.
 
-use super::answer::{CoordinateCase, loss_warning};
+use super::answer::{CoordinateCase, LOSS_ADVICE, loss_warning};
 use super::declarations::{
     DeclarationAnswer, DeclarationPlan, DeclarationQuestion, DeclarationResult, find_declarations,
     text,
@@ -133,8 +133,7 @@ impl Coordination {
             warnings.clone_from(&answer.warnings);
         }
         if let Some(loss) = self.rewrites(&[]).and_then(|case| loss_warning(&case)) {
-            let help = "`--omissions 1` looks for a plan that survives it";
-            warnings.push(Diagnostic::new(codes::PLAN_LOSES_TOLERANCE, loss).help(help));
+            warnings.push(Diagnostic::new(codes::PLAN_LOSES_TOLERANCE, loss).help(LOSS_ADVICE));
         }
         warnings
     }
@@ -274,7 +273,8 @@ fn kinds_to_try(
         (Some(_), false) => {
             let message =
                 "a rewrite needs fixed inputs, but the program has `may`, `must` or unknowns";
-            let help = "remove `--only` and `--full`, so that `coordinate` looks for declarations";
+            let help = "script the workload with facts such as `put(#a, x)@1;`, or remove `--only` \
+                and `--full`, so that `coordinate` looks for declarations";
             Err(Diagnostic::new(codes::USAGE, message).help(help).into())
         }
         (Some(kind), true) => Ok(vec![kind]),
@@ -289,7 +289,8 @@ fn kinds_to_try(
 /// to which seals lead. One that resends in every step would flood an ordered channel.
 fn prefers_rewrites(model: &Model, budget: &Budget) -> bool {
     let Model { program, analysis, .. } = model;
-    if !program.asks_for_confluence() || program.has(Feature::Timers) {
+    let has_event_loop = program.has(Feature::Timers) || program.has(Feature::Serial);
+    if !program.asks_for_confluence() || has_event_loop {
         return false;
     }
 

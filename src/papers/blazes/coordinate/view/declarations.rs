@@ -6,13 +6,18 @@ use crate::coordinate::declarations::{
     DeclarationAnswer, DeclarationPlan, DeclarationResult, Objection, RejectedDeclarations,
 };
 use dedalus::escape;
+use dedalus::program::FaultKind;
 use dedalus::program::guarantee::Guarantee;
+use dedalus::schedule::Schedule;
 use itertools::Itertools;
+use questions::series::{Counterexample, CounterexampleRuns};
 use questions::view::{self, advice};
 use report::document::{Block, Document, DocumentPart, Headline, LabeledRow, PartVisibility, Text};
 use report::style::Tone;
 use report::words::{conjoined, counted};
+use semantics::budget::Bound;
 use std::sync::Arc;
+use witness::decision::DecisionKind;
 
 /// The maximum number of goals that a row names.
 const MAX_GOALS: usize = 8;
@@ -270,23 +275,61 @@ fn next_steps(answer: &Coordination, searched: &DeclarationAnswer) -> Vec<String
         DeclarationResult::Works(_) if !answer.model.program.faults.allow_any() => {
             "no faults were allowed, so add `--restarts 1` to learn what has to be `durable`"
         }
+        DeclarationResult::Impossible(_) if !answer.options.aims.is_empty() => {
+            "a plan only makes rules wait or puts messages into one fixed order, so other outcomes \
+             need rules of your own"
+        }
         DeclarationResult::Impossible(conflict) if disables_protocol(conflict) => {
             "if those rules need not fire, write `// allow: W0707` above them"
+        }
+        DeclarationResult::Impossible(conflict) if counterexamples(conflict).any(loses_message) => {
+            "no guarantee brings back a lost message, so resend those that matter until they are \
+             acknowledged"
+        }
+        DeclarationResult::Impossible(conflict)
+            if counterexamples(conflict).any(has_two_sources) =>
+        {
+            "no guarantee orders events from different sources, so keep the messages and wait \
+             until none is missing, for example with a count or a watermark"
         }
         DeclarationResult::Impossible(conflict) if has_unsorted_sends(conflict) => {
             "`fifo` does not order the messages of one step, so if yours have an order, declare \
              `fifo … by COLUMN;` and try again"
         }
-        DeclarationResult::Open(..) => "raise the limit, or try a smaller size with `--const`",
+        DeclarationResult::Open(_, bound) if *bound != Bound::Interrupt => {
+            &advice::remedy(&answer.model.program, *bound, &searched.statistics)
+        }
         _ => return Vec::new(),
     };
     vec![step.to_string()]
 }
 
+fn counterexamples(
+    conflict: &[Arc<RejectedDeclarations>],
+) -> impl Iterator<Item = &Counterexample> {
+    conflict.iter().filter_map(|rejected| match &rejected.objection {
+        Objection::Refuted(counterexample) => Some(&**counterexample),
+        _ => None,
+    })
+}
+
+fn loses_message(counterexample: &Counterexample) -> bool {
+    let steps = counterexample.runs.schedules().iter().flat_map(Schedule::steps);
+    steps.flat_map(|step| &step.faults).any(|fault| fault.kind() == FaultKind::Omission)
+}
+
+/// Returns whether two runs differ in the order of events that do not come from the same sender.
+fn has_two_sources(counterexample: &Counterexample) -> bool {
+    let CounterexampleRuns::Divergence(pair) = &counterexample.runs else { return false };
+    pair.decision.is_some_and(|decision| {
+        decision.kind == DecisionKind::Order
+            && !decision.is_overtaking(&counterexample.program, &pair.runs)
+    })
+}
+
 /// Returns whether a step of a counterexample sends one node several messages without a `by`.
 fn has_unsorted_sends(conflict: &[Arc<RejectedDeclarations>]) -> bool {
-    conflict.iter().any(|rejected| {
-        let Objection::Refuted(counterexample) = &rejected.objection else { return false };
+    counterexamples(conflict).any(|counterexample| {
         let program = &counterexample.program;
         let is_unsorted = |id| program.is_message(id) && !program.sorted_messages().contains(&id);
         counterexample.runs.records().into_iter().any(|record| {

@@ -109,8 +109,7 @@ fn check_rows(case: &CoordinateCase<'_>, chosen: &Coordinated) -> Vec<LabeledRow
     }
     rows.extend(view::environment(program));
     if let Some(loss) = loss_warning(case) {
-        let warning = format!("{loss}; `--omissions 1` looks for a plan that survives it");
-        rows.push(LabeledRow::new("warning", warning));
+        rows.push(LabeledRow::new("warning", loss));
     }
     rows
 }
@@ -144,6 +143,9 @@ fn plan_part<'a>(case: &CoordinateCase<'_>, chosen: &Coordinated) -> DocumentPar
         Text::place(case.sources, span).and(format!(": {}", change.description))
     };
     let mut changes = case.changes(&chosen.plan).into_iter().map(describe).collect_vec();
+    if changes.is_empty() {
+        changes.push("events and messages are kept, and so need not be sent again".into());
+    }
     if !chosen.trial.durable.is_empty() {
         let names = chosen.trial.durable.iter().sorted().join(", ");
         changes.push(format!("the new state must survive restarts: `durable {names};`").into());
