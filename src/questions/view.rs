@@ -314,7 +314,12 @@ pub fn statistics(statistics: &Statistics, search: Option<&SearchStatistics>) ->
             states += &format!(" (after {} in an abandoned search)", search.abandoned_states);
         }
         parts.push(states);
-        parts.push(counted(statistics.transitions as u64, "transition"));
+        let mut transitions = counted(statistics.transitions as u64, "transition");
+        // Without this, a user of TLC takes so few states for a model that does nothing.
+        if search.is_reduced {
+            transitions += " after reductions";
+        }
+        parts.push(transitions);
     }
     parts.push(format!("{:.2} s", statistics.wall_seconds));
     parts.push(format!("{} peak memory", show_bytes(statistics.peak_bytes)));

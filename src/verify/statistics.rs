@@ -41,6 +41,8 @@ pub struct SearchStatistics {
     pub cap: u32,
     /// What the last search has left out, if it was a search on tables of local steps.
     pub tables: Option<Savings>,
+    /// Whether such a search has counted any of the states, in this instance or in an added one.
+    pub is_reduced: bool,
     /// The number of calls of a solver.
     pub solver_calls: u64,
     /// The work of all jobs that search or simulate, in transitions or their equivalent.
@@ -66,6 +68,7 @@ impl SearchStatistics {
             local_steps: progress.transitions as u64,
             searches: starts,
             tables: Some(savings),
+            is_reduced: true,
             ..SearchStatistics::default()
         }
     }
@@ -95,6 +98,7 @@ impl SearchStatistics {
         self.solver_calls += other.solver_calls;
         self.search_work += other.search_work;
         self.proof_work += other.proof_work;
+        self.is_reduced |= other.is_reduced;
     }
 
     /// Adds the statistics of later work on the same instance. The fields that do not add up, such
