@@ -125,7 +125,7 @@ impl Exclusion {
     /// Returns whether the reason is in a rule that a constant switches off. It still counts for
     /// the class, which the papers define by syntax.
     pub fn is_switched_off(&self, program: &Program) -> bool {
-        self.rule.is_some_and(|rule| program.rules[rule].is_switched_off())
+        self.rule.is_some_and(|rule| program.is_switched_off(&program.rules[rule]))
     }
 }
 

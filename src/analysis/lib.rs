@@ -51,6 +51,8 @@ pub use theorem::Theorem;
 
 use dedalus::diagnostic::Diagnostic;
 use dedalus::program::Program;
+use dedalus::program::role_size::FrozenSize;
+use std::sync::Arc;
 
 /// The results of all analyses.
 #[derive(Debug, Clone)]
@@ -71,9 +73,23 @@ pub struct Analysis {
     pub meetings: Vec<Meeting>,
     /// How the facts of each relation change over time.
     pub polarity: Polarity,
+    /// If the rules have the value of a constant that sizes a role: the program that answers about
+    /// other networks must read instead, or why there is none. `None` for all other programs.
+    pub any_size: Option<Result<Arc<AnySize>, FrozenSize>>,
+}
+
+/// A program [for any size](dedalus::program::resolve::for_any_size) of its roles.
+#[derive(Debug)]
+pub struct AnySize {
+    /// The program, whose rules count the roles.
+    pub program: Program,
+    /// The analysis of these rules.
+    pub analysis: Analysis,
 }
 
 /// Runs all analyses. The time is linear in the size of the program.
+///
+/// If it reads the size of a role, no theorem applies without [`Analysis::with_any_size`].
 ///
 /// ```
 /// use analysis::{Class, analyze};
@@ -101,10 +117,21 @@ pub fn analyze(program: &Program) -> Analysis {
         meetings: order::meetings(program, &dependencies),
         dependencies,
         classification,
+        any_size: program.first_frozen_size().map(|span| Err(FrozenSize::Use(span))),
     }
 }
 
 impl Analysis {
+    /// Adds the result of [`for_any_size`](dedalus::program::resolve::for_any_size). A theorem
+    /// about that program also covers this one, which is one of its instances.
+    #[must_use]
+    pub fn with_any_size(self, general: Result<Program, FrozenSize>) -> Analysis {
+        let any_size =
+            general.map(|program| Arc::new(AnySize { analysis: analyze(&program), program }));
+        let theorem = any_size.as_ref().ok().and_then(|general| general.analysis.theorem);
+        Analysis { theorem, any_size: Some(any_size), ..self }
+    }
+
     /// Returns whether every node stabilizes in every fair run of every instance: its facts
     /// eventually stop changing. The analysis is conservative, so `false` means "unknown".
     pub fn always_stabilizes(&self) -> bool {

@@ -82,7 +82,7 @@ pub fn points_of_order(program: &Program, dependencies: &Dependencies) -> Vec<Po
         if dependency.sign == Sign::Positive || !asynchronous[relation] || program.is_hidden(head) {
             continue;
         }
-        if program.rules[dependency.rule].is_switched_off() {
+        if program.is_switched_off(&program.rules[dependency.rule]) {
             continue;
         }
 
@@ -169,7 +169,7 @@ pub fn asynchronous(program: &Program, dependencies: &Dependencies) -> Vec<bool>
 pub fn meetings(program: &Program, dependencies: &Dependencies) -> Vec<Meeting> {
     let finder = MeetingFinder::new(program, dependencies);
     RuleId::enumerate(program.visible_rules())
-        .filter(|(_, rule)| !rule.is_switched_off())
+        .filter(|(_, rule)| !program.is_switched_off(rule))
         .flat_map(|(id, rule)| finder.meetings_in(id, rule))
         .collect()
 }

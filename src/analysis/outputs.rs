@@ -25,7 +25,12 @@ use std::collections::BTreeSet;
 /// Returns the outputs on which all fair runs with the same inputs agree, in every instance,
 /// provided that there are no faults and no runtime errors. Other outputs may be confluent too.
 pub fn confluent_outputs(program: &Program, analysis: &Analysis) -> Vec<RelationId> {
-    let Analysis { dependencies, counters, theorem, .. } = analysis;
+    let Analysis { dependencies, counters, theorem, any_size, .. } = analysis;
+    match any_size {
+        Some(Ok(general)) => return confluent_outputs(&general.program, &general.analysis),
+        Some(Err(_)) => return Vec::new(),
+        None => {}
+    }
     if theorem.is_some() {
         return program.outputs.clone();
     }

@@ -121,13 +121,14 @@ pub fn applies(
     polarity: &Polarity,
     counters: &[Counter],
 ) -> Option<Theorem> {
-    // Both theorems require that each local step ends, and that all instances have the same facts
-    // of derived relations. Neither knows timers or inputs.
+    // Both theorems require that each local step ends, and that all instances have the same rules
+    // and the same facts of derived relations. Neither knows timers or inputs.
+    let varies = program.computed_facts.is_some() || program.first_frozen_size().is_some();
     let has_environment =
         !program.environment.timers.is_empty() || !program.environment.inputs.is_empty();
     let has_endless_step = counters.iter().any(|counter| counter.extent == CounterExtent::OneStep);
 
-    if has_environment || program.computed_facts.is_some() || has_endless_step {
+    if has_environment || varies || has_endless_step {
         None
     } else if classification.class == Class::DedalusPlus {
         Some(DEDALUS_PLUS)

@@ -34,6 +34,7 @@ mod property;
 mod records;
 mod relation;
 pub mod resolve;
+pub mod role_size;
 pub mod rule;
 pub mod scalar;
 pub mod unsupported;

@@ -31,9 +31,9 @@ pub(crate) mod samples;
 pub(crate) mod trace;
 
 use crate::translate::rules::ClausalProgram;
-use crate::translate::{faulty_nodes, roles, translate};
+use crate::translate::{SerialNodes, faulty_nodes, roles, serial_nodes, translate};
 use dedalus::program::{
-    Fact, NodeId, Premise, Program, RelationId, Spelling, SymbolId, Symbols, Value, When,
+    Fact, Premise, Program, RelationId, Spelling, SymbolId, Symbols, Value, When,
 };
 use inputs::InputRelation;
 use itertools::Itertools as _;
@@ -131,6 +131,7 @@ pub struct InstanceGenerator {
     /// The input relations that some rule reads.
     relations: Vec<InputRelation>,
     roles: Vec<NodeRole>,
+    serial: SerialNodes,
     /// The nodes that every instance has, with the same role as in the program, or with none.
     fixed_nodes: BTreeSet<Value>,
 }
@@ -165,6 +166,7 @@ impl InstanceGenerator {
             new_values: new_values.to_vec(),
             relations: inputs::input_relations(program, rules, new_values),
             roles,
+            serial: serial_nodes(program),
             fixed_nodes,
         }
     }
@@ -233,8 +235,16 @@ impl InstanceGenerator {
     pub fn text(&self, instance: &GeneratedInstance) -> String {
         let program = &instance.program;
         let mut new_names = BTreeMap::new();
-        new_names.extend(self.new_nodes.iter().zip(unused_names(program, 'n')));
-        new_names.extend(self.new_values.iter().zip(unused_names(program, 'v')));
+        new_names.extend(self.new_nodes.iter().zip(unused_names(program, "n")));
+        new_names.extend(self.new_values.iter().zip(unused_names(program, "v")));
+
+        // Such an instance comes with `--const`, after which `serial replica` means `replica4` too.
+        let is_sized = |role| program.premises.sizes.iter().any(|size| size.roles.contains(&role));
+        for role in roles_of(program).into_iter().filter(|role| is_sized(role.relation)) {
+            let new_members = self.new_nodes.iter().filter(|node| role.members.contains(node));
+            let names = unused_names(program, &program.relation(role.relation).name);
+            new_names.extend(new_members.zip(names));
+        }
         instance.text_with(&new_names)
     }
 }
@@ -290,10 +300,10 @@ fn given_inputs(program: &Program, is_wanted: impl Fn(RelationId) -> bool) -> BT
     inputs
 }
 
-/// For the letter `n`, iterates over those of `n1`, `n2`, … that a program does not use.
-fn unused_names(program: &Program, letter: char) -> impl Iterator<Item = String> {
+/// For the stem `n`, iterates over those of `n1`, `n2`, … that a program does not use.
+fn unused_names(program: &Program, stem: &str) -> impl Iterator<Item = String> {
     (1..)
-        .map(move |number| format!("{letter}{number}"))
+        .map(move |number| format!("{stem}{number}"))
         .filter(|name| program.symbols.get(name).is_none() && !program.constants.contains_key(name))
 }
 
@@ -322,9 +332,9 @@ pub(crate) fn named_nodes(program: &Program) -> BTreeSet<Value> {
     }
 
     // `serial` singles out nodes unless it holds for all of them.
-    let serial: Vec<NodeId> = program.node_ids().filter(|&node| program.is_serial(node)).collect();
-    if serial.len() < program.nodes.len() {
-        named.extend(serial.into_iter().map(|node| program.node_value(node)));
+    if let SerialNodes::Some { .. } = serial_nodes(program) {
+        let serial = program.node_ids().filter(|&node| program.is_serial(node));
+        named.extend(serial.map(|node| program.node_value(node)));
     }
 
     // A counterexample is replayed with the same `--faulty`, so the nodes that it names must exist.

@@ -5,6 +5,7 @@ use crate::ProofTask;
 use crate::translate::rules::{ClauseLiteral, PredicateStructure, predicate_of};
 use crate::translate::translate;
 use analysis::infinite::CounterExtent;
+use dedalus::program::role_size::FrozenSize;
 use dedalus::program::{
     Condition, Feature, HeadTerm, Program, Promise, RelationId, Rule, RuleKind,
 };
@@ -33,6 +34,8 @@ pub enum ProofObstacle {
     /// say that each group has a size and a maximum, so they would rule out such a step, and
     /// whatever a query says about it would hold vacuously.
     EndlessRecursion(Span),
+    /// The rules have the value of a constant that sizes a role, so they are wrong for other sizes.
+    FrozenSize(FrozenSize),
     /// The goal is confluence or a liveness property, and nodes can crash.
     LivenessWithCrashes,
 }
@@ -93,6 +96,9 @@ pub(crate) fn program_obstacle(task: ProofTask<'_>) -> Option<ProofObstacle> {
         Some(ProofObstacle::TooLarge)
     } else if lacks_instance || breach_diagnostic(program).is_some() {
         Some(ProofObstacle::NoInstance)
+    } else if let Some(span) = program.first_frozen_size() {
+        let known_reason = task.analysis.any_size.clone().and_then(Result::err);
+        Some(ProofObstacle::FrozenSize(known_reason.unwrap_or(FrozenSize::Use(span))))
     } else if let Some(rule) = program.synchronous.first() {
         Some(ProofObstacle::Synchronous(rule.span))
     } else {

@@ -457,7 +457,9 @@ impl Prover<'_> {
         outline
             .cubes
             .values()
-            .filter(|cube| !stated.contains(cube) && cubes::is_writable(cube, &self.rules))
+            .filter(|cube| {
+                !stated.contains(cube) && cubes::is_writable(cube, self.task.program, &self.rules)
+            })
             .map(|cube| self.describe_forbidden(cube))
             .collect()
     }

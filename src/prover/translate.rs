@@ -45,14 +45,13 @@ mod structure;
 
 pub(crate) use operations::{arithmetic, compare, precedes};
 pub use premises::roles;
-pub(crate) use premises::{faulty_nodes, split_into_roles};
+pub(crate) use premises::{SerialNodes, faulty_nodes, serial_nodes, split_into_roles};
 
 use crate::obstacle::{TranslationError, UntranslatedItem};
 use body::{ClauseBuilder, ProjectionKey, Viewpoint};
 use dedalus::function::Function;
 use dedalus::program::{
-    Destination, Expr, Head, HeadTerm, Premises, Program, Promise, RelationId, Rule, RuleKind,
-    Term, Visibility, When, WrittenFact,
+    Premises, Program, Promise, RelationId, Rule, RuleKind, Term, Visibility, When,
 };
 use dedalus::source::Span;
 use rules::{
@@ -94,6 +93,8 @@ fn translate_items<'p>(program: &'p Program, is_wanted: &[bool]) -> Translator<'
         facts,
         assumptions: _,
         roles: _,
+        batching_roles: _,
+        sizes: _,
         fixed: _,
         lasting: _,
         seen: _,
@@ -115,31 +116,9 @@ fn translate_items<'p>(program: &'p Program, is_wanted: &[bool]) -> Translator<'
         }
     }
     for given in facts.iter().filter(|given| is_wanted[given.fact.relation]) {
-        translator.add_item(&fact_as_rule(given), Item::Fact(given.when));
+        translator.add_item(&given.as_rule(), Item::Fact(given.when));
     }
     translator
-}
-
-/// Returns a fact as a rule without a body, at one node or at all.
-pub(crate) fn fact_as_rule(given: &WrittenFact) -> Rule {
-    let terms =
-        given.fact.values.iter().map(|&value| HeadTerm::Expr(Expr::Constant(value))).collect();
-    Rule {
-        kind: RuleKind::Deductive,
-        head: Head {
-            relation: given.fact.relation,
-            destination: Destination::Here,
-            terms,
-            span: given.span,
-        },
-        location: given.node.map(Term::Constant),
-        positive: Vec::new(),
-        conditions: Vec::new(),
-        negative: Vec::new(),
-        variables: Vec::new(),
-        can_err: false,
-        span: given.span,
-    }
 }
 
 /// What a [`Rule`] stands for in the program.
@@ -287,7 +266,7 @@ impl Translator<'_> {
         if is_lost_in_restart {
             builder.require_no_restart();
         }
-        if rule.is_switched_off() {
+        if program.is_switched_off(rule) {
             builder.literals.push(ClauseLiteral::Test(SmtTerm::truth(false)));
         }
         builder.add_clauses(kind, None)?;
@@ -303,10 +282,11 @@ impl Translator<'_> {
     /// Whether a rule is switched off, and is not needed to tell that nodes store or send its
     /// relation. Without its clauses, it adds no dependencies.
     fn is_redundant(&self, rule: &Rule) -> bool {
-        let mut others = self.program.rules_deriving(rule.head.relation);
-        rule.is_switched_off()
+        let program = self.program;
+        let mut others = program.rules_deriving(rule.head.relation);
+        program.is_switched_off(rule)
             && (rule.kind == RuleKind::Deductive
-                || others.any(|other| other.kind == rule.kind && !other.is_switched_off()))
+                || others.any(|other| other.kind == rule.kind && !program.is_switched_off(other)))
     }
 
     /// Records what the `@async` rules of a relation do.
@@ -401,7 +381,8 @@ impl Translator<'_> {
             When::Step(step) => Some(step),
             When::Always => None,
         };
-        let builder = ClauseBuilder::new(self, rule, time, Viewpoint::Node);
+        let mut builder = ClauseBuilder::new(self, rule, time, Viewpoint::Node);
+        builder.read_body()?;
         builder.add_clauses(RuleKind::Deductive, step)?;
         self.repeat_after_restart(first_clause, rule.head.relation);
         Ok(Treatment::Clauses)

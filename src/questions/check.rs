@@ -86,6 +86,17 @@ pub struct CheckCase<'a> {
 }
 
 impl<'a> CheckCase<'a> {
+    /// Returns the constants that size the roles of [`Self::instance`], with their values. There
+    /// are none if the answer is about the program's own instance.
+    pub fn instance_sizes(&self) -> Vec<(String, i64)> {
+        if self.instance.is_some() { self.program.sizes_in_instance() } else { Vec::new() }
+    }
+
+    /// Returns the [`Self::instance_sizes`] as texts for `--const`, such as `n=4`.
+    pub(crate) fn constants_of_instance(&self) -> Vec<String> {
+        self.instance_sizes().iter().map(|(name, size)| format!("{name}={size}")).collect()
+    }
+
     /// Creates the case of an answer about a single instance, without explanations.
     pub fn new(
         command: CheckCommand,

@@ -10,6 +10,7 @@ use prover::obstacle::{ProofObstacle, obstacle};
 use semantics::assumptions::is_excluded;
 use serde::{Deserialize, Serialize};
 use std::borrow::Cow;
+use std::sync::Arc;
 
 /// One question about a program (semantics §3).
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -131,6 +132,9 @@ pub struct Problem<'p> {
     pub program: Cow<'p, Program>,
     /// The analysis of its rules.
     pub analysis: &'p Analysis,
+    /// If the program reads the size of a role: the one that [counts it](Analysis::any_size), with
+    /// the same question. Proofs and other instances are about that.
+    pub any_size: Option<(Arc<Program>, &'p Analysis)>,
     /// The questions to decide.
     pub goals: Goals,
     /// The networks and inputs that the questions are about.
@@ -153,6 +157,7 @@ impl<'p> Problem<'p> {
         Problem {
             program: Cow::Borrowed(program),
             analysis,
+            any_size: any_size(program, analysis),
             goals,
             inputs: InputDomain::Given,
             bare: None,
@@ -181,9 +186,13 @@ impl<'p> Problem<'p> {
 
     /// Returns the task of proving some goals for all instances.
     pub fn proof_task<'t>(&'t self, goals: &'t Goals) -> prover::ProofTask<'t> {
+        let (program, analysis) = match &self.any_size {
+            Some((program, analysis)) => (&**program, *analysis),
+            None => (&*self.program, self.analysis),
+        };
         prover::ProofTask {
-            program: &self.program,
-            analysis: self.analysis,
+            program,
+            analysis,
             properties: &goals.properties,
             outcome: goals.outcome,
             theory: prover::theory::RUNS,
@@ -202,6 +211,7 @@ impl<'p> Problem<'p> {
         let program = self.program.to_mut();
         program.outputs_declared = true;
         program.choices = Vec::new();
+        self.any_size = any_size(program, self.analysis);
         self.goals.outcome = true;
         self
     }
@@ -233,4 +243,21 @@ impl<'p> Problem<'p> {
         self.goals.properties.retain(|&index| !is_assumed(index));
         Problem { inputs: InputDomain::Any, ..self }
     }
+}
+
+/// Returns [`Problem::any_size`]. Callers may have changed the goals, the faults or the guarantees
+/// of `program` since it was analyzed, so those are taken from it.
+fn any_size<'p>(program: &Program, analysis: &'p Analysis) -> Option<(Arc<Program>, &'p Analysis)> {
+    let general = analysis.any_size.as_ref()?.as_ref().ok()?;
+    let asked = Program {
+        outputs: program.outputs.clone(),
+        outputs_declared: program.outputs_declared,
+        choices: program.choices.clone(),
+        properties: program.properties.clone(),
+        faults: program.faults.clone(),
+        order: program.order,
+        delivery: program.delivery.clone(),
+        ..general.program.clone()
+    };
+    Some((Arc::new(asked), &general.analysis))
 }

@@ -14,10 +14,12 @@ use crate::read::bare::BareProgram;
 use crate::read::open::OpenProgram;
 use analysis::{Analysis, analyze, convergence};
 use dedalus::diagnostic::{Diagnostic, any_error, codes};
+use dedalus::lattice::Lattice;
 use dedalus::program::{Program, resolve};
 use dedalus::source::SourceMap;
 use dedalus::syntax::ast::{Ast, Declaration, Item, ItemKind};
-use dedalus::syntax::load::{LoadedSources, SourceInput, load};
+use dedalus::syntax::expand::ConstDefinitions;
+use dedalus::syntax::load::{LoadedSources, SourceInput, load, pin_sources};
 use dedalus::syntax::unknowns::Unknowns;
 use path_conditions::domain::Domain;
 use prover::lattice_laws;
@@ -85,8 +87,10 @@ pub fn read_bare(
 ) -> (ReadResult, Option<BareProgram>) {
     let loaded = load(inputs);
     let read = read_loaded(expand_facts_and_foralls(loaded.clone(), options), options);
-    let bare =
-        read.program.as_ref().map(|(program, _)| BareProgram::new(&loaded, program, options));
+    let bare = read
+        .program
+        .as_ref()
+        .map(|(program, _)| BareProgram::new(inputs, &loaded, program, options));
     (read, bare)
 }
 
@@ -102,11 +106,25 @@ pub fn read_with_instance(
     // the new one.
     let mut original_options = options.clone();
     original_options.faults.nodes = None;
-    let original =
-        read_loaded(expand_facts_and_foralls(loaded.clone(), &original_options), &original_options);
+    let read_original = |loaded: LoadedSources| {
+        read_loaded(expand_facts_and_foralls(loaded, &original_options), &original_options)
+    };
+    let mut original = read_original(loaded.clone());
+
+    // With `--const n=1`, the facts that are about to be replaced may name nodes that do not exist.
+    if original.program.is_none() {
+        let sizes = ConstDefinitions::of(&loaded.trees).sizes;
+        let mut as_written = inputs.to_vec();
+        as_written.retain(|input| !sizes.iter().any(|size| input.sets_constant(&size.name)));
+        pin_sources(&mut as_written, &loaded.sources);
+        let read = read_original(load(&as_written));
+        if read.program.is_some() {
+            original = read;
+        }
+    }
     let Some((program, _)) = &original.program else { return original };
 
-    let replaced = BareProgram::new(&loaded, program, options).with_user_instance(instance);
+    let replaced = BareProgram::new(inputs, &loaded, program, options).with_user_instance(instance);
     let mut diagnostics = original.diagnostics;
     diagnostics.extend(replaced.diagnostics);
     ReadResult { diagnostics, ..replaced }
@@ -217,7 +235,7 @@ fn check_and_analyze(
     options: &resolve::ResolveOptions,
 ) -> ReadResult {
     let program = resolve_and_check(&mut loaded, unknowns, options);
-    let LoadedSources { sources, mut diagnostics, .. } = loaded;
+    let LoadedSources { sources, trees, mut diagnostics, .. } = loaded;
     let Some(program) = program else {
         // An error often makes a name look unused, and one mistake should be reported once.
         let about_unused_names = [codes::SINGLETON_VARIABLE, codes::UNREAD_HEAD];
@@ -226,10 +244,44 @@ fn check_and_analyze(
     };
 
     lattice_laws::prove(&program, &mut diagnostics);
-    let analysis = analyze(&program);
+    let analysis = analyze_all_sizes(&program, &sources, &trees, options);
     diagnostics.extend(bystanders::warnings(&program));
     diagnostics.extend(convergence::warnings(&program, &analysis.dependencies));
     ReadResult { sources, program: Some((program, analysis)), diagnostics, open: None }
+}
+
+/// Analyzes a program that was resolved from `trees`. If it reads the size of a role, the result
+/// also has the program for all other sizes.
+fn analyze_all_sizes(
+    program: &Program,
+    sources: &SourceMap,
+    trees: &[Ast],
+    options: &resolve::ResolveOptions,
+) -> Analysis {
+    let analysis = analyze(program);
+    if program.first_frozen_size().is_none() {
+        return analysis;
+    }
+
+    let general = resolve::for_any_size(program, sources, trees, options);
+    if let Ok(general) = &general {
+        copy_proved_laws(program, general);
+    }
+    analysis.with_any_size(general)
+}
+
+/// Marks the declared joins of `program` whose laws were proved for `template`, which has the same
+/// declarations.
+fn copy_proved_laws(template: &Program, program: &Program) {
+    let [proved, new] = [template, program].map(|program| {
+        let lattices = program.relations.iter().filter_map(|relation| relation.lattice.as_ref());
+        Vec::from_iter(lattices.flat_map(Lattice::declared_joins))
+    });
+    for join in new {
+        if proved.iter().any(|&other| other == join && other.definition.proved.get().is_some()) {
+            join.definition.proved.get_or_init(|| ());
+        }
+    }
 }
 
 /// Returns the program unless it has errors, and adds all problems to the diagnostics of `loaded`.

@@ -35,6 +35,13 @@ pub enum Restriction {
     IntegerUnknowns(Vec<String>),
     /// These input relations have integers wherever rules compute with their values.
     IntegerInputs(Vec<RelationId>),
+    /// A constant is the size of some roles, which are therefore equally large.
+    RoleSize {
+        /// Its index in [`Premises::sizes`](dedalus::program::Premises::sizes).
+        index: usize,
+        /// Whether it sizes several roles.
+        is_shared: bool,
+    },
     /// The [constants in rules](dedalus::program::Premises::constants) keep their values, although
     /// the network varies.
     Constants,
@@ -58,6 +65,7 @@ impl Restriction {
             SortedSends(_) | Shorter(..) => true,
             Valuation(_) | Comparison(_) => true,
             IntegerUnknowns(_) | IntegerInputs(_) | NoRuntimeError => true,
+            RoleSize { is_shared, .. } => *is_shared,
             Constants | GivenFacts | FixedInputs | TestedLaws => false,
         }
     }
@@ -156,6 +164,10 @@ pub fn of_proof(
 
     if program.asks_for_confluence() && program.compares_inputs() && program.faults.allow_any() {
         restrictions.insert(Restriction::FaultFreeInputs);
+    }
+
+    for (index, size) in program.premises.sizes.iter().enumerate() {
+        restrictions.insert(Restriction::RoleSize { index, is_shared: size.roles.len() > 1 });
     }
 
     // These parts of the program stay the same in all instances.

@@ -57,6 +57,9 @@ pub struct Answer {
     /// The network and inputs of the counterexample, if they are not the program's own. To replay
     /// it, pass them to [`instance`](crate::Checker::instance).
     pub instance: Option<String>,
+    /// The constants that size the roles of that instance, with their values. To replay it, also
+    /// pass them to [`constant`](crate::Checker::constant).
+    pub instance_constants: Vec<(String, i64)>,
     /// The values of unknown inputs that the runs belong to.
     /// [`valuation`](crate::Checker::valuation) takes them.
     pub valuation: Option<String>,
@@ -241,6 +244,7 @@ impl Answer {
             certain: answer.known.certain.as_ref().map(|certain| show_facts(program, certain)),
             contested: show_facts(program, &answer.known.contested),
             instance: case.instance.map(str::to_string),
+            instance_constants: case.instance_sizes(),
             valuation: case
                 .valuations
                 .and_then(|searched| searched.valuation())

@@ -68,11 +68,8 @@ impl Checker {
     /// Gives another value to a `const`, replacing an earlier call (`--const`). It is an error if
     /// the program has no such constant.
     pub fn constant(mut self, name: &str, value: impl Display) -> Self {
-        let prefix = format!("{name}=");
-        self.settings.inputs.retain(
-            |input| !matches!(input, SourceInput::Constant(text) if text.starts_with(&prefix)),
-        );
-        self.settings.inputs.push(SourceInput::Constant(format!("{prefix}{value}")));
+        self.settings.inputs.retain(|input| !input.sets_constant(name));
+        self.settings.inputs.push(SourceInput::Constant(format!("{name}={value}")));
         self
     }
 

@@ -6,6 +6,7 @@
 
 mod interim;
 mod obligations;
+mod role_sizes;
 mod snapshots;
 mod values;
 mod withdrawal;

@@ -23,6 +23,7 @@ pub mod protocols;
 pub mod relays;
 pub mod replicas;
 pub mod retries;
+pub mod role_sizes;
 pub mod rounds;
 pub mod seals;
 pub mod services;

@@ -57,7 +57,9 @@ pub(super) fn infer_flags(
     // Exact persistence rules have no flags of their own: they make their relation guarded. A rule
     // that is switched off keeps all flags.
     let rules: Vec<RuleId> = RuleId::range(program.rules.len())
-        .filter(|&rule| !flags.is_persistence_rule[rule] && !program.rules[rule].is_switched_off())
+        .filter(|&rule| {
+            !flags.is_persistence_rule[rule] && !program.is_switched_off(&program.rules[rule])
+        })
         .collect();
     let mut readers: Vec<Vec<RuleId>> = vec![Vec::new(); program.relations.len()];
     for &rule in &rules {
@@ -161,7 +163,7 @@ fn shapes(program: &Program) -> Vec<RelationShape> {
         })
         .collect();
 
-    for rule in program.rules.iter().filter(|rule| !rule.is_switched_off()) {
+    for rule in program.rules.iter().filter(|rule| !program.is_switched_off(rule)) {
         let shape = &mut shapes[rule.head.relation];
         if rule.is_exact_persistence() {
             shape.guarded = true;

@@ -151,7 +151,7 @@ impl SettlingSearch<'_> {
     fn feeds_candidate(&self, rule: RuleId) -> bool {
         self.is_candidate(self.head(rule))
             && self.recurrence.is_recurrent_rule(rule)
-            && !self.program.rules[rule].is_switched_off()
+            && !self.program.is_switched_off(&self.program.rules[rule])
     }
 
     /// Rejects the heads of *latches*, which are rules that keep a fact forever although timing may

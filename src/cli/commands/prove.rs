@@ -219,6 +219,9 @@ fn replay_arguments(program: &ProgramOptions, found: &ProveResult) -> Vec<String
     let mut program = program.clone();
     if let Some((refuting, _)) = found.refuting() {
         program.reading.instance = Some(refuting.text.clone());
+        if let Some((instance, _)) = &refuting.read.program {
+            program.reading.constants.clone_from(&instance.given_constants);
+        }
     }
     program.shell_words()
 }

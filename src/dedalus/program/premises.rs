@@ -2,6 +2,7 @@
 //! instance has (semantics §1).
 
 use super::cube::{Cube, NODE, RESTARTED, RankRule};
+use super::role_size::RoleSize;
 use super::{
     Destination, Expr, Fact, HeadTerm, HelperKind, Program, RelationId, RelationKind, Rule,
     RuleKind, Term, Value, When,
@@ -48,8 +49,25 @@ pub struct WrittenFact {
     pub when: When,
     /// The relation and the columns.
     pub fact: Fact,
+    /// If its columns read the [size of a role](RoleSize::view): the rule that computes them. Then
+    /// `fact` has their values for the program's own network only.
+    pub rule: Option<Box<Rule>>,
     /// The position of the atom.
     pub span: Span,
+}
+
+impl WrittenFact {
+    /// Returns the fact as a deductive rule, at one node or at all. Its body reads only sizes.
+    pub fn as_rule(&self) -> Rule {
+        if let Some(rule) = &self.rule {
+            return Rule::clone(rule);
+        }
+        let columns = self.fact.values.iter().map(|&value| HeadTerm::Expr(Expr::Constant(value)));
+        Rule {
+            location: self.node.map(Term::Constant),
+            ..Rule::without_body(self.fact.relation, columns.collect(), self.span)
+        }
+    }
 }
 
 /// What proofs and generated instances need beside the rules.
@@ -60,6 +78,11 @@ pub struct Premises {
     pub assumptions: Vec<(Premise, Span)>,
     /// The relation of each role, such as `replica` for `nodes replica[3];`.
     pub roles: Vec<RelationId>,
+    /// The roles that no `serial` covers as a whole. Further members could receive batches of
+    /// messages, even if `serial` names each member that the role has now.
+    pub batching_roles: Vec<RelationId>,
+    /// The constants that size roles, if anything else reads them.
+    pub sizes: Vec<RoleSize>,
     /// The inputs that proofs do not vary, because of `assume fixed` or a fact with a body.
     pub fixed: Vec<RelationId>,
     /// The facts of derived relations and fixed inputs that have a body, such as
@@ -83,8 +106,8 @@ pub struct Premises {
     pub restated_lemmas: Vec<(RelationId, Cube)>,
     /// The `rank` declarations.
     pub ranks: Vec<RankRule>,
-    /// The constants whose values rules or assumptions use, such as `quorum = 2`. They do not vary
-    /// with the instance.
+    /// The names of the [constants](Program::constants) that rules or assumptions use, and that do
+    /// not vary with the instance.
     pub constants: Vec<String>,
     /// The values that the unknown inputs were given, if the text of the program has any.
     pub valuation: Option<AppliedValuation>,

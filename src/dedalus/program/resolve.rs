@@ -21,6 +21,8 @@
 //!    **To add a warning, start in `resolve/lints.rs`.**
 //! 8. `hints` reads the lemmas that only the prover uses, and `moments` adds the hidden relations
 //!    through which observer rules read one node at one moment.
+//!
+//! Constants have their values by now. [`for_any_size`] undoes that for the sizes of roles.
 
 mod addresses;
 mod body;
@@ -49,6 +51,7 @@ mod persistence;
 mod placement;
 mod premises;
 mod promises;
+mod role_sizes;
 mod rules;
 mod safety;
 mod sizes;
@@ -61,6 +64,7 @@ mod user_types;
 pub use integers::goal_slices;
 pub use lints::kinds::{ColumnKinds, ValueKind, column_kinds};
 pub use placement::possible_locations;
+pub use role_sizes::for_any_size;
 pub use unlocated::ambiguous_locations;
 
 use super::{DeliveryOrder, Environment, Premises, Program, Relation, RelationId, Rule};
@@ -157,6 +161,7 @@ pub fn resolve(
     let is_observer = |name: &str| observers.contains(name);
     let (mut program, mut diagnostics) = expand_and_build(sources, trees, &is_observer, options);
 
+    role_sizes::read(&mut program, trees);
     program.environment.events = program.find_events();
     // A lemma is about the steps that a run has taken, and a crash may prevent the next one. So the
     // helpers that remember facts for lemmas count as events, which a snapshot shows as of the
@@ -372,6 +377,8 @@ fn build_program(
         integers: integers.0,
     };
     premises::read(&mut program, &drafts, expanded.premises, &definitions.roles, diagnostics);
+    program.premises.batching_roles =
+        deliveries::batching_roles(&drafts, &definitions.roles, options);
     check_whole_program(&program, &drafts, trees, options, diagnostics);
     program
 }

@@ -5,7 +5,7 @@
 //! applies.
 
 use super::operand_log::OperandLog;
-use super::{RelationId, Value, scalar};
+use super::{RelationId, Value};
 pub use crate::aggregate::{AggregateBehavior, AggregateFunction};
 use crate::function::{Function, Monotonicity};
 use crate::lattice::Lattice;
@@ -237,28 +237,27 @@ impl Expr {
 }
 
 impl Rule {
+    /// Creates a deductive rule that applies in every step of every node.
+    pub(super) fn without_body(relation: RelationId, terms: Vec<HeadTerm>, span: Span) -> Rule {
+        Rule {
+            kind: RuleKind::Deductive,
+            head: Head { relation, destination: Destination::Here, terms, span },
+            location: None,
+            positive: Vec::new(),
+            conditions: Vec::new(),
+            negative: Vec::new(),
+            variables: Vec::new(),
+            can_err: false,
+            span,
+        }
+    }
+
     /// Iterates over the relations of the positive atoms, and then over those of the negated atoms.
     pub fn reads(&self) -> impl Iterator<Item = RelationId> + '_ {
         self.positive
             .iter()
             .map(|atom| atom.relation)
             .chain(self.negative.iter().map(|atom| atom.relation))
-    }
-
-    /// Returns whether the body has a false comparison of two constants, such as `bug == hasty`
-    /// with `const bug = none`. The rule then derives nothing in any instance, although an earlier
-    /// condition can still raise a runtime error.
-    pub fn is_switched_off(&self) -> bool {
-        self.conditions.iter().any(|condition| match *condition {
-            Condition::Compare {
-                comparator,
-                left: Expr::Constant(left),
-                right: Expr::Constant(right),
-                checked,
-                ..
-            } => matches!(scalar::compare(comparator, left, right, checked), Ok(false)),
-            _ => false,
-        })
     }
 
     /// If this is an inductive rule whose head repeats a positive atom of its body, returns the

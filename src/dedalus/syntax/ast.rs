@@ -134,7 +134,7 @@ impl Ast {
 }
 
 /// Iterates over the items of all files of a program, in source order.
-pub(super) fn all_items(trees: &[Ast]) -> impl Iterator<Item = &Item> {
+pub(crate) fn all_items(trees: &[Ast]) -> impl Iterator<Item = &Item> {
     trees.iter().flat_map(|tree| &tree.items)
 }
 

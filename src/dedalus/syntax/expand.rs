@@ -19,6 +19,7 @@ mod once;
 pub mod own_node;
 pub(crate) mod premises;
 pub mod promises;
+mod role_sizes;
 mod roles;
 mod switches;
 mod table;
@@ -35,6 +36,7 @@ pub use constants::ConstDefinitions;
 pub use converge::Convergence;
 pub(crate) use names::VariableNames;
 pub use names::{RelationCatalog, numbered_variables};
+pub use role_sizes::{SizeConstant, SizeUse};
 pub use roles::DeclaredRole;
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
@@ -86,7 +88,7 @@ pub fn expand(
         relations,
         tables,
         timers: timers(trees),
-        roles: &definitions.roles,
+        definitions: &definitions,
         convergences: Vec::new(),
         diagnostics,
     };
@@ -158,7 +160,7 @@ struct Expander<'a> {
     relations: RelationCatalog,
     tables: DeclaredTables,
     timers: BTreeSet<String>,
-    roles: &'a [DeclaredRole],
+    definitions: &'a ConstDefinitions,
     convergences: Vec<Convergence>,
     diagnostics: Vec<Diagnostic>,
 }
@@ -184,7 +186,7 @@ impl Expander<'_> {
                     let result = converge::expand(
                         name,
                         role.as_ref(),
-                        self.roles,
+                        &self.definitions.roles,
                         &mut self.relations,
                         &mut self.convergences,
                     );
@@ -207,7 +209,7 @@ impl Expander<'_> {
             let result = self.tables.expand_update(rule, &mut self.diagnostics);
             Some(self.items_or_report(result))
         } else if rule.shorthand == Some(Shorthand::Once) {
-            let result = once::expand(rule, span, &mut self.relations);
+            let result = once::expand(rule, span, self.definitions, &mut self.relations);
             Some(self.items_or_report(result))
         } else {
             None

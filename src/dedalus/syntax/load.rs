@@ -75,6 +75,12 @@ impl SourceInput {
         let argument = argument.into();
         if argument == "-" { SourceInput::Stdin } else { SourceInput::Path(argument.into()) }
     }
+
+    /// Returns whether this is a `--const` for the constant with this name.
+    pub fn sets_constant(&self, name: &str) -> bool {
+        let SourceInput::Constant(text) = self else { return false };
+        text.split_once('=').is_some_and(|(left, _)| left.trim() == name)
+    }
 }
 
 /// The result of loading a program: its files, syntax trees and diagnostics.

@@ -97,6 +97,9 @@ impl<'m> ModelPrinter<'m> {
             columns.map(|(&class, &value)| self.name_value(class, value)).collect();
 
         let id = predicate.relation?;
+        if let Some(constant) = self.program.size_constant(id) {
+            return Some(format!("{constant} == {}", names.last()?));
+        }
         let declared = self.program.relation(id);
         // Shared and unlocated predicates have only the columns of their relation.
         let has_location = predicate.classes.len() > declared.arity;

@@ -229,6 +229,9 @@ impl TraceWriter<'_, '_> {
         {
             *element = format!("{{{element}}}");
         }
+        if let Some(constant) = self.program.size_constant(relation) {
+            return Some(format!("{constant} == {}", values.last()?));
+        }
 
         let fact = self.program.spell_atom(relation, values.into_iter().map(Some).collect());
         Some(match row[declaration.classes.len()..] {

@@ -147,7 +147,9 @@ impl Induction<'_, '_> {
         let tables = |cube: &Cube| BTreeSet::from_iter(cubes::tables(cube));
         let resembles_hint =
             self.prover.rules.hints.iter().any(|hint| tables(hint) == tables(cube));
-        if resembles_hint || !cubes::is_writable(cube, &self.system.encoding.program) {
+        if resembles_hint
+            || !cubes::is_writable(cube, self.prover.task.program, &self.system.encoding.program)
+        {
             return false;
         }
         !CubeMatcher::new(cube)

@@ -1,9 +1,9 @@
 //! Turns nodes and input facts into a program, and checks that this is a valid instance.
 
 use super::{GeneratedInstance, InputFact, InstanceGenerator, roles_of};
-use crate::translate::{faulty_nodes, split_into_roles};
+use crate::translate::{SerialNodes, faulty_nodes, split_into_roles};
 use dedalus::program::resolve::ambiguous_locations;
-use dedalus::program::{Delivery, Fact, InitialFact, NodeId, Program, Value, When};
+use dedalus::program::{Delivery, Fact, InitialFact, NodeId, Program, Rule, Value, When, scalar};
 use semantics::assumptions::{apply_to_inputs, is_excluded};
 use std::collections::BTreeSet;
 
@@ -25,7 +25,8 @@ impl InstanceGenerator {
     }
 
     /// Whether an instance has all roles of the program, with the same fixed nodes in each. A node
-    /// is *fixed* if every instance must have it, for example because a rule names it.
+    /// is *fixed* if every instance must have it, for example because a rule names it. Roles that
+    /// share a size must be equally large.
     fn keeps_roles(&self, instance: &Program) -> bool {
         let roles = roles_of(instance);
         let have_same_fixed_nodes = roles
@@ -35,7 +36,9 @@ impl InstanceGenerator {
         let is_expected = |node: &Value| {
             self.fixed_nodes.contains(node) || roles.iter().any(|role| role.members.contains(node))
         };
+        let mut sizes = instance.premises.sizes.iter();
         roles.len() == self.roles.len()
+            && sizes.all(|size| size.in_instance(instance).is_some())
             && have_same_fixed_nodes
             && (roles.is_empty() || instance.nodes.iter().all(is_expected))
     }
@@ -60,7 +63,8 @@ impl InstanceGenerator {
         for input in inputs.iter().filter(|input| self.program.is_free_input(input.fact.relation)) {
             program.facts.push(initial_fact(&program, input)?);
         }
-        program.facts.extend(written_facts(&program));
+        set_limits(&mut program);
+        program.facts.extend(written_facts(&program)?);
         let computed = computed_facts(&program)?;
 
         let serial = self.serial_nodes(&program);
@@ -83,24 +87,15 @@ impl InstanceGenerator {
         Some(instance.node_ids().filter(|&id| faulty.contains(&instance.node_value(id))).collect())
     }
 
-    /// Returns the nodes of an instance that receive one message at a time. These are the serial
-    /// nodes of the original program. If all its nodes are serial, or all members of a role, then
-    /// so are the new nodes or members.
+    /// Returns the nodes of an instance that receive one message at a time, as proofs generalize
+    /// `serial`.
     fn serial_nodes(&self, instance: &Program) -> BTreeSet<Value> {
-        let original = &self.program;
-        let all_are_serial =
-            !original.nodes.is_empty() && original.node_ids().all(|id| original.is_serial(id));
-        let is_serial = |node: &Value| match original.node_of(*node) {
-            Some(id) => original.is_serial(id),
-            None => all_are_serial,
+        let SerialNodes::Some { roles, nodes } = &self.serial else {
+            return instance.nodes.iter().copied().collect();
         };
-
-        let mut serial: BTreeSet<Value> =
-            instance.nodes.iter().copied().filter(is_serial).collect();
-        for (new, old) in roles_of(instance).into_iter().zip(&self.roles) {
-            if old.members.iter().all(is_serial) {
-                serial.extend(new.members);
-            }
+        let mut serial = BTreeSet::from_iter(nodes.iter().copied());
+        for role in roles_of(instance).into_iter().filter(|role| roles.contains(&role.relation)) {
+            serial.extend(role.members);
         }
         serial
     }
@@ -120,19 +115,53 @@ fn initial_fact(program: &Program, input: &InputFact) -> Option<InitialFact> {
     Some(InitialFact { node, when: input.when, fact: input.fact.clone(), span: relation.span })
 }
 
+/// Gives each rule with `may n` the size of the role as its limit.
+fn set_limits(program: &mut Program) {
+    for size in &program.premises.sizes {
+        let Some(Ok(limit)) = size.in_instance(program).map(u32::try_from) else { continue };
+        for &index in &size.limits {
+            program.environment.inputs[index].limit = Some(limit);
+        }
+    }
+}
+
 /// Returns the written facts that belong to every instance. One without a location holds at each
-/// node.
-fn written_facts(program: &Program) -> Vec<InitialFact> {
+/// node. Returns `None` if one has no value with these sizes of roles.
+fn written_facts(program: &Program) -> Option<Vec<InitialFact>> {
     let mut facts = Vec::new();
     for written in &program.premises.facts {
+        let fact = match &written.rule {
+            Some(rule) => with_sizes(program, rule)?,
+            None => written.fact.clone(),
+        };
         for node in program.node_ids() {
             if written.node.is_none_or(|location| location == program.node_value(node)) {
-                let fact = written.fact.clone();
+                let fact = fact.clone();
                 facts.push(InitialFact { node, when: written.when, fact, span: written.span });
             }
         }
     }
-    facts
+    Some(facts)
+}
+
+/// Evaluates the [rule of a fact](dedalus::program::WrittenFact::rule), whose nth atom binds its
+/// nth variable to a size.
+fn with_sizes(program: &Program, rule: &Rule) -> Option<Fact> {
+    let mut sizes = Vec::new();
+    for view in rule.reads() {
+        let size = program.premises.sizes.iter().find(|size| size.view == Some(view))?;
+        sizes.push(Value::Int(size.in_instance(program)?));
+    }
+
+    let mut values = Vec::new();
+    for column in rule.exprs() {
+        values.push(scalar::evaluate(column, &|variable| sizes[variable]).ok()?);
+    }
+    if let Some(lattice) = &program.relation(rule.head.relation).lattice {
+        let last = values.last_mut()?;
+        *last = lattice.normalize(*last).ok()??;
+    }
+    Some(Fact { relation: rule.head.relation, values: values.into() })
 }
 
 /// Evaluates the facts that have a body, such as `term(#R, 0)@1 :- replica(R);`.

@@ -3,7 +3,7 @@
 
 use super::inputs::InputRelation;
 use super::{GeneratedInstance, InputFact, InstanceGenerator, MAX_NODES};
-use dedalus::program::{Fact, Value};
+use dedalus::program::{Fact, RelationId, Value};
 use rand::rngs::ChaCha8Rng;
 use rand::seq::{IndexedRandom as _, SliceRandom as _};
 use rand::{RngExt as _, SeedableRng as _};
@@ -46,6 +46,13 @@ impl InstanceGenerator {
             return self.scratch_instance(seed, random);
         };
 
+        if let Some(size) = self.program.premises.sizes.choose(random)
+            && (seed < SCRATCH_PERIOD || random.random_bool(0.25))
+        {
+            let growth = if seed.is_multiple_of(2) { 2 } else { 1 };
+            self.grow_roles(&size.roles, growth, &mut nodes, &mut inputs);
+            return self.repair(&nodes, inputs, random);
+        }
         if nodes.len() < MAX_NODES && random.random_bool(0.25) {
             let twin = self.new_nodes[0];
             nodes.insert(twin);
@@ -56,6 +63,25 @@ impl InstanceGenerator {
             self.mutate(&mut inputs, &nodes, random);
         }
         self.repair(&nodes, inputs, random)
+    }
+
+    /// Gives each of some roles further members, as a greater `--const` would. This comes first and
+    /// may exceed [`MAX_NODES`], because the next size is where a quorum usually fails.
+    fn grow_roles(
+        &self,
+        roles: &[RelationId],
+        growth: usize,
+        nodes: &mut BTreeSet<Value>,
+        inputs: &mut BTreeSet<InputFact>,
+    ) {
+        let mut twins = self.new_nodes.iter().copied();
+        for role in self.roles.iter().filter(|role| roles.contains(&role.relation)) {
+            let Some(&last) = role.members.last() else { continue };
+            for twin in twins.by_ref().take(growth) {
+                nodes.insert(twin);
+                add_twin_inputs(inputs, last, twin);
+            }
+        }
     }
 
     fn scratch_instance(&self, seed: u64, random: &mut ChaCha8Rng) -> Option<GeneratedInstance> {

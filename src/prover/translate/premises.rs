@@ -56,6 +56,34 @@ pub fn roles(program: &Program) -> Vec<(RelationId, BTreeSet<Value>)> {
     roles
 }
 
+/// The nodes of any network that receive one message at a time.
+#[derive(Debug)]
+pub(crate) enum SerialNodes {
+    All,
+    /// The members of these roles, and these further nodes.
+    Some {
+        roles: Vec<RelationId>,
+        nodes: Vec<Value>,
+    },
+}
+
+/// Generalizes from the serial nodes of the instance: if all nodes, or all members of a role, are
+/// serial here, then they are so in any network. That does not apply to the members of a role that
+/// `serial` names one by one, because it would not hold after `--const`.
+pub(crate) fn serial_nodes(program: &Program) -> SerialNodes {
+    let serial = program.node_ids().filter(|&id| program.is_serial(id));
+    let serial: BTreeSet<Value> = serial.map(|id| program.node_value(id)).collect();
+    let batching_roles = &program.premises.batching_roles;
+    if !serial.is_empty() && serial.len() == program.nodes.len() && batching_roles.is_empty() {
+        return SerialNodes::All;
+    }
+
+    let mut candidates = roles(program);
+    candidates.retain(|(role, _)| !batching_roles.contains(role));
+    let (roles, nodes) = split_into_roles(&serial, &candidates);
+    SerialNodes::Some { roles, nodes }
+}
+
 /// Returns the nodes that can have faults, unless all can.
 pub(crate) fn faulty_nodes(program: &Program) -> Option<BTreeSet<Value>> {
     let ids = program.faults.nodes.as_ref()?;
@@ -79,6 +107,15 @@ pub(crate) fn split_into_roles(
     (whole_roles, single_nodes)
 }
 
+/// Returns whether a value is a name such as `replica4`, which a role has if it is large enough.
+fn may_be_member(program: &Program, value: Value) -> bool {
+    let name = program.show_value(value);
+    program.premises.roles.iter().any(|&role| {
+        let number = name.strip_prefix(&program.relation(role).name);
+        number.is_some_and(|number| number.parse::<usize>().is_ok())
+    })
+}
+
 /// Returns the literal that a node has a role.
 fn has_role(role: RelationId, node: &SmtTerm) -> ClauseLiteral {
     // Any location will do, because all nodes have the same facts of a role, so its location column
@@ -99,7 +136,8 @@ impl Translator<'_> {
 
         let roles = roles(program);
         self.assume_roles(&roles);
-        self.assume_serial(&roles);
+        self.assume_equal_sizes();
+        self.assume_serial();
         self.assume_non_nodes();
         self.assume_declared_network(&roles);
         self.assume_members_with_inputs(&roles);
@@ -112,7 +150,8 @@ impl Translator<'_> {
         }
         self.assume_faulty(&roles);
         for (index, rule) in program.environment.inputs.iter().enumerate() {
-            if rule.limit == Some(1) {
+            let grows = program.premises.sizes.iter().any(|size| size.limits.contains(&index));
+            if rule.limit == Some(1) && !grows {
                 let offer = predicate_of(rule.offer);
                 self.assume(ProofAssumption::InputLimit(index), Statement::OneInput(offer));
             }
@@ -256,6 +295,15 @@ impl Translator<'_> {
         }
     }
 
+    /// Assumes that roles have the same size if they share a constant that the program reads.
+    fn assume_equal_sizes(&mut self) {
+        for rule in self.program.premises.sizes.iter().flat_map(|size| &size.inequalities) {
+            let body = self.translate_forbidden_body(rule);
+            let body = body.expect("internal error: a comparison of sizes has no translation");
+            self.assume(ProofAssumption::Roles, Statement::Never(body));
+        }
+    }
+
     fn nodes_without_role(&self, roles: &[(RelationId, BTreeSet<Value>)]) -> Vec<Value> {
         split_into_roles(&self.program.nodes.iter().copied().collect(), roles).1
     }
@@ -302,25 +350,17 @@ impl Translator<'_> {
         self.assume(ProofAssumption::NoOtherNodes, Statement::Never(is_outsider));
     }
 
-    /// Generalizes from the serial nodes of the instance: if all nodes, or all members of a role,
-    /// are serial here, then they are assumed to be so in any network.
-    fn assume_serial(&mut self, roles: &[(RelationId, BTreeSet<Value>)]) {
-        let program = self.program;
-        let serial: BTreeSet<Value> = program
-            .node_ids()
-            .filter(|&id| program.is_serial(id))
-            .map(|id| program.node_value(id))
-            .collect();
-        if serial.is_empty() {
-            return;
-        }
-        if serial.len() == program.nodes.len() {
-            // Empty lists stand for all nodes.
-            self.assume(ProofAssumption::Serial(Vec::new(), Vec::new()), Statement::AllSerial);
-            return;
-        }
+    fn assume_serial(&mut self) {
+        let (serial_roles, single_nodes) = match serial_nodes(self.program) {
+            SerialNodes::Some { roles, nodes } if roles.is_empty() && nodes.is_empty() => return,
+            SerialNodes::Some { roles, nodes } => (roles, nodes),
+            SerialNodes::All => {
+                // Empty lists stand for all nodes.
+                self.assume(ProofAssumption::Serial(Vec::new(), Vec::new()), Statement::AllSerial);
+                return;
+            }
+        };
 
-        let (serial_roles, single_nodes) = split_into_roles(&serial, roles);
         let predicates = serial_roles.iter().copied().map(predicate_of).collect();
         let terms = single_nodes.iter().map(|&node| self.constant(node, NODES)).collect();
         let statement = Statement::Serial { roles: predicates, nodes: terms };
@@ -338,7 +378,7 @@ impl Translator<'_> {
     }
 
     /// Assumes that a constant such as `none` in `leader(none)` is not a node, unless the instance
-    /// has such a node, or the protocol runs a rule there or sends to it.
+    /// has such a node, a larger role would, or the protocol runs a rule there or sends to it.
     fn assume_non_nodes(&mut self) {
         let program = self.program;
         if program.nodes.is_empty() {
@@ -351,7 +391,7 @@ impl Translator<'_> {
         let in_protocol = protocol.constants_in_node_columns();
         for value in &self.constants_in_node_columns() - &program.nodes_named_by_protocol() {
             let may_exclude = matches!(value, Value::Symbol(_)) || in_protocol.contains(&value);
-            if may_exclude && program.node_of(value).is_none() {
+            if may_exclude && program.node_of(value).is_none() && !may_be_member(program, value) {
                 let term = self.constant(value, NODES);
                 let statement = Statement::Never(vec![self.node_literal(&term)]);
                 self.assume(ProofAssumption::NoNode(value), statement);

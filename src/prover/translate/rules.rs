@@ -303,6 +303,7 @@ pub enum ProofAssumption {
     Key(usize),
     /// Each role has at least one member, and every node knows the members of every role. No node
     /// has two roles. The nodes that the program names outside of roles exist, and have no role.
+    /// Roles that share a [size](dedalus::program::Premises::sizes) have equally many members.
     Roles,
     /// Each node has a role, or is one of those that the program declares by name.
     NoOtherNodes,

@@ -99,7 +99,7 @@ fn dependencies(program: &Program, offer: RelationId) -> Vec<RelationId> {
     let mut visited = BTreeSet::from([offer]);
     while let Some(relation) = stack.pop() {
         found.push(relation);
-        for rule in program.rules_deriving(relation).filter(|rule| !rule.is_switched_off()) {
+        for rule in program.rules_deriving(relation).filter(|rule| !program.is_switched_off(rule)) {
             let mut reads = Vec::new();
             for atom in &rule.positive {
                 let is_read = |column: usize| atom.terms[column] != Term::Anonymous;

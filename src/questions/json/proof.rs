@@ -68,6 +68,8 @@ pub struct ProofObject {
     /// The small instance that is the counterexample, as a text for `--instance`. `contested` and
     /// `witness` refer to it.
     pub instance: Option<String>,
+    /// The constants that size the roles of this instance, as texts for `--const` such as `n=4`.
+    pub instance_constants: Vec<String>,
     /// A declaration that excludes this instance, and that the program's own instance satisfies.
     pub exclusion: Option<String>,
     /// If the counterexample needs events of the file to be absent, repeated or elsewhere: the
@@ -203,6 +205,7 @@ impl ProofObject {
             effort_exhausted: found.exhausted_effort.is_some(),
             instance_confluent: proof.instance_confluence(),
             instance: case.instance.map(str::to_string),
+            instance_constants: case.constants_of_instance(),
             exclusion: random_counterexample.and_then(|random| random.assumption.clone()),
             fixed_events: found.varied_events.as_ref().map(VariedEvents::assumption),
             random_instances: found.other_instances.random_count,

@@ -127,7 +127,7 @@ fn excludes_zero(program: &Program, relation: RelationId, column: usize) -> bool
     };
     let mut rules = program.rules_with_initial().filter(|rule| rule.head.relation == relation);
     let mut facts = program.premises.facts.iter().filter(|given| given.fact.relation == relation);
-    rules.all(writes_nonzero) && facts.all(|given| given.fact.values[column] != Value::Int(0))
+    rules.all(writes_nonzero) && facts.all(|given| writes_nonzero(&given.as_rule()))
 }
 
 /// Returns whether the body of an `assume never` matches every fact with a 0 in this column.

@@ -149,7 +149,8 @@ pub(crate) fn varied_events(
 ) -> Option<VariedEvents> {
     let program = &*problem.program;
     let own = Instance::of(program);
-    let found = Instance::of(&expect_program(&refuting.read, &refuting.text).0);
+    let (refuted, _) = expect_program(&refuting.read, &refuting.text);
+    let found = Instance::of(refuted);
     let changed: Vec<&str> = free_inputs(program)
         .map(|id| program.relation(id))
         .filter(|relation| relation.kind == RelationKind::Event)
@@ -160,7 +161,8 @@ pub(crate) fn varied_events(
         return None;
     }
 
-    let refutes = |instance: &Instance| refutes(problem, instance, budget);
+    let sizes = refuted.sizes_in_instance();
+    let refutes = |instance: &Instance| refutes(problem, instance, &sizes, budget);
     let mut varied = found.with_hosts(&own, &changed).with_values_of(&own, &changed);
     varied.share(&shared_relations(program));
     if !refutes(&varied)? || refutes(&varied.with_facts_of(&own, &changed))? {
@@ -197,12 +199,17 @@ fn shared_relations(program: &Program) -> Vec<&str> {
 }
 
 /// Returns whether a short search of an instance refutes a goal, or `None` if the instance is not
-/// allowed, a rule fails, or time runs out.
-fn refutes(problem: &Problem<'_>, instance: &Instance, budget: &Budget) -> Option<bool> {
+/// allowed, a rule fails, or time runs out. `sizes` has the constants that size its roles.
+fn refutes(
+    problem: &Problem<'_>,
+    instance: &Instance,
+    sizes: &[(String, i64)],
+    budget: &Budget,
+) -> Option<bool> {
     let facts = instance.inputs.iter().map(|input| input.show(problem.program.spelling) + ";");
     let text = format!("nodes {}; {}", instance.nodes.iter().join(", "), facts.format(" "));
-    let (program, analysis) = problem.bare?.with_instance(&text).program?;
-    if is_excluded(&program) {
+    let (program, analysis) = problem.bare?.with_instance(&text, sizes).program?;
+    if is_excluded(&program) || program.sizes_in_instance() != sizes {
         return None;
     }
 

@@ -173,10 +173,14 @@ impl<'a> ProveCase<'a> {
     /// Returns the warnings about the answer. A proof can be as vacuous as a search, so the runs of
     /// the program's own instance are examined as they are for `check`.
     pub fn warnings(&self, budget: &Budget) -> Vec<Diagnostic> {
-        let mut about_scope = unvaried::idle_assumptions(self.program);
+        let for_any_size = match &self.analysis.any_size {
+            Some(Ok(general)) => &general.program,
+            Some(Err(_)) | None => self.program,
+        };
+        let mut about_scope = unvaried::idle_assumptions(for_any_size);
         if self.is_proved() {
             about_scope.extend(unvaried::idle_nodes(self.program));
-            about_scope.extend(divisions::warnings(self.program));
+            about_scope.extend(divisions::warnings(for_any_size));
         }
         about_scope.retain(|warning| !self.sources.silences(warning));
         if !self.is_proved() {

@@ -64,13 +64,8 @@ pub fn recheck(
 
     // The certificate must be about this program, and account for every goal.
     check_same_rules(&rule_texts(program, sources), text).map_err(refuse)?;
-    let task = ProofTask {
-        program,
-        analysis,
-        properties: &[],
-        outcome: false,
-        theory: prover::theory::RUNS,
-    };
+    let no_goals = Goals::default();
+    let task = problem.proof_task(&no_goals);
     let mut contents = certificate::read(task, text, budget).map_err(refuse)?;
     for goal in problem.goals.iter() {
         let has_claim = match goal {

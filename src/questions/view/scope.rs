@@ -79,8 +79,37 @@ pub fn highlights(program: &Program, restrictions: &BTreeSet<Restriction>) -> Ve
         let names: Vec<String> = program.premises.fixed.iter().map(name).collect();
         phrases.push(format!("{} as given", conjoined(&names, usize::MAX)));
     }
+    phrases.extend(about_sizes(program, restrictions));
     phrases.extend(about_unknowns(restrictions));
     phrases
+}
+
+/// Returns phrases for the roles that grow together, and for the numbers that do not grow with the
+/// network, although one of them may be meant as its size.
+fn about_sizes(program: &Program, restrictions: &BTreeSet<Restriction>) -> Vec<String> {
+    let mut phrases = Vec::new();
+    for restriction in restrictions {
+        if let Restriction::RoleSize { index, is_shared: true } = *restriction {
+            let name = |&id: &RelationId| format!("`{}`", program.relation(id).name);
+            let names: Vec<String> = program.premises.sizes[index].roles.iter().map(name).collect();
+            phrases.push(format!("equally many {}", conjoined(&names, usize::MAX)));
+        }
+    }
+
+    if restrictions.contains(&Restriction::Constants) {
+        let mut numbers = program.premises.constants.clone();
+        numbers.retain(|name| program.constants[name].integer().is_some());
+        if !numbers.is_empty() {
+            phrases.push(format!("with {}", definitions(program, &numbers)));
+        }
+    }
+    phrases
+}
+
+/// Lists some constants with their values, as in `quorum = 2 and bug = none`.
+fn definitions(program: &Program, names: &[String]) -> String {
+    let definition = |name: &String| format!("{name} = {}", program.constants[name]);
+    conjoined(&names.iter().map(definition).collect_vec(), usize::MAX)
 }
 
 /// Returns the [`highlights`] for a range of sizes. They leave out the numbers that limit `may`
@@ -196,10 +225,21 @@ fn describe(program: &Program, sources: &SourceMap, restriction: &Restriction) -
                 conjoined(&names, usize::MAX)
             )
         }
+        Restriction::RoleSize { index, is_shared } => {
+            let size = &program.premises.sizes[*index];
+            let names: Vec<&str> =
+                size.roles.iter().map(|&id| program.relation(id).name.as_str()).collect();
+            let roles = conjoined(&names, usize::MAX);
+            if *is_shared {
+                format!("the roles {roles} have the same size, which is {}", size.constant)
+            } else {
+                format!("{} is the size of the role {roles}", size.constant)
+            }
+        }
         Restriction::Constants => {
             format!(
                 "in the rules, {}, whatever the size of the network",
-                conjoined(&program.premises.constants, usize::MAX)
+                definitions(program, &program.premises.constants)
             )
         }
         Restriction::GivenFacts => {

@@ -9,6 +9,7 @@ use crate::other_instances::{OtherInstances, RandomCounterexample};
 use crate::plan::job::{Job, JobReport, JobRequest, JobResult, Resources};
 use crate::plan::{JobKind, JobMethod, Plan};
 use crate::problem::{InputDomain, Problem};
+use crate::read::ReadResult;
 use crate::read::bare::BareProgram;
 use crate::scheduler::decide;
 use analysis::analyze;
@@ -138,7 +139,7 @@ impl<'s> RandomSearch<'s> {
             max_transitions: budget.max_transitions.min(MAX_TRANSITIONS),
             ..budget.clone()
         };
-        let generator = InstanceGenerator::new(&problem.program);
+        let generator = InstanceGenerator::new(problem.proof_task(&problem.goals).program);
         let problem = Problem { inputs: InputDomain::Given, bare: None, ..problem.clone() };
         RandomSearch {
             problem,
@@ -199,8 +200,18 @@ impl<'s> RandomSearch<'s> {
 
     /// Decides an instance, counts the work, and returns whether some goal fails in it.
     fn try_to_refute(&mut self, instance: &GeneratedInstance) -> bool {
-        let analysis = analyze(&instance.program);
-        let problem = self.problem.for_instance(&instance.program, &analysis);
+        // If the rules have the value of a role's size, they must be read again with the new one.
+        let reread;
+        let mut program = &instance.program;
+        if program.first_frozen_size().is_some() {
+            self.work_spent += SETUP_WORK;
+            reread = self.read(instance);
+            let Some((resized, _)) = &reread.program else { return false };
+            program = resized;
+        }
+
+        let analysis = analyze(program);
+        let problem = self.problem.for_instance(program, &analysis);
         // An instance with a runtime error has no answer, and refutes nothing.
         let answer = decide(&problem, self.plan, &self.budget, &mut |_| ()).ok();
 
@@ -251,15 +262,20 @@ impl<'s> RandomSearch<'s> {
         None
     }
 
-    /// Reads an instance from its text, as if the user had written it, and decides it again.
-    /// It was shrunk from `original`.
+    /// Reads an instance from its text, as if the user had written it.
+    fn read(&self, instance: &GeneratedInstance) -> ReadResult {
+        let text = self.generator.text(instance);
+        self.bare.with_instance(&text, &instance.program.sizes_in_instance())
+    }
+
+    /// [Reads](Self::read) an instance, and decides it again. It was shrunk from `original`.
     fn confirm(
         &self,
         instance: &GeneratedInstance,
         original: &GeneratedInstance,
     ) -> Option<RandomCounterexample> {
         let text = self.generator.text(instance);
-        let read = self.bare.with_instance(&text);
+        let read = self.read(instance);
         let (program, _) = read.program.as_ref()?;
         if is_excluded(program) {
             return None;

@@ -4,14 +4,15 @@
 //! them is *bare*. We represent an instance as source text, such as `nodes a, b; vote(#a, 1)@1;`,
 //! so that it is read and checked like any file, and its errors are shown in the same way.
 
-use crate::read::{LOCATION_MARKER, ReadResult, expand_facts_and_foralls};
-use analysis::analyze;
+use crate::read::{
+    LOCATION_MARKER, ReadResult, analyze_all_sizes, expand_facts_and_foralls, read_with_instance,
+};
 use dedalus::diagnostic::{Diagnostic, any_error, codes};
-use dedalus::program::{Program, Relation, RelationId, RelationKind, Spelling, resolve};
+use dedalus::program::{Constant, Program, Relation, RelationId, RelationKind, Spelling, resolve};
 use dedalus::source::{SourceMap, Span};
 use dedalus::syntax::ast::{Ast, Atom, Declaration, Item, ItemKind, Time};
 use dedalus::syntax::expand::{ConstDefinitions, own_node};
-use dedalus::syntax::load::LoadedSources;
+use dedalus::syntax::load::{LoadedSources, SourceInput, pin_sources};
 use dedalus::syntax::parser;
 use dedalus::syntax::unknowns::Unknowns;
 use itertools::Itertools;
@@ -29,6 +30,8 @@ const MAX_LISTED_INPUTS: usize = 8;
 /// the facts of derived relations.
 #[derive(Debug, Clone)]
 pub struct BareProgram {
+    /// What the program was read from, and with which options.
+    origin: (Vec<SourceInput>, resolve::ResolveOptions),
     sources: SourceMap,
     trees: Vec<Ast>,
     options: resolve::ResolveOptions,
@@ -45,15 +48,23 @@ pub struct BareProgram {
 }
 
 impl BareProgram {
-    /// Removes the instance from `program`, which was resolved from `loaded` with `options`.
+    /// Removes the instance from `program`, which was resolved from `loaded` with `options`. That
+    /// was loaded from `inputs`.
     pub fn new(
+        inputs: &[SourceInput],
         loaded: &LoadedSources,
         program: &Program,
         options: &resolve::ResolveOptions,
     ) -> Self {
         let mut trees = loaded.trees.clone();
+        let mut removed = Vec::new();
         for tree in &mut trees {
-            tree.items.retain(|item| !is_part_of_instance(item, program));
+            removed.extend(tree.items.extract_if(.., |item| is_part_of_instance(item, program)));
+        }
+        for size in trees.iter_mut().flat_map(|tree| &mut tree.definitions.sizes) {
+            for item in &removed {
+                size.forget_uses(item);
+            }
         }
 
         let mut declared_events = BTreeSet::new();
@@ -72,7 +83,10 @@ impl BareProgram {
         let fixed = fixed.map(|&id| program.relation(id).name.clone()).collect();
         let named = program.relations.iter().filter(|relation| !relation.builtin);
         let relations = named.map(|relation| (relation.name.clone(), relation.clone()));
+        let mut inputs = inputs.to_vec();
+        pin_sources(&mut inputs, &loaded.sources);
         BareProgram {
+            origin: (inputs, options.clone()),
             sources: loaded.sources.clone(),
             trees,
             options: resolve::ResolveOptions { nodes: None, lasting, fixed, ..options.clone() },
@@ -84,9 +98,28 @@ impl BareProgram {
     }
 
     /// Returns the program with a generated instance: its network and the facts of EDB relations.
-    /// This does not test whether the instance satisfies the program's assumptions.
-    pub fn with_instance(&self, text: &str) -> ReadResult {
-        self.read(text, &ConstDefinitions::default())
+    /// This need not test whether the instance satisfies the program's assumptions.
+    ///
+    /// `sizes` has the [constants that size roles](dedalus::program::Premises::sizes), with their
+    /// values in this instance. The result lists those that differ among its
+    /// [`given_constants`](Program::given_constants).
+    pub fn with_instance(&self, text: &str, sizes: &[(String, i64)]) -> ReadResult {
+        let declared = ConstDefinitions::of(&self.trees).values();
+        let mut changed = sizes.to_vec();
+        changed.retain(|(name, size)| declared.get(name) != Some(&Constant::Int(*size)));
+        if changed.is_empty() {
+            return self.read(text, &ConstDefinitions::default());
+        }
+
+        // Read the program exactly as a command with `--const` and `--instance` would.
+        let (mut inputs, options) = self.origin.clone();
+        for (name, size) in changed {
+            inputs.retain(|input| !input.sets_constant(&name));
+            inputs.push(SourceInput::Constant(format!("{name}={size}")));
+        }
+        let mut read = read_with_instance(&inputs, &options, text);
+        read.diagnostics.retain(Diagnostic::is_error);
+        read
     }
 
     /// Returns the program with an instance that a user wrote. Unlike a generated one, it may use
@@ -117,6 +150,7 @@ impl BareProgram {
                 return ReadResult::failed(read.sources, diagnostics);
             }
             diagnostics.extend(empty_role_warnings(program));
+            diagnostics.extend(other_size_warnings(program));
         }
         ReadResult { diagnostics, ..read }
     }
@@ -246,7 +280,7 @@ impl BareProgram {
         match program {
             Some(program) if !any_error(&diagnostics) => {
                 lattice_laws::prove(&program, &mut diagnostics);
-                let analysis = analyze(&program);
+                let analysis = analyze_all_sizes(&program, &sources, &trees, &self.options);
                 ReadResult { sources, program: Some((program, analysis)), diagnostics, open: None }
             }
             _ => ReadResult::failed(sources, diagnostics),
@@ -261,6 +295,9 @@ impl BareProgram {
         let file = sources.add(FILE_NAME, format!("{text}\n{}", self.input_declarations));
         let (mut instance, mut diagnostics) = parser::parse(&sources, file);
         diagnostics.extend(own_node::confine_to_rules(&mut instance, self.uses_hash()));
+        for size in trees.iter_mut().flat_map(|tree| &mut tree.definitions.sizes) {
+            size.record_uses(&instance);
+        }
         definitions.apply(&mut instance);
         let first_node = first_node(&instance);
         trees.push(instance);
@@ -348,6 +385,29 @@ fn empty_role_warnings(program: &Program) -> Vec<Diagnostic> {
                 format!("`--instance` replaces the facts of `{name}` too, so list them there");
             warnings.push(Diagnostic::new(codes::EMPTY_ROLE, message).help(help));
         }
+    }
+    warnings
+}
+
+/// Warns about each constant that the program reads as the size of a role, if the instance gives
+/// that role another size.
+fn other_size_warnings(program: &Program) -> Vec<Diagnostic> {
+    let mut warnings = Vec::new();
+    for size in program.premises.sizes.iter().filter(|size| !size.matches_instance(program)) {
+        let name = &size.constant;
+        let roles = size.roles.iter().map(|&role| format!("`{}`", program.relation(role).name));
+        let roles = roles.format(" and ");
+        let help = match size.in_instance(program) {
+            // Another warning says that the role is empty.
+            Some(0) => continue,
+            Some(members) => format!("add `--const {name}={members}`"),
+            None => format!("give each role that `{name}` sizes that many nodes"),
+        };
+        let value = &program.constants[name];
+        let message =
+            format!("`{name}` is {value}, which is not the size of {roles} in the instance");
+        let warning = Diagnostic::at(codes::OTHER_ROLE_SIZE, size.uses[0], message, "read here");
+        warnings.push(warning.help(help));
     }
     warnings
 }

@@ -6,10 +6,9 @@
 
 use crate::read::bare::{input_declarations, lasting_names};
 use crate::read::computed_facts::{FactBody, deferred_bodies};
-use crate::read::{LOCATION_MARKER, ReadResult};
-use analysis::{Analysis, analyze};
+use crate::read::{LOCATION_MARKER, ReadResult, analyze_all_sizes, copy_proved_laws};
+use analysis::Analysis;
 use dedalus::diagnostic::{Diagnostic, codes};
-use dedalus::lattice::Lattice;
 use dedalus::program::premises::AppliedValuation;
 use dedalus::program::{Constant, Program, Spelling, resolve};
 use dedalus::source::SourceMap;
@@ -95,7 +94,7 @@ impl OpenProgram {
             fixes_derived_facts: self.derived_relation_with_unknowns().is_some(),
         });
         copy_proved_laws(&self.program, &program);
-        let analysis = analyze(&program);
+        let analysis = analyze_all_sizes(&program, &sources, &trees, &options);
         let program = Some((program, analysis));
         (ReadResult { sources, program, diagnostics, open: None }, bodies)
     }
@@ -263,18 +262,4 @@ fn unknown_constants(item: &Item) -> Vec<&str> {
         }
     });
     names
-}
-
-/// Marks the declared joins of `program` whose laws were proved for `template`, which has the same
-/// declarations.
-fn copy_proved_laws(template: &Program, program: &Program) {
-    let [proved, new] = [template, program].map(|program| {
-        let lattices = program.relations.iter().filter_map(|relation| relation.lattice.as_ref());
-        Vec::from_iter(lattices.flat_map(Lattice::declared_joins))
-    });
-    for join in new {
-        if proved.iter().any(|&other| other == join && other.definition.proved.get().is_some()) {
-            join.definition.proved.get_or_init(|| ());
-        }
-    }
 }

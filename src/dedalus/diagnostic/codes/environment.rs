@@ -238,4 +238,10 @@ codes! {
          If `--const` gives it a\n\
          symbol that no such condition mentions, you get the answer \
          for a variant that you may not mean, so check the spelling.";
+
+    OTHER_ROLE_SIZE = "W2144", "an instance in which a role does not have its declared size",
+        "With `nodes replica[n];`, a rule that reads `n` means the number of replicas. \
+         `--instance` replaces the replicas, but\n\
+         leaves `n` as it is, so a quorum may be too small or too large. \
+         Set the constant too, as in `--const n=4`.";
 }

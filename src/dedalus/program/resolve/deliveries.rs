@@ -13,7 +13,7 @@ use crate::program::{
     Constant, Delivery, DeliveryOrder, FaultLimits, NodeId, Program, RelationId, SortedSends, Value,
 };
 use crate::syntax::ast::{Ast, Declaration, ItemKind, Name, Term, TermKind};
-use crate::syntax::expand::ConstDefinitions;
+use crate::syntax::expand::{ConstDefinitions, DeclaredRole};
 use itertools::{Itertools, iproduct};
 
 /// The maximum number after `drift`.
@@ -102,6 +102,21 @@ pub(super) fn read(
     }
     delivery.drift = options.drift.or(delivery.drift);
     RunRestrictions { order: options.order.unwrap_or(order), delivery, durable }
+}
+
+/// Returns [`Premises::batching_roles`](crate::program::Premises::batching_roles).
+pub(super) fn batching_roles(
+    drafts: &Drafts<'_>,
+    roles: &[DeclaredRole],
+    options: &ResolveOptions,
+) -> Vec<RelationId> {
+    let covers_all =
+        |it: &&Declaration| matches!(it, Declaration::Serial(names) if names.is_empty());
+    if options.serial.unwrap_or_else(|| drafts.declarations.iter().any(covers_all)) {
+        return Vec::new();
+    }
+    let batching = roles.iter().filter(|role| !role.is_serial);
+    batching.filter_map(|role| drafts.named(&role.name.text)).collect()
 }
 
 /// Reads `fifo r, s;`, which puts these relations on one ordered connection.

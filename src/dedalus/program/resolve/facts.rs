@@ -44,7 +44,7 @@ impl FactReader<'_> {
                 written_facts.push(written.clone());
             }
 
-            let WrittenFact { node, when, fact, span } = written;
+            let WrittenFact { node, when, fact, span, .. } = written;
             let fact_at =
                 |index: usize, fact| InitialFact { node: NodeId(index as u32), when, fact, span };
             let Some(node) = node else {
@@ -104,7 +104,8 @@ impl FactReader<'_> {
             Location::At(node) => Some(node),
             Location::Everywhere => None,
         };
-        Some(WrittenFact { node, when, fact: Fact { relation: draft.atom.relation, values }, span })
+        let fact = Fact { relation: draft.atom.relation, values };
+        Some(WrittenFact { node, when, fact, rule: None, span })
     }
 
     fn when(&self, draft: &FactDraft<'_>, diagnostics: &mut Vec<Diagnostic>) -> Option<When> {

@@ -3,6 +3,7 @@
 //! If several files declare a name, the one with the greatest [`ConstPrecedence`] wins, and
 //! `--const` overrides them all. A value can be the name of another constant.
 
+use super::role_sizes::{self, SizeConstant};
 use super::switches::{Switch, unknown_override};
 use super::{ConstPrecedence, DeclaredRole, own_node};
 use crate::diagnostic::{Diagnostic, codes};
@@ -23,12 +24,14 @@ pub struct ConstDefinitions {
     values: BTreeMap<String, TermKind>,
     /// The values from `--const`, such as `n=5`, in order of their names.
     pub overrides: Vec<String>,
-    /// The names that rules or assumptions use, with their values, such as `quorum = 2`.
+    /// The names that rules or assumptions use, except for the sizes of roles.
     pub used: Vec<String>,
     /// The conditions, such as `bug == no_fencing`, with which a constant turns a rule off.
     pub switched_off: BTreeSet<Span>,
     /// The roles, in order of declaration.
     pub roles: Vec<DeclaredRole>,
+    /// The constants that size roles.
+    pub sizes: Vec<SizeConstant>,
     /// For the name of a role, the constant that gives its size, if that is used only for sizes.
     pub size_constants: BTreeMap<String, String>,
 }
@@ -53,10 +56,12 @@ impl ConstDefinitions {
             }
         }
 
+        let mut origins = BTreeMap::new();
         let mut values = BTreeMap::new();
         for (&name, binding) in &bindings {
-            if let Some(value) = follow_aliases(binding.value, &bindings) {
-                values.insert(name.to_string(), value.clone());
+            if let Some(origin) = origin_of(name, &bindings) {
+                origins.insert(name, origin);
+                values.insert(name.to_string(), bindings[origin].value.clone());
             } else {
                 let message = format!("`{name}` has no value, because its definition is cyclic");
                 diagnostics.push(
@@ -68,17 +73,24 @@ impl ConstDefinitions {
 
         let mut switches = Switch::all_in(trees, &values);
         for (name, declared) in replaced {
-            let declared = follow_aliases(declared, &bindings).unwrap_or(declared);
+            let declared =
+                declared.symbol().and_then(|alias| values.get(alias)).unwrap_or(declared);
             diagnostics.extend(unknown_override(trees, &switches, name, declared));
         }
         switches.retain(Switch::is_off_on_purpose);
 
+        let sizes = role_sizes::collect(trees, &origins);
+        let mut fixed: BTreeSet<&str> = origins.keys().copied().collect();
+        fixed.retain(|&name| values[name].is_constant());
+        fixed.retain(|name| sizes.iter().all(|size| size.name != origins[name]));
+
         ConstDefinitions {
             switched_off: switches.iter().map(|switch| switch.span).collect(),
-            used: used_constants(trees, &values),
+            used: used_constants(trees, &fixed),
             values,
             overrides: overrides.iter().map(|(name, value)| format!("{name}={value}")).collect(),
             roles: Vec::new(),
+            sizes,
             size_constants: size_constants(trees, &overrides),
         }
     }
@@ -99,6 +111,11 @@ impl ConstDefinitions {
     /// Iterates over the declared names.
     pub fn names(&self) -> impl Iterator<Item = &str> {
         self.values.keys().map(String::as_str)
+    }
+
+    /// Returns whether the term at this position was written as a constant that sizes a role.
+    pub(super) fn is_role_size(&self, span: Span) -> bool {
+        self.sizes.iter().flat_map(|size| &size.uses).any(|used| used.span == span)
     }
 
     /// Replaces all declared names in a tree by their values.
@@ -173,31 +190,28 @@ fn declared_twice(name: &Name, first: Span) -> Diagnostic {
         .help("remove one of the two, or give the value in a file that you name after this one")
 }
 
-/// Follows a chain such as `const a = b, b = 2;` to its end. Returns `None` if it runs into a
+/// Follows a chain such as `const a = b, b = 2;` to its last name. Returns `None` if it runs into a
 /// cycle.
-fn follow_aliases<'a>(
-    mut value: &'a TermKind,
-    bindings: &BTreeMap<&str, Binding<'a>>,
-) -> Option<&'a TermKind> {
+fn origin_of<'a>(mut name: &'a str, bindings: &BTreeMap<&'a str, Binding<'_>>) -> Option<&'a str> {
     // A chain without a cycle visits each binding at most once.
     for _ in 0..bindings.len() {
-        match value.symbol().and_then(|name| bindings.get(name)) {
-            Some(next) => value = next.value,
-            None => return Some(value),
+        match bindings[name].value.symbol().and_then(|alias| bindings.get_key_value(alias)) {
+            Some((&next, _)) => name = next,
+            None => return Some(name),
         }
     }
     None
 }
 
-/// Returns [`ConstDefinitions::used`]. The size of a role and the limit of a `may` rule do not
-/// count, because proofs vary them.
-fn used_constants(trees: &[Ast], values: &BTreeMap<String, TermKind>) -> Vec<String> {
+/// Returns [`ConstDefinitions::used`]. The limit of a `may` rule does not count, because proofs
+/// vary it.
+fn used_constants(trees: &[Ast], names: &BTreeSet<&str>) -> Vec<String> {
     let mut used = BTreeSet::new();
     let mut record_use = |part: read::Part<'_>| {
         if let read::Part::Term(term, _) = part
-            && let Some((name, value)) = term.symbol().and_then(|name| values.get_key_value(name))
+            && let Some(name) = term.symbol().filter(|&name| names.contains(name))
         {
-            used.insert(format!("{name} = {value}"));
+            used.insert(name.to_string());
         }
     };
     for item in all_items(trees) {

@@ -10,7 +10,8 @@
 //! A destination that the body binds is a column of `m_due`.
 
 use super::{
-    RelationCatalog, VariableNames, as_term, generated_item, parse_generated, term_argument,
+    ConstDefinitions, RelationCatalog, VariableNames, as_term, generated_item, parse_generated,
+    term_argument,
 };
 use crate::diagnostic::{Diagnostic, codes};
 use crate::source::Span;
@@ -24,6 +25,7 @@ use std::collections::BTreeSet;
 pub(super) fn expand(
     rule: &Rule,
     span: Span,
+    definitions: &ConstDefinitions,
     relations: &mut RelationCatalog,
 ) -> Result<Vec<Item>, Box<Diagnostic>> {
     let head = &rule.head;
@@ -58,7 +60,7 @@ pub(super) fn expand(
     arguments.extend(head.arguments.iter().cloned());
 
     // The message has the same columns, and marks its destination with `#`.
-    let columns = column_patterns(&arguments, &mut variables);
+    let columns = column_patterns(&arguments, definitions, &mut variables);
     let mut message = columns.clone();
     if bound_destination.is_some() {
         message[0].insert(0, '#');
@@ -82,8 +84,18 @@ pub(super) fn expand(
 }
 
 /// Returns terms with which a body can read the facts of a head with these arguments. For example,
-/// `X, a, X + 1, X` gives `X, a, C3, C4`.
-fn column_patterns(arguments: &[Argument], variables: &mut VariableNames) -> Vec<String> {
+/// `X, a, X + 1, X` gives `X, a, C3, C4`. The size of a role gets a variable too, because proofs
+/// would not recognize a copy of its value.
+fn column_patterns(
+    arguments: &[Argument],
+    definitions: &ConstDefinitions,
+    variables: &mut VariableNames,
+) -> Vec<String> {
+    let is_size = |argument: &Argument| match argument {
+        Argument::Expr(expr) => definitions.is_role_size(expr.span),
+        Argument::Aggregate(_) => false,
+    };
+
     let mut used = BTreeSet::new();
     let mut patterns = Vec::new();
     for (index, argument) in arguments.iter().enumerate() {
@@ -92,7 +104,7 @@ fn column_patterns(arguments: &[Argument], variables: &mut VariableNames) -> Vec
                 used.insert(name);
                 name.clone()
             }
-            Some(TermKind::Constant(constant)) => constant.to_string(),
+            Some(TermKind::Constant(constant)) if !is_size(argument) => constant.to_string(),
             _ => variables.fresh(&format!("C{}", index + 1)),
         });
     }

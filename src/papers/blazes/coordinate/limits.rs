@@ -51,12 +51,13 @@ pub fn check_robustness(
         return PlanRobustness::default();
     };
     let problem = Problem::new(&program, &analysis).for_any_inputs();
-    let proof = decide_by_rules(
-        &problem,
-        Plan::RECHECK,
-        WorkClock::default(),
-        &budget.with_half_the_time(),
-    );
+    // A rewrite may print the size of a role as a number, which a proof would not vary.
+    let keeps_sizes = program.premises.sizes.len() == original.premises.sizes.len();
+    let proof = if keeps_sizes {
+        decide_by_rules(&problem, Plan::RECHECK, WorkClock::default(), &budget.with_half_the_time())
+    } else {
+        None
+    };
     let proved_scope =
         proof.as_ref().map(|proof| scope::all_instances(&program, &proof.restrictions));
     let mut restrictions = proof.map(|proof| proof.restrictions).unwrap_or_default();

@@ -9,7 +9,6 @@ use super::{Effect, EffectCopies, Item, Subject, Translation, Usage};
 use crate::audit::evaluate::ClauseEvaluator;
 use crate::induction::encoding::{EncodedFacts, StepEncoding, anywhere};
 use crate::induction::system::{SymbolicSystem, Version};
-use crate::translate::fact_as_rule;
 use crate::translate::rules::{
     ClauseLiteral, PredicateId, PredicateKind, ProofAssumption, Statement, TimeDomain, predicate_of,
 };
@@ -244,8 +243,8 @@ fn items_by_head(program: &Program) -> BTreeMap<RelationId, Vec<Item>> {
     }
     for given in &program.premises.facts {
         match given.when {
-            When::Always => add(fact_as_rule(given), Usage::Node),
-            When::Step(step) => add(fact_as_rule(given), Usage::Fact(step)),
+            When::Always => add(given.as_rule(), Usage::Node),
+            When::Step(step) => add(given.as_rule(), Usage::Fact(step)),
         }
     }
     items

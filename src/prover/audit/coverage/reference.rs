@@ -89,9 +89,12 @@ impl ReferenceRunner<'_> {
         Some(effects)
     }
 
-    /// Returns what holds at the actor if it has nothing but these facts, written as rules.
+    /// Returns what holds at the actor if it has nothing but these facts, written as rules, and the
+    /// sizes of roles that they read.
     fn evaluate_facts(&mut self, facts: Vec<Rule>, state: &TestState) -> Option<BTreeSet<Fact>> {
-        self.step(facts, state, &BTreeSet::new())?.remove(&Effect::Holds)
+        let mut sizes = state.local_facts(self.program);
+        sizes.retain(|size| facts.iter().flat_map(Rule::reads).any(|read| read == size.relation));
+        self.step(facts, state, &sizes)?.remove(&Effect::Holds)
     }
 
     /// Evaluates a step of the actor with these rules alone.

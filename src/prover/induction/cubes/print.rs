@@ -13,19 +13,38 @@ const STAMP_KEYWORDS: [&str; 2] = ["from", "at"];
 const STAMP_VARIABLES: [&str; 2] = ["From", "At"];
 
 /// Whether a cube is about states and names no generated relation, so that a lemma can state it.
-pub(crate) fn is_writable(cube: &Cube, rules: &ClausalProgram) -> bool {
+pub(crate) fn is_writable(cube: &Cube, program: &Program, rules: &ClausalProgram) -> bool {
     let has_name = |predicate: PredicateId| {
         let whole = rules.merged_from(predicate).unwrap_or(predicate);
         let is_built_in = predicate == rules.node || Some(predicate) == rules.restarted;
         is_built_in || rules.predicates[whole].relation.is_some()
     };
-    cube.is_about_states() && tables(cube).all(|(_, predicate)| has_name(predicate))
+    // A lemma cannot take the remainder of a constant, as in `n % 2`.
+    let is_size = |predicate: PredicateId| program.size_constant(RelationId(predicate.0)).is_some();
+    let mut sides = cube.tests.iter().flat_map(|&(_, left, right)| [left, right]);
+    let may_divide_size = tables(cube).any(|(_, predicate)| is_size(predicate))
+        && sides.any(|side| matches!(side, Operand::Remainder(..)));
+    cube.is_about_states()
+        && tables(cube).all(|(_, predicate)| has_name(predicate))
+        && !may_divide_size
 }
 
 /// Returns a cube as a lemma would write it, such as `flying grant(#N), notin kept token(#N)`.
 pub(crate) fn show(cube: &Cube, program: &Program, rules: &ClausalProgram) -> String {
-    let cube = with_whole_values(cube.clone(), rules);
-    show_scope(&cube, &variable_names(&cube, program, rules), program, rules)
+    let mut cube = with_whole_values(cube.clone(), rules);
+    let mut names = variable_names(&cube, program, rules);
+
+    // A lemma writes the size of a role as its constant.
+    cube.present.retain(|((_, predicate), row)| {
+        let constant = program.size_constant(RelationId(predicate.0));
+        let (Some(constant), [Operand::Variable(size)]) = (constant, &row[..]) else { return true };
+        let is_named = program.constants.contains_key(&names[size]);
+        if !is_named {
+            names.insert(*size, constant.to_string());
+        }
+        is_named
+    });
+    show_scope(&cube, &names, program, rules)
 }
 
 /// Replaces the parts of lattice relations by these relations, and for sets by `X in S`.
@@ -91,7 +110,11 @@ fn show_scope(
         });
     }
     for negated in &cube.absent {
-        literals.push(format!("notin {}", atom(negated)));
+        let ((_, predicate), _) = negated;
+        literals.push(match program.size_constant(RelationId(predicate.0)) {
+            Some(_) => format!("notin ({})", atom(negated)),
+            None => format!("notin {}", atom(negated)),
+        });
     }
     for (comparator, left, right) in &cube.tests {
         literals.push(format!("{} {comparator} {}", operand(left), operand(right)));
@@ -110,6 +133,12 @@ pub(crate) fn show_atom(
     (aspect, predicate): RelationAspect,
     mut columns: Vec<String>,
 ) -> String {
+    if let Some(constant) = program.size_constant(RelationId(predicate.0))
+        && let Some(size) = columns.last()
+    {
+        return format!("{constant} == {size}");
+    }
+
     let width = rules.predicates[predicate].sorts.len();
     let stamp: String = std::iter::zip(STAMP_KEYWORDS, columns.split_off(width))
         .filter(|(_, text)| text != "_")

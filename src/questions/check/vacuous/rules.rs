@@ -121,7 +121,7 @@ pub(super) fn needs_any(program: &Program, rule: &Rule, relations: &BTreeSet<Rel
     rule.positive.iter().any(|atom| relations.contains(&program.original(atom.relation)))
 }
 
-/// Like [`Rule::is_switched_off`], but only if a `const` is the cause, and no typo is likely.
+/// Like [`Program::is_switched_off`], but only if a `const` is the cause, and no typo is likely.
 fn is_off_on_purpose(program: &Program, rule: &Rule) -> bool {
     rule.conditions.iter().any(|condition| program.switched_off.contains(&condition.span()))
 }

@@ -2,6 +2,7 @@
 
 use crate::view::{MAX_GOALS, quoted_goal};
 use dedalus::diagnostic::{Diagnostic, codes};
+use dedalus::program::role_size::FrozenSize;
 use dedalus::program::{Program, PropertyKind};
 use prover::obstacle::{MAX_CLAUSES, ProofObstacle, UntranslatedItem, untranslated};
 use report::words::conjoined;
@@ -35,7 +36,7 @@ pub fn warnings(problem: &Problem<'_>) -> Vec<Diagnostic> {
     );
     if attempted.count() > 0 {
         let task = problem.proof_task(&attempted);
-        warnings.extend(untranslated(task).into_iter().map(|item| left_out(program, item)));
+        warnings.extend(untranslated(task).into_iter().map(|item| left_out(task.program, item)));
     }
     warnings
 }
@@ -59,6 +60,15 @@ fn cannot_prove(program: &Program, obstacle: ProofObstacle, goals: &[Goal]) -> D
         ProofObstacle::EndlessRecursion(_) => {
             ("if a recursion may compute new values forever", use_check)
         }
+        ProofObstacle::FrozenSize(FrozenSize::Use(_)) => (
+            "if the size of a role is used like this",
+            "a proof can vary the size in rules, assumptions and the columns of facts, and where a \
+             lemma compares it",
+        ),
+        ProofObstacle::FrozenSize(FrozenSize::OtherSize(_)) => (
+            "if a role does not have the size that this constant says",
+            "make them agree, with `--const` or `--instance`",
+        ),
         ProofObstacle::LivenessWithCrashes => {
             ("if nodes can crash", "with `--crashes`, only `never` can be proved")
         }
@@ -69,6 +79,9 @@ fn cannot_prove(program: &Program, obstacle: ProofObstacle, goals: &[Goal]) -> D
     let warning = match (obstacle, goals[0]) {
         (ProofObstacle::Synchronous(span) | ProofObstacle::EndlessRecursion(span), _) => {
             Diagnostic::at(codes::CANNOT_PROVE, span, message, "in this rule")
+        }
+        (ProofObstacle::FrozenSize(FrozenSize::Use(span) | FrozenSize::OtherSize(span)), _) => {
+            Diagnostic::at(codes::CANNOT_PROVE, span, message, "would keep its value")
         }
         (_, Goal::Property(index)) => Diagnostic::at(
             codes::CANNOT_PROVE,

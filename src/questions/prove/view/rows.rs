@@ -268,6 +268,10 @@ fn other_instance_rows(proof: &ProveCase<'_>) -> Vec<LabeledRow> {
     }
     if let Some(counterexample) = &instances.counterexample {
         rows.push(LabeledRow::new("instance", counterexample.instance.text.as_str()));
+        let constants = proof.case().constants_of_instance();
+        if !constants.is_empty() {
+            rows.push(LabeledRow::new("constants", constants.join(", ")));
+        }
         if let Some(assumption) = &counterexample.assumption {
             rows.push(LabeledRow::new("suggestion", assumption.as_str()));
         }

@@ -1,0 +1,234 @@
+//! Lets the constants that size roles vary with them (semantics §1, *Sizes*).
+//!
+//! With `const n = 3; nodes replica[n];`, a search evaluates the first of these rules, whereas
+//! theorems and proofs read the other two:
+//!
+//! ```text
+//! won() :- votes(K), 2 * K > 3;
+//!
+//! n(count<M>) :- replica(M);
+//! won() :- votes(K), n(N), 2 * K > N;
+//! ```
+//!
+//! To find the constant in resolved rules, we resolve the program again with a *placeholder* for
+//! each use: a huge integer that occurs nowhere else. The resolver treats it like any value, so
+//! locations, types and helpers are the same as for each real size. Only then does each placeholder
+//! become a variable.
+//!
+//! **Soundness.** In every step, the view has exactly one fact, with the number of members. So in
+//! an instance with k members, each rule derives what it does with the constant k. A use whose
+//! placeholder we do not find again has been folded into another value, or was never in a rule.
+//! Then there is no program for other sizes at all.
+
+mod facts;
+mod placeholders;
+
+use super::{ResolveOptions, resolve};
+use crate::aggregate::AggregateFunction;
+use crate::program::role_size::{FrozenSize, RoleSize};
+use crate::program::{
+    Aggregate, Atom, Comparator, Condition, Expr, HeadTerm, Premise, Program, Relation, RelationId,
+    Rule, Term, VariableId,
+};
+use crate::source::{SourceMap, Span};
+use crate::syntax::ast::{Ast, ItemKind, Shorthand, all_items};
+use crate::syntax::expand::SizeUse;
+use placeholders::Placeholders;
+
+/// The stratum of the views. Only inputs are below it, and all other derived relations above.
+const VIEW_STRATUM: usize = 1;
+
+/// Fills in [`Premises::sizes`](crate::program::Premises::sizes). The free inputs must be known.
+pub(super) fn read(program: &mut Program, trees: &[Ast]) {
+    for constant in trees.iter().flat_map(|tree| &tree.definitions.sizes) {
+        let uses = constant.uses.iter().filter(|used| !is_in_free_input(used, program));
+        let uses: Vec<Span> = uses.map(|used| used.span).collect();
+        if uses.is_empty() {
+            continue;
+        }
+
+        let limited = may_limits(program, trees).filter(|(_, limit)| uses.contains(limit));
+        let limits = limited.map(|(index, _)| index).collect();
+        program.premises.sizes.push(RoleSize {
+            constant: constant.name.clone(),
+            roles: constant.roles.iter().filter_map(|name| role_named(program, name)).collect(),
+            uses,
+            limits,
+            view: None,
+            inequalities: Vec::new(),
+        });
+    }
+}
+
+/// Returns whether a use is in a fact that a proof varies anyway.
+fn is_in_free_input(used: &SizeUse, program: &Program) -> bool {
+    let relation = used.fact_of.as_ref().and_then(|name| program.relation_named(name));
+    relation.is_some_and(|id| program.is_free_input(id))
+}
+
+/// Returns the relation of a role. That of `nodes node[3]` is the built-in one.
+fn role_named(program: &Program, name: &str) -> Option<RelationId> {
+    program.relations.iter().position(|relation| relation.name == name).map(RelationId::new)
+}
+
+/// Iterates over the `may` rules with a limit, each as its index among the rules for inputs, and
+/// the position of the limit.
+fn may_limits(program: &Program, trees: &[Ast]) -> impl Iterator<Item = (usize, Span)> {
+    all_items(trees).filter_map(|item| {
+        let ItemKind::Rule(rule) = &item.kind else { return None };
+        let Some(Shorthand::May(Some(limit))) = &rule.shorthand else { return None };
+        let index = program.environment.inputs.iter().position(|input| input.span == item.span)?;
+        Some((index, limit.span))
+    })
+}
+
+/// Returns the program in which each constant that sizes a role is the number of its members.
+///
+/// `program` must have been resolved from `trees` with `options`. The result has the same instance,
+/// goals and written relations, and in that instance also the same runs, apart from its
+/// [views](RoleSize::view).
+///
+/// ```
+/// use dedalus::program::resolve::{ResolveOptions, for_any_size, resolve};
+/// use dedalus::syntax::load::{SourceInput, load};
+///
+/// let text = "const n = 3; nodes a, worker[n]; output crowded; crowded(#a) :- worker(_), n > 3;";
+/// let loaded = load(&[SourceInput::Text { name: "crowd.ded".into(), text: text.into() }]);
+/// let options = ResolveOptions::default();
+/// let program = resolve(&loaded.sources, &loaded.trees, &options).0.unwrap();
+/// assert!(program.first_frozen_size().is_some());
+///
+/// let general = for_any_size(&program, &loaded.sources, &loaded.trees, &options).unwrap();
+/// assert!(general.first_frozen_size().is_none());
+/// assert_eq!(general.rules[0].positive.len(), 2);
+/// ```
+///
+/// # Errors
+/// Returns the first use that cannot vary.
+pub fn for_any_size(
+    program: &Program,
+    sources: &SourceMap,
+    trees: &[Ast],
+    options: &ResolveOptions,
+) -> Result<Program, FrozenSize> {
+    let sizes = &program.premises.sizes;
+    if let Some(size) = sizes.iter().find(|size| !size.matches_instance(program)) {
+        return Err(FrozenSize::OtherSize(size.uses[0]));
+    }
+
+    let mut placeholders = Placeholders::new(sizes);
+    let mut marked = trees.to_vec();
+    placeholders.insert(&mut marked)?;
+    let (general, diagnostics) = resolve(sources, &marked, options);
+    let Some(mut general) = general else {
+        let errors = diagnostics.iter().filter(|diagnostic| diagnostic.is_error());
+        let places = errors.filter_map(|error| Some(error.primary.as_ref()?.span));
+        return Err(placeholders.blame(places));
+    };
+
+    add_views(&mut general);
+    facts::give_rules(&mut general, trees, &placeholders);
+    read_views(&mut general, &mut placeholders)?;
+    for (_, limit) in may_limits(program, trees) {
+        // A proof knows of such a limit only that it is finite.
+        placeholders.accept(limit);
+    }
+    placeholders.check_all_found()?;
+    Ok(general)
+}
+
+/// Adds a view that counts each role whose size the program reads.
+fn add_views(program: &mut Program) {
+    for (relation, stratum) in program.relations.iter().zip(&mut program.strata) {
+        if !relation.is_edb() {
+            *stratum += VIEW_STRATUM + 1;
+        }
+    }
+
+    let mut sizes = std::mem::take(&mut program.premises.sizes);
+    for size in &mut sizes {
+        let span = size.uses[0];
+        let view = add_view(program, size.constant.clone(), size.roles[0], span);
+        size.view = Some(view);
+
+        for &role in &size.roles[1..] {
+            let name = format!("size of {}", program.relation(role).name);
+            let other = add_view(program, name, role, span);
+            program.helpers.push(other);
+            size.inequalities.push(inequality(view, other, span));
+        }
+    }
+    program.premises.sizes = sizes;
+}
+
+/// Adds `name(count<M>) :- role(M);`.
+fn add_view(program: &mut Program, name: String, role: RelationId, span: Span) -> RelationId {
+    let view = program.add_relation(Relation::derived(name, 1, span));
+    program.strata[view] = VIEW_STRATUM;
+
+    let member = VariableId(0);
+    let function = AggregateFunction::Count;
+    let count = Aggregate { function, variable: member, keys: Vec::new(), log: None };
+    let mut rule = Rule::without_body(view, vec![HeadTerm::Aggregate(count)], span);
+    rule.variables.push("M".to_string());
+    rule.positive.push(atom(role, vec![Term::Variable(member)], span));
+    program.rules.push(rule);
+    view
+}
+
+/// Returns an observer rule with the body `view(#_, N), other(#_, M), N != M`. Nothing reads its
+/// head.
+fn inequality(view: RelationId, other: RelationId, span: Span) -> Rule {
+    let mut rule = Rule::without_body(other, Vec::new(), span);
+    let [left, right] = [VariableId(0), VariableId(1)];
+    rule.variables = vec!["N".to_string(), "M".to_string()];
+    for (relation, size) in [(view, left), (other, right)] {
+        rule.positive.push(atom(relation, vec![Term::Anonymous, Term::Variable(size)], span));
+    }
+    rule.conditions.push(Condition::Compare {
+        comparator: Comparator::Ne,
+        left: Expr::Variable(left),
+        right: Expr::Variable(right),
+        checked: false,
+        span,
+    });
+    rule
+}
+
+/// Replaces the placeholders in all rules, facts, assumptions, lemmas and ranks.
+fn read_views(program: &mut Program, placeholders: &mut Placeholders) -> Result<(), FrozenSize> {
+    let premises = &mut program.premises;
+    let views: Vec<RelationId> = premises.sizes.iter().filter_map(|size| size.view).collect();
+
+    let fact_rules = premises.facts.iter_mut().filter_map(|given| given.rule.as_deref_mut());
+    for rule in program.rules.iter_mut().chain(fact_rules) {
+        placeholders.replace_in_rule(rule, &views, &[])?;
+    }
+
+    // An observer reads the view at any node, since all have the same.
+    let assumptions = premises.assumptions.iter_mut().filter_map(|(premise, _)| match premise {
+        Premise::Never(rule) => Some(&mut **rule),
+        _ => None,
+    });
+    for rule in program.observers.iter_mut().chain(&mut premises.initial).chain(assumptions) {
+        placeholders.replace_in_rule(rule, &views, &[Term::Anonymous])?;
+    }
+
+    // A lemma with `earlier` cannot read a static relation.
+    let hints = premises.hints.iter_mut().map(|(cube, _)| cube).filter(|it| it.is_about_states());
+    for cube in hints.chain(premises.ranks.iter_mut().map(|rank| &mut rank.body)) {
+        placeholders.replace_in_cube(cube, &views);
+    }
+
+    // The rule of such a lemma has all its uses, so the second form can simply go.
+    premises.restated_lemmas.retain_mut(|(relation, cube)| {
+        let found = placeholders.replace_in_cube(cube, &views);
+        let mut lemmas = program.properties.iter().filter(|lemma| lemma.relation == *relation);
+        lemmas.all(|lemma| placeholders.uses_within(lemma.span).all(|used| found.contains(&used)))
+    });
+    Ok(())
+}
+
+fn atom(relation: RelationId, terms: Vec<Term>, span: Span) -> Atom {
+    Atom { relation, terms, time: None, exact: false, span }
+}

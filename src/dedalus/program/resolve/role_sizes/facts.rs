@@ -1,0 +1,54 @@
+//! Turns a fact such as `missing(#server, n - 1)@1;` into a rule, because the resolver has computed
+//! its columns with one value of `n`.
+
+use super::placeholders::Placeholders;
+use crate::program::resolve::names;
+use crate::program::{Expr, HeadTerm, Program, Symbols};
+use crate::syntax::ast::{self, Argument, Ast, ExprKind, ItemKind, all_items};
+use std::collections::BTreeMap;
+
+/// Sets the [rule](crate::program::WrittenFact::rule) of each fact whose columns read a size. It
+/// still has placeholders.
+pub(super) fn give_rules(program: &mut Program, trees: &[Ast], placeholders: &Placeholders) {
+    for item in all_items(trees) {
+        let ItemKind::Fact(ast::Fact { atom, .. }) = &item.kind else { continue };
+        if placeholders.uses_within(atom.span).next().is_none() {
+            continue;
+        }
+
+        for given in program.premises.facts.iter_mut().filter(|given| given.span == atom.span) {
+            // The first argument may be the location.
+            let columns = &atom.arguments[atom.arguments.len() - given.fact.values.len()..];
+            let terms = columns.iter().map(|column| match column {
+                Argument::Expr(expr) => convert(expr, &program.symbols, placeholders),
+                Argument::Aggregate(_) => None,
+            });
+            let Some(terms) = terms.collect::<Option<Vec<Expr>>>() else { continue };
+
+            let mut rule = given.as_rule();
+            rule.can_err = terms.iter().any(Expr::computes);
+            rule.head.terms = terms.into_iter().map(HeadTerm::Expr).collect();
+            given.rule = Some(Box::new(rule));
+        }
+    }
+}
+
+/// Returns a column of a valid fact without evaluating it.
+fn convert(expr: &ast::Expr, symbols: &Symbols, placeholders: &Placeholders) -> Option<Expr> {
+    let operand = |expr| convert(expr, symbols, placeholders);
+    Some(match &expr.kind {
+        ExprKind::Term(term) => match placeholders.value_at(expr.span) {
+            Some(placeholder) => Expr::Constant(placeholder),
+            None => Expr::Constant(symbols.value(term.constant()?)?),
+        },
+        ExprKind::Negate(inner) => Expr::Negate(Box::new(operand(inner)?)),
+        ExprKind::Binary(operator, left, right) => {
+            Expr::Binary(*operator, Box::new(operand(left)?), Box::new(operand(right)?))
+        }
+        ExprKind::Apply(function, parts) => {
+            let function = names::function(function, parts.len(), &BTreeMap::new()).ok()?;
+            Expr::Apply(function, parts.iter().map(operand).collect::<Option<_>>()?)
+        }
+        ExprKind::Comprehension(_) => return None,
+    })
+}

@@ -1,0 +1,301 @@
+//! Puts a huge integer in the place of each use of a size, and later replaces it by a variable.
+
+use super::atom;
+use crate::program::cube::{Aspect, Cube, Operand, predicate_of};
+use crate::program::role_size::{FrozenSize, RoleSize};
+use crate::program::{
+    Condition, Destination, Expr, HeadTerm, NegatedTerm, Pattern, RelationId, Rule, Term, Value,
+    VariableId,
+};
+use crate::source::Span;
+use crate::syntax::ast::{Ast, Declaration, ItemKind, TermKind, all_items};
+use crate::syntax::visit::change::{Part, Visitor};
+use crate::syntax::visit::read;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The placeholder of the first use.
+const FIRST: i64 = 1 << 62;
+
+/// The distance between two placeholders. A lemma about states adds up the constants in `n - 1`, so
+/// an integer near a placeholder stands for the size with an offset.
+const SPACING: i64 = 1 << 32;
+
+/// The uses of all sizes. The placeholder of each depends on its index.
+pub(super) struct Placeholders {
+    uses: Vec<Use>,
+}
+
+struct Use {
+    span: Span,
+    /// An index into [`Premises::sizes`](crate::program::Premises::sizes).
+    size: usize,
+    /// Whether the program now follows this use.
+    is_found: bool,
+}
+
+impl Placeholders {
+    pub(super) fn new(sizes: &[RoleSize]) -> Self {
+        let mut uses = Vec::new();
+        for (size, RoleSize { uses: spans, .. }) in sizes.iter().enumerate() {
+            uses.extend(spans.iter().map(|&span| Use { span, size, is_found: false }));
+        }
+        uses.sort_by_key(|used| used.span);
+        Placeholders { uses }
+    }
+
+    /// Returns the placeholder of the use at this position, if there is one.
+    pub(super) fn value_at(&self, span: Span) -> Option<Value> {
+        self.integer_at(span).map(Value::Int)
+    }
+
+    fn integer_at(&self, span: Span) -> Option<i64> {
+        let index = self.uses.binary_search_by_key(&span, |used| used.span).ok()?;
+        Some(FIRST + index as i64 * SPACING)
+    }
+
+    /// Returns the index of the use whose placeholder is near an integer, and their difference.
+    fn decode(&self, integer: i64) -> Option<(usize, i64)> {
+        let shifted = integer.checked_sub(FIRST - SPACING / 2)?;
+        let index = usize::try_from(shifted.div_euclid(SPACING)).ok()?;
+        let offset = shifted.rem_euclid(SPACING) - SPACING / 2;
+        (index < self.uses.len()).then_some((index, offset))
+    }
+
+    /// Iterates over the positions of the uses in a part of the program.
+    pub(super) fn uses_within(&self, outer: Span) -> impl Iterator<Item = Span> {
+        self.uses.iter().map(|used| used.span).filter(move |span| span.starts_within(outer))
+    }
+
+    /// Puts the placeholders into all rules, bodies of facts, assumptions, lemmas and ranks. Other
+    /// items keep their values, because the resolver evaluates them.
+    ///
+    /// # Errors
+    /// Fails if the program has an integer that would be mistaken for a placeholder.
+    pub(super) fn insert(&self, trees: &mut [Ast]) -> Result<(), FrozenSize> {
+        let mut has_clash = false;
+        read::parts(all_items(trees), |part| {
+            if let read::Part::Term(TermKind::Constant(constant), _) = part {
+                has_clash |= constant.integer().is_some_and(|it| self.decode(it).is_some());
+            }
+        });
+        if has_clash {
+            return Err(self.blame([]));
+        }
+
+        let mut visitor = Visitor(|part: Part<'_>| {
+            if let Part::Term(term @ TermKind::Constant(_), span) = part
+                && let Some(placeholder) = self.integer_at(span)
+            {
+                *term = TermKind::from(placeholder);
+            }
+        });
+        for tree in trees {
+            for item in &mut tree.items {
+                match &mut item.kind {
+                    // Visiting the whole rule would include the limit after `may`.
+                    ItemKind::Rule(rule) => {
+                        visitor.atom(&mut rule.head);
+                        visitor.literals(&mut rule.body);
+                    }
+                    ItemKind::Declaration(
+                        Declaration::Premise(_)
+                        | Declaration::Lemma(_)
+                        | Declaration::Hint(_)
+                        | Declaration::Rank(..),
+                    ) => visitor.item(item),
+                    ItemKind::Declaration(_) | ItemKind::Fact(_) | ItemKind::Include(_) => {}
+                }
+            }
+            for rule in &mut tree.facts_with_body {
+                visitor.rule(rule);
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns the first use within the places of some errors, or else the first of all.
+    pub(super) fn blame(&self, errors: impl IntoIterator<Item = Span>) -> FrozenSize {
+        let at_error = errors.into_iter().find_map(|place| self.uses_within(place).next());
+        FrozenSize::Use(at_error.unwrap_or(self.uses[0].span))
+    }
+
+    /// Records that the use at this position, if there is one, needs no view.
+    pub(super) fn accept(&mut self, span: Span) {
+        for used in self.uses.iter_mut().filter(|used| used.span == span) {
+            used.is_found = true;
+        }
+    }
+
+    /// Fails with the first use that was neither replaced nor accepted.
+    pub(super) fn check_all_found(&self) -> Result<(), FrozenSize> {
+        match self.uses.iter().find(|used| !used.is_found) {
+            Some(used) => Err(FrozenSize::Use(used.span)),
+            None => Ok(()),
+        }
+    }
+
+    /// Replaces the placeholders of a rule by variables, which new atoms of the `views` bind. These
+    /// atoms start with `location`.
+    ///
+    /// # Errors
+    /// Fails if a placeholder is the location of the rule or of an atom.
+    pub(super) fn replace_in_rule(
+        &mut self,
+        rule: &mut Rule,
+        views: &[RelationId],
+        location: &[Term],
+    ) -> Result<(), FrozenSize> {
+        // The resolver has compared the locations, and has taken two placeholders for two nodes.
+        let mut locations = Vec::from_iter(rule.location);
+        if !location.is_empty() {
+            locations.extend(rule.positive.iter().map(|atom| atom.terms[0]));
+            locations.extend(rule.negative.iter().filter_map(|atom| match atom.terms[0] {
+                NegatedTerm::Expr(Expr::Constant(node)) => Some(Term::Constant(node)),
+                _ => None,
+            }));
+        }
+        for term in locations {
+            if let Term::Constant(Value::Int(node)) = term
+                && let Some((index, _)) = self.decode(node)
+            {
+                return Err(FrozenSize::Use(self.uses[index].span));
+            }
+        }
+
+        // The size and the first use of each new variable.
+        let mut added: Vec<(usize, Span)> = Vec::new();
+        let first_variable = rule.variables.len();
+        replace_constants(rule, &mut |value| {
+            let (index, _) = self.decode(value.integer()?)?;
+            let used = &mut self.uses[index];
+            used.is_found = true;
+            let known = added.iter().position(|&(size, _)| size == used.size);
+            let position = known.unwrap_or_else(|| {
+                added.push((used.size, used.span));
+                added.len() - 1
+            });
+            Some(VariableId::new(first_variable + position))
+        });
+
+        for (size, span) in added {
+            let variable = VariableId::new(rule.variables.len());
+            rule.variables.push(format!("_Size{size}"));
+            let terms = [location, &[Term::Variable(variable)]].concat();
+            rule.positive.push(atom(views[size], terms, span));
+        }
+        Ok(())
+    }
+
+    /// Like [`Self::replace_in_rule`] for a cube. Returns the positions of the uses that it found.
+    pub(super) fn replace_in_cube(
+        &mut self,
+        cube: &mut Cube,
+        views: &[RelationId],
+    ) -> BTreeSet<Span> {
+        let mut next_variable = cube.variables().into_iter().max().map_or(0, |last| last + 1);
+        let mut variables: BTreeMap<usize, usize> = BTreeMap::new();
+        let mut found = BTreeSet::new();
+        cube.visit_scopes(&mut |scope| {
+            for operand in scope.operands_mut() {
+                let Operand::Constant(Value::Int(integer)) = *operand else { continue };
+                let Some((index, offset)) = self.decode(integer) else { continue };
+                let used = &mut self.uses[index];
+                used.is_found = true;
+                found.insert(used.span);
+
+                let variable = *variables.entry(used.size).or_insert_with(|| {
+                    // The variable after this one is the location of its atom.
+                    next_variable += 2;
+                    next_variable - 2
+                });
+                *operand = match offset {
+                    0 => Operand::Variable(variable),
+                    _ => Operand::Plus(variable, offset),
+                };
+            }
+        });
+
+        for (size, variable) in variables {
+            let row = vec![Operand::Variable(variable + 1), Operand::Variable(variable)];
+            cube.present.push(((Aspect::Plain, predicate_of(views[size])), row));
+        }
+        found
+    }
+}
+
+/// For the value of a constant, the variable that should take its place, if any.
+type Replacement<'r> = dyn FnMut(Value) -> Option<VariableId> + 'r;
+
+fn replace_constants(rule: &mut Rule, replacement: &mut Replacement<'_>) {
+    for term in rule.positive.iter_mut().flat_map(|atom| &mut atom.terms) {
+        if let Term::Constant(value) = *term
+            && let Some(variable) = replacement(value)
+        {
+            *term = Term::Variable(variable);
+        }
+    }
+
+    for condition in &mut rule.conditions {
+        match condition {
+            Condition::Compare { left, right, .. } => {
+                replace_in_expr(left, replacement);
+                replace_in_expr(right, replacement);
+            }
+            Condition::Bind { value, .. } => replace_in_expr(value, replacement),
+            Condition::Member { pattern, value, .. } => {
+                replace_in_pattern(pattern, replacement);
+                replace_in_expr(value, replacement);
+            }
+        }
+    }
+
+    for term in rule.negative.iter_mut().flat_map(|atom| &mut atom.terms) {
+        match term {
+            NegatedTerm::Expr(expr) => replace_in_expr(expr, replacement),
+            NegatedTerm::Existential(_) => {}
+        }
+    }
+
+    for term in &mut rule.head.terms {
+        match term {
+            HeadTerm::Expr(expr) => replace_in_expr(expr, replacement),
+            HeadTerm::Aggregate(_) => {}
+        }
+    }
+    if let Destination::At(expr) = &mut rule.head.destination {
+        replace_in_expr(expr, replacement);
+    }
+}
+
+fn replace_in_pattern(pattern: &mut Pattern, replacement: &mut Replacement<'_>) {
+    match pattern {
+        Pattern::Any | Pattern::Bind(_) => {}
+        Pattern::Equal(expr) => replace_in_expr(expr, replacement),
+        Pattern::Tuple(fields) => {
+            for field in fields {
+                replace_in_pattern(field, replacement);
+            }
+        }
+    }
+}
+
+fn replace_in_expr(expr: &mut Expr, replacement: &mut Replacement<'_>) {
+    match expr {
+        Expr::Constant(value) => {
+            if let Some(variable) = replacement(*value) {
+                *expr = Expr::Variable(variable);
+            }
+        }
+        Expr::Variable(_) => {}
+        Expr::Negate(operand) => replace_in_expr(operand, replacement),
+        Expr::Binary(_, left, right) => {
+            replace_in_expr(left, replacement);
+            replace_in_expr(right, replacement);
+        }
+        Expr::Apply(_, operands) => {
+            for operand in operands {
+                replace_in_expr(operand, replacement);
+            }
+        }
+    }
+}

@@ -1,0 +1,116 @@
+//! Constants that size roles, and that the program also reads (semantics §1, *Sizes*).
+
+use super::{Condition, Expr, Program, RelationId, RelationKind, Rule, scalar};
+use crate::source::Span;
+use itertools::Itertools as _;
+use serde::{Deserialize, Serialize};
+
+/// A constant such as `n` in `nodes replica[n]; won() :- votes(K), 2 * K > n;`.
+///
+/// The program of one instance has its value in the rules, so nothing that is proved about those
+/// rules carries over to other sizes. [`for_any_size`](super::resolve::for_any_size) returns a
+/// program that counts the role instead.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct RoleSize {
+    /// The name of the constant. If it is defined from another, this is the last of the chain.
+    pub constant: String,
+    /// The roles that have this size.
+    pub roles: Vec<RelationId>,
+    /// The places that read it, except in the facts of free inputs. There is at least one.
+    pub uses: Vec<Span>,
+    /// The `may` rules whose limit it is, as indices into
+    /// [`Environment::inputs`](super::Environment::inputs).
+    pub limits: Vec<usize>,
+    /// The static view that counts the first role, if the rules read that in place of the value.
+    pub view: Option<RelationId>,
+    /// With such a view, an observer rule for each further role, whose body has a match if that
+    /// role has another size.
+    pub inequalities: Vec<Rule>,
+}
+
+/// Why a constant cannot vary with the size of its roles.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum FrozenSize {
+    /// This use cannot read a view, because it is in a function or is a location, for example.
+    Use(Span),
+    /// The instance gives a role another size than the constant that is read here.
+    OtherSize(Span),
+}
+
+impl RoleSize {
+    /// Returns the number of members that each of the roles has in the instance of a program, or
+    /// `None` if the roles or the nodes disagree.
+    pub fn in_instance(&self, program: &Program) -> Option<i64> {
+        let sizes = self.roles.iter().map(|&role| program.member_count(role));
+        let size = sizes.dedup().exactly_one().ok()??;
+        i64::try_from(size).ok()
+    }
+
+    /// Returns whether the roles have as many members as the constant says.
+    pub fn matches_instance(&self, program: &Program) -> bool {
+        let declared = program.constants.get(&self.constant).and_then(|value| value.integer());
+        declared.is_some() && declared == self.in_instance(program)
+    }
+}
+
+impl Program {
+    /// Returns the first place at which the program has the value of a constant that sizes a role.
+    /// If there is one, its rules say nothing about other networks.
+    pub fn first_frozen_size(&self) -> Option<Span> {
+        let frozen = self.premises.sizes.iter().filter(|size| size.view.is_none());
+        frozen.flat_map(|size| &size.uses).min().copied()
+    }
+
+    /// Returns the constants that size roles and are read, each with the number of members in the
+    /// instance. Leaves out those whose roles have different sizes.
+    pub fn sizes_in_instance(&self) -> Vec<(String, i64)> {
+        let sizes = self.premises.sizes.iter();
+        sizes.filter_map(|size| Some((size.constant.clone(), size.in_instance(self)?))).collect()
+    }
+
+    /// Returns the constant whose value a relation has, if that is a [view](RoleSize::view).
+    pub fn size_constant(&self, relation: RelationId) -> Option<&str> {
+        let size = self.premises.sizes.iter().find(|size| size.view == Some(relation))?;
+        Some(&size.constant)
+    }
+
+    /// Returns whether a rule has a false comparison of two constants, such as `bug == hasty` with
+    /// `const bug = none`, and neither is the size of a role. The rule then derives nothing in any
+    /// instance, although an earlier condition can still raise a runtime error.
+    pub fn is_switched_off(&self, rule: &Rule) -> bool {
+        let reads_size = |literal: Span| {
+            let mut uses = self.premises.sizes.iter().flat_map(|size| &size.uses);
+            uses.any(|used| used.starts_within(literal))
+        };
+        rule.conditions.iter().any(|condition| match *condition {
+            Condition::Compare {
+                comparator,
+                left: Expr::Constant(left),
+                right: Expr::Constant(right),
+                checked,
+                span,
+            } => {
+                let is_false = scalar::compare(comparator, left, right, checked) == Ok(false);
+                is_false && !reads_size(span)
+            }
+            _ => false,
+        })
+    }
+
+    /// Returns the number of facts that each node has of a role, if that is the same for all.
+    fn member_count(&self, role: RelationId) -> Option<usize> {
+        let relation = self.relation(role);
+        if relation.builtin {
+            return Some(self.nodes.len());
+        }
+        if relation.kind != RelationKind::Static || relation.arity != 1 {
+            return None;
+        }
+
+        let mut counts = vec![0; self.nodes.len()];
+        for given in self.facts.iter().filter(|given| given.fact.relation == role) {
+            counts[given.node] += 1;
+        }
+        counts.into_iter().all_equal_value().ok()
+    }
+}
