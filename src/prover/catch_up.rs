@@ -214,19 +214,19 @@ impl<'p> Prover<'p> {
     ) -> Vec<Law> {
         use ConfluenceClaim::*;
         let Some(claim) = self.confluence_claim(assumed) else { return Vec::new() };
+        let subject = claim.predicates().first().and_then(|&first| theory.described(first));
+        let Some(subject) = subject else { return Vec::new() };
 
         let is_about_one_run = matches!(phase, Phase::Holding | Phase::Storing);
         let hypothesis = match claim {
             Table(table) if is_about_one_run => theory.table_hypothesis(table),
-            Unique(predicate, width) if is_about_one_run => {
+            Unique(_, width) if is_about_one_run => {
                 let includes_current = *phase == Phase::Storing;
-                vec![theory.uniqueness_hypothesis(*predicate, *width, includes_current)]
+                vec![theory.uniqueness_hypothesis(subject, *width, includes_current)]
             }
             _ if !phase.compares_runs() => Vec::new(),
-            Ever(predicate) => theory.inclusion_hypothesis(*predicate, None, phase),
-            Best(predicate, better) => {
-                theory.inclusion_hypothesis(*predicate, Some(*better), phase)
-            }
+            Ever(_) => theory.inclusion_hypothesis(subject, None, phase),
+            Best(_, better) => theory.inclusion_hypothesis(subject, Some(*better), phase),
             Sequence(machine) => theory.prefix_hypothesis(machine, phase),
             Table(_) | Unique(..) | SameSends(_) | SentOnce(_) | Late(_) | Ultimate(_) => {
                 Vec::new()
@@ -235,9 +235,9 @@ impl<'p> Prover<'p> {
         let whole = match claim {
             _ if !self.is_proved(assumed) => Vec::new(),
             Table(table) => theory.table_laws(table),
-            Unique(predicate, width) => theory.uniqueness_laws(*predicate, *width),
-            SentOnce(message) => vec![theory.single_send_law(*message)],
-            Ever(predicate) if phase.compares_runs() => theory.inclusion_laws(*predicate),
+            Unique(_, width) => theory.uniqueness_laws(subject, *width),
+            SentOnce(_) => vec![theory.single_send_law(subject)],
+            Ever(_) if phase.compares_runs() => theory.inclusion_laws(subject),
             _ => Vec::new(),
         };
         [self.cite(assumed, "hypothesis", hypothesis), self.cite(assumed, "claim", whole)].concat()
@@ -252,21 +252,20 @@ impl<'p> Prover<'p> {
 impl StepTheory<'_> {
     fn obligations(&mut self, claim: ClaimId) -> Option<Vec<CatchUpObligation>> {
         use ConfluenceClaim::*;
-        match &self.prover.entries[claim].claim {
-            ProofClaim::Confluence(Ever(predicate)) => self.inclusion_obligations(*predicate, None),
-            ProofClaim::Confluence(Best(predicate, better)) => {
-                self.inclusion_obligations(*predicate, Some(*better))
-            }
-            ProofClaim::Confluence(Sequence(machine)) => Some(self.prefix_obligations(machine)),
-            ProofClaim::Confluence(SameSends(message)) => Some(self.send_obligations(*message)),
-            ProofClaim::Confluence(SentOnce(message)) => {
-                Some(vec![self.single_send_obligation(*message)])
-            }
-            ProofClaim::Confluence(Table(table)) => Some(self.table_obligations(table)),
-            ProofClaim::Confluence(Unique(predicate, width)) => {
-                Some(vec![self.uniqueness_obligation(*predicate, *width)])
-            }
-            _ => Some(vec![self.key_obligation(claim)?]),
+        let Some(goal) = self.prover.confluence_claim(claim) else {
+            return Some(vec![self.key_obligation(claim)?]);
+        };
+
+        let subject = self.described(*goal.predicates().first()?)?;
+        match goal {
+            Ever(_) => self.inclusion_obligations(subject, None),
+            Best(_, better) => self.inclusion_obligations(subject, Some(*better)),
+            Sequence(machine) => self.prefix_obligations(machine),
+            SameSends(_) => Some(self.send_obligations(subject)),
+            SentOnce(_) => Some(vec![self.single_send_obligation(subject)]),
+            Table(table) => self.table_obligations(table),
+            Unique(_, width) => Some(vec![self.uniqueness_obligation(subject, *width)]),
+            Late(_) | Ultimate(_) => None,
         }
     }
 }

@@ -123,16 +123,21 @@ impl<'t> LawChecker<'t> {
             (Stage::Stored, after, stored(index + 1)),
             (Stage::Holds, now, at_node(program, record.node, &record.derived)),
             (Stage::Arrived, now, at_node(program, record.node, arriving)),
-            (Stage::Delivered, now, BTreeSet::new()),
         ] {
             self.add_facts(evaluator, stage, moment, &facts, real);
         }
 
+        // A copy without an entry would count as unknown instead of empty.
+        for (&message, copies) in &self.theory.stamped {
+            if evaluator.rows_among(message, &BTreeSet::new()).is_some() {
+                real.entry(copies.delivered).or_default();
+            }
+        }
         for message in Inbox::for_step(program, trace, index).delivered {
-            if let Some(copy) = self.theory.copy(Stage::Delivered, message.predicate()) {
+            if let Some(copies) = self.theory.stamped.get(&message.predicate()) {
                 let row =
                     [&[now], &message.fact.values[..], &[moment_of(message.sent_at)]].concat();
-                real.entry(copy).or_default().insert(row);
+                real.entry(copies.delivered).or_default().insert(row);
             }
         }
     }

@@ -5,7 +5,7 @@ use super::Direction;
 use super::law::Cue::{False, Needed, True};
 use super::law::{Law, moments, moved};
 use super::steps::Stage::Holds;
-use super::steps::StepTheory;
+use super::steps::{Described, StepTheory};
 use crate::commutativity::{Views, is_view};
 use crate::induction::encoding::equal;
 use crate::translate::rules::{AggregateKind, ClauseLiteral, PredicateId, PredicateKind};
@@ -16,12 +16,15 @@ use smt::terms::SmtTerm;
 const COMPARISON_COST: u8 = 100;
 
 impl StepTheory<'_> {
-    pub(super) fn congruence_laws(&self, predicate: PredicateId) -> Vec<Law> {
-        if let PredicateKind::Aggregate(function, members) = self.rules.predicates[predicate].kind {
+    pub(super) fn congruence_laws(&self, predicate: Described) -> Vec<Law> {
+        if let PredicateKind::Aggregate(function, members) =
+            self.rules.predicates[predicate.id()].kind
+        {
+            let Some(members) = self.described(members) else { return Vec::new() };
             return self.aggregate_laws(predicate, function, members);
         }
 
-        let recursion = self.recursion(predicate);
+        let recursion = self.recursion(predicate.id());
         let are_views = recursion.iter().all(|&member| is_view(self.rules, member, Views::All));
         plant_bug!(self.omitted, "only views", are_views = true);
         if recursion.is_empty() || !are_views {
@@ -45,14 +48,14 @@ impl StepTheory<'_> {
     /// If a step lacks the result that another has, its group lacks a member or has a further one.
     fn aggregate_laws(
         &self,
-        aggregate: PredicateId,
+        aggregate: Described,
         function: AggregateKind,
-        members: PredicateId,
+        members: Described,
     ) -> Vec<Law> {
         let [t, u] = moments();
-        let row = self.encoding.row(aggregate);
+        let row = self.encoding.row(aggregate.id());
         let key = Vec::from_iter(0..row.len() - 1);
-        let member = self.other_row(members, &key);
+        let member = self.other_row(members.id(), &key);
 
         let result = row[key.len()].clone();
         let other_result = SmtTerm::variable("Other_", result.sort());
@@ -94,9 +97,9 @@ impl StepTheory<'_> {
     /// If the step U lacks a fact that T has, follow its derivation in T back to a fact that U
     /// lacks although it has all premises from the recursion. Another literal of that rule is false
     /// in U.
-    fn recursion_law(&self, view: PredicateId, recursion: &[PredicateId]) -> Law {
+    fn recursion_law(&self, view: Described, recursion: &[PredicateId]) -> Law {
         let [t, u] = moments();
-        let row = self.encoding.row(view);
+        let row = self.encoding.row(view.id());
         let fact = |moment| self.at(Holds, view, moment, &row);
         let copies =
             Vec::from_iter(recursion.iter().filter_map(|&member| self.copy(Holds, member)));

@@ -9,7 +9,7 @@ use super::law::{
     self, Law, actor, before, current, in_first_run, is_late, moments, same_run, up_to,
 };
 use super::steps::Stage::*;
-use super::steps::StepTheory;
+use super::steps::{Described, StepTheory};
 use crate::commutativity::{Views, brief_predicates, is_view};
 use crate::induction::encoding::{anywhere, equal};
 use crate::translate::rules::{ClauseLiteral, PredicateId, PredicateKind, predicate_of};
@@ -54,14 +54,15 @@ impl StepTheory<'_> {
         let mut laws = law::numbered("fair", AxiomSource::Runs, general);
 
         let brief = brief_predicates(self.rules);
-        for predicate in self.local.clone() {
+        for described in self.all_described() {
+            let predicate = described.id();
             if is_view(self.rules, predicate, Views::All) {
                 continue;
             }
 
             let row = self.encoding.row(predicate);
-            let fact = |moment: &SmtTerm| self.at(Holds, predicate, moment, &row);
-            let mut own = self.input_laws(predicate).unwrap_or_default();
+            let fact = |moment: &SmtTerm| self.at(Holds, described, moment, &row);
+            let mut own = self.input_laws(described).unwrap_or_default();
             let is_deterministic = self.prover.structure.is_deterministic[predicate];
             plant_bug!(self.omitted, "only events", is_deterministic = true);
             if is_deterministic {
@@ -72,7 +73,7 @@ impl StepTheory<'_> {
                 own.push(Law::given([fact(&t), is_late(&t)]));
             } else if self.is_sure_to_arrive(predicate) && !self.rules.predicates[predicate].is_kept
             {
-                own.extend(self.recurrence_laws(predicate));
+                own.extend(self.recurrence_laws(described));
             }
             laws.extend(self.about("fair", predicate, own));
         }
@@ -121,21 +122,22 @@ impl StepTheory<'_> {
 
     /// A partner takes the same fact, though perhaps from another `may` rule. The step of a `must`
     /// rule is taken again and again, unless it is disabled again and again.
-    fn input_laws(&self, offer: PredicateId) -> Option<Vec<Law>> {
+    fn input_laws(&self, offer: Described) -> Option<Vec<Law>> {
         let program = self.prover.task.program;
-        let rule = &program.environment.inputs[program.input_rule(RelationId(offer.0))?];
+        let rule = &program.environment.inputs[program.input_rule(RelationId(offer.id().0))?];
         let [t, u] = moments();
-        let row = self.encoding.row(offer);
+        let row = self.encoding.row(offer.id());
         let law = Law::given([self.at(Holds, offer, &t, &row)]);
 
         if !rule.is_fair {
             let alike = program.may_rules().filter(|other| other.relation == rule.relation);
-            let taken =
-                alike.map(|other| [self.at(Holds, predicate_of(other.offer), &partner(&t), &row)]);
+            let alike: Option<Vec<Described>> =
+                alike.map(|other| self.described(predicate_of(other.offer))).collect();
+            let taken = alike?.into_iter().map(|other| [self.at(Holds, other, &partner(&t), &row)]);
             return Some(first_for_current_step(taken.fold(law, Law::case)).into());
         }
 
-        let guard = self.rules.predicates[offer].enabled?;
+        let guard = self.described(self.rules.predicates[offer.id()].enabled?)?;
         let is_taken = self.at(Holds, offer, &u, &row);
         let is_disabled = !self.at(Idle, guard, &u, &row);
         plant_bug!(self.omitted, "stays enabled", is_disabled = is_taken.clone());
@@ -148,10 +150,10 @@ impl StepTheory<'_> {
 
     /// A fact that arrives in the second run also does so in a late step, or else for a last time.
     /// In that case it has *ceased*: neither that step nor any late one sends it.
-    fn recurrence_laws(&mut self, predicate: PredicateId) -> [Law; 2] {
+    fn recurrence_laws(&mut self, predicate: Described) -> [Law; 2] {
         let [t, u] = moments();
-        let row = self.encoding.row(predicate);
-        let name = format!("ceased!{}", self.rules.predicates[predicate].name);
+        let row = self.encoding.row(predicate.id());
+        let name = format!("ceased!{}", self.rules.predicates[predicate.id()].name);
         let (ceased, _) = self.helper(&name, PredicateKind::Input, &row);
         let has_ceased = self.encoding.has(Some(&ceased), &row);
         let fact = |stage, moment: &SmtTerm| self.at(stage, predicate, moment, &row);

@@ -7,7 +7,7 @@
 use super::law::Cue::{False, Needed, True};
 use super::law::{self, Law, before, equal_rows, moments, same_run, up_to};
 use super::steps::Stage::*;
-use super::steps::StepTheory;
+use super::steps::{Described, StepTheory};
 use crate::axioms::integer_variable;
 use crate::claims::predicates_in_assumptions;
 use crate::induction::encoding::{anywhere, equal, truth};
@@ -33,25 +33,26 @@ impl StepTheory<'_> {
     pub(crate) fn laws_of_one_run(&mut self) -> Vec<Law> {
         let mut laws = law::numbered("steps", AxiomSource::Runs, self.step_laws());
         let assumed = self.prover.structure.cone(predicates_in_assumptions(self.rules));
-        for &predicate in &self.local {
+        for described in self.all_described() {
+            let predicate = described.id();
             let declaration = &self.rules.predicates[predicate];
             if declaration.is_kept {
-                laws.extend(self.about("kept", predicate, self.kept_laws(predicate)));
+                laws.extend(self.about("kept", predicate, self.kept_laws(described)));
             } else if self.rules.has_state(predicate) {
-                laws.extend(self.about("mutable", predicate, self.mutable_laws(predicate)));
+                laws.extend(self.about("mutable", predicate, self.mutable_laws(described)));
             }
             if assumed.contains(&predicate) && self.prover.structure.is_deterministic[predicate] {
-                laws.extend(self.about("event", predicate, vec![self.event_law(predicate)]));
+                laws.extend(self.about("event", predicate, vec![self.event_law(described)]));
             }
-            laws.extend(self.about("arrival", predicate, self.arrival_laws(predicate)));
-            laws.extend(self.about("congruence", predicate, self.congruence_laws(predicate)));
+            laws.extend(self.about("arrival", predicate, self.arrival_laws(described)));
+            laws.extend(self.about("congruence", predicate, self.congruence_laws(described)));
         }
 
         laws.extend(self.counting_laws());
 
         for (first, second) in self.pairs_of_arrivals() {
-            if self.rules.predicates[first].arrival == Some(ArrivalKind::Offer) {
-                let name = self.pair_name("input-alone", first, second);
+            if self.rules.predicates[first.id()].arrival == Some(ArrivalKind::Offer) {
+                let name = self.pair_name("input-alone", first.id(), second.id());
                 laws.push(Law { name, ..self.only_one_arrives(first, second, truth(true)) });
             }
         }
@@ -80,10 +81,11 @@ impl StepTheory<'_> {
     }
 
     /// Assumptions read an event as "at some time", which is the same in both runs.
-    fn event_law(&self, event: PredicateId) -> Law {
+    fn event_law(&self, event: Described) -> Law {
         let [t] = moments();
-        let row = self.encoding.row(event);
-        Law::given([self.at(Holds, event, &t, &row)]).derives(self.encoding.has(Some(&event), &row))
+        let row = self.encoding.row(event.id());
+        Law::given([self.at(Holds, event, &t, &row)])
+            .derives(self.encoding.has(Some(&event.id()), &row))
     }
 
     fn support_cost(&self, predicate: PredicateId) -> u8 {
@@ -95,9 +97,9 @@ impl StepTheory<'_> {
     }
 
     /// A kept fact is there from the start, or from the step that first gains it, and then stays.
-    fn kept_laws(&self, predicate: PredicateId) -> Vec<Law> {
+    fn kept_laws(&self, predicate: Described) -> Vec<Law> {
         let [t, u] = moments();
-        let row = self.encoding.row(predicate);
+        let row = self.encoding.row(predicate.id());
         let fact = |stage, moment| self.at(stage, predicate, moment, &row);
         let step = |moment| self.step(moment, &row[0]);
         let is_initial = self.is_initial(predicate, &row);
@@ -108,7 +110,7 @@ impl StepTheory<'_> {
                 .case([fact(Fresh, &u), step(&u), is_in_time, !fact(Stored, &u)])
                 .case([fact(Next, &u), before(&u, &t), !fact(Holds, &u), self.chance(&u)])
                 .on_demand()
-                .costing(self.support_cost(predicate))
+                .costing(self.support_cost(predicate.id()))
         };
         let mut laws = vec![support(Holds, up_to(&u, &t)), support(Stored, before(&u, &t))];
 
@@ -124,12 +126,12 @@ impl StepTheory<'_> {
             let had = True(fact(stage, &u));
             let cues = [is_missing.clone(), True(self.moment(&t))]
                 .into_iter()
-                .chain(self.demands_for(Holds, predicate));
+                .chain(self.demands_for(Holds, predicate.id()));
             laws.push(cues.fold(stays, |law, cue| law.on([had.clone(), cue])));
         }
         for (stage, kind) in [(Fresh, RuleKind::Deductive), (Next, RuleKind::Inductive)] {
             let is_prompt = Law::given([fact(stage, &u), before(&u, &t), !fact(Stored, &t)]);
-            let clauses = self.clauses(predicate, kind);
+            let clauses = self.clauses(predicate.id(), kind);
             for occasion in
                 clauses.iter().map(|clause| self.occasion(clause, &u, &row[0])).sorted().dedup()
             {
@@ -149,19 +151,19 @@ impl StepTheory<'_> {
 
     /// Returns an atom that must hold in a step for a clause to fire, if possible a passing one.
     fn occasion(&self, clause: &NormalClause, step: &SmtTerm, node: &SmtTerm) -> ClauseLiteral {
-        let mut reads =
-            clause.body.iter().filter_map(ClauseLiteral::positive_atom).map(|atom| atom.predicate);
-        match reads.find(|&read| self.local.contains(&read) && !self.prover.structure.grows[read]) {
-            Some(passing) => self.at(Holds, passing, step, &self.other_row(passing, &[0])),
+        let atoms = clause.body.iter().filter_map(ClauseLiteral::positive_atom);
+        let mut reads = atoms.filter_map(|atom| self.described(atom.predicate));
+        match reads.find(|read| !self.prover.structure.grows[read.id()]) {
+            Some(passing) => self.at(Holds, passing, step, &self.other_row(passing.id(), &[0])),
             None => self.step(step, node),
         }
     }
 
     /// Whenever a node first has a fact and later not, or the other way around, some step in
     /// between has changed that.
-    fn mutable_laws(&self, predicate: PredicateId) -> Vec<Law> {
+    fn mutable_laws(&self, predicate: Described) -> Vec<Law> {
         let [t, u, v] = moments();
-        let row = self.encoding.row(predicate);
+        let row = self.encoding.row(predicate.id());
         let fact = |stage, moment| self.at(stage, predicate, moment, &row);
         let step = |moment| self.step(moment, &row[0]);
         let is_initial = self.is_initial(predicate, &row);
@@ -169,8 +171,8 @@ impl StepTheory<'_> {
         let drops = self.drops(predicate);
         let is_missing = False(fact(Stored, &t));
 
-        let is_carried = self.prover.structure.is_carried[predicate];
-        let is_ever_written = self.copy(Next, predicate).is_some();
+        let is_carried = self.prover.structure.is_carried[predicate.id()];
+        let is_ever_written = self.copy(Next, predicate.id()).is_some();
         let mut laws = vec![
             Law::given([fact(Stored, &t)])
                 .case([is_initial.clone()])
@@ -205,75 +207,67 @@ impl StepTheory<'_> {
     }
 
     /// Returns the literals that a step V before T has a fact, and does not store it again.
-    fn drops(&self, predicate: PredicateId) -> [ClauseLiteral; 5] {
+    fn drops(&self, predicate: Described) -> [ClauseLiteral; 5] {
         let [t, _, v] = moments();
-        let row = self.encoding.row(predicate);
+        let row = self.encoding.row(predicate.id());
         let fact = |stage| self.at(stage, predicate, &v, &row);
         [self.step(&v, &row[0]), fact(Holds), before(&v, &t), !fact(Next), self.chance(&v)]
     }
 
     /// Returns the law, still without cues, that a fact which the step U has stored is missing at T
     /// only if a step in between has dropped it.
-    pub(super) fn dropped_after_write(&self, predicate: PredicateId) -> Law {
+    pub(super) fn dropped_after_write(&self, predicate: Described) -> Law {
         let [t, u, v] = moments();
-        let row = self.encoding.row(predicate);
+        let row = self.encoding.row(predicate.id());
         let fact = |stage, moment| self.at(stage, predicate, moment, &row);
         Law::given([fact(Next, &u), before(&u, &t), !fact(Stored, &t)])
             .case(self.drops(predicate).into_iter().chain([before(&u, &v)]))
     }
 
     /// What arrives was sent earlier, or is an input that the idle step offers.
-    fn arrival_laws(&self, predicate: PredicateId) -> Vec<Law> {
-        let declaration = &self.rules.predicates[predicate];
+    fn arrival_laws(&self, predicate: Described) -> Vec<Law> {
+        let declaration = &self.rules.predicates[predicate.id()];
         let [t, u, v] = moments();
-        let row = self.encoding.row(predicate);
+        let row = self.encoding.row(predicate.id());
         let arrives = self.at(Arrived, predicate, &t, &row);
         let is_step = self.step(&t, &row[0]);
         let was_sent = [is_step.clone(), self.at(Sent, predicate, &u, &row), before(&u, &t)];
-        let delivery = |moment| self.delivery(predicate, moment, &row, &u);
+        let stamped = self.stamped.get(&predicate.id());
+        let deliveries =
+            stamped.map(|&message| [&t, &v].map(|step| self.delivery(message, step, &row, &u)));
 
         let mut support = match declaration.arrival {
             None => return Vec::new(),
             Some(ArrivalKind::Offer) => {
-                let is_enabled = declaration.enabled.map(|guard| self.at(Idle, guard, &t, &row));
+                let guard = declaration.enabled.and_then(|guard| self.described(guard));
+                let is_enabled = guard.map(|guard| self.at(Idle, guard, &t, &row));
                 Law::given([arrives]).case([is_step].into_iter().chain(is_enabled))
             }
             Some(ArrivalKind::Timer) => {
                 Law::given([arrives]).case(was_sent.into_iter().chain([self.step(&u, &row[0])]))
             }
-            Some(ArrivalKind::Message) if declaration.is_part => {
-                Law::given([arrives]).case(was_sent)
-            }
-            Some(ArrivalKind::Message) => Law::given([delivery(&t)]).case(was_sent),
+            Some(ArrivalKind::Message) => match &deliveries {
+                Some([is_delivered, _]) => Law::given([is_delivered.clone()]).case(was_sent),
+                None => Law::given([arrives]).case(was_sent),
+            },
         };
-        let awaited = self.prover.received_sources(predicate);
+        let awaited = self.prover.received_sources(predicate.id());
         if declaration.arrival == Some(ArrivalKind::Message) && !awaited.is_empty() {
             support = support.explained(&format!(
                 "{} depends on {}",
-                self.names([predicate]),
+                self.names([predicate.id()]),
                 self.names(awaited)
             ));
         }
-        vec![
-            support.on_demand().costing(self.support_cost(predicate)),
-            Law::given([delivery(&t), delivery(&v)]).case([equal(&t, &v)]),
-        ]
-    }
-
-    fn delivery(
-        &self,
-        message: PredicateId,
-        step: &SmtTerm,
-        row: &[SmtTerm],
-        sent_at: &SmtTerm,
-    ) -> ClauseLiteral {
-        self.at(Delivered, message, step, &[row, std::slice::from_ref(sent_at)].concat())
+        let mut laws = vec![support.on_demand().costing(self.support_cost(predicate.id()))];
+        laws.extend(deliveries.map(|both| Law::given(both).case([equal(&t, &v)])));
+        laws
     }
 
     /// Leaves out the parts of lattice values, of which one message can have several.
-    fn pairs_of_arrivals(&self) -> Vec<(PredicateId, PredicateId)> {
-        let arrivals = self.local.iter().copied().filter(|&predicate| {
-            let declaration = &self.rules.predicates[predicate];
+    fn pairs_of_arrivals(&self) -> Vec<(Described, Described)> {
+        let arrivals = self.all_described().into_iter().filter(|predicate| {
+            let declaration = &self.rules.predicates[predicate.id()];
             plant_bug!(self.omitted, "several parts", return declaration.arrival.is_some());
             declaration.arrival.is_some() && !declaration.is_part
         });
@@ -294,13 +288,13 @@ impl StepTheory<'_> {
     /// of the node [`anywhere`].
     fn only_one_arrives(
         &self,
-        first: PredicateId,
-        second: PredicateId,
+        first: Described,
+        second: Described,
         condition: ClauseLiteral,
     ) -> Law {
         let [t] = moments();
-        let first_row = self.encoding.row_at(first, &anywhere(self.rules));
-        let mut second_row = self.other_row(second, &[]);
+        let first_row = self.encoding.row_at(first.id(), &anywhere(self.rules));
+        let mut second_row = self.other_row(second.id(), &[]);
         second_row[0] = first_row[0].clone();
 
         let both =
@@ -317,7 +311,8 @@ impl StepTheory<'_> {
         let mut laws = law::numbered(&prefix, source, self.input_assumption(statement));
         for (first, second) in self.pairs_of_arrivals() {
             let of_pair = self.delivery_assumption(statement, first, second);
-            laws.extend(law::numbered(&self.pair_name(&prefix, first, second), source, of_pair));
+            let name = self.pair_name(&prefix, first.id(), second.id());
+            laws.extend(law::numbered(&name, source, of_pair));
         }
         laws
     }
@@ -328,17 +323,18 @@ impl StepTheory<'_> {
         else {
             return None;
         };
+        let input = self.described(*input)?;
         let [t, u] = moments();
-        let row = self.encoding.row(*input);
-        let fact = |moment, row: &[SmtTerm]| self.at(Holds, *input, moment, row);
+        let row = self.encoding.row(input.id());
+        let fact = |moment, row: &[SmtTerm]| self.at(Holds, input, moment, row);
 
         Some(match statement {
             Statement::Key(_, key) => {
-                let other = self.other_row(*input, key);
+                let other = self.other_row(input.id(), key);
                 Law::given([fact(&t, &row), fact(&t, &other)]).case([equal_rows(&row, &other)])
             }
             Statement::OneInput(_) => {
-                let other = self.other_row(*input, &[]);
+                let other = self.other_row(input.id(), &[]);
                 Law::given([fact(&t, &row), fact(&u, &other), before(&u, &t)])
                     .costing(INPUT_LIMIT_COST)
             }
@@ -349,8 +345,8 @@ impl StepTheory<'_> {
     fn delivery_assumption(
         &self,
         statement: &Statement,
-        first: PredicateId,
-        second: PredicateId,
+        first: Described,
+        second: Described,
     ) -> Vec<Law> {
         let node = anywhere(self.rules);
         let serial_cases = match statement {
@@ -368,7 +364,7 @@ impl StepTheory<'_> {
         };
 
         let travels =
-            |predicate: PredicateId| self.rules.predicates[predicate].is_message_or_timer();
+            |predicate: Described| self.rules.predicates[predicate.id()].is_message_or_timer();
         if first > second || !travels(first) || !travels(second) {
             return Vec::new();
         }
@@ -378,10 +374,10 @@ impl StepTheory<'_> {
 
     /// When a message arrives, so has all that its sender put on the connection in earlier steps.
     /// The messages of one step have no order.
-    fn fifo_law(&self, newer: PredicateId, older: PredicateId) -> Option<Law> {
+    fn fifo_law(&self, newer: Described, older: Described) -> Option<Law> {
         let connection =
             |message: PredicateId| self.prover.task.program.connection(RelationId(message.0));
-        let shares_connection = connection(newer)? == connection(older)?;
+        let shares_connection = connection(newer.id())? == connection(older.id())?;
         plant_bug!(self.omitted, "same connection", shares_connection = true);
         if !shares_connection {
             return None;
@@ -389,12 +385,12 @@ impl StepTheory<'_> {
 
         let [t, u, v, w, any] = moments();
         let sender = anywhere(self.rules);
-        let newer_row = self.encoding.row(newer);
-        let older_row = self.other_row(older, &[0]);
+        let newer_row = self.encoding.row(newer.id());
+        let older_row = self.other_row(older.id(), &[0]);
         let is_older = before(&v, &u);
         plant_bug!(self.omitted, "earlier steps", is_older = up_to(&v, &u));
 
-        let arrives = self.delivery(newer, &t, &newer_row, &u);
+        let arrives = self.delivery(*self.stamped.get(&newer.id())?, &t, &newer_row, &u);
         let steps = [self.step(&u, &sender), self.step(&v, &sender)];
         let is_sent = |moment| self.at(Sent, older, moment, &older_row);
         let cues = [
@@ -404,13 +400,14 @@ impl StepTheory<'_> {
         ];
         let law = Law::given([arrives, is_sent(&v), is_older].into_iter().chain(steps.clone()))
             .case([
-                self.delivery(older, &w, &older_row, &v),
+                self.delivery(*self.stamped.get(&older.id())?, &w, &older_row, &v),
                 self.at(Holds, older, &w, &older_row),
                 self.step(&w, &older_row[0]),
                 up_to(&w, &t),
             ])
             .on(cues.into_iter().chain(steps.map(True)));
-        let reason = format!("{} cannot overtake {}", self.names([newer]), self.names([older]));
+        let [newer_name, older_name] = [newer, older].map(|message| self.names([message.id()]));
+        let reason = format!("{newer_name} cannot overtake {older_name}");
         Some(law.explained(&reason).without_causes().costing(if newer == older {
             UPDATE_COST
         } else {

@@ -12,7 +12,7 @@ use super::law::{
     same_run, up_to,
 };
 use super::steps::Stage::{self, *};
-use super::steps::StepTheory;
+use super::steps::{Described, StepTheory};
 use super::{CatchUpObligation, Direction, Phase};
 use crate::commutativity::{Views, is_view};
 use crate::induction::encoding::{equal, truth};
@@ -54,17 +54,18 @@ impl StepTheory<'_> {
     /// Returns `None` unless clauses derive all facts of the predicate, and none can be cancelled.
     pub(super) fn inclusion_obligations(
         &self,
-        predicate: PredicateId,
+        predicate: Described,
         better: Option<Direction>,
     ) -> Option<Vec<CatchUpObligation>> {
-        let declaration = &self.rules.predicates[predicate];
+        let declaration = &self.rules.predicates[predicate.id()];
         let may_be_cancelled =
-            declaration.is_message_or_timer() && !self.is_sure_to_arrive(predicate);
+            declaration.is_message_or_timer() && !self.is_sure_to_arrive(predicate.id());
         if declaration.kind != PredicateKind::Derived || may_be_cancelled {
             return None;
         }
 
-        let title = format!("every run derives the {} that one run does", self.names([predicate]));
+        let title =
+            format!("every run derives the {} that one run does", self.names([predicate.id()]));
         let obligation = |phase, body: Vec<ClauseLiteral>, row: &[SmtTerm]| {
             let violation = [
                 vec![Law::fact(body.clone())],
@@ -75,12 +76,12 @@ impl StepTheory<'_> {
             CatchUpObligation { title: title.clone(), phase, violation }
         };
         if declaration.arrival == Some(ArrivalKind::Offer) {
-            let row = self.some_row(predicate);
+            let row = self.some_row(predicate.id());
             let is_taken = self.at(Holds, predicate, &current(), &row);
             return Some(vec![obligation(Phase::Input, vec![is_taken], &row)]);
         }
 
-        let clauses = self.rules.clauses_of(predicate).filter(|clause| clause.step.is_none());
+        let clauses = self.rules.clauses_of(predicate.id()).filter(|clause| clause.step.is_none());
         let obligations = clauses.map(|clause| {
             let (row, body) = self.fired_in_current_step(clause);
             let phase = self.phase_of(clause, &body);
@@ -177,12 +178,12 @@ impl StepTheory<'_> {
     /// Says that no step of the second run has, stores or sends a fact that covers `row`.
     fn never_derived(
         &self,
-        predicate: PredicateId,
+        predicate: Described,
         row: &[SmtTerm],
         better: Option<Direction>,
     ) -> Vec<Law> {
         let [t] = moments();
-        let any_row = self.encoding.row(predicate);
+        let any_row = self.encoding.row(predicate.id());
         let (pattern, is_as_good) = covering(row, better);
         let fixed = row.len() - usize::from(better.is_some());
         let general = [&any_row[..fixed], &pattern[fixed..]].concat();
@@ -204,7 +205,7 @@ impl StepTheory<'_> {
         }
 
         // These special cases make the solver ask why a rule does not fire.
-        let gained = if self.rules.predicates[predicate].is_kept { Fresh } else { Holds };
+        let gained = if self.rules.predicates[predicate.id()].is_kept { Fresh } else { Holds };
         let is_step = True(self.step(&t, &actor(self.rules)));
         for stage in [gained, Next, Sent] {
             let law = Law::given([self.at(stage, predicate, &t, row), !in_first_run(&t)]);
@@ -219,18 +220,18 @@ impl StepTheory<'_> {
     /// Says that the second run has caught up on all that the first has derived before a phase.
     pub(super) fn inclusion_hypothesis(
         &self,
-        predicate: PredicateId,
+        predicate: Described,
         better: Option<Direction>,
         phase: &Phase,
     ) -> Vec<Law> {
         let [t] = moments();
-        let row = self.encoding.row(predicate);
-        let stratum = |predicate: PredicateId| self.prover.structure.deductive_component[predicate];
+        let row = self.encoding.row(predicate.id());
+        let stratum = |member: PredicateId| self.prover.structure.deductive_component[member];
         let is_complete = match phase {
             Phase::Unconditional | Phase::Holding | Phase::Storing | Phase::Input => false,
             Phase::Deduction { head, .. } => {
-                stratum(predicate) < stratum(*head)
-                    || self.clauses(predicate, RuleKind::Deductive).is_empty()
+                stratum(predicate.id()) < stratum(*head)
+                    || self.clauses(predicate.id(), RuleKind::Deductive).is_empty()
             }
             Phase::Move | Phase::Effect => true,
         };
@@ -244,7 +245,8 @@ impl StepTheory<'_> {
             covered.push((Holds, vec![before(&t, &current())]));
             if let Phase::Deduction { premises, .. } = phase {
                 covered.push((Arrived, so_far));
-                for premise in premises.iter().filter(|premise| premise.predicate == predicate) {
+                for premise in premises.iter().filter(|premise| premise.predicate == predicate.id())
+                {
                     let is_premise =
                         vec![equal(&t, &current()), equal_rows(&row, &premise.arguments)];
                     covered.push((Holds, is_premise));
@@ -260,13 +262,13 @@ impl StepTheory<'_> {
     /// horizon. Those that stay are then in all late steps.
     fn caught_up(
         &self,
-        predicate: PredicateId,
+        predicate: Described,
         better: Option<Direction>,
         stage: Stage,
         condition: Vec<ClauseLiteral>,
     ) -> Vec<Law> {
         let [t, u] = moments();
-        let row = self.encoding.row(predicate);
+        let row = self.encoding.row(predicate.id());
         let fact = self.at(stage, predicate, &t, &row);
         let given = |extra: &[ClauseLiteral]| {
             Law::given([std::slice::from_ref(&fact), &condition, extra].concat())
@@ -282,10 +284,10 @@ impl StepTheory<'_> {
             [Needed(moved(&fact, &t, &current())), False(self.at(Holds, predicate, &u, &row))];
         let if_missed = given(&[]).case(witness.clone()).now().on(is_missed).without_causes();
 
-        let stays = self.prover.structure.grows[predicate] && better.is_none();
+        let stays = self.prover.structure.grows[predicate.id()] && better.is_none();
         plant_bug!(self.omitted, "facts stay", stays = better.is_none());
         let main = if stays {
-            let is_kept = self.rules.predicates[predicate].is_kept;
+            let is_kept = self.rules.predicates[predicate.id()].is_kept;
             let has_it = if is_kept { self.at(Stored, predicate, &u, &row) } else { holds };
             given(&[is_step.clone(), is_late(&u)])
                 .derives(has_it.clone())
@@ -293,14 +295,15 @@ impl StepTheory<'_> {
                 .on([True(fact.clone()), False(has_it)])
         } else {
             // For mutable state, a machine says more.
-            let cost = if self.prover.structure.is_carried[predicate] { MUTABLE_COST } else { 0 };
+            let cost =
+                if self.prover.structure.is_carried[predicate.id()] { MUTABLE_COST } else { 0 };
             given(&[])
                 .case(witness.into_iter().chain([self.chance(&u)]))
                 .now()
                 .on_demand()
                 .costing(cost)
         };
-        if self.rules.has_state(predicate) {
+        if self.rules.has_state(predicate.id()) {
             vec![main, in_any_step, if_missed.costing(MISSED_COST)]
         } else {
             vec![main, in_any_step]
@@ -308,9 +311,9 @@ impl StepTheory<'_> {
     }
 
     /// Says that each fact of either run holds in some step of the other.
-    pub(super) fn inclusion_laws(&self, predicate: PredicateId) -> Vec<Law> {
+    pub(super) fn inclusion_laws(&self, predicate: Described) -> Vec<Law> {
         let [t, u] = moments();
-        let row = self.encoding.row(predicate);
+        let row = self.encoding.row(predicate.id());
         let fact = |moment: &SmtTerm| self.at(Holds, predicate, moment, &row);
         let law =
             Law::given([fact(&t)]).case([fact(&u), self.step(&u, &row[0]), !same_run(&t, &u)]);
@@ -318,7 +321,7 @@ impl StepTheory<'_> {
         if_missed.premise.push(!in_first_run(&t));
 
         // A choice matters although the violation does not depend on it.
-        if self.prover.choices().contains(&predicate) {
+        if self.prover.choices().contains(&predicate.id()) {
             let is_made = Law { premise: vec![self.at(Next, predicate, &t, &row)], ..law.clone() };
             return vec![law.clone().now(), is_made.now(), law.costing(RETURN_COST)];
         }

@@ -33,14 +33,15 @@ impl StepTheory<'_> {
         ];
 
         let mut laws = law::numbered("moments", AxiomSource::Runs, general);
-        for &predicate in
-            self.local.iter().filter(|&&predicate| !self.rules.predicates[predicate].is_kept)
-        {
-            let row = self.encoding.row(predicate);
+        for predicate in self.all_described() {
+            if self.rules.predicates[predicate.id()].is_kept {
+                continue;
+            }
+            let row = self.encoding.row(predicate.id());
             let is_next =
                 [self.at(Stage::Next, predicate, &t, &row), self.moment(&u), equal(&u, &after)];
             let law = Law::given(is_next).derives(self.at(Stage::Stored, predicate, &u, &row));
-            laws.extend(self.about("after", predicate, vec![law]));
+            laws.extend(self.about("after", predicate.id(), vec![law]));
         }
         laws
     }
@@ -59,17 +60,16 @@ impl StepTheory<'_> {
     fn run_law(&self, lemma: &Lemma) -> Option<Law> {
         let [t] = moments();
         let holds = |atom: &ClauseAtom, step: &SmtTerm| {
-            self.at(Stage::Holds, atom.predicate, step, &atom.arguments)
+            Some(self.at(Stage::Holds, self.described(atom.predicate)?, step, &atom.arguments))
         };
         let mut steps = (0..).map(|index| integer_variable(&format!("Step{index}_")));
 
-        let mut law = Law::given([holds(lemma.subject.as_ref()?, &t)]);
+        let mut law = Law::given([holds(lemma.subject.as_ref()?, &t)?]);
         for (atom, step) in lemma.earlier.iter().zip(&mut steps) {
-            law.premise.extend([holds(atom, &step), up_to(&step, &t)]);
+            law.premise.extend([holds(atom, &step)?, up_to(&step, &t)]);
         }
         for (literal, step) in lemma.body.iter().zip(steps) {
-            let Some(atom) = literal.atom().filter(|atom| self.local.contains(&atom.predicate))
-            else {
+            let Some(has_fact) = literal.atom().and_then(|atom| holds(atom, &step)) else {
                 law.premise.push(literal.clone());
                 continue;
             };
@@ -77,9 +77,9 @@ impl StepTheory<'_> {
             let in_same_run = same_run(&step, &t);
             plant_bug!(self.omitted, "lemma of one run", in_same_run = equal(&t, &t));
             if literal.positive_atom().is_some() {
-                law.premise.extend([holds(atom, &step), in_same_run]);
+                law.premise.extend([has_fact, in_same_run]);
             } else {
-                law = law.case([holds(atom, &step), in_same_run]).costing(IMPLICATION_COST);
+                law = law.case([has_fact, in_same_run]).costing(IMPLICATION_COST);
             }
         }
         Some(law)
@@ -110,8 +110,8 @@ impl StepTheory<'_> {
             Aspect::Kept => Stage::Idle,
             Aspect::Ever if declaration.is_kept => Stage::Stored,
             Aspect::Ever => Stage::Ever,
-            Aspect::Sent => Stage::Stamped,
-            Aspect::Flying => Stage::Flying,
+            Aspect::Sent => return Some(self.stamped.get(&predicate)?.sent),
+            Aspect::Flying => return Some(self.stamped.get(&predicate)?.flying),
             Aspect::Plain | Aspect::Earlier | Aspect::Latest | Aspect::Sometime => return None,
         };
         self.copy(stage, predicate)

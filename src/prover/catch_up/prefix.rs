@@ -15,7 +15,7 @@ use super::fairness::{late_step, partner};
 use super::law::Cue::{False, Needed, True};
 use super::law::{Law, actor, current, in_first_run, is_late, moments};
 use super::steps::Stage::{Holds, Sent, Stored};
-use super::steps::{StepTheory, timed};
+use super::steps::{Described, StepTheory, timed};
 use super::{CatchUpObligation, Phase};
 use crate::induction::encoding::equal;
 use crate::translate::rules::{ClauseLiteral, PredicateId, PredicateKind};
@@ -53,12 +53,16 @@ impl Machine {
 }
 
 impl StepTheory<'_> {
-    pub(super) fn prefix_obligations(&mut self, machine: &Machine) -> Vec<CatchUpObligation> {
+    pub(super) fn prefix_obligations(
+        &mut self,
+        machine: &Machine,
+    ) -> Option<Vec<CatchUpObligation>> {
+        let state = self.state_of(machine)?;
         let names = self.names(machine.predicates.clone());
         let takes_input = self.takes_input(&current(), &actor(self.rules));
         let key = &self.some_row(self.first_predicate(machine))[..machine.key_width];
         let other = if machine.is_driven { partner(&current()) } else { machine.aligned_step(key) };
-        let moves = self.moves(machine, &current(), key);
+        let moves = self.moves(machine, &state, &current(), key);
         let rests = self.rests(machine, key);
 
         let mut obligations = Vec::new();
@@ -83,15 +87,15 @@ impl StepTheory<'_> {
         } else {
             vec![(&now, &other, rests.clone()), (&now, &other, !rests), (&other, &now, moves)]
         };
-        for ((changer, keeper, condition), &predicate) in iproduct!(cases, &machine.predicates) {
-            let row = self.some_row(predicate);
+        for ((changer, keeper, condition), &predicate) in iproduct!(cases, &state) {
+            let row = self.some_row(predicate.id());
             let adds = [
                 !self.at(Stored, predicate, &now, &row),
                 self.carries(predicate, changer, &row),
                 !self.carries(predicate, keeper, &row),
             ];
             let removes = adds.clone().map(|literal| !literal);
-            let changes = if self.rules.predicates[predicate].is_kept {
+            let changes = if self.rules.predicates[predicate.id()].is_kept {
                 vec![adds]
             } else {
                 vec![adds, removes]
@@ -101,13 +105,13 @@ impl StepTheory<'_> {
                 require(format!("every run changes {names} as one run does"), Phase::Move, body);
             }
         }
-        obligations
+        Some(obligations)
     }
 
     /// The obligations that only steps with an input send a message, and that partners send the
     /// same. Each node then sends the same sequence in both runs.
-    pub(super) fn send_obligations(&self, message: PredicateId) -> Vec<CatchUpObligation> {
-        let row = self.encoding.row(message);
+    pub(super) fn send_obligations(&self, message: Described) -> Vec<CatchUpObligation> {
+        let row = self.encoding.row(message.id());
         let sends = |step: &SmtTerm| self.at(Sent, message, step, &row);
         let takes_input = self.takes_input(&current(), &actor(self.rules));
         let violation = Law::fact([sends(&current()), !takes_input.clone()]).case([
@@ -116,13 +120,16 @@ impl StepTheory<'_> {
             !sends(&partner(&current())),
         ]);
 
-        let title =
-            format!("the inputs of a node determine the {} that it sends", self.names([message]));
+        let title = format!(
+            "the inputs of a node determine the {} that it sends",
+            self.names([message.id()])
+        );
         vec![CatchUpObligation { title, phase: Phase::Effect, violation: vec![violation] }]
     }
 
     /// Describes the steps that are aligned with S, for each machine at the actor.
     pub(super) fn prefix_hypothesis(&mut self, machine: &Machine, phase: &Phase) -> Vec<Law> {
+        let Some(state) = self.state_of(machine) else { return Vec::new() };
         let [t] = moments();
         let actor = actor(self.rules);
         let key = &self.encoding.row_at(self.first_predicate(machine), &actor)[..machine.key_width];
@@ -131,7 +138,7 @@ impl StepTheory<'_> {
         let rests = self.rests(machine, key);
         let chosen = machine.aligned_step(key);
         let [chosen_moves, current_moves] =
-            [&chosen, &current()].map(|step| self.moves(machine, step, key));
+            [&chosen, &current()].map(|step| self.moves(machine, &state, step, key));
         let is_aligned = |step: &SmtTerm| self.encoding.has(Some(&aligned), &timed(step, key));
 
         let is_step = self.step(&chosen, &actor);
@@ -156,8 +163,8 @@ impl StepTheory<'_> {
             laws.push(Law::given([takes_input]).case([is_aligned(&partner(&current()))]));
         }
 
-        for &predicate in &machine.predicates {
-            let row = self.encoding.row_at(predicate, &actor);
+        for predicate in state {
+            let row = self.encoding.row_at(predicate.id(), &actor);
             let stored = |step| self.at(Stored, predicate, step, &row);
             let now = current();
             let holds = self.at(Holds, predicate, &now, &row);
@@ -195,12 +202,23 @@ impl StepTheory<'_> {
         self.encoding.has(Some(&resting), key)
     }
 
+    /// Returns the predicates of a machine, if the theory covers all of them.
+    fn state_of(&self, machine: &Machine) -> Option<Vec<Described>> {
+        machine.predicates.iter().map(|&predicate| self.described(predicate)).collect()
+    }
+
     fn first_predicate(&self, machine: &Machine) -> PredicateId {
         *machine.predicates.first().expect("internal error: a machine without predicates")
     }
 
     /// Returns the literal that a step moves the machine with this key.
-    fn moves(&mut self, machine: &Machine, step: &SmtTerm, key: &[SmtTerm]) -> ClauseLiteral {
+    fn moves(
+        &mut self,
+        machine: &Machine,
+        state: &[Described],
+        step: &SmtTerm,
+        key: &[SmtTerm],
+    ) -> ClauseLiteral {
         let (moving, is_new) =
             self.helper(&machine.name("moves"), PredicateKind::Derived, &timed(step, key));
         let moves = self.encoding.has(Some(&moving), &timed(step, key));
@@ -209,8 +227,8 @@ impl StepTheory<'_> {
         }
 
         let [t] = moments();
-        for &predicate in &machine.predicates {
-            let row = self.encoding.row(predicate);
+        for &predicate in state {
+            let row = self.encoding.row(predicate.id());
             let before = self.at(Stored, predicate, &t, &row);
             let after = self.carries(predicate, &t, &row);
             for [has, lacks] in [[after.clone(), before.clone()], [before, after]] {

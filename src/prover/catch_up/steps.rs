@@ -11,6 +11,11 @@
 //!
 //! What is stored and what arrives has no definition. Only the laws of [`super::history`] say
 //! something about it.
+//!
+//! **Soundness.** A copy that can have no facts is left out, and its atoms become `false`. But a
+//! copy can also be missing because the theory does not cover it, and `false` would then make a law
+//! too strong, for example by removing a case from its conclusion. So an atom can only be built
+//! from a [`Described`] predicate or a [`StampedMessage`], and a law that lacks one is not stated.
 
 use super::law::{self, Law, before, moments};
 use crate::claims::{ProofClaim, Prover};
@@ -34,8 +39,6 @@ pub(crate) enum Stage {
     Holds,
     /// It arrives, as a message, a timer or an input.
     Arrived,
-    /// It is a message that arrives. A further column has the step that sent it.
-    Delivered,
     /// It is kept, and arrives or is deduced, whether or not it was there before.
     Fresh,
     /// A rule with `@next` derives it.
@@ -50,12 +53,31 @@ pub(crate) enum Stage {
     Idle,
     /// It is stored, or has held before T.
     Ever,
+}
+
+/// A local predicate that the theory covers. It has a copy for each [`Stage`] in which it can have
+/// facts. Only [`StepTheory::described`] creates this type.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Described(PredicateId);
+
+impl Described {
+    pub(super) fn id(self) -> PredicateId {
+        self.0
+    }
+}
+
+/// The copies that say in which step a message was sent. Timers and the parts of lattice values
+/// have none, although they travel too.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct StampedMessage {
+    /// It arrives in the step T. A further column has the step that sent it.
+    pub delivered: PredicateId,
     /// It was sent before T. Further columns have the sender and its step.
-    Stamped,
+    pub(super) sent: PredicateId,
     /// The same, and it has arrived before T.
-    Landed,
+    landed: PredicateId,
     /// The same, but it has not.
-    Flying,
+    pub(super) flying: PredicateId,
 }
 
 /// The definitions about steps, for a part of a program.
@@ -70,6 +92,8 @@ pub(crate) struct StepTheory<'t> {
     /// The helpers that leave out columns of what holds in a step.
     pub(super) projections: BTreeSet<PredicateId>,
     pub copies: BTreeMap<Stage, EncodedFacts>,
+    /// The further copies of messages.
+    pub stamped: BTreeMap<PredicateId, StampedMessage>,
     /// For each stored predicate, a copy without a moment that has its facts with `@1`.
     initial: EncodedFacts,
     /// `step(T, N)`: the node N takes the step T.
@@ -122,6 +146,7 @@ impl<'t> StepTheory<'t> {
             dead: rules.dead_predicates(),
             projections: BTreeSet::new(),
             copies: BTreeMap::new(),
+            stamped: BTreeMap::new(),
             initial: EncodedFacts::new(),
             omitted: prover.limits.skipped_obligation,
         };
@@ -129,14 +154,16 @@ impl<'t> StepTheory<'t> {
         for &predicate in &local {
             theory.declare_copies(predicate);
         }
-        for &predicate in &local {
+        for predicate in theory.all_described() {
             theory.define_facts(predicate);
             theory.define_effects(predicate);
             theory.define_past(predicate);
         }
         for offer in offers {
-            let is_taken =
-                theory.at(Stage::Holds, offer, &t, &theory.encoding.row_at(offer, &node));
+            // Without its copies, `describes` refuses every claim.
+            let Some(offer) = theory.described(offer) else { continue };
+            let row = theory.encoding.row_at(offer.id(), &node);
+            let is_taken = theory.at(Stage::Holds, offer, &t, &row);
             theory.encoding.add_clause(theory.inputs, (step.to_vec(), vec![is_taken]));
         }
         theory.drop_timed_assumptions();
@@ -155,36 +182,60 @@ impl<'t> StepTheory<'t> {
         reads.all(|read| self.local.contains(&read) || is_static(read))
     }
 
+    /// Returns `None` if the theory does not cover a predicate, and so knows nothing about it.
+    pub(super) fn described(&self, predicate: PredicateId) -> Option<Described> {
+        self.local.contains(&predicate).then_some(Described(predicate))
+    }
+
+    pub(super) fn all_described(&self) -> Vec<Described> {
+        self.local.iter().filter_map(|&predicate| self.described(predicate)).collect()
+    }
+
     pub(crate) fn copy(&self, stage: Stage, predicate: PredicateId) -> Option<PredicateId> {
         self.copies.get(&stage)?.get(&predicate).copied()
     }
 
-    /// Returns the literal that a copy has a row at a moment. It is `false` if the predicate cannot
-    /// have such facts.
+    /// Returns the literal that a copy has a row at a moment. It is `false` if no run has such a
+    /// fact, as for `Next` if no rule with `@next` derives the predicate.
     pub(super) fn at(
         &self,
         stage: Stage,
-        predicate: PredicateId,
+        predicate: Described,
         moment: &SmtTerm,
         row: &[SmtTerm],
     ) -> ClauseLiteral {
-        self.encoding.has(self.copy(stage, predicate).as_ref(), &timed(moment, row))
+        self.encoding.has(self.copy(stage, predicate.id()).as_ref(), &timed(moment, row))
+    }
+
+    /// Returns the literal that a message which the step `sent_at` has sent arrives in `step`.
+    pub(super) fn delivery(
+        &self,
+        message: StampedMessage,
+        step: &SmtTerm,
+        row: &[SmtTerm],
+        sent_at: &SmtTerm,
+    ) -> ClauseLiteral {
+        let row = [row, std::slice::from_ref(sent_at)].concat();
+        self.encoding.has(Some(&message.delivered), &timed(step, &row))
     }
 
     /// Returns the literal that the node of a step has a fact for its next step.
     pub(super) fn carries(
         &self,
-        predicate: PredicateId,
+        predicate: Described,
         step: &SmtTerm,
         row: &[SmtTerm],
     ) -> ClauseLiteral {
-        let stage =
-            if self.rules.predicates[predicate].is_kept { Stage::Carried } else { Stage::Next };
+        let stage = if self.rules.predicates[predicate.id()].is_kept {
+            Stage::Carried
+        } else {
+            Stage::Next
+        };
         self.at(stage, predicate, step, row)
     }
 
-    pub(super) fn is_initial(&self, predicate: PredicateId, row: &[SmtTerm]) -> ClauseLiteral {
-        self.encoding.has(self.initial.get(&predicate), row)
+    pub(super) fn is_initial(&self, predicate: Described, row: &[SmtTerm]) -> ClauseLiteral {
+        self.encoding.has(self.initial.get(&predicate.id()), row)
     }
 
     pub(super) fn step(&self, step: &SmtTerm, node: &SmtTerm) -> ClauseLiteral {
@@ -279,28 +330,39 @@ impl<'t> StepTheory<'t> {
 
         let [t, sent_at] = moments();
         let stamp = [anywhere(self.rules), sent_at];
-        let stages: [(Stage, bool, PredicateKind, &[SmtTerm]); _] = [
-            (Holds, true, if is_derived { Derived } else { Input }, &[]),
-            (Arrived, declaration.arrival.is_some(), if is_stamped { Derived } else { Input }, &[]),
-            (Delivered, is_stamped, Input, &stamp[1..]),
-            (Fresh, declaration.is_kept && is_gained, Derived, &[]),
-            (Next, has_clauses(RuleKind::Inductive), Derived, &[]),
-            (Carried, declaration.is_kept, Derived, &[]),
-            (Sent, declaration.is_message_or_timer(), Derived, &[]),
-            (Stored, self.rules.has_state(predicate), Input, &[]),
+        let stages = [
+            (Holds, true, if is_derived { Derived } else { Input }),
+            (Arrived, declaration.arrival.is_some(), if is_stamped { Derived } else { Input }),
+            (Fresh, declaration.is_kept && is_gained, Derived),
+            (Next, has_clauses(RuleKind::Inductive), Derived),
+            (Carried, declaration.is_kept, Derived),
+            (Sent, declaration.is_message_or_timer(), Derived),
+            (Stored, self.rules.has_state(predicate), Input),
             // We do not know which events an idle step has, nor its number.
-            (Idle, true, if is_derived && !is_scheduled { Derived } else { Input }, &[]),
-            (Ever, true, Derived, &[]),
-            (Stamped, is_stamped, Derived, &stamp),
-            (Landed, is_stamped, Derived, &stamp),
-            (Flying, is_stamped, Derived, &stamp),
+            (Idle, true, if is_derived && !is_scheduled { Derived } else { Input }),
+            (Ever, true, Derived),
         ];
         let row = self.encoding.row(predicate);
-        for (stage, _, kind, extra) in stages.into_iter().filter(|(_, exists, ..)| *exists) {
-            let columns = [&timed(&t, &row), extra].concat();
+        let columns = timed(&t, &row);
+        for (stage, _, kind) in stages.into_iter().filter(|(_, can_have_facts, _)| *can_have_facts)
+        {
             let copy =
                 self.encoding.declare_named(&copy_name(stage, &declaration.name), kind, &columns);
             self.copies.entry(stage).or_default().insert(predicate, copy);
+        }
+
+        if is_stamped {
+            let mut declare = |prefix: &str, kind, extra: &[SmtTerm]| {
+                let name = format!("{prefix}!{}", declaration.name);
+                self.encoding.declare_named(&name, kind, &[&columns, extra].concat())
+            };
+            let message = StampedMessage {
+                delivered: declare("delivered", Input, &stamp[1..]),
+                sent: declare("stamped", Derived, &stamp),
+                landed: declare("landed", Derived, &stamp),
+                flying: declare("flying", Derived, &stamp),
+            };
+            self.stamped.insert(predicate, message);
         }
 
         for clause in self.rules.clauses_of(predicate).filter(|clause| clause.step == Some(1)) {
@@ -312,14 +374,18 @@ impl<'t> StepTheory<'t> {
     }
 
     /// Adds a clause for a copy, if it exists and is one that clauses define.
-    fn define(&mut self, stage: Stage, predicate: PredicateId, (row, body): CopyClause) {
-        let [t] = moments();
+    fn define(&mut self, stage: Stage, predicate: PredicateId, clause: CopyClause) {
         if let Some(copy) = self.copy(stage, predicate)
             && self.encoding.rules.predicates[copy].kind == PredicateKind::Derived
         {
-            let clause = self.without_wildcards((timed(&t, &row), body));
-            self.encoding.add_clause(copy, clause);
+            self.define_copy(copy, clause);
         }
+    }
+
+    fn define_copy(&mut self, copy: PredicateId, (row, body): CopyClause) {
+        let [t] = moments();
+        let clause = self.without_wildcards((timed(&t, &row), body));
+        self.encoding.add_clause(copy, clause);
     }
 
     /// Replaces each atom of a step that has a `_` by a projection. The solver then invents one
@@ -369,82 +435,89 @@ impl<'t> StepTheory<'t> {
     }
 
     /// Defines what holds in a real step, and in an idle one.
-    fn define_facts(&mut self, predicate: PredicateId) {
+    fn define_facts(&mut self, predicate: Described) {
         use Stage::*;
-        let declaration = &self.rules.predicates[predicate];
+        let declaration = &self.rules.predicates[predicate.id()];
         if let PredicateKind::Aggregate(function, members) = declaration.kind {
             for copies in [&self.copies[&Holds], &self.copies[&Idle]] {
-                self.encoding.rules.predicates[copies[&predicate]].kind =
+                self.encoding.rules.predicates[copies[&predicate.id()]].kind =
                     PredicateKind::Aggregate(function, copies[&members]);
             }
         }
 
         let [t, sent_at] = moments();
-        let row = self.encoding.row(predicate);
+        let row = self.encoding.row(predicate.id());
+        if let Some(&message) = self.stamped.get(&predicate.id()) {
+            let body = vec![self.delivery(message, &t, &row, &sent_at)];
+            self.define(Arrived, predicate.id(), (row.clone(), body));
+        }
+
         let fact = |stage| self.at(stage, predicate, &t, &row);
         let gained = if declaration.is_kept { Fresh } else { Holds };
         let sources = [
-            (Arrived, vec![self.at(Delivered, predicate, &t, &[&row[..], &[sent_at]].concat())]),
             (gained, vec![fact(Arrived)]),
             (Holds, vec![self.step(&t, &row[0]), fact(Stored)]),
             (Holds, vec![fact(Fresh)]),
             (Idle, vec![self.moment(&t), fact(Stored)]),
         ];
         for (stage, body) in sources {
-            self.define(stage, predicate, (row.clone(), body));
+            self.define(stage, predicate.id(), (row.clone(), body));
         }
 
         let node = anywhere(self.rules);
-        for clause in self.clauses(predicate, RuleKind::Deductive) {
-            self.define(gained, predicate, self.firing(clause, &node));
+        for clause in self.clauses(predicate.id(), RuleKind::Deductive) {
+            self.define(gained, predicate.id(), self.firing(clause, &node));
 
             let (head, mut body) = self.encoding.instantiate(clause, &node, &self.copies[&Idle]);
             body.insert(0, self.moment(&t));
-            self.define(Idle, predicate, (head, body));
+            self.define(Idle, predicate.id(), (head, body));
         }
     }
 
     /// Defines what a step stores and sends.
-    fn define_effects(&mut self, predicate: PredicateId) {
+    fn define_effects(&mut self, predicate: Described) {
         use Stage::*;
         for (kind, stage) in [(RuleKind::Inductive, Next), (RuleKind::Async, Sent)] {
-            for clause in self.clauses(predicate, kind) {
-                self.define(stage, predicate, self.firing(clause, &anywhere(self.rules)));
+            for clause in self.clauses(predicate.id(), kind) {
+                self.define(stage, predicate.id(), self.firing(clause, &anywhere(self.rules)));
             }
         }
 
         let [t] = moments();
-        let row = self.encoding.row(predicate);
+        let row = self.encoding.row(predicate.id());
         for source in [Holds, Next] {
             let body = vec![self.at(source, predicate, &t, &row)];
-            self.define(Carried, predicate, (row.clone(), body));
+            self.define(Carried, predicate.id(), (row.clone(), body));
         }
     }
 
     /// Defines what lemmas call `ever`, `sent` and `flying`.
-    fn define_past(&mut self, predicate: PredicateId) {
+    fn define_past(&mut self, predicate: Described) {
         use Stage::*;
         let [t, u, v] = moments();
-        let row = self.encoding.row(predicate);
+        let row = self.encoding.row(predicate.id());
+        let fact = |stage, moment| self.at(stage, predicate, moment, &row);
+        let is_sent = fact(Sent, &u);
+        for body in [
+            vec![self.moment(&t), fact(Stored, &t)],
+            vec![self.moment(&t), fact(Holds, &u), before(&u, &t)],
+        ] {
+            self.define(Ever, predicate.id(), (row.clone(), body));
+        }
+
+        let Some(&message) = self.stamped.get(&predicate.id()) else { return };
+        let StampedMessage { sent, landed, flying, .. } = message;
         let sender = anywhere(self.rules);
         let stamped = [&row[..], &[sender.clone(), u.clone()]].concat();
-        let delivery = [&row[..], std::slice::from_ref(&u)].concat();
-        let at = |stage, moment, row| self.at(stage, predicate, moment, row);
-
+        let has = |copy| self.encoding.has(Some(&copy), &timed(&t, &stamped));
         let definitions = [
-            (Ever, &row, vec![at(Stored, &t, &row)]),
-            (Ever, &row, vec![at(Holds, &u, &row), before(&u, &t)]),
-            (Stamped, &stamped, vec![at(Sent, &u, &row), self.step(&u, &sender), before(&u, &t)]),
-            (
-                Landed,
-                &stamped,
-                vec![at(Stamped, &t, &stamped), at(Delivered, &v, &delivery), before(&v, &t)],
-            ),
-            (Flying, &stamped, vec![at(Stamped, &t, &stamped), !at(Landed, &t, &stamped)]),
+            (sent, vec![is_sent, self.step(&u, &sender), before(&u, &t)]),
+            (landed, vec![has(sent), self.delivery(message, &v, &row, &u), before(&v, &t)]),
+            (flying, vec![has(sent), !has(landed)]),
         ];
-        for (stage, row, mut body) in definitions {
+        for (copy, mut body) in definitions {
             body.insert(0, self.moment(&t));
-            self.define(stage, predicate, (row.clone(), body));
+            self.define_copy(copy, (stamped.clone(), body));
         }
     }
 

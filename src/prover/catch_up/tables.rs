@@ -15,7 +15,7 @@
 use super::law::Cue::{False, Mentioned, Needed, True};
 use super::law::{Law, before, current, equal_rows, moments, run_of, up_to};
 use super::steps::Stage::{self, Holds, Next, Sent, Stored};
-use super::steps::{StepTheory, copy_name, timed};
+use super::steps::{Described, StepTheory, copy_name, timed};
 use super::{CatchUpObligation, Phase};
 use crate::claims::ClaimId;
 use crate::induction::encoding::{equal, truth};
@@ -93,10 +93,11 @@ fn determined(
 }
 
 impl StepTheory<'_> {
-    pub(super) fn table_obligations(&self, claim: &TableClaim) -> Vec<CatchUpObligation> {
+    pub(super) fn table_obligations(&self, claim: &TableClaim) -> Option<Vec<CatchUpObligation>> {
         let TableClaim { table, ref key, .. } = *claim;
+        let described = self.described(table)?;
         let name = self.names([table]);
-        let next = |row: &[SmtTerm]| self.at(Next, table, &current(), row);
+        let next = |row: &[SmtTerm]| self.at(Next, described, &current(), row);
         let obligation = |title, phase, violation| CatchUpObligation { title, phase, violation };
         let mut obligations = Vec::new();
 
@@ -110,7 +111,7 @@ impl StepTheory<'_> {
             }
             let violation = vec![
                 Law::fact([
-                    self.at(Stored, table, &current(), &old),
+                    self.at(Stored, described, &current(), &old),
                     !next(&old),
                     self.is_explored(&current()),
                 ]),
@@ -123,9 +124,9 @@ impl StepTheory<'_> {
             ));
         }
 
-        plant_bug!(self.omitted, "one row", return obligations);
+        plant_bug!(self.omitted, "one row", return Some(obligations));
         let rows = [self.encoding.row(table), self.other_row(table, key)];
-        let at_first = rows.each_ref().map(|row| self.is_initial(table, row));
+        let at_first = rows.each_ref().map(|row| self.is_initial(described, row));
         let base_case = Phase::Unconditional;
         plant_bug!(self.omitted, "base case", base_case = Phase::Storing);
         for (both, phase) in
@@ -138,19 +139,20 @@ impl StepTheory<'_> {
                 vec![clash],
             ));
         }
-        obligations
+        Some(obligations)
     }
 
     /// If a claim is the property that a declared key holds, returns its obligation. That may use
     /// claims about fair runs, because each finite run without faults is the beginning of one.
     pub(super) fn key_obligation(&self, claim: ClaimId) -> Option<CatchUpObligation> {
         let property = self.prover.property_of(claim)?;
-        let clash = predicate_of(property.relation);
-        if !matches!(property.promise, Some(Promise::Key(_))) || !self.local.contains(&clash) {
+        let clash = self.described(predicate_of(property.relation))?;
+        if !matches!(property.promise, Some(Promise::Key(_))) {
             return None;
         }
 
-        let violation = vec![Law::fact([self.at(Holds, clash, &current(), &self.some_row(clash))])];
+        let row = self.some_row(clash.id());
+        let violation = vec![Law::fact([self.at(Holds, clash, &current(), &row)])];
         Some(CatchUpObligation {
             title: self.prover.describe(claim),
             phase: Phase::Unconditional,
@@ -160,26 +162,26 @@ impl StepTheory<'_> {
 
     pub(super) fn uniqueness_obligation(
         &self,
-        predicate: PredicateId,
+        predicate: Described,
         width: usize,
     ) -> CatchUpObligation {
         let [t] = moments();
-        let row = self.encoding.row(predicate);
-        let other = self.other_row(predicate, &Vec::from_iter(0..width));
+        let row = self.encoding.row(predicate.id());
+        let other = self.other_row(predicate.id(), &Vec::from_iter(0..width));
         let premise = [
             self.at(Holds, predicate, &current(), &row),
             self.at(Holds, predicate, &t, &other),
             up_to(&t, &current()),
             !equal_rows(&row, &other),
         ];
-        let title = format!("{} is determined by its first columns", self.names([predicate]));
+        let title = format!("{} is determined by its first columns", self.names([predicate.id()]));
         CatchUpObligation { title, phase: Phase::Holding, violation: vec![Law::fact(premise)] }
     }
 
     /// What S stores comes after its facts, so an obligation about that may assume them.
     pub(super) fn uniqueness_hypothesis(
         &self,
-        predicate: PredicateId,
+        predicate: Described,
         width: usize,
         includes_current: bool,
     ) -> Law {
@@ -195,22 +197,22 @@ impl StepTheory<'_> {
     }
 
     /// What a step stores holds in the next one, so a proved claim covers that too.
-    pub(super) fn uniqueness_laws(&self, predicate: PredicateId, width: usize) -> Vec<Law> {
+    pub(super) fn uniqueness_laws(&self, predicate: Described, width: usize) -> Vec<Law> {
         [Holds, Next].map(|stage| self.uniqueness_law(stage, predicate, width)).into()
     }
 
-    fn uniqueness_law(&self, stage: Stage, predicate: PredicateId, width: usize) -> Law {
+    fn uniqueness_law(&self, stage: Stage, predicate: Described, width: usize) -> Law {
         let [t] = moments();
-        let row = self.encoding.row(predicate);
+        let row = self.encoding.row(predicate.id());
         let fact = self.at(stage, predicate, &t, &row);
-        let name = &self.rules.predicates[predicate].name;
+        let name = &self.rules.predicates[predicate.id()].name;
         determined(name, fact, &truth(true), &run_of(&t), &row, &Vec::from_iter(0..width))
     }
 
     /// The earlier step can be at any node, since equal messages from two senders are two copies.
-    pub(super) fn single_send_obligation(&self, message: PredicateId) -> CatchUpObligation {
+    pub(super) fn single_send_obligation(&self, message: Described) -> CatchUpObligation {
         let sent_twice = self.single_send_law(message).now().premise;
-        let title = format!("no fact of {} is sent twice", self.names([message]));
+        let title = format!("no fact of {} is sent twice", self.names([message.id()]));
         let mut violation = vec![Law::fact(sent_twice)];
 
         // These laws hold anyway. Their cues make the solver ask why the sender has forgotten the
@@ -218,19 +220,19 @@ impl StepTheory<'_> {
         let [t, u] = moments();
         let is_mutable =
             |&it: &PredicateId| self.rules.has_state(it) && !self.rules.predicates[it].is_kept;
-        let cone = &self.prover.global_cone([message]) & &self.local;
-        for memory in cone.into_iter().filter(is_mutable) {
-            let row = self.encoding.row(memory);
+        let mutable = self.prover.global_cone([message.id()]).into_iter().filter(is_mutable);
+        for memory in mutable.filter_map(|memory| self.described(memory)) {
+            let row = self.encoding.row(memory.id());
             let is_missing = False(self.at(Stored, memory, &t, &row));
-            let has_sent = True(self.at(Sent, message, &u, &self.other_row(message, &[])));
+            let has_sent = True(self.at(Sent, message, &u, &self.other_row(message.id(), &[])));
             violation.push(self.dropped_after_write(memory).on([is_missing, has_sent]));
         }
         CatchUpObligation { title, phase: Phase::Unconditional, violation }
     }
 
-    pub(super) fn single_send_law(&self, message: PredicateId) -> Law {
+    pub(super) fn single_send_law(&self, message: Described) -> Law {
         let [t, u] = moments();
-        let row = self.encoding.row(message);
+        let row = self.encoding.row(message.id());
         let is_sent = |moment| self.at(Sent, message, moment, &row);
         Law::given([is_sent(&t), is_sent(&u), before(&u, &t)])
     }
@@ -243,26 +245,31 @@ impl StepTheory<'_> {
     pub(super) fn table_laws(&self, claim: &TableClaim) -> Vec<Law> {
         let mut laws = self.stored_row_laws(claim, &truth(true));
         if claim.progress.is_none() {
-            laws.push(self.row_is_determined(claim, Next, &truth(true)));
+            laws.extend(self.row_is_determined(claim, Next, &truth(true)));
         }
         laws
     }
 
     /// Says that a row is a function of its key and of the moment T, if that is `covered`.
-    fn row_is_determined(&self, claim: &TableClaim, stage: Stage, covered: &ClauseLiteral) -> Law {
+    fn row_is_determined(
+        &self,
+        claim: &TableClaim,
+        stage: Stage,
+        covered: &ClauseLiteral,
+    ) -> Option<Law> {
         let [t] = moments();
         let row = self.encoding.row(claim.table);
-        let fact = self.at(stage, claim.table, &t, &row);
+        let fact = self.at(stage, self.described(claim.table)?, &t, &row);
         let name = copy_name(stage, &self.rules.predicates[claim.table].name);
-        determined(&name, fact, covered, &t, &row, &claim.key)
+        Some(determined(&name, fact, covered, &t, &row, &claim.key))
     }
 
     /// States a claim for what is stored at each moment T that is `covered`.
     fn stored_row_laws(&self, claim: &TableClaim, covered: &ClauseLiteral) -> Vec<Law> {
-        let TableClaim { table, ref key, .. } = *claim;
+        let Some(table) = self.described(claim.table) else { return Vec::new() };
         let [t, u] = moments();
-        let old = self.encoding.row(table);
-        let new = self.other_row(table, key);
+        let old = self.encoding.row(table.id());
+        let new = self.other_row(table.id(), &claim.key);
         let had = |stage, moment| self.at(stage, table, moment, &old);
         let has = self.at(Stored, table, &t, &new);
 
@@ -272,10 +279,9 @@ impl StepTheory<'_> {
             let differ = [before(&u, &t), !equal_rows(&old, &new), covered.clone()];
             let is_gone =
                 Law::given(both.clone().into_iter().chain(differ)).case([!had(Stored, &t)]);
-            return vec![
-                self.row_is_determined(claim, Stored, covered),
-                is_gone.on(both.map(Needed)).costing(REPLACEMENT_COST),
-            ];
+            let mut laws = Vec::from_iter(self.row_is_determined(claim, Stored, covered));
+            laws.push(is_gone.on(both.map(Needed)).costing(REPLACEMENT_COST));
+            return laws;
         }
         let mut laws = Vec::new();
 
