@@ -37,6 +37,7 @@ pub mod order;
 pub mod outputs;
 pub mod persistence;
 pub mod polarity;
+pub mod proof_rule;
 mod ranges;
 pub mod recurrence;
 pub mod safety;

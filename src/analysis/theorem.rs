@@ -39,6 +39,7 @@
 use crate::classify::{Class, Classification};
 use crate::infinite::{Counter, CounterExtent};
 use crate::polarity::Polarity;
+use crate::proof_rule::{ProofRule, ProofRules};
 use dedalus::program::{Feature, Program};
 
 /// Returns whether the theorems cover programs with a feature. Restrictions only remove runs, a
@@ -58,58 +59,86 @@ pub fn supports(feature: Feature) -> bool {
     }
 }
 
-/// How it is known that a theorem applies.
+/// Why a goal holds in every instance of a program.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum TheoremGround {
-    /// The syntax of the rules is sufficient.
-    Syntax,
-    /// A solver proved conditions on the meaning of the rules.
-    Solver,
-}
-
-/// A theorem that makes every instance of a program confluent.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Theorem {
-    /// The name that reports use.
-    pub name: &'static str,
-    /// How it is known that it applies.
-    pub ground: TheoremGround,
-    /// The publication or file that states the theorem.
-    pub source: &'static str,
-    /// An explanation for readers of a report.
-    pub argument: &'static str,
+pub enum Theorem {
+    /// Theorem 1: every Dedalus⁺ program is confluent.
+    ///
+    /// It has no input events, persists every message, and negates or aggregates only inputs, so a
+    /// node's facts only grow. A message that is sent once is therefore sent forever, and every
+    /// fair run delivers it. Each node ends with what the rules derive if `@next` and `@async` are
+    /// read as plain deduction (Lemma 4), which does not depend on the order of messages.
+    DedalusPlus,
+    /// The theorem of [`crate::polarity`].
+    TemporalPolarity,
+    /// The prover has found a proof with these rules.
+    Proof(ProofRules),
 }
 
 impl Theorem {
-    /// Returns the value of `basis` in reports: `theorem:<name>` or `proof:<name>`.
-    pub fn basis(&self) -> String {
-        match self.ground {
-            TheoremGround::Syntax => format!("theorem:{}", self.name),
-            TheoremGround::Solver => format!("proof:{}", self.name),
+    /// Returns whether it comes from the prover, as opposed to the form of the rules alone.
+    pub fn is_proof(self) -> bool {
+        matches!(self, Theorem::Proof(_))
+    }
+
+    /// Returns the theorem to cite for two goals. Two proofs combine their rules, and otherwise it
+    /// is the first.
+    #[must_use]
+    pub fn and(self, other: Theorem) -> Theorem {
+        match (self, other) {
+            (Theorem::Proof(first), Theorem::Proof(second)) => {
+                Theorem::Proof(first.iter().chain(second.iter()).collect())
+            }
+            _ => self,
         }
     }
+
+    /// Returns the name that reports use, or for a proof, those of its rules.
+    pub fn names(self) -> Vec<&'static str> {
+        match self {
+            Theorem::DedalusPlus => vec!["dedalus+"],
+            Theorem::TemporalPolarity => vec!["temporal-polarity"],
+            Theorem::Proof(rules) => rules.iter().map(ProofRule::name).collect(),
+        }
+    }
+
+    /// Returns its [names](Self::names), with commas between them.
+    pub fn name(self) -> String {
+        self.names().join(",")
+    }
+
+    /// Returns the value of `basis` in reports: `theorem:<name>` or `proof:<rule>,<rule>…`.
+    pub fn basis(self) -> String {
+        let kind = if self.is_proof() { "proof" } else { "theorem" };
+        format!("{kind}:{}", self.name())
+    }
+
+    /// Returns where to find its statement.
+    pub fn source(self) -> &'static str {
+        match self {
+            Theorem::DedalusPlus => {
+                "Marczak et al., Confluence analysis for distributed programs (2012), Theorem 1"
+            }
+            Theorem::TemporalPolarity => "see the book's chapter on methods",
+            Theorem::Proof(_) => "`prove --certificate` writes its queries",
+        }
+    }
+
+    /// Returns an explanation for readers of a report.
+    pub fn argument(self) -> String {
+        let sentences = match self {
+            Theorem::DedalusPlus => {
+                vec!["The program is monotonic, so a late message can never retract a conclusion."]
+            }
+            Theorem::TemporalPolarity => vec![
+                "Message timing can delay what is persisted or sent, but cannot change the \
+                 outcome.",
+            ],
+            Theorem::Proof(rules) => rules.iter().map(ProofRule::argument).collect(),
+        };
+        sentences.join(" ")
+    }
 }
-
-/// Theorem 1: every Dedalus⁺ program is confluent.
-///
-/// It has no input events, persists every message, and negates or aggregates only inputs, so a
-/// node's facts only grow. A message that is sent once is therefore sent forever, and every fair
-/// run delivers it. Each node ends with what the rules derive if `@next` and `@async` are read as
-/// plain deduction (Lemma 4), which does not depend on the order of messages.
-pub const DEDALUS_PLUS: Theorem = Theorem {
-    name: "dedalus+",
-    ground: TheoremGround::Syntax,
-    source: "Marczak et al., Confluence analysis for distributed programs (2012), Theorem 1",
-    argument: "The program is monotonic, so a late message can never retract a conclusion.",
-};
-
-/// The theorem of [`crate::polarity`].
-pub(crate) const TEMPORAL_POLARITY: Theorem = Theorem {
-    name: "temporal-polarity",
-    ground: TheoremGround::Syntax,
-    source: "see the book's chapter on methods",
-    argument: "Message timing can delay what is persisted or sent, but cannot change the outcome.",
-};
 
 /// Returns the theorem that makes every instance of a program confluent, if there is one.
 ///
@@ -130,9 +159,9 @@ pub fn applies(
     if has_environment || program.computed_facts.is_some() || has_endless_step {
         None
     } else if classification.class == Class::DedalusPlus {
-        Some(DEDALUS_PLUS)
+        Some(Theorem::DedalusPlus)
     } else if polarity.is_confluent(program) {
-        Some(TEMPORAL_POLARITY)
+        Some(Theorem::TemporalPolarity)
     } else {
         None
     }

@@ -17,14 +17,15 @@ mod parse;
 
 pub use check::read;
 
+use crate::ProofBasis;
 use crate::claims::strengthen::{StrengthenedFrom, Strengthening};
 use crate::claims::{ClaimEntry, ClaimEvidence, ClaimId, Lemma, ProofClaim, Prover};
 use crate::confluence::ConfluenceClaim;
 use crate::induction::Outline;
-use crate::translate::rules::{PredicateId, ProofAssumption};
+use crate::translate::rules::PredicateId;
 use dedalus::program::cube::Cube;
 use serde::{Deserialize, Serialize};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
 
 /// The start of a line with a [`Header`]. To a solver, it is a comment.
@@ -61,17 +62,14 @@ pub struct CertificateQuery {
 /// What a certificate proves, provided that none of its queries has a model.
 #[derive(Debug, Clone, Default)]
 pub struct CertificateContents {
-    /// The indices of the proved properties.
-    pub properties: BTreeSet<usize>,
-    /// Whether confluence is proved.
-    pub outcome: bool,
+    /// What the proof of each goal rests on, by the index of its property. `None` stands for
+    /// confluence. Only the assumptions, the rules and the faults are filled in.
+    pub proofs: BTreeMap<Option<usize>, ProofBasis>,
     /// The queries, which a solver still has to refute.
     pub queries: Vec<CertificateQuery>,
     /// The claims that have no query, so that no solver checks them. Each comes with its argument,
     /// which was derived again.
     pub unchecked: Vec<String>,
-    /// The assumptions that the queries were allowed to use.
-    pub assumptions: BTreeSet<ProofAssumption>,
 }
 
 /// A line of JSON that says what the following queries are for, such as

@@ -22,7 +22,7 @@ mod arguments;
 mod candidates;
 mod explain;
 
-pub(crate) use arguments::trusts_polarity;
+pub(crate) use arguments::{BY_POLARITY, trusts_polarity};
 
 use crate::catch_up::{CatchUpSearch, Direction, Machine, TableClaim};
 use crate::claims::{ClaimEvidence, ClaimId, ProofClaim, Prover};
@@ -176,6 +176,14 @@ impl Prover<'_> {
             });
         }
         self.is_proved(id)
+    }
+
+    /// Returns why a claim follows from exactly these proved ones, if there is such an argument.
+    pub(crate) fn argument_from(&self, id: ClaimId, premises: &[ClaimId]) -> Option<&'static str> {
+        let mut arguments = self.arguments(self.confluence_claim(id)?).into_iter();
+        let argument = arguments
+            .find(|argument| self.proofs_of(&argument.premises).as_deref() == Some(premises))?;
+        Some(argument.reason)
     }
 
     /// Returns unproved `Late` claims from which the remaining outputs would follow.

@@ -431,11 +431,12 @@ impl<'p> Prover<'p> {
     }
 
     /// Returns the queries that prove a claim with this outline, or `None` if it cannot have such a
-    /// proof. The outline comes from a certificate, so it is not trusted.
+    /// proof. The outline comes from a certificate, so it is not trusted, and its
+    /// [`order`](Outline::order) is filled in here.
     pub(crate) fn outlined_queries(
         &mut self,
         claim: ClaimId,
-        outline: &Outline,
+        outline: &mut Outline,
     ) -> Option<Vec<Vec<Axiom>>> {
         let is_restated = |(number, &lemma): (&usize, &ClaimId)| {
             outline.needs.contains(&lemma)
@@ -473,6 +474,7 @@ impl<'p> Prover<'p> {
                 induction.expect_query(&obligation);
             }
         }
+        outline.order = induction.outline.order;
         induction.expected_queries
     }
 }

@@ -34,7 +34,8 @@
 //! | [`quiescence`] | Proves liveness and confluence by showing that the state settles. |
 //! | [`instances`] | Generates and simulates small instances, whose runs discard false guesses. |
 //! | [`smt`] | Represents formulas, instantiates quantifiers, and calls Z3 or cvc5. |
-//! | [`report`], [`counterexample`] | Say what a proof rests on, or why it failed. |
+//! | [`support`] | Works out the assumptions and the proof rules that a proof uses. |
+//! | [`report`], [`counterexample`] | Explain a proof, or why it failed. |
 //! | [`certificate`] | Writes the queries of a proof, and checks that they are about a program. |
 //! | [`audit`] | Tests what a finished proof took for granted against real runs. |
 //!
@@ -101,6 +102,7 @@ pub mod obstacle;
 mod quiescence;
 mod report;
 mod schedule;
+mod support;
 pub mod theory;
 mod translate;
 
@@ -112,8 +114,7 @@ pub use schedule::{ProofLimits, latest_work_left};
 pub use translate::roles;
 pub use translate::rules::ProofAssumption;
 
-use analysis::theorem::TheoremGround;
-use analysis::{Analysis, Theorem};
+use analysis::Analysis;
 use claims::{ClaimId, Prover};
 use dedalus::program::{Feature, Program};
 use semantics::budget::Budget;
@@ -125,14 +126,6 @@ pub const HAS_SOLVER: bool = IS_AVAILABLE;
 
 /// The work for [`explain`], which only adds detail to an answer that is already known.
 const EXPLANATION_WORK: u64 = 3_000_000;
-
-/// The theorem that an answer cites for the goals that [`prove`] has proved.
-pub const THEOREM: Theorem = Theorem {
-    name: "run-axioms",
-    ground: TheoremGround::Solver,
-    source: "`prove --certificate` writes its queries",
-    argument: "Z3 derived the result from the rules and from axioms that hold in every run.",
-};
 
 /// Returns whether some goals of a program with this feature can be proved.
 pub fn supports(feature: Feature) -> bool {

@@ -1,22 +1,19 @@
 //! The result of an *attempt*, or one call of the prover: for each goal, what its proof rests on,
 //! or how it might fail.
-//!
-//! An answer must name the assumptions that a proof uses, and the faults that it covers. Both
-//! follow from the *support* of the proof: the claims and axioms that it uses, directly or not.
 
-use crate::claims::{ClaimEvidence, ClaimId, Lemma, ProofClaim, Prover, used_claims};
+use crate::claims::{ClaimId, Lemma, ProofClaim, Prover};
 use crate::confluence::Agreement;
 use crate::confluence::ConfluenceClaim::{Ever, Late};
 use crate::counterexample::{self, CandidateCounterexample};
 use crate::induction::HintStatus;
 use crate::induction::{Outline, cubes};
-use crate::translate::rules::{
-    ClauseLiteral, PredicateId, ProofAssumption, Statement, predicate_of,
-};
+use crate::support::ProvedGoal;
+use crate::translate::rules::{PredicateId, ProofAssumption, predicate_of};
+use analysis::Theorem;
+use analysis::proof_rule::ProofRules;
+use dedalus::program::RelationId;
 use dedalus::program::cube::Cube;
-use dedalus::program::{Feature, RelationId};
 use itertools::Itertools as _;
-use smt::terms::AxiomSource;
 use std::collections::BTreeSet;
 
 /// The result of an attempt.
@@ -122,6 +119,8 @@ pub struct FaultCoverage {
 pub struct ProofBasis {
     /// The assumptions that it uses.
     pub assumptions: BTreeSet<ProofAssumption>,
+    /// The proof rules that it uses.
+    pub rules: ProofRules,
     /// The indices of the other properties and the lemmas of the program that it uses.
     pub properties: Vec<usize>,
     /// The lemmas that were guessed for it, each as `never` and a body.
@@ -136,24 +135,11 @@ pub struct ProofBasis {
     pub coverage: FaultCoverage,
 }
 
-/// What a [`ProofBasis`] is for.
-#[derive(Clone, Copy)]
-enum ProvedGoal<'c> {
-    Property(ClaimId),
-    /// Confluence, which follows from these claims.
-    Confluence(&'c [ClaimId]),
-    /// A hint, which needs these claims.
-    Hint(&'c [ClaimId]),
-}
-
-/// Everything that a proof uses.
-struct Support {
-    /// This includes the claims of the goal itself.
-    claims: BTreeSet<ClaimId>,
-    /// The sources of the axioms in the refutations for these claims.
-    sources: BTreeSet<AxiomSource>,
-    /// The predicates on which the goal and these claims depend.
-    cone: BTreeSet<PredicateId>,
+impl ProofBasis {
+    /// Returns the theorem that an answer cites for the goal.
+    pub fn theorem(&self) -> Theorem {
+        Theorem::Proof(self.rules)
+    }
 }
 
 impl Prover<'_> {
@@ -236,12 +222,10 @@ impl Prover<'_> {
         used: &mut BTreeSet<ClaimId>,
     ) -> ProofBasis {
         let support = self.collect_support(goal);
-        used.extend(&support.claims);
-        let assumptions = self.used_assumptions(goal, &support);
-        let coverage = self.covered_faults(goal, &support, &assumptions);
-        let mut proof = ProofBasis { assumptions, coverage, ..ProofBasis::default() };
+        used.extend(support.claims.keys());
+        let mut proof = self.basis_of(goal, &support);
 
-        for &claim in &support.claims {
+        for (&claim, justification) in &support.claims {
             let entry = &self.entries[claim];
             let is_goal = matches!(goal, ProvedGoal::Property(property) if property == claim);
             if !is_goal {
@@ -251,7 +235,7 @@ impl Prover<'_> {
                 proof.lemmas.push(self.describe(claim));
             }
             proof.reasons.extend(entry.reason.clone().or_else(|| self.catch_up_reason(claim)));
-            if let Some(ClaimEvidence::Steps(outline, _)) = &entry.evidence {
+            if let Some(outline) = &justification.outline {
                 proof.invariants.extend(self.describe_guessed_invariants(outline));
             }
             if let ProofClaim::Confluence(Ever(predicate) | Late(predicate)) = entry.claim
@@ -265,182 +249,6 @@ impl Prover<'_> {
         proof.agreed.sort_by_key(|&id| (self.structure.component[predicate_of(id)], id));
         proof.agreed.dedup();
         proof
-    }
-
-    /// Follows the proof of a goal through all claims that it uses. For a certificate, their
-    /// refutations are first reduced to unsatisfiable cores.
-    fn collect_support(&mut self, goal: ProvedGoal<'_>) -> Support {
-        let mut worklist = match goal {
-            ProvedGoal::Property(claim) => vec![claim],
-            ProvedGoal::Confluence(claims) | ProvedGoal::Hint(claims) => claims.to_vec(),
-        };
-        let mut claims = BTreeSet::new();
-        let mut sources = BTreeSet::new();
-        while let Some(claim) = worklist.pop() {
-            if !claims.insert(claim) {
-                continue;
-            }
-            match &mut self.entries[claim].evidence {
-                Some(ClaimEvidence::Query(refutation)) => {
-                    if self.limits.certifies {
-                        self.work_spent += refutation.trim(self.limits.query, self.budget);
-                    }
-                    worklist.extend(used_claims(refutation));
-                    sources.extend(refutation.sources());
-                }
-                Some(ClaimEvidence::CatchUp(queries)) => {
-                    for (_, refutation) in queries {
-                        worklist.extend(used_claims(refutation));
-                        sources.extend(refutation.sources());
-                    }
-                }
-                Some(ClaimEvidence::Argument { premises, .. }) => worklist.extend(premises.iter()),
-                Some(ClaimEvidence::Steps(outline, queries)) => {
-                    worklist.extend(&outline.needs);
-                    sources.extend(queries.iter().flat_map(|(_, refutation)| refutation.sources()));
-                }
-                None => unreachable!("internal error: a proof uses a claim that has none"),
-            }
-        }
-
-        let mut roots: Vec<PredicateId> =
-            claims.iter().flat_map(|&claim| self.entries[claim].claim.predicates()).collect();
-        if let ProvedGoal::Confluence(_) = goal {
-            roots.extend(self.output_predicates());
-        }
-        Support { claims, sources, cone: self.structure.cone(roots) }
-    }
-
-    /// Returns the assumptions of a hint whose proof uses these claims, and axioms with these
-    /// sources.
-    pub(crate) fn assumptions_of_hint(
-        &mut self,
-        claims: &[ClaimId],
-        sources: BTreeSet<AxiomSource>,
-    ) -> BTreeSet<ProofAssumption> {
-        let goal = ProvedGoal::Hint(claims);
-        let mut support = self.collect_support(goal);
-        support.sources.extend(sources);
-        // The steps of the transition system can read any predicate.
-        support.cone.extend(PredicateId::range(self.rules.predicates.len()));
-        self.used_assumptions(goal, &support)
-    }
-
-    fn needs_fairness(&self, goal: ProvedGoal<'_>) -> bool {
-        match goal {
-            ProvedGoal::Property(claim) => self.is_about_fair_runs(claim),
-            ProvedGoal::Confluence(_) => true,
-            ProvedGoal::Hint(_) => false,
-        }
-    }
-
-    fn used_assumptions(
-        &self,
-        goal: ProvedGoal<'_>,
-        support: &Support,
-    ) -> BTreeSet<ProofAssumption> {
-        let read = self.predicates_read_by(support);
-        let mut assumptions = BTreeSet::new();
-        for (index, (assumption, statement)) in self.rules.assumptions.iter().enumerate() {
-            // That a predicate is shared is built into its translation, so no axiom shows its use.
-            let is_built_in =
-                matches!(statement, Statement::Shared(shared) if read.contains(shared));
-            if is_built_in || support.sources.contains(&AxiomSource::Assumption(index)) {
-                assumptions.insert(assumption.clone());
-            }
-        }
-
-        for &claim in &support.claims {
-            if let Some(ClaimEvidence::Steps(outline, _)) = &self.entries[claim].evidence {
-                assumptions.extend(outline.order.clone());
-            }
-        }
-        if self.needs_fairness(goal) {
-            assumptions.extend(self.finite_inputs());
-        }
-        assumptions
-    }
-
-    /// Returns the predicates on which a proof's claims, assumptions and invariants depend.
-    fn predicates_read_by(&self, support: &Support) -> BTreeSet<PredicateId> {
-        let mut read = support.cone.clone();
-        for (index, (_, statement)) in self.rules.assumptions.iter().enumerate() {
-            if let Statement::Never(body) = statement
-                && support.sources.contains(&AxiomSource::Assumption(index))
-            {
-                read.extend(self.structure.cone(body.iter().filter_map(ClauseLiteral::predicate)));
-            }
-        }
-
-        for entry in support.claims.iter().map(|&claim| &self.entries[claim]) {
-            if matches!(entry.claim, ProofClaim::Confluence(_))
-                || matches!(entry.evidence, Some(ClaimEvidence::CatchUp(_)))
-            {
-                read.extend(self.global_cone(
-                    entry.claim.predicates().into_iter().chain(self.optional_inputs()),
-                ));
-            }
-            let Some(ClaimEvidence::Steps(outline, _)) = &entry.evidence else { continue };
-            let mut roots = entry.claim.predicates();
-            for ((_, predicate), _) in outline.cubes.values().flat_map(Cube::atoms) {
-                roots.push(*predicate);
-            }
-            let follows_arrivals = true;
-            read.extend(self.rules.dependencies(roots, &BTreeSet::new(), follows_arrivals));
-        }
-        read
-    }
-
-    /// Returns what each claim about fair runs takes for granted: that the `may` rules with a limit
-    /// stop at some time.
-    pub(crate) fn finite_inputs(&self) -> impl Iterator<Item = ProofAssumption> {
-        let inputs = self.task.program.environment.inputs.iter().enumerate();
-        inputs
-            .filter(|(_, rule)| rule.limit.is_some())
-            .map(|(index, _)| ProofAssumption::FiniteInputs(index))
-    }
-
-    fn covered_faults(
-        &self,
-        goal: ProvedGoal<'_>,
-        support: &Support,
-        assumptions: &BTreeSet<ProofAssumption>,
-    ) -> FaultCoverage {
-        let program = self.task.program;
-        let declared = FaultCoverage {
-            omissions: program.has(Feature::Omissions),
-            crashes: program.has(Feature::Crashes),
-            duplications: program.has(Feature::Duplications),
-            restarts: program.has(Feature::Restarts),
-        };
-        if self.needs_fairness(goal) {
-            // A proof about fair runs covers only declared faults, and never crashes.
-            return FaultCoverage { crashes: false, ..declared };
-        }
-
-        let mut evidence = support.claims.iter().map(|&claim| &self.entries[claim].evidence);
-        if evidence.any(|evidence| matches!(evidence, Some(ClaimEvidence::CatchUp(_)))) {
-            return FaultCoverage::default();
-        }
-
-        // An eventual property that needs no fairness is a lemma with `notin`. It is about whole
-        // runs, and a run with faults is only the beginning of one.
-        if let ProvedGoal::Property(claim) = goal
-            && self.property_of(claim).is_some_and(|property| property.kind.is_eventual())
-        {
-            return FaultCoverage::default();
-        }
-
-        // An invariant also holds under undeclared faults, unless its proof uses their absence.
-        let crashed = program.environment.crashed.map(predicate_of);
-        let reads_crashes = crashed.is_some_and(|crashed| support.cone.contains(&crashed));
-        FaultCoverage {
-            omissions: declared.omissions || !assumptions.contains(&ProofAssumption::Fifo),
-            crashes: declared.crashes || !reads_crashes,
-            duplications: declared.duplications
-                || !support.sources.contains(&AxiomSource::NoDuplicates),
-            restarts: declared.restarts,
-        }
     }
 
     /// Returns the conjuncts of an inductive invariant that the user has not written, but could.

@@ -121,8 +121,8 @@ pub struct CheckObject {
     pub verdict: Verdict,
     /// `all-instances`, `this-instance` or `bounded`.
     pub scope: Scope,
-    /// `theorem:<name>`, `proof:<name>`, `explored`, `runs` (two runs or a violation, from a search
-    /// that was not complete) or `bound:<which>`.
+    /// `theorem:<name>`, `proof:<rules>`, `explored`, `runs` (two runs or a violation, from a
+    /// search that was not complete) or `bound:<which>`.
     #[schemars(regex(pattern = "^(theorem:.+|proof:.+|explored|runs|bound:.+)$"))]
     pub basis: String,
     /// The nodes of the network.
@@ -248,16 +248,20 @@ impl ReductionObject {
 #[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct TheoremObject {
     /// The name of the theorem, as in `basis`.
-    pub name: &'static str,
+    pub name: String,
     /// The publication or file that states the theorem.
     pub source: &'static str,
     /// An explanation of the theorem.
-    pub argument: &'static str,
+    pub argument: String,
 }
 
 impl TheoremObject {
-    fn new(Theorem { name, source, argument, .. }: Theorem) -> Self {
-        TheoremObject { name, source, argument }
+    fn new(theorem: Theorem) -> Self {
+        TheoremObject {
+            name: theorem.name(),
+            source: theorem.source(),
+            argument: theorem.argument(),
+        }
     }
 }
 

@@ -7,6 +7,7 @@
 
 pub mod advice;
 pub mod classification;
+pub mod hypotheses;
 pub mod runs;
 pub mod scope;
 
@@ -14,7 +15,6 @@ use crate::check::CheckCase;
 use crate::check::view::named_violations;
 use crate::json::Statistics;
 use analysis::Theorem;
-use analysis::theorem::TheoremGround;
 use dedalus::escape;
 use dedalus::program::{
     DeliveryOrder, FaultKind, FaultLimits, Feature, Program, Property, RelationId,
@@ -207,13 +207,28 @@ pub fn fault_limits(limits: &FaultLimits) -> String {
     if allowed.is_empty() { "0 faults".to_string() } else { allowed.join(", ") }
 }
 
-/// Returns the name and argument of a theorem or a proof, and the source of a theorem.
-pub fn theorem(theorem: &Theorem) -> String {
-    let Theorem { name, source, argument, .. } = theorem;
-    match theorem.ground {
-        TheoremGround::Syntax => format!("theorem {name} ({source}): {argument}"),
-        TheoremGround::Solver => format!("proof {name}: {argument}"),
+/// Returns the name, source and argument of a theorem, or the name and argument of each rule of a
+/// proof.
+pub fn theorem(theorem: Theorem) -> Vec<String> {
+    let Theorem::Proof(rules) = theorem else {
+        let name = theorem.name();
+        return vec![format!("theorem {name} ({}): {}", theorem.source(), theorem.argument())];
+    };
+    rules.iter().map(|rule| format!("proof {}: {}", rule.name(), rule.argument())).collect()
+}
+
+/// Returns the rows `basis` for the theorems of some goals, which name each theorem and each proof
+/// rule once. The first row starts with `proviso`.
+pub(crate) fn basis_rows(theorems: &[Theorem], proviso: &str) -> Vec<LabeledRow> {
+    let (proofs, others): (Vec<Theorem>, Vec<Theorem>) =
+        theorems.iter().partition(|theorem| theorem.is_proof());
+    let cited = others.into_iter().chain(proofs.into_iter().reduce(Theorem::and));
+
+    let mut lines: Vec<String> = cited.flat_map(theorem).collect();
+    if let Some(first) = lines.first_mut() {
+        first.insert_str(0, proviso);
     }
+    labeled("basis", lines.into_iter().map(Text::from)).collect()
 }
 
 /// Returns `(label, command)` pairs that replay schedules. `shell_words` name the program.

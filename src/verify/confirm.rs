@@ -172,7 +172,8 @@ pub(crate) fn audit_proofs(evidence: Evidence, problem: &Problem<'_>, budget: &B
     }
 
     // Only the prover can prove a property, since the other theorems are about confluence.
-    let uses_prover = !proved.properties.is_empty() || outcome_theorem == Some(prover::THEOREM);
+    let uses_prover =
+        !proved.properties.is_empty() || outcome_theorem.is_some_and(analysis::Theorem::is_proof);
     let origin = if uses_prover { ProofOrigin::Prover } else { ProofOrigin::Analysis };
     let budget = budget.with_grace_period();
     let audit = audit_proof(problem.proof_task(&proved), origin, &budget);

@@ -147,7 +147,7 @@ fn classified(text: &str, trail: &mut Trail) -> Option<(SourceMap, Program, Anal
     codes(&sources, &analysis.warnings(&program), trail);
     assert!(dot::to_dot(&program, &analysis.dependencies).ends_with("}\n"));
     trail.insert(("class", analysis.classification.class.name()));
-    trail.insert(("theorem", analysis.theorem.map_or("none", |theorem| theorem.name)));
+    trail.insert(("theorem", analysis.theorem.map_or("none", |theorem| theorem.names()[0])));
     for (what, found) in [
         ("instabilities", !analysis.instabilities.is_empty()),
         ("counters", !analysis.counters.is_empty()),

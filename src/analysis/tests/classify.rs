@@ -166,7 +166,7 @@ fn the_marriage_ceremony_is_in_dedalus_s_and_no_theorem_applies() {
     let pointed: Vec<&str> = reasons.iter().map(|r| r.2.trim_start_matches("notin ")).collect();
     assert_eq!(pointed, ["i_do(bride)", "i_do(groom)"]);
     assert_eq!(analyze(&checked(text).program).theorem, None);
-    assert_eq!(analyze(&checked(GUARDED).program).theorem.map(|t| t.name), Some("dedalus+"));
+    assert_eq!(analyze(&checked(GUARDED).program).theorem, Some(analysis::Theorem::DedalusPlus));
 }
 
 #[test]

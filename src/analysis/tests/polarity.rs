@@ -153,7 +153,10 @@ fn a_counter_never_settles() {
     );
     assert!(mutated.is_confluent(&program), "the mistake would be noticed");
     let flagged = checked(&text.replace("output lag;", "output r;")).program;
-    assert_eq!(analyze(&flagged).theorem.map(|theorem| theorem.name), Some("temporal-polarity"));
+    assert_eq!(
+        analyze(&flagged).theorem.map(|theorem| theorem.names()[0]),
+        Some("temporal-polarity")
+    );
 }
 
 #[test]
@@ -162,7 +165,7 @@ fn outputs_decide_and_latches_elsewhere_do_not_matter() {
     assert_eq!(analyze(&checked(&text).program).theorem, None);
     let text = format!("{text} output m;");
     assert_eq!(
-        analyze(&checked(&text).program).theorem.map(|theorem| theorem.name),
+        analyze(&checked(&text).program).theorem.map(|theorem| theorem.names()[0]),
         Some("temporal-polarity")
     );
 }

@@ -6,9 +6,11 @@ use super::{CertificateContents, CertificateFlaw, CertificateQuery, Header, Meth
 use crate::claims::strengthen::Strengthening;
 use crate::claims::{ClaimEvidence, ClaimId, Lemma, ProofClaim, Prover, QueryExtent, Spreading};
 use crate::commutativity::is_role;
-use crate::induction::cubes;
+use crate::induction::{Outline, cubes};
+use crate::support::{Justification, ProvedGoal, Support};
 use crate::translate::rules::{PredicateId, TimeDomain};
 use crate::{ProofLimits, ProofTask, covers_fair_runs, is_provable};
+use analysis::proof_rule::ProofRule;
 use petgraph::algo::has_path_connecting;
 use petgraph::graphmap::DiGraphMap;
 use semantics::budget::Budget;
@@ -19,6 +21,9 @@ use std::fmt::Write as _;
 
 /// A bound on the numbers of claims, since claim n makes the checker allocate n + 1 entries.
 const MAX_CLAIMS: usize = 1 << 16;
+
+/// Continues the sentence "claim 3 …" if its proof rule does not apply to it.
+const WRONG_METHOD: &str = "cannot have this proof";
 
 /// Checks a certificate against the program of a task, whose goals are ignored. This calls no
 /// solver, so the caller must still refute the returned queries.
@@ -56,6 +61,7 @@ pub fn read(
             contents: &mut contents,
             claims: Vec::new(),
             uses: Vec::new(),
+            justifications: BTreeMap::new(),
         };
         checker.check(&attempt[1..])?;
     }
@@ -80,6 +86,7 @@ struct AttemptChecker<'c> {
     /// The claims of the attempt, in ascending order.
     claims: Vec<ClaimId>,
     uses: Vec<ClaimUse>,
+    justifications: BTreeMap<ClaimId, Justification>,
 }
 
 impl AttemptChecker<'_> {
@@ -198,67 +205,71 @@ impl AttemptChecker<'_> {
         // A query may use any claim, and its assertions show which ones it does.
         assume_only(&mut self.prover, premises.unwrap_or(&self.claims));
 
-        let expected = self.derive_queries(claim, method).map_err(flaw)?;
+        let (mut justification, expected) = self.derive_queries(claim, method).map_err(flaw)?;
         if expected.len() != section.queries.len() {
             let problem =
                 format!("has {} queries instead of {}", section.queries.len(), expected.len());
             return Err(flaw(&problem));
         }
         for (axioms, commands) in expected.iter().zip(&section.queries) {
-            self.check_query(claim, axioms, commands, line)?;
+            for axiom in self.check_query(claim, axioms, commands, line)? {
+                justification.add_axiom(axiom);
+            }
         }
+        self.justifications.insert(claim, justification);
         Ok(())
     }
 
-    /// Returns the axioms of each query that a claim needs. An argument needs none, and is checked
-    /// here. An error continues the sentence "claim 3 …".
+    /// Starts the justification of a claim, and returns it with the axioms of each query that the
+    /// claim needs. An argument needs none, and is checked here. An error continues the sentence
+    /// "claim 3 …".
     fn derive_queries(
         &mut self,
         claim: ClaimId,
         method: &Method,
-    ) -> Result<Vec<Vec<Axiom>>, &'static str> {
+    ) -> Result<(Justification, Vec<Vec<Axiom>>), &'static str> {
         let prover = &mut self.prover;
         let lacks_fairness =
             prover.is_about_fair_runs(claim) && !covers_fair_runs(prover.task.program);
         match method {
             Method::Steps(outline) => {
-                prover.outlined_queries(claim, outline).ok_or("cannot have this proof")
+                let mut outline = Outline::clone(outline);
+                let queries = prover.outlined_queries(claim, &mut outline).ok_or(WRONG_METHOD)?;
+                Ok((Justification::by_steps(prover.rule_of(claim, &outline), outline), queries))
             }
             Method::CatchUp => {
                 let queries = prover.catch_up_queries(claim, &self.claims, QueryExtent::All);
-                Ok(queries
-                    .ok_or("cannot have this proof")?
-                    .into_iter()
-                    .map(|query| query.axioms)
-                    .collect())
+                let axioms = queries.ok_or(WRONG_METHOD)?.into_iter().map(|query| query.axioms);
+                Ok((Justification::by(ProofRule::CatchUp), axioms.collect()))
             }
             Method::Query if lacks_fairness => Err("needs fair runs without faults"),
-            Method::Query => Ok(vec![prover.query(claim, &self.claims, QueryExtent::All)]),
-            Method::Argument(_) => {
-                prover.argue(claim);
-                let Some(ClaimEvidence::Argument { reason, .. }) = prover.entries[claim].evidence
-                else {
-                    return Err("does not follow without a query");
-                };
+            Method::Query => {
+                let axioms = prover.query(claim, &self.claims, QueryExtent::All);
+                Ok((Justification::by(ProofRule::RunAxioms), vec![axioms]))
+            }
+            Method::Argument(premises) => {
+                let reason = prover.argument_from(claim, premises);
+                let reason = reason.ok_or("does not follow without a query")?;
                 self.contents.unchecked.push(format!("{}: {reason}", prover.describe(claim)));
-                Ok(Vec::new())
+                Ok((Justification::by_argument(reason, premises), Vec::new()))
             }
         }
     }
 
     /// Checks that `commands` only define `axioms`, name terms, and assert instances of the axioms.
-    /// Records the query, and the claims that it uses.
-    fn check_query(
+    /// Records the query and the claims that it uses, and returns the axioms that it asserts.
+    fn check_query<'a>(
         &mut self,
         claim: ClaimId,
-        axioms: &[Axiom],
+        axioms: &'a [Axiom],
         commands: &[Command<'_>],
         header_line: usize,
-    ) -> Result<(), CertificateFlaw> {
+    ) -> Result<Vec<&'a Axiom>, CertificateFlaw> {
         let derived = axiom_definitions(axioms);
         let derived_lines: BTreeSet<&str> = derived.lines().collect();
         let sources: BTreeMap<&str, AxiomSource> =
             axioms.iter().map(|axiom| (axiom.name.as_str(), axiom.source)).collect();
+        let mut asserted = BTreeSet::new();
 
         let first_line = commands.first().map_or(header_line, |command| command.line);
         let mut query = CertificateQuery { line: first_line, script: String::new(), assertions: 0 };
@@ -275,6 +286,7 @@ impl AttemptChecker<'_> {
                 ["define-fun", name] if command.is_abbreviation(name) => {}
                 ["assert", name] if sources.contains_key(name) && command.is_simple() => {
                     query.assertions += 1;
+                    asserted.insert(name);
                     if let AxiomSource::Claim(used) = sources[name] {
                         let used = ClaimId::new(used);
                         let is_hypothesis = name.starts_with("hypothesis.");
@@ -286,7 +298,7 @@ impl AttemptChecker<'_> {
             let _ = writeln!(query.script, "{text}");
         }
         self.contents.queries.push(query);
-        Ok(())
+        Ok(axioms.iter().filter(|axiom| asserted.contains(axiom.name.as_str())).collect())
     }
 
     /// Checks that each cycle of uses consists of induction hypotheses only.
@@ -304,27 +316,30 @@ impl AttemptChecker<'_> {
         Ok(())
     }
 
-    /// Records the goals that follow from the claims, and the assumptions that they may use.
+    /// Records the goals that follow from the claims, and what their proofs rest on. As in the
+    /// answer of `prove`, the first attempt that proves a goal counts.
     fn record_results(self) {
-        let AttemptChecker { mut prover, contents, claims, .. } = self;
+        let AttemptChecker { mut prover, contents, claims, justifications, .. } = self;
         assume_only(&mut prover, &claims);
+        let mut record = |property: Option<usize>, goal: ProvedGoal<'_>| {
+            let support = Support::new(goal, |claim| justifications[&claim].clone());
+            contents.proofs.entry(property).or_insert_with(|| prover.basis_of(goal, &support));
+        };
 
         for &claim in &claims {
-            contents.properties.extend(prover.entries[claim].property);
-            contents.outcome |= matches!(prover.entries[claim].claim, ProofClaim::SameAtRest(_));
+            let entry = &prover.entries[claim];
+            if entry.property.is_some() {
+                record(entry.property, ProvedGoal::Property(claim));
+            }
+            if matches!(entry.claim, ProofClaim::SameAtRest(_)) {
+                record(None, ProvedGoal::Confluence(&[claim]));
+            }
         }
         if prover.task.outcome
             && prover.can_compare_runs()
-            && prover.proofs_of(&prover.confluence_claims()).is_some()
+            && let Some(outputs) = prover.proofs_of(&prover.confluence_claims())
         {
-            contents.outcome = true;
-        }
-
-        for (assumption, _) in &prover.rules.assumptions {
-            contents.assumptions.insert(assumption.clone());
-        }
-        if prover.task.outcome || claims.iter().any(|&claim| prover.is_about_fair_runs(claim)) {
-            contents.assumptions.extend(prover.finite_inputs());
+            record(None, ProvedGoal::Confluence(&outputs));
         }
     }
 }

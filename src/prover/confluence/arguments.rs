@@ -16,6 +16,9 @@ use dedalus::plant_bug;
 use dedalus::program::{Feature, Program, RelationId, RuleKind};
 use itertools::Itertools as _;
 
+/// The reason of each argument that takes its claim from [`analysis::polarity`].
+pub(crate) const BY_POLARITY: &str = "by temporal polarity";
+
 /// Returns whether the flags of temporal polarity are true of all instances of a program.
 pub(crate) fn trusts_polarity(program: &Program, polarity: &Polarity) -> bool {
     program.is_supported_by(analysis::theorem::supports)
@@ -78,7 +81,7 @@ impl Prover<'_> {
         if let Some((polarity, relation)) = self.polarity_of(predicate)
             && (polarity.flags(relation).occurs || polarity.flags(relation).up)
         {
-            arguments.push(because("by temporal polarity", []));
+            arguments.push(because(BY_POLARITY, []));
         }
         arguments
     }
@@ -102,7 +105,7 @@ impl Prover<'_> {
         if let Some((polarity, relation)) = self.polarity_of(predicate)
             && polarity.standing(relation).settles()
         {
-            arguments.push(because("by temporal polarity", []));
+            arguments.push(because(BY_POLARITY, []));
         }
         if self.structure.grows[predicate] {
             arguments.push(because("it only grows, and is finite", [Ever(predicate)]));

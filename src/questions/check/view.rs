@@ -204,7 +204,7 @@ fn rows(case: &CheckCase<'_>) -> AnswerRows {
         Basis::Runs => case.command == CheckCommand::Explore,
         Basis::Explored => false,
     };
-    rows.add(is_basis_news, [LabeledRow::new("basis", basis(case))]);
+    rows.add(is_basis_news, basis_rows(case));
     if answer.scope == Scope::AllInstances {
         rows.add(true, [LabeledRow::new("inputs", classification::inputs(program))]);
     }
@@ -311,7 +311,7 @@ fn describe_status(case: &CheckCase<'_>, goal: Goal) -> String {
             _ => "open".to_string(),
         },
         GoalStatus::Holds(HoldsBy::Explored) => holds.to_string(),
-        GoalStatus::Holds(HoldsBy::Theorem(theorem @ prover::THEOREM)) => {
+        GoalStatus::Holds(HoldsBy::Theorem(theorem)) if theorem.is_proof() => {
             format!("{holds} ({})", theorem.basis())
         }
         GoalStatus::Holds(HoldsBy::Theorem(theorem)) => {
@@ -419,13 +419,13 @@ fn models<'a>(case: &CheckCase<'_>) -> Option<DocumentPart<'a>> {
 }
 
 /// Says what the verdict rests on.
-fn basis(case: &CheckCase<'_>) -> String {
+fn basis_rows(case: &CheckCase<'_>) -> Vec<LabeledRow> {
     let CheckCase { program, answer, .. } = *case;
     let is_shown_by_examples = answer.verdict == Verdict::Holds
         && answer.goals.iter().all(|goal| goal.is_reachability(program));
 
-    match answer.basis {
-        Basis::Theorem(theorem) => view::theorem(&theorem),
+    let text = match answer.basis {
+        Basis::Theorem(theorem) => return view::basis_rows(&[theorem], ""),
         basis if is_shown_by_examples => {
             let each = if answer.examples.is_empty() { " in each case" } else { "" };
             format!("{basis}: a replayed run proves each property{each}")
@@ -446,7 +446,8 @@ fn basis(case: &CheckCase<'_>) -> String {
             format!("runs: the search stopped early, but {evidence}")
         }
         basis @ Basis::Bound(_) => basis.to_string(),
-    }
+    };
+    vec![LabeledRow::new("basis", text)]
 }
 
 fn explored_inputs(case: &CheckCase<'_>) -> &'static str {

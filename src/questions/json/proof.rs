@@ -7,6 +7,7 @@ use crate::json::{
 use crate::keywords::ClassName;
 use crate::prove::events::VariedEvents;
 use crate::prove::proof::{ProveCase, covered_faults};
+use crate::view::hypotheses::Hypotheses;
 use crate::view::scope;
 use prover::HintStatus;
 use prover::ProofStatus;
@@ -29,7 +30,7 @@ pub struct ProofObject {
     /// `all-instances` with a proof, `this-instance` with a counterexample, and otherwise
     /// `bounded`.
     pub scope: Scope,
-    /// `theorem:<name>`, `proof:<name>`, `explored`, `bound:proof` if no theorem or proof was
+    /// `theorem:<name>`, `proof:<rules>`, `explored`, `bound:proof` if no theorem or proof was
     /// found, or the limit that ended the work.
     #[schemars(regex(pattern = "^(theorem:.+|proof:.+|explored|bound:.+)$"))]
     pub basis: String,
@@ -75,14 +76,29 @@ pub struct ProofObject {
     pub fixed_events: Option<String>,
     /// The number of random instances that were searched.
     pub random_instances: usize,
-    /// The kinds of the EDB relations. A proof for all instances assumes them.
-    pub edb: Vec<EdbObject>,
-    /// Additional assumptions about instances. Each one is a sentence.
-    pub assumptions: Vec<String>,
+    /// The hypotheses of the proved goals.
+    #[serde(flatten)]
+    pub hypotheses: HypothesesObject,
     /// The places of the rules whose translation the audit of the proof could not test.
     pub unexamined: Vec<String>,
     /// How the facts of each relation change over time.
     pub polarity: Vec<PolarityObject>,
+}
+
+/// What a theorem for all instances takes for granted.
+#[derive(Debug, Clone, Default, Serialize, JsonSchema)]
+pub struct HypothesesObject {
+    /// The kinds of the EDB relations. A proof for all instances assumes them.
+    pub edb: Vec<EdbObject>,
+    /// Additional assumptions about instances. Each one is a sentence.
+    pub assumptions: Vec<String>,
+}
+
+impl HypothesesObject {
+    pub(super) fn new(hypotheses: Hypotheses<'_>) -> Self {
+        let edb = classification::edb(hypotheses.program);
+        HypothesesObject { edb, assumptions: hypotheses.sentences() }
+    }
 }
 
 /// What the axioms about runs have shown for one goal.
@@ -206,8 +222,7 @@ impl ProofObject {
             exclusion: random_counterexample.and_then(|random| random.assumption.clone()),
             fixed_events: found.varied_events.as_ref().map(VariedEvents::assumption),
             random_instances: found.other_instances.random_count,
-            edb: classification::edb(program),
-            assumptions: proof.assumptions(),
+            hypotheses: HypothesesObject::new(proof.hypotheses()),
             unexamined: scope::unexamined(sources, &found.own_answer.known.unaudited_rules),
             polarity: polarity::polarity(program, sources, analysis),
         }

@@ -1,9 +1,12 @@
 //! The JSON object of `prove --recheck`, and its document.
 
+use crate::json::proof::HypothesesObject;
 use crate::json::{DiagnosticObject, Statistics};
 use crate::keywords::RecheckVerdict;
 use crate::prove::recheck::{AcceptedCertificate, CertificateObjection};
+use crate::view::hypotheses::Hypotheses;
 use crate::view::{self, scope};
+use analysis::Theorem;
 use dedalus::program::Program;
 use dedalus::source::SourceMap;
 use report::document::{Document, Headline, LabeledRow, Text};
@@ -11,7 +14,6 @@ use report::style::Tone;
 use report::words::conjoined;
 use schemars::JsonSchema;
 use serde::Serialize;
-use verify::restriction;
 
 /// The answer of `prove --recheck`.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
@@ -31,8 +33,14 @@ pub struct RecheckObject {
     pub solvers: Vec<&'static str>,
     /// The steps that have no query. Watershed computed them again, but no solver has checked them.
     pub unchecked: Vec<String>,
-    /// The assumptions about instances that the queries may use.
-    pub assumptions: Vec<String>,
+    /// What an accepted certificate rests on, as in the answer of `prove`.
+    pub basis: Option<String>,
+    /// The hypotheses of an accepted certificate.
+    #[serde(flatten)]
+    pub hypotheses: HypothesesObject,
+    /// The rows that state `basis` and `hypotheses` for people.
+    #[serde(skip)]
+    pub theorem_rows: Vec<LabeledRow>,
     /// The places of the rules whose translation the audit could not test.
     pub unexamined: Vec<String>,
     /// The goals that an accepted certificate was not asked to prove, because `--property` does not
@@ -61,7 +69,9 @@ impl RecheckObject {
             queries: 0,
             solvers: Vec::new(),
             unchecked: Vec::new(),
-            assumptions: Vec::new(),
+            basis: None,
+            hypotheses: HypothesesObject::default(),
+            theorem_rows: Vec::new(),
             unexamined: Vec::new(),
             skipped: Vec::new(),
             diagnostics: Vec::new(),
@@ -69,16 +79,24 @@ impl RecheckObject {
         };
 
         match result {
-            Ok(AcceptedCertificate { contents, solvers, audit, skipped }) => {
-                let restrictions = restriction::of_proof(program, contents.assumptions);
-                let assumptions = scope::sentences(program, sources, &restrictions);
+            Ok(AcceptedCertificate {
+                contents,
+                theorems,
+                restrictions,
+                solvers,
+                audit,
+                skipped,
+            }) => {
+                let hypotheses = Hypotheses { program, sources, restrictions: &restrictions };
                 let queries = contents.queries.len();
                 RecheckObject {
                     verdict: RecheckVerdict::Accepted,
                     queries,
                     solvers,
                     unchecked: contents.unchecked,
-                    assumptions,
+                    theorem_rows: [view::basis_rows(&theorems, ""), hypotheses.rows()].concat(),
+                    basis: theorems.into_iter().reduce(Theorem::and).map(Theorem::basis),
+                    hypotheses: HypothesesObject::new(hypotheses),
                     unexamined: scope::unexamined(sources, &audit.unexamined),
                     skipped,
                     ..object
@@ -137,14 +155,13 @@ impl RecheckObject {
     }
 
     fn rows(&self) -> Vec<LabeledRow> {
-        let mut rows = Vec::new();
+        let mut rows = self.theorem_rows.clone();
         if self.queries > 0 {
             let solvers = self.solvers.join(" and ");
             let text = format!("{}, all unsatisfiable according to {solvers}", self.queries);
             rows.push(LabeledRow::new("queries", text));
         }
         rows.extend(view::labeled("unchecked", self.unchecked.iter().cloned().map(Text::from)));
-        rows.extend(view::labeled("assumes", self.assumptions.iter().cloned().map(Text::from)));
         rows.extend(scope::audit_row(&self.unexamined));
         rows
     }

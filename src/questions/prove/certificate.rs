@@ -36,7 +36,9 @@ impl ProveCase<'_> {
         let mut text = HEADER.to_string();
         for goal in self.found.own_answer.goals.iter() {
             let state = match self.goal_status(goal) {
-                GoalStatus::Holds(HoldsBy::Theorem(prover::THEOREM)) => "proved below".to_string(),
+                GoalStatus::Holds(HoldsBy::Theorem(theorem)) if theorem.is_proof() => {
+                    "proved below".to_string()
+                }
                 GoalStatus::Holds(HoldsBy::Theorem(theorem)) => {
                     format!("{WITHOUT_QUERY}, proved by {}", theorem.basis())
                 }
@@ -45,7 +47,8 @@ impl ProveCase<'_> {
             };
             let _ = writeln!(text, "; {}: {state}", self.goal_name(goal));
         }
-        for assumption in self.assumptions() {
+        let _ = writeln!(text, "; inputs: {}", self.hypotheses().inputs());
+        for assumption in self.hypotheses().sentences() {
             let _ = writeln!(text, "; assumes {}", assumption.replace(['\n', '\r'], " "));
         }
         for rule in rule_texts(self.program, self.sources) {

@@ -6,7 +6,8 @@ use crate::check::{CheckCase, CheckCommand};
 use crate::prove::question::ProveResult;
 use crate::prove::{divisions, unvaried};
 use crate::view;
-use analysis::Analysis;
+use crate::view::hypotheses::Hypotheses;
+use analysis::{Analysis, Theorem};
 use dedalus::diagnostic::Diagnostic;
 use dedalus::program::Program;
 use dedalus::source::{SourceMap, Span};
@@ -230,9 +231,19 @@ impl<'a> ProveCase<'a> {
         }
     }
 
-    /// Returns what the proof assumes about an instance, except for the kinds of its EDB relations.
-    pub fn assumptions(&self) -> Vec<String> {
-        view::scope::sentences(self.program, self.sources, &self.found.own_answer.restrictions)
+    /// Returns the theorem of each proved goal.
+    pub(crate) fn theorems(&self) -> Vec<Theorem> {
+        let theorem = |goal| match self.goal_status(goal) {
+            GoalStatus::Holds(HoldsBy::Theorem(theorem)) => Some(theorem),
+            _ => None,
+        };
+        self.found.own_answer.goals.iter().filter_map(theorem).collect()
+    }
+
+    /// Returns what the proved goals take for granted.
+    pub fn hypotheses(&self) -> Hypotheses<'a> {
+        let restrictions = &self.found.own_answer.restrictions;
+        Hypotheses { program: self.program, sources: self.sources, restrictions }
     }
 }
 

@@ -9,14 +9,17 @@
 use crate::prove::certificate::{RULE, WITHOUT_QUERY, rule_texts};
 use crate::prove::question::search_budget;
 use crate::view::goal_name;
+use analysis::Theorem;
 use dedalus::source::SourceMap;
 use itertools::Itertools;
 use prover::certificate::{CertificateContents, CertificateFlaw};
 use prover::{ProofTask, audit, certificate};
 use semantics::budget::{Bound, Budget};
 use smt::{cvc5, script};
+use std::collections::BTreeSet;
 use verify::knowledge::HoldsBy;
 use verify::problem::Goals;
+use verify::restriction::{self, Restriction};
 use verify::{Goal, GoalStatus, Plan, Problem, decide};
 
 /// Why a certificate is not accepted.
@@ -31,8 +34,12 @@ pub enum CertificateObjection {
 /// A certificate that proves all goals of a program.
 #[derive(Debug, Clone, Default)]
 pub struct AcceptedCertificate {
-    /// Its queries and assumptions. `unchecked` includes the goals that have no queries.
+    /// Its queries and proofs. `unchecked` includes the goals that have no queries.
     pub contents: CertificateContents,
+    /// The theorem of each goal, except for `reachable`, which a run shows.
+    pub theorems: Vec<Theorem>,
+    /// What these theorems take for granted.
+    pub restrictions: BTreeSet<Restriction>,
     /// The names of the solvers that have refuted all its queries.
     pub solvers: Vec<&'static str>,
     /// How far the audit of its proofs got.
@@ -72,24 +79,30 @@ pub fn recheck(
         theory: prover::theory::RUNS,
     };
     let mut contents = certificate::read(task, text, budget).map_err(refuse)?;
+    let mut theorems = Vec::new();
+    let mut assumptions = Vec::new();
     for goal in problem.goals.iter() {
-        let has_claim = match goal {
-            Goal::Outcome => contents.outcome,
-            Goal::Property(index) => contents.properties.contains(&index),
-        };
-        if !has_claim {
-            contents.unchecked.push(decide_again(problem, goal, text, budget).map_err(refuse)?);
+        if let Some(proof) = contents.proofs.get(&goal.property()) {
+            theorems.push(proof.theorem());
+            assumptions.extend(proof.assumptions.iter().cloned());
+            continue;
         }
+
+        let theorem = decide_again(problem, goal, text, budget).map_err(refuse)?;
+        let reason = theorem.map_or("a run shows it".to_string(), Theorem::basis);
+        contents.unchecked.push(format!("{}: {reason}", goal_name(program, goal)));
+        theorems.extend(theorem);
     }
 
     let solvers = solve(&contents, budget)?;
 
     // The solvers cannot notice a rule that was translated wrongly, so the proofs are also audited,
     // which tests them against the reference evaluator.
-    let properties: Vec<usize> = contents.properties.iter().copied().collect();
-    let task = ProofTask { properties: &properties, outcome: contents.outcome, ..task };
+    let properties: Vec<usize> = contents.proofs.keys().flatten().copied().collect();
+    let outcome = contents.proofs.contains_key(&None);
+    let task = ProofTask { properties: &properties, outcome, ..task };
     let mut audit = audit::Audit::default();
-    if contents.outcome || !properties.is_empty() {
+    if !contents.proofs.is_empty() {
         let contradicted =
             |why| refuse(CertificateFlaw { line: None, message: format!("internal error: {why}") });
         audit =
@@ -101,6 +114,8 @@ pub fn recheck(
     let skipped = all.iter().filter(|&goal| !problem.goals.iter().contains(&goal));
     Ok(AcceptedCertificate {
         contents,
+        theorems,
+        restrictions: restriction::of_proof(program, assumptions),
         solvers,
         audit,
         skipped: skipped.map(|goal| goal_name(program, goal)).collect(),
@@ -132,14 +147,14 @@ fn check_same_rules(rules: &[String], text: &str) -> Result<(), CertificateFlaw>
     Ok(())
 }
 
-/// Decides a goal for which the certificate says that it needs no queries. Returns the goal with
-/// the reason.
+/// Decides a goal for which the certificate says that it needs no queries. Returns its theorem,
+/// which has no assumptions, or `None` if a run shows it.
 fn decide_again(
     problem: &Problem<'_>,
     goal: Goal,
     text: &str,
     budget: &Budget,
-) -> Result<String, CertificateFlaw> {
+) -> Result<Option<Theorem>, CertificateFlaw> {
     let name = goal_name(&problem.program, goal);
     let flaw = |what: &str| CertificateFlaw { line: None, message: format!("`{name}` {what}") };
     if !text.lines().any(|line| line.starts_with(&format!("; {name}: {WITHOUT_QUERY}"))) {
@@ -156,10 +171,8 @@ fn decide_again(
         .map_err(|_| flaw("leads to a runtime error"))?;
 
     match answer.goal_status(goal) {
-        GoalStatus::Holds(HoldsBy::Theorem(theorem)) => Ok(format!("{name}: {}", theorem.basis())),
-        GoalStatus::Holds(HoldsBy::Explored) if !answer.examples.is_empty() => {
-            Ok(format!("{name}: a run shows it"))
-        }
+        GoalStatus::Holds(HoldsBy::Theorem(theorem)) => Ok(Some(theorem)),
+        GoalStatus::Holds(HoldsBy::Explored) if !answer.examples.is_empty() => Ok(None),
         _ => Err(flaw("does not follow without a query")),
     }
 }

@@ -14,6 +14,7 @@ use crate::check::view::{background_rows, violated_properties};
 use crate::json::Statistics;
 use crate::prove::proof::ProveCase;
 use crate::view::{self, MAX_GOALS, advice, classification, quoted_goal, runs, scope};
+use analysis::Theorem;
 use dedalus::program::Promise;
 use dedalus::program::PropertyKind;
 use itertools::Itertools as _;
@@ -157,7 +158,7 @@ pub fn document<'a>(proof: &ProveCase<'a>, statistics: &Statistics) -> Document<
         background.push(classification::row(sources, analysis));
     }
     parts.push(view::rows("answer", background).with_visibility(PartVisibility::Verbose));
-    let is_by_prover = result.theorem() == Some(prover::THEOREM);
+    let is_by_prover = result.theorem().is_some_and(Theorem::is_proof);
     if asks_confluence && !is_by_prover && result.other_instances.counterexample.is_none() {
         let part = classification::polarities(program, sources, analysis);
         // A counterexample names its rule, which says more.

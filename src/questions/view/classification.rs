@@ -6,7 +6,7 @@ use super::scope::free_inputs;
 use crate::json::polarity;
 use crate::keywords::OutputStanding;
 use analysis::outputs::{confluent_outputs, possible_races};
-use analysis::{Analysis, Class, Construct, Exclusion, Theorem, order, strata};
+use analysis::{Analysis, Class, Construct, Exclusion, order, strata};
 use dedalus::program::{HelperKind, Program, RelationId, RelationKind};
 use dedalus::source::{FileId, SourceMap, Span};
 use itertools::Itertools;
@@ -51,7 +51,9 @@ pub fn document(model: &Model, is_verbose: bool) -> Document<'_> {
 /// Returns what the form of the rules guarantees.
 fn guarantee_rows(program: &Program, analysis: &Analysis) -> Vec<LabeledRow> {
     let mut rows = match analysis.theorem {
-        Some(Theorem { source, argument, .. }) => {
+        Some(theorem) => {
+            let source = theorem.source();
+            let argument = theorem.argument();
             let text = format!("for any number of nodes and any input ({source}): {argument}");
             vec![LabeledRow::new("confluent", text)]
         }

@@ -48,6 +48,12 @@ impl Refutation {
         solver.work()
     }
 
+    /// Iterates over the axioms that the refutation uses, without repetitions.
+    pub fn used_axioms(&self) -> impl Iterator<Item = &Axiom> {
+        let used: BTreeSet<usize> = self.instances.iter().map(|instance| instance.axiom).collect();
+        used.into_iter().map(|axiom| &self.axioms[axiom])
+    }
+
     /// Returns the sources of the axioms that the refutation uses.
     pub fn sources(&self) -> BTreeSet<AxiomSource> {
         self.instances.iter().map(|instance| self.axioms[instance.axiom].source).collect()
@@ -61,14 +67,12 @@ impl Refutation {
     /// Returns a script in SMT-LIB without quantifiers, to which a solver answers `unsat`. It
     /// defines each axiom as a function of its variables, and each assertion applies one of them.
     pub fn script(&self) -> String {
-        let used: BTreeSet<usize> = self.instances.iter().map(|instance| instance.axiom).collect();
-        let used_axioms = used.into_iter().map(|axiom| &self.axioms[axiom]);
         // The terms of the instances can contain functions that occur in none of the used axioms.
         let mut signature = Signature::default();
         for &term in self.instances.iter().flat_map(|instance| &instance.terms) {
             self.arena.visit_functions(term, &mut |function| signature.add_function(function));
         }
-        let preamble = declare_and_define(signature, used_axioms);
+        let preamble = declare_and_define(signature, self.used_axioms());
 
         let mut abbreviations = Abbreviations::default();
         let mut assertions = String::new();

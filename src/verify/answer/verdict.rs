@@ -236,7 +236,7 @@ fn limit_to_blame(problem: &Problem<'_>, known: &Evidence, budget: &Budget) -> O
 fn may_rest_on_assumptions(problem: &Problem<'_>, known: &Evidence) -> bool {
     let Problem { program, goals, .. } = problem;
     let uses_prover =
-        goals.iter().any(|goal| known.status(goal).theorem() == Some(prover::THEOREM));
+        goals.iter().any(|goal| known.status(goal).theorem().is_some_and(Theorem::is_proof));
     if !uses_prover {
         return false;
     }
@@ -249,22 +249,20 @@ fn may_rest_on_assumptions(problem: &Problem<'_>, known: &Evidence) -> bool {
     }
 }
 
-/// If all goals are proved, returns the theorem for the first one.
+/// If all goals are proved, returns the theorem to [cite](Theorem::and) for them.
 ///
 /// In a problem about all instances, `reachable` is still about the program's own instance, so an
 /// example is enough for it.
 fn theorem_for_all_goals(problem: &Problem<'_>, known: &Evidence) -> Option<Theorem> {
-    let mut first_theorem = None;
+    let mut theorems = Vec::new();
     for goal in problem.goals.iter() {
         let is_example_enough =
             problem.inputs == InputDomain::Any && goal.is_reachability(&problem.program);
         match known.status(goal) {
-            KnownStatus::Holds(HoldsBy::Theorem(theorem)) => {
-                first_theorem.get_or_insert(theorem);
-            }
+            KnownStatus::Holds(HoldsBy::Theorem(theorem)) => theorems.push(theorem),
             KnownStatus::Holds(HoldsBy::Explored) if is_example_enough => {}
             _ => return None,
         }
     }
-    first_theorem
+    theorems.into_iter().reduce(Theorem::and)
 }

@@ -12,8 +12,8 @@ use crate::plan::{JobKind, JobMethod};
 use crate::problem::{Goal, Goals, InputDomain, Problem};
 use crate::task::LARGE_SEARCH;
 use analysis::faultless::is_faultless;
+use prover::ProofLimits;
 use prover::audit::{Audit, ProofOrigin, audit_proof};
-use prover::{ProofLimits, THEOREM};
 use semantics::assumptions::is_excluded;
 use semantics::mechanism::Mechanism;
 use tracing::info;
@@ -228,26 +228,24 @@ fn call_prover(request: &JobRequest<'_, '_>, goals: &Goals, limits: ProofLimits)
     let program = &*request.problem.program;
     let limits = ProofLimits { mechanisms: request.plan.mechanisms(), ..limits };
     let report = prover::prove(request.problem.proof_task(goals), limits, request.budget);
-    let is_proved = |goal: Goal| {
-        report.status_of(goal.property()).is_some_and(|status| status.proof().is_some())
-    };
+    let theorem_for = |goal: Goal| Some(report.status_of(goal.property())?.proof()?.theorem());
 
     let mut evidence = Evidence::default();
-    if is_proved(Goal::Outcome) {
+    if let Some(theorem) = theorem_for(Goal::Outcome) {
         // With `choice`, or with an environment such as inputs, there may be no single ultimate
         // model to compute.
         let has_environment = !program.environment.words.is_empty();
         if program.choices.is_empty() && !has_environment {
-            evidence = apply_theorem(THEOREM, request);
+            evidence = apply_theorem(theorem, request);
         } else {
-            evidence.outcome = KnownStatus::Holds(HoldsBy::Theorem(THEOREM));
+            evidence.outcome = KnownStatus::Holds(HoldsBy::Theorem(theorem));
         }
     }
 
     evidence.properties = vec![KnownStatus::Open; program.properties.len()];
     for (index, status) in evidence.properties.iter_mut().enumerate() {
-        if is_proved(Goal::Property(index)) {
-            *status = KnownStatus::Holds(HoldsBy::Theorem(THEOREM));
+        if let Some(theorem) = theorem_for(Goal::Property(index)) {
+            *status = KnownStatus::Holds(HoldsBy::Theorem(theorem));
         }
     }
 

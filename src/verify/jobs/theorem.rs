@@ -85,7 +85,7 @@ pub(super) fn apply_theorem(theorem: Theorem, request: &JobRequest<'_, '_>) -> E
             Evidence { outcome: KnownStatus::Holds(HoldsBy::Theorem(theorem)), ..evidence }
         }
         Err(MayFail) => {
-            info!(theorem = theorem.name, "not applying a theorem, because a rule may fail");
+            info!(theorem = theorem.name(), "not applying a theorem, because a rule may fail");
             Evidence::default()
         }
     }

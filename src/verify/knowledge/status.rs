@@ -112,8 +112,8 @@ impl<C: RefutingRuns> KnownStatus<C> {
             (Fails(old), Fails(_)) => Fails(old),
             (Holds(reason), Fails(_)) | (Fails(_), Holds(reason)) => {
                 let contradicted = match reason {
-                    HoldsBy::Theorem(theorem) => theorem.name,
-                    HoldsBy::Explored => "a search",
+                    HoldsBy::Theorem(theorem) => theorem.name(),
+                    HoldsBy::Explored => "a search".to_string(),
                 };
                 panic!("internal error: a run contradicts {contradicted}")
             }
@@ -124,7 +124,6 @@ impl<C: RefutingRuns> KnownStatus<C> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use analysis::theorem::DEDALUS_PLUS;
     use dedalus::schedule::ScheduledStep;
 
     fn fails(steps: usize) -> KnownStatus<Schedule> {
@@ -146,7 +145,7 @@ mod tests {
 
     #[test]
     fn results_about_one_goal_add_up() {
-        let proved = || KnownStatus::Holds(HoldsBy::Theorem(DEDALUS_PLUS));
+        let proved = || KnownStatus::Holds(HoldsBy::Theorem(Theorem::DedalusPlus));
         assert_eq!(merged(KnownStatus::Open, KnownStatus::EXPLORED), KnownStatus::EXPLORED);
         assert_eq!(merged(KnownStatus::EXPLORED, proved()), proved());
         assert_eq!(merged(fails(3), fails(2)), fails(2));

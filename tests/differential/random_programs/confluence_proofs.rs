@@ -39,7 +39,7 @@ pub(super) fn what_is_proved_is_confluent(model: &Model, tally: &mut Tally) -> R
     };
     let analysis = analyze(&program);
     if let Some(theorem) = analysis.theorem {
-        tally.count(theorem.name);
+        tally.count(theorem.names()[0]);
         return Ok(());
     }
     let found = answers::explore(&program);

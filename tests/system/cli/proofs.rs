@@ -119,7 +119,7 @@ fn state_that_is_overwritten_is_proved_if_updates_commute() {
     let file = corpus("crdt/two-phase-set-in-place.ded");
     let json = watershed(&["prove", &file, "--format", "json"]).json();
     assert_eq!((&json["verdict"], &json["scope"]), (&"confluent".into(), &"all-instances".into()));
-    assert_eq!(json["basis"], "proof:run-axioms");
+    assert_eq!(json["basis"], "proof:commuting-updates,temporal-polarity");
     assert!(
         json["goals"][0]["reasons"][0]
             .as_str()
@@ -133,7 +133,7 @@ fn state_that_is_overwritten_is_proved_if_updates_commute() {
     assert_eq!((&explored["basis"], &explored["certain"]), (&"explored".into(), &check["certain"]));
     let apparent =
         watershed(&["prove", &corpus("crdt/split-by-case.ded"), "--format", "json"]).json();
-    assert_eq!(apparent["basis"], "proof:run-axioms");
+    assert_eq!(apparent["basis"], "proof:catch-up,temporal-polarity");
 }
 
 #[cfg(feature = "z3")]

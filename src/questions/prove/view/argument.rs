@@ -1,13 +1,12 @@
 //! What the web page of a proof adds to its text: the claims, the assumptions and the argument.
 
 use crate::prove::proof::{ProveCase, covered_faults};
-use crate::view::{self, classification, scope};
-use dedalus::program::{Feature, Program, Promise, PropertyKind};
+use crate::view;
+use analysis::Theorem;
+use dedalus::program::{Program, Promise, PropertyKind};
 use itertools::{Itertools, chain};
-use prover::{ProofAssumption, THEOREM};
 use report::document::{Block, DocumentPart, PartVisibility, Text};
 use verify::knowledge::HoldsBy;
-use verify::restriction::Restriction;
 use verify::{Goal, GoalStatus};
 
 /// Returns the parts that only a page has, if all goals are proved.
@@ -20,38 +19,21 @@ pub(super) fn parts<'a>(proof: &ProveCase<'a>) -> Vec<DocumentPart<'a>> {
     let claims = goals.iter().map(|goal| claim(proof, goal)).collect();
     let mut arguments: Vec<Block<'a>> =
         goals.iter().flat_map(|goal| argument(proof, goal)).collect();
-    let is_by_prover =
-        |goal| proof.goal_status(goal) == GoalStatus::Holds(HoldsBy::Theorem(THEOREM));
-    if goals.iter().any(is_by_prover) {
+    if proof.theorems().into_iter().any(Theorem::is_proof) {
         let advice = "To check the solver's work, save it with `--certificate FILE` and pass that \
             to `--recheck`.";
         arguments.push(Block::Text(advice.into()));
     }
 
+    let hypotheses = proof.hypotheses().explanations();
     let part = |name, heading, blocks| {
         DocumentPart::new(name, blocks).heading(heading).with_visibility(PartVisibility::OnPage)
     };
     vec![
         part("claims", "What was proved", vec![Block::List(claims)]),
-        part("assumptions", "What the proof assumes", vec![Block::List(assumptions(proof))]),
+        part("assumptions", "What the proof assumes", vec![Block::List(hypotheses)]),
         part("argument", "Why it holds", arguments),
     ]
-}
-
-fn assumptions(proof: &ProveCase<'_>) -> Vec<Text> {
-    let mut assumptions = Vec::new();
-    for restriction in &proof.found.own_answer.restrictions {
-        let mut text = scope::with_place(proof.program, proof.sources, restriction);
-        if matches!(restriction, Restriction::Assumed(ProofAssumption::Serial(..))) {
-            text = text.and(": these nodes handle one message at a time");
-            if proof.program.has(Feature::Restarts) {
-                text = text.and(", and none during recovery");
-            }
-        }
-        assumptions.push(text);
-    }
-    assumptions.push(Text::from("the inputs are ").and(classification::inputs(proof.program)));
-    assumptions
 }
 
 fn claim(proof: &ProveCase<'_>, goal: Goal) -> Text {
@@ -113,8 +95,11 @@ fn argument<'a>(proof: &ProveCase<'_>, goal: Goal) -> Vec<Block<'a>> {
         return vec![sentence("is shown by a replayed run.")];
     };
     let goal_proof = match proof.finding(goal).and_then(|finding| finding.proof()) {
-        Some(goal_proof) if theorem == THEOREM => goal_proof,
-        _ => return vec![sentence(&format!("follows from the {}", view::theorem(&theorem)))],
+        Some(goal_proof) if theorem.is_proof() => goal_proof,
+        _ => {
+            let statement = view::theorem(theorem).concat();
+            return vec![sentence(&format!("follows from the {statement}"))];
+        }
     };
     let mut blocks = vec![sentence(&why_it_holds(proof.program, goal_proof))];
 

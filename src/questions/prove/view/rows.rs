@@ -3,7 +3,7 @@
 
 use crate::check::view::{named_violations, outcome_rows};
 use crate::prove::proof::{ProveCase, covered_faults};
-use crate::view::{self, AnswerRows, MAX_GOALS, MAX_NAMES, classification, labeled, scope};
+use crate::view::{self, AnswerRows, MAX_GOALS, MAX_NAMES, labeled, scope};
 use dedalus::program::Promise;
 use prover::HintStatus;
 use report::document::{LabeledRow, Text};
@@ -40,25 +40,16 @@ pub(super) fn rows(proof: &ProveCase<'_>) -> AnswerRows {
 
 /// Says how goals were proved, and under which assumptions. There are no rows if none was.
 fn basis_rows(proof: &ProveCase<'_>) -> Vec<LabeledRow> {
-    let ProveCase { program, sources, .. } = *proof;
-    let mut theorems = Vec::from_iter(proof.found.theorem());
-    let used_prover = proof.proofs().next().is_some();
-    if used_prover && !theorems.contains(&prover::THEOREM) {
-        theorems.push(prover::THEOREM);
-    }
+    let theorems = proof.theorems();
     if theorems.is_empty() {
         return Vec::new();
     }
 
-    let mut rows = Vec::new();
     let proviso = if proof.is_proved() { "" } else { "only for the goals marked `proved`: " };
-    for theorem in &theorems {
-        rows.push(LabeledRow::new("basis", format!("{proviso}{}", view::theorem(theorem))));
-    }
-    let answer = &proof.found.own_answer;
-    rows.push(LabeledRow::new("inputs", classification::inputs(program)));
-    rows.extend(scope::rows(program, sources, &answer.restrictions));
-    rows.extend(scope::audit_row(&scope::unexamined(sources, &answer.known.unaudited_rules)));
+    let mut rows = view::basis_rows(&theorems, proviso);
+    rows.extend(proof.hypotheses().rows());
+    let unaudited = &proof.found.own_answer.known.unaudited_rules;
+    rows.extend(scope::audit_row(&scope::unexamined(proof.sources, unaudited)));
 
     // The lemmas for other goals would distract from a counterexample.
     if !matches!(proof.verdict(), Verdict::Diffluent | Verdict::Violated) {
