@@ -35,7 +35,7 @@ use smt::instantiation::{
     PartialModel, PortfolioEntry, QueryLimits, QueryResult, Refutation, refute,
 };
 use smt::terms::{AxiomSource, SmtTerm, Theory};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 use strengthen::StrengthenedFrom;
 
@@ -256,6 +256,10 @@ pub(crate) struct Prover<'p> {
     pub has_guessed: bool,
     /// Whether [`ProofLimits::total`] has cut the schedule short.
     pub has_run_out: bool,
+    /// Whether arguments may use temporal polarity. It is off while they are being replaced.
+    pub uses_polarity: bool,
+    /// The sources of the axioms that catch-up must do without during that time.
+    pub withheld: BTreeSet<AxiomSource>,
     pub budget: &'p Budget,
     pub rules: ClausalProgram,
     pub structure: PredicateStructure,
@@ -316,6 +320,8 @@ impl<'p> Prover<'p> {
             routine: None,
             has_guessed: false,
             has_run_out: false,
+            uses_polarity: true,
+            withheld: BTreeSet::new(),
             sampling_work: share::SAMPLED_STATES
                 .of(limits.work.max(limits.commuting).max(limits.quiescence)),
             training_states: None,

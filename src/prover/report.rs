@@ -159,6 +159,10 @@ impl Prover<'_> {
 
         match agreement {
             Some(Agreement::Proved(claims)) => {
+                // No property rests on polarity, so this leaves the proofs above as they are.
+                if self.limits.prefers_queries {
+                    self.replace_polarity(&claims);
+                }
                 let proof = self.summarize_proof(ProvedGoal::Confluence(&claims), &mut used);
                 report.outcome = Some(ProofStatus::Proved(proof));
             }

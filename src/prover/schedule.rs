@@ -11,6 +11,7 @@
 //! | confluence | catch-up, commuting updates, quiescence | each its own | [`confluence`] |
 //! | whatever is open | guessed lemmas, then the last three rows again | `work` | [`safety`] |
 //! | whatever is still open | the first obligation that fails | [`SIDE_TASK`] | [`explain`] |
+//! | confluence, for a certificate | catch-up instead of polarity | its own | [`polarity`] |
 //!
 //! The [`ProofLimits`] of an attempt are fixed. A rule works within an [`Allowance`], and what
 //! it spends there costs its caller nothing, so that a further goal takes no work from the others.
@@ -20,6 +21,7 @@
 mod confluence;
 mod explain;
 mod fair;
+mod polarity;
 mod safety;
 pub(crate) mod share;
 
@@ -75,6 +77,9 @@ pub struct ProofLimits {
     pub simulates: bool,
     /// Whether to find out exactly what each proof rests on, and to write its certificate.
     pub certifies: bool,
+    /// Whether to spend extra work on replacing temporal polarity by queries, which a solver can
+    /// check again. This work does not count toward any of the limits above.
+    pub prefers_queries: bool,
     /// Whether proofs may assume that the nodes exist which the protocol names. The solver often
     /// uses this although it could do without.
     pub assumes_nodes: bool,
@@ -100,6 +105,7 @@ impl ProofLimits {
         guesses: false,
         simulates: true,
         certifies: true,
+        prefers_queries: false,
         assumes_nodes: true,
         mechanisms: Mechanisms::ALL,
         skipped_obligation: None,

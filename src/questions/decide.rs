@@ -225,7 +225,11 @@ impl Settings {
         let problem =
             Problem { bare: bare.as_ref(), ..self.proof_problem(&model.program, &model.analysis)? };
         let plan = if self.guesses { Plan::PROVE } else { Plan::PROVE_WRITTEN };
-        let plan = Plan { proof_work: self.proof_work(), ..plan };
+        let plan = Plan {
+            proof_work: self.proof_work(),
+            wants_certificate: self.wants_certificate,
+            ..plan
+        };
         let plan = plan.with_search_options(self.limits.search_options());
         let mut budget = budget.clone();
         if !self.guesses {

@@ -23,6 +23,8 @@ pub struct Settings {
     pub guesses: bool,
     /// The factor on the work after which `prove` gives up.
     pub effort: f64,
+    /// Whether `prove` will save a certificate, and so should have queries for all that it can.
+    pub wants_certificate: bool,
     /// Whether a check goes on after the first violation.
     pub keep_going: bool,
     /// The limits that apply to each question.
@@ -41,6 +43,7 @@ impl Settings {
             theorems: true,
             guesses: true,
             effort: 1.0,
+            wants_certificate: false,
             keep_going: false,
             limits: QuestionLimits::default(),
         }

@@ -20,7 +20,9 @@ use key_search::KEY_SEARCH;
 pub use key_search::parts::PartRequest;
 use lead_search::LEAD_SEARCH;
 use other_instances::{RANDOM_INSTANCES, TINY_INSTANCES};
-use proofs::{CONFLUENCE_PROOF, PROOF_WITH_GUESSES, SHORT_PROOF, WRITTEN_PROOF};
+use proofs::{
+    CONFLUENCE_PROOF, PROOF_FOR_CERTIFICATE, PROOF_WITH_GUESSES, SHORT_PROOF, WRITTEN_PROOF,
+};
 use relaxed_search::RELAXED_SEARCH;
 use repeating_search::REPEATING_SEARCH;
 use simulation::SIMULATION;
@@ -81,6 +83,7 @@ const EXPLORE: &[(JobKind, WorkShare)] = with_searches![
 /// Most wrong programs have a counterexample among their first states, so even the proofs wait for
 /// the first tick, at which the lead search pauses after `8 * K` transitions.
 const PROVE: &[(JobKind, WorkShare)] = with_searches![
+    (PROOF_FOR_CERTIFICATE, Once { at: 0, work: OWN_BUDGET }),
     (THEOREM, Once { at: 0, work: OWN_BUDGET }),
     (SIMULATION, Once { at: 8 * K, work: 256 * K }),
     (TINY_INSTANCES, Once { at: 8 * K, work: 48 * K }),
@@ -93,6 +96,7 @@ const PROVE: &[(JobKind, WorkShare)] = with_searches![
 
 /// A user who works on lemmas wants an answer within seconds, so this leaves out the long jobs.
 const PROVE_WRITTEN: &[(JobKind, WorkShare)] = with_searches![
+    (PROOF_FOR_CERTIFICATE, Once { at: 0, work: OWN_BUDGET }),
     (THEOREM, Once { at: 0, work: OWN_BUDGET }),
     (SIMULATION, Once { at: 8 * K, work: 256 * K }),
     (TINY_INSTANCES, Once { at: 8 * K, work: 48 * K }),
@@ -107,6 +111,7 @@ impl Plan {
         until: StopCondition::Violated,
         generalizes: true,
         audits_proofs: true,
+        wants_certificate: false,
         proof_work: prover::ProofLimits::DEFAULT_TOTAL,
         search: ExhaustiveOptions::DEFAULT,
     };

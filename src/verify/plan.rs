@@ -75,6 +75,9 @@ pub struct Plan {
     pub generalizes: bool,
     /// Whether a proof must pass [`prover::audit`] before it counts.
     pub audits_proofs: bool,
+    /// Whether the user will save the proofs, so that queries are worth more than temporal
+    /// polarity, which no solver can check.
+    pub wants_certificate: bool,
     /// The work that all attempts to prove the goals for every instance share, in the units of
     /// [`prover::ProofLimits`].
     pub proof_work: u64,

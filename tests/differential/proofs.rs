@@ -4,6 +4,7 @@
 //! `WATERSHED_RANDOM` is the number of programs, and `WATERSHED_SEED` is the seed of the first one.
 #![cfg(feature = "z3")]
 
+mod certificates;
 mod interim;
 mod obligations;
 mod snapshots;

@@ -99,6 +99,7 @@ pub(super) fn run(arguments: &ProveArguments, session: &mut Session) -> Result<E
         limits,
         guesses: !arguments.no_guess,
         effort: arguments.effort,
+        wants_certificate: arguments.certificate.is_some(),
         ..session.settings(&options)
     };
     settings.properties.clone_from(&arguments.property);

@@ -91,9 +91,10 @@ impl Prover<'_> {
 
         let assumed = self.claims_to_assume(claim, search);
         let mut proof = Vec::new();
-        for CatchUpQuery { title, axioms } in
+        for CatchUpQuery { title, mut axioms } in
             self.catch_up_queries(claim, &assumed, QueryExtent::Cone)?
         {
+            axioms.retain(|axiom| !self.withheld.contains(&axiom.source));
             let work_before = self.work_spent;
             let entry = PortfolioEntry { stride: STRIDE, ..PortfolioEntry::only(axioms) };
             let result = self.refute(vec![entry], search.effort);

@@ -122,7 +122,7 @@ impl Attempt<'_, '_, '_> {
 
     fn try_to_prove(&mut self, claims: &[ConfluenceClaim]) {
         if !self.induction.is_checking_certificate() {
-            self.induction.prover.try_updates(claims);
+            self.induction.prover.try_quickly(claims);
         }
     }
 

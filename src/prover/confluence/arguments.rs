@@ -262,7 +262,8 @@ impl Prover<'_> {
     fn polarity_of(&self, predicate: PredicateId) -> Option<(&Polarity, RelationId)> {
         let program = self.task.program;
         let polarity = &self.task.analysis.polarity;
-        let applies = predicate.index() < program.relations.len()
+        let applies = self.uses_polarity
+            && predicate.index() < program.relations.len()
             && !program.has(Feature::Lattices)
             && trusts_polarity(program, polarity);
         applies.then_some((polarity, RelationId(predicate.0)))

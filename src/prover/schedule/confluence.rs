@@ -136,8 +136,8 @@ impl Prover<'_> {
         !state.is_empty() && state.into_iter().all(|predicate| self.reads_messages(predicate))
     }
 
-    /// Tries the claims that a node gets the same updates in all runs.
-    pub(crate) fn try_updates(&mut self, claims: &[ConfluenceClaim]) {
+    /// Gives some claims a quick pass, such as those that a node gets the same updates in all runs.
+    pub(crate) fn try_quickly(&mut self, claims: &[ConfluenceClaim]) {
         self.try_catch_up(claims, QUICK);
     }
 

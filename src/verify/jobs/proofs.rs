@@ -11,7 +11,9 @@ use crate::plan::job::{Job, JobReport, JobRequest, JobResult, Resources};
 use crate::plan::{JobKind, JobMethod};
 use crate::problem::{Goal, Goals, InputDomain, Problem};
 use crate::task::LARGE_SEARCH;
+use analysis::Theorem;
 use analysis::faultless::is_faultless;
+use analysis::proof_rule::ProofRule;
 use prover::ProofLimits;
 use prover::audit::{Audit, ProofOrigin, audit_proof};
 use semantics::assumptions::is_excluded;
@@ -52,6 +54,16 @@ pub(super) const CONFLUENCE_PROOF: JobKind = JobKind {
     create: |_| Box::new(ConfluenceProofJob),
     ..SHORT_PROOF
 };
+
+/// An attempt to prove with queries what the theorem of temporal polarity says without any.
+pub(super) const PROOF_FOR_CERTIFICATE: JobKind = JobKind {
+    name: "proof for a certificate",
+    create: |_| Box::new(CertificateProofJob),
+    ..CONFLUENCE_PROOF
+};
+
+/// The work for [`PROOF_FOR_CERTIFICATE`], which allows one quick pass of catch-up.
+const CERTIFICATE_PROOF_WORK: u64 = 1_500_000;
 
 /// The least work for [`CONFLUENCE_PROOF`], however small the search is.
 const MIN_CONFLUENCE_WORK: u64 = 100_000;
@@ -102,6 +114,42 @@ impl Job<'_> for ConfluenceProofJob {
             }
             evidence = Evidence { statistics: evidence.statistics, ..Evidence::default() };
         }
+        JobReport::new(JobResult::Evidence(evidence), 0)
+    }
+}
+
+/// Works before the theorem, which still answers if this job returns nothing.
+struct CertificateProofJob;
+
+impl Job<'_> for CertificateProofJob {
+    fn is_ready(&mut self, request: &JobRequest<'_, '_>) -> bool {
+        request.plan.wants_certificate
+            && request.problem.analysis.theorem == Some(Theorem::TemporalPolarity)
+            && provable_goals(request).outcome
+    }
+
+    fn advance(&mut self, request: &JobRequest<'_, '_>, _: &mut Resources<'_>) -> JobReport {
+        let limits = ProofLimits {
+            work: CERTIFICATE_PROOF_WORK,
+            commuting: 0,
+            quiescence: 0,
+            simulates: false,
+            ..ProofLimits::FIRST
+        };
+        let budget = &request.budget.with_half_the_time();
+        let confluence = Goals { outcome: true, properties: Vec::new() };
+        let mut evidence = call_prover(&JobRequest { budget, ..*request }, &confluence, limits);
+
+        // The theorem has no assumptions, and a proof without queries would be no better.
+        let report = &evidence.findings[0];
+        let proof = report.outcome.as_ref().and_then(|status| status.proof());
+        let has_queries = proof.is_some_and(|proof| proof.rules.contains(ProofRule::CatchUp));
+        if !has_queries || !report.is_unconditional() {
+            info!("leaving confluence to the theorem, because catch-up does not prove as much");
+            evidence = Evidence::default();
+        }
+        // The other goals keep all their work.
+        evidence.statistics.proof_work = 0;
         JobReport::new(JobResult::Evidence(evidence), 0)
     }
 }
@@ -226,7 +274,11 @@ fn provable_goals(request: &JobRequest<'_, '_>) -> Goals {
 /// Makes one attempt, whose result is the only entry of [`Evidence::findings`].
 fn call_prover(request: &JobRequest<'_, '_>, goals: &Goals, limits: ProofLimits) -> Evidence {
     let program = &*request.problem.program;
-    let limits = ProofLimits { mechanisms: request.plan.mechanisms(), ..limits };
+    let limits = ProofLimits {
+        mechanisms: request.plan.mechanisms(),
+        prefers_queries: request.plan.wants_certificate,
+        ..limits
+    };
     let report = prover::prove(request.problem.proof_task(goals), limits, request.budget);
     let theorem_for = |goal: Goal| Some(report.status_of(goal.property())?.proof()?.theorem());
 

@@ -156,6 +156,7 @@ impl UnitServer {
         let Settings {
             guesses: _,
             effort: _,
+            wants_certificate: _,
             inputs,
             options,
             instance,
