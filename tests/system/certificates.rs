@@ -1,11 +1,12 @@
-//! Checks that `--recheck` refuses forged certificates. `make survey` rechecks the real ones.
+//! Checks that `--recheck` refuses forged certificates, and states the same theorem as `prove`.
+//! `make survey` rechecks the certificates of all proofs that we claim.
 #![cfg(feature = "z3")]
 
 use rayon::prelude::*;
 use serde_json::Value;
 use std::path::Path;
 use std::sync::OnceLock;
-use support::command::{binary, directory, file};
+use support::command::{binary, directory, file, strings};
 use support::generators::proof_samples::folder;
 use support::seeds;
 
@@ -99,7 +100,9 @@ fn saved_lemmas_repeat_a_proof_without_guesses() {
 fn a_proof_by_quiescence_needs_its_measures() {
     let arguments = format!("{OUTBOX} services/lemmas/outbox.ded");
     let certificate = certificate(&arguments);
-    assert_eq!(recheck(&arguments, &certificate)["verdict"], "accepted");
+    let accepted = recheck(&arguments, &certificate);
+    assert_eq!(accepted["verdict"], "accepted");
+    assert_eq!(accepted["basis"], "proof:induction,quiescence");
 
     let (before, rest) = certificate.split_once("\"measures\":[").expect("measures");
     let (_, after) = rest.split_once(']').expect("a list");
@@ -246,4 +249,93 @@ fn a_certificate_belongs_to_one_program() {
         &certificate(register),
         "does not define",
     );
+}
+
+/// Returns the rows `basis`, `inputs` and `assumes` of an answer.
+fn theorem_rows(text: &str) -> Vec<&str> {
+    let is_part = |line: &&str| {
+        ["  basis ", "  inputs ", "  assumes ", "   "].iter().any(|start| line.starts_with(start))
+    };
+    text.lines().skip_while(|line| !line.starts_with("  basis ")).take_while(is_part).collect()
+}
+
+const CART: &str = "../../examples/cart.ded";
+
+#[test]
+fn recheck_finds_the_theorem_that_prove_has_stated() {
+    // The cart is serial, but its proof does not need that.
+    let cases: [(&str, &str, &[&str]); _] = [
+        (CART, "proof:catch-up", &[]),
+        ("replicas/presence.ded", "proof:induction,commuting-updates", &["serial", "fifo"]),
+    ];
+    for (program, basis, orders) in cases {
+        let (proved, certificate) = answer(program, &directory().path().join("proof.smt2"));
+        let mut assumptions = strings(&proved["assumptions"]);
+        assumptions.retain(|assumption| ["serial", "fifo"].contains(assumption));
+        assert_eq!(assumptions, orders, "{program}");
+        assert_eq!(proved["basis"], basis);
+
+        // The comments of a certificate are not trusted.
+        let rechecked = recheck(program, &certificate.replace("; assumes ", "; without "));
+        for field in ["basis", "edb", "assumptions"] {
+            assert_eq!(rechecked[field], proved[field], "{program}: {field}");
+        }
+    }
+}
+
+#[test]
+fn all_formats_list_the_same_hypotheses() {
+    let scratch = directory();
+    let path = scratch.path().join("proof.smt2");
+    let (proved, certificate) = answer(CART, &path);
+    let assumptions = strings(&proved["assumptions"]);
+    let print = |option: &str, format: &str| {
+        let mut command = binary();
+        command.current_dir(folder()).args(["prove", CART, "--format", format, option]);
+        String::from_utf8(command.arg(&path).output().expect("a process").stdout).expect("text")
+    };
+
+    // The text has one row each for the basis and the inputs, and the page an item for the inputs.
+    let text = print("--certificate", "text");
+    assert_eq!(theorem_rows(&text).len(), assumptions.len() + 2, "{text}");
+    assert_eq!(theorem_rows(&print("--recheck", "text")), theorem_rows(&text));
+    let page = print("--certificate", "html");
+    let (_, rest) = page.split_once("What the proof assumes</h2>").expect("a heading");
+    let (list, _) = rest.split_once("</ul>").expect("a list");
+    assert_eq!(list.matches("<li>").count(), assumptions.len() + 1, "{list}");
+
+    for assumption in assumptions {
+        for answer in [&text, list, &certificate] {
+            assert!(answer.contains(assumption), "{assumption}: {answer}");
+        }
+    }
+}
+
+#[test]
+fn the_basis_names_the_rules_of_a_proof() {
+    for (program, basis) in [
+        ("two-phase-commit.ded", "proof:run-axioms,catch-up"),
+        ("token-passing.ded", "proof:induction"),
+    ] {
+        assert_eq!(recheck(program, &certificate(program))["basis"], basis, "{program}");
+    }
+}
+
+#[test]
+fn an_axiom_about_a_shared_relation_brings_its_assumption() {
+    let scratch = directory();
+    let text = "nodes a; never bad; assume shared p; p(#a); go(#a);
+        q() :- p(); bad() :- go(), notin go();";
+    let program = file(scratch.path(), "p.ded", text).display().to_string();
+    let real = certificate(&program);
+    assert!(strings(&recheck(&program, &real)["assumptions"]).is_empty());
+
+    // The goal does not depend on `p`, but this axiom has no location only because `p` is shared.
+    let axiom = "(declare-fun r.p () Bool)
+(declare-fun r.q () Bool)
+(define-fun rule.q.0 () Bool (or (not r.p) r.q))
+(assert rule.q.0)
+(check-sat)";
+    let extended = real.replacen("(check-sat)", axiom, 1);
+    assert_eq!(strings(&recheck(&program, &extended)["assumptions"]), ["shared p"]);
 }
