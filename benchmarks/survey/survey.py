@@ -10,6 +10,7 @@ import shlex
 import subprocess
 import sys
 import tempfile
+from collections import Counter
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import astuple, dataclass, fields, replace
 from pathlib import Path
@@ -25,6 +26,9 @@ QUICK = {"search_work": 400_000, "proof_work": 1_000_000}
 
 # The error of `--deny warnings`, which comes with an answer.
 DENIED_WARNING = "E0615"
+
+# The key under which we count the claims that have queries.
+CHECKED = "checked"
 
 # Only a guard against hangs: limits on work end a row that has regressed.
 TIMEOUT_SECONDS = 300
@@ -108,29 +112,51 @@ def loss(recorded, found):
 
 
 def recheck(binary, row, certificate):
-    """Returns a complaint unless the certificate is accepted exactly if the row is proved."""
+    """Returns a complaint unless the certificate is accepted exactly if the row is proved, and the counts of its claims."""
     words = [word for word in shlex.split(row.command) if word != "--no-guess"]
     answer = ask(binary, [*words, "--recheck", certificate])
-    if (answer["verdict"] == "accepted") != row.verdict.endswith("everywhere"):
-        return f"its certificate is {answer['verdict']}"
+    is_accepted = answer["verdict"] == "accepted"
+    claims = count_claims(certificate, answer) if is_accepted else Counter()
+    if is_accepted != row.verdict.endswith("everywhere"):
+        return f"its certificate is {answer['verdict']}", claims
     if "WATERSHED_REQUIRE_CVC5" in os.environ and answer["queries"] and "cvc5" not in answer["solvers"]:
-        return "cvc5 was not asked"
-    return None
+        return "cvc5 was not asked", claims
+    return None, claims
+
+
+def count_claims(certificate, answer):
+    """Counts the claims of an accepted certificate: the unchecked ones by their reason, and the others under CHECKED."""
+    claims = Counter(step.rsplit(": ", 1)[1] for step in answer["unchecked"])
+    with open(certificate) as file:
+        headers = [json.loads(line.removeprefix(";; ")) for line in file if line.startswith(';; {"claim"')]
+    claims[CHECKED] = sum(1 for header in headers if "argument" not in header["claim"]["by"])
+    return claims
+
+
+def print_claims(claims):
+    total = sum(claims.values())
+    unchecked = total - claims[CHECKED]
+    print(f"{total} claims in accepted certificates, of which {unchecked} ({unchecked / total:.1%}) are unchecked")
+    for reason, count in claims.most_common():
+        if reason != CHECKED:
+            print(f"{count:6} {reason}")
 
 
 def survey(row, arguments):
-    """Returns a row as it is today, and the complaints about it."""
+    """Returns a row as it is today, the complaints about it, and the counts of the claims in its certificate."""
     binary = arguments.binary
     options = [] if arguments.record else limits(row)
     if arguments.without:
         options.append(f"--without={arguments.without}")
 
     complaints = []
+    claims = Counter()
     if arguments.recheck and row.command.startswith("prove"):
         with tempfile.TemporaryDirectory() as folder:
             certificate = f"{folder}/proof.smt2"
             found = measure(binary, row, [*options, "--certificate", certificate])
-            complaints.append(recheck(binary, found, certificate))
+            complaint, claims = recheck(binary, found, certificate)
+            complaints.append(complaint)
     else:
         found = measure(binary, row, options)
 
@@ -152,7 +178,7 @@ def survey(row, arguments):
         print(f"FAILED: {row.command}: {complaint}", flush=True)
     if not complaints and found != row:
         print(f"changed: {row.command}", flush=True)
-    return found, complaints
+    return found, complaints, claims
 
 
 def parse_arguments():
@@ -160,7 +186,7 @@ def parse_arguments():
     parser.add_argument("binary", type=os.path.abspath)
     parser.add_argument("pattern", nargs="?", default="", help="only the commands that match this regular expression")
     parser.add_argument("--quick", action="store_true", help="only the quick rows, and those that need a mechanism")
-    parser.add_argument("--recheck", action="store_true", help="also check the certificate of each proof")
+    parser.add_argument("--recheck", action="store_true", help="also check the certificate of each proof, and count its claims")
     parser.add_argument("--jobs", type=int, default=os.cpu_count(), help="how many rows run at once")
     mode = parser.add_mutually_exclusive_group()
     mode.add_argument("--needs", action="store_true", help="check that each mechanism is needed by its row")
@@ -182,12 +208,16 @@ def main():
 
     with ThreadPoolExecutor(arguments.jobs) as pool:
         results = list(pool.map(lambda row: survey(row, arguments), rows))
-    passed = {found.command: found for found, complaints in results if not complaints}
+    passed = {found.command: found for found, complaints, _ in results if not complaints}
     if arguments.record:
         write_baseline([passed.get(row.command, row) for row in baseline])
 
-    failed = sum(1 for _, complaints in results if complaints)
-    changed = sum(1 for row, (found, _) in zip(rows, results) if row != found)
+    claims = sum((claims for _, _, claims in results), Counter())
+    if claims:
+        print_claims(claims)
+
+    failed = sum(1 for _, complaints, _ in results if complaints)
+    changed = sum(1 for row, (found, _, _) in zip(rows, results) if row != found)
     seconds = os.times().children_user + os.times().children_system
     print(f"{len(rows)} rows, {failed} failed, {changed} changed, {seconds:.0f} processor seconds")
     return 1 if failed else 0
