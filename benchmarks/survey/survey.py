@@ -112,13 +112,15 @@ def loss(recorded, found):
 
 
 def recheck(binary, row, certificate):
-    """Returns a complaint unless the certificate is accepted exactly if the row is proved, and the counts of its claims."""
+    """Returns a complaint unless the certificate proves just what the row does, and the counts of its claims."""
     words = [word for word in shlex.split(row.command) if word != "--no-guess"]
     answer = ask(binary, [*words, "--recheck", certificate])
     is_accepted = answer["verdict"] == "accepted"
     claims = count_claims(certificate, answer) if is_accepted else Counter()
     if is_accepted != row.verdict.endswith("everywhere"):
         return f"its certificate is {answer['verdict']}", claims
+    if is_accepted and len(answer["assumptions"]) != row.assumptions:
+        return f"its certificate has {len(answer['assumptions'])} assumptions instead of {row.assumptions}", claims
     if "WATERSHED_REQUIRE_CVC5" in os.environ and answer["queries"] and "cvc5" not in answer["solvers"]:
         return "cvc5 was not asked", claims
     return None, claims
