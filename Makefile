@@ -56,11 +56,12 @@ build:
 	@.ci/setup
 	$(CARGO) build $(OPTIONS) --release
 
-# Cargo installs the binary. It finds the Z3 library in `lib/watershed` beside `bin`, so it does not need this folder.
+# Cargo installs the binary. It looks for the Z3 library in `lib/watershed` beside `bin`, and never in this folder.
+INSTALL_ROOT = $${CARGO_INSTALL_ROOT:-$${CARGO_HOME:-$$HOME/.cargo}}
 install:
 	@.ci/setup
-	$(CARGO) install $(OPTIONS) --path .
-	@root="$${CARGO_INSTALL_ROOT:-$${CARGO_HOME:-$$HOME/.cargo}}"; mkdir -p "$$root/lib/watershed" \
+	WATERSHED_DIST=1 $(CARGO) install $(OPTIONS) --path . --root "$(INSTALL_ROOT)"
+	@root="$(INSTALL_ROOT)"; mkdir -p "$$root/lib/watershed" \
 		&& { cp -P .z3/libz3.* "$$root/lib/watershed/" || [ -s .z3/options ]; } && "$$root/bin/watershed" --version
 
 # The packages always contain Z3, so this target does not use OPTIONS.

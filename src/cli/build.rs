@@ -35,8 +35,8 @@ fn link_z3() {
     let binary_folder = if is_macos { "@loader_path" } else { "$ORIGIN" };
     println!("cargo::rustc-link-arg=-Wl,-rpath,{binary_folder}/../lib/watershed");
 
-    // A published binary must not load libraries from the build folder: on another machine, anyone
-    // may own this path.
+    // An installed or published binary must not load libraries from the build folder. Once that is
+    // deleted, or on another machine, anyone may own this path.
     println!("cargo::rerun-if-env-changed=WATERSHED_DIST");
     if std::env::var_os("WATERSHED_DIST").is_none() {
         println!("cargo::rustc-link-arg=-Wl,-rpath,{folder}");

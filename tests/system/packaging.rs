@@ -1,5 +1,5 @@
-//! Checks the scripts of the GitHub Action, the pre-commit hook and the release workflow.
-//! `make dist` tests the packages themselves, which takes minutes.
+//! Checks `make install`, and the scripts of the GitHub Action, the pre-commit hook and the release
+//! workflow. `make dist` tests the packages themselves, which takes minutes.
 
 #![cfg(unix)]
 
@@ -60,4 +60,29 @@ fn only_the_current_version_has_release_notes() {
     let (printed, exit) = notes(env!("CARGO_PKG_VERSION"));
     assert_eq!(exit, 0, "{printed}");
     assert_eq!(notes("0.0.0").1, 1);
+}
+
+/// Runs the line of `make install` that calls cargo, with the build script in place of cargo.
+#[test]
+fn an_installed_binary_looks_for_libraries_only_beside_itself() {
+    let directory = tempfile::tempdir().expect("a directory");
+    let at = directory.path().display();
+    let run = |command: &str| {
+        let (printed, exit) = shell(command, 0, Path::new(ROOT));
+        assert_eq!(exit, 0, "{command}: {printed}");
+        printed
+    };
+    run(&format!("rustc --edition 2024 -o '{at}/script' src/cli/build.rs"));
+    run(&format!("touch '{at}/libz3.so'"));
+    let library_paths = |command: &str| -> Vec<String> {
+        let variables =
+            format!("CARGO_FEATURE_Z3=1 OUT_DIR='{at}' Z3_LIBRARY_PATH_OVERRIDE='{at}'");
+        let printed = run(&format!("export {variables}; {command}"));
+        printed.lines().filter_map(|line| Some(line.split_once("-rpath,")?.1.into())).collect()
+    };
+
+    let recipe = run(&format!("make --dry-run install CARGO='{at}/script'"));
+    let install = recipe.lines().find(|line| line.contains("/script install")).expect("a call");
+    assert_eq!(library_paths(install), ["$ORIGIN/../lib/watershed"]);
+    assert!(library_paths(&format!("'{at}/script'")).contains(&at.to_string()));
 }
