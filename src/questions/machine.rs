@@ -1,5 +1,5 @@
-//! How much memory the machine or container has, and how much this process uses, according to
-//! Linux.
+//! How much memory the machine has. On Linux, also how much its container has, and how much this
+//! process uses.
 #![expect(
     clippy::disallowed_methods,
     reason = "the files of the system are not those of a user, and may be missing"
@@ -9,13 +9,13 @@ use crate::json::Statistics;
 use std::fs;
 use std::path::Path;
 use std::time::Instant;
+use sysinfo::{MemoryRefreshKind, System};
 use verify::statistics::SearchStatistics;
 
 /// Returns how many bytes of memory this process may use: the memory of the machine, or the limit
 /// of a control group if that is smaller. Returns `None` if the system does not report it.
 pub fn memory_limit() -> Option<usize> {
-    let physical = fs::read_to_string("/proc/meminfo").ok().and_then(|text| parse_total(&text));
-    let bytes = cgroup_limits().into_iter().chain(physical).min()?;
+    let bytes = cgroup_limits().into_iter().chain(physical_memory()).min()?;
     Some(usize::try_from(bytes).unwrap_or(usize::MAX))
 }
 
@@ -50,9 +50,11 @@ fn process_size(name: &str) -> Option<usize> {
     usize::try_from(bytes).ok()
 }
 
-/// Returns the value of `MemTotal` in `/proc/meminfo`, in bytes.
-fn parse_total(meminfo: &str) -> Option<u64> {
-    parse_size(meminfo, "MemTotal:")
+/// Returns the memory of the machine in bytes, or `None` if the system does not report it.
+fn physical_memory() -> Option<u64> {
+    let mut system = System::new();
+    system.refresh_memory_specifics(MemoryRefreshKind::nothing().with_ram());
+    Some(system.total_memory()).filter(|&bytes| bytes > 0)
 }
 
 /// Finds a line such as `VmRSS:  1024 kB` by its `name`, and returns the size in bytes.
@@ -97,12 +99,16 @@ mod tests {
     use super::*;
 
     #[test]
+    fn every_system_reports_its_memory_in_bytes() {
+        let bytes = physical_memory().expect("the size of the memory");
+        assert!((1 << 28..1 << 46).contains(&bytes), "{bytes} bytes");
+    }
+
+    #[test]
     fn files_are_read_as_linux_writes_them() {
-        assert_eq!(
-            parse_total("MemTotal:       24689764 kB\nMemFree: 1 kB\n"),
-            Some(24_689_764 * 1024)
-        );
-        assert_eq!((parse_total(""), parse_total("MemTotal: many kB")), (None, None));
+        let resident = |status| parse_size(status, "VmRSS:");
+        assert_eq!(resident("VmRSS:       24689764 kB\nVmData: 1 kB\n"), Some(24_689_764 * 1024));
+        assert_eq!((resident(""), resident("VmRSS: many kB")), (None, None));
         assert_eq!(
             (parse_limit("max\n"), parse_limit("1048576\n"), parse_limit("")),
             (None, Some(1_048_576), None)
