@@ -313,3 +313,28 @@ fn create_beside(path: &Path) -> io::Result<(PathBuf, File)> {
         }
     }
 }
+
+/// Deletes the half-written files that processes have left beside `path`, because they were killed
+/// during [`replace`]. If another process is still writing one, its call fails.
+///
+/// Errors are ignored, since such a file only wastes space.
+pub fn remove_unfinished(path: &Path) {
+    let path = fs::canonicalize(path).unwrap_or_else(|_| path.to_path_buf());
+    let Some(name) = path.file_name() else { return };
+    let Ok(entries) = fs::read_dir(directory_of(&path)) else { return };
+    for entry in entries.flatten() {
+        let entry_name = entry.file_name();
+        let suffix = entry_name.as_encoded_bytes().strip_prefix(name.as_encoded_bytes());
+        if suffix.is_some_and(is_temporary_suffix) {
+            let _ = fs::remove_file(entry.path());
+        }
+    }
+}
+
+/// Returns whether [`create_beside`] could have appended this to a name, as in `.4711-0.part`.
+fn is_temporary_suffix(suffix: &[u8]) -> bool {
+    let suffix = String::from_utf8_lossy(suffix);
+    let numbers = suffix.strip_prefix('.').and_then(|rest| rest.strip_suffix(".part"));
+    let Some((process, attempt)) = numbers.and_then(|it| it.split_once('-')) else { return false };
+    process.parse::<u32>().is_ok() && attempt.parse::<u32>().is_ok()
+}

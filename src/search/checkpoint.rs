@@ -76,6 +76,7 @@ struct State {
 impl Checkpoints {
     /// Opens the checkpoint file at `path`, or prepares a new one if there is no file. `question`
     /// is the text that identifies the question. Regular checkpoints are at least `interval` apart.
+    /// The half-written checkpoints of killed searches are deleted.
     ///
     /// # Errors
     /// Returns an error if the file exists but searches cannot resume from it.
@@ -95,6 +96,7 @@ impl Checkpoints {
             Err(error) if error.kind() == ErrorKind::NotFound => Vec::new(),
             Err(error) => return Err(CheckpointError::Unreadable(error)),
         };
+        files::remove_unfinished(path);
 
         let now = Instant::now();
         let state = State {

@@ -327,6 +327,24 @@ fn a_checkpoint_is_not_written_through_a_link_beside_it() {
     assert_eq!(std::fs::read_to_string(&mine).expect("a file"), "not yours");
 }
 
+#[test]
+fn a_resumed_search_deletes_the_half_written_checkpoints_of_killed_ones() {
+    let directory = directory();
+    let at = directory.path();
+    let program = file(at, "order.ded", &order_recording(6)).display().to_string();
+    let named = at.join("kept").display().to_string();
+    let search =
+        ["explore", &program, "--no-reduction", "--max-states", "3000", "--checkpoint", &named];
+    watershed(&search);
+
+    let left_behind = ["kept.4711-0.part", "kept.12-1.part"].map(|name| file(at, name, "half"));
+    let others = ["kept.part", "kept.my-own.part", "kept2.4711-0.part", "kept.4711-0.part.txt"]
+        .map(|name| file(at, name, "mine"));
+    watershed(&search);
+    assert!(!left_behind.iter().any(|path| path.exists()));
+    assert!(others.iter().all(|path| path.exists()) && at.join("kept").exists());
+}
+
 /// The hash of the executable identifies a build. One additional byte makes it another build of the
 /// same version.
 #[test]
