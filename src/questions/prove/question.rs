@@ -112,7 +112,9 @@ pub fn prove(
         unprovable: problem.unprovable.clone(),
     };
     if result.answer().verdict == Verdict::Inconclusive {
-        result.cut = budget.check().err();
+        // A search stops somewhat before these limits, so the budget may not show them.
+        let of_search = result.own_answer.known.bound().filter(|it| SUDDEN_LIMITS.contains(it));
+        result.cut = budget.check().err().or(of_search);
         if result.own_answer.known.is_out_of_proof_work() {
             result.exhausted_effort =
                 Some(plan.proof_work as f64 / ProofLimits::DEFAULT_TOTAL as f64);

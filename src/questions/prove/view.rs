@@ -86,7 +86,7 @@ fn refuted(proof: &ProveCase<'_>) -> String {
     }
 }
 
-/// Says which goals are open, and where counterexamples were looked for.
+/// Says which goals are open, where counterexamples were looked for, and which limit ended that.
 fn not_proved(proof: &ProveCase<'_>) -> String {
     let goals = &proof.found.own_answer.goals;
     if proof.found.cut == Some(Bound::Interrupt) {
@@ -109,7 +109,11 @@ fn not_proved(proof: &ProveCase<'_>) -> String {
     } else {
         "this network"
     };
-    format!("{no_proof}, and no counterexample on {searched}")
+    let until = match proof.found.cut {
+        Some(bound) => format!(", before {}", advice::meaning(bound)),
+        None => String::new(),
+    };
+    format!("{no_proof}, and no counterexample on {searched}{until}")
 }
 
 /// Returns the whole answer, including the parts that only `--verbose` or a web page shows.

@@ -203,6 +203,8 @@ fn proofs_are_limited() {
     let at_once = with_input(&["prove", "-", "--timeout", "0"], HARD_TO_PROVE);
     for output in [at_once, with_timeout("prove", HARD_TO_PROVE, &[])] {
         assert_eq!(output.code, Some(3), "{output:#?}");
+        let headline = output.stdout.lines().next().expect("a headline");
+        assert!(headline.contains("the time limit was reached"), "{output:#?}");
     }
 }
 
