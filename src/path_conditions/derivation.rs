@@ -181,9 +181,10 @@ impl<'t> Derivation<'t> {
             }
             // This fails under every valuation.
             (Operator::SumOfCollection, _) => Ok(Vec::new()),
-            (Operator::Order { .. } | Operator::Binary(_) | Operator::Range, _) => {
-                operands.iter().enumerate().map(|(index, value)| in_slot(index, value)).collect()
-            }
+            (
+                Operator::Order { .. } | Operator::Binary(_) | Operator::Range | Operator::InRange,
+                _,
+            ) => operands.iter().enumerate().map(|(index, value)| in_slot(index, value)).collect(),
             _ => operands.iter().map(|value| in_slot(0, value)).collect(),
         }
     }
@@ -233,7 +234,15 @@ impl<'t> Derivation<'t> {
             }
             Operator::Range => {
                 if let Some([low, high]) = self.keep_kinds(operands).as_deref() {
-                    self.add_range(low, high, site.result.expect("a range has elements"));
+                    self.add_range(low, high, site.result);
+                }
+            }
+            // No range contains a tuple, a set or a map.
+            Operator::InRange => {
+                if let [Operand::Scalar(element), Operand::Scalar(low), Operand::Scalar(high)] =
+                    operands
+                {
+                    self.keep_membership(element, low, high);
                 }
             }
             _ => {
@@ -247,21 +256,38 @@ impl<'t> Derivation<'t> {
         }
     }
 
-    /// Requires that a range stays empty, or else keeps its ends, so that its elements are
-    /// constants.
-    fn add_range(&mut self, low: &Scalar, high: &Scalar, elements: Slot) {
-        if high.place < low.place {
-            self.require(high, Comparator::Lt, low);
+    /// Requires that a range stays empty or nonempty. If its elements enter a slot, it must keep
+    /// its length too, so that they are the terms `low`, `low + 1` and so on, wherever it starts.
+    fn add_range(&mut self, low: &Scalar, high: &Scalar, elements: Option<Slot>) {
+        let is_empty = high.place < low.place;
+        let Some(elements) = elements.filter(|_| !is_empty) else {
+            self.keep_scalar_less(high, low);
             return;
-        }
-        for end in [low, high] {
-            self.require(end, Comparator::Eq, &Scalar::constant(end.place));
-        }
+        };
+
+        let element = |offset| {
+            apply(BinaryOperator::Add, low, &Scalar::constant(offset)).expect("a sum within range")
+        };
+        let last_offset = high.place - low.place;
+        self.require(high, Comparator::Eq, &element(last_offset));
 
         // A range that is too large has ended the search, and has no elements.
-        let [low, high] = [low, high].map(|end| i64::try_from(end.place).expect("an integer"));
-        if Value::range(low, high).is_ok() {
-            (low..=high).for_each(|it| self.add_value(elements, Scalar::constant(it.into())));
+        let ends = [low, high].map(|end| i64::try_from(end.place).expect("an integer"));
+        if Value::range(ends[0], ends[1]).is_ok() {
+            (0..=last_offset).for_each(|offset| self.add_result(elements, element(offset)));
+        }
+    }
+
+    /// Requires that a value stays below, within or above a range. The ends stay integers because
+    /// of their own log, and symbols are above all integers.
+    fn keep_membership(&mut self, element: &Scalar, low: &Scalar, high: &Scalar) {
+        let is_below = element.place < low.place;
+        let is_above = !is_below && high.place < element.place;
+        if !is_above {
+            self.keep_scalar_less(element, low);
+        }
+        if !is_below {
+            self.keep_scalar_less(high, element);
         }
     }
 
@@ -318,7 +344,10 @@ impl<'t> Derivation<'t> {
                     total(operands)
                 }
             }
-            Operator::Order { .. } | Operator::Extremum(_) | Operator::Range => None,
+            Operator::Order { .. }
+            | Operator::Extremum(_)
+            | Operator::Range
+            | Operator::InRange => None,
         }
     }
 

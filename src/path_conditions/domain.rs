@@ -256,7 +256,10 @@ fn integer_operands(flow: &ValueFlow) -> BTreeSet<Slot> {
     let mut slots = BTreeSet::new();
     for site in &flow.sites {
         match site.operator {
-            Operator::Order { checked: false, .. } | Operator::Extremum(_) | Operator::Count => {}
+            Operator::Order { checked: false, .. }
+            | Operator::Extremum(_)
+            | Operator::InRange
+            | Operator::Count => {}
             // The members of a map are its keys, which are not added up.
             Operator::SumOfCollection => {
                 let is_map = !flow.sorts.sources(site.operands[1]).is_empty();

@@ -40,7 +40,8 @@
 //! unknown, a constant, or the result of a logged operator, and so has a term. The condition says:
 //!
 //! 1. Terms with the same value in a sort are equal, and those with different values differ.
-//! 2. Each logged comparison, minimum and maximum has the same result as under u.
+//! 2. Each logged comparison, minimum and maximum has the same result as under u. So has each test
+//!    `X in A..B`, and any other range has the same length.
 //! 3. Each logged operator fails exactly if it fails under u, apart from overflows.
 //! 4. In a sort that a lattice merges by order, or by which `fifo … by` sorts messages, all terms
 //!    are ordered as under u.
@@ -97,7 +98,7 @@ pub mod widening;
 /// builds ignore it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ConditionBug {
-    /// The logs of `<`, `<=`, `>` and `>=`.
+    /// The logs of `<`, `<=`, `>`, `>=` and `X in A..B`.
     NoComparisons,
     /// The logs of arithmetic operators.
     NoArithmetic,

@@ -120,7 +120,7 @@ fn symbolic_sorts(flow: &ValueFlow) -> BTreeSet<Slot> {
 fn bug_without(site: &Site) -> ConditionBug {
     match site.operator {
         _ if site.is_in_clause => ConditionBug::NoClauses,
-        Operator::Order { .. } => ConditionBug::NoComparisons,
+        Operator::Order { .. } | Operator::InRange => ConditionBug::NoComparisons,
         Operator::Extremum(_) => ConditionBug::NoExtrema,
         Operator::Binary(_) | Operator::Negate | Operator::Range => ConditionBug::NoArithmetic,
         Operator::SumOfGroup | Operator::SumOfCollection => ConditionBug::NoSums,

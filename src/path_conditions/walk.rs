@@ -40,8 +40,10 @@ pub(super) enum Operator {
     SumOfGroup,
     /// `sum(S)`. Its slots are those of the elements of a set, and of the values of a map.
     SumOfCollection,
-    /// `A..B`. Its result is the slot of the elements.
+    /// `A..B`. Its result is the slot of the elements, unless only [`Self::InRange`] sees them.
     Range,
+    /// `X in A..B`, where X has a value already. Its operands are X, A and B.
+    InRange,
     /// `count` or `size`. It logs its result, which is the same in the whole case.
     Count,
 }
@@ -189,6 +191,12 @@ impl Walker<'_> {
 
     fn constant(&mut self, slot: Slot, value: Value) {
         self.flow.add_constant(slot, self.symbols.constant(value));
+    }
+
+    /// Records that a slot gets the result of a test, which is 0 or 1.
+    fn truth_value(&mut self, slot: Slot) {
+        self.constant(slot, Value::Int(0));
+        self.constant(slot, Value::Int(1));
     }
 
     /// Records that a slot can hold the name of any node, or is compared with all of them.
@@ -387,6 +395,12 @@ impl Walker<'_> {
                 let value = self.expr(value);
                 self.copy(value, self.variables[*variable]);
             }
+            Condition::Member {
+                pattern: Pattern::Equal(element),
+                value: Expr::Apply(Function::Range, ends),
+                each: true,
+                ..
+            } => self.range_test(element, ends),
             Condition::Member { pattern, value, each, .. } => {
                 let mut matched = self.expr(value);
                 if *each {
@@ -398,6 +412,24 @@ impl Walker<'_> {
                 }
                 self.pattern(pattern, matched);
             }
+        }
+    }
+
+    /// Visits a test whether `element` is in the range with these ends. Nothing else sees the
+    /// elements of that range, so they need no terms, and a case need not fix their number.
+    ///
+    /// `X in A..B` becomes `log(X, A, B) in log(A, B)..B`. It takes two logs, because X may not be
+    /// evaluated if the range is empty or fails, and evaluating it could add a runtime error. The
+    /// log of the ends tells whether that is so.
+    fn range_test(&mut self, element: &mut Expr, ends: &mut [Expr]) {
+        let plain_ends = ends.to_vec();
+        let (low, high) = ends.split_at_mut(1);
+        let [low, high] = self.binary(Operator::Range, &mut low[0], &mut high[0], None);
+
+        let slots = vec![self.expr(element), low, high];
+        if let Some(log) = self.add_site(Operator::InRange, slots, None) {
+            let operands = std::iter::once(element.clone()).chain(plain_ends).collect();
+            *element = log.call_with(self.name_of_latest_log(), operands);
         }
     }
 
@@ -455,6 +487,14 @@ impl Walker<'_> {
     }
 
     fn apply(&mut self, function: &Function, arguments: &mut [Expr], result: Slot) {
+        if let (Function::Contains, [Expr::Apply(Function::Range, ends), element]) =
+            (function, &mut *arguments)
+        {
+            self.range_test(element, ends);
+            self.truth_value(result);
+            return;
+        }
+
         let slots: Vec<Slot> = arguments.iter_mut().map(|argument| self.expr(argument)).collect();
         match function {
             Function::Tuple => self.build(CompoundShape::Tuple, &slots, result),
@@ -501,14 +541,12 @@ impl Walker<'_> {
             Function::Contains => {
                 let member = self.part(slots[0], Part::Member);
                 self.test_equality(slots[1], member);
-                self.constant(result, Value::Int(0));
-                self.constant(result, Value::Int(1));
+                self.truth_value(result);
             }
             Function::Above(lattice) => {
                 self.test_equality(slots[0], slots[1]);
                 self.merge(lattice, slots[0]);
-                self.constant(result, Value::Int(0));
-                self.constant(result, Value::Int(1));
+                self.truth_value(result);
             }
             Function::UserDefined(declared) => {
                 self.call(&*declared.definition.body, &slots, result);

@@ -478,3 +478,27 @@ fn an_interrupted_proof_still_gets_values() {
         questions::prove::question::choose_values(&open, goals, &budget).expect("values");
     assert_eq!(text, "?n == 4");
 }
+
+#[test]
+fn a_range_with_unknown_ends_has_few_cases() {
+    for (rules, expected) in [
+        ("never bad() :- v(N, _), 500 in N..N + 1;", Verdict::Violated),
+        ("never bad() :- v(N, _), 500 in 1..N;", Verdict::Violated),
+        ("never bad() :- v(N, M), N + 500 in N..M;", Verdict::Violated),
+        ("never bad() :- v(N, _), N > 499, notin 500 in 0..N - 1;", Verdict::Violated),
+        ("near(X) :- v(N, _), X in N - 1..N + 1; never bad() :- near(500);", Verdict::Violated),
+        ("never bad() :- v(N, M), M + 1 in N..M;", Verdict::Holds),
+        ("never bad() :- v(N, M), N <= M, notin N in N..M;", Verdict::Holds),
+        ("never bad() :- v(N, M), none in N..M;", Verdict::Holds),
+        ("never bad() :- v(N, _), X in N..N + 2, X < N;", Verdict::Holds),
+        // The division is not evaluated if the range is empty.
+        ("never bad() :- v(N, _), N >= 0, 6 / N + N + 1 in 1..N;", Verdict::Holds),
+    ] {
+        let open = open_text(&format!("nodes a; v(#a, ?n, ?m); {rules}"));
+        let goals = Problem::new(&open.program, &open.analysis).goals;
+        let budget = Budget { max_cases: Some(12), ..Budget::default() };
+        let plan = Plan::CHECK.without_theorems();
+        let found = search(&open, |_| true, goals, plan, &budget, &mut |_| ()).expect("an answer");
+        assert_eq!(found.answer.verdict, expected, "{rules}");
+    }
+}

@@ -17,7 +17,7 @@ use semantics::assumptions::first_breach;
 use semantics::budget::Budget;
 use semantics::threads::Threads;
 use support::campaign::{Tally, each_seed};
-use support::generators::unknowns::{program, program_with_sets};
+use support::generators::unknowns::{program, program_with_ranges, program_with_sets};
 use support::load::Source;
 use support::seeds;
 use verify::read::open::OpenProgram;
@@ -277,6 +277,15 @@ fn all_valuations_of_a_case_have_its_verdict() {
 fn the_cases_are_right_for_terms_for_sets() {
     let tally = each_seed(seeds::size(20, 60), |seed, tally| {
         let (text, open) = read(program_with_sets(seed));
+        compare(&open, seed, tally).map_err(|why| format!("{why}\n{text}"))
+    });
+    tally.share("with several merged cases").at_least(1, 5);
+}
+
+#[test]
+fn the_cases_are_right_for_ranges_with_unknown_ends() {
+    let tally = each_seed(seeds::size(20, 60), |seed, tally| {
+        let (text, open) = read(program_with_ranges(seed));
         compare(&open, seed, tally).map_err(|why| format!("{why}\n{text}"))
     });
     tally.share("with several merged cases").at_least(1, 5);

@@ -109,6 +109,18 @@ const SET_VIEWS: &[&str] = &[
     "v(X) :- w((_, X)); w(max<(P, X)>) :- s(X), p(P);",
 ];
 
+/// Like [`VIEWS`], with ranges whose ends depend on the unknowns.
+const RANGE_VIEWS: &[&str] = &[
+    "v(X) :- s(X), p(P), X in P..P + $K;",
+    "v(X) :- s(X), p(P), $K in X..min(P, X + 9);",
+    "v(X) :- s(X), p(P), $E in max(P, -9)..$K;",
+    "v(X) :- s(X), p(P), notin $E in P - $K..P;",
+    "v(X) :- s(X), p(P), 6 / X in 1..min(P, 9);",
+    "v(Y) :- s(X), Y in X..X + $K;",
+    "v(Y) :- s(X), p(P), Y in X..min(P, X + 2);",
+    "v(size((X..X + 1) | (P - 1..P))) :- s(X), p(P);",
+];
+
 const TESTS: &[&str] = &["X $C $K", "X $C P", "X == P", "X == $K", "$E $C $K"];
 
 /// In these, `$T` is one of the [`TESTS`].
@@ -151,6 +163,11 @@ pub fn program(seed: u64) -> (String, ResolveOptions) {
 /// Like [`program`], but the unknowns always pass through terms for sets.
 pub fn program_with_sets(seed: u64) -> (String, ResolveOptions) {
     with_views(seed, SET_VIEWS)
+}
+
+/// Like [`program`], but the unknowns always pass through a range.
+pub fn program_with_ranges(seed: u64) -> (String, ResolveOptions) {
+    with_views(seed, RANGE_VIEWS)
 }
 
 fn with_views(seed: u64, views: &[&str]) -> (String, ResolveOptions) {
