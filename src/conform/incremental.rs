@@ -30,7 +30,7 @@ use dedalus::program::binding::Binding;
 use dedalus::program::{Fact, NodeId, Program, RelationId, Rule, RuleId, RuleKind, Value};
 use explorer::eval::seminaive::deductive_components;
 use explorer::eval::store::{FactId, FactTable};
-use facts::{BodyMatch, IndexedFacts};
+use facts::{BodyMatch, IndexedFacts, JoinedAtom};
 use groups::AggregateGroup;
 use rustc_hash::FxHashMap;
 use semantics::budget::Budget;
@@ -195,6 +195,8 @@ pub struct IncrementalEvaluator<'p> {
     selection: EvaluatedRules,
     /// The operational rules or the observer rules, from which `selection` selects.
     rules: &'p [Rule],
+    /// The positive atoms of each of `rules`.
+    atoms: Vec<Vec<JoinedAtom>>,
     /// For each relation, whether its facts go into [`DerivedSets::watched`].
     watched: Vec<bool>,
     /// For each relation, the selected rules that read it.
@@ -255,12 +257,21 @@ impl<'p> IncrementalEvaluator<'p> {
             }
         }
 
+        let atoms_of = |rule: &Rule| {
+            let head_component = components[rule.head.relation].number;
+            JoinedAtom::all_of(rule, |relation| {
+                rule.kind == RuleKind::Deductive && components[relation].number == head_component
+            })
+        };
+        let atoms = rules.iter().map(atoms_of).collect();
+
         let state = Materialization::default();
         IncrementalEvaluator {
             program,
             budget,
             selection,
             rules,
+            atoms,
             watched,
             readers,
             components,
@@ -517,13 +528,19 @@ impl<'p> IncrementalEvaluator<'p> {
     ) -> Result<(), EvalError> {
         let rule = &self.rules[reader];
         let Some(location) = self.bind_location(rule) else { return Ok(()) };
-        let matches =
-            self.state.facts.affected_matches(&store.facts, rule, &location, fact, &self.budget)?;
+        let matches = self.state.facts.affected_matches(
+            &store.facts,
+            rule,
+            &self.atoms[reader],
+            &location,
+            fact,
+            &self.budget,
+        )?;
 
         for BodyMatch { premises, binding } in matches {
-            // If a positive atom reads the fact, the match does not exist without it. Otherwise,
+            // If a positive atom needs the fact, the match does not exist without it. Otherwise,
             // only negated atoms can notice the difference.
-            let without_fact = if premises.contains(&fact) {
+            let without_fact = if premises.contains(&Some(fact)) {
                 Vec::new()
             } else {
                 self.derivations(store, rule, binding.clone(), Some(fact))

@@ -2,7 +2,7 @@
 
 use crate::threads::Threads;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 
 /// A limit that ended a computation. JSON reports name it as `bound:<name>` (interface, *JSON*).
@@ -99,6 +99,9 @@ pub struct Budget {
     pub memory: fn() -> usize,
     /// The threads that the computation may use. The answer does not depend on their number.
     pub threads: Threads,
+    /// How many more facts and bindings the evaluators of rules may try, if that is limited. Clones
+    /// share this count, so it is deterministic only if a single thread uses them.
+    pub evaluation_work: Option<Arc<AtomicUsize>>,
 }
 
 impl Default for Budget {
@@ -113,6 +116,7 @@ impl Default for Budget {
             interrupted: Arc::new(AtomicBool::new(false)),
             memory: || 0,
             threads: Threads::default(),
+            evaluation_work: None,
         }
     }
 }
@@ -172,8 +176,26 @@ impl Budget {
         Budget { deadline, ..self.clone() }
     }
 
-    /// Checks for an interrupt, the deadline and the memory limit. This costs about as much as
-    /// reading a clock, so call it once every few hundred units of work.
+    /// Returns the same budget with a new limit on [`Self::evaluation_work`]. Once that is spent,
+    /// [`Self::check`] fails with [`Bound::Transitions`], like other limits on counted work.
+    #[must_use]
+    pub fn with_evaluation_work(&self, work: usize) -> Budget {
+        Budget { evaluation_work: Some(Arc::new(AtomicUsize::new(work))), ..self.clone() }
+    }
+
+    /// Like [`Self::check`], but first deducts some [`Self::evaluation_work`].
+    ///
+    /// # Errors
+    /// Returns the first limit that is reached.
+    pub fn spend(&self, work: usize) -> Result<(), Bound> {
+        if let Some(left) = &self.evaluation_work {
+            left.store(left.load(Ordering::Relaxed).saturating_sub(work), Ordering::Relaxed);
+        }
+        self.check()
+    }
+
+    /// Checks for an interrupt, the deadline, the memory limit and the limit on evaluation. This
+    /// costs about as much as reading a clock, so call it once every few hundred units of work.
     ///
     /// # Errors
     /// Returns the first limit that is reached, in the order above.
@@ -195,6 +217,9 @@ impl Budget {
         }
         if (self.memory)().saturating_add(bytes) > self.max_memory {
             return Err(Bound::Memory);
+        }
+        if self.evaluation_work.as_ref().is_some_and(|left| left.load(Ordering::Relaxed) == 0) {
+            return Err(Bound::Transitions);
         }
         Ok(())
     }

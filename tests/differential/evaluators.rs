@@ -2,6 +2,7 @@
 //! must agree on all results and errors.
 
 mod incremental;
+mod unread_variables;
 
 use explorer::eval::seminaive::SemiNaive;
 use incremental::Stepper;

@@ -1,7 +1,7 @@
 //! The facts that hold in the incremental evaluator, and the joins over them. An index is built
 //! when a join first needs it, and maintained from then on.
 
-use dedalus::program::binding::{Binding, value_of};
+use dedalus::program::binding::{Binding, VariableUses, value_of};
 use dedalus::program::{
     Atom, Expr, Fact, NegatedAtom, NegatedTerm, RelationId, Rule, Term, Value, scalar,
 };
@@ -11,7 +11,7 @@ use rustc_hash::FxHashMap;
 use semantics::budget::Budget;
 use semantics::eval::naive::{match_atom, matches_term};
 use semantics::eval::{EvalError, RuntimeError};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// When joins are ordered, each bound column is estimated to leave one of 2⁶ facts.
 const SELECTIVITY_BITS: usize = 6;
@@ -20,10 +20,44 @@ const SELECTIVITY_BITS: usize = 6;
 const BUDGET_INTERVAL: usize = 1024;
 
 /// A way to satisfy the positive atoms of a rule.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct BodyMatch {
-    /// For each positive atom, the fact that it reads.
-    pub premises: Vec<FactId>,
+    /// For each positive atom, the fact that it reads, or `None` if it [projects](JoinedAtom)
+    /// several facts to the same values, so that it needs none in particular.
+    pub premises: Vec<Option<FactId>>,
     pub binding: Binding,
+}
+
+/// A positive atom, with `_` for each variable that occurs only once in its rule.
+#[derive(Debug)]
+pub(super) struct JoinedAtom {
+    atom: Atom,
+    /// Whether facts that differ only in the columns with `_` count as one match. It is then as if
+    /// the atom read a view without these columns, which changes only when the first of such facts
+    /// is added or the last is removed. Otherwise, `p() :- e(_), e(_), e(_);` would have to count a
+    /// derivation for each triple of facts.
+    ///
+    /// An atom on a cycle with the head must not project, because the facts that remain may owe
+    /// their existence to the head, which must therefore notice each loss.
+    projects: bool,
+}
+
+impl JoinedAtom {
+    /// Returns the positive atoms of a rule. `is_on_cycle` says which relations depend on its head.
+    pub(super) fn all_of(rule: &Rule, is_on_cycle: impl Fn(RelationId) -> bool) -> Vec<Self> {
+        let uses = VariableUses::of(rule);
+        let mut atoms = Vec::new();
+        for mut atom in rule.positive.iter().cloned() {
+            for term in &mut atom.terms {
+                if matches!(*term, Term::Variable(variable) if uses.is_singleton(variable)) {
+                    *term = Term::Anonymous;
+                }
+            }
+            let projects = atom.terms.contains(&Term::Anonymous) && !is_on_cycle(atom.relation);
+            atoms.push(JoinedAtom { atom, projects });
+        }
+        atoms
+    }
 }
 
 #[derive(Debug, Default)]
@@ -98,12 +132,14 @@ impl IndexedFacts {
         index.facts.range((hash, FactId(0))..=(hash, FactId(u32::MAX))).map(|&(_, id)| id)
     }
 
-    /// Returns the matches of a rule that a change of the fact `id` can affect: those in which a
-    /// positive atom reads it, or a negated atom might. All of them extend the binding `location`.
+    /// Returns the matches of a rule with these positive `atoms` that a change of the fact `id` can
+    /// affect: those in which a positive atom needs it, or a negated atom might read it. All of
+    /// them extend the binding `location`.
     pub(super) fn affected_matches(
         &mut self,
         table: &FactTable,
         rule: &Rule,
+        atoms: &[JoinedAtom],
         location: &Binding,
         id: FactId,
         budget: &Budget,
@@ -114,16 +150,17 @@ impl IndexedFacts {
         }
 
         let fact = table.get(id);
-        let atom_count = rule.positive.len();
+        let atom_count = atoms.len();
         // All premises start as `id`. That is right for the atom that matched the changed fact, and
         // a placeholder for the others, which the join overwrites.
-        let seed = |binding| BodyMatch { premises: vec![id; atom_count], binding };
-        for (position, atom) in rule.positive.iter().enumerate() {
+        let seed = |binding| BodyMatch { premises: vec![Some(id); atom_count], binding };
+        for (position, JoinedAtom { atom, projects }) in atoms.iter().enumerate() {
             if atom.relation == fact.relation
                 && let Some(binding) = match_atom(atom, fact, location)
+                && !(*projects && self.has_other_match(table, atom, &binding, id))
             {
                 let other_atoms = (0..atom_count).filter(|&other| other != position).collect();
-                matches.extend(self.join(table, rule, seed(binding), other_atoms, budget)?);
+                matches.extend(self.join(table, atoms, seed(binding), other_atoms, budget)?);
             }
         }
         for atom in &rule.negative {
@@ -131,14 +168,26 @@ impl IndexedFacts {
                 && let Some(binding) = bind_through_negation(rule, atom, fact, location)
             {
                 let all_atoms = (0..atom_count).collect();
-                matches.extend(self.join(table, rule, seed(binding), all_atoms, budget)?);
+                matches.extend(self.join(table, atoms, seed(binding), all_atoms, budget)?);
             }
         }
 
         // A match is found once for each atom that fits the fact, but must be counted only once.
-        matches.sort_by(|a, b| a.premises.cmp(&b.premises));
-        matches.dedup_by(|a, b| a.premises == b.premises);
+        matches.sort_unstable();
+        matches.dedup();
         Ok(matches)
+    }
+
+    /// Returns whether a fact other than `id` matches an atom under a binding.
+    fn has_other_match(
+        &mut self,
+        table: &FactTable,
+        atom: &Atom,
+        binding: &Binding,
+        id: FactId,
+    ) -> bool {
+        self.candidates(table, atom.relation, &pattern_of(atom, binding))
+            .any(|other| other != id && match_atom(atom, table.get(other), binding).is_some())
     }
 
     /// Joins a partial match with the positive atoms at the positions `remaining`, always taking
@@ -146,7 +195,7 @@ impl IndexedFacts {
     fn join(
         &mut self,
         table: &FactTable,
-        rule: &Rule,
+        atoms: &[JoinedAtom],
         seed: BodyMatch,
         mut remaining: Vec<usize>,
         budget: &Budget,
@@ -154,12 +203,12 @@ impl IndexedFacts {
         let mut matches = vec![seed];
         // All partial matches bind the same variables, so any of them serves for the estimate.
         while let Some(sample) = matches.first() {
-            let estimates = remaining.iter().map(|&position| {
-                self.estimate_candidates(&rule.positive[position], &sample.binding)
-            });
+            let estimates = remaining
+                .iter()
+                .map(|&position| self.estimate_candidates(&atoms[position].atom, &sample.binding));
             let Some(best) = estimates.position_min() else { break };
             let position = remaining.remove(best);
-            matches = self.join_atom(table, rule, position, &matches, budget)?;
+            matches = self.join_atom(table, atoms, position, &matches, budget)?;
         }
         Ok(matches)
     }
@@ -175,26 +224,42 @@ impl IndexedFacts {
     fn join_atom(
         &mut self,
         table: &FactTable,
-        rule: &Rule,
+        atoms: &[JoinedAtom],
         position: usize,
         partial: &[BodyMatch],
         budget: &Budget,
     ) -> Result<Vec<BodyMatch>, EvalError> {
-        let atom = &rule.positive[position];
+        let JoinedAtom { atom, projects } = &atoms[position];
         let mut extended = Vec::new();
         let mut tried = self.tried;
         for BodyMatch { premises, binding } in partial {
-            for id in self.candidates(table, atom.relation, &pattern_of(atom, binding)) {
-                if let Some(binding) = match_atom(atom, table.get(id), binding) {
-                    let mut premises = premises.clone();
-                    premises[position] = id;
-                    extended.push(BodyMatch { premises, binding });
-                }
+            let mut add_match = |binding, premise| {
+                let mut premises = premises.clone();
+                premises[position] = premise;
+                extended.push(BodyMatch { premises, binding });
+            };
 
+            let mut projected = BTreeMap::new();
+            for id in self.candidates(table, atom.relation, &pattern_of(atom, binding)) {
                 tried += 1;
                 if tried.is_multiple_of(BUDGET_INTERVAL) {
-                    budget.check().map_err(EvalError::Stopped)?;
+                    budget.spend(BUDGET_INTERVAL).map_err(EvalError::Stopped)?;
                 }
+
+                let Some(matched) = match_atom(atom, table.get(id), binding) else { continue };
+                if !projects {
+                    add_match(matched, Some(id));
+                    continue;
+                }
+                let binds_nothing = matched == *binding;
+                let premise =
+                    projected.entry(matched).and_modify(|it| *it = None).or_insert(Some(id));
+                if binds_nothing && premise.is_none() {
+                    break;
+                }
+            }
+            for (matched, premise) in projected {
+                add_match(matched, premise);
             }
         }
         self.tried = tried;

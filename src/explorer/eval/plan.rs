@@ -13,8 +13,10 @@
 //!
 //! A plan must give the same results as the definition, including runtime errors. Positive atoms
 //! can be joined in any order, because the set of bindings is the same, so [`order`] is free to
-//! choose one. The rest of the body can move only as far as [`conditions`] allows.
+//! choose one. The rest of the body can move only as far as [`conditions`] allows, and
+//! [`backjumping`] skips the iterations that could only repeat an earlier one.
 
+mod backjumping;
 mod conditions;
 mod order;
 
@@ -131,9 +133,6 @@ impl RuleLocation {
 pub(super) struct JoinPlan {
     pub instructions: Vec<JoinInstruction>,
     /// The position of the loop that continues after a binding has passed, or `None` to stop.
-    ///
-    /// Later loops are abandoned, because they could neither change the head nor raise an error. In
-    /// `p(X) :- q(X), r(X, Y);`, for example, one `Y` is enough for each `X`.
     pub resume_at: Option<usize>,
 }
 
@@ -153,7 +152,7 @@ impl JoinPlan {
 #[derive(Debug, Clone)]
 pub(super) struct JoinInstruction {
     pub operation: JoinOperation,
-    /// The position of the enclosing loop, which continues if the operation fails or is exhausted.
+    /// The position of the loop that continues if the operation fails or is exhausted.
     pub backtrack_to: Option<usize>,
 }
 
@@ -167,6 +166,8 @@ pub(super) enum JoinOperation {
         probe: Probe,
         /// The columns to read from each fact, with the registers that get their values.
         binds: Box<[(usize, VariableId)]>,
+        /// Whether to skip a fact that gives the registers the same values as an earlier one.
+        skips_repeats: bool,
     },
     /// Succeeds if no fact matches.
     Absent(Probe),

@@ -8,13 +8,14 @@
 //! All other evaluators must give the same results. So this code is written to be read, not to be
 //! fast. It has no indexes, no join plans and no deltas. It evaluates a rule in the order of
 //! semantics §1: positive atoms, conditions, negated atoms, and then the expressions in the head.
-//! If an expression fails for a binding, it skips the binding and records the error.
+//! If an expression fails for a binding, it skips the binding and records the error. Its one
+//! shortcut is to forget each variable after its last use ([`VariableUses`]).
 
 use super::{EvalError, LocalStep, RuntimeError, StepResult, scalar};
 use crate::budget::Budget;
 use crate::facts::SortedFacts;
 use crate::snapshot::located;
-use dedalus::program::binding::value_of;
+use dedalus::program::binding::{VariableUses, apply_condition, value_of};
 use dedalus::program::{
     Atom, Destination, Fact, HeadTerm, LocatedFact, NegatedAtom, NegatedTerm, NodeId, Program,
     RelationId, Rule, RuleId, RuleKind, Term, Value,
@@ -249,28 +250,39 @@ impl<'p> Naive<'p> {
             return Ok(Vec::new());
         }
 
+        let has_no_facts = |atom: &Atom| of_relation(facts, atom.relation).next().is_none();
+        if rule.positive.iter().any(has_no_facts) {
+            return Ok(Vec::new());
+        }
+
         // Join the positive atoms.
+        let uses = VariableUses::of(rule);
         let mut bindings = vec![start];
-        for atom in &rule.positive {
+        for (position, atom) in rule.positive.iter().enumerate() {
             let mut extended = Vec::new();
             for binding in &bindings {
                 for fact in of_relation(facts, atom.relation) {
-                    extended.extend(match_atom(atom, fact, binding));
                     self.spend()?;
+                    let Some(matched) = match_atom(atom, fact, binding) else { continue };
+                    extended.push(matched);
+                    if uses.is_test(position, atom, binding) {
+                        break;
+                    }
                 }
             }
-            bindings = extended;
+            bindings = self.distinct_after(position, &uses, extended)?;
         }
 
         // Apply the conditions, and then the negated atoms.
-        for _ in &bindings {
-            self.spend()?;
-        }
         let mut fail = |error| {
             errors.insert((id, error));
         };
+        for (position, condition) in (rule.positive.len()..).zip(&rule.conditions) {
+            let extended = apply_condition(condition, bindings, &mut fail);
+            bindings = self.distinct_after(position, &uses, extended)?;
+        }
         let mut satisfied = Vec::new();
-        for binding in satisfying(rule, bindings, &mut fail) {
+        for binding in bindings {
             match is_forbidden(rule, facts, &binding) {
                 Ok(false) => satisfied.push(binding),
                 Ok(true) => {}
@@ -280,11 +292,27 @@ impl<'p> Naive<'p> {
         Ok(satisfied)
     }
 
+    /// Returns the distinct bindings of the variables that are needed after a position of the body.
+    fn distinct_after(
+        &mut self,
+        position: usize,
+        uses: &VariableUses,
+        mut bindings: Vec<Binding>,
+    ) -> Result<Vec<Binding>, EvalError> {
+        for binding in &mut bindings {
+            self.spend()?;
+            uses.forget_unneeded(position, binding);
+        }
+        bindings.sort_unstable();
+        bindings.dedup();
+        Ok(bindings)
+    }
+
     /// Counts one unit of work, and checks the budget now and then.
     fn spend(&mut self) -> Result<(), EvalError> {
         self.work += 1;
         if self.work.is_multiple_of(CHECK_EVERY) {
-            self.budget.check().map_err(EvalError::Stopped)
+            self.budget.spend(CHECK_EVERY).map_err(EvalError::Stopped)
         } else {
             Ok(())
         }

@@ -67,12 +67,6 @@ impl<'g> RankedMoment<'g> {
         self.first_derivation(fact, self.rules_of_kind(RuleKind::Deductive), &premises)
     }
 
-    /// Returns everything that a rule derives from the facts of this moment.
-    pub fn fired(&self, rule: &Rule) -> Vec<Firing> {
-        // Both the positive and the negated atoms read all facts.
-        firings(rule, self.location, &self.facts, &self.facts)
-    }
-
     /// Returns the first inductive or async rule that derives a fact, with its derivation. In
     /// synchronous rounds, a sent fact has its sender as additional first column.
     pub fn temporal_derivation(&self, fact: &Fact) -> Option<(&'g Rule, Firing)> {

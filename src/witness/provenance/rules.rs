@@ -8,6 +8,7 @@
 
 use super::FactPattern;
 pub use super::failures::failures;
+use dedalus::program::binding::VariableUses;
 use dedalus::program::{Atom, Expr, Fact, NegatedAtom, NegatedTerm, Rule, Term, Value, VariableId};
 pub use semantics::eval::naive::Addressee;
 use semantics::eval::naive::{
@@ -16,6 +17,7 @@ use semantics::eval::naive::{
 };
 use semantics::eval::scalar;
 use semantics::facts::SortedFacts;
+use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// A derivation of a fact by one rule.
@@ -33,7 +35,8 @@ pub struct Firing {
 }
 
 /// Returns everything that a rule derives at a location. Positive atoms match the facts
-/// `for_positive`, and negated atoms are checked against the facts `for_negated`.
+/// `for_positive`, and negated atoms are checked against the facts `for_negated`. Of derivations
+/// that differ only in values which the rest of the rule ignores, this returns the first.
 ///
 /// Bindings that fail with a runtime error derive nothing, because a run with such an error has no
 /// outcome.
@@ -54,7 +57,7 @@ pub fn firings(
         firings.push(Firing {
             head: head_fact(rule, values),
             addressee,
-            holding: positive.into_iter().collect(),
+            holding: positive,
             absent: rule
                 .negative
                 .iter()
@@ -102,7 +105,7 @@ pub(super) fn head_fact(rule: &Rule, values: Vec<Value>) -> Fact {
 /// A binding of variables, with the facts that have matched the positive atoms so far.
 pub(super) struct BodyMatch {
     pub binding: Binding,
-    positive: Vec<Fact>,
+    positive: BTreeSet<Fact>,
 }
 
 /// Returns the matches with which the whole body holds. The parameters are those of [`firings`].
@@ -134,7 +137,8 @@ pub(super) fn initial_binding(rule: &Rule, location: Option<Value>) -> Option<Bi
     if matches_term(term, location, &mut binding) { Some(binding) } else { None }
 }
 
-/// Extends a binding by matching the positive atoms with facts, from left to right.
+/// Extends a binding by matching the positive atoms with facts, from left to right. Each variable
+/// is forgotten after its last use, and matches that are then equal become one ([`VariableUses`]).
 ///
 /// # Errors
 /// If the join becomes empty at some atom, returns the facts that were missing: that atom's pattern
@@ -144,14 +148,27 @@ pub(super) fn join_positive_atoms(
     facts: &impl SortedFacts,
     binding: Binding,
 ) -> Result<Vec<BodyMatch>, BTreeSet<FactPattern>> {
-    let mut matches = vec![BodyMatch { binding, positive: Vec::new() }];
-    for atom in &rule.positive {
-        let mut extended = Vec::new();
+    let uses = VariableUses::of(rule);
+    // An aggregate rests on the facts of all matches, whereas any other head needs just one match.
+    let needs_all_facts = rule.head.is_aggregated();
+    let mut matches = vec![BodyMatch { binding, positive: BTreeSet::new() }];
+    for (position, atom) in rule.positive.iter().enumerate() {
+        let mut extended: Vec<BodyMatch> = Vec::new();
+        let mut index_of = BTreeMap::new();
         for partial in &matches {
             for fact in of_relation(facts, atom.relation) {
-                if let Some(binding) = match_atom(atom, fact, &partial.binding) {
-                    let positive = partial.positive.iter().chain([fact]).cloned().collect();
-                    extended.push(BodyMatch { binding, positive });
+                let Some(mut binding) = match_atom(atom, fact, &partial.binding) else { continue };
+                uses.forget_unneeded(position, &mut binding);
+                let positive = partial.positive.iter().chain([fact]).cloned();
+                match index_of.entry(binding.clone()) {
+                    Entry::Vacant(entry) => {
+                        entry.insert(extended.len());
+                        extended.push(BodyMatch { binding, positive: positive.collect() });
+                    }
+                    Entry::Occupied(entry) if needs_all_facts => {
+                        extended[*entry.get()].positive.extend(positive);
+                    }
+                    Entry::Occupied(_) => {}
                 }
             }
         }

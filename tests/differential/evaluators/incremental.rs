@@ -24,10 +24,12 @@ pub(super) struct Stepper<'p> {
 
 impl<'p> Stepper<'p> {
     pub(super) fn new(program: &'p Program, node: NodeId, max_facts: usize) -> Self {
-        let (watched, budget) = (
-            vec![true; program.relations.len()],
-            Budget { max_facts: 4 * max_facts + 1000, ..Budget::default() },
-        );
+        let budget = Budget { max_facts: 4 * max_facts + 1000, ..Budget::default() };
+        Self::within(program, node, budget)
+    }
+
+    pub(super) fn within(program: &'p Program, node: NodeId, budget: Budget) -> Self {
+        let watched = vec![true; program.relations.len()];
         Stepper {
             program,
             evaluator: IncrementalEvaluator::new(

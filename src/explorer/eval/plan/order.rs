@@ -3,10 +3,11 @@
 //! holds the value of a variable. Conditions are movable up to the first one that can raise a
 //! runtime error, and the rest are *pinned* to the end of the plan.
 
+use super::backjumping::link_loops;
 use super::conditions::BodyConditions;
-use super::{JoinInstruction, JoinOperation, JoinPlan, KeyOperand, Probe, ScanRange};
+use super::{JoinOperation, JoinPlan, KeyOperand, Probe, ScanRange};
 use crate::eval::store::step::StepFacts;
-use dedalus::program::{Destination, Head, HeadTerm, Program, Rule, Term, VariableId};
+use dedalus::program::{Program, Rule, Term, VariableId};
 use std::cmp::Reverse;
 use std::collections::{BTreeSet, VecDeque};
 
@@ -91,7 +92,7 @@ impl JoinPlanner<'_> {
         for condition in &self.conditions.pinned {
             self.push(&mut draft, condition.clone());
         }
-        JoinPlan { resume_at: self.loop_to_resume(&draft), instructions: draft.instructions }
+        link_loops(self.program, &self.rule.head, self.conditions, draft.operations)
     }
 
     /// Appends the movable conditions whose registers are all bound. An assignment among them may
@@ -158,44 +159,15 @@ impl JoinPlanner<'_> {
             equal_columns: equal_columns.into(),
             index: None,
         };
-        JoinOperation::Scan { atom, range, probe, binds: binds.into() }
-    }
-
-    /// Computes [`JoinPlan::resume_at`] for a complete draft.
-    fn loop_to_resume(&self, draft: &DraftPlan) -> Option<usize> {
-        // If the rule can raise an error, no binding may be skipped.
-        if !self.conditions.pinned.is_empty() || head_can_raise_error(self.program, &self.rule.head)
-        {
-            return draft.innermost_loop;
-        }
-
-        // Find the registers that the head needs, directly or through assignments. An assignment
-        // reads only earlier results, so one backward pass is enough.
-        let mut is_needed = vec![false; self.conditions.register_count];
-        for register in head_reads(&self.rule.head) {
-            is_needed[register] = true;
-        }
-        for condition in self.conditions.movable.iter().rev() {
-            if writes_needed_register(condition, &is_needed) {
-                for register in condition.reads() {
-                    is_needed[register] = true;
-                }
-            }
-        }
-
-        draft.instructions.iter().rposition(|JoinInstruction { operation, .. }| {
-            operation.is_loop() && writes_needed_register(operation, &is_needed)
-        })
+        JoinOperation::Scan { atom, range, probe, binds: binds.into(), skips_repeats: false }
     }
 }
 
 /// A plan under construction. It refers to conditions by their positions in
 /// [`BodyConditions::movable`].
 struct DraftPlan {
-    instructions: Vec<JoinInstruction>,
-    /// The position of the last loop in `instructions`.
-    innermost_loop: Option<usize>,
-    /// For each register, whether it has a value after `instructions`.
+    operations: Vec<JoinOperation>,
+    /// For each register, whether it has a value after `operations`.
     is_bound: Vec<bool>,
     /// For each register, the conditions that read it, once for each read.
     readers: Vec<Vec<usize>>,
@@ -219,8 +191,7 @@ impl DraftPlan {
             (0..unbound_reads.len()).filter(|&condition| unbound_reads[condition] == 0).collect();
 
         DraftPlan {
-            instructions: Vec::new(),
-            innermost_loop: None,
+            operations: Vec::new(),
             is_bound: vec![false; conditions.register_count],
             readers,
             unbound_reads,
@@ -232,12 +203,7 @@ impl DraftPlan {
         for register in operation.writes() {
             self.bind(register);
         }
-
-        let backtrack_to = self.innermost_loop;
-        if operation.is_loop() {
-            self.innermost_loop = Some(self.instructions.len());
-        }
-        self.instructions.push(JoinInstruction { operation, backtrack_to });
+        self.operations.push(operation);
     }
 
     /// Notes that a register has a value from here on, which may make conditions ready.
@@ -262,38 +228,4 @@ impl DraftPlan {
             Term::Anonymous => false,
         }
     }
-}
-
-fn writes_needed_register(operation: &JoinOperation, is_needed: &[bool]) -> bool {
-    operation.writes().into_iter().any(|register| is_needed[register])
-}
-
-/// Returns the registers that a head reads.
-fn head_reads(head: &Head) -> Vec<VariableId> {
-    let mut registers = Vec::new();
-    if let Destination::At(expr) = &head.destination {
-        registers.extend(expr.variables());
-    }
-    for term in &head.terms {
-        match term {
-            HeadTerm::Expr(expr) => registers.extend(expr.variables()),
-            HeadTerm::Aggregate(aggregate) => {
-                registers.push(aggregate.variable);
-                registers.extend(&aggregate.keys);
-            }
-        }
-    }
-    registers
-}
-
-/// Whether evaluating a head for one binding might raise a runtime error. Aggregates do not count,
-/// because a sum can fail only after all bindings are known.
-fn head_can_raise_error(program: &Program, head: &Head) -> bool {
-    // A value can have another type than the lattice column into which it is merged.
-    let has_lattice = program.relation(head.relation).lattice.is_some();
-    let computes_destination =
-        matches!(&head.destination, Destination::At(expr) if expr.computes());
-    let computes_column =
-        head.terms.iter().any(|term| matches!(term, HeadTerm::Expr(expr) if expr.computes()));
-    has_lattice || computes_destination || computes_column
 }

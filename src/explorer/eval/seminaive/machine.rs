@@ -21,6 +21,7 @@ use crate::eval::store::{FactId, FactTable};
 use dedalus::program::{NodeId, Program, RelationId, RuleId, Value};
 use semantics::budget::Budget;
 use semantics::eval::{EvalError, RuntimeError};
+use std::collections::BTreeSet;
 
 /// The rule that is reported if joining lattice values fails outside of any rule.
 const FALLBACK_RULE: RuleId = RuleId(0);
@@ -55,6 +56,8 @@ pub(super) struct StepMachine {
     registers: Vec<Value>,
     /// The progress of each `Scan`, by its position in the plan.
     cursors: Vec<ExtentCursor>,
+    /// The values that each `Scan` has bound so far, if it skips repeats.
+    bound_before: Vec<BTreeSet<Vec<Value>>>,
     /// The values that each `Match` has yet to try, by its position in the plan. The next is last.
     candidates: Vec<Vec<Value>>,
     /// The values of the head, preceded by its destination if that is an expression.
@@ -89,6 +92,7 @@ impl StepMachine {
             deltas: Vec::new(),
             registers: Vec::new(),
             cursors: Vec::new(),
+            bound_before: Vec::new(),
             candidates: Vec::new(),
             head_row: Vec::new(),
             groups: AggregateGroups::default(),
@@ -104,6 +108,7 @@ impl StepMachine {
             let length = plan.instructions.len();
             if self.cursors.len() < length {
                 self.cursors.resize(length, ExtentCursor::default());
+                self.bound_before.resize(length, BTreeSet::new());
                 self.candidates.resize(length, Vec::new());
             }
         }

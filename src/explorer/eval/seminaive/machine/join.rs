@@ -17,6 +17,10 @@ use std::ops::Range;
 /// Each iteration of a loop counts as a lookup, and so does each test of a negated atom.
 pub(super) const LOOKUPS_PER_BUDGET_CHECK: usize = 10_000;
 
+/// In a relation with at most this many facts, repeating a few bindings is cheaper than looking for
+/// repeats.
+const FEW_FACTS: u32 = 8;
+
 /// How execution has reached an instruction.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Direction {
@@ -81,11 +85,14 @@ impl StepMachine {
         direction: Direction,
     ) -> Result<bool, EvalError> {
         match operation {
-            JoinOperation::Scan { atom, range, probe, binds } => {
+            JoinOperation::Scan { atom, range, probe, binds, skips_repeats } => {
                 if direction == Direction::Forward {
                     self.cursors[pc] = self.look_up(probe, self.positions(*atom, *range));
                 }
                 self.count_lookup()?;
+                if *skips_repeats && self.deltas[*atom].end > FEW_FACTS {
+                    return Ok(self.bind_next_distinct_fact(pc, probe, binds, direction));
+                }
                 Ok(self.bind_next_fact(pc, probe, binds))
             }
             JoinOperation::Match { pattern, value, each_element } => {
@@ -150,6 +157,26 @@ impl StepMachine {
             self.registers[register] = row[column];
         }
         true
+    }
+
+    /// Like [`Self::bind_next_fact`], but skips the values that this loop has bound before.
+    fn bind_next_distinct_fact(
+        &mut self,
+        pc: usize,
+        probe: &Probe,
+        binds: &[(usize, VariableId)],
+        direction: Direction,
+    ) -> bool {
+        if direction == Direction::Forward {
+            self.bound_before[pc].clear();
+        }
+        while self.bind_next_fact(pc, probe, binds) {
+            let values = binds.iter().map(|&(_, register)| self.register(register)).collect();
+            if self.bound_before[pc].insert(values) {
+                return true;
+            }
+        }
+        false
     }
 
     /// Loads the next fitting candidate of a `Match` into the registers. Returns `false` if there
@@ -220,7 +247,7 @@ impl StepMachine {
         self.lookups_until_budget_check -= 1;
         if self.lookups_until_budget_check == 0 {
             self.lookups_until_budget_check = LOOKUPS_PER_BUDGET_CHECK;
-            self.budget.check().map_err(EvalError::Stopped)?;
+            self.budget.spend(LOOKUPS_PER_BUDGET_CHECK).map_err(EvalError::Stopped)?;
         }
         Ok(())
     }
