@@ -21,7 +21,8 @@
 //! random input passes. So the values with which the solver has passed such comparisons become the
 //! inputs of a few more instances ([`InstanceGenerator::directed`]).
 //!
-//! Passing the audit proves nothing, whereas failing it means that Watershed has a bug.
+//! Passing the audit proves nothing, whereas failing it means that Watershed has a bug. So a proof
+//! does not depend on a complete audit, and stands if a limit [cuts it short](Audit::is_cut_short).
 #![expect(
     clippy::disallowed_fields,
     clippy::disallowed_methods,
@@ -83,6 +84,13 @@ const MAX_RUN_WORK: usize = 1_500;
 /// After this much work in all, runs no longer wait for a relation to stop growing.
 const MAX_TOTAL_WORK: usize = 1 << 17;
 
+// The number of facts and bindings that the reference evaluator may try in the runs of an audit,
+// and again in its other checks. Unlike the limits above, these also hold within a step, which can
+// take long on an odd instance. A theorem should answer at once, so its audit gets less.
+// A typical audit of either kind needs less than 2¹⁶.
+const THEOREM_EVALUATION_WORK: usize = 1 << 20;
+const PROOF_EVALUATION_WORK: usize = 1 << 24;
+
 // The probability that a message arrives in a given step, in the two runs of each instance.
 const FAST_DELIVERY: f64 = 0.9;
 const SLOW_DELIVERY: f64 = 0.2;
@@ -99,6 +107,8 @@ pub struct Audit {
     /// The rules whose translation was not compared with the reference evaluator, because no state
     /// was found that fires them.
     pub unexamined: BTreeSet<Span>,
+    /// Whether the audit has reached its own limit on work, or a limit of the user.
+    pub is_cut_short: bool,
 }
 
 /// Where a proof comes from, which determines how much there is to audit.
@@ -119,6 +129,9 @@ pub fn audit_proof(
     origin: ProofOrigin,
     budget: &Budget,
 ) -> Result<Audit, String> {
+    if budget.check().is_err() {
+        return Ok(Audit { is_cut_short: true, ..Audit::default() });
+    }
     if origin == ProofOrigin::Analysis {
         return examine(task, None, budget);
     }
@@ -144,12 +157,14 @@ fn examine(
         Some(prover) => InstanceGenerator::with_rules(task.program, &prover.rules),
         None => InstanceGenerator::new(task.program),
     };
+    let work = if prover.is_some() { PROOF_EVALUATION_WORK } else { THEOREM_EVALUATION_WORK };
     let mut auditor = Auditor {
         task,
         conditions,
         translation: translation.as_ref(),
         generator: &generator,
-        budget,
+        run_budget: &budget.with_evaluation_work(work),
+        budget: &budget.with_evaluation_work(work),
         work: 0,
     };
 
@@ -159,8 +174,11 @@ fn examine(
         auditor.check_laws(translation.prover, &simulated)?;
         audit.unexamined = auditor.check_rare_behavior(translation, &simulated)?;
     }
+    audit.is_cut_short = auditor.run_budget.check().is_err() || auditor.budget.check().is_err();
     tracing::debug!(
         instances = audit.instances,
+        is_cut_short = audit.is_cut_short,
+        work_left = ?[auditor.run_budget, auditor.budget].map(|it| &it.evaluation_work),
         unexamined_rules = audit.unexamined.len(),
         "the audit found no contradiction"
     );
@@ -186,6 +204,8 @@ struct Auditor<'a> {
     /// The translation of the program, if the proof uses it.
     translation: Option<&'a Translation<'a>>,
     generator: &'a InstanceGenerator,
+    /// The limits for simulating instances, which must not use up those of the other checks.
+    run_budget: &'a Budget,
     budget: &'a Budget,
     /// The number of rules and facts that the runs so far have evaluated.
     work: usize,
@@ -196,7 +216,7 @@ impl Auditor<'_> {
     fn check_varied_instances(&mut self) -> Result<Vec<SimulatedInstance>, String> {
         let mut simulated = Vec::new();
         for (seed, mut instance) in (0..).zip(self.generator.varied()) {
-            if simulated.len() == INSTANCES || self.budget.check().is_err() {
+            if simulated.len() == INSTANCES || self.run_budget.check().is_err() {
                 break;
             }
             // Only the axioms use `fifo` and `serial`, so any other proof must hold without them.
@@ -293,7 +313,14 @@ impl Auditor<'_> {
 
         let random = &mut ChaCha8Rng::seed_from_u64(seed);
         let mut run = |delivery| {
-            RandomRun::simulate(instance, delivery, MAX_RUN_WORK, &is_watched, random, self.budget)
+            RandomRun::simulate(
+                instance,
+                delivery,
+                MAX_RUN_WORK,
+                &is_watched,
+                random,
+                self.run_budget,
+            )
         };
         let fast = run(FAST_DELIVERY)?;
         let slow = run(SLOW_DELIVERY)?;

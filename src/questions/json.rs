@@ -197,6 +197,10 @@ pub struct CheckObject {
     /// are any.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub unexamined: Vec<String>,
+    /// `true` if a limit has ended the audit of a proof early. The proof still counts. Otherwise,
+    /// the field is absent.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub audit_cut_short: bool,
     /// The reasons why the program is not in a smaller class.
     pub reasons: Vec<ReasonObject>,
     /// The literals whose truth depends on which messages have arrived.
@@ -318,6 +322,7 @@ impl CheckObject {
             edb: classification::edb(program),
             assumptions: scope::sentences(program, sources, &answer.restrictions),
             unexamined: scope::unexamined(sources, &known.unaudited_rules),
+            audit_cut_short: known.is_audit_cut_short,
             reasons: classification::reasons(program, sources, analysis),
             points_of_order: classification::points(program, sources, analysis),
             bound_advice: match answer.basis {

@@ -159,7 +159,7 @@ fn discard_unconfirmed_run(evidence: &mut Evidence, property: usize, reason: Sto
 }
 
 /// Audits the theorems and proofs in `evidence`. Withdraws all of them if the audit finds a
-/// contradiction, or if a limit keeps it from finishing.
+/// contradiction. If a limit cuts it short, they stand, and the evidence records that.
 pub(crate) fn audit_proofs(evidence: Evidence, problem: &Problem<'_>, budget: &Budget) -> Evidence {
     let outcome_theorem = evidence.outcome.theorem();
     let is_proved = |&index: &usize| evidence.properties[index].theorem().is_some();
@@ -174,18 +174,16 @@ pub(crate) fn audit_proofs(evidence: Evidence, problem: &Problem<'_>, budget: &B
     // Only the prover can prove a property, since the other theorems are about confluence.
     let uses_prover = !proved.properties.is_empty() || outcome_theorem == Some(prover::THEOREM);
     let origin = if uses_prover { ProofOrigin::Prover } else { ProofOrigin::Analysis };
-    let budget = budget.with_grace_period();
-    let audit = audit_proof(problem.proof_task(&proved), origin, &budget);
-    match (audit, budget.check()) {
-        (Ok(audit), Ok(())) => {
+    match audit_proof(problem.proof_task(&proved), origin, budget) {
+        Ok(audit) => {
             debug!(goals = ?proved, "the proofs have passed the audit");
-            Evidence { unaudited_rules: audit.unexamined, ..evidence }
+            Evidence {
+                unaudited_rules: audit.unexamined,
+                is_audit_cut_short: audit.is_cut_short,
+                ..evidence
+            }
         }
-        (Ok(_), Err(limit)) => {
-            info!(goals = ?proved, %limit, "withdrawing proofs, because their audit hit a limit");
-            withdraw_proofs(evidence)
-        }
-        (Err(reason), _) => {
+        Err(reason) => {
             info!(goals = ?proved, %reason, "withdrawing proofs that the audit contradicts");
             Evidence { withdrawn: Some(reason), ..withdraw_proofs(evidence) }
         }
@@ -207,6 +205,19 @@ mod tests {
     use crate::{Plan, decide};
     use std::time::Instant;
     use support::load::Source;
+
+    #[test]
+    fn a_proof_stands_if_no_time_is_left_for_its_audit() {
+        let (program, analysis) = Source::text("nodes a; output p; q(#a); p() :- q();").analyzed();
+        let problem = Problem::new(&program, &analysis);
+        let answer = decide(&problem, Plan::CHECK, &Budget::default(), &mut |_| {});
+        let proved = answer.expect("no runtime error").known.into_evidence();
+        assert!(proved.outcome.theorem().is_some() && !proved.is_audit_cut_short);
+
+        let spent = Budget { deadline: Some(Instant::now()), ..Budget::default() };
+        let audited = audit_proofs(proved, &problem, &spent);
+        assert!(audited.outcome.theorem().is_some() && audited.is_audit_cut_short);
+    }
 
     #[test]
     fn a_decision_outlasts_the_budget() {

@@ -114,6 +114,8 @@ pub struct Evidence {
     pub withdrawn: Option<String>,
     /// The rules whose translation the audit of a proof could not test.
     pub unaudited_rules: BTreeSet<Span>,
+    /// Whether a limit has ended the audit of some proof early.
+    pub is_audit_cut_short: bool,
     /// Why the latest search or replay is not complete. `None` if it is.
     pub stop_reason: Option<StopReason>,
     /// What varies most in the states of the latest search that was too large for a limit.
@@ -277,6 +279,7 @@ impl Evidence {
         self.findings.append(&mut later.findings);
         self.withdrawn = self.withdrawn.take().or(later.withdrawn);
         self.unaudited_rules.append(&mut later.unaudited_rules);
+        self.is_audit_cut_short |= later.is_audit_cut_short;
 
         self.stop_reason = StopReason::worse(self.stop_reason.take(), later.stop_reason);
         self.piling_relations.append(&mut later.piling_relations);

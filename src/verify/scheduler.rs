@@ -433,7 +433,6 @@ impl<'d, 'c: 'd> Scheduler<'d, 'c> {
                 }
                 self.replay_and_merge(evidence);
             }
-            JobResult::Audited(evidence) => self.replay_and_merge(evidence),
             JobResult::Finished(evidence) => self.end_task(evidence, TaskEnd::Finished),
             JobResult::Dismissed(evidence) => self.end_task(evidence, TaskEnd::Dismissed),
             JobResult::Elsewhere(instances) => self.elsewhere.merge(instances),

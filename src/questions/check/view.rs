@@ -211,10 +211,8 @@ fn rows(case: &CheckCase<'_>) -> AnswerRows {
 
     let restrictions = answer.restrictions.iter().filter(|restriction| !has_own_row(restriction));
     rows.add(has_scope, scope::rows(program, sources, restrictions));
-    rows.add(
-        has_scope,
-        scope::audit_row(&scope::unexamined(sources, &answer.known.unaudited_rules)),
-    );
+    let unexamined = scope::unexamined(sources, &answer.known.unaudited_rules);
+    rows.add(has_scope, scope::audit_row(&unexamined, answer.known.is_audit_cut_short));
     rows
 }
 

@@ -81,6 +81,10 @@ pub struct ProofObject {
     pub assumptions: Vec<String>,
     /// The places of the rules whose translation the audit of the proof could not test.
     pub unexamined: Vec<String>,
+    /// `true` if a limit has ended the audit of a proof early. The proof still counts. Otherwise,
+    /// the field is absent.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub audit_cut_short: bool,
     /// How the facts of each relation change over time.
     pub polarity: Vec<PolarityObject>,
 }
@@ -209,6 +213,7 @@ impl ProofObject {
             edb: classification::edb(program),
             assumptions: proof.assumptions(),
             unexamined: scope::unexamined(sources, &found.own_answer.known.unaudited_rules),
+            audit_cut_short: found.own_answer.known.is_audit_cut_short,
             polarity: polarity::polarity(program, sources, analysis),
         }
     }

@@ -35,6 +35,10 @@ pub struct RecheckObject {
     pub assumptions: Vec<String>,
     /// The places of the rules whose translation the audit could not test.
     pub unexamined: Vec<String>,
+    /// `true` if a limit has ended the audit of a proof early. The proof still counts. Otherwise,
+    /// the field is absent.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub audit_cut_short: bool,
     /// The goals that an accepted certificate was not asked to prove, because `--property` does not
     /// select them.
     pub skipped: Vec<String>,
@@ -63,6 +67,7 @@ impl RecheckObject {
             unchecked: Vec::new(),
             assumptions: Vec::new(),
             unexamined: Vec::new(),
+            audit_cut_short: false,
             skipped: Vec::new(),
             diagnostics: Vec::new(),
             statistics: Statistics::default(),
@@ -80,6 +85,7 @@ impl RecheckObject {
                     unchecked: contents.unchecked,
                     assumptions,
                     unexamined: scope::unexamined(sources, &audit.unexamined),
+                    audit_cut_short: audit.is_cut_short,
                     skipped,
                     ..object
                 }
@@ -145,7 +151,7 @@ impl RecheckObject {
         }
         rows.extend(view::labeled("unchecked", self.unchecked.iter().cloned().map(Text::from)));
         rows.extend(view::labeled("assumes", self.assumptions.iter().cloned().map(Text::from)));
-        rows.extend(scope::audit_row(&self.unexamined));
+        rows.extend(scope::audit_row(&self.unexamined, self.audit_cut_short));
         rows
     }
 

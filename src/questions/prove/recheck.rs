@@ -83,6 +83,7 @@ pub fn recheck(
     }
 
     let solvers = solve(&contents, budget)?;
+    budget.check().map_err(CertificateObjection::Inconclusive)?;
 
     // The solvers cannot notice a rule that was translated wrongly, so the proofs are also audited,
     // which tests them against the reference evaluator.
@@ -95,7 +96,6 @@ pub fn recheck(
         audit =
             audit::audit_proof(task, audit::ProofOrigin::Prover, budget).map_err(contradicted)?;
     }
-    budget.check().map_err(CertificateObjection::Inconclusive)?;
 
     let all = Problem::new(program, analysis).for_any_inputs().goals;
     let skipped = all.iter().filter(|&goal| !problem.goals.iter().contains(&goal));

@@ -306,8 +306,13 @@ pub fn unexamined(sources: &SourceMap, rules: &BTreeSet<Span>) -> Vec<String> {
     places
 }
 
-/// Returns the row that names the places from [`unexamined`], if there are any.
-pub(crate) fn audit_row(unexamined: &[String]) -> Option<LabeledRow> {
+/// Returns the row that says what the audit has left out, if anything. `unexamined` has the places
+/// from [`unexamined`].
+pub(crate) fn audit_row(unexamined: &[String], is_cut_short: bool) -> Option<LabeledRow> {
+    if is_cut_short {
+        let text = "cut short by a limit: the proof stands, but was tested against fewer runs";
+        return Some(LabeledRow::new("audit", text.to_string()));
+    }
     if unexamined.is_empty() {
         return None;
     }

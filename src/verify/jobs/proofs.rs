@@ -12,7 +12,6 @@ use crate::plan::{JobKind, JobMethod};
 use crate::problem::{Goal, Goals, InputDomain, Problem};
 use crate::task::LARGE_SEARCH;
 use analysis::faultless::is_faultless;
-use prover::audit::{Audit, ProofOrigin, audit_proof};
 use prover::{ProofLimits, THEOREM};
 use semantics::assumptions::is_excluded;
 use semantics::mechanism::Mechanism;
@@ -162,7 +161,6 @@ impl Job<'_> for ProofJob {
 
     fn advance(&mut self, request: &JobRequest<'_, '_>, _: &mut Resources<'_>) -> JobReport {
         let goals = provable_goals(request);
-        let audit = audit_in_advance(request, &goals);
         let mut evidence = call_prover(request, &goals, self.limits(request));
 
         let interrupts_search =
@@ -172,11 +170,7 @@ impl Job<'_> for ProofJob {
             evidence = Evidence { statistics: evidence.statistics, ..Evidence::default() };
         }
 
-        let Some(audit) = audit else { return JobReport::new(JobResult::Evidence(evidence), 0) };
-        if goals.iter().any(|goal| evidence.status(goal).holds()) {
-            evidence.unaudited_rules = audit.unexamined;
-        }
-        JobReport::new(JobResult::Audited(evidence), 0)
+        JobReport::new(JobResult::Evidence(evidence), 0)
     }
 }
 
@@ -196,23 +190,6 @@ fn saves_a_search(evidence: &Evidence, request: &JobRequest<'_, '_>) -> bool {
         |goal: &Goal| goal.property().is_some_and(|index| properties[index].promise.is_none());
     are_proved(&fair)
         || (are_proved(&invariants) && (fair.is_empty() || invariants.iter().any(is_written)))
-}
-
-/// Audits the proofs of several goals before they exist, which is possible because an audit tests
-/// the goals and the translation against the reference evaluator, and does not read the solver's
-/// queries. Otherwise, a timeout or an interrupt after the first few goals would leave no time for
-/// an audit, and their proofs would be lost.
-///
-/// Returns `None` unless the audit passes. A contradiction means nothing yet, because a goal may
-/// simply be false, so the scheduler then audits whatever is proved as usual.
-fn audit_in_advance(request: &JobRequest<'_, '_>, goals: &Goals) -> Option<Audit> {
-    if goals.count() < 2 || request.problem.inputs != InputDomain::Any {
-        return None;
-    }
-    let task = request.problem.proof_task(goals);
-    let audit = audit_proof(task, ProofOrigin::Prover, request.budget).ok()?;
-    let is_complete = request.budget.check().is_ok();
-    if is_complete { Some(audit) } else { None }
 }
 
 /// Returns the unproved goals that the prover can handle.

@@ -180,8 +180,6 @@ pub(crate) enum JobResult {
     Nothing,
     /// Evidence about the problem. The scheduler replays its runs and audits its proofs.
     Evidence(Evidence),
-    /// Like [`Self::Evidence`], but its proofs have passed the audit already.
-    Audited(Evidence),
     /// The lead search has reached the next tick, or is about to start over.
     Paused(LeadStatus),
     /// Evidence about the task, from a search that is complete or has reached a limit.
@@ -199,7 +197,6 @@ impl JobResult {
         match self {
             JobResult::Nothing => "nothing",
             JobResult::Evidence(_) => "evidence",
-            JobResult::Audited(_) => "audited evidence",
             JobResult::Paused(_) => "paused",
             JobResult::Finished(_) => "finished the task",
             JobResult::Dismissed(_) => "ended the task early",

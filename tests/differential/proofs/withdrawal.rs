@@ -6,6 +6,7 @@ use dedalus::program::Program;
 use prover::audit::{ProofOrigin, audit_proof};
 use prover::theory::RUNS;
 use semantics::budget::Budget;
+use std::sync::Arc;
 use support::generators::proof_samples::Sample;
 use verify::{Plan, Problem, Verdict, decide};
 
@@ -101,4 +102,17 @@ fn counters_with_a_bound_pass_on_twenty_instances() {
             "{rules}"
         );
     }
+}
+
+#[test]
+fn an_audit_says_whether_a_limit_has_cut_it_short() {
+    let is_cut_short = |name: &str, budget: &Budget| {
+        let sample = read(&case(name));
+        let audit = audit_proof(task(&sample, RUNS), ProofOrigin::Analysis, budget);
+        audit.expect("no contradiction").is_cut_short
+    };
+    let interrupted = Budget { interrupted: Arc::new(true.into()), ..Budget::default() };
+    assert!(!is_cut_short("check/limits/wildcards-are-tests", &Budget::default()));
+    assert!(is_cut_short("check/limits/wildcards-are-tests", &interrupted));
+    assert!(is_cut_short("check/limits/audit-cut-short", &Budget::default()));
 }

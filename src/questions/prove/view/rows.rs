@@ -58,7 +58,8 @@ fn basis_rows(proof: &ProveCase<'_>) -> Vec<LabeledRow> {
     let answer = &proof.found.own_answer;
     rows.push(LabeledRow::new("inputs", classification::inputs(program)));
     rows.extend(scope::rows(program, sources, &answer.restrictions));
-    rows.extend(scope::audit_row(&scope::unexamined(sources, &answer.known.unaudited_rules)));
+    let unexamined = scope::unexamined(sources, &answer.known.unaudited_rules);
+    rows.extend(scope::audit_row(&unexamined, answer.known.is_audit_cut_short));
 
     // The lemmas for other goals would distract from a counterexample.
     if !matches!(proof.verdict(), Verdict::Diffluent | Verdict::Violated) {
