@@ -42,7 +42,6 @@ use clap::{ArgMatches, FromArgMatches as _, Parser, Subcommand};
 use questions::Error;
 use semantics::budget::Bound;
 use std::ffi::OsString;
-use std::io::Write as _;
 
 /// Model-check and prove distributed programs written in Dedalus
 #[derive(Debug, Parser)]
@@ -294,7 +293,6 @@ fn execute(
 }
 
 /// Prints a panic as an internal error: no input may cause one.
-#[expect(clippy::disallowed_methods, reason = "a panic has no session to print it")]
 pub fn report_panic(panic: &std::panic::PanicHookInfo<'_>) {
     // A damaged checkpoint and a lost connection cause panics that are reported as diagnostics.
     if checkpoint::is_resuming() {
@@ -306,11 +304,10 @@ pub fn report_panic(panic: &std::panic::PanicHookInfo<'_>) {
     }
 
     crate::session::plain_answer::print();
-    let _ = writeln!(
-        std::io::stderr(),
+    crate::session::console::write_stderr(&format!(
         "watershed: internal error: {panic}\n\
          This is a bug in watershed, not in your program. Please report it with the command line, \
-         the input files and this message (version {}).",
+         the input files and this message (version {}).\n",
         env!("CARGO_PKG_VERSION")
-    );
+    ));
 }

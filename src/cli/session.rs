@@ -70,6 +70,8 @@ pub struct Session {
     /// The output state, shared with the *watchdog*: the thread that prints the answer so far and
     /// ends the process if the command overruns a limit.
     output: Arc<Mutex<OutputState>>,
+    /// The limits that the watchdog enforces.
+    limits: Arc<Mutex<WatchedLimits>>,
     /// Whether a file could not be written. The answer is still printed, but with the exit code of
     /// an error.
     failed_to_write: bool,
@@ -93,6 +95,7 @@ impl Session {
             outputs: Vec::new(),
             started: Instant::now(),
             output: Arc::default(),
+            limits: Arc::default(),
         }
     }
 
@@ -103,6 +106,7 @@ impl Session {
         signals::listen(&self.interrupted, &ending);
         let watchdog = Watchdog {
             request: self.request.clone(),
+            limits: self.limits.clone(),
             output: self.output.clone(),
             interrupted: self.interrupted.clone(),
             ending,
@@ -117,6 +121,11 @@ impl Session {
     /// Locks the output state. While the lock is held, the watchdog does not end the process.
     pub fn output(&self) -> MutexGuard<'_, OutputState> {
         watchdog::lock(&self.output)
+    }
+
+    /// Locks the limits that the watchdog enforces.
+    fn limits(&self) -> MutexGuard<'_, WatchedLimits> {
+        watchdog::lock(&self.limits)
     }
 
     /// Returns all diagnostics so far, as JSON objects.
@@ -150,12 +159,11 @@ impl Session {
             }
         }
 
-        let mut output = self.output();
-        output.diagnostics.extend(objects);
+        // The lock is released first, so that there is an answer even if standard error stalls.
+        self.output().diagnostics.extend(objects);
         if !printed.is_empty() {
             write_stderr(&render(sources, &printed, self.color.on_stderr()));
         }
-        drop(output);
 
         if let Some(code) = first_denied {
             self.report_without_span(&[denied_warning_error(code)]);

@@ -5,6 +5,7 @@
 //! [`ResourceOptions`], [`StepLimitOptions`], [`RunLimitOptions`] or [`LimitOptions`].
 
 use crate::session::options::{collect_errors, malformed, parse_count, parse_seconds, parse_size};
+use crate::session::watchdog::WatchedLimits;
 use crate::session::{Session, list, memory};
 use clap::Args;
 use dedalus::diagnostic::Diagnostic;
@@ -220,9 +221,7 @@ impl Session {
             .or_else(|| machine::memory_limit().map(|total| (total / 4 * 3).max(memory::MIN_LIMIT)))
             .unwrap_or(usize::MAX);
 
-        let mut output = self.output();
-        output.deadline = budget.deadline;
-        output.max_memory = Some(max_memory);
+        *self.limits() = WatchedLimits { deadline: budget.deadline, max_memory: Some(max_memory) };
 
         Budget {
             max_memory: memory::computation_threshold(max_memory),

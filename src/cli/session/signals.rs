@@ -3,8 +3,8 @@
 //!
 //! Programs such as `timeout` send a signal to the process and to its group, so two signals can
 //! arrive at once. A second signal therefore does not normally end the process. It does so only
-//! once the watchdog thread has begun to shut down, when that thread may be stuck waiting for a
-//! write.
+//! once the watchdog has begun to shut down, which may take a while if a large checkpoint is being
+//! written.
 
 use crate::commands::Exit;
 use signal_hook::consts::{SIGINT, SIGTERM};

@@ -5,8 +5,9 @@
 //! safety net for these steps. It is a thread that prints the answer so far and ends the process.
 //!
 //! The command holds the lock of [`OutputState`] while it writes an answer or a file, and so does
-//! the watchdog. So no output is cut or printed twice.
-#![expect(clippy::disallowed_methods, reason = "the watchdog prints when a command does not")]
+//! the watchdog. So no answer is cut or printed twice, unless its reader stalls. Both would then
+//! wait forever, which is why the thread that watches the limits never takes that lock, and never
+//! writes. It leaves the answer to a second thread, and ends the process if a write is stuck.
 
 use crate::commands::{Exit, MemoryMeter};
 use crate::session::console::Verbosity;
@@ -23,17 +24,15 @@ use report::terminal;
 use search::checkpoint::Checkpoints;
 use semantics::budget::Bound;
 use std::collections::BTreeMap;
-use std::io::IsTerminal as _;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, TryLockError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::thread;
 use std::time::{Duration, Instant};
 
 /// How long a command may take to stop by itself after the time limit or a signal.
 const GRACE_PERIOD: Duration = Duration::from_millis(700);
 
-/// How long the watchdog waits after a signal if a command cannot finish writing, because nobody
-/// reads its output.
+/// How long a write may wait for its reader after the [`GRACE_PERIOD`].
 const WRITE_TIMEOUT: Duration = Duration::from_millis(200);
 
 // The bounds on the time between two checks.
@@ -43,16 +42,18 @@ const MAX_PAUSE: Duration = Duration::from_millis(50);
 /// The maximum speed at which a process can allocate memory, in bytes per second.
 const MAX_ALLOCATION_RATE: f64 = 4e9;
 
-/// The escape sequence that erases the current line of a terminal.
-const ERASE_LINE: &str = "\r\u{1b}[2K";
-
-/// The limits of a command, and its output so far.
-#[derive(Debug, Default)]
-pub struct OutputState {
+/// The limits that the watchdog enforces.
+#[derive(Debug, Clone, Copy, Default)]
+pub(crate) struct WatchedLimits {
     /// The time at which the command must end (`--timeout`).
     pub deadline: Option<Instant>,
     /// The maximum number of bytes (`--max-memory`).
     pub max_memory: Option<usize>,
+}
+
+/// The output of a command so far.
+#[derive(Debug, Default)]
+pub struct OutputState {
     /// The file that the search is saved to (`--checkpoint`).
     pub checkpoints: Option<Checkpoints>,
     /// The diagnostics that are already reported.
@@ -104,6 +105,8 @@ impl OutputState {
 pub(super) struct Watchdog {
     /// How to print the answer.
     pub request: OutputRequest,
+    /// The limits, which the command sets.
+    pub limits: Arc<Mutex<WatchedLimits>>,
     /// The output state, which the command shares.
     pub output: Arc<Mutex<OutputState>>,
     /// Set by a signal. The computations check it.
@@ -120,37 +123,40 @@ pub(super) struct Watchdog {
     pub verbosity: Verbosity,
 }
 
-/// Locks the output of a command.
-pub(super) fn lock(output: &Mutex<OutputState>) -> MutexGuard<'_, OutputState> {
-    output.lock().unwrap_or_else(PoisonError::into_inner)
+/// Locks what a command shares with the watchdog.
+pub(super) fn lock<T>(shared: &Mutex<T>) -> MutexGuard<'_, T> {
+    shared.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 impl Watchdog {
     /// Starts the thread. If the system cannot create it, only the computations check the limits.
     pub(super) fn start(self) {
-        let _ = thread::Builder::new().name("watchdog".to_string()).spawn(move || self.watch());
+        let watchdog = Arc::new(self);
+        let _ = thread::Builder::new().name("watchdog".to_string()).spawn(|| watchdog.watch());
     }
 
-    fn watch(self) {
-        let is_overdue = |since: Instant| since.elapsed() >= GRACE_PERIOD;
+    fn watch(self: Arc<Self>) {
         let mut interrupted_at = None;
         loop {
             if interrupted_at.is_none() && self.interrupted.load(Ordering::Relaxed) {
                 interrupted_at = Some(Instant::now());
             }
+            let WatchedLimits { deadline, max_memory } = *lock(&self.limits);
 
-            let output = lock(&self.output);
-            let deadline = output.deadline;
-            let max_memory = output.max_memory.map_or(usize::MAX, memory::watchdog_threshold);
-            drop(output);
+            for (reached_at, bound) in [(interrupted_at, Bound::Interrupt), (deadline, Bound::Time)]
+            {
+                if let Some(overdue_at) = reached_at.and_then(|at| at.checked_add(GRACE_PERIOD))
+                    && Instant::now() >= overdue_at
+                {
+                    self.begin_to_end(bound);
+                    exit_if_stalled(overdue_at, bound);
+                }
+            }
 
+            let max_memory = max_memory.map_or(usize::MAX, memory::watchdog_threshold);
             let used_memory = machine::resident_bytes().unwrap_or_else(self.meter.used);
-            if interrupted_at.is_some_and(is_overdue) {
-                self.end_process(Bound::Interrupt);
-            } else if deadline.is_some_and(is_overdue) {
-                self.end_process(Bound::Time);
-            } else if used_memory > max_memory {
-                self.end_process(Bound::Memory);
+            if used_memory > max_memory {
+                self.begin_to_end(Bound::Memory);
             }
 
             // Check again before the command can have used up the remaining memory.
@@ -160,12 +166,23 @@ impl Watchdog {
         }
     }
 
+    /// Starts the thread that ends the process, unless it has been started before.
+    fn begin_to_end(self: &Arc<Self>, bound: Bound) {
+        if self.ending.swap(true, Ordering::Relaxed) {
+            return;
+        }
+        let watchdog = self.clone();
+        if thread::Builder::new().spawn(move || watchdog.end_process(bound)).is_err() {
+            self.end_process(bound);
+        }
+    }
+
     /// Prints an answer if there is none yet, and ends the process.
     fn end_process(&self, bound: Bound) -> ! {
-        self.ending.store(true, Ordering::Relaxed);
-
         // The lock is held until the process ends, so the command prints nothing after this answer.
-        let Some(output) = self.wait_for_output(bound) else { exit_now(Exit::Interrupted) };
+        let output = lock(&self.output);
+        // A write without the lock, such as that of a warning, does not hold up this answer.
+        console::forget_pending_writes();
         if let Some(checkpoints) = &output.checkpoints {
             checkpoints.wait();
         }
@@ -179,29 +196,9 @@ impl Watchdog {
         exit_now(if is_interrupted { Exit::Interrupted } else { output.unless_denied(answer_exit) })
     }
 
-    /// Locks the output once the command has finished writing. After a signal, gives up after
-    /// [`WRITE_TIMEOUT`], because the command may be blocked on a pipe that nobody reads.
-    fn wait_for_output(&self, bound: Bound) -> Option<MutexGuard<'_, OutputState>> {
-        let start = Instant::now();
-        loop {
-            match self.output.try_lock() {
-                Ok(output) => return Some(output),
-                Err(TryLockError::Poisoned(poisoned)) => return Some(poisoned.into_inner()),
-                Err(TryLockError::WouldBlock) => {}
-            }
-            if bound == Bound::Interrupt && start.elapsed() > WRITE_TIMEOUT {
-                return None;
-            }
-            thread::sleep(Duration::from_millis(5));
-        }
-    }
-
     /// Prints the best answer that the command has prepared, and returns its exit code.
     fn print_answer(&self, bound: Bound, output: &OutputState) -> Exit {
-        if std::io::stderr().is_terminal() {
-            // Remove the line that shows the progress of the search.
-            console::write_stderr(ERASE_LINE);
-        }
+        console::erase_progress();
         if let Some(text) = &output.fallback
             && let Some(verdict) = &output.verdict
         {
@@ -290,6 +287,16 @@ impl Watchdog {
             headline.meaning = sizes.qualify(&headline.meaning);
         }
         terminal::headline(&headline, self.style)
+    }
+}
+
+/// Ends the process if a write has waited for [`WRITE_TIMEOUT`] since the command became overdue.
+/// The output is then incomplete, so the exit code is that of the limit, whatever the verdict.
+fn exit_if_stalled(overdue_at: Instant, bound: Bound) {
+    if let Some(start) = console::oldest_pending_write()
+        && start.max(overdue_at).elapsed() >= WRITE_TIMEOUT
+    {
+        exit_now(Exit::at_limit(bound));
     }
 }
 

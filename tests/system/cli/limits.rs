@@ -6,6 +6,8 @@
 use super::schemas::{errors, strict};
 use serde_json::Value;
 use std::fs::{self, File};
+use std::io::Read as _;
+use std::path::Path;
 use std::process::{Child, Stdio};
 use std::time::Duration;
 use support::command::{
@@ -127,6 +129,64 @@ fn a_signal_ends_a_command_that_waits_for_input() {
     assert_eq!(code, Some(130), "{stdout}");
     let json: Value = serde_json::from_str(&stdout).expect("one object");
     assert_eq!(json["basis"], "bound:interrupt");
+}
+
+/// Starts a command on a program, with pipes that nobody reads until it has ended.
+fn with_stalled_readers(directory: &Path, program: &str, arguments: &[&str]) -> Child {
+    let program = file(directory, "program.ded", program);
+    waiting(&[arguments, &[program.to_str().expect("UTF-8")]].concat())
+}
+
+/// A program whose text does not fit into a pipe.
+fn long_program() -> String {
+    format!("nodes a; output p; p(#a, {});", "x".repeat(200_000))
+}
+
+#[test]
+fn a_timeout_ends_a_command_whose_output_is_not_read() {
+    let directory = directory();
+    let arguments = ["expand", "--timeout", "2"];
+    let (code, stdout) = ended(with_stalled_readers(directory.path(), &long_program(), &arguments));
+    assert_eq!(code, Some(3));
+    assert!(stdout.len() < long_program().len());
+}
+
+#[cfg(unix)]
+#[test]
+fn a_signal_ends_a_command_whose_output_is_not_read() {
+    for signal in ["-INT", "-TERM"] {
+        let directory = directory();
+        let mut child = with_stalled_readers(directory.path(), &long_program(), &["expand"]);
+        let stdout = child.stdout.as_mut().expect("a pipe");
+        stdout.read_exact(&mut [0]).expect("the command has begun to write");
+        signal_after(&child, signal, Duration::ZERO);
+        assert_eq!(ended(child).0, Some(130), "{signal}");
+    }
+}
+
+#[test]
+fn a_command_whose_warnings_are_not_read_still_answers() {
+    let rule = |index| format!("p() :- q(), {}{index}();\n", "undefined".repeat(10));
+    let program = format!("nodes a; output p; q(#a);\n{}", String::from_iter((0..500).map(rule)));
+    let directory = directory();
+    let arguments = ["check", "--timeout", "2"];
+    let (code, stdout) = ended(with_stalled_readers(directory.path(), &program, &arguments));
+    assert_eq!(code, Some(3), "{stdout}");
+    assert!(stdout.starts_with("inconclusive: the time limit was reached"), "{stdout}");
+}
+
+#[cfg(unix)]
+#[test]
+fn a_timeout_ends_a_command_whose_output_file_is_a_pipe_without_a_reader() {
+    let directory = directory();
+    let pipe = directory.path().join("pipe");
+    let created = std::process::Command::new("mkfifo").arg(&pipe).status();
+    assert!(created.is_ok_and(|status| status.success()));
+
+    let program = "tests/corpus/papers/marriage.ded";
+    let pipe = pipe.to_str().expect("UTF-8");
+    let child = waiting(&["check", program, "--timeout", "2", "--witness", pipe]);
+    assert_eq!(ended(child).0, Some(3));
 }
 
 /// Z3 must not handle the signal itself. It would end one question, and then continue with the

@@ -87,7 +87,7 @@ fn not_connected(message: String, help: &str) -> Error {
 fn work_for_leader(workers: Workers, budget: &Budget, session: &Session) -> Result<Exit, Error> {
     // Process 0 may have started only just now, and this process must not time out before it does.
     let waited = session.started.elapsed();
-    session.output().deadline = budget.deadline.and_then(|deadline| deadline.checked_add(waited));
+    session.limits().deadline = budget.deadline.and_then(|deadline| deadline.checked_add(waited));
 
     match workers.cluster.work(budget) {
         Ok(code) => Ok(Exit::from_code(code)),
