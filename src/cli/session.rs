@@ -289,7 +289,7 @@ impl Session {
     pub(crate) fn write_file(&mut self, path: &Path, text: &str) -> bool {
         // The lock keeps the watchdog from ending the process in the middle of the write.
         let output = self.output();
-        let written = files::replace(path, |file| file.write_all(text.as_bytes()));
+        let written = write_to_path(path, text);
         drop(output);
 
         match written {
@@ -302,6 +302,22 @@ impl Session {
             }
         }
     }
+}
+
+/// Replaces a file, unless our own output goes there. That is continued instead, because replacing
+/// it would lose both what it has and all that we print later.
+fn write_to_path(path: &Path, text: &str) -> std::io::Result<()> {
+    if files::is_same(path, Path::new("/dev/stdout"))? {
+        return write_stdout(text);
+    }
+    if files::is_same(path, Path::new("/dev/stderr"))? {
+        write_stderr(text);
+        return Ok(());
+    }
+
+    let write = || files::replace(path, |file| file.write_all(text.as_bytes()));
+    // A pipe waits for its reader, whereas ending the write of a file would leave a part behind.
+    if path.exists() && !path.is_file() { console::may_block(write) } else { write() }
 }
 
 fn denied_warning_error(Code(code): Code) -> Diagnostic {

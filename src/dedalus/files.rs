@@ -211,9 +211,11 @@ enum FileIdentity {
 
 /// Returns the identity of a file, or `None` if its directory does not exist.
 fn identity(path: &Path) -> io::Result<Option<FileIdentity>> {
-    if let Some(canonical) = none_if_missing(canonicalize(path))? {
-        let inode = inode(&metadata(&canonical)?);
-        return Ok(Some(inode.unwrap_or(FileIdentity::CanonicalPath(canonical))));
+    if let Some(metadata) = none_if_missing(metadata(path))? {
+        return match inode(&metadata) {
+            Some(inode) => Ok(Some(inode)),
+            None => Ok(Some(FileIdentity::CanonicalPath(canonicalize(path)?))),
+        };
     }
 
     let Some(name) = path.file_name() else { return Ok(None) };
@@ -221,9 +223,9 @@ fn identity(path: &Path) -> io::Result<Option<FileIdentity>> {
     Ok(directory.map(|directory| FileIdentity::CanonicalPath(directory.join(name))))
 }
 
-fn none_if_missing(result: io::Result<PathBuf>) -> io::Result<Option<PathBuf>> {
+fn none_if_missing<T>(result: io::Result<T>) -> io::Result<Option<T>> {
     match result {
-        Ok(path) => Ok(Some(path)),
+        Ok(found) => Ok(Some(found)),
         Err(error) if matches!(error.kind(), ErrorKind::NotFound | ErrorKind::NotADirectory) => {
             Ok(None)
         }
@@ -250,23 +252,20 @@ pub fn directory_of(path: &Path) -> &Path {
 /// Replaces a file with the data that `write` produces.
 ///
 /// If anything fails, the old file stays unchanged. If the path is a symbolic link, its target is
-/// replaced. Pipes and devices are written in place.
+/// replaced. Pipes, devices and open descriptors such as `/dev/fd/3` are appended to instead.
 ///
 /// # Errors
 /// Returns the error of `write` or of the operating system.
 #[track_caller]
 pub fn replace<T>(path: &Path, write: impl FnOnce(&mut File) -> io::Result<T>) -> io::Result<T> {
-    let (path, old_metadata) = match canonicalize(path) {
-        Ok(target) => (target.clone(), Some(metadata(&target)?)),
-        Err(error) if error.kind() == ErrorKind::NotFound => (path.to_path_buf(), None),
-        Err(error) => return Err(error),
-    };
-
-    let is_special_file = old_metadata.as_ref().is_some_and(|old| !old.is_file());
-    if is_special_file {
+    // The link to an unnamed pipe has no canonical path, so we must ask for the metadata first.
+    let old_metadata = none_if_missing(metadata(path))?;
+    let is_descriptor = path.starts_with("/dev/fd") || path.starts_with("/proc/self/fd");
+    if is_descriptor || old_metadata.as_ref().is_some_and(|old| !old.is_file()) {
         fail_point()?;
-        return write(&mut File(OpenOptions::new().write(true).open(&path)?));
+        return write(&mut File(OpenOptions::new().append(true).open(path)?));
     }
+    let path = if old_metadata.is_some() { canonicalize(path)? } else { path.to_path_buf() };
 
     // Renaming is atomic, so nobody ever sees a half-written file.
     let (temporary, file) = create_beside(&path)?;

@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
-use support::command::{Output, binary, corpus, directory, file, with_input};
+use support::command::{Output, binary, corpus, directory, file, shell, with_input};
 
 /// Runs the binary in a directory.
 fn run_in(directory: &Path, arguments: &[&str]) -> Output {
@@ -329,4 +329,34 @@ fn output_has_no_hidden_characters() {
         .args(["-c", &format!("{binary} replay {command}")])
         .output();
     assert_eq!(typed.expect("a shell").status.code(), Some(0), "{command}");
+}
+
+#[cfg(unix)]
+#[test]
+fn a_witness_that_goes_to_an_open_log_is_added_to_it() {
+    let directory = directory();
+    let at = directory.path();
+    std::fs::copy(corpus("papers/marriage.ded"), at.join("a.ded")).expect("copied");
+    // The test uses its own link to standard output, because a bug could replace `/dev/stdout`.
+    std::os::unix::fs::symlink("/dev/stdout", at.join("stdout")).expect("a link");
+
+    for redirected in [
+        "--witness stdout >> log",
+        "--witness stdout | cat >> log",
+        "--witness log >> log",
+        "--witness /dev/fd/2 2>> log >&2",
+        "--witness /dev/fd/3 3>> log >> log",
+        "--witness /dev/fd/3 3>> log | cat >> log",
+    ] {
+        file(at, "log", "earlier\n");
+        shell(&format!("watershed check a.ded -q {redirected}"), 0, at);
+        let log = std::fs::read_to_string(at.join("log")).expect("a log");
+        assert!(log.starts_with("earlier\n{"), "{redirected}: {log}");
+        assert!(log.contains("}\ndiffluent: "), "{redirected}: {log}");
+    }
+
+    // Without `>>`, the answer would overwrite a witness that was written by other means.
+    shell("watershed check a.ded -q --witness stdout > log", 0, at);
+    let log = std::fs::read_to_string(at.join("log")).expect("a log");
+    assert!(log.starts_with('{') && log.contains("}\ndiffluent: "), "{log}");
 }
