@@ -54,7 +54,7 @@ pub enum CounterExtent {
 }
 
 /// A rule that may create infinitely many values.
-#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Counter {
     /// The rule that contains the arithmetic.
     pub rule: RuleId,
@@ -103,7 +103,7 @@ pub fn unlimited(
     // within one step. We take all of those from the original list.
     unlimited.retain(|counter| counter.extent == CounterExtent::OverTime);
     unlimited.extend(
-        counters.iter().filter(|counter| counter.extent == CounterExtent::OneStep).cloned(),
+        counters.iter().filter(|counter| counter.extent == CounterExtent::OneStep).copied(),
     );
     unlimited.sort_unstable();
     unlimited

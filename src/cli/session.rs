@@ -25,7 +25,8 @@ use crate::session::console::{Color, Verbosity, width, write_stderr, write_stdou
 use crate::session::format::OutputRequest;
 use crate::session::options::ProgramOptions;
 use crate::session::outputs::OutputFile;
-use crate::session::watchdog::{OutputState, Watchdog};
+use crate::session::watchdog::{OutputState, Watchdog, WatchedLimits};
+use analysis::infinite::Counter;
 use dedalus::diagnostic::render::render;
 use dedalus::diagnostic::{Code, Diagnostic, codes};
 use dedalus::program::Program;
@@ -206,6 +207,17 @@ impl Session {
     pub(crate) fn set_open_goals(&self, program: &Program, goals: impl Iterator<Item = Goal>) {
         if let Some(text) = progress::describe_goals(program, goals) {
             self.output().open_goals = Some(text);
+        }
+    }
+
+    /// Says once that the search may not end because of a counter. This is a note and not a
+    /// warning, because the search may still end, and then the answer has nothing to warn about.
+    pub(crate) fn note_growth(&self, model: &Model, counter: &Counter) {
+        let Some(note) = progress::describe_growth(model, counter) else { return };
+        let is_repeated = std::mem::replace(&mut self.output().has_noted_growth, true);
+        if !is_repeated && self.verbosity > Verbosity::Quiet {
+            console::erase_progress();
+            write_stderr(&note);
         }
     }
 

@@ -108,6 +108,7 @@ pub use steps::FAILURE;
 
 use crate::driver::{ResumableSearch, SearchEnd};
 use crate::reduction::{Reductions, Savings};
+use crate::system::asynchronous::AsynchronousSystem;
 use crate::system::asynchronous::profile::{self, SampledState, StateProfile};
 use dedalus::program::{Feature, Program, RelationId, RuleKind};
 use expansion::ExpansionNote;
@@ -322,6 +323,11 @@ impl<'p> FairSearch<'p> {
             findings: FairFindings::default(),
             profile: None,
         })
+    }
+
+    /// The unreduced transition system, whose local steps the search takes.
+    pub fn system(&self) -> &AsynchronousSystem<'p> {
+        &self.stems.tables.steps.system
     }
 
     /// The number of times that the search has started, including the first.

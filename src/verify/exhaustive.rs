@@ -18,10 +18,11 @@ use crate::knowledge::{Evidence, StopReason};
 use crate::simplify::relaxation;
 use crate::statistics::SearchStatistics;
 use crate::task::{Algorithm, ProgramArena, Task};
-use dedalus::program::Feature;
+use dedalus::program::{Fact, Feature};
 use explorer::driver::{Driver, SearchEnd, Storage};
 use explorer::liveness::FairSearch;
 use explorer::safety::SafetySearch;
+use explorer::system::asynchronous::AsynchronousSystem;
 use reference::{ReferenceSearches, ReferenceStep};
 use search::explore::SearchProgress;
 use semantics::budget::Bound;
@@ -153,6 +154,17 @@ impl<'d> ExhaustiveSearch<'d> {
             Stage::Liveness(driver) => driver.search.evaluation_work() / UNITS_PER_TRANSITION,
             _ => 0,
         }
+    }
+
+    /// Iterates over the facts that the current algorithm has seen.
+    pub(crate) fn seen_facts(&self) -> impl Iterator<Item = &Fact> {
+        let system = match &self.stage {
+            Stage::Safety(driver) => Some(driver.search.system()),
+            Stage::Liveness(driver) => Some(driver.search.system()),
+            Stage::Reference(reference) => reference.system(),
+            Stage::Start(_) | Stage::Relaxed { .. } | Stage::Ended(_) => None,
+        };
+        system.into_iter().flat_map(AsynchronousSystem::seen_facts)
     }
 
     fn record_progress(&mut self, progress: SearchProgress) {

@@ -13,6 +13,7 @@ mod stop_reason;
 
 use crate::problem::{Goal, Goals};
 use crate::statistics::SearchStatistics;
+use analysis::infinite::Counter;
 use dedalus::program::{LocatedFact, Program, PropertyKind, RelationId};
 use dedalus::schedule::Schedule;
 use dedalus::source::Span;
@@ -56,6 +57,11 @@ impl Knowledge {
         if self.0.stop_reason == Some(StopReason::Dismissed) {
             self.0.stop_reason = None;
         }
+    }
+
+    /// Records that a counter keeps growing.
+    pub(crate) fn note_growth(&mut self, counter: Counter) {
+        self.0.growing_counter = Some(counter);
     }
 
     /// Adds calls of a solver to the statistics.
@@ -120,6 +126,8 @@ pub struct Evidence {
     pub stop_reason: Option<StopReason>,
     /// What varies most in the states of the latest search that was too large for a limit.
     pub profile: Option<Box<StateProfile>>,
+    /// The first counter that was seen growing while a search was running.
+    pub growing_counter: Option<Counter>,
     /// How much work the searches and the solver took.
     pub statistics: SearchStatistics,
 }
@@ -284,6 +292,7 @@ impl Evidence {
         self.stop_reason = StopReason::worse(self.stop_reason.take(), later.stop_reason);
         self.piling_relations.append(&mut later.piling_relations);
         self.profile = later.profile.or(self.profile.take());
+        self.growing_counter = self.growing_counter.or(later.growing_counter);
         self.statistics = self.statistics.followed_by(later.statistics);
 
         assert!(!self.is_contradictory(), "internal error: a fact is both certain and contested");

@@ -34,6 +34,7 @@ mod confirm;
 pub mod datalog_model;
 mod exhaustive;
 pub mod family;
+mod growth;
 pub mod jobs;
 pub mod knowledge;
 pub mod other_instances;

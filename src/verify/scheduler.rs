@@ -425,6 +425,12 @@ impl<'d, 'c: 'd> Scheduler<'d, 'c> {
             JobResult::Paused(lead) => {
                 self.note_states(lead.progress.states);
                 self.evaluation_work = self.evaluation_work.max(lead.evaluation_work);
+                if let Some(counter) = lead.growing
+                    && self.known.growing_counter.is_none()
+                {
+                    self.known.note_growth(counter);
+                    self.has_news = true;
+                }
                 self.lead = lead;
             }
             JobResult::Evidence(mut evidence) => {

@@ -229,10 +229,14 @@ impl<'a> CheckRequest<'a> {
         join(topology, model, &cluster_key, handler, &self.budget, session)
     }
 
-    /// Hands the answer so far to the watchdog, and its open goals to the progress line.
+    /// Hands the answer so far to the watchdog, and its open goals and growing counter to the
+    /// progress.
     fn set_interim(&self, model: &Model, answer: &ProblemAnswer, session: &Session) {
         let open = answer.goals.iter().filter(|&goal| answer.known.status(goal).is_open());
         session.set_open_goals(&model.program, open);
+        if let Some(counter) = &answer.known.growing_counter {
+            session.note_growth(model, counter);
+        }
 
         let files = self.program.names();
         let shell_words = self.program.shell_words();

@@ -3,6 +3,7 @@
 
 use crate::session::watchdog::{self, OutputState};
 use crate::session::{Session, console};
+use analysis::infinite::{self, Counter};
 use dedalus::escape;
 use dedalus::program::Program;
 use indicatif::{HumanCount, ProgressBar, ProgressDrawTarget, ProgressStyle};
@@ -15,6 +16,7 @@ use std::sync::{Arc, Mutex};
 use std::thread;
 use std::time::Duration;
 use verify::Goal;
+use verify::read::Model;
 use verify::statistics::SearchStatistics;
 
 /// A line that shows the progress of a search. Dropping it removes the line from a terminal.
@@ -72,6 +74,25 @@ pub(crate) fn describe_goals(
         0 => Some(first),
         others => Some(format!("{first} and {others} more")),
     }
+}
+
+/// Returns the note that a counter keeps growing, unless an `// allow:` comment silences its
+/// warning.
+pub(crate) fn describe_growth(model: &Model, counter: &Counter) -> Option<String> {
+    let Model { sources, program, .. } = model;
+    let warning = infinite::warning(program, counter);
+    if sources.silences(&warning) {
+        return None;
+    }
+
+    let (relation, column) = counter.column;
+    let column = program.show_column(relation, column);
+    let place = sources.file_and_line(program.rules[counter.rule].head.span);
+    Some(format!(
+        "watershed: the search may never end, because {column} keeps growing ({}): \
+         add a guard such as `N < 10` at {place}, or set `--max-states`\n",
+        warning.code.0
+    ))
 }
 
 impl ProgressLine {

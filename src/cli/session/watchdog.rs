@@ -67,6 +67,8 @@ pub struct OutputState {
     pub partial_fallbacks: BTreeMap<Bound, PartialAnswer>,
     /// The goals that are being decided, as the progress names them.
     pub open_goals: Option<String>,
+    /// Whether the progress has said that a counter keeps growing.
+    pub has_noted_growth: bool,
     /// The size that is being checked, if `--const` has a range.
     pub sizes: Option<SizeSweep>,
     /// The exit code of the answer, once the answer is printed.

@@ -46,7 +46,7 @@ use super::network::{EMPTY_BUFFER, MAX_DELIVERIES};
 use crate::eval::observers::ObserverEvaluator;
 use crate::eval::store::FactId;
 use adversary::{Adversary, INITIAL_ADVERSARY_STATE};
-use dedalus::program::{DeliveryOrder, NodeId, Program};
+use dedalus::program::{DeliveryOrder, Fact, NodeId, Program};
 use history::{EMPTY_HISTORY, HistoryTable};
 use numbering::PairNumbering;
 use precedence::{INITIAL_PRECEDENCE, Precedence, PrecedenceTable};
@@ -192,6 +192,11 @@ impl<'p> AsynchronousSystem<'p> {
     /// [overflowed](crate::system::network::fifo). A search that reaches one is incomplete.
     pub fn overflows(&self, state: &[u32]) -> bool {
         self.program.node_ids().any(|node| self.traffic.is_overflow(buffer(state, node)))
+    }
+
+    /// Iterates over the facts of all local steps that were evaluated so far.
+    pub fn seen_facts(&self) -> impl Iterator<Item = &Fact> {
+        self.steps.all_facts()
     }
 
     pub(crate) fn program(&self) -> &'p Program {

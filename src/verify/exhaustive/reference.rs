@@ -92,6 +92,11 @@ impl<'d> ReferenceSearches<'d> {
         self.running.is_none()
     }
 
+    /// Returns the system of the running search, if there is one.
+    pub(super) fn system(&self) -> Option<&AsynchronousSystem<'d>> {
+        self.running.as_ref().map(|(system, _)| system)
+    }
+
     pub(super) fn progress(&self) -> SearchProgress {
         let mut progress = match &self.running {
             Some((_, search)) => search.progress(),

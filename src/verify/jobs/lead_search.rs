@@ -10,6 +10,7 @@
 //! over.
 
 use crate::exhaustive::{ExhaustiveSearch, initial_state};
+use crate::growth::GrowthWatch;
 use crate::knowledge::{Evidence, StopReason};
 use crate::plan::job::{Job, JobReport, JobRequest, JobResult, LeadStatus, Resources};
 use crate::plan::{JobKind, JobMethod, StopCondition};
@@ -24,7 +25,14 @@ pub(super) const LEAD_SEARCH: JobKind = JobKind {
     mechanism: Mechanism::Search,
     method: JobMethod::Search,
     supports: |_| true,
-    create: |programs| Box::new(LeadSearch { programs, search: None, ignores_alarms_until: 0 }),
+    create: |programs| {
+        Box::new(LeadSearch {
+            programs,
+            search: None,
+            ignores_alarms_until: 0,
+            growth: GrowthWatch::default(),
+        })
+    },
 };
 
 /// Even if one violation is enough for the plan, a search with several goals goes on until it has
@@ -41,6 +49,7 @@ struct LeadSearch<'d> {
     search: Option<ExhaustiveSearch<'d>>,
     /// The work that the search must have done before an alarm can end it.
     ignores_alarms_until: usize,
+    growth: GrowthWatch,
 }
 
 /// The search was dismissed because of an alarm, but has no counterexample.
@@ -74,6 +83,11 @@ impl<'d> Job<'d> for LeadSearch<'d> {
         stages.extend(search.algorithms.iter().map(|algorithm| algorithm.name()));
 
         let result = match result {
+            Ok(JobResult::Paused(status)) => {
+                let facts = search.seen_facts();
+                let growing = self.growth.growing_counter(request.problem, search.work, facts);
+                JobResult::Paused(LeadStatus { growing, ..status })
+            }
             Ok(result) => result,
             Err(FalseAlarm) => {
                 info!(
@@ -135,6 +149,7 @@ fn run_until_tick(
         progress: search.progress,
         restored_work: search.restored_work,
         evaluation_work: search.evaluation_work(),
+        growing: None,
     }))
 }
 

@@ -6,6 +6,7 @@ use crate::knowledge::{Evidence, Knowledge, KnownStatus};
 use crate::other_instances::OtherInstances;
 use crate::problem::{Goal, Goals, InputDomain, Problem};
 use crate::task::{Algorithm, ProgramArena, Task};
+use analysis::infinite::Counter;
 use dedalus::program::feature::SupportsFeature;
 use explorer::driver::Storage;
 use search::explore::SearchProgress;
@@ -146,6 +147,8 @@ pub(crate) struct LeadStatus {
     pub restored_work: usize,
     /// What evaluating rules has cost its algorithm, beyond the transitions that `progress` counts.
     pub evaluation_work: usize,
+    /// A counter that it has just seen [growing](crate::growth).
+    pub growing: Option<Counter>,
 }
 
 /// What a job may change apart from its own state.
