@@ -25,7 +25,8 @@ use crate::session::console::{Color, Verbosity, width, write_stderr, write_stdou
 use crate::session::format::OutputRequest;
 use crate::session::options::ProgramOptions;
 use crate::session::outputs::OutputFile;
-use crate::session::watchdog::{OutputState, Watchdog};
+use crate::session::watchdog::{OutputState, Watchdog, WatchedLimits};
+use analysis::infinite::Counter;
 use dedalus::diagnostic::render::render;
 use dedalus::diagnostic::{Code, Diagnostic, codes};
 use dedalus::program::Program;
@@ -70,6 +71,8 @@ pub struct Session {
     /// The output state, shared with the *watchdog*: the thread that prints the answer so far and
     /// ends the process if the command overruns a limit.
     output: Arc<Mutex<OutputState>>,
+    /// The limits that the watchdog enforces.
+    limits: Arc<Mutex<WatchedLimits>>,
     /// Whether a file could not be written. The answer is still printed, but with the exit code of
     /// an error.
     failed_to_write: bool,
@@ -93,6 +96,7 @@ impl Session {
             outputs: Vec::new(),
             started: Instant::now(),
             output: Arc::default(),
+            limits: Arc::default(),
         }
     }
 
@@ -103,6 +107,7 @@ impl Session {
         signals::listen(&self.interrupted, &ending);
         let watchdog = Watchdog {
             request: self.request.clone(),
+            limits: self.limits.clone(),
             output: self.output.clone(),
             interrupted: self.interrupted.clone(),
             ending,
@@ -117,6 +122,11 @@ impl Session {
     /// Locks the output state. While the lock is held, the watchdog does not end the process.
     pub fn output(&self) -> MutexGuard<'_, OutputState> {
         watchdog::lock(&self.output)
+    }
+
+    /// Locks the limits that the watchdog enforces.
+    fn limits(&self) -> MutexGuard<'_, WatchedLimits> {
+        watchdog::lock(&self.limits)
     }
 
     /// Returns all diagnostics so far, as JSON objects.
@@ -150,12 +160,11 @@ impl Session {
             }
         }
 
-        let mut output = self.output();
-        output.diagnostics.extend(objects);
+        // The lock is released first, so that there is an answer even if standard error stalls.
+        self.output().diagnostics.extend(objects);
         if !printed.is_empty() {
             write_stderr(&render(sources, &printed, self.color.on_stderr()));
         }
-        drop(output);
 
         if let Some(code) = first_denied {
             self.report_without_span(&[denied_warning_error(code)]);
@@ -198,6 +207,17 @@ impl Session {
     pub(crate) fn set_open_goals(&self, program: &Program, goals: impl Iterator<Item = Goal>) {
         if let Some(text) = progress::describe_goals(program, goals) {
             self.output().open_goals = Some(text);
+        }
+    }
+
+    /// Says once that the search may not end because of a counter. This is a note and not a
+    /// warning, because the search may still end, and then the answer has nothing to warn about.
+    pub(crate) fn note_growth(&self, model: &Model, counter: &Counter) {
+        let Some(note) = progress::describe_growth(model, counter) else { return };
+        let is_repeated = std::mem::replace(&mut self.output().has_noted_growth, true);
+        if !is_repeated && self.verbosity > Verbosity::Quiet {
+            console::erase_progress();
+            write_stderr(&note);
         }
     }
 
@@ -281,7 +301,7 @@ impl Session {
     pub(crate) fn write_file(&mut self, path: &Path, text: &str) -> bool {
         // The lock keeps the watchdog from ending the process in the middle of the write.
         let output = self.output();
-        let written = files::replace(path, |file| file.write_all(text.as_bytes()));
+        let written = write_to_path(path, text);
         drop(output);
 
         match written {
@@ -294,6 +314,22 @@ impl Session {
             }
         }
     }
+}
+
+/// Replaces a file, unless our own output goes there. That is continued instead, because replacing
+/// it would lose both what it has and all that we print later.
+fn write_to_path(path: &Path, text: &str) -> std::io::Result<()> {
+    if files::is_same(path, Path::new("/dev/stdout"))? {
+        return write_stdout(text);
+    }
+    if files::is_same(path, Path::new("/dev/stderr"))? {
+        write_stderr(text);
+        return Ok(());
+    }
+
+    let write = || files::replace(path, |file| file.write_all(text.as_bytes()));
+    // A pipe waits for its reader, whereas ending the write of a file would leave a part behind.
+    if path.exists() && !path.is_file() { console::may_block(write) } else { write() }
 }
 
 fn denied_warning_error(Code(code): Code) -> Diagnostic {

@@ -211,9 +211,11 @@ enum FileIdentity {
 
 /// Returns the identity of a file, or `None` if its directory does not exist.
 fn identity(path: &Path) -> io::Result<Option<FileIdentity>> {
-    if let Some(canonical) = none_if_missing(canonicalize(path))? {
-        let inode = inode(&metadata(&canonical)?);
-        return Ok(Some(inode.unwrap_or(FileIdentity::CanonicalPath(canonical))));
+    if let Some(metadata) = none_if_missing(metadata(path))? {
+        return match inode(&metadata) {
+            Some(inode) => Ok(Some(inode)),
+            None => Ok(Some(FileIdentity::CanonicalPath(canonicalize(path)?))),
+        };
     }
 
     let Some(name) = path.file_name() else { return Ok(None) };
@@ -221,9 +223,9 @@ fn identity(path: &Path) -> io::Result<Option<FileIdentity>> {
     Ok(directory.map(|directory| FileIdentity::CanonicalPath(directory.join(name))))
 }
 
-fn none_if_missing(result: io::Result<PathBuf>) -> io::Result<Option<PathBuf>> {
+fn none_if_missing<T>(result: io::Result<T>) -> io::Result<Option<T>> {
     match result {
-        Ok(path) => Ok(Some(path)),
+        Ok(found) => Ok(Some(found)),
         Err(error) if matches!(error.kind(), ErrorKind::NotFound | ErrorKind::NotADirectory) => {
             Ok(None)
         }
@@ -250,23 +252,20 @@ pub fn directory_of(path: &Path) -> &Path {
 /// Replaces a file with the data that `write` produces.
 ///
 /// If anything fails, the old file stays unchanged. If the path is a symbolic link, its target is
-/// replaced. Pipes and devices are written in place.
+/// replaced. Pipes, devices and open descriptors such as `/dev/fd/3` are appended to instead.
 ///
 /// # Errors
 /// Returns the error of `write` or of the operating system.
 #[track_caller]
 pub fn replace<T>(path: &Path, write: impl FnOnce(&mut File) -> io::Result<T>) -> io::Result<T> {
-    let (path, old_metadata) = match canonicalize(path) {
-        Ok(target) => (target.clone(), Some(metadata(&target)?)),
-        Err(error) if error.kind() == ErrorKind::NotFound => (path.to_path_buf(), None),
-        Err(error) => return Err(error),
-    };
-
-    let is_special_file = old_metadata.as_ref().is_some_and(|old| !old.is_file());
-    if is_special_file {
+    // The link to an unnamed pipe has no canonical path, so we must ask for the metadata first.
+    let old_metadata = none_if_missing(metadata(path))?;
+    let is_descriptor = path.starts_with("/dev/fd") || path.starts_with("/proc/self/fd");
+    if is_descriptor || old_metadata.as_ref().is_some_and(|old| !old.is_file()) {
         fail_point()?;
-        return write(&mut File(OpenOptions::new().write(true).open(&path)?));
+        return write(&mut File(OpenOptions::new().append(true).open(path)?));
     }
+    let path = if old_metadata.is_some() { canonicalize(path)? } else { path.to_path_buf() };
 
     // Renaming is atomic, so nobody ever sees a half-written file.
     let (temporary, file) = create_beside(&path)?;
@@ -312,4 +311,29 @@ fn create_beside(path: &Path) -> io::Result<(PathBuf, File)> {
             Ok(file) => return Ok((temporary, File(file))),
         }
     }
+}
+
+/// Deletes the half-written files that processes have left beside `path`, because they were killed
+/// during [`replace`]. If another process is still writing one, its call fails.
+///
+/// Errors are ignored, since such a file only wastes space.
+pub fn remove_unfinished(path: &Path) {
+    let path = fs::canonicalize(path).unwrap_or_else(|_| path.to_path_buf());
+    let Some(name) = path.file_name() else { return };
+    let Ok(entries) = fs::read_dir(directory_of(&path)) else { return };
+    for entry in entries.flatten() {
+        let entry_name = entry.file_name();
+        let suffix = entry_name.as_encoded_bytes().strip_prefix(name.as_encoded_bytes());
+        if suffix.is_some_and(is_temporary_suffix) {
+            let _ = fs::remove_file(entry.path());
+        }
+    }
+}
+
+/// Returns whether [`create_beside`] could have appended this to a name, as in `.4711-0.part`.
+fn is_temporary_suffix(suffix: &[u8]) -> bool {
+    let suffix = String::from_utf8_lossy(suffix);
+    let numbers = suffix.strip_prefix('.').and_then(|rest| rest.strip_suffix(".part"));
+    let Some((process, attempt)) = numbers.and_then(|it| it.split_once('-')) else { return false };
+    process.parse::<u32>().is_ok() && attempt.parse::<u32>().is_ok()
 }

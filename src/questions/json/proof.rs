@@ -83,6 +83,10 @@ pub struct ProofObject {
     pub hypotheses: HypothesesObject,
     /// The places of the rules whose translation the audit of the proof could not test.
     pub unexamined: Vec<String>,
+    /// `true` if a limit has ended the audit of a proof early. The proof still counts. Otherwise,
+    /// the field is absent.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub audit_cut_short: bool,
     /// How the facts of each relation change over time.
     pub polarity: Vec<PolarityObject>,
 }
@@ -227,6 +231,7 @@ impl ProofObject {
             random_instances: found.other_instances.random_count,
             hypotheses: HypothesesObject::new(proof.hypotheses()),
             unexamined: scope::unexamined(sources, &found.own_answer.known.unaudited_rules),
+            audit_cut_short: found.own_answer.known.is_audit_cut_short,
             polarity: polarity::polarity(program, sources, analysis),
         }
     }

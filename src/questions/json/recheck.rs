@@ -43,6 +43,10 @@ pub struct RecheckObject {
     pub theorem_rows: Vec<LabeledRow>,
     /// The places of the rules whose translation the audit could not test.
     pub unexamined: Vec<String>,
+    /// `true` if a limit has ended the audit of a proof early. The proof still counts. Otherwise,
+    /// the field is absent.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub audit_cut_short: bool,
     /// The goals that an accepted certificate was not asked to prove, because `--property` does not
     /// select them.
     pub skipped: Vec<String>,
@@ -73,6 +77,7 @@ impl RecheckObject {
             hypotheses: HypothesesObject::default(),
             theorem_rows: Vec::new(),
             unexamined: Vec::new(),
+            audit_cut_short: false,
             skipped: Vec::new(),
             diagnostics: Vec::new(),
             statistics: Statistics::default(),
@@ -98,6 +103,7 @@ impl RecheckObject {
                     basis: theorems.into_iter().reduce(Theorem::and).map(Theorem::basis),
                     hypotheses: HypothesesObject::new(hypotheses),
                     unexamined: scope::unexamined(sources, &audit.unexamined),
+                    audit_cut_short: audit.is_cut_short,
                     skipped,
                     ..object
                 }
@@ -162,7 +168,7 @@ impl RecheckObject {
             rows.push(LabeledRow::new("queries", text));
         }
         rows.extend(view::labeled("unchecked", self.unchecked.iter().cloned().map(Text::from)));
-        rows.extend(scope::audit_row(&self.unexamined));
+        rows.extend(scope::audit_row(&self.unexamined, self.audit_cut_short));
         rows
     }
 

@@ -6,6 +6,7 @@ use crate::knowledge::{Evidence, Knowledge, KnownStatus};
 use crate::other_instances::OtherInstances;
 use crate::problem::{Goal, Goals, InputDomain, Problem};
 use crate::task::{Algorithm, ProgramArena, Task};
+use analysis::infinite::Counter;
 use dedalus::program::feature::SupportsFeature;
 use explorer::driver::Storage;
 use search::explore::SearchProgress;
@@ -146,6 +147,8 @@ pub(crate) struct LeadStatus {
     pub restored_work: usize,
     /// What evaluating rules has cost its algorithm, beyond the transitions that `progress` counts.
     pub evaluation_work: usize,
+    /// A counter that it has just seen [growing](crate::growth).
+    pub growing: Option<Counter>,
 }
 
 /// What a job may change apart from its own state.
@@ -180,8 +183,6 @@ pub(crate) enum JobResult {
     Nothing,
     /// Evidence about the problem. The scheduler replays its runs and audits its proofs.
     Evidence(Evidence),
-    /// Like [`Self::Evidence`], but its proofs have passed the audit already.
-    Audited(Evidence),
     /// The lead search has reached the next tick, or is about to start over.
     Paused(LeadStatus),
     /// Evidence about the task, from a search that is complete or has reached a limit.
@@ -199,7 +200,6 @@ impl JobResult {
         match self {
             JobResult::Nothing => "nothing",
             JobResult::Evidence(_) => "evidence",
-            JobResult::Audited(_) => "audited evidence",
             JobResult::Paused(_) => "paused",
             JobResult::Finished(_) => "finished the task",
             JobResult::Dismissed(_) => "ended the task early",

@@ -48,8 +48,9 @@ fn basis_rows(proof: &ProveCase<'_>) -> Vec<LabeledRow> {
     let proviso = if proof.is_proved() { "" } else { "only for the goals marked `proved`: " };
     let mut rows = view::basis_rows(&theorems, proviso);
     rows.extend(proof.hypotheses().rows());
-    let unaudited = &proof.found.own_answer.known.unaudited_rules;
-    rows.extend(scope::audit_row(&scope::unexamined(proof.sources, unaudited)));
+    let known = &proof.found.own_answer.known;
+    let unexamined = scope::unexamined(proof.sources, &known.unaudited_rules);
+    rows.extend(scope::audit_row(&unexamined, known.is_audit_cut_short));
 
     // The lemmas for other goals would distract from a counterexample.
     if !matches!(proof.verdict(), Verdict::Diffluent | Verdict::Violated) {
