@@ -136,7 +136,11 @@ impl Analysis {
     /// Returns whether every node stabilizes in every fair run of every instance: its facts
     /// eventually stop changing. The analysis is conservative, so `false` means "unknown".
     pub fn always_stabilizes(&self) -> bool {
-        self.instabilities.is_empty() && self.counters.is_empty()
+        match &self.any_size {
+            None => self.instabilities.is_empty() && self.counters.is_empty(),
+            Some(Ok(general)) => general.analysis.always_stabilizes(),
+            Some(Err(_)) => false,
+        }
     }
 
     /// Returns warnings about programs whose search may not end. First come rules that may lead to

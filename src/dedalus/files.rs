@@ -260,8 +260,7 @@ pub fn directory_of(path: &Path) -> &Path {
 pub fn replace<T>(path: &Path, write: impl FnOnce(&mut File) -> io::Result<T>) -> io::Result<T> {
     // The link to an unnamed pipe has no canonical path, so we must ask for the metadata first.
     let old_metadata = none_if_missing(metadata(path))?;
-    let is_descriptor = path.starts_with("/dev/fd") || path.starts_with("/proc/self/fd");
-    if is_descriptor || old_metadata.as_ref().is_some_and(|old| !old.is_file()) {
+    if is_descriptor(path) || old_metadata.as_ref().is_some_and(|old| !old.is_file()) {
         fail_point()?;
         return write(&mut File(OpenOptions::new().append(true).open(path)?));
     }
@@ -302,7 +301,7 @@ fn create_beside(path: &Path) -> io::Result<(PathBuf, File)> {
     let mut attempt = 0;
     loop {
         let mut temporary_name = OsString::from(name);
-        temporary_name.push(format!(".{}-{attempt}.part", std::process::id()));
+        temporary_name.push(format!(".watershed-{}-{attempt}.part", std::process::id()));
         let temporary = path.with_file_name(temporary_name);
         fail_point()?;
         match OpenOptions::new().write(true).create_new(true).open(&temporary) {
@@ -311,6 +310,19 @@ fn create_beside(path: &Path) -> io::Result<(PathBuf, File)> {
             Ok(file) => return Ok((temporary, File(file))),
         }
     }
+}
+
+/// Returns whether a path names an open file of a process, as `/dev/fd/3` does, or is a symbolic
+/// link to such a name.
+fn is_descriptor(path: &Path) -> bool {
+    const MAX_LINKS: usize = 40;
+    let follow = |link: &PathBuf| Some(directory_of(link).join(fs::read_link(link).ok()?));
+    let mut links = std::iter::successors(Some(path.to_path_buf()), follow).take(MAX_LINKS);
+    links.any(|link| {
+        let directory = fs::canonicalize(directory_of(&link)).unwrap_or_default();
+        directory.ends_with("fd")
+            && (directory.starts_with("/proc") || directory.starts_with("/dev"))
+    })
 }
 
 /// Deletes the half-written files that processes have left beside `path`, because they were killed
@@ -330,10 +342,11 @@ pub fn remove_unfinished(path: &Path) {
     }
 }
 
-/// Returns whether [`create_beside`] could have appended this to a name, as in `.4711-0.part`.
+/// Returns whether [`create_beside`] could have appended this to a name, as in
+/// `.watershed-4711-0.part`.
 fn is_temporary_suffix(suffix: &[u8]) -> bool {
     let suffix = String::from_utf8_lossy(suffix);
-    let numbers = suffix.strip_prefix('.').and_then(|rest| rest.strip_suffix(".part"));
+    let numbers = suffix.strip_prefix(".watershed-").and_then(|rest| rest.strip_suffix(".part"));
     let Some((process, attempt)) = numbers.and_then(|it| it.split_once('-')) else { return false };
     process.parse::<u32>().is_ok() && attempt.parse::<u32>().is_ok()
 }

@@ -195,14 +195,23 @@ impl Program {
     }
 
     /// Returns the error with which `command`, which asks about all instances, rejects a program
-    /// that has [`Program::computed_facts`].
-    pub fn computed_facts_error(&self, command: &str) -> Option<Diagnostic> {
-        let span = self.computed_facts?;
-        let message =
-            format!("{command} does not support a fact with a body for a derived relation");
+    /// that has [`Program::computed_facts`] or [reads the size](Self::first_frozen_size) of a role.
+    pub fn depends_on_instance_error(&self, command: &str) -> Option<Diagnostic> {
+        let (span, construct, remedy) = match self.computed_facts {
+            Some(span) => (
+                span,
+                "a fact with a body for a derived relation",
+                "derive these facts from an event",
+            ),
+            None => (
+                self.first_frozen_size()?,
+                "reading the size of a role",
+                "count the role in a rule",
+            ),
+        };
+        let message = format!("{command} does not support {construct}");
         let label = "depends on the instance";
-        let help = "check single instances with `--const` or `--instance`, \
-                    or derive these facts from an event";
+        let help = format!("check single instances with `--const` or `--instance`, or {remedy}");
         Some(Diagnostic::at(codes::FACTS_DEPEND_ON_INSTANCE, span, message, label).help(help))
     }
 

@@ -81,7 +81,7 @@
 //! example of a `reachable` property, or on a theorem for all values.
 //!
 //! Terms stand for unbounded integers, so a case includes the valuations for which only an overflow
-//! makes a difference (semantics §1, *Values*).
+//! or the limit on the size of a range makes a difference (semantics §1, *Values*).
 
 pub mod condition;
 mod derivation;

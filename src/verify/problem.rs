@@ -5,7 +5,7 @@
 
 use crate::read::bare::BareProgram;
 use analysis::Analysis;
-use dedalus::program::{Feature, Program, Promise, Property, PropertyKind};
+use dedalus::program::{Environment, Feature, Program, Promise, Property, PropertyKind};
 use prover::obstacle::{ProofObstacle, obstacle};
 use semantics::assumptions::is_excluded;
 use serde::{Deserialize, Serialize};
@@ -257,6 +257,11 @@ fn any_size<'p>(program: &Program, analysis: &'p Analysis) -> Option<(Arc<Progra
         faults: program.faults.clone(),
         order: program.order,
         delivery: program.delivery.clone(),
+        durable: program.durable.clone(),
+        environment: Environment {
+            timely: program.environment.timely,
+            ..general.program.environment.clone()
+        },
         ..general.program.clone()
     };
     Some((Arc::new(asked), &general.analysis))

@@ -49,8 +49,16 @@ pub fn polarity(
     sources: &SourceMap,
     analysis: &Analysis,
 ) -> Vec<PolarityObject> {
-    let ids =
-        (0..program.relations.len() as u32).map(RelationId).filter(|&id| !program.is_helper(id));
+    match &analysis.any_size {
+        Some(Ok(general)) => return polarity(&general.program, sources, &general.analysis),
+        // Nothing is known about other sizes.
+        Some(Err(_)) => return Vec::new(),
+        None => {}
+    }
+
+    let is_written =
+        |&id: &RelationId| !program.is_helper(id) && program.size_constant(id).is_none();
+    let ids = RelationId::range(program.relations.len()).filter(is_written);
     ids.filter_map(|id| PolarityObject::new(program, sources, analysis, id)).collect()
 }
 

@@ -76,6 +76,7 @@ pub fn recheck(
     let mut contents = certificate::read(task, text, budget).map_err(refuse)?;
     let mut theorems = Vec::new();
     let mut assumptions = Vec::new();
+    let mut is_audit_cut_short = false;
     for goal in problem.goals.iter() {
         if let Some(proof) = contents.proofs.get(&goal.property()) {
             theorems.push(proof.theorem());
@@ -83,7 +84,8 @@ pub fn recheck(
             continue;
         }
 
-        let theorem = decide_again(problem, goal, text, budget).map_err(refuse)?;
+        let (theorem, is_cut_short) = decide_again(problem, goal, text, budget).map_err(refuse)?;
+        is_audit_cut_short |= is_cut_short;
         let reason = theorem.map_or("a run shows it".to_string(), Theorem::basis);
         contents.unchecked.push(format!("{}: {reason}", goal_name(program, goal)));
         theorems.extend(theorem);
@@ -104,6 +106,7 @@ pub fn recheck(
         audit =
             audit::audit_proof(task, audit::ProofOrigin::Prover, budget).map_err(contradicted)?;
     }
+    audit.is_cut_short |= is_audit_cut_short;
 
     let all = Problem::new(program, analysis).for_any_inputs().goals;
     let skipped = all.iter().filter(|&goal| !problem.goals.iter().contains(&goal));
@@ -143,13 +146,14 @@ fn check_same_rules(rules: &[String], text: &str) -> Result<(), CertificateFlaw>
 }
 
 /// Decides a goal for which the certificate says that it needs no queries. Returns its theorem,
-/// which has no assumptions, or `None` if a run shows it.
+/// which has no assumptions, or `None` if a run shows it. Also returns whether a limit has cut the
+/// audit of that theorem short.
 fn decide_again(
     problem: &Problem<'_>,
     goal: Goal,
     text: &str,
     budget: &Budget,
-) -> Result<Option<Theorem>, CertificateFlaw> {
+) -> Result<(Option<Theorem>, bool), CertificateFlaw> {
     let name = goal_name(&problem.program, goal);
     let flaw = |what: &str| CertificateFlaw { line: None, message: format!("`{name}` {what}") };
     if !text.lines().any(|line| line.starts_with(&format!("; {name}: {WITHOUT_QUERY}"))) {
@@ -166,8 +170,10 @@ fn decide_again(
         .map_err(|_| flaw("leads to a runtime error"))?;
 
     match answer.goal_status(goal) {
-        GoalStatus::Holds(HoldsBy::Theorem(theorem)) => Ok(Some(theorem)),
-        GoalStatus::Holds(HoldsBy::Explored) if !answer.examples.is_empty() => Ok(None),
+        GoalStatus::Holds(HoldsBy::Theorem(theorem)) => {
+            Ok((Some(theorem), answer.known.is_audit_cut_short))
+        }
+        GoalStatus::Holds(HoldsBy::Explored) if !answer.examples.is_empty() => Ok((None, false)),
         _ => Err(flaw("does not follow without a query")),
     }
 }

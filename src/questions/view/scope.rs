@@ -350,7 +350,7 @@ pub fn unexamined(sources: &SourceMap, rules: &BTreeSet<Span>) -> Vec<String> {
 /// from [`unexamined`].
 pub(crate) fn audit_row(unexamined: &[String], is_cut_short: bool) -> Option<LabeledRow> {
     if is_cut_short {
-        let text = "cut short by a limit: the proof stands, but was tested against fewer runs";
+        let text = "cut short by a limit: the proof stands, but was not fully tested against runs";
         return Some(LabeledRow::new("audit", text.to_string()));
     }
     if unexamined.is_empty() {

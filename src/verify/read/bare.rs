@@ -302,11 +302,19 @@ impl BareProgram {
         let first_node = first_node(&instance);
         trees.push(instance);
 
-        if self.needs_location_marker
-            && let Some(node) = first_node
-        {
-            let marker = format!("{LOCATION_MARKER}(#{});", sources.text(node));
-            let file = sources.add("<location>", marker);
+        // Some of the removed facts were also there for what they tell the resolver.
+        let mut markers = String::new();
+        if let Some(node) = first_node {
+            if self.needs_location_marker {
+                markers += &format!("{LOCATION_MARKER}(#{});", sources.text(node));
+            }
+            let mut sizes = trees.iter().flat_map(|tree| &tree.definitions.sizes);
+            if sizes.any(|size| size.roles == ["node"] && !size.uses.is_empty()) {
+                markers += &format!("node({});", sources.text(node));
+            }
+        }
+        if !markers.is_empty() {
+            let file = sources.add("<location>", markers);
             let (tree, _) = parser::parse(&sources, file);
             trees.push(tree);
         }

@@ -269,6 +269,18 @@ impl Expander<'_> {
         })
     }
 
+    /// Returns whether the relation of `atom` is declared with `event`, or has a fact with a step.
+    fn is_event(&self, atom: &Atom) -> bool {
+        let has_step = |fact: &Atom| fact.name.text == atom.name.text && fact.time.is_some();
+        self.items().any(|item| match &item.kind {
+            ItemKind::Fact(fact) => has_step(&fact.atom),
+            ItemKind::Declaration(Declaration::Event(names)) => {
+                names.iter().any(|name| name.text == atom.name.text)
+            }
+            _ => item.fact_with_body().is_some_and(|rule| has_step(&rule.head)),
+        })
+    }
+
     fn expand_item(
         &self,
         rule: &Rule,
@@ -313,9 +325,11 @@ impl Expander<'_> {
     }
 
     fn no_facts_diagnostic(&self, rule: &Rule, span: Span) -> Diagnostic {
-        // An unknown fact of a derived relation rules out proofs. If this instance has none, a
-        // proof would overlook that other instances do, so that case has to be an error.
-        let code = if is_unknown_fact(rule) && self.is_derived(&rule.head) {
+        // An unknown fact of a derived relation rules out proofs, and a static fact of an event
+        // relation widens them. If this instance has none, a proof would overlook that other
+        // instances do, so these cases have to be errors.
+        let is_lasting_event = rule.head.time.is_none() && self.is_event(&rule.head);
+        let code = if is_lasting_event || (is_unknown_fact(rule) && self.is_derived(&rule.head)) {
             codes::MISPLACED_SHORTHAND
         } else {
             codes::NO_INITIAL_FACTS

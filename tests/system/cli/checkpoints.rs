@@ -337,9 +337,15 @@ fn a_resumed_search_deletes_the_half_written_checkpoints_of_killed_ones() {
         ["explore", &program, "--no-reduction", "--max-states", "3000", "--checkpoint", &named];
     watershed(&search);
 
-    let left_behind = ["kept.4711-0.part", "kept.12-1.part"].map(|name| file(at, name, "half"));
-    let others = ["kept.part", "kept.my-own.part", "kept2.4711-0.part", "kept.4711-0.part.txt"]
-        .map(|name| file(at, name, "mine"));
+    let left_behind = ["kept.watershed-4711-0.part", "kept.watershed-12-1.part"]
+        .map(|name| file(at, name, "half"));
+    let others = [
+        "kept.part",
+        "kept.2024-10.part",
+        "kept2.watershed-4711-0.part",
+        "kept.watershed-4711-0.part.txt",
+    ]
+    .map(|name| file(at, name, "mine"));
     watershed(&search);
     assert!(!left_behind.iter().any(|path| path.exists()));
     assert!(others.iter().all(|path| path.exists()) && at.join("kept").exists());

@@ -339,6 +339,7 @@ fn a_witness_that_goes_to_an_open_log_is_added_to_it() {
     std::fs::copy(corpus("papers/marriage.ded"), at.join("a.ded")).expect("copied");
     // The test uses its own link to standard output, because a bug could replace `/dev/stdout`.
     std::os::unix::fs::symlink("/dev/stdout", at.join("stdout")).expect("a link");
+    std::os::unix::fs::symlink("/dev/fd/3", at.join("third")).expect("a link");
 
     for redirected in [
         "--witness stdout >> log",
@@ -347,6 +348,7 @@ fn a_witness_that_goes_to_an_open_log_is_added_to_it() {
         "--witness /dev/fd/2 2>> log >&2",
         "--witness /dev/fd/3 3>> log >> log",
         "--witness /dev/fd/3 3>> log | cat >> log",
+        "--witness third 3>> log | cat >> log",
     ] {
         file(at, "log", "earlier\n");
         shell(&format!("watershed check a.ded -q {redirected}"), 0, at);

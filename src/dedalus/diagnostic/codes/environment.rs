@@ -112,7 +112,9 @@ codes! {
          but a fact with a body varies with the\n\
          instance. Use `prove`, try other sizes with `--const`, or derive the initial state:\n\
          `start()@1; term(0) :- start();`. After a restart, \
-         this rule needs a twin that reads `restarted()`.";
+         this rule needs a twin that reads `restarted()`.\n\
+         The same goes for a constant that sizes a role. \
+         Count the role instead: `size(count<R>) :- replica(R);`.";
 
     NO_TIMERS = "W2103", "`timely` in a program without timers",
         "`timely` says that timers are eventually slower than messages. \

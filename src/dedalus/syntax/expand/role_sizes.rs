@@ -27,7 +27,8 @@ pub struct SizeConstant {
 pub struct SizeUse {
     /// The position of the name, or of the whole suffix in `r(X)@n`.
     pub span: Span,
-    /// The relation, if the name is in a fact, with or without a body.
+    /// The relation, if the name is a term of a fact, with or without a body. A step does not count,
+    /// because it can decide whether the relation is an input at all.
     pub fact_of: Option<String>,
 }
 
@@ -35,9 +36,9 @@ impl SizeConstant {
     /// Adds the uses in a tree whose constants have not been replaced yet.
     pub fn record_uses(&mut self, tree: &Ast) {
         for item in &tree.items {
-            for (name, span) in names_read(item) {
+            for (name, used) in names_read(item) {
                 if self.aliases.iter().any(|alias| alias == name) {
-                    self.uses.push(SizeUse { span, fact_of: relation_of_fact(item) });
+                    self.uses.push(used);
                 }
             }
         }
@@ -96,7 +97,10 @@ fn sized_roles(trees: &[Ast]) -> Vec<(&str, &str)> {
 
 /// Returns the symbols and named steps of an item, unless no answer about other networks could
 /// depend on them.
-fn names_read(item: &Item) -> Vec<(&str, Span)> {
+fn names_read(item: &Item) -> Vec<(&str, SizeUse)> {
+    let as_term = |span| SizeUse { span, fact_of: relation_of_fact(item) };
+    let as_step = |span| SizeUse { span, fact_of: None };
+
     let mut names = Vec::new();
     match &item.kind {
         // Proofs ignore `drift`, and vary the inputs whatever is assumed of their unknown values.
@@ -106,7 +110,7 @@ fn names_read(item: &Item) -> Vec<(&str, Span)> {
         ItemKind::Declaration(Declaration::Roles(members)) => {
             for member in members {
                 if let NetworkMember::Node(node) = member {
-                    names.extend(node.kind.symbol().map(|name| (name, node.span)));
+                    names.extend(node.kind.symbol().map(|name| (name, as_term(node.span))));
                 }
             }
         }
@@ -114,9 +118,11 @@ fn names_read(item: &Item) -> Vec<(&str, Span)> {
             // The position of a suffix is the part that follows it.
             let mut step = None;
             parts([item], |part| match part {
-                Part::Term(term, span) => names.extend(term.symbol().map(|name| (name, span))),
+                Part::Term(term, span) => {
+                    names.extend(term.symbol().map(|name| (name, as_term(span))))
+                }
                 Part::Time(Time::Named(name)) => step = Some(name.as_str()),
-                Part::Span(span) => names.extend(step.take().map(|name| (name, *span))),
+                Part::Span(span) => names.extend(step.take().map(|name| (name, as_step(*span)))),
                 Part::Time(_) | Part::Aggregated(_) | Part::Relation(_) | Part::Type(_) => {}
             });
         }

@@ -171,7 +171,7 @@ fn derive_graph(
         diagnostics.push(no_nodes(description.span));
         return None;
     }
-    if let Some(refusal) = program.computed_facts_error("`flow`") {
+    if let Some(refusal) = program.depends_on_instance_error("`flow`") {
         diagnostics.push(refusal);
         return None;
     }
