@@ -97,13 +97,19 @@ impl Program {
         })
     }
 
+    /// Returns whether the relation of a role just lists its members, because the program neither
+    /// derives nor merges its facts.
+    pub fn is_plain_role(&self, role: RelationId) -> bool {
+        let relation = self.relation(role);
+        relation.kind == RelationKind::Static && relation.lattice.is_none() && relation.arity == 1
+    }
+
     /// Returns the number of facts that each node has of a role, if that is the same for all.
     fn member_count(&self, role: RelationId) -> Option<usize> {
-        let relation = self.relation(role);
-        if relation.builtin {
+        if self.relation(role).builtin {
             return Some(self.nodes.len());
         }
-        if relation.kind != RelationKind::Static || relation.arity != 1 {
+        if !self.is_plain_role(role) {
             return None;
         }
 

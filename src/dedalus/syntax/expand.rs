@@ -36,7 +36,7 @@ pub use constants::ConstDefinitions;
 pub use converge::Convergence;
 pub(crate) use names::VariableNames;
 pub use names::{RelationCatalog, numbered_variables};
-pub use role_sizes::{SizeConstant, SizeUse};
+pub use role_sizes::{SizeConstant, SizePosition, SizeUse};
 pub use roles::DeclaredRole;
 use std::cmp::Reverse;
 use std::collections::BTreeSet;

@@ -20,7 +20,7 @@ use super::sorts::NODES;
 use super::{Translator, translate_items};
 use crate::instances::named_nodes;
 use crate::obstacle::{TranslationError, UntranslatedItem};
-use dedalus::program::{Feature, Premise, Program, RelationId, RelationKind, Rule, Value};
+use dedalus::program::{Feature, Premise, Program, RelationId, Rule, Value};
 use semantics::assumptions::why_not_shared;
 use smt::terms::SmtTerm;
 use std::collections::BTreeSet;
@@ -33,16 +33,14 @@ pub fn roles(program: &Program) -> Vec<(RelationId, BTreeSet<Value>)> {
     let mut roles = Vec::new();
     let mut nodes_with_role = BTreeSet::new();
     for &role in &program.premises.roles {
-        let relation = program.relation(role);
-        if relation.builtin {
+        if program.relation(role).builtin {
             continue;
         }
         let facts = program.facts.iter().filter(|given| given.fact.relation == role);
         let members: BTreeSet<Value> =
             facts.filter_map(|given| given.fact.values.first().copied()).collect();
 
-        let is_valid = relation.kind == RelationKind::Static
-            && relation.lattice.is_none()
+        let is_valid = program.is_plain_role(role)
             && !members.is_empty()
             && why_not_shared(program, role).is_none()
             && members.iter().all(|&member| program.node_of(member).is_some())

@@ -11,14 +11,18 @@
 //! ```
 //!
 //! To find the constant in resolved rules, we resolve the program again with a *placeholder* for
-//! each use: a huge integer that occurs nowhere else. The resolver treats it like any value, so
-//! locations, types and helpers are the same as for each real size. Only then does each placeholder
-//! become a variable.
+//! each use: a huge integer that occurs nowhere else. Then each placeholder becomes a variable.
 //!
 //! **Soundness.** In every step, the view has exactly one fact, with the number of members. So in
-//! an instance with k members, each rule derives what it does with the constant k. A use whose
-//! placeholder we do not find again has been folded into another value, or was never in a rule.
-//! Then there is no program for other sizes at all.
+//! an instance with k members, each rule derives what it does with the constant k, provided that
+//! the size is mere data. We do not rely on the resolver for that. There is no program for other
+//! sizes unless all of the following holds:
+//!
+//! 1. The roles are [plain](Program::is_plain_role), and have the size that the constant says.
+//! 2. No use is a location or a step, the only values by which the resolver classifies anything.
+//! 3. With the placeholders, the program has the same relations, of the same kinds.
+//! 4. Each placeholder is found again, so none was folded into another value or left in an item
+//!    that cannot read a view.
 
 mod facts;
 mod placeholders;
@@ -32,7 +36,7 @@ use crate::program::{
 };
 use crate::source::{SourceMap, Span};
 use crate::syntax::ast::{Ast, ItemKind, Shorthand, all_items};
-use crate::syntax::expand::SizeUse;
+use crate::syntax::expand::{SizePosition, SizeUse};
 use placeholders::Placeholders;
 
 /// The stratum of the views. Only inputs are below it, and all other derived relations above.
@@ -62,8 +66,8 @@ pub(super) fn read(program: &mut Program, trees: &[Ast]) {
 
 /// Returns whether a use is in a fact that a proof varies anyway.
 fn is_in_free_input(used: &SizeUse, program: &Program) -> bool {
-    let relation = used.fact_of.as_ref().and_then(|name| program.relation_named(name));
-    relation.is_some_and(|id| program.is_free_input(id))
+    let SizePosition::Fact(name) = &used.position else { return false };
+    program.relation_named(name).is_some_and(|id| program.is_free_input(id))
 }
 
 /// Returns the relation of a role. That of `nodes node[3]` is the built-in one.
@@ -116,6 +120,12 @@ pub fn for_any_size(
         return Err(FrozenSize::OtherSize(size.uses[0]));
     }
 
+    let mut uses =
+        trees.iter().flat_map(|tree| &tree.definitions.sizes).flat_map(|size| &size.uses);
+    if let Some(used) = uses.find(|used| used.position == SizePosition::Structure) {
+        return Err(FrozenSize::Use(used.span));
+    }
+
     let mut placeholders = Placeholders::new(sizes);
     let mut marked = trees.to_vec();
     placeholders.insert(&mut marked)?;
@@ -126,15 +136,27 @@ pub fn for_any_size(
         return Err(placeholders.blame(places));
     };
 
+    if !have_same_relations(program, &general) {
+        return Err(placeholders.blame([]));
+    }
+
     add_views(&mut general);
     facts::give_rules(&mut general, trees, &placeholders);
-    read_views(&mut general, &mut placeholders)?;
+    read_views(&mut general, &mut placeholders);
     for (_, limit) in may_limits(program, trees) {
         // A proof knows of such a limit only that it is finite.
         placeholders.accept(limit);
     }
     placeholders.check_all_found()?;
     Ok(general)
+}
+
+/// Returns whether each relation has the same index, name and kind in two programs.
+fn have_same_relations(first: &Program, second: &Program) -> bool {
+    let [first, second] = [first, second].map(|program| {
+        program.relations.iter().map(|it| (&it.name, it.arity, it.kind, it.observer, it.normalised))
+    });
+    first.eq(second)
 }
 
 /// Adds a view that counts each role whose size the program reads.
@@ -196,13 +218,13 @@ fn inequality(view: RelationId, other: RelationId, span: Span) -> Rule {
 }
 
 /// Replaces the placeholders in all rules, facts, assumptions, lemmas and ranks.
-fn read_views(program: &mut Program, placeholders: &mut Placeholders) -> Result<(), FrozenSize> {
+fn read_views(program: &mut Program, placeholders: &mut Placeholders) {
     let premises = &mut program.premises;
     let views: Vec<RelationId> = premises.sizes.iter().filter_map(|size| size.view).collect();
 
     let fact_rules = premises.facts.iter_mut().filter_map(|given| given.rule.as_deref_mut());
     for rule in program.rules.iter_mut().chain(fact_rules) {
-        placeholders.replace_in_rule(rule, &views, &[])?;
+        placeholders.replace_in_rule(rule, &views, &[]);
     }
 
     // An observer reads the view at any node, since all have the same.
@@ -211,7 +233,7 @@ fn read_views(program: &mut Program, placeholders: &mut Placeholders) -> Result<
         _ => None,
     });
     for rule in program.observers.iter_mut().chain(&mut premises.initial).chain(assumptions) {
-        placeholders.replace_in_rule(rule, &views, &[Term::Anonymous])?;
+        placeholders.replace_in_rule(rule, &views, &[Term::Anonymous]);
     }
 
     // A lemma with `earlier` cannot read a static relation.
@@ -226,7 +248,6 @@ fn read_views(program: &mut Program, placeholders: &mut Placeholders) -> Result<
         let mut lemmas = program.properties.iter().filter(|lemma| lemma.relation == *relation);
         lemmas.all(|lemma| placeholders.uses_within(lemma.span).all(|used| found.contains(&used)))
     });
-    Ok(())
 }
 
 fn atom(relation: RelationId, terms: Vec<Term>, span: Span) -> Atom {

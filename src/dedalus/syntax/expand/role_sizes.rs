@@ -27,9 +27,19 @@ pub struct SizeConstant {
 pub struct SizeUse {
     /// The position of the name, or of the whole suffix in `r(X)@n`.
     pub span: Span,
-    /// The relation, if the name is a term of a fact, with or without a body. A step does not count,
-    /// because it can decide whether the relation is an input at all.
-    pub fact_of: Option<String>,
+    /// What it stands for there.
+    pub position: SizePosition,
+}
+
+/// The kinds of place in which a size can stand.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum SizePosition {
+    /// A location or a step. Its value can change what kind of rule or relation this is.
+    Structure,
+    /// A value in a fact of this relation, with or without a body.
+    Fact(String),
+    /// A value anywhere else.
+    Value,
 }
 
 impl SizeConstant {
@@ -98,8 +108,19 @@ fn sized_roles(trees: &[Ast]) -> Vec<(&str, &str)> {
 /// Returns the symbols and named steps of an item, unless no answer about other networks could
 /// depend on them.
 fn names_read(item: &Item) -> Vec<(&str, SizeUse)> {
-    let as_term = |span| SizeUse { span, fact_of: relation_of_fact(item) };
-    let as_step = |span| SizeUse { span, fact_of: None };
+    let mut atoms = item.atoms();
+    if let ItemKind::Fact(fact) = &item.kind {
+        atoms.push(&fact.atom);
+    }
+    let is_location = |span| atoms.iter().flat_map(|atom| &atom.location).any(|it| it.span == span);
+    let as_structure = |span| SizeUse { span, position: SizePosition::Structure };
+    let as_term = |span| {
+        if is_location(span) {
+            return as_structure(span);
+        }
+        let position = relation_of_fact(item).map_or(SizePosition::Value, SizePosition::Fact);
+        SizeUse { span, position }
+    };
 
     let mut names = Vec::new();
     match &item.kind {
@@ -110,7 +131,7 @@ fn names_read(item: &Item) -> Vec<(&str, SizeUse)> {
         ItemKind::Declaration(Declaration::Roles(members)) => {
             for member in members {
                 if let NetworkMember::Node(node) = member {
-                    names.extend(node.kind.symbol().map(|name| (name, as_term(node.span))));
+                    names.extend(node.kind.symbol().map(|name| (name, as_structure(node.span))));
                 }
             }
         }
@@ -122,7 +143,9 @@ fn names_read(item: &Item) -> Vec<(&str, SizeUse)> {
                     names.extend(term.symbol().map(|name| (name, as_term(span))))
                 }
                 Part::Time(Time::Named(name)) => step = Some(name.as_str()),
-                Part::Span(span) => names.extend(step.take().map(|name| (name, as_step(*span)))),
+                Part::Span(span) => {
+                    names.extend(step.take().map(|name| (name, as_structure(*span))))
+                }
                 Part::Time(_) | Part::Aggregated(_) | Part::Relation(_) | Part::Type(_) => {}
             });
         }

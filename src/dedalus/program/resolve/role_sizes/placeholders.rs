@@ -136,32 +136,12 @@ impl Placeholders {
 
     /// Replaces the placeholders of a rule by variables, which new atoms of the `views` bind. These
     /// atoms start with `location`.
-    ///
-    /// # Errors
-    /// Fails if a placeholder is the location of the rule or of an atom.
     pub(super) fn replace_in_rule(
         &mut self,
         rule: &mut Rule,
         views: &[RelationId],
         location: &[Term],
-    ) -> Result<(), FrozenSize> {
-        // The resolver has compared the locations, and has taken two placeholders for two nodes.
-        let mut locations = Vec::from_iter(rule.location);
-        if !location.is_empty() {
-            locations.extend(rule.positive.iter().map(|atom| atom.terms[0]));
-            locations.extend(rule.negative.iter().filter_map(|atom| match atom.terms[0] {
-                NegatedTerm::Expr(Expr::Constant(node)) => Some(Term::Constant(node)),
-                _ => None,
-            }));
-        }
-        for term in locations {
-            if let Term::Constant(Value::Int(node)) = term
-                && let Some((index, _)) = self.decode(node)
-            {
-                return Err(FrozenSize::Use(self.uses[index].span));
-            }
-        }
-
+    ) {
         // The size and the first use of each new variable.
         let mut added: Vec<(usize, Span)> = Vec::new();
         let first_variable = rule.variables.len();
@@ -183,7 +163,6 @@ impl Placeholders {
             let terms = [location, &[Term::Variable(variable)]].concat();
             rule.positive.push(atom(views[size], terms, span));
         }
-        Ok(())
     }
 
     /// Like [`Self::replace_in_rule`] for a cube. Returns the positions of the uses that it found.
