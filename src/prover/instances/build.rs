@@ -157,10 +157,6 @@ fn with_sizes(program: &Program, rule: &Rule) -> Option<Fact> {
     for column in rule.exprs() {
         values.push(scalar::evaluate(column, &|variable| sizes[variable]).ok()?);
     }
-    if let Some(lattice) = &program.relation(rule.head.relation).lattice {
-        let last = values.last_mut()?;
-        *last = lattice.normalize(*last).ok()??;
-    }
     Some(Fact { relation: rule.head.relation, values: values.into() })
 }
 

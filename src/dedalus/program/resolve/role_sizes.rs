@@ -19,7 +19,8 @@
 //! sizes unless all of the following holds:
 //!
 //! 1. The roles are [plain](Program::is_plain_role), and have the size that the constant says.
-//! 2. No use is a location or a step, the only values by which the resolver classifies anything.
+//! 2. No use is a location or a step, or in a fact that is dropped if its value is ⊥. These are the
+//!    only ways in which a value decides how the resolver classifies a rule or a relation.
 //! 3. With the placeholders, the program has the same relations, of the same kinds.
 //! 4. Each placeholder is found again, so none was folded into another value or left in an item
 //!    that cannot read a view.

@@ -9,6 +9,9 @@ use std::collections::BTreeMap;
 
 /// Sets the [rule](crate::program::WrittenFact::rule) of each fact whose columns read a size. It
 /// still has placeholders.
+///
+/// A fact whose last column merges gets no rule, so its uses are never found. At another size, its
+/// value could be ⊥, and without that fact its relation might be an event.
 pub(super) fn give_rules(program: &mut Program, trees: &[Ast], placeholders: &Placeholders) {
     for item in all_items(trees) {
         let ItemKind::Fact(ast::Fact { atom, .. }) = &item.kind else { continue };
@@ -17,6 +20,10 @@ pub(super) fn give_rules(program: &mut Program, trees: &[Ast], placeholders: &Pl
         }
 
         for given in program.premises.facts.iter_mut().filter(|given| given.span == atom.span) {
+            if program.relations[given.fact.relation].lattice.is_some() {
+                continue;
+            }
+
             // The first argument may be the location.
             let columns = &atom.arguments[atom.arguments.len() - given.fact.values.len()..];
             let terms = columns.iter().map(|column| match column {
