@@ -240,7 +240,9 @@ fn read_views(program: &mut Program, placeholders: &mut Placeholders) {
     // A lemma with `earlier` cannot read a static relation.
     let hints = premises.hints.iter_mut().map(|(cube, _)| cube).filter(|it| it.is_about_states());
     for cube in hints.chain(premises.ranks.iter_mut().map(|rank| &mut rank.body)) {
-        placeholders.replace_in_cube(cube, &views);
+        for used in placeholders.replace_in_cube(cube, &views) {
+            placeholders.accept(used);
+        }
     }
 
     // The rule of such a lemma has all its uses, so the second form can simply go.

@@ -1,4 +1,9 @@
 //! Puts a huge integer in the place of each use of a size, and later replaces it by a variable.
+//!
+//! **Soundness.** Rules keep their constants as written, but a [`Cube`] has the sum of those in
+//! `n - 1`, so an integer near a placeholder stands for that use with an offset. No other sum is
+//! mistaken for one, because all integers of lemmas and ranks together are less than half the
+//! [`SPACING`]. A sum of several placeholders accounts for one use at most, so another is missed.
 
 use super::atom;
 use crate::program::cube::{Aspect, Cube, Operand, predicate_of};
@@ -8,7 +13,7 @@ use crate::program::{
     VariableId,
 };
 use crate::source::Span;
-use crate::syntax::ast::{Ast, Declaration, ItemKind, TermKind, all_items};
+use crate::syntax::ast::{Ast, Declaration, Item, ItemKind, TermKind, all_items};
 use crate::syntax::visit::change::{Part, Visitor};
 use crate::syntax::visit::read;
 use std::collections::{BTreeMap, BTreeSet};
@@ -16,8 +21,7 @@ use std::collections::{BTreeMap, BTreeSet};
 /// The placeholder of the first use.
 const FIRST: i64 = 1 << 62;
 
-/// The distance between two placeholders. A lemma about states adds up the constants in `n - 1`, so
-/// an integer near a placeholder stands for the size with an offset.
+/// The distance between two placeholders.
 const SPACING: i64 = 1 << 32;
 
 /// The uses of all sizes. The placeholder of each depends on its index.
@@ -70,15 +74,12 @@ impl Placeholders {
     /// items keep their values, because the resolver evaluates them.
     ///
     /// # Errors
-    /// Fails if the program has an integer that would be mistaken for a placeholder.
+    /// Fails if the program has integers that could be mistaken for a placeholder.
     pub(super) fn insert(&self, trees: &mut [Ast]) -> Result<(), FrozenSize> {
-        let mut has_clash = false;
-        read::parts(all_items(trees), |part| {
-            if let read::Part::Term(TermKind::Constant(constant), _) = part {
-                has_clash |= constant.integer().is_some_and(|it| self.decode(it).is_some());
-            }
-        });
-        if has_clash {
+        let has_clash = integers(all_items(trees)).into_iter().any(|it| self.decode(it).is_some());
+        let summands = integers(all_items(trees).filter(|item| may_become_cube(item)));
+        let total: i128 = summands.into_iter().map(|summand| i128::from(summand).abs()).sum();
+        if has_clash || total >= i128::from(SPACING / 2) {
             return Err(self.blame([]));
         }
 
@@ -119,7 +120,7 @@ impl Placeholders {
         FrozenSize::Use(at_error.unwrap_or(self.uses[0].span))
     }
 
-    /// Records that the use at this position, if there is one, needs no view.
+    /// Records that the program follows the use at this position, if there is one.
     pub(super) fn accept(&mut self, span: Span) {
         for used in self.uses.iter_mut().filter(|used| used.span == span) {
             used.is_found = true;
@@ -165,12 +166,9 @@ impl Placeholders {
         }
     }
 
-    /// Like [`Self::replace_in_rule`] for a cube. Returns the positions of the uses that it found.
-    pub(super) fn replace_in_cube(
-        &mut self,
-        cube: &mut Cube,
-        views: &[RelationId],
-    ) -> BTreeSet<Span> {
+    /// Like [`Self::replace_in_rule`] for a cube, but returns the positions of the uses that it
+    /// found, which the caller may [accept](Self::accept).
+    pub(super) fn replace_in_cube(&self, cube: &mut Cube, views: &[RelationId]) -> BTreeSet<Span> {
         let mut next_variable = cube.variables().into_iter().max().map_or(0, |last| last + 1);
         let mut variables: BTreeMap<usize, usize> = BTreeMap::new();
         let mut found = BTreeSet::new();
@@ -178,8 +176,7 @@ impl Placeholders {
             for operand in scope.operands_mut() {
                 let Operand::Constant(Value::Int(integer)) = *operand else { continue };
                 let Some((index, offset)) = self.decode(integer) else { continue };
-                let used = &mut self.uses[index];
-                used.is_found = true;
+                let used = &self.uses[index];
                 found.insert(used.span);
 
                 let variable = *variables.entry(used.size).or_insert_with(|| {
@@ -200,6 +197,24 @@ impl Placeholders {
         }
         found
     }
+}
+
+fn may_become_cube(item: &Item) -> bool {
+    matches!(
+        item.kind,
+        ItemKind::Declaration(Declaration::Lemma(_) | Declaration::Hint(_) | Declaration::Rank(..))
+    )
+}
+
+/// Returns the integers that some items write.
+fn integers<'a>(items: impl Iterator<Item = &'a Item>) -> Vec<i64> {
+    let mut integers = Vec::new();
+    read::parts(items, |part| {
+        if let read::Part::Term(TermKind::Constant(constant), _) = part {
+            integers.extend(constant.integer());
+        }
+    });
+    integers
 }
 
 /// For the value of a constant, the variable that should take its place, if any.
