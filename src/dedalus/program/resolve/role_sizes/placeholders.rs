@@ -13,7 +13,7 @@ use crate::program::{
     VariableId,
 };
 use crate::source::Span;
-use crate::syntax::ast::{Ast, Declaration, Item, ItemKind, TermKind, all_items};
+use crate::syntax::ast::{self, Ast, Declaration, Item, ItemKind, TermKind, all_items};
 use crate::syntax::visit::change::{Part, Visitor};
 use crate::syntax::visit::read;
 use std::collections::{BTreeMap, BTreeSet};
@@ -76,8 +76,10 @@ impl Placeholders {
     /// # Errors
     /// Fails if the program has integers that could be mistaken for a placeholder.
     pub(super) fn insert(&self, trees: &mut [Ast]) -> Result<(), FrozenSize> {
-        let has_clash = integers(all_items(trees)).into_iter().any(|it| self.decode(it).is_some());
-        let summands = integers(all_items(trees).filter(|item| may_become_cube(item)));
+        let facts_with_body = trees.iter().flat_map(|tree| &tree.facts_with_body);
+        let written = integers(all_items(trees), facts_with_body);
+        let has_clash = written.into_iter().any(|integer| self.decode(integer).is_some());
+        let summands = integers(all_items(trees).filter(|item| may_become_cube(item)), []);
         let total: i128 = summands.into_iter().map(|summand| i128::from(summand).abs()).sum();
         if has_clash || total >= i128::from(SPACING / 2) {
             return Err(self.blame([]));
@@ -206,14 +208,23 @@ fn may_become_cube(item: &Item) -> bool {
     )
 }
 
-/// Returns the integers that some items write.
-fn integers<'a>(items: impl Iterator<Item = &'a Item>) -> Vec<i64> {
+/// Returns the integers that some items and rules write.
+fn integers<'a>(
+    items: impl Iterator<Item = &'a Item>,
+    rules: impl IntoIterator<Item = &'a ast::Rule>,
+) -> Vec<i64> {
     let mut integers = Vec::new();
-    read::parts(items, |part| {
+    let mut visitor = read::Visitor(|part: read::Part<'_>| {
         if let read::Part::Term(TermKind::Constant(constant), _) = part {
             integers.extend(constant.integer());
         }
     });
+    for item in items {
+        visitor.item(item);
+    }
+    for rule in rules {
+        visitor.rule(rule);
+    }
     integers
 }
 
