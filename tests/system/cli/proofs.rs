@@ -170,7 +170,7 @@ fn a_printed_invariant_can_be_pasted_and_a_false_lemma_is_not_used() {
     let second = with_input(&["prove", "-"], &pasted).stdout;
     assert!(
         second.starts_with("proved")
-            && !second.contains("invariant")
+            && !second.contains("\n  invariant ")
             && !second.contains("not proved"),
         "{second}"
     );

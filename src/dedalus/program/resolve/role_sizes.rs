@@ -97,7 +97,7 @@ fn may_limits(program: &Program, trees: &[Ast]) -> impl Iterator<Item = (usize, 
 /// use dedalus::program::resolve::{ResolveOptions, for_any_size, resolve};
 /// use dedalus::syntax::load::{SourceInput, load};
 ///
-/// let text = "const n = 3; nodes a, worker[n]; output crowded; crowded(#a) :- worker(_), n > 3;";
+/// let text = "const n = 3; nodes a, worker[n]; crowded() :- worker(#a, _), n > 3;";
 /// let loaded = load(&[SourceInput::Text { name: "crowd.ded".into(), text: text.into() }]);
 /// let options = ResolveOptions::default();
 /// let program = resolve(&loaded.sources, &loaded.trees, &options).0.unwrap();
