@@ -260,7 +260,7 @@ impl<'t> Derivation<'t> {
     /// its length too, so that they are the terms `low`, `low + 1` and so on, wherever it starts.
     fn add_range(&mut self, low: &Scalar, high: &Scalar, elements: Option<Slot>) {
         let is_empty = high.place < low.place;
-        let Some(elements) = elements.filter(|_| !is_empty) else {
+        let (Some(elements), false) = (elements, is_empty) else {
             self.keep_scalar_less(high, low);
             return;
         };
