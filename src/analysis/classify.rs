@@ -429,7 +429,7 @@ fn shorthand_message(program: &Program, read: RelationId) -> Option<String> {
         HelperKind::Forall => format!("this `forall` in `{name}` is defined with negation"),
         HelperKind::Comprehension => format!("this comprehension in `{name}` is an aggregate"),
         HelperKind::Property => format!("this declaration about `{name}` is checked with negation"),
-        HelperKind::Environment => return None,
+        HelperKind::Environment | HelperKind::OnceMemory => return None,
     })
 }
 

@@ -30,6 +30,7 @@
 mod cycles;
 mod flows;
 
+use crate::cursors;
 use crate::dependency::Dependencies;
 use crate::ranges::{Ranges, mirrored};
 use crate::recurrence::Recurrence;
@@ -100,11 +101,22 @@ pub fn unlimited(
         recurrence.is_recurrent_rule(rule)
     });
     // A single input is enough to start an endless step, so limits do not help against counters
-    // within one step. We take all of those from the original list.
+    // within one step. We take those from the original list. A cursor ends a step, but what the
+    // step has computed may still feed the next one.
+    let is_bounded_view = |counter: &Counter| {
+        let head = program.rules[counter.rule].head.relation;
+        program.rules_deriving(head).all(|rule| rule.kind == RuleKind::Deductive)
+            && cursors::is_bounded(program, head, None)
+    };
     unlimited.retain(|counter| counter.extent == CounterExtent::OverTime);
-    unlimited.extend(
-        counters.iter().filter(|counter| counter.extent == CounterExtent::OneStep).copied(),
-    );
+    let in_step = counters.iter().filter(|counter| counter.extent == CounterExtent::OneStep);
+    for &counter in in_step {
+        if !is_bounded_view(&counter) {
+            unlimited.push(counter);
+        } else if counter.stored.is_some() {
+            unlimited.push(Counter { extent: CounterExtent::OverTime, ..counter });
+        }
+    }
     unlimited.sort_unstable();
     unlimited
 }

@@ -12,6 +12,7 @@
 //! | [`order`], [`channels`] | Where can the order of deliveries matter, and of which messages? |
 //! | [`safety`] | Do the facts of every node eventually stop changing? |
 //! | [`infinite`] | Can rules create new values forever? |
+//! | [`cursors`] | Do the inputs bound a recursion that computes values? |
 //! | [`recurrence`] | Can a relation hold infinitely often? |
 //! | [`persistence`] | Which relations are copied to the next step? |
 //! | [`idempotence`] | Which events could be persisted without breaking their handlers? |
@@ -28,6 +29,7 @@
 pub mod channels;
 pub mod classify;
 pub mod convergence;
+pub mod cursors;
 pub mod dependency;
 pub mod dot;
 pub mod faultless;

@@ -29,6 +29,7 @@ mod names;
 pub mod operand_log;
 mod order;
 mod origin;
+pub mod outcome;
 pub mod premises;
 mod property;
 mod records;
@@ -52,7 +53,8 @@ pub use fact::{Fact, InitialFact, LocatedFact, NodeId, When};
 pub use faults::{AffectedMessages, Fault, FaultKind, FaultLimits};
 pub use feature::Feature;
 pub use order::DeliveryOrder;
-pub use premises::{Premise, Premises, WrittenFact};
+pub use outcome::StatedOutcome;
+pub use premises::{Hint, HintKind, Premise, Premises, WrittenFact};
 pub use property::{Key, Promise, Property, PropertyKind, ReplicaDifference};
 pub use relation::{Relation, RelationId, RelationKind};
 pub use rule::{
@@ -157,6 +159,8 @@ pub struct Program {
     /// The `converge` declarations. Each is among the properties, as `finally never` of a generated
     /// relation.
     pub convergences: Vec<Convergence>,
+    /// The stated outcomes, which are among the properties in the same way.
+    pub outcomes: Vec<StatedOutcome>,
     /// The relations that stand for comprehensions. They are among the `helpers`, and matter only
     /// for what the user is told.
     pub comprehensions: Vec<ComprehensionHelpers>,

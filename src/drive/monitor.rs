@@ -199,13 +199,15 @@ impl<'c> Monitor<'c> {
     /// Returns the violation of a liveness goal that the current snapshot would be if it recurred
     /// forever.
     pub(crate) fn unmet_goal(&mut self) -> Result<Option<Failure>, Stop> {
-        let mut due = self.properties.iter().filter(|it| it.kind.is_eventual()).peekable();
-        if due.peek().is_none() {
-            return Ok(None);
+        for property in self.properties.iter().filter(|it| it.kind.is_eventual()) {
+            let nodes = VisibleNodes::for_property(&self.contract.program, property);
+            if let Some(facts) = self.snapshot(nodes)?
+                && snapshot::contradicts(&facts, property)
+            {
+                return Ok(Some(self.violation(*property, NodeId(0), &facts)));
+            }
         }
-        let Some(facts) = self.snapshot(VisibleNodes::Running)? else { return Ok(None) };
-        let unmet = due.find(|property| snapshot::contradicts(&facts, property));
-        Ok(unmet.map(|&property| self.violation(property, NodeId(0), &facts)))
+        Ok(None)
     }
 
     /// Returns `None` until all nodes have started, and if none is visible.

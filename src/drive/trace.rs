@@ -7,6 +7,7 @@ use crate::host::{Report, SentMessage};
 use crate::run::{RealStep, Run, RunEnd};
 use crate::values::{RealFact, excerpt, shortened};
 use conform::notation::fact_from_json;
+use dedalus::program::outcome::EXTRA;
 use dedalus::program::{NodeId, Program, RelationId};
 use dedalus::source::SourceMap;
 use itertools::Itertools as _;
@@ -88,6 +89,13 @@ pub(crate) fn show_forbidden_fact(program: &Program, fact: &RealFact) -> String 
     {
         let row = RealFact { relation, values: row.to_vec() }.show(program);
         return format!("{has} has {row}, but {lacks} does not");
+    }
+    if let Some(outcome) = program.stated_outcome(fact.relation)
+        && let [node, kind, row @ ..] = &fact.values[..]
+    {
+        let row = RealFact { relation: outcome.output, values: row.to_vec() }.show(program);
+        let verb = if kind.to_string() == EXTRA.to_string() { "should not have" } else { "lacks" };
+        return format!("{node} {verb} {row}");
     }
     match program.promise_name(fact.relation) {
         Some(promise) => format!("{} breaks `{promise}`", fact.values[0]),

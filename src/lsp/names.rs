@@ -197,7 +197,14 @@ impl NameCollector<'_> {
                     self.visit_literal(literal);
                 }
             }
-            Declaration::Hint(body) => self.visit_hint(body),
+            Declaration::Hint(body) | Declaration::FinalHint(body) => self.visit_hint(body),
+            Declaration::Outcomes(outputs) => {
+                for (output, expected) in outputs {
+                    for name in std::iter::once(output).chain(expected.relation()) {
+                        self.add(NameKind::Relation, Used, name.span);
+                    }
+                }
+            }
             Declaration::Rank(_, columns, body) => {
                 for column in columns {
                     self.visit_declaration_term(column, Used);

@@ -154,7 +154,7 @@ impl Method {
             ClaimEvidence::Query(_) => Method::Query,
             ClaimEvidence::CatchUp(_) => Method::CatchUp,
             ClaimEvidence::Argument { premises, .. } => Method::Argument(premises.clone()),
-            ClaimEvidence::Steps(outline, _) => Method::Steps(Box::new(outline.clone())),
+            ClaimEvidence::Steps(outline, _) => Method::Steps(outline.clone()),
         }
     }
 }

@@ -17,19 +17,19 @@ use crate::axioms::RunSetting;
 use crate::confluence::ConfluenceClaim;
 use crate::induction::Progress;
 use crate::induction::cubes::NumericFacts;
-use crate::induction::{Outline, cubes};
-use crate::instances::samples::{self, RefutedClaims, SampleSet};
-use crate::schedule::{Allowance, share};
+use crate::induction::{OrderedLemma, Outline, cubes};
+use crate::instances::samples::{self, RefutedClaims, SampleSet, SampledStep};
+use crate::schedule::{Allowance, Route, share};
 use crate::translate::rules::{
     ClausalProgram, ClauseAtom, ClauseLiteral, PredicateId, PredicateStructure, TimeDomain,
     predicate_of,
 };
 use crate::translate::translate;
 use crate::{CandidateCounterexample, ProofLimits, ProofTask};
+use dedalus::plant_bug;
 use dedalus::program::cube::Cube;
 use dedalus::program::cube::RelationAspect;
-use dedalus::program::{Feature, Promise, Property, PropertyKind};
-use itertools::Itertools as _;
+use dedalus::program::{Feature, HintKind, Promise, Property, PropertyKind};
 use semantics::budget::Budget;
 use smt::instantiation::{
     PartialModel, PortfolioEntry, QueryLimits, QueryResult, Refutation, refute,
@@ -37,6 +37,7 @@ use smt::instantiation::{
 use smt::terms::{AxiomSource, SmtTerm, Theory};
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
+use std::sync::Arc;
 use strengthen::StrengthenedFrom;
 
 dedalus::define_id! {
@@ -185,12 +186,12 @@ pub(crate) enum ClaimEvidence {
     /// The axioms about runs contradict a violation of it.
     Query(Box<Refutation>),
     /// The obligations of [catch-up](crate::catch_up) are refuted. Each comes with its title.
-    CatchUp(Vec<(String, Rc<Refutation>)>),
+    CatchUp(Vec<(String, Arc<Refutation>)>),
     /// It follows from other claims without a query.
     Argument { reason: &'static str, premises: Vec<ClaimId> },
     /// A proof from obligations about a few steps, with a title and a refuted query for each of
     /// them.
-    Steps(Outline, Vec<(String, Rc<Refutation>)>),
+    Steps(Box<Outline>, Vec<(String, Arc<Refutation>)>),
 }
 
 /// Iterates over the claims that a refutation uses, in full or as induction hypotheses.
@@ -265,6 +266,10 @@ pub(crate) struct Prover<'p> {
     pub structure: PredicateStructure,
     /// All claims so far, beginning with the properties and the hints of the program.
     pub entries: Vec<ClaimEntry>,
+    /// The lemmas about states and about static relations, in the order of the source.
+    pub lemmas: Vec<OrderedLemma>,
+    /// How far the route has come.
+    pub route: Route,
     /// What is known about each transition system, by the tables that it was built for.
     pub progress: BTreeMap<Vec<RelationAspect>, Progress>,
     /// The cache of `routine_invariants`.
@@ -274,6 +279,8 @@ pub(crate) struct Prover<'p> {
     held_out_states: Option<Rc<[NumericFacts]>>,
     /// The work for each of these two sets.
     sampling_work: u64,
+    /// The cache of `sampled_steps`.
+    steps: Option<Vec<Rc<SampledStep>>>,
     /// The claims that simulated fair runs speak against. `None` until they are needed.
     pub refuted_by_simulation: Option<RefutedClaims>,
     /// The number of queries so far.
@@ -316,6 +323,8 @@ impl<'p> Prover<'p> {
             structure: PredicateStructure::new(&rules),
             rules,
             entries: Vec::new(),
+            lemmas: Vec::new(),
+            route: Route::default(),
             progress: BTreeMap::new(),
             routine: None,
             has_guessed: false,
@@ -326,11 +335,13 @@ impl<'p> Prover<'p> {
                 .of(limits.work.max(limits.commuting).max(limits.quiescence)),
             training_states: None,
             held_out_states: None,
+            steps: None,
             refuted_by_simulation: None,
             queries: 0,
             work_spent: 0,
         };
         prover.add_stated_claims();
+        prover.lemmas = prover.ordered_lemmas();
         prover
     }
 
@@ -340,14 +351,18 @@ impl<'p> Prover<'p> {
             let claim = self.add_claim(claim);
             self.entries[claim].property = Some(index);
         }
-        for index in 0..self.rules.hints.len() {
-            let Some(lemma) = cubes::lemma(&self.rules.hints[index], &self.rules) else { continue };
-            let claim = self.add_claim(ProofClaim::Never(lemma));
-            self.entries[claim].hint = Some(index);
+        let hints = self.rules.hints.clone();
+        for (index, hint) in hints.iter().enumerate() {
+            if hint.kind == HintKind::Runs
+                && let Some(lemma) = cubes::lemma(&hint.cube, &self.rules)
+            {
+                let claim = self.add_claim(ProofClaim::Never(lemma));
+                self.entries[claim].hint = Some(index);
+            }
         }
-        for (index, hint) in self.rules.hints.clone().iter().enumerate() {
-            if hint.is_about_states()
-                && let Some(lemma) = cubes::implied_lemma(hint, &self.rules)
+        for (index, hint) in hints.iter().enumerate() {
+            if hint.kind == HintKind::States
+                && let Some(lemma) = cubes::implied_lemma(&hint.cube, &self.rules)
             {
                 let claim = self.add_claim(ProofClaim::Never(lemma));
                 self.entries[claim].implied_by = Some(index);
@@ -402,12 +417,31 @@ impl<'p> Prover<'p> {
         ClaimId::range(self.entries.len()).filter(|&claim| self.is_proved(claim))
     }
 
-    /// Returns the predicates on which confluence compares runs. A race may decide a `choice`, but
-    /// a fault may not, so with faults these include the choices (semantics §5).
+    /// Returns the predicates on which confluence compares runs.
     pub(crate) fn output_predicates(&self) -> Vec<PredicateId> {
         let program = self.task.program;
-        let choices = if program.faults.allow_any() { &program.choices[..] } else { &[] };
-        program.outputs.iter().chain(choices).copied().map(predicate_of).unique().collect()
+        program.compared_relations().map(predicate_of).collect()
+    }
+
+    /// Returns the claims of the stated outcomes of all [compared](Self::output_predicates)
+    /// relations, unless one of them has none.
+    ///
+    /// Confluence follows from these claims. Each fair run ends with the facts that they name, and
+    /// those depend on the instance alone.
+    pub(crate) fn outcome_claims(&self) -> Option<Vec<ClaimId>> {
+        let program = self.task.program;
+        let compared = Vec::from_iter(program.compared_relations());
+        let omitted = self.limits.skipped_obligation;
+        plant_bug!(omitted, "choices too", compared = program.outputs.clone());
+        let claims =
+            compared.iter().map(|&output| self.claim_of(program.outcome_property(output)?));
+        plant_bug!(omitted, "all outputs", return Some(claims.flatten().collect()));
+        claims.collect::<Option<Vec<_>>>().filter(|claims| !claims.is_empty())
+    }
+
+    /// Returns the [`Self::outcome_claims`] if all are proved.
+    pub(crate) fn proved_outcomes(&self) -> Option<Vec<ClaimId>> {
+        self.outcome_claims().filter(|claims| claims.iter().all(|&claim| self.is_proved(claim)))
     }
 
     pub(crate) fn is_proved(&self, claim: ClaimId) -> bool {
@@ -450,6 +484,15 @@ impl<'p> Prover<'p> {
             states.into()
         });
         Rc::clone(states)
+    }
+
+    /// Returns steps of simulated runs. The first call simulates them.
+    pub(crate) fn sampled_steps(&mut self) -> Vec<Rc<SampledStep>> {
+        let simulate = || {
+            let steps = samples::sample_steps(self.task.program, &self.rules, self.budget);
+            steps.into_iter().map(Rc::new).collect()
+        };
+        self.steps.get_or_insert_with(simulate).clone()
     }
 
     /// Returns the setting for any run, fair or not, of clauses that need not be the program's.

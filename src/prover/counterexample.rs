@@ -18,6 +18,7 @@ pub(crate) use two_runs::from_two_runs;
 
 use crate::translate::rules::{ClausalProgram, PredicateId, predicate_of};
 use dedalus::program::{Program, RelationId};
+use dedalus::syntax::ast::HelperKind;
 use itertools::Itertools as _;
 use smt::instantiation::ModelFact;
 use std::collections::BTreeSet;
@@ -50,6 +51,20 @@ pub struct CandidateCounterexample {
     pub is_reached: Option<bool>,
     /// What the user can add to get past it.
     pub remedy: Remedy,
+    /// What else the user should know about the failure.
+    pub remarks: Vec<Remark>,
+}
+
+/// A fact about a failed proof.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Remark {
+    /// The goal holds in every fair run whose state settles, so only settling is open.
+    HoldsAtRest,
+    /// The state is at rest although this timer may be set, because late steps may cancel it.
+    CanceledTimer(RelationId),
+    /// The solver gave up, so the state is one in which facts of recursive views need no
+    /// derivation.
+    CutRecursion,
 }
 
 /// What a failed proof lacks.
@@ -57,6 +72,8 @@ pub struct CandidateCounterexample {
 pub enum Remedy {
     /// A lemma or an assumption that excludes the counterexample.
     Lemma,
+    /// A lemma that excludes the counterexample, which is a state at rest, or one with `finally`.
+    LemmaAtRest,
     /// A `rank` that shows why such steps cannot go on forever.
     Rank,
 }
@@ -89,7 +106,16 @@ impl CandidateCounterexample {
             suggested_lemma: None,
             is_reached: None,
             remedy: Remedy::Lemma,
+            remarks: Vec::new(),
         }
+    }
+
+    /// Iterates over the timers of [`Remark::CanceledTimer`].
+    pub fn canceled_timers(&self) -> impl Iterator<Item = RelationId> {
+        self.remarks.iter().filter_map(|remark| match remark {
+            Remark::CanceledTimer(timer) => Some(*timer),
+            Remark::HoldsAtRest | Remark::CutRecursion => None,
+        })
     }
 
     /// Whether it shows a state in which an obligation fails.
@@ -119,6 +145,14 @@ pub(crate) fn user_relation(
         Some(aggregate) => aggregate.relation,
         None => rules.predicates[predicate].relation,
     }
+}
+
+/// If a predicate is the view through which lemmas read what `once` remembers, returns its message.
+pub(crate) fn remembered_message(program: &Program, predicate: PredicateId) -> Option<RelationId> {
+    let view = RelationId(predicate.0);
+    let is_memory = predicate.index() < program.relations.len()
+        && program.helper_kind(view) == Some(HelperKind::OnceMemory);
+    is_memory.then(|| program.source_relation(view))
 }
 
 /// If the function of a fact belongs to a predicate, splits its name. For example, `ever.vote`

@@ -30,6 +30,7 @@
 //!
 //! Only the end result matters, in which each cube that a query assumes has its own queries. Those
 //! for consecution may assume each other's cubes freely, by induction on the length of the run.
+//! Written lemmas may assume more, as [`derivation`] explains.
 //!
 //! # Modules
 //!
@@ -39,6 +40,7 @@
 //! | [`system`] | the program as a transition system |
 //! | [`cubes`] | builds, matches, translates and prints cubes |
 //! | [`queries`] | the obligations of a cube, and the axioms for an obligation |
+//! | [`derivation`] | induction on the order of lemmas, and on the derivations of a view |
 //! | [`lemmas`] | checks the lemmas that the user wrote |
 //! | [`routine`], [`clocks`], [`provenance`], [`monotonicity`] | invariants from templates |
 //! | [`search`] | the loop that asks the solver, and adds and drops cubes |
@@ -47,6 +49,7 @@
 
 mod clocks;
 pub(crate) mod cubes;
+mod derivation;
 pub(crate) mod encoding;
 mod failure;
 mod generalize;
@@ -59,26 +62,28 @@ mod search;
 pub(crate) mod system;
 
 pub use lemmas::HintStatus;
+pub(crate) use lemmas::OrderedLemma;
 pub(crate) use provenance::missing_effect;
 
 use crate::ProofAssumption;
 use crate::claims::{ClaimEvidence, ClaimId, ProofClaim, Prover};
 use crate::commutativity::{Stage, Views, is_view};
 use crate::counterexample::CandidateCounterexample;
+use crate::quiescence::Order;
 use crate::translate::rules::{
     ClausalProgram, ClauseLiteral, PredicateId, TimeDomain, predicate_of,
 };
 use cubes::NumericFacts;
-use dedalus::program::PropertyKind;
 use dedalus::program::cube::{Aspect, Cube, RelationAspect};
+use dedalus::program::{HintKind, PropertyKind};
 use encoding::{EncodedFacts, StepEncoding, truth};
 use semantics::mechanism::Mechanism;
 use serde::{Deserialize, Serialize};
 use smt::instantiation::Refutation;
 use smt::terms::Axiom;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
-use std::rc::Rc;
-use system::{StateCopies, SymbolicSystem};
+use std::sync::Arc;
+use system::{StateCopies, SymbolicSystem, Version};
 
 /// A statement within a proof that has queries of its own.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -121,6 +126,15 @@ pub(crate) struct Outline {
     pub order: Option<ProofAssumption>,
     /// For the rule of quiescence, the indices of the measures by which the state settles.
     pub measures: Option<Vec<usize>>,
+    /// If that rule has shown the goal at rest first, the measures for a state that has settled.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub measures_at_rest: Option<Vec<usize>>,
+    /// If that rule has shown several stated outcomes at once, their claims.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub together: Vec<ClaimId>,
+    /// The cubes whose consecution has a query for each trigger of the step.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub split: BTreeSet<usize>,
     /// The cubes that need no queries because they restate a proved claim, with that claim.
     pub restated: BTreeMap<usize, ClaimId>,
     /// The cubes, by their numbers.
@@ -167,6 +181,13 @@ pub(crate) struct Obligation {
     pub shown: Vec<ShownFacts>,
     /// Whether to show the step and the state after it instead.
     pub is_about_step: bool,
+    /// The cubes that it may assume in the very state that it is about, by their numbers.
+    pub earlier: Vec<(usize, Version)>,
+    /// Whether the facts of recursive views need no derivation. A solver may follow derivations
+    /// forever, so this can be the only way to get a counterexample.
+    pub cuts_recursion: bool,
+    /// What a counterexample lists after its state, such as a fact that an output lacks.
+    pub conclusion: Option<ShownFacts>,
 }
 
 /// Facts that a counterexample lists under a label such as "it sends".
@@ -216,7 +237,7 @@ pub(crate) struct AfterUpdate {
 #[derive(Default, Clone)]
 struct PartProof {
     /// The refuted queries, with their titles.
-    queries: Vec<(String, Rc<Refutation>)>,
+    queries: Vec<(String, Arc<Refutation>)>,
     /// The parts that it assumes.
     needs: BTreeSet<ProofPart>,
 }
@@ -225,12 +246,26 @@ struct PartProof {
 /// there.
 #[derive(Clone)]
 pub(crate) struct Progress {
-    system: Rc<SymbolicSystem>,
+    system: Arc<SymbolicSystem>,
     cubes: BTreeMap<usize, Cube>,
     /// The cubes that are proved, along with all that they assume.
     proofs: BTreeMap<ProofPart, PartProof>,
     restated: BTreeMap<usize, ClaimId>,
+    split: BTreeSet<usize>,
     suspended: BTreeSet<ProofPart>,
+}
+
+impl Progress {
+    fn new(system: Arc<SymbolicSystem>) -> Progress {
+        Progress {
+            system,
+            cubes: BTreeMap::new(),
+            proofs: BTreeMap::new(),
+            restated: BTreeMap::new(),
+            split: BTreeSet::new(),
+            suspended: BTreeSet::new(),
+        }
+    }
 }
 
 /// The form of guessed cubes.
@@ -246,7 +281,7 @@ enum Vocabulary {
 /// A proof in progress, with the invariant so far.
 pub(crate) struct Induction<'i, 'p> {
     pub prover: &'i mut Prover<'p>,
-    pub system: Rc<SymbolicSystem>,
+    pub system: Arc<SymbolicSystem>,
     /// The cubes so far, and the parts that queries may assume.
     pub outline: Outline,
     /// The aspects about which cubes are guessed after a counterexample to consecution.
@@ -257,6 +292,9 @@ pub(crate) struct Induction<'i, 'p> {
     pub after_updates: Vec<AfterUpdate>,
     /// The counterexample to the latest obligation that failed.
     pub counterexample: Option<CandidateCounterexample>,
+    /// If that obligation was about one of the claims that are shown [together](Outline::together),
+    /// that claim.
+    pub blamed: Option<ClaimId>,
     /// For the rule of commuting updates, how far the current plan has come.
     pub stage: Stage,
     /// Whether claims that are proved later could help a plan with its last obligation, that all
@@ -267,6 +305,8 @@ pub(crate) struct Induction<'i, 'p> {
     vocabulary: Vocabulary,
     /// Whether the next counterexample should bring in the [`routine`] invariants.
     pub wants_routine: bool,
+    /// Whether the queries about lemmas compare all counts.
+    compares_counts: bool,
     /// Whether the user might get to see why an obligation fails.
     pub explains: bool,
     /// The tables that the system was built for.
@@ -289,7 +329,7 @@ impl<'p> Prover<'p> {
     pub(crate) fn forbidden_cube(&self, claim: ClaimId) -> Option<Cube> {
         let entry = &self.entries[claim];
         if let Some(hint) = entry.implied_by {
-            return Some(self.rules.hints[hint].clone());
+            return Some(self.rules.hints[hint].cube.clone());
         }
         if let Some(cube) = self.restated_cube(claim) {
             return Some(with_prophecy(cube.clone(), &self.rules));
@@ -323,8 +363,7 @@ impl<'p> Prover<'p> {
     /// Returns the cubes of the program's lemmas, and of its `never` properties if it has lemmas
     /// about states, since these are written to be inductive together.
     fn stated_cubes(&self) -> Vec<Cube> {
-        let hints =
-            Vec::from_iter(self.rules.hints.iter().filter(|cube| cube.is_about_states()).cloned());
+        let hints = Vec::from_iter(self.rules.hints_of(HintKind::States).cloned());
         let is_invariant =
             |claim| self.property_of(claim).is_some_and(|property| property.promise.is_none());
         let claims = ClaimId::range(self.entries.len())
@@ -334,8 +373,8 @@ impl<'p> Prover<'p> {
         cubes
     }
 
-    /// Returns the tables that the transition system for a claim must have. With lemmas about
-    /// states, all properties get the same system, so that each lemma is proved only once.
+    /// Returns the tables that the transition system for a claim must have. On the route, all
+    /// goals get the same system, so that each lemma is proved only once.
     fn tables_for(&self, claim: Option<ClaimId>) -> Vec<RelationAspect> {
         let tables_of = |claim: ClaimId| match self.forbidden_cube(claim) {
             Some(cube) => Vec::from_iter(cubes::tables(&cube)),
@@ -350,10 +389,15 @@ impl<'p> Prover<'p> {
 
         let mut tables = BTreeSet::from_iter(self.stated_cubes().iter().flat_map(cubes::tables));
         tables.extend(self.rules.ranks.iter().flat_map(|rule| cubes::tables(&rule.body)));
-        if self.rules.hints.iter().any(Cube::is_about_states) {
+        tables.extend(self.rules.hints_of(HintKind::Rest).flat_map(cubes::tables));
+        if self.has_route() {
             let properties = ClaimId::range(self.entries.len())
                 .filter(|&claim| self.property_of(claim).is_some());
             tables.extend(properties.flat_map(tables_of));
+            if self.task.program.asks_for_confluence() {
+                let outputs = self.output_predicates().into_iter();
+                tables.extend(outputs.map(|output| (Aspect::Plain, output)));
+            }
         }
         tables.retain(|&(_, predicate)| {
             system::can_describe(&self.rules, &self.structure, predicate)
@@ -370,13 +414,10 @@ impl<'p> Prover<'p> {
         let tables = self.tables_for(claim);
         let progress = match self.progress.get(&tables) {
             Some(progress) => progress.clone(),
-            None => Progress {
-                system: Rc::new(SymbolicSystem::new(self.task.program, &self.rules, &tables)?),
-                cubes: BTreeMap::new(),
-                proofs: BTreeMap::new(),
-                restated: BTreeMap::new(),
-                suspended: BTreeSet::new(),
-            },
+            None => {
+                let system = SymbolicSystem::new(self.task.program, &self.rules, &tables)?;
+                Progress::new(Arc::new(system))
+            }
         };
 
         let mut seeds = Vec::from_iter(claim.and_then(|claim| self.forbidden_cube(claim)));
@@ -461,7 +502,12 @@ impl<'p> Prover<'p> {
             Some(goal) => induction
                 .number_of(&goal)
                 .is_some_and(|number| outline.parts.contains(&ProofPart::Reached(number))),
-            None if outline.measures.is_some() => induction.follow_quiescence(claim).is_some(),
+            None if outline.measures_at_rest.is_some() && outline.measures.is_some() => {
+                induction.follow_quiescence(claim, Order::GoalFirst).is_some()
+            }
+            None if outline.measures.is_some() => {
+                induction.follow_quiescence(claim, Order::SettlingFirst).is_some()
+            }
             None => induction.follow_plan(claim).is_some(),
         };
         if !implies_claim {
@@ -511,24 +557,24 @@ fn transient_observations(system: &SymbolicSystem, rules: &ClausalProgram) -> Ve
 
 impl<'i, 'p> Induction<'i, 'p> {
     fn new(prover: &'i mut Prover<'p>, tables: Vec<RelationAspect>, progress: Progress) -> Self {
-        let Progress { system, cubes, proofs, restated, suspended } = progress;
+        let Progress { system, cubes, proofs, restated, split, suspended } = progress;
         let parts = proofs.keys().copied().collect();
-        let wants_routine = prover.limits.guesses
-            || prover.allowance.is_last
-            || prover.rules.hints.iter().any(Cube::is_about_states);
+        let wants_routine = prover.limits.guesses || prover.allowance.is_last || prover.has_route();
         Induction {
             prover,
             system,
-            outline: Outline { cubes, parts, restated, ..Outline::default() },
+            outline: Outline { cubes, parts, restated, split, ..Outline::default() },
             aspects: &[Aspect::Kept, Aspect::Latest, Aspect::Flying, Aspect::Ever],
             work_for_guesses: 0,
             after_updates: Vec::new(),
             counterexample: None,
+            blamed: None,
             stage: Stage::Started,
             is_retry_worthwhile: false,
             ghosts: BTreeSet::new(),
             vocabulary: Vocabulary::Free,
             wants_routine,
+            compares_counts: false,
             explains: true,
             tables,
             dropped: suspended.clone(),
@@ -598,6 +644,7 @@ impl<'i, 'p> Induction<'i, 'p> {
             cubes: self.outline.cubes.clone(),
             proofs,
             restated: self.outline.restated.clone(),
+            split: self.outline.split.clone(),
             suspended: self.suspended.iter().copied().filter(|part| part.is_reached()).collect(),
         };
         self.prover.progress.insert(self.tables.clone(), progress);
@@ -703,14 +750,24 @@ impl<'i, 'p> Induction<'i, 'p> {
         visited
     }
 
-    /// Ends a successful proof of `roots` and of the required obligations. The evidence has only
-    /// the cubes that these need.
-    pub(crate) fn into_evidence(mut self, mut roots: Vec<ProofPart>) -> ClaimEvidence {
+    /// Like [`Self::into_proof`], for a single claim.
+    pub(crate) fn into_evidence(self, roots: Vec<ProofPart>) -> ClaimEvidence {
+        let (outline, queries) = self.into_proof(roots);
+        ClaimEvidence::Steps(Box::new(outline), queries)
+    }
+
+    /// Ends a successful proof of `roots` and of the required obligations. Returns its outline,
+    /// which has only the cubes that these need, and its queries with their titles.
+    pub(crate) fn into_proof(
+        mut self,
+        mut roots: Vec<ProofPart>,
+    ) -> (Outline, Vec<(String, Arc<Refutation>)>) {
         self.save_progress();
         roots.extend(self.outline.parts.iter().filter(|part| part.is_required()));
         let parts = BTreeSet::from_iter(self.with_dependencies(roots));
         self.outline.cubes.retain(|&number, _| parts.contains(&ProofPart::Reached(number)));
         self.outline.restated.retain(|&number, _| parts.contains(&ProofPart::Reached(number)));
+        self.outline.split.retain(|&number| parts.contains(&ProofPart::Reached(number)));
         self.outline.needs.extend(self.outline.restated.values());
 
         let mut queries = Vec::new();
@@ -718,7 +775,7 @@ impl<'i, 'p> Induction<'i, 'p> {
             let proof = self.proofs.remove(part).expect("internal error: a part without a proof");
             queries.extend(proof.queries);
         }
-        ClaimEvidence::Steps(Outline { parts, ..self.outline }, queries)
+        (Outline { parts, ..self.outline }, queries)
     }
 
     fn cube_of(&self, part: ProofPart) -> Option<&Cube> {

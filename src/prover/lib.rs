@@ -106,7 +106,7 @@ mod support;
 pub mod theory;
 mod translate;
 
-pub use counterexample::{CandidateCounterexample, CounterexampleLine, Remedy};
+pub use counterexample::{CandidateCounterexample, CounterexampleLine, Remark, Remedy};
 pub use induction::HintStatus;
 pub use instances::samples::SimulatedViolation;
 pub use report::{FaultCoverage, ProofBasis, ProofStatus, ProverReport};
@@ -166,8 +166,8 @@ pub struct ProofTask<'t> {
 
 /// Returns whether the axioms describe the runs of a program, and its assumptions are known to have
 /// a model.
-fn is_provable(task: ProofTask<'_>) -> bool {
-    obstacle::program_obstacle(task).is_none()
+fn is_provable(task: ProofTask<'_>, limits: ProofLimits) -> bool {
+    obstacle::program_obstacle(task, limits.skipped_obligation).is_none()
 }
 
 /// Returns all that a proof about a program may assume. Each proof lists the part that it uses.
@@ -182,7 +182,7 @@ pub fn available_assumptions(program: &Program) -> Vec<ProofAssumption> {
 /// The result is empty if this build has no solver, or if the program as a whole has an
 /// [obstacle](obstacle::ProofObstacle).
 pub fn prove(task: ProofTask<'_>, limits: ProofLimits, budget: &Budget) -> ProverReport {
-    if !IS_AVAILABLE || !is_provable(task) {
+    if !IS_AVAILABLE || !is_provable(task, limits) {
         return ProverReport::default();
     }
     with_fresh_context(|| {
@@ -199,7 +199,7 @@ pub fn prove(task: ProofTask<'_>, limits: ProofLimits, budget: &Budget) -> Prove
 /// fail need not be the real reason.
 pub fn explain(task: ProofTask<'_>, budget: &Budget) -> Option<CandidateCounterexample> {
     let has_goals = task.outcome || !task.properties.is_empty();
-    if !IS_AVAILABLE || !has_goals || !is_provable(task) {
+    if !IS_AVAILABLE || !has_goals || !is_provable(task, ProofLimits::FIRST) {
         return None;
     }
     with_fresh_context(|| {

@@ -4,6 +4,7 @@
 use crate::ProofTask;
 use crate::translate::rules::{ClauseLiteral, PredicateStructure, predicate_of};
 use crate::translate::translate;
+use analysis::cursors::is_bounded;
 use analysis::infinite::CounterExtent;
 use dedalus::program::role_size::FrozenSize;
 use dedalus::program::{
@@ -79,11 +80,15 @@ pub fn obstacle(task: ProofTask<'_>, property: Option<usize>) -> Option<ProofObs
     if !IS_AVAILABLE {
         return Some(ProofObstacle::NoSolver);
     }
-    program_obstacle(task).or_else(|| goal_obstacle(task.program, property))
+    program_obstacle(task, None).or_else(|| goal_obstacle(task.program, property))
 }
 
 /// Returns why the axioms say nothing reliable about a program, whatever the goal is.
-pub(crate) fn program_obstacle(task: ProofTask<'_>) -> Option<ProofObstacle> {
+/// `omitted` is [`crate::ProofLimits::skipped_obligation`].
+pub(crate) fn program_obstacle(
+    task: ProofTask<'_>,
+    omitted: Option<&str>,
+) -> Option<ProofObstacle> {
     let program = task.program;
     #[expect(
         clippy::disallowed_fields,
@@ -102,7 +107,7 @@ pub(crate) fn program_obstacle(task: ProofTask<'_>) -> Option<ProofObstacle> {
     } else if let Some(rule) = program.synchronous.first() {
         Some(ProofObstacle::Synchronous(rule.span))
     } else {
-        endless_rule(task).map(ProofObstacle::EndlessRecursion)
+        endless_rule(task, omitted).map(ProofObstacle::EndlessRecursion)
     }
 }
 
@@ -115,23 +120,26 @@ fn goal_obstacle(program: &Program, property: Option<usize>) -> Option<ProofObst
 }
 
 /// Finds a rule that may derive infinitely many facts at once, such as `n(X + 1) :- n(X)`.
-fn endless_rule(ProofTask { program, analysis, .. }: ProofTask<'_>) -> Option<Span> {
-    if let Some(counter) =
-        analysis.counters.iter().find(|counter| counter.extent == CounterExtent::OneStep)
-    {
-        return Some(program.rules[counter.rule].span);
+fn endless_rule(task: ProofTask<'_>, omitted: Option<&str>) -> Option<Span> {
+    let program = task.program;
+    let is_unbounded = |rule: &&Rule| !is_bounded(program, rule.head.relation, omitted);
+    let counters = task.analysis.counters.iter();
+    let in_step = counters.filter(|counter| counter.extent == CounterExtent::OneStep);
+    if let Some(rule) = in_step.map(|counter| &program.rules[counter.rule]).find(is_unbounded) {
+        return Some(rule.span);
     }
 
     // The analysis of counters does not read observers, so any new value in their recursions is
     // suspect.
-    let mut observers = program.observers.iter().filter(|rule| rule.kind == RuleKind::Deductive);
+    let observers = program.observers.iter().filter(|rule| rule.kind == RuleKind::Deductive);
     let edges =
         observers.clone().flat_map(|rule| rule.reads().map(|read| (rule.head.relation, read)));
     let graph = DiGraphMap::<RelationId, ()>::from_edges(edges);
     let is_recursive = |rule: &Rule| {
         rule.reads().any(|read| has_path_connecting(&graph, read, rule.head.relation, None))
     };
-    observers.find(|rule| computes_values(rule) && is_recursive(rule)).map(|rule| rule.span)
+    let mut computing = observers.filter(|rule| computes_values(rule) && is_recursive(rule));
+    computing.find(is_unbounded).map(|rule| rule.span)
 }
 
 fn computes_values(rule: &Rule) -> bool {
@@ -155,10 +163,7 @@ pub fn untranslated(task: ProofTask<'_>) -> Vec<UntranslatedItem> {
     let mut goals: Vec<RelationId> =
         task.properties.iter().map(|&index| program.properties[index].relation).collect();
     if task.outcome {
-        goals.extend(&program.outputs);
-        if program.faults.allow_any() {
-            goals.extend(&program.choices);
-        }
+        goals.extend(program.compared_relations());
     }
     let mut roots: Vec<_> = goals.iter().copied().map(predicate_of).collect();
     for (lemma, body) in &rules.lemmas {

@@ -9,6 +9,9 @@
 //! anything alone: two controllers that undo each other's work satisfy *rest*, because no state is
 //! at rest.
 //!
+//! The halves can be shown in either [`Order`]. A lemma with `finally` is a step within the second
+//! half: it is shown for the state at rest, and then assumed for that state and for nothing else.
+//!
 //! # Example
 //!
 //! ```dedalus
@@ -50,23 +53,34 @@ mod measures;
 mod rest;
 mod settle;
 
-use crate::claims::{ClaimId, ProofClaim, Prover};
-use crate::counterexample::{CandidateCounterexample, relation_names};
+use crate::claims::{ClaimEvidence, ClaimId, ProofClaim, Prover};
+use crate::counterexample::{CandidateCounterexample, Remark, Remedy, relation_names};
 use crate::induction::system::SymbolicSystem;
-use crate::induction::{Induction, missing_effect};
+use crate::induction::{HintStatus, Induction, Obligation, cubes, missing_effect};
 use crate::schedule::share::Share;
+use crate::schedule::{Allowance, Scheduled};
 use crate::translate::rules::{
     ArrivalKind, ClausalProgram, Predicate, PredicateId, PredicateKind, predicate_of,
 };
 use dedalus::plant_bug;
 use dedalus::program::cube::Aspect;
-use dedalus::program::{Feature, Program, PropertyKind, RuleKind};
+use dedalus::program::{Feature, HintKind, Program, PropertyKind, RuleKind};
 use late::LateSteps;
 use semantics::mechanism::Mechanism;
 use std::collections::BTreeSet;
 
 /// What guesses are about.
 const ASPECTS: &[Aspect] = &[Aspect::Kept, Aspect::Flying, Aspect::Ever];
+
+/// Which half comes first.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Order {
+    /// The goal may use all that the measures say about late steps.
+    SettlingFirst,
+    /// The goal is shown for the runs that settle, and then settling is shown from scratch. This is
+    /// the order of the [route](crate::schedule).
+    GoalFirst,
+}
 
 /// Returns whether the rule covers programs with a feature.
 fn supports(feature: Feature) -> bool {
@@ -101,25 +115,41 @@ impl Prover<'_> {
         (are_operations && !self.task.program.has(Feature::Omissions)).then_some(events)
     }
 
-    /// Tries to prove `finally`, `finally never` or [`ProofClaim::SameAtRest`]. With `events`, the
-    /// guesses are about the history of these.
+    /// Tries to prove `finally`, `finally never` or [`ProofClaim::SameAtRest`]. Several claims
+    /// share one proof. With `events`, the guesses are about the history of these.
     pub(crate) fn prove_by_quiescence(
         &mut self,
-        claim: ClaimId,
+        claims: &[ClaimId],
+        order: Order,
         events: Option<BTreeSet<PredicateId>>,
     ) {
+        let claim = claims[0];
         if self.is_proved(claim) || self.is_out_of_budget() || !self.uses(Mechanism::Quiescence) {
             return;
         }
-        if let Some(mut induction) = self.start_induction(Some(claim)) {
-            if let Some(events) = events {
-                induction.guess_about_history(ASPECTS, events);
+        let Some(mut induction) = self.start_induction(Some(claim)) else { return };
+        if let Some(events) = events {
+            induction.guess_about_history(ASPECTS, events);
+        }
+        if claims.len() > 1 {
+            induction.outline.together = claims.to_vec();
+        }
+
+        if let Some(reason) = induction.follow_quiescence(claim, order) {
+            let (outline, queries) = induction.into_proof(Vec::new());
+            for &claim in claims {
+                let evidence = ClaimEvidence::Steps(Box::new(outline.clone()), queries.clone());
+                self.entries[claim].evidence = Some(evidence);
+                self.entries[claim].reason = Some(reason.clone());
             }
-            if let Some(reason) = induction.follow_quiescence(claim) {
-                self.entries[claim].evidence = Some(induction.into_evidence(Vec::new()));
-                self.entries[claim].reason = Some(reason);
-            } else if let Some(counterexample) = induction.give_up() {
-                self.entries[claim].counterexample = Some(counterexample);
+            // What these lemmas assume is among the assumptions of the claims.
+            for status in self.route.final_lemmas.values_mut() {
+                *status = HintStatus::Proved(BTreeSet::new());
+            }
+        } else {
+            let blamed = induction.blamed.unwrap_or(claim);
+            if let Some(counterexample) = induction.give_up() {
+                self.entries[blamed].counterexample = Some(counterexample);
             }
         }
         tracing::debug!(
@@ -134,10 +164,10 @@ impl Prover<'_> {
 impl Induction<'_, '_> {
     /// Requires all obligations of the rule, with the measures of the outline if it has any. If
     /// they hold, returns why the claim does, in words.
-    pub(crate) fn follow_quiescence(&mut self, claim: ClaimId) -> Option<String> {
+    pub(crate) fn follow_quiescence(&mut self, claim: ClaimId, order: Order) -> Option<String> {
         let program = self.prover.task.program;
         let omitted = self.prover.limits.skipped_obligation;
-        let claim = self.prover.entries[claim].claim.clone();
+        let claims = self.shown_with(claim)?;
         let is_supported = program.is_supported_by(supports);
         plant_bug!(omitted, "no crashes", is_supported = true);
         if !is_supported {
@@ -146,33 +176,52 @@ impl Induction<'_, '_> {
 
         let system = self.system.clone();
         let rules = &*system.encoding.program;
+        let in_lemmas = rules.hints_of(HintKind::Rest).flat_map(cubes::tables);
+        let in_claims = claims.iter().flat_map(|(_, claim)| claim.predicates());
+        let roots = in_claims.chain(in_lemmas.map(|(_, read)| read));
         let follows_arrivals = true;
-        let cone = &rules.dependencies(claim.predicates(), &BTreeSet::new(), follows_arrivals)
-            & &system.local;
+        let cone = &rules.dependencies(roots, &BTreeSet::new(), follows_arrivals) & &system.local;
         self.aspects = ASPECTS;
         self.wants_routine = true;
         self.ghosts.extend(program.may_rules().map(|rule| predicate_of(rule.relation)));
 
         let late = LateSteps::new(self);
-        let mut proof =
-            Quiescence { induction: self, program, rules, system: &system, cone, late, omitted };
+        let system = &system;
+        let mut proof = Quiescence {
+            induction: self,
+            program,
+            rules,
+            system,
+            order,
+            cone,
+            late,
+            at_rest: None,
+            omitted,
+        };
         proof.require_known_rules()?;
-        let reasons = proof.settle()?;
-        let conclusion = match &claim {
-            ProofClaim::Snapshots(
-                kind @ (PropertyKind::Finally | PropertyKind::FinallyNever),
-                goal,
-            ) => {
-                proof.require_property(*kind, *goal)?;
-                "the property holds at rest"
+        let (reasons, conclusion) = match order {
+            Order::SettlingFirst => (proof.settle()?, proof.require_claims(&claims)?),
+            Order::GoalFirst => {
+                proof.suppose_settled()?;
+                let conclusion = proof.require_claims(&claims)?;
+                (proof.settle_from_scratch()?, conclusion)
             }
-            ProofClaim::SameAtRest(outputs) => {
-                proof.require_same_outputs(outputs)?;
-                "the inputs determine the outputs at rest"
-            }
-            _ => return None,
         };
         Some(format!("the state settles{reasons}, and {conclusion}"))
+    }
+
+    /// Returns the claims that the outline shows together, or else just `claim`. The outline may
+    /// come from a certificate, so this returns `None` if they do not exist or lack that claim.
+    fn shown_with(&self, claim: ClaimId) -> Option<Vec<(ClaimId, ProofClaim)>> {
+        let together = &self.outline.together;
+        let claims = if together.is_empty() { &[claim][..] } else { together };
+        let describe = |&id: &ClaimId| {
+            let described = self.prover.entries.get(id.index())?.claim.clone();
+            let is_in_system = |&read: &PredicateId| self.system.describes(read);
+            (id == claim || described.predicates().iter().all(is_in_system))
+                .then_some((id, described))
+        };
+        claims.contains(&claim).then(|| claims.iter().map(describe).collect())?
     }
 }
 
@@ -183,14 +232,72 @@ struct Quiescence<'a, 'i, 'p> {
     program: &'p Program,
     rules: &'a ClausalProgram,
     system: &'a SymbolicSystem,
+    order: Order,
     /// The predicates of nodes on which the claim depends, also through the guards of `must` rules.
     cone: BTreeSet<PredicateId>,
     late: LateSteps,
+    /// The cache of `query_with_final_lemmas`.
+    at_rest: Option<Obligation>,
     /// The name of the side condition that a test leaves out.
     omitted: Option<&'static str>,
 }
 
+impl<'p> Scheduled<'p> for Quiescence<'_, '_, 'p> {
+    fn prover(&mut self) -> &mut Prover<'p> {
+        self.induction.prover
+    }
+}
+
 impl Quiescence<'_, '_, '_> {
+    /// Requires that some claims hold at rest, and returns that in words.
+    fn require_claims(&mut self, claims: &[(ClaimId, ProofClaim)]) -> Option<&'static str> {
+        let mut conclusion = None;
+        for (id, claim) in claims {
+            self.induction.blamed = Some(*id);
+            conclusion = Some(self.require_claim(claim)?);
+        }
+        self.induction.blamed = None;
+        conclusion
+    }
+
+    fn require_claim(&mut self, claim: &ProofClaim) -> Option<&'static str> {
+        let conclusion = match claim {
+            ProofClaim::Snapshots(
+                kind @ (PropertyKind::Finally | PropertyKind::FinallyNever),
+                goal,
+            ) => self.require_property(*kind, *goal).map(|()| "the property holds at rest"),
+            ProofClaim::SameAtRest(outputs) => {
+                let are_same = self.require_same_outputs(outputs);
+                are_same.map(|()| "the inputs determine the outputs at rest")
+            }
+            _ => None,
+        };
+        if conclusion.is_none() && self.order == Order::GoalFirst {
+            self.induction.counterexample = self.take_counterexample_at_rest();
+        }
+        conclusion
+    }
+
+    /// Takes the latest counterexample, and adds what the user should know about a state at rest.
+    fn take_counterexample_at_rest(&mut self) -> Option<CandidateCounterexample> {
+        let mut found = self.induction.counterexample.take()?;
+        found.remedy = Remedy::LemmaAtRest;
+        found.remarks.extend(self.canceled_timers().map(Remark::CanceledTimer));
+        Some(found)
+    }
+
+    /// On the route, gives each query of an action a share of [`crate::ProofLimits::route`].
+    fn with_share<T>(&mut self, share: Share, action: impl FnOnce(&mut Self) -> T) -> T {
+        if self.order == Order::SettlingFirst {
+            return action(self);
+        }
+        let prover = &self.induction.prover;
+        let route = prover.limits.route;
+        let allowance =
+            Allowance { query: share.of(route), ..prover.allow(route.saturating_mul(2)) };
+        self.within(allowance, action)
+    }
+
     /// Requires that a late step is a function of the node's state and of what arrives.
     fn require_known_rules(&mut self) -> Option<()> {
         plant_bug!(self.omitted, "known rules", return Some(()));

@@ -11,8 +11,8 @@ use crate::support::ProvedGoal;
 use crate::translate::rules::{PredicateId, ProofAssumption, predicate_of};
 use analysis::Theorem;
 use analysis::proof_rule::ProofRules;
-use dedalus::program::RelationId;
 use dedalus::program::cube::Cube;
+use dedalus::program::{HintKind, RelationId};
 use itertools::Itertools as _;
 use std::collections::BTreeSet;
 
@@ -36,6 +36,8 @@ pub struct ProverReport {
     pub queries: u64,
     /// The work that the attempt took, in the units of [`crate::ProofLimits`].
     pub work: u64,
+    /// The part of it that the route took.
+    pub route_work: u64,
     /// Whether [`crate::ProofLimits::total`] has cut the attempt short.
     pub has_run_out: bool,
 }
@@ -166,6 +168,12 @@ impl Prover<'_> {
                 let proof = self.summarize_proof(ProvedGoal::Confluence(&claims), &mut used);
                 report.outcome = Some(ProofStatus::Proved(proof));
             }
+            Some(Agreement::Open(claim)) if self.route.failures.contains_key(&claim) => {
+                // A stated outcome has told this story already.
+                let is_told = self.property_claims().any(|goal| goal == claim);
+                let candidate = self.candidate_counterexample(claim).filter(|_| !is_told);
+                report.outcome = Some(ProofStatus::Open(candidate));
+            }
             Some(Agreement::Open(claim)) => {
                 let candidate = self.candidate_counterexample(claim);
                 report.outcome = Some(ProofStatus::Open(candidate));
@@ -200,6 +208,7 @@ impl Prover<'_> {
         ProverReport {
             queries: self.queries,
             work: self.work_spent,
+            route_work: self.route.work,
             has_run_out: self.has_run_out,
             ..report
         }
@@ -207,6 +216,14 @@ impl Prover<'_> {
 
     /// Returns how an open claim might fail, as far as the solver could tell.
     fn candidate_counterexample(&self, claim: ClaimId) -> Option<CandidateCounterexample> {
+        // Other claims may be waiting for a lemma that has failed.
+        if let Some((position, status)) = &self.route.failed_lemma {
+            return status.counterexample().filter(|_| self.lemmas[*position].claim == Some(claim));
+        }
+        if let Some(failure) = self.route.failures.get(&claim) {
+            return failure.clone();
+        }
+
         let entry = &self.entries[claim];
         if let Some(candidate) = &entry.counterexample {
             return Some(candidate.clone());
@@ -252,6 +269,7 @@ impl Prover<'_> {
         // List the relations in the order of their dependencies.
         proof.agreed.sort_by_key(|&id| (self.structure.component[predicate_of(id)], id));
         proof.agreed.dedup();
+        proof.reasons.dedup();
         proof
     }
 
@@ -265,7 +283,7 @@ impl Prover<'_> {
         stated.extend(cubes::dead_facts(&self.rules));
         stated.extend(self.rules.restated_lemmas.values().cloned());
         stated.extend_from_slice(self.routine.as_deref().unwrap_or_default());
-        stated.extend_from_slice(&self.rules.hints);
+        stated.extend(self.rules.hints_of(HintKind::States).cloned());
         outline
             .cubes
             .values()
@@ -290,7 +308,7 @@ impl Prover<'_> {
             return self.describe_forbidden(guess);
         }
         if let Some(hint) = entry.hint.or(entry.implied_by) {
-            return self.describe_forbidden(&self.rules.hints[hint]);
+            return self.describe_forbidden(&self.rules.hints[hint].cube);
         }
 
         let name = |predicate: PredicateId| &self.rules.predicates[predicate].name;

@@ -5,8 +5,9 @@
 //!
 //! | Goals | Rules, in order | Paid from | File |
 //! |---|---|---|---|
-//! | lemmas about states | induction | [`STEP_QUERY`] | [`safety`] |
+//! | lemmas about states | induction, on all threads | `route` | [`route`] |
 //! | `never`, lemmas | induction, run axioms | `work` | [`safety`] |
+//! | with lemmas about states or a stated outcome, all others | quiescence | `route` | [`route`] |
 //! | `finally` | commuting updates, quiescence, run axioms | each its own | [`fair`] |
 //! | confluence | catch-up, commuting updates, quiescence | each its own | [`confluence`] |
 //! | whatever is open | guessed lemmas, then the last three rows again | `work` | [`safety`] |
@@ -15,15 +16,21 @@
 //!
 //! The [`ProofLimits`] of an attempt are fixed. A rule works within an [`Allowance`], and what
 //! it spends there costs its caller nothing, so that a further goal takes no work from the others.
-//! Only [`ProofLimits::total`] counts everything. No share depends on it, so it cuts an attempt
-//! short without changing its course.
+//! Only [`ProofLimits::total`] counts everything but the route. No share depends on it, so it cuts
+//! an attempt short without changing its course.
+//!
+//! An attempt with guesses follows one that has taken the route in vain. So it leaves the third row
+//! until the end, where it serves to explain a failure.
 
 mod confluence;
 mod explain;
 mod fair;
 mod polarity;
+mod route;
 mod safety;
 pub(crate) mod share;
+
+pub(crate) use route::Route;
 
 use crate::claims::{ClaimId, Prover};
 use crate::confluence::Agreement;
@@ -36,7 +43,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 /// The work for an ordinary query about one step.
 pub(crate) const STEP_QUERY: u64 = 3_000_000;
 
-/// The work for judging a lemma about states, or for shrinking a counterexample.
+/// The work for a lemma about states outside the route, or for shrinking a counterexample.
 pub(crate) const SIDE_TASK: u64 = 2 * STEP_QUERY;
 
 /// The maximum cost of an axiom instance in a query about a goal.
@@ -57,8 +64,8 @@ pub fn latest_work_left() -> u64 {
 /// take a second.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ProofLimits {
-    /// The maximum work for all rules and goals together. Explaining a failure can take a few
-    /// million units more.
+    /// The maximum work for all rules and goals together, apart from the route. Explaining a
+    /// failure can take a few million units more.
     pub total: u64,
     /// The maximum general work, which does not count the next two.
     pub work: u64,
@@ -68,6 +75,9 @@ pub struct ProofLimits {
     pub quiescence: u64,
     /// The maximum work for one query about a goal. Other queries get a fraction of it.
     pub query: u64,
+    /// The maximum work for one query about something that the user wrote for the route: a lemma, a
+    /// stated outcome or a rank. With 0, the route is not taken.
+    pub route: u64,
     /// Whether to guess lemmas and invariants.
     pub guesses: bool,
     /// Whether no attempt follows, so that this one must explain what it leaves open.
@@ -102,6 +112,7 @@ impl ProofLimits {
         quiescence: 10_000_000,
         is_last: false,
         query: 2_000_000,
+        route: 15_000_000,
         guesses: false,
         simulates: true,
         certifies: true,
@@ -131,6 +142,13 @@ impl ProofLimits {
         guesses: true,
         ..Self::FIRST
     };
+
+    /// Scales the work of the route in the ratio of `total` to [`Self::DEFAULT_TOTAL`].
+    #[must_use]
+    pub fn with_effort(self, total: u64) -> ProofLimits {
+        let effort = total as f64 / Self::DEFAULT_TOTAL as f64;
+        ProofLimits { route: (effort * self.route as f64) as u64, ..self }
+    }
 }
 
 /// What the rule that is working may spend, in the units of [`ProofLimits`].
@@ -140,7 +158,8 @@ pub(crate) struct Allowance {
     pub work: u64,
     /// The value of [`Prover::work_spent`] at which it must stop.
     pub until: u64,
-    /// The value at which all rules must stop, which inner allowances inherit.
+    /// The [charged work](Prover::charged_work) at which all rules must stop. Inner allowances
+    /// inherit it.
     pub total: u64,
     /// The maximum work for one query.
     pub query: u64,
@@ -153,6 +172,11 @@ impl Allowance {
     pub(crate) fn initial(limits: ProofLimits) -> Allowance {
         let ProofLimits { total, work, query, is_last, .. } = limits;
         Allowance { work, until: work, total, query, is_last }
+    }
+
+    /// Returns an allowance that limits only the single queries.
+    pub(crate) fn for_each_query(query: u64) -> Allowance {
+        Allowance { work: u64::MAX, until: u64::MAX, total: u64::MAX, query, is_last: false }
     }
 }
 
@@ -167,7 +191,7 @@ pub(crate) trait Scheduled<'p>: Sized {
         let result = action(self);
 
         let prover = self.prover();
-        prover.allowance = Allowance { until: prover.work_spent + left, ..outer };
+        prover.allowance = Allowance { until: prover.work_spent.saturating_add(left), ..outer };
         result
     }
 }
@@ -189,40 +213,61 @@ impl Prover<'_> {
     pub(crate) fn follow_schedule(&mut self) -> Option<Agreement> {
         let goals: Vec<ClaimId> = self.property_claims().chain(self.hint_claims()).collect();
 
+        let total = self.allowance.total;
+        self.start_route();
+        self.shorten_after_failure();
         self.prove_safety(&goals);
-        let mut agreement = self.prove_fair(&goals);
+        if !self.limits.guesses {
+            self.finish_route(&goals, self.task.outcome);
+            self.shorten_after_failure();
+        }
+        let agreement = self.try_other_rules(&goals);
+        self.allowance.total = total;
+        self.has_run_out = self.total_left() == 0;
+
+        let is_confluence_open = matches!(agreement, Some(Agreement::Open(_)));
+        if self.limits.guesses {
+            self.finish_route(&goals, is_confluence_open);
+        }
+        if self.limits.is_last || self.has_run_out {
+            let at_rest = self.same_at_rest_claim().filter(|_| is_confluence_open);
+            self.explain_open_goals(goals.into_iter().chain(at_rest));
+        }
+        if is_confluence_open { self.agreement_on_route().or(agreement) } else { agreement }
+    }
+
+    /// Tries the rules for goals about fair runs, and then guesses for all open goals. Returns the
+    /// result for confluence, if the task asks for it.
+    fn try_other_rules(&mut self, goals: &[ClaimId]) -> Option<Agreement> {
+        let agreement = self.prove_fair(goals);
 
         let is_confluence_open = matches!(agreement, Some(Agreement::Open(_)));
         let needs_lemmas =
             |&goal: &ClaimId| !self.is_proved(goal) && !self.is_convergence_of_mutable_state(goal);
         let may_guess = self.limits.guesses && self.total_left() > 0;
-        if may_guess && (goals.iter().any(needs_lemmas) || is_confluence_open) {
-            tracing::info!(
-                work = self.work_spent,
-                is_confluence_open,
-                "guessing lemmas, because the stated ones leave goals open"
-            );
-            self.prove_with_guesses(&goals, is_confluence_open);
-            agreement = self.prove_fair(&goals);
-        }
-
-        self.has_run_out = self.total_left() == 0;
-        if !self.limits.is_last && !self.has_run_out {
+        if !may_guess || !(goals.iter().any(needs_lemmas) || is_confluence_open) {
             return agreement;
         }
-        let is_confluence_open = matches!(agreement, Some(Agreement::Open(_)));
-        let at_rest = if is_confluence_open { self.same_at_rest_claim() } else { None };
-        self.explain_open_goals(goals.into_iter().chain(at_rest));
-        match at_rest {
-            Some(claim) if self.is_proved(claim) => Some(Agreement::Proved(vec![claim])),
-            _ => agreement,
+        tracing::info!(
+            work = self.work_spent,
+            is_confluence_open,
+            "guessing lemmas, because the stated ones leave goals open"
+        );
+        self.prove_with_guesses(goals, is_confluence_open);
+        self.prove_fair(goals)
+    }
+
+    /// Updates [`latest_work_left`], unless the work is not being charged.
+    pub(crate) fn publish_progress(&self) {
+        if self.allowance.total < u64::MAX {
+            let left = self.limits.total.saturating_sub(self.charged_work());
+            LATEST_WORK_LEFT.store(left, Ordering::Relaxed);
         }
     }
 
-    /// Updates [`latest_work_left`].
-    pub(crate) fn publish_progress(&self) {
-        LATEST_WORK_LEFT
-            .store(self.limits.total.saturating_sub(self.work_spent), Ordering::Relaxed);
+    /// Returns the work that counts toward [`ProofLimits::total`].
+    pub(crate) fn charged_work(&self) -> u64 {
+        self.work_spent - self.route.work
     }
 
     /// Whether a proof rule or a kind of template is switched on.
@@ -232,13 +277,13 @@ impl Prover<'_> {
 
     /// Returns an allowance of this much work from now on.
     pub(crate) fn allow(&self, work: u64) -> Allowance {
-        Allowance { work, until: self.work_spent + work, ..self.allowance }
+        Allowance { work, until: self.work_spent.saturating_add(work), ..self.allowance }
     }
 
     /// Returns an allowance of [`SIDE_TASK`] for explaining a failure, even beyond the total.
     pub(crate) fn allow_explanation(&self) -> Allowance {
         let allowance = self.allow(SIDE_TASK);
-        Allowance { total: allowance.total.max(allowance.until), ..allowance }
+        Allowance { total: allowance.total.max(self.charged_work() + SIDE_TASK), ..allowance }
     }
 
     /// Whether the rule must stop, because its work or the caller's budget is used up.
@@ -252,7 +297,7 @@ impl Prover<'_> {
     }
 
     fn total_left(&self) -> u64 {
-        self.allowance.total.saturating_sub(self.work_spent)
+        self.allowance.total.saturating_sub(self.charged_work())
     }
 
     /// Returns what is left of the allowance, regardless of the total. Shares are taken from this.

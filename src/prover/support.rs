@@ -153,9 +153,10 @@ impl Prover<'_> {
                 return Justification::by(ProofRule::RunAxioms).with_refutations(only);
             }
             ClaimEvidence::CatchUp(queries) => (Justification::by(ProofRule::CatchUp), queries),
-            ClaimEvidence::Steps(outline, queries) => {
-                (Justification::by_steps(self.rule_of(claim, outline), outline.clone()), queries)
-            }
+            ClaimEvidence::Steps(outline, queries) => (
+                Justification::by_steps(self.rule_of(claim, outline), Outline::clone(outline)),
+                queries,
+            ),
         };
         start.with_refutations(queries.iter().map(|(_, refutation)| &**refutation))
     }

@@ -59,7 +59,7 @@ use rules::{
     predicate_of,
 };
 use smt::terms::SmtTerm;
-use sorts::{ClassIndex, Classes};
+use sorts::{ClassIndex, Classes, NODES};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Translates a program. What has no translation is listed in [`ClausalProgram::untranslated`].
@@ -199,6 +199,11 @@ impl Translator<'_> {
             }
             Item::Observer => self.add_rule(rule, Viewpoint::Observer),
             Item::Rule => self.add_rule(rule, Viewpoint::Node),
+            Item::Fact(When::Always) if self.is_located_static_view(relation) => {
+                let location = self.rules.predicates[relation].classes[0];
+                self.classes.unify(location, NODES);
+                self.add_fact(rule, When::Always)
+            }
             // Such a fact belongs to a step of a node, whereas the predicate of an observer is
             // about snapshots.
             Item::Fact(_) | Item::FactWithBody if self.program.relation(relation).observer => {
@@ -214,6 +219,13 @@ impl Translator<'_> {
             Ok(Treatment::Persistence) => self.rules.predicates[head].is_kept = true,
             Err(reason) => self.leave_out(relation, rule.span, reason),
         }
+    }
+
+    /// Whether a relation is an observer with a location, and the same in all snapshots.
+    fn is_located_static_view(&self, relation: RelationId) -> bool {
+        self.program.relation(relation).observer
+            && self.rules.predicates[relation].time == TimeDomain::Static
+            && !self.program.environment.unlocated.contains(&relation)
     }
 
     /// Lets a relation have any facts, because the item at `span` has no translation.

@@ -104,7 +104,9 @@ pub fn merged_items(program: &Program, trees: &[Ast]) -> Vec<Item> {
     let mut kept = copy_except(&written, |item| match &item.kind {
         ItemKind::Include(_) => true,
         // These help to prove things about the states and messages of the original.
-        ItemKind::Declaration(Declaration::Hint(_) | Declaration::Rank(..)) => true,
+        ItemKind::Declaration(
+            Declaration::Hint(_) | Declaration::FinalHint(_) | Declaration::Rank(..),
+        ) => true,
         // A rewrite renames messages and adds columns to them, so the names of their columns would
         // no longer fit. But `fifo … by` needs them, so see `drop_stale_sorting`.
         ItemKind::Declaration(Declaration::Message(name, _)) => !is_sorted(&written, name),

@@ -19,9 +19,9 @@ pub enum VisibleNodes {
 }
 
 impl VisibleNodes {
-    /// Returns the nodes that a property of this kind sees. Eventual ones ignore crashed nodes.
-    pub fn for_property(kind: PropertyKind) -> Self {
-        if kind.is_eventual() { Self::Running } else { Self::All }
+    /// Returns the nodes that a property [sees](Program::sees_crashed_nodes).
+    pub fn for_property(program: &Program, property: &Property) -> Self {
+        if program.sees_crashed_nodes(property) { Self::All } else { Self::Running }
     }
 }
 
@@ -109,7 +109,10 @@ impl Snapshot<'_> {
                 continue;
             }
             let Some(shown) = self.latest[node] else { return Ok(None) };
-            facts.extend(shown.iter().map(|fact| located(program, node, fact)));
+            let has_ended =
+                |fact: &Fact| self.crashed[node] && program.ends_with_crash(fact.relation);
+            let visible = shown.iter().filter(|fact| !has_ended(fact));
+            facts.extend(visible.map(|fact| located(program, node, fact)));
         }
         evaluator.add_observed(&mut facts)?;
         Ok(Some(facts))

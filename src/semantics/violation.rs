@@ -204,8 +204,8 @@ fn eventual_violation(
             _ => !facts.is_empty(),
         };
         if is_contradicted && contradiction.is_none() {
-            let snapshot =
-                simulation.snapshot(property.relation, VisibleNodes::Running).ok().flatten();
+            let nodes = VisibleNodes::for_property(simulation.program(), property);
+            let snapshot = simulation.snapshot(property.relation, nodes).ok().flatten();
             let difference =
                 snapshot.and_then(|facts| simulation.program().replica_difference(&facts));
             contradiction = Some((offset, facts, difference));
@@ -237,7 +237,7 @@ fn facts_in_snapshot(
     // Local step 0 stands for the initial state, where the node and the index mean nothing.
     let (node, step) = last.map(|last| (last.node, last.step)).unwrap_or_default();
     let snapshot = simulation
-        .snapshot(property.relation, VisibleNodes::for_property(property.kind))
+        .snapshot(property.relation, VisibleNodes::for_property(program, property))
         .map_err(|error| {
             let why = StepError::Observe(error);
             ImpossibleStep { index: steps.saturating_sub(1), node, step, why }

@@ -20,7 +20,7 @@ pub use schema::{SchemaScope, Theory};
 
 use itertools::Itertools as _;
 use std::fmt;
-use std::rc::Rc;
+use std::sync::Arc;
 
 /// The type of a term.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -30,7 +30,7 @@ pub enum Sort {
     /// Integers.
     Int,
     /// An uninterpreted sort, whose values can only be tested for equality.
-    Named(Rc<str>),
+    Named(Arc<str>),
 }
 
 /// An uninterpreted function, predicate or constant, which only axioms give a meaning.
@@ -81,7 +81,7 @@ pub enum TermHead {
     /// An integer literal.
     Integer(i64),
     /// The parts are the arguments.
-    Function(Rc<FunctionSymbol>),
+    Function(Arc<FunctionSymbol>),
     /// The parts are the operands.
     Operator(SmtOperator),
     /// An existential quantifier. The parts are the bound variables, followed by the body.
@@ -90,7 +90,7 @@ pub enum TermHead {
 
 /// A term or a formula. Clones share their parts.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct SmtTerm(Rc<TermNode>);
+pub struct SmtTerm(Arc<TermNode>);
 
 #[derive(Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 struct TermNode {
@@ -101,7 +101,7 @@ struct TermNode {
 impl SmtTerm {
     /// Creates a term from its head and its parts.
     pub fn new(head: TermHead, parts: Vec<SmtTerm>) -> SmtTerm {
-        SmtTerm(Rc::new(TermNode { head, parts }))
+        SmtTerm(Arc::new(TermNode { head, parts }))
     }
 
     /// Returns the symbol at the root.
@@ -131,7 +131,7 @@ impl SmtTerm {
             parameters: arguments.iter().map(SmtTerm::sort).collect(),
             result,
         };
-        SmtTerm::new(TermHead::Function(Rc::new(function)), arguments)
+        SmtTerm::new(TermHead::Function(Arc::new(function)), arguments)
     }
 
     /// Applies an operator.

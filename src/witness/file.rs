@@ -168,7 +168,9 @@ pub struct InvariantObject {
     /// The name of the relation, or that of a promise, such as `key log`.
     pub name: String,
     /// The words of the declaration.
-    #[schemars(extend("enum" = ["never", "finally", "finally never", "reachable", "converge"]))]
+    #[schemars(extend(
+        "enum" = ["never", "finally", "finally never", "reachable", "converge", "output"]
+    ))]
     pub kind: &'static str,
     /// The role that `converge` names, if there is one.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -319,16 +321,15 @@ impl WitnessObject {
 impl InvariantObject {
     /// Describes a property without a violation. `holds` is `None` if no answer was found.
     pub fn new(program: &Program, property: &Property, holds: Option<bool>) -> Self {
-        let (name, kind, among) = match program.convergence(property.relation) {
-            Some(convergence) => {
-                (convergence.relation.clone(), "converge", convergence.role.clone())
-            }
-            None => {
-                let promise = program.promise_name(property.relation);
-                let name =
-                    promise.unwrap_or_else(|| program.relation(property.relation).name.clone());
-                (name, property.kind.name(), None)
-            }
+        let name_of = |relation| program.relation(relation).name.clone();
+        let (name, kind, among) = if let Some(convergence) = program.convergence(property.relation)
+        {
+            (convergence.relation.clone(), "converge", convergence.role.clone())
+        } else if let Some(outcome) = program.stated_outcome(property.relation) {
+            (name_of(outcome.output), "output", None)
+        } else {
+            let promise = program.promise_name(property.relation);
+            (promise.unwrap_or_else(|| name_of(property.relation)), property.kind.name(), None)
         };
         InvariantObject {
             name,

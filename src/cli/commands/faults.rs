@@ -98,7 +98,9 @@ fn is_written_for_rounds(trees: &[Ast]) -> bool {
     let has_goals = trees.iter().flat_map(|tree| &tree.items).any(|item| {
         matches!(
             item.kind,
-            ItemKind::Declaration(Declaration::Output(_) | Declaration::Property(..))
+            ItemKind::Declaration(
+                Declaration::Output(_) | Declaration::Outcomes(_) | Declaration::Property(..)
+            )
         )
     });
     if has_goals { has_pre && has_post } else { has_pre || has_post }

@@ -45,6 +45,10 @@ impl Program {
             return format!("{present} without {missing}");
         }
 
+        if let Some(outcome) = self.stated_outcome(fact.relation) {
+            return self.show_difference(outcome, &fact.values);
+        }
+
         if let Some(promise) = self.promise_name(fact.relation)
             && let [location, columns @ ..] = &fact.values[..]
         {

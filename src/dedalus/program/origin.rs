@@ -54,6 +54,7 @@ impl Program {
             Some(HelperKind::Forall) => format!("a `forall` in `{name}`"),
             Some(HelperKind::Comprehension) => format!("a comprehension in `{name}`"),
             Some(HelperKind::Once) => format!("the body of `once {name}`"),
+            Some(HelperKind::OnceMemory) => format!("the memory of `once {name}`"),
             Some(HelperKind::Table | HelperKind::Environment | HelperKind::Property) | None => {
                 format!("`{name}`")
             }

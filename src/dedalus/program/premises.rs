@@ -70,6 +70,28 @@ impl WrittenFact {
     }
 }
 
+/// A lemma that only proofs read.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct Hint {
+    /// The literals that it forbids.
+    pub cube: Cube,
+    /// Where it forbids them.
+    pub kind: HintKind,
+    /// The position of the declaration.
+    pub span: Span,
+}
+
+/// What a [`Hint`] is about.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub enum HintKind {
+    /// Whole runs, because it has `earlier`.
+    Runs,
+    /// All reachable states.
+    States,
+    /// The states of a fair run from some point on, because it has `finally`.
+    Rest,
+}
+
 /// What proofs and generated instances need beside the rules.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub struct Premises {
@@ -98,11 +120,11 @@ pub struct Premises {
     pub seen: Vec<(RelationId, RelationId)>,
     /// The observer relation `between` of the first ring, if a lemma reads it.
     pub between: Option<RelationId>,
-    /// The lemmas with a word such as `kept` or `earlier`. Only proofs read them, so they are not
-    /// among the properties.
-    pub hints: Vec<(Cube, Span)>,
-    /// The other lemmas that can be written with `ever` before each atom, with the relations of
-    /// their properties.
+    /// The lemmas with a word such as `kept` or `earlier`, in source order. Only proofs read them,
+    /// so they are not among the properties.
+    pub hints: Vec<Hint>,
+    /// The other lemmas that can be written with `ever` before each atom that changes, with the
+    /// relations of their properties.
     pub restated_lemmas: Vec<(RelationId, Cube)>,
     /// The `rank` declarations.
     pub ranks: Vec<RankRule>,
@@ -124,7 +146,7 @@ pub struct AppliedValuation {
 }
 
 impl Premises {
-    /// Returns the relations that assumptions, facts with a body, hints and ranks read.
+    /// Returns the relations that assumptions, facts with a body, and cubes read.
     pub(super) fn reads(&self) -> Vec<RelationId> {
         let mut relations = Vec::new();
         for (premise, _) in &self.assumptions {
@@ -134,7 +156,8 @@ impl Premises {
         }
         relations.extend(self.initial.iter().flat_map(Rule::reads));
         let ranks = self.ranks.iter().map(|rule| &rule.body);
-        for cube in self.hints.iter().map(|(cube, _)| cube).chain(ranks) {
+        let restated = self.restated_lemmas.iter().map(|(_, cube)| cube);
+        for cube in self.hints.iter().map(|hint| &hint.cube).chain(restated).chain(ranks) {
             for &((_aspect, relation), _) in cube.atoms() {
                 if !matches!(relation, NODE | RESTARTED) {
                     relations.push(RelationId(relation.0));
@@ -218,10 +241,41 @@ impl Program {
     /// Returns for each relation whether it has the same facts in all steps, because it is a static
     /// input, or because deductive rules derive it from such relations.
     pub fn static_relations(&self) -> Vec<bool> {
-        let mut is_static: Vec<bool> = self
-            .relations
-            .iter()
-            .map(|relation| relation.kind != RelationKind::Event && !relation.observer)
+        self.static_among(self.rules.iter(), |id| !self.relation(id).observer)
+    }
+
+    /// Like [`Self::static_relations`], but also marks the *static views* of the network. These are
+    /// the observer relations that have the same facts in all snapshots which show every node.
+    pub fn static_relations_and_views(&self) -> Vec<bool> {
+        let derived = BTreeSet::from_iter(self.observers.iter().map(|rule| rule.head.relation));
+        let is_view = |id| derived.contains(&id) && Some(id) != self.premises.between;
+        self.static_among(self.rules_and_observers(), |id| {
+            !self.relation(id).observer || is_view(id)
+        })
+    }
+
+    /// Marks the relations that proofs treat as static: all those of nodes, and the static views on
+    /// which a lemma, a rank or a stated outcome depends.
+    pub fn static_in_proofs(&self) -> Vec<bool> {
+        let expected = self.outcomes.iter().filter_map(|outcome| outcome.expected);
+        let is_read = self.cone_of_influence(self.premises.reads().into_iter().chain(expected));
+        let mut is_static = self.static_relations_and_views();
+        for (id, relation) in RelationId::enumerate(&self.relations) {
+            if relation.observer && !is_read[id] {
+                is_static[id] = false;
+            }
+        }
+        is_static
+    }
+
+    /// Marks the candidates that are static, given all rules that derive them.
+    fn static_among<'r>(
+        &self,
+        rules: impl Iterator<Item = &'r Rule> + Clone,
+        is_candidate: impl Fn(RelationId) -> bool,
+    ) -> Vec<bool> {
+        let mut is_static: Vec<bool> = RelationId::enumerate(&self.relations)
+            .map(|(id, relation)| relation.kind != RelationKind::Event && is_candidate(id))
             .collect();
         for (relation, when) in self.given_in_any_instance() {
             if when != When::Always {
@@ -232,9 +286,11 @@ impl Program {
         // Compute the greatest fixpoint, by removing the head of each rule whose result can vary.
         loop {
             let mut is_changed = false;
-            for rule in &self.rules {
+            for rule in rules.clone() {
                 let can_vary = rule.kind != RuleKind::Deductive
-                    || rule.reads().any(|relation| !is_static[relation]);
+                    || rule.reads().any(|relation| !is_static[relation])
+                    || rule.positive.iter().any(|atom| atom.time.is_some())
+                    || rule.negative.iter().any(|atom| atom.time.is_some());
                 if can_vary && is_static[rule.head.relation] {
                     is_static[rule.head.relation] = false;
                     is_changed = true;

@@ -127,6 +127,9 @@ impl Program {
             let among = role.as_ref().map(|role| format!(" among {role}")).unwrap_or_default();
             return format!("converge {relation}{among}");
         }
+        if let Some(outcome) = self.stated_outcome(property.relation) {
+            return self.show_outcome(outcome);
+        }
         let keyword = match property.promise {
             None => property.kind.name(),
             Some(Promise::Key(_)) => "key",
@@ -154,11 +157,12 @@ impl Program {
 
     /// Returns whether `name` names a property: `never two`, or `two` for short.
     pub fn is_named(&self, property: &Property, name: &str) -> bool {
-        let is_short_name = match self.convergence(property.relation) {
-            Some(convergence) => {
-                name.strip_prefix("converge ").unwrap_or(name) == convergence.relation
-            }
-            None => name == self.relation(property.declared_relation()).name,
+        let is_short_name = if let Some(convergence) = self.convergence(property.relation) {
+            name.strip_prefix("converge ").unwrap_or(name) == convergence.relation
+        } else if let Some(outcome) = self.stated_outcome(property.relation) {
+            name.strip_prefix("output ").unwrap_or(name) == self.relation(outcome.output).name
+        } else {
+            name == self.relation(property.declared_relation()).name
         };
         is_short_name || name == self.show_property(property)
     }

@@ -15,8 +15,9 @@
 //!    their initial facts and so are static.
 //! 5. `lattices` checks that growing values are used monotonically, `integers` finds the rules that
 //!    can raise a runtime error, and `strata` finds the order of evaluation.
-//! 6. `network`, `facts`, `declarations`, `promises`, `deliveries` and `premises` read the
-//!    instance, the outputs, the properties, the restrictions on deliveries, and the assumptions.
+//! 6. `network`, `facts`, `declarations`, `promises`, `outcomes`, `deliveries` and `premises` read
+//!    the instance, the outputs, the properties, the restrictions on deliveries, and the
+//!    assumptions.
 //! 7. `lints` warns about valid programs that probably do not mean what their author intended.
 //!    **To add a warning, start in `resolve/lints.rs`.**
 //! 8. `hints` reads the lemmas that only the prover uses, and `moments` adds the hidden relations
@@ -47,6 +48,7 @@ mod network;
 mod network_wide;
 mod observers;
 mod occurrences;
+mod outcomes;
 mod persistence;
 mod placement;
 mod premises;
@@ -157,9 +159,11 @@ pub fn resolve(
     trees: &[Ast],
     options: &ResolveOptions,
 ) -> (Option<Program>, Vec<Diagnostic>) {
-    let observers = observers_for_lemmas(sources, trees, options);
-    let is_observer = |name: &str| observers.contains(name);
-    let (mut program, mut diagnostics) = expand_and_build(sources, trees, &is_observer, options);
+    let observers = observer_relations(sources, trees, options);
+    let is_observer = |name: &str| observers.contains_key(name);
+    let is_unlocated = |name: &str| observers.get(name) == Some(&false);
+    let (mut program, mut diagnostics) =
+        expand_and_build(sources, trees, &is_observer, &is_unlocated, options);
 
     role_sizes::read(&mut program, trees);
     program.environment.events = program.find_events();
@@ -167,6 +171,7 @@ pub fn resolve(
     // helpers that remember facts for lemmas count as events, which a snapshot shows as of the
     // latest step.
     program.environment.events.extend(program.premises.seen.iter().map(|&(helper, _)| helper));
+    outcomes::read_in_steps(&mut program);
 
     if !any_error(&diagnostics) {
         super::columns::read(&mut program, trees, options, &mut diagnostics);
@@ -198,23 +203,29 @@ pub fn resolve(
     (program, diagnostics)
 }
 
-/// Returns the names of the observer relations if the program has lemmas.
+/// Returns the observer relations by name, each with whether it has a location. The result is empty
+/// unless the program has lemmas or stated outcomes.
 ///
 /// A lemma expands to rules that remember the facts of nodes but read observer relations directly.
 /// Only resolution can tell the two apart, so this takes a preliminary pass.
-fn observers_for_lemmas(
+fn observer_relations(
     sources: &SourceMap,
     trees: &[Ast],
     options: &ResolveOptions,
-) -> FxHashSet<String> {
+) -> BTreeMap<String, bool> {
     let mut items = trees.iter().flat_map(|tree| &tree.items);
-    if !items.any(|item| matches!(item.kind, ItemKind::Declaration(Declaration::Lemma(_)))) {
-        return FxHashSet::default();
+    if !items.any(|item| {
+        matches!(item.kind, ItemKind::Declaration(Declaration::Lemma(_) | Declaration::Outcomes(_)))
+    }) {
+        return BTreeMap::new();
     }
     // This pass treats every relation as an observer relation, so lemmas read all of them directly.
-    let (preliminary, _) = expand_and_build(sources, trees, &|_| true, options);
-    let observers = preliminary.relations.into_iter().filter(|relation| relation.observer);
-    observers.map(|relation| relation.name).collect()
+    let (preliminary, _) = expand_and_build(sources, trees, &|_| true, &|_| false, options);
+    let unlocated = &preliminary.environment.unlocated;
+    RelationId::enumerate(&preliminary.relations)
+        .filter(|(_, relation)| relation.observer)
+        .map(|(id, relation)| (relation.name.clone(), !unlocated.contains(&id)))
+        .collect()
 }
 
 /// Syntax trees that include the rules for which declarations stand, and what those rules are for.
@@ -224,7 +235,7 @@ struct Expanded<'a> {
     environment_helpers: &'a [EnvironmentHelper],
     /// The `key` and `seal` declarations.
     promises: &'a Promises,
-    /// What was generated for assumptions, lemmas and facts with a body.
+    /// What was generated for assumptions, lemmas, stated outcomes and facts with a body.
     premises: Option<&'a PremiseRules>,
 }
 
@@ -233,11 +244,12 @@ fn expand_and_build(
     sources: &SourceMap,
     trees: &[Ast],
     is_observer: &dyn Fn(&str) -> bool,
+    is_unlocated: &dyn Fn(&str) -> bool,
     options: &ResolveOptions,
 ) -> (Program, Vec<Diagnostic>) {
     let mut diagnostics = Vec::new();
     let promises = Promises::read(trees, &mut diagnostics);
-    let premises = generate_premise_rules(trees, is_observer, &mut diagnostics);
+    let premises = generate_premise_rules(trees, is_observer, is_unlocated, &mut diagnostics);
 
     let mut trees = Cow::Borrowed(trees);
     if let Some(checks) = promises.checks() {
@@ -371,12 +383,16 @@ fn build_program(
         columns: Default::default(),
         table_writes: Default::default(),
         convergences: trees.iter().flat_map(|tree| tree.convergences.clone()).collect(),
+        outcomes: Vec::new(),
         comprehensions,
         strata,
         observer_strata,
         integers: integers.0,
     };
+    let stated = expanded.premises.map_or(&[][..], |premises| &premises.outcomes);
+    outcomes::read(&mut program, &drafts, stated);
     premises::read(&mut program, &drafts, expanded.premises, &definitions.roles, diagnostics);
+    outcomes::check_static(&program, stated, diagnostics);
     program.premises.batching_roles =
         deliveries::batching_roles(&drafts, &definitions.roles, options);
     check_whole_program(&program, &drafts, trees, options, diagnostics);

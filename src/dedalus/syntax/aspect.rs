@@ -26,12 +26,22 @@ pub enum Aspect {
     /// The facts of a view in any one step, which may be still to come. Programs cannot write this,
     /// but the prover reads some lemmas about runs in this way.
     Sometime,
+    /// The messages that a `once` rule will not send again while its body stays true. Desugaring
+    /// replaces such an atom by one with `kept`.
+    Once,
 }
 
 impl Aspect {
     /// The aspects that are written as a word before an atom.
-    pub(crate) const WITH_KEYWORD: [Aspect; 6] =
-        [Aspect::Earlier, Aspect::Kept, Aspect::Latest, Aspect::Flying, Aspect::Sent, Aspect::Ever];
+    pub(crate) const WITH_KEYWORD: [Aspect; 7] = [
+        Aspect::Earlier,
+        Aspect::Kept,
+        Aspect::Latest,
+        Aspect::Flying,
+        Aspect::Sent,
+        Aspect::Ever,
+        Aspect::Once,
+    ];
 
     /// Returns what is written before the atom, including the space.
     pub fn prefix(self) -> &'static str {
@@ -43,6 +53,7 @@ impl Aspect {
             Aspect::Flying => "flying ",
             Aspect::Sent => "sent ",
             Aspect::Ever => "ever ",
+            Aspect::Once => "once ",
         }
     }
 }

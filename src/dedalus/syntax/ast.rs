@@ -97,13 +97,15 @@ pub enum HelperKind {
     Table,
     /// A rule with `once`.
     Once,
+    /// The view through which a lemma reads what the `once` rules of a message remember.
+    OnceMemory,
     /// A `forall`.
     Forall,
     /// A comprehension.
     Comprehension,
     /// A rule with `may` or `must`, or one that cancels a timer.
     Environment,
-    /// The check of a `key`, a `seal`, a `lemma` or a `converge`.
+    /// The check of a `key`, a `seal`, a `lemma`, a `converge` or a stated outcome.
     Property,
 }
 
@@ -172,10 +174,11 @@ impl Item {
             ItemKind::Declaration(
                 Declaration::Premise(Premise::Never(body)) | Declaration::Lemma(body),
             ) => body.iter().collect(),
-            ItemKind::Declaration(Declaration::Hint(body) | Declaration::Rank(_, _, body)) => {
-                body.iter().flat_map(HintLiteral::leaves).map(|(_, literal, _)| literal).collect()
+            ItemKind::Declaration(declaration) => {
+                let leaves = declaration.hint_body().iter().flat_map(HintLiteral::leaves);
+                leaves.map(|(_, literal, _)| literal).collect()
             }
-            ItemKind::Declaration(_) | ItemKind::Fact(_) | ItemKind::Include(_) => Vec::new(),
+            ItemKind::Fact(_) | ItemKind::Include(_) => Vec::new(),
         }
     }
 
@@ -240,6 +243,8 @@ pub enum Declaration {
     Roles(Vec<NetworkMember>),
     /// `output r, s;`: the output relations.
     Output(Vec<Name>),
+    /// `output r = e, s;`: output relations, of which at least one has a stated outcome.
+    Outcomes(Vec<(Name, ExpectedFacts)>),
     /// `input r(loc, value), …;`: the columns of input (EDB) relations.
     Input(Vec<(Name, Vec<Name>)>),
     /// `event r, s;`: input relations whose facts hold at one step only.
@@ -279,6 +284,8 @@ pub enum Declaration {
     Lemma(Vec<Literal>),
     /// `lemma never kept p(#A), flying m(#A) from S at T;`: a lemma that only proofs read.
     Hint(Vec<HintLiteral>),
+    /// `lemma finally never busy(#_);`: a step of the argument at rest, which only proofs read.
+    FinalHint(Vec<HintLiteral>),
     /// `rank owed(C) :- kept dirty(#C);`: a view that shrinks, which only proofs read.
     Rank(Name, Vec<Term>, Vec<HintLiteral>),
     /// `key r(K, _);`: facts of r that agree in the named columns are equal.
@@ -303,6 +310,34 @@ pub enum Declaration {
     Record(Name, Vec<(Name, Option<MergeType>)>),
     /// `join newest((T, V), (U, W)) = (T, V) :- T > U;`, or a clause of a function.
     Clause(Box<Clause>),
+}
+
+impl Declaration {
+    /// Returns the body of a hint or a rank, and no literals for any other declaration.
+    pub fn hint_body(&self) -> &[HintLiteral] {
+        match self {
+            Self::Hint(body) | Self::FinalHint(body) | Self::Rank(_, _, body) => body,
+            _ => &[],
+        }
+    }
+}
+
+/// What follows the name of an output.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum ExpectedFacts {
+    /// Nothing.
+    Unstated,
+    /// `= {}`: in the end, the output has no facts.
+    Empty,
+    /// `= expected`: in the end, it has the facts of this relation.
+    Of(Name),
+}
+
+impl ExpectedFacts {
+    /// Returns the relation after `=`, if there is one.
+    pub fn relation(&self) -> Option<&Name> {
+        if let Self::Of(name) = self { Some(name) } else { None }
+    }
 }
 
 /// An assumption about the network and the inputs (semantics §1, *Assumptions*).
@@ -581,7 +616,7 @@ pub enum LiteralKind {
     Forall(Vec<Literal>, Vec<Literal>),
 }
 
-/// A literal of a [`Declaration::Hint`] or a [`Declaration::Rank`].
+/// A literal of a [hint or a rank](Declaration::hint_body).
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum HintLiteral {
     /// An atom, a comparison or `in`, with its aspect and the terms after `from` and `at`.

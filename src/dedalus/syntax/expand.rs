@@ -7,7 +7,8 @@
 //! fresh names from [`names`].
 //!
 //! The resolver runs three more passes later: [`environment`] for `may`, `must` and canceled
-//! timers, [`promises`] for `key` and `seal`, and [`premises`] for assumptions and lemmas.
+//! timers, [`promises`] for `key` and `seal`, and [`premises`] for assumptions, lemmas and stated
+//! outcomes.
 
 mod columns;
 mod constants;
@@ -85,6 +86,7 @@ pub fn expand(
     let mut relations = RelationCatalog::collect(trees);
     let tables = DeclaredTables::collect(trees, &mut relations, &mut diagnostics);
     let mut expander = Expander {
+        memory_views: once::redirect_lemmas(trees, &mut relations),
         relations,
         tables,
         timers: timers(trees),
@@ -157,6 +159,7 @@ fn keep_written_items(trees: &mut [Ast], precedences: &[ConstPrecedence]) {
 
 /// The pass that desugars `once`, `keep`, `converge` and the updates of tables.
 struct Expander<'a> {
+    memory_views: once::MemoryViews,
     relations: RelationCatalog,
     tables: DeclaredTables,
     timers: BTreeSet<String>,
@@ -209,7 +212,8 @@ impl Expander<'_> {
             let result = self.tables.expand_update(rule, &mut self.diagnostics);
             Some(self.items_or_report(result))
         } else if rule.shorthand == Some(Shorthand::Once) {
-            let result = once::expand(rule, span, self.definitions, &mut self.relations);
+            let result =
+                once::expand(rule, span, self.definitions, &self.memory_views, &mut self.relations);
             Some(self.items_or_report(result))
         } else {
             None

@@ -10,9 +10,9 @@
 use super::aspect::Aspect;
 use super::ast::{
     Aggregate, Argument, Assumption, Ast, Atom, BinaryOperator, Clause, Comment, Comparator,
-    Declaration, Expr, ExprKind, Function, HintLiteral, Item, ItemKind, Lattice, Literal,
-    LiteralKind, MergeType, Name, NetworkMember, Premise, Rule, Shorthand, Spacing, Table, Term,
-    TermKind, Time,
+    Declaration, ExpectedFacts, Expr, ExprKind, Function, HintLiteral, Item, ItemKind, Lattice,
+    Literal, LiteralKind, MergeType, Name, NetworkMember, Premise, Rule, Shorthand, Spacing, Table,
+    Term, TermKind, Time,
 };
 use crate::value::{Constant, OWN_NODE, in_quotes};
 use itertools::Itertools;
@@ -90,15 +90,16 @@ impl Printer {
         let line = format!("{declaration};");
         let is_wide = line.chars().count() > WIDTH;
         match declaration {
-            Declaration::Lemma(body) if is_wide => self.write_wide_lemma(body),
-            Declaration::Hint(body) if is_wide => self.write_wide_lemma(body),
+            Declaration::Lemma(body) if is_wide => self.write_wide_lemma("never", body),
+            Declaration::Hint(body) if is_wide => self.write_wide_lemma("never", body),
+            Declaration::FinalHint(body) if is_wide => self.write_wide_lemma("finally never", body),
             _ => self.text.push_str(&line),
         }
     }
 
-    fn write_wide_lemma(&mut self, body: &[impl Display]) {
+    fn write_wide_lemma(&mut self, keywords: &str, body: &[impl Display]) {
         let lines = body.iter().map(|literal| format!("\n{INDENT}{literal}"));
-        let _ = write!(self.text, "lemma never{};", lines.format(","));
+        let _ = write!(self.text, "lemma {keywords}{};", lines.format(","));
     }
 
     fn write_rule(&mut self, rule: &Rule) {
@@ -148,6 +149,14 @@ impl Display for Declaration {
             Declaration::Nodes(nodes) => write!(f, "nodes {}", commas(nodes)),
             Declaration::Roles(members) => write!(f, "nodes {}", commas(members)),
             Declaration::Output(names) => write!(f, "output {}", commas(names)),
+            Declaration::Outcomes(outputs) => {
+                let texts = outputs.iter().map(|(name, expected)| match expected {
+                    ExpectedFacts::Unstated => name.to_string(),
+                    ExpectedFacts::Empty => format!("{name} = {{}}"),
+                    ExpectedFacts::Of(relation) => format!("{name} = {relation}"),
+                });
+                write!(f, "output {}", commas(texts))
+            }
             Declaration::Event(names) => write!(f, "event {}", commas(names)),
             Declaration::Choice(names) => write!(f, "choice {}", commas(names)),
             Declaration::Durable(names) => write!(f, "durable {}", commas(names)),
@@ -194,6 +203,7 @@ impl Display for Declaration {
             }
             Declaration::Lemma(body) => write!(f, "lemma never {}", commas(body)),
             Declaration::Hint(body) => write!(f, "lemma never {}", commas(body)),
+            Declaration::FinalHint(body) => write!(f, "lemma finally never {}", commas(body)),
             Declaration::Rank(name, columns, body) => {
                 write!(f, "rank {name}({}) :- {}", commas(columns), commas(body))
             }

@@ -134,6 +134,9 @@ fn goal_without_hash(trees: &[Ast]) -> Option<Span> {
             | Declaration::Output(names)
             | Declaration::Converge(names, _),
         ) => names.iter().any(|name| !marked.contains(name.text.as_str())),
+        ItemKind::Declaration(Declaration::Outcomes(outputs)) => {
+            outputs.iter().any(|(name, _)| !marked.contains(name.text.as_str()))
+        }
         ItemKind::Declaration(Declaration::Key(atoms)) => !atoms.iter().all(is_marked),
         ItemKind::Declaration(Declaration::Seal(left, right)) => {
             !is_marked(left) && !is_marked(right)

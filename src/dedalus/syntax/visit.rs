@@ -7,10 +7,10 @@
 //! interning of symbols, and the choice of fresh names.
 
 use super::ast::{
-    Aggregate, Argument, Assumption, Ast, Atom, Clause, Comment, Comprehension, Declaration, Expr,
-    ExprKind, Fact, Function, HintLiteral, Item, ItemKind, Lattice, Literal, LiteralKind,
-    MergeType, Name, NetworkMember, Premise, Rule, Shorthand, StringLiteral, Table, Term, TermKind,
-    Time,
+    Aggregate, Argument, Assumption, Ast, Atom, Clause, Comment, Comprehension, Declaration,
+    ExpectedFacts, Expr, ExprKind, Fact, Function, HintLiteral, Item, ItemKind, Lattice, Literal,
+    LiteralKind, MergeType, Name, NetworkMember, Premise, Rule, Shorthand, StringLiteral, Table,
+    Term, TermKind, Time,
 };
 use crate::source::{FileId, Span};
 
@@ -148,7 +148,17 @@ macro_rules! traversal {
                         Declaration::Premise(Premise::Never(body)) | Declaration::Lemma(body) => {
                             self.literals(body)
                         }
-                        Declaration::Hint(body) => self.visit_all(body, Self::hint_literal),
+                        Declaration::Hint(body) | Declaration::FinalHint(body) => {
+                            self.visit_all(body, Self::hint_literal)
+                        }
+                        Declaration::Outcomes(outputs) => {
+                            for (output, expected) in outputs {
+                                self.relation(output);
+                                if let ExpectedFacts::Of(relation) = expected {
+                                    self.relation(relation);
+                                }
+                            }
+                        }
                         Declaration::Rank(Name { span, .. }, columns, body) => {
                             self.span(span);
                             self.visit_all(columns, Self::term);

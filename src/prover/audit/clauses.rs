@@ -267,7 +267,7 @@ impl<'m> RunModel<'m> {
 
     /// Returns the rows of a relation in a step, or for an observer in the snapshot after it.
     fn recorded_rows(&self, predicate: PredicateId, index: usize) -> Option<Rows> {
-        if self.rules.predicates[predicate].time == TimeDomain::Global {
+        if self.program.relations[predicate].observer {
             return self.snapshot_rows(predicate, index + 1);
         }
         let record = &self.trace.steps[index];
@@ -277,6 +277,9 @@ impl<'m> RunModel<'m> {
 
     /// Returns the rows of a static relation at all nodes, provided that each has taken a step.
     fn recorded_static_rows(&self, predicate: PredicateId) -> Option<Rows> {
+        if self.program.relations[predicate].observer {
+            return self.recorded_rows(predicate, ANY_STEP);
+        }
         let mut rows = Rows::new();
         for node in self.program.node_ids() {
             let last_step = self.trace.latest_step_of(node, self.trace.steps.len())?;

@@ -216,7 +216,7 @@ impl<'e> TraceEncoder<'e> {
     /// nodes and times that the trace covers.
     fn describe_relation(&mut self, relation: RelationId) -> Axiom {
         let declaration = &self.rules.predicates[relation];
-        let is_global = declaration.time == TimeDomain::Global;
+        let is_global = self.program.relation(relation).observer;
         let any_fact = self.rules.generic_atom(predicate_of(relation), "X_");
 
         // Two disjunctions: that the trace covers `any_fact`, and that it contains it.
@@ -264,11 +264,14 @@ impl<'e> TraceEncoder<'e> {
         let record = &trace.steps[index];
         let step = SmtTerm::integer(record.step as i64);
         match self.rules.predicates[relation].time {
-            TimeDomain::Static => Some(Observation {
-                facts: record.derived.of_relation(relation).collect(),
-                time: step,
-                applies: SmtTerm::truth(true),
-            }),
+            TimeDomain::Static => {
+                let facts = if self.program.relation(relation).observer {
+                    trace.snapshots[index + 1].as_ref()?.of_relation(relation).collect()
+                } else {
+                    record.derived.of_relation(relation).collect()
+                };
+                Some(Observation { facts, time: step, applies: SmtTerm::truth(true) })
+            }
             TimeDomain::Local => {
                 let is_last =
                     trace.steps[index + 1..].iter().all(|later| later.node != record.node);

@@ -223,8 +223,11 @@ fn set_literal_axioms(constructor: &FunctionSymbol) -> Vec<Axiom> {
 
     // The size is only bounded, because listed elements may be equal.
     let size = overloaded("size", vec![set.clone()], Sort::Int);
-    let size_bound = size.at_most(SmtTerm::integer(listed.len() as i64));
-    let has_listed = SmtTerm::all(listed.iter().map(contains).chain([size_bound]));
+    let bounds = [
+        SmtTerm::integer(0).at_most(size.clone()),
+        size.at_most(SmtTerm::integer(listed.len() as i64)),
+    ];
+    let has_listed = SmtTerm::all(listed.iter().map(contains).chain(bounds));
     let name = format!("lists-have-elements.{}", constructor.name);
     let mut axioms = vec![unconditional(name, &[&set], has_listed)];
 

@@ -112,7 +112,9 @@ impl StepTheory<'_> {
             Aspect::Ever => Stage::Ever,
             Aspect::Sent => return Some(self.stamped.get(&predicate)?.sent),
             Aspect::Flying => return Some(self.stamped.get(&predicate)?.flying),
-            Aspect::Plain | Aspect::Earlier | Aspect::Latest | Aspect::Sometime => return None,
+            Aspect::Plain | Aspect::Earlier | Aspect::Latest | Aspect::Sometime | Aspect::Once => {
+                return None;
+            }
         };
         self.copy(stage, predicate)
     }

@@ -16,13 +16,13 @@ use smt::instantiation::{
     PartialModel, PortfolioEntry, QueryLimits, QueryResult, Refutation, Stride,
 };
 use std::collections::{BTreeMap, BTreeSet};
-use std::rc::Rc;
+use std::sync::Arc;
 
 /// The cheap laws lead to few instances, so a round can afford to try many at once.
 const STRIDE: Stride = Stride { window: 16, lookahead: 4 };
 
 /// Refuted obligations, with their titles.
-type Refutations = Vec<(String, Rc<Refutation>)>;
+type Refutations = Vec<(String, Arc<Refutation>)>;
 
 /// A search with a fixed effort for each query.
 pub(crate) struct CatchUpSearch {
@@ -109,7 +109,7 @@ impl Prover<'_> {
             let model = match result {
                 QueryResult::Unsatisfiable(mut refutation) => {
                     self.work_spent += refutation.trim(search.effort.work, self.budget);
-                    proof.push((title, Rc::new(refutation)));
+                    proof.push((title, Arc::new(refutation)));
                     continue;
                 }
                 QueryResult::Saturated(model) => model,

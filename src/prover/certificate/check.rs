@@ -46,7 +46,7 @@ pub fn read(
         let Header::Attempt { confluence } = start.header else {
             return Err(CertificateFlaw::in_line(start.line, "this claim belongs to no attempt"));
         };
-        if !start.queries.is_empty() || !is_provable(task) {
+        if !start.queries.is_empty() || !is_provable(task, ProofLimits::FIRST) {
             return Err(CertificateFlaw::in_line(
                 start.line,
                 "this attempt does not fit the program",
@@ -334,6 +334,11 @@ impl AttemptChecker<'_> {
             if matches!(entry.claim, ProofClaim::SameAtRest(_)) {
                 record(None, ProvedGoal::Confluence(&[claim]));
             }
+        }
+        if prover.task.outcome
+            && let Some(outcomes) = prover.proved_outcomes()
+        {
+            record(None, ProvedGoal::Confluence(&outcomes));
         }
         if prover.task.outcome
             && prover.can_compare_runs()

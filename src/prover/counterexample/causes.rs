@@ -36,6 +36,7 @@ pub(crate) fn from_run(
         suggested_lemma: None,
         is_reached: None,
         remedy: super::Remedy::Lemma,
+        remarks: Vec::new(),
     }
 }
 

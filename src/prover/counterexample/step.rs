@@ -93,6 +93,7 @@ pub(crate) fn from_obligation(
         suggested_lemma: lemma.map(|cube| cubes::show(cube, program, rules)),
         is_reached,
         remedy: super::Remedy::Lemma,
+        remarks: Vec::new(),
     }
 }
 

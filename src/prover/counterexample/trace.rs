@@ -12,13 +12,14 @@
 //! ```
 
 use super::printer::ModelPrinter;
-use super::{CounterexampleLine, user_relation};
+use super::{CounterexampleLine, remembered_message, user_relation};
 use crate::induction::cubes::NumericFacts;
 use crate::induction::encoding::EncodedFacts;
 use crate::induction::system::Version;
-use crate::induction::{Induction, Obligation};
+use crate::induction::{Induction, Obligation, ShownFacts};
 use crate::translate::rules::{
-    AggregateKind, ArrivalKind, ClausalProgram, PredicateId, PredicateKind, predicate_of,
+    AggregateKind, ArrivalKind, ClausalProgram, PredicateId, PredicateKind, TimeDomain,
+    predicate_of,
 };
 use dedalus::program::Program;
 use dedalus::program::cube::{Aspect, RelationAspect};
@@ -74,6 +75,11 @@ pub(super) fn lines(
             writer.add_section("State after it", after);
         }
     }
+    if let Some(ShownFacts { label, copies, .. }) = &obligation.conclusion {
+        let tables = copies.iter().map(|(&predicate, &copy)| ((Aspect::Plain, predicate), copy));
+        let facts = writer.state(&tables.collect());
+        writer.add_section(label, facts);
+    }
     if obligation.second.is_some() {
         let second = writer.state(&changing(induction.second_tables(obligation)));
         writer.add_section(
@@ -127,7 +133,7 @@ impl TraceWriter<'_, '_> {
             };
             for row in rows.iter().filter(|row| !implied.contains(row)) {
                 let Some(fact) = self.fact(predicate, &row.values) else { continue };
-                let node = if self.rules.predicates[predicate].is_located {
+                let node = if self.has_location(predicate) {
                     self.node(row.values[0])
                 } else {
                     String::new()
@@ -213,16 +219,34 @@ impl TraceWriter<'_, '_> {
         self.printer.name_value(self.rules.node_class, value)
     }
 
+    /// Whether the first column of a predicate is a node, under which its facts are listed.
+    fn has_location(&self, predicate: PredicateId) -> bool {
+        let declaration = &self.rules.predicates[predicate];
+        let is_located_view = declaration.time == TimeDomain::Static
+            && declaration.classes.first() == Some(&self.rules.node_class)
+            && declaration.relation.is_some_and(|relation| {
+                declaration.classes.len() > self.program.relation(relation).arity
+            });
+        declaration.is_located || is_located_view
+    }
+
     /// Prints a row without its location, or returns `None` if users do not know its predicate.
     fn fact(&mut self, predicate: PredicateId, row: &[i64]) -> Option<String> {
         if Some(predicate) == self.rules.restarted {
             return Some("restarted".to_string());
         }
-        let relation = user_relation(self.program, self.rules, predicate)?;
+        let message = remembered_message(self.program, predicate);
+        let relation = message.or_else(|| user_relation(self.program, self.rules, predicate))?;
         let declaration = &self.rules.predicates[predicate];
-        let columns = declaration.classes.iter().zip(row).skip(usize::from(declaration.is_located));
+        let location = usize::from(self.has_location(predicate));
+        let columns = declaration.classes.iter().zip(row).skip(location);
         let mut values: Vec<String> =
             columns.map(|(&class, &value)| self.printer.name_value(class, value)).collect();
+        if message.is_some() {
+            let receiver = values.remove(0);
+            let fact = self.program.spell_atom(relation, values.into_iter().map(Some).collect());
+            return Some(format!("once {fact} to {receiver}"));
+        }
         if self.rules.predicates[relation].kind
             == PredicateKind::Aggregate(AggregateKind::Collection, predicate)
             && let Some(element) = values.last_mut()

@@ -199,7 +199,9 @@ pub(crate) fn implied_lemma(invariant: &Cube, rules: &ClausalProgram) -> Option<
                         clause.kind == RuleKind::Inductive || clause.step == Some(1)
                     })
             }
-            Aspect::Earlier | Aspect::Latest | Aspect::Flying | Aspect::Sometime => false,
+            Aspect::Earlier | Aspect::Latest | Aspect::Flying | Aspect::Sometime | Aspect::Once => {
+                false
+            }
         };
         let stamp = row.split_off(declaration.sorts.len());
         let ignores_stamp =

@@ -29,7 +29,7 @@ use crate::translate::rules::{
 use dedalus::program::RuleKind;
 use smt::terms::{AxiomSource, SmtTerm, Sort, TermHead};
 use std::collections::{BTreeMap, BTreeSet};
-use std::rc::Rc;
+use std::sync::Arc;
 
 /// The facts of a predicate in one step or state: the number of the query's predicate that has
 /// them, or `None` if there are known to be none.
@@ -46,9 +46,9 @@ pub(crate) type CopyClause = (Vec<SmtTerm>, Vec<ClauseLiteral>);
 #[derive(Clone)]
 pub(crate) struct StepEncoding {
     /// The rules of the program.
-    pub program: Rc<ClausalProgram>,
+    pub program: Arc<ClausalProgram>,
     /// The dependencies among the predicates of `program`.
-    pub structure: Rc<PredicateStructure>,
+    pub structure: Arc<PredicateStructure>,
     /// The rules of the query: the static clauses of the program, and those of all copies. The
     /// predicates of the program keep their numbers.
     pub rules: ClausalProgram,
@@ -129,8 +129,8 @@ impl StepEncoding {
         }
 
         StepEncoding {
-            structure: Rc::new(PredicateStructure::new(&program)),
-            program: Rc::new(program),
+            structure: Arc::new(PredicateStructure::new(&program)),
+            program: Arc::new(program),
             rules,
             forbidden: Vec::new(),
             given: Vec::new(),

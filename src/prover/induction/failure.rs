@@ -6,9 +6,9 @@ use super::search::{FEW_VALUES, SmallValues};
 use super::system::Version;
 use super::{Induction, Obligation, ProofPart};
 use crate::claims::{ClaimId, Prover};
-use crate::counterexample::{self, CandidateCounterexample};
+use crate::counterexample::{self, CandidateCounterexample, Remark};
 use crate::instances::samples::SampleSet;
-use crate::schedule::{STEP_QUERY, Scheduled as _};
+use crate::schedule::{Allowance, STEP_QUERY, Scheduled as _};
 use dedalus::program::cube::{Aspect, Cube};
 use semantics::mechanism::Mechanism;
 use smt::instantiation::{PartialModel, QueryResult};
@@ -146,7 +146,7 @@ impl Induction<'_, '_> {
         let cube = &self.outline.cubes[&number];
         let tables = |cube: &Cube| BTreeSet::from_iter(cubes::tables(cube));
         let resembles_hint =
-            self.prover.rules.hints.iter().any(|hint| tables(hint) == tables(cube));
+            self.prover.rules.hints.iter().any(|hint| tables(&hint.cube) == tables(cube));
         if resembles_hint
             || !cubes::is_writable(cube, self.prover.task.program, &self.system.encoding.program)
         {
@@ -156,7 +156,24 @@ impl Induction<'_, '_> {
             .matches_any(&self.prover.sampled_states(SampleSet::HeldOut), 8 * STEP_QUERY)
     }
 
+    /// If the solver has given up, looks for a counterexample [without](Self::with_cut_recursion)
+    /// derivations.
+    fn without_derivations(&mut self, failure: &Failure) -> Option<Failure> {
+        if !failure.model.facts.is_empty() {
+            return None;
+        }
+        let obligation = self.with_cut_recursion(&failure.obligation)?;
+        let allowance = Allowance { query: STEP_QUERY, ..self.prover.allow_explanation() };
+        let current = std::mem::replace(&mut self.outline.parts, failure.assumed.clone());
+        let result = self.within(allowance, |induction| induction.decide(&obligation, STEP_QUERY));
+        self.outline.parts = current;
+
+        let QueryResult::Saturated(model) = result else { return None };
+        Some(Failure { obligation, model, assumed: failure.assumed.clone(), guess: None })
+    }
+
     pub(super) fn report(&mut self, failure: Failure) {
+        let failure = self.without_derivations(&failure).unwrap_or(failure);
         let is_shown = self.work_for_guesses > 0 || self.prover.allowance.is_last;
         let mut complete = failure.obligation.clone();
         if complete.is_about_step {
@@ -182,6 +199,11 @@ impl Induction<'_, '_> {
         });
         // The smaller counterexample comes first, so it wins a tie.
         self.counterexample = candidates.min_by_key(Rank::of);
+        if let Some(found) = &mut self.counterexample
+            && failure.obligation.cuts_recursion
+        {
+            found.remarks.push(Remark::CutRecursion);
+        }
     }
 
     /// Looks for a small counterexample to the same obligation that the same guess excludes.

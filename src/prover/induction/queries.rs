@@ -13,6 +13,7 @@ use super::system::Version;
 use super::{AfterUpdate, Induction, Obligation, ProofPart, ShownFacts, cubes};
 use crate::axioms::SymbolicRun;
 use crate::claims::{predicates_in_assumptions, with_background_axioms};
+use crate::counterexample::{relation_names, remembered_message};
 use crate::translate::rules::{
     AggregateKind, ClauseLiteral, PredicateId, PredicateKind, PredicateStructure,
 };
@@ -41,7 +42,12 @@ impl Induction<'_, '_> {
             ProofPart::Reached(number) if self.outline.restated.contains_key(&number) => {}
             ProofPart::Reached(number) => {
                 obligations.extend(self.initiation(number));
-                obligations.extend(self.consecution(number));
+                match self.consecution(number) {
+                    Some(query) if self.outline.split.contains(&number) => {
+                        obligations.extend(self.split_by_trigger(query));
+                    }
+                    query => obligations.extend(query),
+                }
             }
             ProofPart::Reordered(number) => {
                 for AfterUpdate { query, state } in &self.after_updates {
@@ -69,6 +75,9 @@ impl Induction<'_, '_> {
 
     /// Returns the obligation that no step leads to a match of the cube with this number.
     fn consecution(&self, number: usize) -> Option<Obligation> {
+        if self.is_static(number) {
+            return None;
+        }
         let mut query = self.step_query("no step leads to");
         query.is_prophetic = is_prophetic(&self.outline.cubes[&number]);
         plant_bug!(
@@ -80,6 +89,31 @@ impl Induction<'_, '_> {
             query.second = Some(self.system.later.clone());
         }
         self.with_match(query, number, Version::After, None)
+    }
+
+    /// Divides a query about a step into cases: that the step receives a fact of the first
+    /// predicate that can arrive, or else of the second, and so on, or else nothing.
+    fn split_by_trigger(&self, mut remaining: Obligation) -> Vec<Obligation> {
+        let program = self.prover.task.program;
+        let rules = &self.system.encoding.program;
+        let mut cases = Vec::new();
+        for (&predicate, copy) in &self.system.batch {
+            let encoding = &remaining.encoding;
+            let arrives = encoding.has(Some(copy), &encoding.row_at(predicate, &self.system.actor));
+            let step = if Some(predicate) == rules.restarts {
+                "a restart".to_string()
+            } else {
+                format!("a step with {}", relation_names(program, rules, [predicate]))
+            };
+            let title = format!("{}, in the case of {step}", remaining.title);
+            cases.push(Obligation { title, ..remaining.clone() }.given([arrives.clone()]));
+            remaining.encoding.forbid(AxiomSource::Goal, vec![arrives]);
+        }
+
+        plant_bug!(self.prover.limits.skipped_obligation, "all cases", return cases);
+        remaining.title.push_str(", in the case of an idle step");
+        cases.push(remaining);
+        cases
     }
 
     /// Returns a query whose counterexample is shown as a step between two states.
@@ -97,6 +131,9 @@ impl Induction<'_, '_> {
             is_prophetic: false,
             compares_counts: false,
             is_about_step: false,
+            earlier: Vec::new(),
+            cuts_recursion: false,
+            conclusion: None,
             aspects: self.aspects,
             shown,
         }
@@ -111,8 +148,12 @@ impl Induction<'_, '_> {
         version: Version,
         reordered: Option<&EncodedFacts>,
     ) -> Option<Obligation> {
-        let body = self.encode_cube(&mut query.encoding, number, version, reordered);
+        let mut body = self.encode_cube(&mut query.encoding, number, version, reordered);
+        if reordered.is_none() {
+            self.narrow_to_first_violation(&mut query, &mut body, number, version);
+        }
         query.encoding.given.extend(simplified(body)?);
+        query.compares_counts |= self.compares_counts;
 
         let cube = &self.outline.cubes[&number];
         let text = cubes::show(cube, self.prover.task.program, &self.system.encoding.program);
@@ -236,13 +277,20 @@ impl Induction<'_, '_> {
         let declaration = &system.encoding.program.predicates[predicate];
         let is_wanted = aspects.contains(&aspect);
         let is_in_lemma = !aspects.is_empty()
-            && self.prover.rules.hints.iter().flat_map(cubes::tables).any(|read| read == table);
+            && self
+                .prover
+                .rules
+                .hints
+                .iter()
+                .flat_map(|hint| cubes::tables(&hint.cube))
+                .any(|read| read == table);
         let is_visible = match aspect {
             Aspect::Plain => system.encoding.is_history(predicate),
             Aspect::Latest => is_wanted && system.shows_latest(predicate),
             Aspect::Kept if self.vocabulary == Vocabulary::History => {
                 is_wanted && system.encoding.program.is_stored(predicate)
             }
+            Aspect::Kept if self.is_memory_of_once(predicate) => is_wanted,
             Aspect::Kept => is_wanted && system.guessable.contains(&predicate),
             Aspect::Ever if declaration.kind == PredicateKind::Input => is_wanted,
             Aspect::Ever => is_in_lemma || (is_wanted && self.ghosts.contains(&predicate)),
@@ -259,7 +307,9 @@ impl Induction<'_, '_> {
         if rules.predicates[predicate].kind == PredicateKind::Arbitrary {
             return false;
         }
-        if rules.predicates[predicate].relation.is_some() || Some(predicate) == rules.restarted {
+        let is_named =
+            rules.predicates[predicate].relation.is_some() || Some(predicate) == rules.restarted;
+        if is_named || (aspect == Aspect::Kept && self.is_memory_of_once(predicate)) {
             return true;
         }
 
@@ -269,6 +319,10 @@ impl Induction<'_, '_> {
         let has_set_elements = rules.predicates.iter().any(|set| set.kind == collects_it);
         let is_sent = matches!(aspect, Aspect::Flying | Aspect::Sent);
         is_sent || (is_stored && (is_generated_relation || has_set_elements))
+    }
+
+    fn is_memory_of_once(&self, predicate: PredicateId) -> bool {
+        remembered_message(self.prover.task.program, predicate).is_some()
     }
 
     /// Returns axioms that have no model if an obligation follows from the invariant.
@@ -283,6 +337,7 @@ impl Induction<'_, '_> {
         if !obligation.is_about_first_state() {
             constraints.extend(self.encode_invariant(&mut encoding, obligation));
         }
+        constraints.extend(self.encode_earlier_lemmas(&mut encoding, obligation));
 
         // All predicates of an encoding are static, so "at some time" just reads their facts.
         let structure = PredicateStructure::new(&encoding.rules);
@@ -318,6 +373,9 @@ impl Induction<'_, '_> {
         drop_unread_rules(&mut axioms, &encoding, &needed);
         if !self.is_checking_certificate() {
             drop_laws_of_sets(&mut axioms, obligation);
+        }
+        if obligation.cuts_recursion {
+            drop_causes_of_recursions(&mut axioms, &encoding, &structure);
         }
         tune_instantiation(&mut axioms);
         axioms
@@ -361,6 +419,25 @@ impl Induction<'_, '_> {
         constraints
     }
 
+    /// Returns the [earlier lemmas](Obligation::earlier) that are still part of the invariant.
+    fn encode_earlier_lemmas(
+        &self,
+        encoding: &mut StepEncoding,
+        query: &Obligation,
+    ) -> Vec<Constraint> {
+        let mut constraints = Vec::new();
+        for &(number, version) in &query.earlier {
+            let mut parts = self.outline.parts.iter();
+            if let Some(index) = parts.position(|&part| part == ProofPart::Reached(number))
+                && let Some(body) = simplified(self.encode_cube(encoding, number, version, None))
+            {
+                let name = format!("earlier.{number}");
+                constraints.push(Constraint { name, source: AxiomSource::Invariant(index), body });
+            }
+        }
+        constraints
+    }
+
     /// Returns the predicates of which a model must have all facts, because a counterexample shows
     /// them or an assumption reads them.
     fn exact_predicates(
@@ -398,6 +475,20 @@ fn drop_unread_rules(
     axioms.retain(|axiom| {
         let rule = axiom.name.strip_prefix("rule.").and_then(|rest| rest.rsplit_once('.'));
         rule.is_none_or(|(head, _)| names.contains(head))
+    });
+}
+
+/// Leaves out that each fact of a recursive predicate has a derivation.
+fn drop_causes_of_recursions(
+    axioms: &mut Vec<Axiom>,
+    encoding: &StepEncoding,
+    structure: &PredicateStructure,
+) {
+    let recursive = PredicateId::enumerate(&encoding.rules.predicates)
+        .filter(|&(predicate, _)| structure.is_recursive[predicate]);
+    let names = BTreeSet::from_iter(recursive.map(|(_, declaration)| declaration.name.as_str()));
+    axioms.retain(|axiom| {
+        axiom.name.strip_prefix("facts-have-causes.").is_none_or(|name| !names.contains(name))
     });
 }
 

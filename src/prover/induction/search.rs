@@ -13,14 +13,14 @@ use super::generalize::{self, BadState, Generalizer};
 use super::system::Version;
 use super::{Induction, Obligation, PartProof, ProofPart};
 use crate::instances::samples::SampleSet;
-use crate::schedule::STEP_QUERY;
+use crate::schedule::{STEP_QUERY, share};
 use crate::translate::rules::{ClausalProgram, ClauseLiteral, STAMP};
 use crate::translate::rules::{PredicateId, PredicateKind};
 use dedalus::program::cube::{Aspect, Cube, RelationAspect};
 use smt::instantiation::{PartialModel, PortfolioEntry, QueryLimits, QueryResult, Stride};
 use smt::terms::{Axiom, AxiomSource, SmtTerm};
 use std::collections::{BTreeMap, BTreeSet};
-use std::rc::Rc;
+use std::sync::Arc;
 
 /// A part is given up after this many counterexamples.
 const MAX_COUNTEREXAMPLES: usize = 40;
@@ -110,11 +110,17 @@ impl Induction<'_, '_> {
 
     /// Proves a part from the current invariant, or returns its first obligation that stays open.
     pub(super) fn prove_part(&mut self, part: ProofPart) -> Result<(), Box<OpenObligation>> {
-        let max_work = if self.is_guess(part) { STEP_QUERY } else { MAX_WORK_FOR_GOAL };
+        let for_goal = MAX_WORK_FOR_GOAL.max(self.prover.limits.route);
+        let max_work = if self.is_guess(part) { STEP_QUERY } else { for_goal };
         self.prove_part_by(part, |induction, obligation| induction.decide(obligation, max_work))
     }
 
-    fn is_guess(&self, part: ProofPart) -> bool {
+    /// Like [`Self::prove_part`], with the work that is enough for most queries.
+    pub(super) fn prove_quickly(&mut self, part: ProofPart) -> Result<(), Box<OpenObligation>> {
+        self.prove_part_by(part, |induction, obligation| induction.solve(obligation, QUICK_WORK))
+    }
+
+    pub(super) fn is_guess(&self, part: ProofPart) -> bool {
         self.cube_of(part).is_some_and(|cube| !self.prover.stated_cubes().contains(cube))
     }
 
@@ -176,14 +182,14 @@ impl Induction<'_, '_> {
                     proof.needs.insert(assumed[index]);
                 }
             }
-            proof.queries.push((obligation.title, Rc::new(refutation)));
+            proof.queries.push((obligation.title, Arc::new(refutation)));
         }
         self.proofs.insert(part, proof);
         Ok(())
     }
 
     /// Gives up a part, and withdraws the proofs that assumed it.
-    fn drop_part(&mut self, part: ProofPart) {
+    pub(super) fn drop_part(&mut self, part: ProofPart) {
         self.dropped.insert(part);
         let was_assumed = self.outline.parts.remove(&part);
         if was_assumed && self.work_for_guesses == 0 {
@@ -412,7 +418,7 @@ impl Induction<'_, '_> {
     }
 
     /// Refutes an obligation or finds a counterexample, unless the work runs out.
-    fn decide(&mut self, obligation: &Obligation, max_work: u64) -> QueryResult {
+    pub(super) fn decide(&mut self, obligation: &Obligation, max_work: u64) -> QueryResult {
         let quick_answer = self.solve(obligation, QUICK_WORK);
         if !matches!(quick_answer, QueryResult::Exhausted(_)) {
             return quick_answer;
@@ -429,9 +435,27 @@ impl Induction<'_, '_> {
             }
         }
 
+        // If only the derivations of a view stand between the solver and a counterexample, it is
+        // probably following them forever, and a lemma about that view would serve better.
+        let mut max_work = max_work;
+        if max_work > STEP_QUERY
+            && let Some(cut) = self.with_cut_recursion(obligation)
+            && let QueryResult::Saturated(_) = self.solve(&cut, QUICK_WORK)
+        {
+            max_work = share::BEHIND_RECURSION.of(max_work);
+        }
+
         // A query that reorders updates encodes several steps instead of one.
         let steps = if obligation.reordered.is_some() { 4 } else { 1 };
         self.solve(obligation, max_work.max(steps * STEP_QUERY))
+    }
+
+    /// On the route, returns the obligation in which recursive views may have any facts that the
+    /// lemmas allow, if there are such views.
+    pub(super) fn with_cut_recursion(&self, obligation: &Obligation) -> Option<Obligation> {
+        let has_recursion = self.system.encoding.structure.is_recursive.contains(&true);
+        (has_recursion && self.prover.has_route())
+            .then(|| Obligation { cuts_recursion: true, ..obligation.clone() })
     }
 
     /// Looks for a counterexample whose states have only a few values of each class. Without this

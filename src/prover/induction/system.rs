@@ -229,6 +229,11 @@ impl SymbolicSystem {
             && cubes::CubeTerms::new(cube, &self.encoding.program, "G").is_some()
     }
 
+    /// Whether the system has a table for a predicate.
+    pub(crate) fn describes(&self, predicate: PredicateId) -> bool {
+        self.tables.keys().any(|&(_, described)| described == predicate)
+    }
+
     /// Returns a version of a table, or `None` if it is empty. The system must have this table.
     pub(crate) fn copy_of(&self, table: RelationAspect, version: Version) -> PredicateCopy {
         self.tables[&table][version]

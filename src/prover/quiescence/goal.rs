@@ -4,22 +4,26 @@
 //! fires although no table changes. We therefore first require that late steps agree with the idle
 //! step on all that the goal reads. It is then enough to evaluate the goal on the idle steps.
 
-use super::Quiescence;
 use super::late::differences;
+use super::{Order, Quiescence};
 use crate::commutativity::{Views, basis, is_role, is_view, unfold_views};
 use crate::counterexample::CandidateCounterexample;
-use crate::induction::Obligation;
+use crate::induction::cubes::CubeTerms;
 use crate::induction::encoding::{EncodedFacts, StepEncoding, anywhere, equal, insert_copy};
 use crate::induction::system::Version;
+use crate::induction::{HintStatus, Obligation, ShownFacts};
 use crate::schedule::share;
 use crate::translate::rules::{
-    AggregateKind, ClauseLiteral, PredicateId, PredicateKind, predicate_of,
+    AggregateKind, ClauseLiteral, NormalClause, PredicateId, PredicateKind, predicate_of,
 };
 use dedalus::plant_bug;
 use dedalus::program::cube::Aspect;
-use dedalus::program::{PropertyKind, RelationId, RuleKind};
+use dedalus::program::{Hint, HintKind, PropertyKind, RelationId, RuleKind, StatedOutcome};
+use itertools::Itertools as _;
 use smt::terms::{AxiomSource, SmtTerm};
 use std::collections::BTreeSet;
+
+const AT_REST: &str = "at rest, when no step that is sure to come changes anything";
 
 impl Quiescence<'_, '_, '_> {
     /// Requires that `finally goal` or `finally never goal` holds at rest.
@@ -31,11 +35,17 @@ impl Quiescence<'_, '_, '_> {
         let observed = &read & &self.system.local;
         self.require_steady(&observed)?;
 
-        let mut query = self.query_at_rest();
+        let mut query = self.query_with_final_lemmas()?;
         let role = read.into_iter().find(|&predicate| is_role(self.rules, predicate));
         let is_convergence = self.program.convergence(RelationId(goal.0)).is_some();
         self.allow_guesses(if is_convergence { share::ALL } else { share::AGREEMENT_GUESSES });
-        let disagreement = self.assume_views_agree(&mut query, &observed, role);
+        let disagreement = if is_convergence || self.order == Order::SettlingFirst {
+            self.with_share(share::ALL, |proof| {
+                proof.assume_views_agree(&mut query, &observed, role)
+            })
+        } else {
+            None
+        };
 
         let mut snapshot = self.system.snapshot.clone();
         snapshot.retain(|&predicate, _| self.system.encoding.is_history(predicate));
@@ -43,29 +53,24 @@ impl Quiescence<'_, '_, '_> {
         let encoding = &mut query.encoding;
         let facts =
             encoding.idle_step(&encoding.guard_at(&self.system.actor), &snapshot, &observers).facts;
-        let has_fact = encoding.holds_in(&facts, goal, &encoding.row(goal));
-        if kind == PropertyKind::Finally {
-            encoding.forbid(AxiomSource::Goal, vec![has_fact]);
-        } else {
-            encoding.given.push(has_fact);
-        }
-
-        // A controller at rest has counted enough pods, which the goal counts elsewhere.
-        let is_count = |&predicate: &PredicateId| {
-            matches!(
-                self.rules.predicates[predicate].kind,
-                PredicateKind::Aggregate(AggregateKind::Count, _)
-            )
-        };
-        query.compares_counts = self.cone.iter().any(is_count);
-        query.title =
-            "it holds at rest, when no step that is sure to come changes anything".to_string();
+        query.compares_counts = self.depends_on_count();
+        query.title = format!("it holds {AT_REST}");
         self.allow_guesses(if is_convergence && disagreement.is_some() {
             share::DISAGREEMENT_GUESSES
         } else {
             share::ALL
         });
-        let holds = self.induction.require(query);
+
+        let has_fact = query.encoding.holds_in(&facts, goal, &query.encoding.row(goal));
+        let is_translated = self.rules.predicates[goal].kind == PredicateKind::Derived;
+        let holds = match self.program.stated_outcome(RelationId(goal.0)) {
+            Some(outcome) if is_translated => self.require_outcome(query, &facts, outcome),
+            _ if kind == PropertyKind::Finally => {
+                query.encoding.forbid(AxiomSource::Goal, vec![has_fact]);
+                self.require_in_full(query)
+            }
+            _ => self.require_in_full(query.given([has_fact])),
+        };
         plant_bug!(self.omitted, "at rest", holds = true);
         if is_convergence && disagreement.is_some() {
             self.induction.counterexample = disagreement;
@@ -73,12 +78,131 @@ impl Quiescence<'_, '_, '_> {
         holds.then_some(())
     }
 
+    /// Whether the claim depends on a count. A controller at rest has counted enough pods, which
+    /// the goal counts elsewhere.
+    fn depends_on_count(&self) -> bool {
+        self.cone.iter().any(|&predicate| {
+            matches!(
+                self.rules.predicates[predicate].kind,
+                PredicateKind::Aggregate(AggregateKind::Count, _)
+            )
+        })
+    }
+
+    /// Requires that no rule for the differences of a stated outcome applies in a snapshot.
+    ///
+    /// Either half may be the easy one: if a table lacks no row, its key leaves no room for
+    /// another. So each case may assume those that are already proved.
+    fn require_outcome(
+        &mut self,
+        mut query: Obligation,
+        facts: &EncodedFacts,
+        outcome: &StatedOutcome,
+    ) -> bool {
+        let running = predicate_of(outcome.running);
+        let (missing, extra): (Vec<&NormalClause>, Vec<&NormalClause>) = self
+            .rules
+            .clauses_of(predicate_of(outcome.differences))
+            .partition(|clause| clause.body_predicates().contains(&running));
+
+        let mut cases = Vec::from_iter(missing.into_iter().map(|clause| (clause, true)));
+        for clause in extra {
+            let (case, body) = self.difference(&query, facts, outcome, (clause, false));
+            if self.with_share(share::FIRST_TRY, |proof| proof.induction.probe(case)) {
+                query.encoding.forbid(AxiomSource::Goal, body);
+            } else {
+                cases.push((clause, false));
+            }
+        }
+        cases.into_iter().all(|rule| {
+            let (case, body) = self.difference(&query, facts, outcome, rule);
+            query.encoding.forbid(AxiomSource::Goal, body);
+            self.require_in_full(case)
+        })
+    }
+
+    /// Returns the obligation that a clause finds no difference, and the body that it rules out.
+    fn difference(
+        &self,
+        query: &Obligation,
+        facts: &EncodedFacts,
+        outcome: &StatedOutcome,
+        (clause, is_missing): (&NormalClause, bool),
+    ) -> (Obligation, Vec<ClauseLiteral>) {
+        let output = predicate_of(outcome.output);
+        let (label, claim) =
+            if is_missing { ("Missing", "lacks no") } else { ("Not expected", "has no extra") };
+        let mut case = query.clone();
+        case.title = format!("{} {claim} fact {AT_REST}", self.names([output]));
+
+        // A difference has its kind after its location.
+        let (mut row, body) = case.encoding.instantiate(clause, &self.system.actor, facts);
+        row.remove(1);
+        let wrong = case.encoding.select(output, &row, body.clone());
+        let shown = EncodedFacts::from_iter(wrong.map(|copy| (output, copy)));
+        case.conclusion = Some(ShownFacts::new(label, shown));
+        let is_wrong = case.encoding.has(wrong.as_ref(), &case.encoding.row(output));
+        (case.given([is_wrong]), body)
+    }
+
+    fn require_in_full(&mut self, obligation: Obligation) -> bool {
+        self.with_share(share::ALL, |proof| proof.induction.require(obligation))
+    }
+
+    /// Returns the query about a state at rest, after requiring and then assuming each lemma with
+    /// `finally`.
+    fn query_with_final_lemmas(&mut self) -> Option<Obligation> {
+        if self.at_rest.is_some() {
+            return self.at_rest.clone();
+        }
+        let mut query = self.with_share(share::FIRST_TRY, Self::query_at_rest);
+        let hints = self.rules.hints.iter().enumerate();
+        for (index, Hint { cube, .. }) in hints.filter(|(_, hint)| hint.kind == HintKind::Rest) {
+            let terms = CubeTerms::new(cube, self.rules, &format!("F{index}"));
+            let Some(terms) = terms.filter(|_| self.system.can_express(cube)) else {
+                self.record_final_lemma(index, HintStatus::Unknown(None));
+                return None;
+            };
+            let copy_of = |table| self.system.copy_of(table, Version::Before);
+            let body = terms.encode(&mut query.encoding, &format!("final-{index}"), &copy_of);
+
+            let mut violation = query.clone().given(body.clone());
+            violation.compares_counts = self.depends_on_count();
+            violation.title = format!("it holds {AT_REST}");
+            self.allow_guesses(share::ALL);
+            let holds = self.require_in_full(violation);
+            plant_bug!(self.omitted, "final lemmas", holds = true);
+            if !holds {
+                let status = HintStatus::after(self.take_counterexample_at_rest());
+                self.record_final_lemma(index, status);
+                return None;
+            }
+            self.record_final_lemma(index, HintStatus::Conditional);
+            query.encoding.forbid(AxiomSource::Goal, body);
+        }
+        self.at_rest = Some(query);
+        self.at_rest.clone()
+    }
+
+    /// Notes the result for a lemma with `finally`. The route overrides other tries.
+    fn record_final_lemma(&mut self, index: usize, status: HintStatus) {
+        let results = &mut self.induction.prover.route.final_lemmas;
+        let is_news = match results.get(&index) {
+            None => true,
+            Some(HintStatus::Proved(_)) => false,
+            Some(_) => self.order == Order::GoalFirst,
+        };
+        if is_news {
+            results.insert(index, status);
+        }
+    }
+
     /// Requires that two runs with the same inputs have the same facts of `outputs` at rest.
     pub(super) fn require_same_outputs(&mut self, outputs: &[PredicateId]) -> Option<()> {
         let outputs = &BTreeSet::from_iter(outputs.iter().copied()) & &self.system.local;
         self.require_steady(&outputs)?;
 
-        let mut query = self.query_at_rest();
+        let mut query = self.query_with_final_lemmas()?;
         let offset = query.encoding.add_second_run();
         let twin = |copy: PredicateId| {
             if copy.index() < self.rules.predicates.len() {
@@ -127,7 +251,8 @@ impl Quiescence<'_, '_, '_> {
                 &query.encoding.row(predicate),
             );
             if let Some(only_in_first) = bodies.into_iter().next() {
-                self.induction.require(query.clone().given(only_in_first)).then_some(())?;
+                let query = query.clone().given(only_in_first);
+                self.require_in_full(query).then_some(())?;
             }
         }
         Some(())
@@ -181,7 +306,8 @@ impl Quiescence<'_, '_, '_> {
                 predicate,
                 &row,
             ) {
-                self.induction.require(query.clone().given(body)).then_some(())?;
+                let query = query.clone().given(body);
+                self.require_in_full(query).then_some(())?;
             }
         }
         Some(())

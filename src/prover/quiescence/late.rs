@@ -192,21 +192,23 @@ impl Quiescence<'_, '_, '_> {
             .into_iter()
             .find(|predicate| unchanged.contains(predicate) || self.follows_settled(*predicate))
         {
-            self.late.settled.insert(predicate);
-            if !unchanged.contains(&predicate) {
-                let encoding = &mut self.late.query.encoding;
-                let row = encoding.row_at(predicate, &self.system.actor);
-                for body in differences(
-                    encoding,
-                    &self.system.kept(Version::Before),
-                    &self.system.step.carried,
-                    predicate,
-                    &row,
-                ) {
-                    encoding.forbid(AxiomSource::Goal, body);
-                }
+            if unchanged.contains(&predicate) {
+                self.late.settled.insert(predicate);
+            } else {
+                self.assume_settled(predicate);
             }
         }
+    }
+
+    /// Assumes that no late step changes a stored predicate.
+    pub(super) fn assume_settled(&mut self, predicate: PredicateId) {
+        let encoding = &mut self.late.query.encoding;
+        let row = encoding.row_at(predicate, &self.system.actor);
+        let before = self.system.kept(Version::Before);
+        for body in differences(encoding, &before, &self.system.step.carried, predicate, &row) {
+            encoding.forbid(AxiomSource::Goal, body);
+        }
+        self.late.settled.insert(predicate);
     }
 
     pub(super) fn unsettled(&self) -> BTreeSet<PredicateId> {

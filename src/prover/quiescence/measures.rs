@@ -36,6 +36,8 @@ pub(super) struct MeasuredSet {
     pub table: Option<PredicateId>,
     /// Whether it has exactly the facts of that predicate.
     pub is_whole: bool,
+    /// Whether it is a `rank` of the program, with all columns as its key.
+    pub is_written: bool,
 }
 
 /// The messages or timers of a predicate, perhaps only those with a symbol in some column.
@@ -68,6 +70,11 @@ impl Activity {
             Activity::Loses(set) => Some(Activity::Gains(set.clone())),
             Activity::Occurs(_) | Activity::Cancels(_) | Activity::Pending(_) => None,
         }
+    }
+
+    /// Whether it is that a `rank` of the program grows.
+    pub(super) fn is_written(&self) -> bool {
+        matches!(self, Activity::Gains(set) if set.is_written)
     }
 
     /// Whether it is about all facts of a predicate.
@@ -152,12 +159,13 @@ impl Quiescence<'_, '_, '_> {
                 is_descending: false,
                 table: None,
                 is_whole: false,
+                is_written: true,
             };
             sets.push(set.clone());
 
             let sorts = cubes::variable_columns(&body, self.rules).unwrap_or_default();
             if columns.last().is_some_and(|last| sorts[last].1 == Sort::Int) {
-                sets.push(MeasuredSet { key_width: columns.len() - 1, ..set });
+                sets.push(MeasuredSet { key_width: columns.len() - 1, is_written: false, ..set });
             }
         }
         sets
@@ -240,6 +248,7 @@ impl Quiescence<'_, '_, '_> {
             is_descending: false,
             table: Some(predicate),
             is_whole: false,
+            is_written: false,
         }
     }
 

@@ -24,7 +24,7 @@ use crate::translate::rules::{
 };
 use dedalus::plant_bug;
 use dedalus::program::cube::Aspect;
-use dedalus::program::{Feature, RuleKind};
+use dedalus::program::{Feature, RelationId, RuleKind};
 use smt::terms::{AxiomSource, SmtTerm};
 use std::collections::BTreeSet;
 
@@ -149,6 +149,15 @@ impl Quiescence<'_, '_, '_> {
                     || !self.late.may_arrive(predicate)
             }
         }
+    }
+
+    /// Iterates over the timers that are not sure to fire.
+    pub(super) fn canceled_timers(&self) -> impl Iterator<Item = RelationId> {
+        let unsure = self.cone.iter().filter(|&&predicate| {
+            self.rules.predicates[predicate].arrival == Some(ArrivalKind::Timer)
+                && !self.is_treated_fairly(predicate)
+        });
+        unsure.filter_map(|&timer| self.rules.predicates[timer].relation)
     }
 
     /// Returns the stored state, without what has ended.

@@ -4,22 +4,25 @@
 //! Soundness rests on [`Quiescence::exclude`] alone, which is all that checking a certificate
 //! calls.
 
-use super::Quiescence;
-use super::late::differences;
+use super::late::{LateSteps, differences};
 use super::measures::{Activity, MeasuredSet};
-use crate::counterexample::{CandidateCounterexample, Remedy};
+use super::{Order, Quiescence};
+use crate::counterexample::{CandidateCounterexample, Remark, Remedy};
 use crate::induction::cubes::{CubeMatcher, NumericFacts};
 use crate::induction::system::Version;
-use crate::instances::samples::{SampledStep, sample_steps};
+use crate::instances::samples::SampledStep;
 use crate::schedule::share;
 use crate::translate::rules::{PredicateId, predicate_of};
 use dedalus::plant_bug;
 use dedalus::program::cube::Aspect;
 use itertools::Itertools as _;
+use std::rc::Rc;
 
 /// The measures that a round tries, from the cheapest to the most expensive.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Round {
+    /// That a written rank only shrinks. Only the route has this round.
+    Written,
     /// Those by which a message, a timer or an event ends altogether.
     Ending,
     /// All that are about whole predicates.
@@ -39,40 +42,68 @@ struct MeasureSearch {
     /// For each measure, the length of `chosen` when it last failed without guesses.
     failed_at: Vec<Option<usize>>,
     /// The simulated steps that are late, as far as the chosen measures say.
-    steps: Vec<SampledStep>,
+    steps: Vec<Rc<SampledStep>>,
 }
 
 impl Quiescence<'_, '_, '_> {
     /// Requires that the state settles. Returns the sets that show this, as a parenthesis, if any.
     pub(super) fn settle(&mut self) -> Option<String> {
-        let measures = self.measures();
         self.propagate();
-        let chosen = match self.induction.outline.measures.clone() {
-            Some(chosen) => {
-                for &index in &chosen {
-                    self.exclude(measures.get(index)?)?;
-                }
-                chosen
-            }
-            None => self.search(measures.clone()),
-        };
+        let chosen = self.find_measures(self.induction.outline.measures.clone())?;
 
         let has_settled = self.unsettled().is_empty();
         plant_bug!(self.omitted, "settles", has_settled = true);
+        let measures = self.measures();
         let reasons =
             chosen.iter().filter_map(|&index| subject(&measures[index])).unique().join(", ");
         self.induction.outline.measures = Some(chosen);
         has_settled.then(|| if reasons.is_empty() { reasons } else { format!(" (by {reasons})") })
     }
 
+    /// Restricts the late steps to those of runs that settle, and finds out what ends in them.
+    pub(super) fn suppose_settled(&mut self) -> Option<()> {
+        self.propagate();
+        for predicate in self.unsettled() {
+            self.assume_settled(predicate);
+        }
+        let chosen = self.find_measures(self.induction.outline.measures_at_rest.clone())?;
+        self.induction.outline.measures_at_rest = Some(chosen);
+        Some(())
+    }
+
+    /// Like [`Self::settle`], after it has forgotten all that [`Self::suppose_settled`] has led to.
+    pub(super) fn settle_from_scratch(&mut self) -> Option<String> {
+        let late = LateSteps::new(self.induction);
+        let supposed = std::mem::replace(&mut self.late, late);
+        plant_bug!(self.omitted, "from scratch", self.late = supposed);
+
+        let reasons = self.settle();
+        if reasons.is_none() {
+            let title = self.settling_title();
+            let found = &mut self.induction.counterexample;
+            let found = found.get_or_insert_with(|| CandidateCounterexample::without_facts(&title));
+            found.remedy = Remedy::Rank;
+            found.remarks.push(Remark::HoldsAtRest);
+        }
+        reasons
+    }
+
+    /// Requires the measures that a certificate lists, or else searches. Returns their indices.
+    fn find_measures(&mut self, listed: Option<Vec<usize>>) -> Option<Vec<usize>> {
+        let measures = self.measures();
+        let Some(listed) = listed else { return Some(self.search(measures)) };
+        for &index in &listed {
+            self.exclude(measures.get(index)?)?;
+        }
+        Some(listed)
+    }
+
     fn search(&mut self, measures: Vec<Activity>) -> Vec<usize> {
         let prover = &self.induction.prover;
-        let needs_samples = prover.limits.simulates && !self.unsettled().is_empty();
-        let steps = if needs_samples {
-            sample_steps(self.program, &prover.rules, prover.budget)
-        } else {
-            Vec::new()
-        };
+        let is_on_route = self.order == Order::GoalFirst;
+        let needs_samples =
+            prover.limits.simulates && (is_on_route || !self.unsettled().is_empty());
+        let steps = if needs_samples { self.induction.prover.sampled_steps() } else { Vec::new() };
         let mut search = MeasureSearch {
             failed_at: vec![None; measures.len()],
             measures,
@@ -83,6 +114,10 @@ impl Quiescence<'_, '_, '_> {
 
         self.induction.explains = false;
         loop {
+            while is_on_route
+                && !self.unsettled().is_empty()
+                && self.try_round(&mut search, Round::Written)
+            {}
             // This round also runs once the state has settled, since it simplifies the state at
             // rest.
             while self.try_round(&mut search, Round::Ending) {}
@@ -96,7 +131,7 @@ impl Quiescence<'_, '_, '_> {
         self.induction.explains = self.induction.prover.allowance.is_last;
         self.induction.work_for_guesses = 0;
         if self.induction.explains && !self.unsettled().is_empty() {
-            self.explain_failure(&search);
+            self.with_share(share::ALL, |proof| proof.explain_failure(&search));
         }
         search.chosen
     }
@@ -119,7 +154,14 @@ impl Quiescence<'_, '_, '_> {
                 continue;
             }
             let measure = &search.measures[index];
-            if self.exclude(measure).is_none() {
+            let holds = if measure.is_written() {
+                self.with_share(share::ALL, |proof| proof.exclude(measure))
+            } else if round == Round::Ending {
+                self.with_share(share::FIRST_TRY, |proof| proof.exclude(measure))
+            } else {
+                self.exclude(measure)
+            };
+            if holds.is_none() {
                 search.failed_at[index] = Some(search.chosen.len());
                 continue;
             }
@@ -140,6 +182,7 @@ impl Quiescence<'_, '_, '_> {
         }
         let is_useful = || search.steps.iter().any(|step| self.is_stopped_by(measure, step));
         let is_in_round = match round {
+            Round::Written => measure.is_written(),
             Round::Ending => measure.is_coarse() && subject(measure).is_none(),
             Round::Coarse => measure.is_coarse(),
             Round::Fine => !measure.is_coarse() && is_useful(),
@@ -159,7 +202,7 @@ impl Quiescence<'_, '_, '_> {
             }
             Activity::Gains(set) | Activity::Loses(set) => {
                 let is_constant = self.late.excluded.iter().any(|known| match known {
-                    Activity::Gains(other) => std::rc::Rc::ptr_eq(set, other),
+                    Activity::Gains(other) => Rc::ptr_eq(set, other),
                     _ => false,
                 });
                 is_constant || set.table.is_some_and(|table| self.late.settled.contains(&table))
@@ -173,8 +216,15 @@ impl Quiescence<'_, '_, '_> {
         let is_useful = |&index: &usize| {
             search.steps.iter().any(|step| self.is_stopped_by(&search.measures[index], step))
         };
+        let is_failed_rank = |&index: &usize| {
+            self.order == Order::GoalFirst
+                && search.measures[index].is_written()
+                && !search.chosen.contains(&index)
+        };
+        let mut candidates = Vec::from_iter(indices.clone().filter(is_failed_rank));
         let promising = indices.filter(|&index| self.is_promising(search, index, Round::Guessing));
-        for index in Vec::from_iter(promising.sorted_by_key(|index| !is_useful(index))) {
+        candidates.extend(promising.sorted_by_key(|index| !is_useful(index)));
+        for index in candidates {
             let measure = &search.measures[index];
             let (Activity::Gains(set) | Activity::Loses(set)) = measure else { continue };
             let Some((obligations, _)) = self.obligations(measure) else { continue };
@@ -195,10 +245,7 @@ impl Quiescence<'_, '_, '_> {
         }
 
         let mut query = self.late.query.clone();
-        query.title = format!(
-            "the state settles, because {} may keep changing",
-            self.names(self.unsettled())
-        );
+        query.title = self.settling_title();
         for predicate in self.unsettled() {
             let row = query.encoding.row_at(predicate, &self.system.actor);
             let changes = differences(
@@ -217,6 +264,10 @@ impl Quiescence<'_, '_, '_> {
         if let Some(counterexample) = &mut self.induction.counterexample {
             counterexample.remedy = Remedy::Rank;
         }
+    }
+
+    fn settling_title(&self) -> String {
+        format!("the state settles, because {} may keep changing", self.names(self.unsettled()))
     }
 
     /// Whether a simulated step has nothing that has ended, and changes nothing that has settled.

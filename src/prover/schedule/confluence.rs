@@ -11,8 +11,8 @@ use crate::commutativity::local_cone;
 use crate::confluence::Agreement;
 use crate::confluence::ConfluenceClaim::{self, Ever, Late};
 use crate::induction::cubes;
-use dedalus::program::Promise;
 use dedalus::program::cube::Aspect;
+use dedalus::program::{HintKind, Promise};
 use smt::instantiation::QueryLimits;
 use std::collections::BTreeSet;
 
@@ -48,15 +48,16 @@ const TABLE_DISCOUNT: u64 = 4;
 
 impl Prover<'_> {
     pub(super) fn prove_confluence(&mut self) -> Agreement {
+        if let Some(proved @ Agreement::Proved(_)) = self.agreement_on_route() {
+            return proved;
+        }
         if self.can_compare_runs()
             && let Some(claims) = self.compare_runs()
         {
             return Agreement::Proved(claims);
         }
 
-        let at_rest = self
-            .same_at_rest_claim()
-            .unwrap_or_else(|| self.add_claim(ProofClaim::SameAtRest(self.output_predicates())));
+        let at_rest = self.same_at_rest();
         self.try_quiescence(at_rest, share::ALL);
         if self.is_proved(at_rest) {
             return Agreement::Proved(vec![at_rest]);
@@ -217,7 +218,7 @@ impl Prover<'_> {
                 })
             });
         }
-        invariants.extend(self.rules.hints.iter().filter(|hint| hint.is_about_states()).cloned());
+        invariants.extend(self.rules.hints_of(HintKind::States).cloned());
 
         let claims = invariants.into_iter().map(|cube| {
             let known = self.claim_where(

@@ -23,7 +23,9 @@ impl Prover<'_> {
     fn needs_explanation(&self, goal: ClaimId) -> bool {
         let counterexample = self.entries[goal].counterexample.as_ref();
         let has_state = counterexample.is_some_and(CandidateCounterexample::has_state);
-        if self.is_proved(goal) {
+        let waits_for_lemma = self.route.failed_lemma.is_some()
+            && (self.is_lemma(goal) || !self.task.program.outcomes.is_empty());
+        if self.is_proved(goal) || self.route.failures.contains_key(&goal) || waits_for_lemma {
             false
         } else if self.is_about_fair_runs(goal) {
             // These rules explain their failures, unless they are cut short.

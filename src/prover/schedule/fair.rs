@@ -6,6 +6,7 @@ use crate::claims::{ClaimId, Prover};
 use crate::commutativity::brief_predicates;
 use crate::confluence::Agreement;
 use crate::covers_fair_runs;
+use crate::quiescence::Order;
 use crate::translate::rules::{PredicateId, TimeDomain};
 use dedalus::program::RuleKind;
 
@@ -104,12 +105,17 @@ impl Prover<'_> {
         {
             let work = share::QUIESCENCE_WITH_HISTORY.of(self.limits.quiescence);
             let allowance = Allowance { is_last: false, ..self.allow(work) };
-            self.within(allowance, |prover| prover.prove_by_quiescence(claim, Some(events)));
+            self.within(allowance, |prover| {
+                prover.prove_by_quiescence(&[claim], Order::SettlingFirst, Some(events))
+            });
         }
 
-        let is_last = self.limits.is_last && work == self.limits.quiescence;
+        let is_explained = self.has_route() && self.limits.route > 0;
+        let is_last = self.limits.is_last && work == self.limits.quiescence && !is_explained;
         let allowance = Allowance { is_last, ..self.allow(work) };
-        self.within(allowance, |prover| prover.prove_by_quiescence(claim, None));
+        self.within(allowance, |prover| {
+            prover.prove_by_quiescence(&[claim], Order::SettlingFirst, None)
+        });
     }
 
     /// Whether a claim is a `converge` declaration about state that is updated in place, which the

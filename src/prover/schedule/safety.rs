@@ -9,7 +9,7 @@ use crate::claims::{ClaimId, ProofClaim, Prover};
 use crate::induction::cubes;
 use crate::instances::samples::SampledRuns;
 use crate::translate::rules::PredicateId;
-use dedalus::program::cube::Cube;
+use dedalus::program::HintKind;
 use itertools::Itertools as _;
 use semantics::mechanism::Mechanism;
 use smt::instantiation::QueryLimits;
@@ -42,7 +42,7 @@ impl Prover<'_> {
     /// Tries to prove the safety properties and the lemmas of the program, without guessing.
     pub(super) fn prove_safety(&mut self, goals: &[ClaimId]) {
         let for_hints = self.rules.hints.len() as u64 * self.allowance_left().min(SIDE_TASK);
-        if self.rules.hints.iter().any(Cube::is_about_states) {
+        if self.rules.hints_of(HintKind::States).next().is_some() {
             self.within(self.allow(for_hints), Prover::prove_hints);
         }
 

@@ -17,11 +17,11 @@ impl Translator<'_> {
         let relations = || RelationId::enumerate(&program.relations);
 
         // The relations come first, so that their predicates have the same indices.
-        for ((id, relation), is_static) in relations().zip(program.static_relations()) {
-            let time = if relation.observer {
-                TimeDomain::Global
-            } else if is_static {
+        for ((id, relation), is_static) in relations().zip(program.static_in_proofs()) {
+            let time = if is_static {
                 TimeDomain::Static
+            } else if relation.observer {
+                TimeDomain::Global
             } else {
                 TimeDomain::Local
             };

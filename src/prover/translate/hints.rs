@@ -7,21 +7,22 @@ use super::rules::{AggregateKind, PredicateKind};
 use super::sorts::{ClassIndex, NODES, ValuePart};
 use crate::translate::rules::{PredicateId, predicate_of};
 use dedalus::program::cube::{Aspect, Cube, Destructor, NODE, Operand, RESTARTED, RankRule};
-use dedalus::program::{Comparator, RelationId};
+use dedalus::program::{Comparator, Hint, RelationId};
 use itertools::Itertools as _;
 use std::collections::BTreeMap;
 
 impl Translator<'_> {
     pub(crate) fn add_hints(&mut self) {
         let premises = &self.program.premises;
-        for (cube, _) in &premises.hints {
-            let cube = self.with_predicates(cube, &[]);
+        for hint in &premises.hints {
+            let cube = self.with_predicates(&hint.cube, &[]);
             self.unify_classes(&cube);
-            self.rules.hints.push(cube);
+            self.rules.hints.push(Hint { cube, ..*hint });
         }
         for (relation, cube) in &premises.restated_lemmas {
-            self.unify_classes(cube);
-            self.rules.restated_lemmas.insert(*relation, cube.clone());
+            let cube = self.with_predicates(cube, &[]);
+            self.unify_classes(&cube);
+            self.rules.restated_lemmas.insert(*relation, cube);
         }
 
         let mut column_classes = BTreeMap::new();
@@ -49,7 +50,7 @@ impl Translator<'_> {
             _ => return false,
         };
 
-        self.program.premises.hints.iter().any(|(hint, _)| {
+        self.program.premises.hints.iter().any(|Hint { cube: hint, .. }| {
             let uses = hint.variables().into_iter().counts();
             let is_ignored = |value| matches!(value, Operand::Variable(name) if uses[&name] == 1);
             // The positive atoms of the outermost scope come first.

@@ -15,7 +15,7 @@ use super::sorts::{ClassIndex, InnerClasses, ValuePart};
 use crate::obstacle::UntranslatedItem;
 use dedalus::function::Function;
 use dedalus::program::cube::{Aspect, Cube, RankRule, RelationAspect};
-use dedalus::program::{RelationId, RuleKind, Value};
+use dedalus::program::{Hint, HintKind, RelationId, RuleKind, Value};
 use dedalus::source::Span;
 use smt::terms::{SmtTerm, Sort};
 use std::collections::{BTreeMap, BTreeSet};
@@ -391,9 +391,9 @@ pub(crate) struct ClausalProgram {
     pub assumptions: Vec<(ProofAssumption, Statement)>,
     /// For each lemma, the relation of its property and the body that it forbids.
     pub lemmas: Vec<(RelationId, Vec<ClauseLiteral>)>,
-    /// The cubes of [`dedalus::program::Premises::hints`]. A *hint* is a lemma that only proofs
-    /// read, and its *cube* is the conjunction of literals that it forbids.
-    pub hints: Vec<Cube>,
+    /// Each of [`dedalus::program::Premises::hints`], with predicates. A *hint* is a lemma that
+    /// only proofs read, and its *cube* is the conjunction of literals that it forbids.
+    pub hints: Vec<Hint>,
     /// The lemmas about runs that have an equivalent cube with `ever`, by their properties.
     pub restated_lemmas: BTreeMap<RelationId, Cube>,
     pub ranks: Vec<RankRule>,
@@ -444,6 +444,11 @@ pub(crate) fn escaped(text: &str) -> String {
 }
 
 impl ClausalProgram {
+    /// Iterates over the cubes of the hints of one kind.
+    pub(crate) fn hints_of(&self, kind: HintKind) -> impl Iterator<Item = &Cube> {
+        self.hints.iter().filter(move |hint| hint.kind == kind).map(|hint| &hint.cube)
+    }
+
     /// Iterates over the predicates whose declarations pass a test.
     pub(crate) fn predicates_where(
         &self,

@@ -45,7 +45,8 @@ pub(super) fn drop_locations(rules: &mut ClausalProgram) {
         }
     }
     let node = rules.node;
-    for cube in rules.hints.iter_mut().chain(rules.restated_lemmas.values_mut()) {
+    let hints = rules.hints.iter_mut().map(|hint| &mut hint.cube);
+    for cube in hints.chain(rules.restated_lemmas.values_mut()) {
         drop_locations_in_cube(cube, &[], &shared, node);
     }
     for rule in &mut rules.ranks {

@@ -16,7 +16,7 @@ use dedalus::sorts::{SortFacts, Unifier};
 use itertools::Itertools as _;
 use smt::terms::{FunctionSymbol, SmtTerm, Sort, TermHead};
 use std::collections::BTreeMap;
-use std::rc::Rc;
+use std::sync::Arc;
 
 /// Identifies a class of columns.
 pub(crate) type ClassIndex = usize;
@@ -222,7 +222,7 @@ pub(crate) fn overloaded(name: &str, arguments: Vec<SmtTerm>, result: Sort) -> S
     let sorts = parameters.iter().chain([&result]).filter(|sort| **sort != Sort::Bool);
     let name = sorts.fold(name.to_string(), |name, sort| format!("{name}/{sort}"));
     SmtTerm::new(
-        TermHead::Function(Rc::new(FunctionSymbol { name, parameters, result })),
+        TermHead::Function(Arc::new(FunctionSymbol { name, parameters, result })),
         arguments,
     )
 }

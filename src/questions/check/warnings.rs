@@ -146,8 +146,11 @@ fn empty_outcomes(case: &CheckCase<'_>) -> Vec<Diagnostic> {
         return Vec::new();
     }
 
-    let is_outcome_empty =
-        answer.known.certain.as_ref().is_some_and(Vec::is_empty) && answer.known.chosen.is_empty();
+    // A proof may have answered after a search that left some facts undecided.
+    let known = &answer.known;
+    let is_outcome_empty = known.certain.as_ref().is_some_and(Vec::is_empty)
+        && known.chosen.is_empty()
+        && known.undecided.is_empty();
     if is_outcome_empty {
         let Some(&output) = program.outputs.first() else { return Vec::new() };
         let message =

@@ -7,10 +7,10 @@ use crate::json::{
 use crate::keywords::ClassName;
 use crate::prove::events::VariedEvents;
 use crate::prove::proof::{ProveCase, covered_faults};
+use crate::prove::view::next;
 use crate::view::hypotheses::Hypotheses;
 use crate::view::scope;
-use prover::HintStatus;
-use prover::ProofStatus;
+use prover::{HintStatus, ProofStatus, Remark};
 use report::words::show_facts;
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -87,6 +87,8 @@ pub struct ProofObject {
     /// the field is absent.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub audit_cut_short: bool,
+    /// What to try next, in words.
+    pub next: Vec<String>,
     /// How the facts of each relation change over time.
     pub polarity: Vec<PolarityObject>,
 }
@@ -133,6 +135,10 @@ pub struct GoalObject {
     /// Without a proof: the lines of that counterexample, or of a tree of causes. No run need be
     /// like this.
     pub story: Vec<String>,
+    /// `true` if it holds in every fair run whose state settles, so that only settling is open.
+    /// Otherwise, the field is absent.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub holds_at_rest: bool,
     /// A restriction that proofs ignore, in words, if the goal is known to fail without it.
     pub needs: Option<&'static str>,
 }
@@ -163,6 +169,7 @@ impl GoalObject {
                 obligation: story.obligation.clone(),
                 candidate: story.suggested_lemma.clone(),
                 story: story.indented_lines().collect(),
+                holds_at_rest: story.remarks.contains(&Remark::HoldsAtRest),
                 ..unproved
             },
         })
@@ -232,6 +239,7 @@ impl ProofObject {
             hypotheses: HypothesesObject::new(proof.hypotheses()),
             unexamined: scope::unexamined(sources, &found.own_answer.known.unaudited_rules),
             audit_cut_short: found.own_answer.known.is_audit_cut_short,
+            next: next::steps(proof),
             polarity: polarity::polarity(program, sources, analysis),
         }
     }
@@ -244,37 +252,53 @@ pub struct HintObject {
     pub location: String,
     /// What is known about it.
     pub status: HintStatusName,
+    /// The obligation that has failed, or that the solver has left undecided.
+    pub obligation: Option<String>,
     /// If it is not inductive, the lines that show a state, a step and the state after it.
     pub counterexample: Vec<String>,
+    /// If it is false, a run that ends in a violation, as a text for `--schedule`.
+    pub schedule: Option<String>,
+    /// The instance of that run, as a text for `--instance`, unless it is the program's own.
+    pub instance: Option<String>,
 }
 
 /// What is known about a lemma that only proofs read.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum HintStatusName {
-    /// It holds in all reachable states.
+    /// It holds.
     Proved,
     /// A run violates it.
     False,
-    /// A step may break it, even if all lemmas hold before that step.
+    /// A step may break it, even if all lemmas hold before that step. With `finally`, a state at
+    /// rest may violate it.
     NotInductive,
-    /// It follows from the other lemmas, of which some are not proved.
+    /// It follows from other lemmas or from settling, of which something is not proved.
     Conditional,
     /// The prover could not decide it.
     Unknown,
+    /// The prover has not tried it, for example because an earlier lemma has failed.
+    Unchecked,
 }
 
 impl HintObject {
     fn new(location: String, status: Option<&HintStatus>) -> Self {
-        let (status, counterexample) = match status {
-            Some(HintStatus::Proved(_)) => (HintStatusName::Proved, Vec::new()),
-            Some(HintStatus::False(_)) => (HintStatusName::False, Vec::new()),
-            Some(HintStatus::NotInductive(story)) => {
-                (HintStatusName::NotInductive, story.indented_lines().collect())
-            }
-            Some(HintStatus::Conditional) => (HintStatusName::Conditional, Vec::new()),
-            Some(HintStatus::Unknown) | None => (HintStatusName::Unknown, Vec::new()),
-        };
-        HintObject { location, status, counterexample }
+        let story = status.and_then(HintStatus::counterexample);
+        let run = if let Some(HintStatus::False(run)) = status { Some(run) } else { None };
+        HintObject {
+            location,
+            status: match status {
+                Some(HintStatus::Proved(_)) => HintStatusName::Proved,
+                Some(HintStatus::False(_)) => HintStatusName::False,
+                Some(HintStatus::NotInductive(_)) => HintStatusName::NotInductive,
+                Some(HintStatus::Conditional) => HintStatusName::Conditional,
+                Some(HintStatus::Unknown(_)) => HintStatusName::Unknown,
+                Some(HintStatus::Unchecked) | None => HintStatusName::Unchecked,
+            },
+            counterexample: story.iter().flat_map(|story| story.indented_lines()).collect(),
+            obligation: story.and_then(|story| story.obligation),
+            schedule: run.map(|run| run.schedule().show(&run.program)),
+            instance: run.and_then(|run| run.instance.clone()),
+        }
     }
 }

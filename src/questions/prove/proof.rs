@@ -143,8 +143,8 @@ impl<'a> ProveCase<'a> {
     pub fn hints(&self) -> impl Iterator<Item = (Span, Option<&'a HintStatus>)> {
         let latest = self.found.own_answer.known.findings.last();
         let hints = self.program.premises.hints.iter().enumerate();
-        hints.map(move |(index, (_, span))| {
-            (*span, latest.and_then(|attempt| attempt.hints.get(index)))
+        hints.map(move |(index, hint)| {
+            (hint.span, latest.and_then(|attempt| attempt.hints.get(index)))
         })
     }
 

@@ -4,7 +4,7 @@
 //! need not be a real run.
 
 mod argument;
-mod next;
+pub(crate) mod next;
 pub mod obstacles;
 mod rows;
 
@@ -18,7 +18,7 @@ use analysis::Theorem;
 use dedalus::program::Promise;
 use dedalus::program::PropertyKind;
 use itertools::Itertools as _;
-use prover::{CandidateCounterexample, HintStatus};
+use prover::{CandidateCounterexample, HintStatus, Remark};
 use report::document::{Block, Document, DocumentPart, Headline, PartVisibility};
 use report::style::Tone;
 use report::words::{conjoined, counted};
@@ -139,6 +139,16 @@ pub fn document<'a>(proof: &ProveCase<'a>, statistics: &Statistics) -> Document<
         );
         summary.push(reason.into());
     }
+    for (goal, story) in proof.stories() {
+        if proof.verdict() == Verdict::Inconclusive && story.remarks.contains(&Remark::HoldsAtRest)
+        {
+            let claim = match goal {
+                Goal::Outcome => "All runs that settle have the same outcome".to_string(),
+                _ => format!("{} holds in every run that settles", quoted_goal(program, goal)),
+            };
+            summary.push(format!("{claim}, but it is open whether all runs settle.").into());
+        }
+    }
     if let Some(effort) = result.exhausted_effort {
         summary
             .push(format!("The prover gave up at its limit on work (`--effort {effort}`).").into());
@@ -165,8 +175,9 @@ pub fn document<'a>(proof: &ProveCase<'a>, statistics: &Statistics) -> Document<
     let is_by_prover = result.theorem().is_some_and(Theorem::is_proof);
     if asks_confluence && !is_by_prover && result.other_instances.counterexample.is_none() {
         let part = classification::polarities(program, sources, analysis);
-        // A counterexample names its rule, which says more.
-        parts.push(if schedules.is_empty() {
+        // A counterexample names its rule, which says more. So does a failure on the route.
+        let has_route = !program.outcomes.is_empty() || !program.premises.hints.is_empty();
+        parts.push(if schedules.is_empty() && !has_route {
             part
         } else {
             part.with_visibility(PartVisibility::Verbose)
@@ -201,14 +212,14 @@ fn counterexample_schedules(case: &CheckCase<'_>) -> Vec<String> {
 
 /// Returns the failed proofs that an answer explains, each with the name of its goal. Those of
 /// other goals are left out if a lemma fails, since they may need it.
-fn failed_proofs<'a>(proof: &ProveCase<'a>) -> Vec<(String, &'a CandidateCounterexample)> {
+fn failed_proofs(proof: &ProveCase<'_>) -> Vec<(String, CandidateCounterexample)> {
     if matches!(proof.verdict(), Verdict::Violated | Verdict::Diffluent) {
         return Vec::new();
     }
 
     let mut stories = Vec::new();
     for (span, finding) in proof.hints() {
-        if let Some(HintStatus::NotInductive(story)) = finding {
+        if let Some(story) = finding.and_then(HintStatus::counterexample) {
             stories.push((format!("the lemma at {}", proof.sources.file_and_line(span)), story));
         }
     }
@@ -220,7 +231,9 @@ fn failed_proofs<'a>(proof: &ProveCase<'a>) -> Vec<(String, &'a CandidateCounter
     };
     let lemmas_first = proof.stories().sorted_by_key(|&(goal, _)| !is_lemma(goal));
     if !has_faulty_lemma {
-        stories.extend(lemmas_first.map(|(goal, story)| (quoted_goal(proof.program, goal), story)));
+        for (goal, story) in lemmas_first {
+            stories.push((quoted_goal(proof.program, goal), story.clone()));
+        }
     }
     stories.truncate(MAX_STORIES);
     stories
@@ -258,7 +271,7 @@ fn story_parts<'a>(proof: &ProveCase<'_>) -> Vec<DocumentPart<'a>> {
             Some(obligation) => format!("The proof of {goal} could not show that {obligation}"),
             None => format!("How {goal} could fail, as far as the solver can tell"),
         };
-        parts.push(story_part(story, heading));
+        parts.push(story_part(&story, heading));
     }
     if let Some(story) = &proof.found.cause
         && let Some(obligation) = &story.obligation

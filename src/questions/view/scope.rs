@@ -251,7 +251,14 @@ fn describe(program: &Program, sources: &SourceMap, restriction: &Restriction) -
             format!("fixed {}", relation_names(program, &program.premises.fixed))
         }
         Restriction::NoRuntimeError => {
-            "no rule fails with a runtime error, and no integer exceeds 64 bits".to_string()
+            let ghosts = match &program.fallible_ghosts()[..] {
+                [] => String::new(),
+                ghosts => format!(
+                    " (not even one for {}, which only the proof needs)",
+                    relation_names(program, ghosts)
+                ),
+            };
+            format!("no rule fails with a runtime error{ghosts}, and no integer exceeds 64 bits")
         }
         Restriction::TestedLaws => {
             "declared joins and functions obey their laws, which were only tested (W1703)"

@@ -5,7 +5,7 @@
 
 use crate::terms::{FunctionSymbol, SmtOperator, SmtTerm, Sort, TermHead};
 use rustc_hash::{FxHashMap, FxHashSet};
-use std::rc::Rc;
+use std::sync::Arc;
 
 /// Identifies a term in a [`TermArena`]. Older terms compare as less.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -46,7 +46,7 @@ struct InternedTerm {
 pub struct TermArena {
     terms: Vec<InternedTerm>,
     term_refs: FxHashMap<(InternedHead, Box<[TermRef]>), TermRef>,
-    functions: Vec<Rc<FunctionSymbol>>,
+    functions: Vec<Arc<FunctionSymbol>>,
     functions_by_name: FxHashMap<String, FunctionId>,
 }
 
@@ -72,7 +72,7 @@ impl TermArena {
     }
 
     /// Returns the name and the sorts of a function.
-    pub fn function(&self, FunctionId(index): FunctionId) -> &Rc<FunctionSymbol> {
+    pub fn function(&self, FunctionId(index): FunctionId) -> &Arc<FunctionSymbol> {
         &self.functions[index]
     }
 
@@ -142,7 +142,7 @@ impl TermArena {
         })
     }
 
-    fn intern_function(&mut self, function: &Rc<FunctionSymbol>) -> FunctionId {
+    fn intern_function(&mut self, function: &Arc<FunctionSymbol>) -> FunctionId {
         let name = &function.name;
         if let Some(&id) = self.functions_by_name.get(name) {
             assert!(

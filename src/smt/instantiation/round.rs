@@ -27,6 +27,7 @@ use evaluation::{FALSE, TRUE, World};
 use rustc_hash::FxHashMap;
 use std::collections::{BTreeMap, VecDeque};
 use std::rc::Rc;
+use std::sync::Arc;
 
 /// A long chain of invariants would take hundreds of short rounds. So in a query about a few steps,
 /// round n goes on until it has selected n instances, up to this number.
@@ -47,9 +48,9 @@ pub struct PartialModel {
 #[derive(Debug, Clone)]
 pub struct ModelFact {
     /// The function or the predicate.
-    pub function: Rc<FunctionSymbol>,
+    pub function: Arc<FunctionSymbol>,
     /// The values of its arguments.
-    pub arguments: Rc<[i64]>,
+    pub arguments: Arc<[i64]>,
     /// Its value.
     pub value: i64,
     /// The index of the fact that the round was explaining when it asked for the causes of this
@@ -129,7 +130,7 @@ pub(super) struct InstantiationRound<'r> {
     facts: Vec<ModelFact>,
     /// The origin of each of them.
     origins: Vec<Origin>,
-    facts_by_arguments: FxHashMap<FunctionId, FxHashMap<Rc<[i64]>, FactIndex>>,
+    facts_by_arguments: FxHashMap<FunctionId, FxHashMap<Arc<[i64]>, FactIndex>>,
     /// The facts that have been matched against triggers, and with which later ones are joined.
     joinable: FxHashMap<(FunctionId, TriggerKind), Vec<FactIndex>>,
     model_values: FxHashMap<TermRef, CachedValue>,
@@ -384,7 +385,7 @@ impl InstantiationRound<'_> {
 
     fn add_fact(&mut self, function: FunctionId, arguments: Vec<i64>, value: i64, origin: Origin) {
         let fact = self.facts.len();
-        let arguments: Rc<[i64]> = arguments.into();
+        let arguments: Arc<[i64]> = arguments.into();
         self.facts_by_arguments.entry(function).or_default().insert(arguments.clone(), fact);
         self.facts.push(ModelFact {
             function: self.table.arena.function(function).clone(),

@@ -99,6 +99,7 @@ impl Job<'_> for ConfluenceProofJob {
             query: 2 * work,
             commuting: work.max(MIN_COMMUTING_WORK),
             quiescence: 0,
+            route: 0,
             simulates: false,
             assumes_nodes: false,
             ..ProofLimits::FIRST
@@ -132,6 +133,7 @@ impl Job<'_> for CertificateProofJob {
             work: CERTIFICATE_PROOF_WORK,
             commuting: 0,
             quiescence: 0,
+            route: 0,
             simulates: false,
             ..ProofLimits::FIRST
         };
@@ -170,8 +172,10 @@ struct ProofJob {
 impl ProofJob {
     fn limits(&self, request: &JobRequest<'_, '_>) -> ProofLimits {
         if request.problem.inputs == InputDomain::Any {
-            let total = request.plan.proof_work.saturating_sub(request.known.statistics.proof_work);
-            return ProofLimits { total, ..self.full_limits };
+            let JobRequest { plan, known, .. } = request;
+            let on_route: u64 = known.findings.iter().map(|report| report.route_work).sum();
+            let total = plan.proof_work.saturating_sub(known.statistics.proof_work - on_route);
+            return ProofLimits { total, ..self.full_limits.with_effort(plan.proof_work) };
         }
 
         // For one instance, the job keeps to the requested amount of work, and nobody asks for a
@@ -182,6 +186,7 @@ impl ProofJob {
             query: self.full_limits.query.min(16 * work),
             commuting: work,
             quiescence: work,
+            route: 0,
             guesses: self.full_limits.guesses,
             certifies: false,
             ..ProofLimits::FIRST

@@ -216,6 +216,7 @@ impl<'a> Reader<'a> {
         match PropertyKind::ALL.into_iter().find(|kind| kind.name() == keyword) {
             Some(kind) => self.resolve_property(raw.name, kind, name?),
             None if keyword == "converge" => self.convergence(raw, name),
+            None if keyword == "output" => self.stated_outcome(raw, name?),
             None => self.fail(codes::WITNESS_NO_JSON, raw_kind, "unknown kind of property"),
         }
     }
@@ -231,6 +232,17 @@ impl<'a> Reader<'a> {
         }
         let message = "the program does not declare this `converge`";
         self.fail(codes::UNKNOWN_FACT_IN_SCHEDULE, raw.name, message)
+    }
+
+    fn stated_outcome(&mut self, raw: &RawInvariant<'a>, output: &str) -> Option<Property> {
+        let program = self.program;
+        match program.relation_named(output).and_then(|id| program.outcome_property(id)) {
+            Some(index) => Some(program.properties[index]),
+            None => {
+                let message = "the program states no outcome for this output";
+                self.fail(codes::UNKNOWN_FACT_IN_SCHEDULE, raw.name, message)
+            }
+        }
     }
 
     /// Returns the property about the relation `name`. One that the program does not declare is

@@ -515,7 +515,7 @@ fn final_facts(program: &Program, recorded: &RecordedRun<'_>) -> Facts {
         let _ = simulation.deliver(&record.scheduled());
     }
     let nodes = match property {
-        Some((property, _)) => VisibleNodes::for_property(property.kind),
+        Some((property, _)) => VisibleNodes::for_property(program, &property),
         None => VisibleNodes::Running,
     };
     let mut facts = simulation.whole_snapshot(nodes).ok().flatten().unwrap_or_default();

@@ -122,6 +122,7 @@ pub fn program(choices: &mut Choices, fragment: Fragment) -> Program {
         helper_origins: Default::default(),
         table_writes: Default::default(),
         convergences: Vec::new(),
+        outcomes: Vec::new(),
         comprehensions: Vec::new(),
         premises: Default::default(),
         strata: RELATIONS.iter().map(|&(_, _, stratum)| stratum).collect(),

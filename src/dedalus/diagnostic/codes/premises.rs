@@ -1,4 +1,4 @@
-//! Codes `22xx`: assumptions and lemmas.
+//! Codes `22xx`: assumptions, lemmas and stated outcomes.
 //!
 //! The [parent module](super) explains how to add one.
 
@@ -49,8 +49,9 @@ codes! {
     CANNOT_PROVE = "W2207", "a goal that the prover cannot handle",
         "Some goals are beyond the prover, whatever lemmas you add: for example, \
          confluence or liveness if nodes\n\
-         can crash. `prove` says so before it starts, and then only looks \
-         for a counterexample to such a goal. Use `check` to\n\
+         can crash, or any goal if a recursion may never end. `prove` says so before it starts, \
+         and then only looks for a\n\
+         counterexample to such a goal. Use `check` to \
          decide it for one network, and `prove --property` to select the other goals.";
 
     NOT_TRANSLATED = "W2208", "a rule that the prover leaves out",
@@ -91,4 +92,14 @@ codes! {
          counterexample to another goal.\n\n\
          wrong: timely; timer t; go(#a)@1; t(1)@async :- go(); lemma never t(#_, 2);\n\
          right: timely; timer t; go(#a)@1; t(1)@async :- go(); lemma never ever t(#_, 2);";
+
+    WRONG_OUTCOME = "E2213", "a stated outcome that cannot be compared with its output",
+        "`output r = e;` says that every fair run ends with exactly the facts of `e` in `r`. \
+         So `e` needs the same columns, and a\n\
+         location. It must also be the same in all runs, which means that deductive rules compute \
+         it from static facts. These rules\n\
+         may read several nodes.\n\n\
+         wrong: v(#a, 1); got(#b, X)@async :- v(#a, X); keep got; e(X) :- got(X); output got = e;\n\
+         right: v(#a, 1); got(#b, X)@async :- v(#a, X); keep got; e(#b, X) :- v(#a, X); \
+         output got = e;";
 }

@@ -107,6 +107,8 @@ pub(super) fn read_goals(
             | Declaration::Premise(_)
             | Declaration::Lemma(_)
             | Declaration::Hint(_)
+            | Declaration::FinalHint(_)
+            | Declaration::Outcomes(_)
             | Declaration::Rank(..)
             | Declaration::Durable(_)
             | Declaration::Serial(_)

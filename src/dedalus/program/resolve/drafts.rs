@@ -696,9 +696,9 @@ fn derived_built_in(head: Span) -> Diagnostic {
 }
 
 fn misplaced_forall(span: Span) -> Diagnostic {
-    let message = "a lemma, an assumption or the body of a fact cannot have a `forall`";
+    let message = "an assumption or the body of a fact cannot have a `forall`";
     Diagnostic::at(codes::MISPLACED_FORALL, span, message, "only for rules")
-        .help("move the `forall` into a rule, whose head a lemma or an assumption can read")
+        .help("move the `forall` into a rule, whose head an assumption can read")
 }
 
 /// The error for a comprehension that [`super::forall::write_out`] has not replaced.

@@ -1,5 +1,5 @@
-//! Resolves *hints*: the lemmas that have a keyword such as `kept` or `earlier` before an atom
-//! (semantics §1, *Lemmas*).
+//! Resolves *hints*: the lemmas that have `finally`, a group such as `notin (…)`, or a keyword such
+//! as `kept` before an atom (semantics §1, *Lemmas*).
 //!
 //! An example is `lemma never kept token(#N), flying pass(#M);`. Unlike other lemmas, a hint is not
 //! a property that searches test. It becomes a [`Cube`], a conjunction of literals, which only the
@@ -11,12 +11,16 @@ use crate::program::cube::{
     Aspect, Cube, Destructor, NODE, Operand, PredicateId, RESTARTED, RankRule, predicate_of,
 };
 use crate::program::rule::BinaryOperator;
-use crate::program::{Comparator, Program, Promise, RelationId, RuleKind, Spelling, Value};
+use crate::program::{
+    Comparator, Hint, HintKind, Program, Promise, RelationId, Rule, RuleKind, Spelling, Value,
+    Visibility,
+};
 use crate::source::Span;
 use crate::syntax::ast::{
     Argument, Ast, Atom, Declaration, Expr, ExprKind, Function, HintLiteral, ItemKind, Literal,
     LiteralKind, Name, Term, TermKind,
 };
+use itertools::Itertools as _;
 use std::collections::BTreeMap;
 
 /// Why a hint cannot be read.
@@ -37,7 +41,10 @@ pub(super) fn read(program: &mut Program, trees: &[Ast], diagnostics: &mut Vec<D
     for item in trees.iter().flat_map(|tree| &tree.items) {
         let ItemKind::Declaration(declaration) = &item.kind else { continue };
         let (keyword, result) = match declaration {
-            Declaration::Hint(body) => ("lemma", add_hint(program, body, item.span)),
+            Declaration::Hint(body) => ("lemma", add_hint(program, body, kind_of(body), item.span)),
+            Declaration::FinalHint(body) => {
+                ("lemma", add_hint(program, body, HintKind::Rest, item.span))
+            }
             Declaration::Rank(name, columns, body) => {
                 ("rank", add_rank(program, name, columns, body))
             }
@@ -54,17 +61,27 @@ pub(super) fn read(program: &mut Program, trees: &[Ast], diagnostics: &mut Vec<D
     }
 }
 
-fn add_hint(program: &mut Program, body: &[HintLiteral], span: Span) -> Result<(), HintError> {
-    let mut leaves = body.iter().flat_map(HintLiteral::leaves);
-    let is_about_states =
-        leaves.any(|(aspect, ..)| !matches!(aspect, Aspect::Plain | Aspect::Earlier));
-    let cube = HintReader { is_about_states, ..HintReader::new(program) }.conjunction(body)?;
+/// Returns the kind of a hint without `finally`.
+fn kind_of(body: &[HintLiteral]) -> HintKind {
+    let leaves = body.iter().flat_map(HintLiteral::leaves);
+    let mut keywords = leaves.map(|(aspect, ..)| aspect).filter(|&aspect| aspect != Aspect::Plain);
+    let has_only_earlier = keywords.all_equal_value() == Ok(Aspect::Earlier);
+    if has_only_earlier { HintKind::Runs } else { HintKind::States }
+}
+
+fn add_hint(
+    program: &mut Program,
+    body: &[HintLiteral],
+    kind: HintKind,
+    span: Span,
+) -> Result<(), HintError> {
+    let cube = HintReader { kind, ..HintReader::new(program) }.conjunction(body)?;
 
     let has_negation = !cube.absent.is_empty() || !cube.unless.is_empty();
-    if has_negation && !is_about_states {
+    if has_negation && kind == HintKind::Runs {
         return reject(span, "with `earlier`, move negations and comparisons of tuples into rules");
     }
-    program.premises.hints.push((cube, span));
+    program.premises.hints.push(Hint { cube, kind, span });
     Ok(())
 }
 
@@ -92,37 +109,70 @@ fn add_rank(
     Ok(())
 }
 
-/// Restates a lemma about runs as an equivalent one about states, if it has only positive atoms
-/// and comparisons. Also returns the relation of its property.
+/// Restates a lemma about runs as an equivalent one about states, if it reads only static
+/// relations, or has only positive atoms and comparisons. Also returns the relation of its
+/// property.
 fn restate(program: &Program, body: &[Literal], span: Span) -> Option<(RelationId, Cube)> {
     let mut lemmas =
         program.properties.iter().filter(|property| property.promise == Some(Promise::Lemma));
     let property = lemmas.find(|property| property.span == span)?;
 
+    let reader = HintReader::new(program);
+    let is_static = |atom: &Atom| {
+        let relation = program.relation_named(&atom.name.text);
+        atom.is_built_in_node() || relation.is_some_and(|id| reader.is_static[id])
+    };
+    let reads_only_static = body.iter().flat_map(Literal::atoms).all(is_static);
+    let default_location = only_location(body).filter(|_| reads_only_static);
+
+    // In a rule, `node(M)` has a location like any other atom, but in a cube it has none. That
+    // makes a difference if the location comes from an observer, whose first column need not be a
+    // node.
+    let is_observer = |atom: &Atom| {
+        program.relation_named(&atom.name.text).is_some_and(|id| program.relation(id).observer)
+    };
+    let allows_node = reads_only_static && !body.iter().flat_map(Literal::atoms).any(is_observer);
+
     let mut literals = Vec::new();
-    for literal in body {
-        let aspect = match &literal.kind {
-            LiteralKind::Positive(atom) => {
+    for mut literal in body.iter().cloned() {
+        let aspect = match &mut literal.kind {
+            LiteralKind::Negative(_) if !reads_only_static => return None,
+            LiteralKind::Positive(atom) | LiteralKind::Negative(atom)
+                if reads_only_static && atom.is_built_in_node() =>
+            {
+                allows_node.then_some(Aspect::Plain)?
+            }
+            LiteralKind::Positive(atom) | LiteralKind::Negative(atom) => {
                 let id = program.relation_named(&atom.name.text)?;
-                let lacks_location = needs_hash(program, id) && atom.location.is_none();
-                if lacks_location || program.relation(id).lattice.is_some() {
+                if needs_hash(program, id) && atom.location.is_none() {
+                    atom.location = Some(default_location?.clone());
+                }
+                if program.relation(id).lattice.is_some() {
                     return None;
                 }
-                if is_permanent(program, id) { Aspect::Plain } else { Aspect::Ever }
+                if reader.is_permanent(id) { Aspect::Plain } else { Aspect::Ever }
             }
             LiteralKind::Comparison(..) | LiteralKind::Member(..) | LiteralKind::NonMember(..) => {
                 Aspect::Plain
             }
-            LiteralKind::Negative(_) | LiteralKind::Forall(..) => return None,
+            LiteralKind::Forall(..) => return None,
         };
-        literals.push(HintLiteral::Simple(aspect, Box::new(literal.clone()), [None, None]));
+        literals.push(HintLiteral::Simple(aspect, Box::new(literal), [None, None]));
     }
     let cube = HintReader::new(program).conjunction(&literals).ok()?;
     Some((property.relation, cube))
 }
 
-fn is_permanent(program: &Program, id: RelationId) -> bool {
-    program.static_relations()[id] || program.is_history(id)
+/// Returns the location of the atoms without `#`, if all others have that location, and a positive
+/// atom binds it.
+fn only_location(body: &[Literal]) -> Option<&Term> {
+    let location = body.iter().find_map(|literal| match &literal.kind {
+        LiteralKind::Positive(atom) => atom.location.as_ref(),
+        _ => None,
+    })?;
+    let mut written = body.iter().flat_map(Literal::atoms).flat_map(|atom| &atom.location);
+    let is_only = written.all(|other| other.kind == location.kind);
+    (is_only && location.kind != TermKind::Anonymous).then_some(location)
 }
 
 fn needs_hash(program: &Program, id: RelationId) -> bool {
@@ -138,8 +188,9 @@ fn refuse_built_set(set: &Expr) -> Result<(), HintError> {
 
 struct HintReader<'r> {
     program: &'r Program,
-    /// Whether the hint describes one state of the system, as opposed to a whole run.
-    is_about_states: bool,
+    kind: HintKind,
+    /// For each relation, whether it is static, at a node or as a view of the network.
+    is_static: Vec<bool>,
     /// The variables by number. A variable that is local to a negation is replaced by `_`
     /// afterward, so that later literals cannot find it by name.
     variables: Vec<&'r TermKind>,
@@ -151,10 +202,15 @@ impl<'r> HintReader<'r> {
     fn new(program: &'r Program) -> Self {
         HintReader {
             program,
-            is_about_states: true,
+            kind: HintKind::States,
+            is_static: program.static_relations_and_views(),
             variables: Vec::new(),
             lattices: BTreeMap::new(),
         }
+    }
+
+    fn is_permanent(&self, id: RelationId) -> bool {
+        self.is_static[id] || self.program.is_history(id)
     }
 
     /// Reads the positive atoms, then the conditions, and then the negations, so that each finds
@@ -261,6 +317,13 @@ impl<'r> HintReader<'r> {
         }
 
         let relation = self.relation(atom)?;
+        let omits_kept = self.kind == HintKind::Rest && !self.is_permanent(relation);
+        let aspect = if aspect == Aspect::Plain && omits_kept {
+            self.refuse_if_transient(relation, atom.span)?;
+            Aspect::Kept
+        } else {
+            aspect
+        };
         self.check_aspect(aspect, relation, atom.span)?;
         self.check_arity(atom, relation)?;
         if let (Some(lattice), Some(&Operand::Variable(value))) =
@@ -304,18 +367,34 @@ impl<'r> HintReader<'r> {
         }
     }
 
-    /// Finds the relation of an atom, which must belong to the nodes or be history.
+    /// Checks that `kept` says all there is to say about a relation at rest, which is so unless
+    /// an arrival can change it for a single step.
+    fn refuse_if_transient(&self, id: RelationId, span: Span) -> Result<(), HintError> {
+        let program = self.program;
+        let is_kept = program.rules_deriving(id).any(Rule::is_exact_persistence);
+        if is_kept || program.visibility()[id] == Visibility::After {
+            return Ok(());
+        }
+        reject(span, "this can hold for a single step, so write `flying` or `kept` before it")
+    }
+
+    /// Finds the relation of an atom, which must belong to the nodes or be permanent.
     fn relation(&self, atom: &Atom) -> Result<RelationId, HintError> {
         let name = &atom.name.text;
         let relation = self.program.relation_named(name);
         if let Some(id) = relation
-            && (self.program.is_history(id) || !self.program.relation(id).observer)
+            && (self.is_permanent(id) || !self.program.relation(id).observer)
         {
             return Ok(id);
         }
 
-        let help = if relation.is_some() || name == "between" {
+        let help = if name == "between" {
             format!("only a lemma without keywords such as `kept` can read `{name}`")
+        } else if relation.is_some() {
+            format!(
+                "`{name}` reads several nodes and can change, so write out its body here, or use a \
+                 lemma without keywords such as `kept`"
+            )
         } else {
             format!("no node has a relation `{name}`; check its spelling")
         };
@@ -325,17 +404,18 @@ impl<'r> HintReader<'r> {
     /// Checks that the keyword before an atom suits its relation.
     fn check_aspect(&self, aspect: Aspect, id: RelationId, span: Span) -> Result<(), HintError> {
         let program = self.program;
-        let is_permanent = is_permanent(program, id);
+        let is_permanent = self.is_permanent(id);
+        let is_about_runs = self.kind == HintKind::Runs;
         let is_sent = program
             .rules
             .iter()
             .any(|rule| rule.head.relation == id && rule.kind == RuleKind::Async);
         let (is_suitable, help) = match aspect {
-            Aspect::Plain if self.is_about_states => {
+            Aspect::Plain if !is_about_runs => {
                 (is_permanent, "write `kept`, `flying` or `ever` before it")
             }
             Aspect::Plain | Aspect::Earlier => (
-                !is_permanent && !self.is_about_states,
+                !is_permanent && is_about_runs,
                 "with `earlier`, use only plain atoms of relations that change",
             ),
             Aspect::Kept | Aspect::Latest | Aspect::Ever | Aspect::Sometime => {
@@ -343,6 +423,12 @@ impl<'r> HintReader<'r> {
             }
             Aspect::Flying => (is_sent, "`flying` is for messages and timers"),
             Aspect::Sent => (is_sent && !program.is_timer(id), "`sent` is for messages"),
+            // Desugaring has replaced all valid uses.
+            Aspect::Once => (
+                false,
+                "`once` is for a message with a `once` rule: write its receiver and its columns, \
+                 and after them at most `from` and its sender",
+            ),
         };
         if is_suitable { Ok(()) } else { reject(span, help) }
     }

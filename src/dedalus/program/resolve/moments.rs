@@ -29,8 +29,8 @@ use crate::diagnostic::{Diagnostic, codes};
 use crate::graph::reachable;
 use crate::program::rule::Comparator;
 use crate::program::{
-    Atom, Condition, Destination, Expr, Head, HeadTerm, NegatedTerm, Program, Promise, Relation,
-    RelationId, Rule, RuleKind, Term, VariableId, Visibility, When,
+    Atom, Condition, Destination, Expr, Head, HeadTerm, NegatedTerm, Program, Relation, RelationId,
+    Rule, RuleKind, Term, VariableId, Visibility, When,
 };
 use crate::source::Span;
 use itertools::Itertools;
@@ -41,9 +41,10 @@ use std::collections::{BTreeMap, BTreeSet};
 pub(super) fn align(program: &mut Program, diagnostics: &mut Vec<Diagnostic>) {
     let properties = program.properties.iter().map(|property| property.relation).collect();
     let mut observed = dependencies(&program.observers, properties, |_| true);
-    // The atoms of a lemma mean "in some step", so they need no common moment.
+    // The atoms of a lemma mean "in some step", and a stated outcome reads one relation that
+    // changes, so neither needs a common moment.
     for property in &program.properties {
-        if property.promise == Some(Promise::Lemma) {
+        if property.is_lemma() || program.stated_outcome(property.relation).is_some() {
             observed.remove(&property.relation);
         }
     }

@@ -14,10 +14,10 @@
 //! - rules that read a relation derived by an observer rule,
 //! - other rules that derive such a relation. They have the same meaning on a global snapshot.
 //!
-//! An observer rule must be useful: a property, or `pre` or `post`, must depend on it. If not, it
-//! is an error, because in most cases its `@async` was forgotten. Synchronous rounds (semantics §5)
-//! allow both useless observer rules and protocol rules across nodes, but operational rules must
-//! not read `crash`. The time is linear in the size of the program.
+//! An observer rule must be useful: a property, a lemma, `pre` or `post` must depend on it. If not,
+//! it is an error, because in most cases its `@async` was forgotten. Synchronous rounds
+//! (semantics §5) allow both useless observer rules and protocol rules across nodes, but
+//! operational rules must not read `crash`. The time is linear in the size of the program.
 
 use super::ResolveOptions;
 use super::drafts::{Drafts, RuleDraft};
@@ -26,7 +26,7 @@ use super::network_wide::Views;
 use crate::diagnostic::{Diagnostic, codes};
 use crate::program::{Environment, Program, Property, RelationId, RuleKind, Spelling, Symbols};
 use crate::source::Span;
-use crate::syntax::ast::{Declaration, Time};
+use crate::syntax::ast::{Declaration, HintLiteral, Time};
 use crate::syntax::expand::premises;
 use std::collections::{BTreeSet, VecDeque};
 
@@ -86,8 +86,9 @@ pub(super) fn assign_roles<'a>(
     let affects_property = graph.affecting_properties(drafts);
     // If the name of a property is misspelled, the observer rules on which no property depends were
     // probably written for that property.
+    let roots = Vec::from_iter(property_names(drafts).chain(names_in_proofs(drafts)));
     let allows_useless =
-        options.synchronous || property_names(drafts).any(|name| drafts.named(name).is_none());
+        options.synchronous || roots.iter().any(|name| drafts.named(name).is_none());
 
     let mut roles = Roles {
         rules: vec![RuleRole::Operational; drafts.rules.len()],
@@ -188,14 +189,16 @@ impl RuleGraph {
         needed_by
     }
 
-    /// Returns for each relation whether a property, a premise, or `pre` or `post` depends on it.
+    /// Returns for each relation whether a property, a premise, a hint, `pre` or `post` depends on
+    /// it.
     fn affecting_properties(&self, drafts: &Drafts<'_>) -> Vec<bool> {
         let premise_heads = drafts
             .relations
             .iter()
             .map(|entry| entry.name)
             .filter(|name| premises::is_generated_head(name));
-        let roots = property_names(drafts).chain(["pre", "post"]).chain(premise_heads);
+        let names = property_names(drafts).chain(names_in_proofs(drafts));
+        let roots = names.chain(["pre", "post"]).chain(premise_heads);
         let mut worklist: Vec<RelationId> = roots.filter_map(|name| drafts.named(name)).collect();
 
         let mut affects_property = vec![false; drafts.relations.len()];
@@ -246,6 +249,21 @@ fn property_names<'a>(drafts: &Drafts<'a>) -> impl Iterator<Item = &'a str> {
         _ => &[],
     });
     names.map(|name| name.text.as_str())
+}
+
+/// Returns the names that hints, ranks and the right sides of stated outcomes read.
+fn names_in_proofs<'a>(drafts: &Drafts<'a>) -> Vec<&'a str> {
+    let mut names = Vec::new();
+    for declaration in &drafts.declarations {
+        let leaves = declaration.hint_body().iter().flat_map(HintLiteral::leaves);
+        names.extend(leaves.flat_map(|(_, literal, _)| literal.atoms()).map(|atom| &atom.name));
+        if let Declaration::Outcomes(outputs) = declaration {
+            names.extend(outputs.iter().filter_map(|(_, expected)| expected.relation()));
+        }
+    }
+    // These are built in, even if no rule reads them.
+    names.retain(|name| !matches!(name.text.as_str(), "node" | "restarted"));
+    names.into_iter().map(|name| name.text.as_str()).collect()
 }
 
 /// Finds Molly's relation `crash(Observer, Node, Time)`, which the fault injector provides. It

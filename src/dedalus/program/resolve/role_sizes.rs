@@ -32,8 +32,8 @@ use super::{ResolveOptions, resolve};
 use crate::aggregate::AggregateFunction;
 use crate::program::role_size::{FrozenSize, RoleSize};
 use crate::program::{
-    Aggregate, Atom, Comparator, Condition, Expr, HeadTerm, Premise, Program, Relation, RelationId,
-    Rule, Term, VariableId,
+    Aggregate, Atom, Comparator, Condition, Expr, HeadTerm, HintKind, Premise, Program, Relation,
+    RelationId, Rule, Term, VariableId,
 };
 use crate::source::{SourceMap, Span};
 use crate::syntax::ast::{Ast, ItemKind, Shorthand, all_items};
@@ -238,7 +238,8 @@ fn read_views(program: &mut Program, placeholders: &mut Placeholders) {
     }
 
     // A lemma with `earlier` cannot read a static relation.
-    let hints = premises.hints.iter_mut().map(|(cube, _)| cube).filter(|it| it.is_about_states());
+    let hints = premises.hints.iter_mut().filter(|hint| hint.kind != HintKind::Runs);
+    let hints = hints.map(|hint| &mut hint.cube);
     for cube in hints.chain(premises.ranks.iter_mut().map(|rank| &mut rank.body)) {
         for used in placeholders.replace_in_cube(cube, &views) {
             placeholders.accept(used);

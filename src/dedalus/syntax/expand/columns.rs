@@ -75,9 +75,11 @@ impl Placer {
             ItemKind::Declaration(
                 Declaration::Lemma(body) | Declaration::Premise(Premise::Never(body)),
             ) => self.literals(body),
-            ItemKind::Declaration(Declaration::Hint(body) | Declaration::Rank(_, _, body)) => {
-                self.hint(body)
-            }
+            ItemKind::Declaration(
+                Declaration::Hint(body)
+                | Declaration::FinalHint(body)
+                | Declaration::Rank(_, _, body),
+            ) => self.hint(body),
             ItemKind::Declaration(Declaration::Key(atoms)) => {
                 atoms.iter_mut().try_for_each(|atom| self.atom(atom, Required::None))
             }

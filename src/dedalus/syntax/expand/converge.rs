@@ -96,6 +96,6 @@ fn difference_rules(
     }
 }
 
-fn with_leading_commas(columns: &[String]) -> String {
+pub(super) fn with_leading_commas(columns: &[String]) -> String {
     columns.iter().map(|column| format!(", {column}")).collect()
 }

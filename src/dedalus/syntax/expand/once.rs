@@ -8,6 +8,9 @@
 //! ```
 //!
 //! A destination that the body binds is a column of `m_due`.
+//!
+//! A lemma reads this memory as `once m(#To, X) from S`. That stands for `kept m_once(#S, To, X)`,
+//! where the view `m_once` has a rule for each `once` rule of m.
 
 use super::{
     ConstDefinitions, RelationCatalog, VariableNames, as_term, generated_item, parse_generated,
@@ -15,17 +18,98 @@ use super::{
 };
 use crate::diagnostic::{Diagnostic, codes};
 use crate::source::Span;
+use crate::syntax::aspect::Aspect;
 use crate::syntax::ast::{
-    Argument, Atom, HelperKind, Item, ItemKind, LiteralKind, Name, Rule, Term, TermKind, Time,
+    Argument, Ast, Atom, Declaration, HelperKind, HintLiteral, Item, ItemKind, LiteralKind, Name,
+    Rule, Shorthand, Term, TermKind, Time, all_items,
 };
 use crate::syntax::visit::read::{Part, Visitor};
-use std::collections::BTreeSet;
+use itertools::Itertools as _;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// For each message whose memory a lemma reads, the name of the view that has it.
+pub(super) type MemoryViews = BTreeMap<String, String>;
+
+/// Redirects the atoms with `once` in lemmas and ranks to views, to which [`expand`] gives rules.
+/// An atom that does not fit a `once` rule stays as it is, for the resolver to report.
+pub(super) fn redirect_lemmas(trees: &mut [Ast], relations: &mut RelationCatalog) -> MemoryViews {
+    let mut messages = BTreeSet::new();
+    for item in all_items(trees) {
+        if let ItemKind::Rule(rule) = &item.kind
+            && rule.shorthand == Some(Shorthand::Once)
+        {
+            messages.insert(rule.head.name.text.clone());
+        }
+    }
+
+    let mut redirector = Redirector { messages, relations, views: MemoryViews::new() };
+    for item in trees.iter_mut().flat_map(|tree| &mut tree.items) {
+        if let ItemKind::Declaration(
+            Declaration::Hint(body) | Declaration::FinalHint(body) | Declaration::Rank(_, _, body),
+        ) = &mut item.kind
+        {
+            redirector.redirect_all(body);
+        }
+    }
+    redirector.views
+}
+
+struct Redirector<'r> {
+    /// The relations that have a `once` rule.
+    messages: BTreeSet<String>,
+    relations: &'r mut RelationCatalog,
+    views: MemoryViews,
+}
+
+impl Redirector<'_> {
+    fn redirect_all(&mut self, body: &mut [HintLiteral]) {
+        for literal in body {
+            match literal {
+                HintLiteral::Simple(aspect @ Aspect::Once, literal, [sender, None]) => {
+                    if let LiteralKind::Positive(atom) | LiteralKind::Negative(atom) =
+                        &mut literal.kind
+                        && self.fits(atom)
+                    {
+                        self.redirect(atom, sender.take());
+                        *aspect = Aspect::Kept;
+                    }
+                }
+                HintLiteral::Simple(..) => {}
+                HintLiteral::Not(nested) => self.redirect_all(nested),
+                HintLiteral::Forall(left, right) => {
+                    self.redirect_all(left);
+                    self.redirect_all(right);
+                }
+            }
+        }
+    }
+
+    fn fits(&self, atom: &Atom) -> bool {
+        let name = &atom.name.text;
+        self.messages.contains(name)
+            && atom.location.is_some()
+            && self.relations.arity(name) == Some(atom.arguments.len())
+    }
+
+    /// Turns `m(#To, X)` into `m_once(#Sender, To, X)`.
+    fn redirect(&mut self, atom: &mut Atom, sender: Option<Term>) {
+        let sender = sender.unwrap_or(Term { kind: TermKind::Anonymous, span: atom.span });
+        if let Some(destination) = atom.location.replace(sender) {
+            atom.arguments.insert(0, term_argument(destination.kind, destination.span));
+        }
+
+        let message = &atom.name.text;
+        let new_view = || self.relations.helper(HelperKind::OnceMemory, message, "once");
+        atom.name.text = self.views.entry(message.clone()).or_insert_with(new_view).clone();
+    }
+}
 
 /// Returns the rules that a rule with `once` stands for. `span` is its position.
 pub(super) fn expand(
     rule: &Rule,
     span: Span,
     definitions: &ConstDefinitions,
+    views: &MemoryViews,
     relations: &mut RelationCatalog,
 ) -> Result<Vec<Item>, Box<Diagnostic>> {
     let head = &rule.head;
@@ -70,6 +154,19 @@ pub(super) fn expand(
 
     let due = relations.helper(HelperKind::Once, name, "due");
     let sent = relations.helper(HelperKind::Once, name, "sent");
+    let view_rule = views.get(name).map(|view| {
+        let memory = format!("{sent}({})", columns.join(", "));
+        let (destination, body) = match head.location.as_ref().map(|location| &location.kind) {
+            _ if bound_destination.is_some() => (None, memory),
+            None => (Some("self".to_string()), memory),
+            Some(TermKind::Variable(_) | TermKind::Anonymous) => {
+                let anyone = variables.fresh("To");
+                (Some(anyone.clone()), format!("{memory}, node({anyone})"))
+            }
+            Some(constant) => (Some(constant.to_string()), memory),
+        };
+        format!("{view}({}) :- {body};", destination.iter().chain(&columns).join(", "))
+    });
     let columns = columns.join(", ");
     let message = message.join(", ");
     let sending_rules = format!(
@@ -80,6 +177,7 @@ pub(super) fn expand(
     rule.head = Atom::plain(Name { text: due, span: head.name.span }, arguments, head.span);
     let mut items = vec![generated_item(ItemKind::Rule(Box::new(rule)), span)];
     items.extend(parse_generated(&sending_rules, span));
+    items.extend(view_rule.iter().flat_map(|text| parse_generated(text, span)));
     Ok(items)
 }
 

@@ -51,7 +51,10 @@ fn outside_rule(item: &Item, span: Span) -> Diagnostic {
             ),
         ),
         ItemKind::Declaration(
-            Declaration::Lemma(_) | Declaration::Hint(_) | Declaration::Rank(..),
+            Declaration::Lemma(_)
+            | Declaration::Hint(_)
+            | Declaration::FinalHint(_)
+            | Declaration::Rank(..),
         ) => ("a lemma", Some(name_the_node)),
         ItemKind::Declaration(Declaration::Premise(_)) => ("an assumption", Some(name_the_node)),
         ItemKind::Declaration(Declaration::Clause(_)) => {

@@ -1,4 +1,4 @@
-//! Rules for assumptions, lemmas, and facts with a body (semantics §1, *Assumptions*).
+//! Rules for assumptions, lemmas, stated [`outcomes`], and facts with a body (semantics §1).
 //!
 //! Each of them becomes an observer rule (one that can read several nodes), so that the resolver
 //! checks it like one. The resolver then takes the rules of assumptions and facts out of the
@@ -13,6 +13,11 @@
 //! ```
 //!
 //! The names of the heads contain a space, so no program can write them.
+
+mod outcomes;
+
+pub(crate) use outcomes::ExpandedOutcome;
+pub use outcomes::{EXTRA, MISSING};
 
 use super::names::distinct_variables;
 use super::{
@@ -29,7 +34,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// Returns whether `name` is a head that this module generates, such as `lemma 1`.
 pub(crate) fn is_generated_head(name: &str) -> bool {
-    name.split_once(' ').is_some_and(|(word, _)| ["assume", "lemma", "initial"].contains(&word))
+    let keywords = ["assume", "lemma", "outcome", "initial"];
+    name.split_once(' ').is_some_and(|(word, _)| keywords.contains(&word))
 }
 
 /// The generated rules, and the names of their heads.
@@ -39,6 +45,7 @@ pub(crate) struct PremiseRules {
     pub tree: Ast,
     pub assumptions: Vec<ExpandedAssumption>,
     pub lemmas: Vec<ExpandedLemma>,
+    pub outcomes: Vec<ExpandedOutcome>,
     /// The facts with a body.
     pub initial: Vec<ExpandedFact>,
     /// For each relation that changes and that a lemma reads, the relation that remembers its
@@ -74,13 +81,15 @@ pub(crate) struct ExpandedFact {
 }
 
 /// Returns the rules for a desugared program, or `None` if it needs none. `is_observer` says
-/// whether observer rules derive a relation.
+/// whether observer rules derive a relation, and `is_unlocated` whether its facts belong to no
+/// node.
 pub(crate) fn generate_premise_rules(
     trees: &[Ast],
     is_observer: &dyn Fn(&str) -> bool,
+    is_unlocated: &dyn Fn(&str) -> bool,
     diagnostics: &mut Vec<Diagnostic>,
 ) -> Option<PremiseRules> {
-    if !all_items(trees).any(is_premise_or_lemma)
+    if !all_items(trees).any(needs_rules)
         && trees.iter().all(|tree| tree.facts_with_body.is_empty())
     {
         return None;
@@ -97,6 +106,9 @@ pub(crate) fn generate_premise_rules(
             }
             Declaration::Premise(premise) => generator.add_assumption(premise, item.span),
             Declaration::Lemma(body) => generator.add_lemma(body.clone(), is_observer, item.span),
+            Declaration::Outcomes(outputs) => {
+                generator.add_outputs(outputs, is_unlocated, item.span, diagnostics);
+            }
             _ => {}
         }
     }
@@ -108,8 +120,13 @@ pub(crate) fn generate_premise_rules(
     Some(generator.output)
 }
 
-fn is_premise_or_lemma(item: &Item) -> bool {
-    matches!(item.kind, ItemKind::Declaration(Declaration::Premise(_) | Declaration::Lemma(_)))
+fn needs_rules(item: &Item) -> bool {
+    matches!(
+        item.kind,
+        ItemKind::Declaration(
+            Declaration::Premise(_) | Declaration::Lemma(_) | Declaration::Outcomes(_)
+        )
+    )
 }
 
 fn unexpected_hash(span: Span) -> Diagnostic {

@@ -5,8 +5,8 @@ use super::atom::is_variable;
 use super::{MAX_NESTING, Parsed, Parser};
 use crate::diagnostic::{Diagnostic, codes};
 use crate::syntax::ast::{
-    Argument, Assumption, Atom, Clause, ClauseKind, Declaration, Lattice, MergeType, Name,
-    NetworkMember, Table, Term,
+    Argument, Assumption, Atom, Clause, ClauseKind, Declaration, ExpectedFacts, Lattice, MergeType,
+    Name, NetworkMember, Table, Term,
 };
 use crate::syntax::token::TokenKind;
 
@@ -16,7 +16,7 @@ impl Parser<'_> {
         match keyword {
             "nodes" => self.network(),
             "input" => self.inputs(),
-            "output" => self.relation_names().map(Declaration::Output),
+            "output" => self.outputs(),
             "event" => self.relation_names().map(Declaration::Event),
             "rank" => self.rank(),
             "choice" => self.relation_names().map(Declaration::Choice),
@@ -53,6 +53,32 @@ impl Parser<'_> {
     pub(super) fn relation_names(&mut self) -> Parsed<Vec<Name>> {
         const HELP: &str = "name the relations without their columns: `output p, q;`";
         self.list(|parser| parser.name("the name of a relation", HELP))
+    }
+
+    /// Parses `p, q`, or `p = expected, q`.
+    fn outputs(&mut self) -> Parsed<Declaration> {
+        const HELP: &str = "name the relations without their columns: `output p, q;`";
+        let outputs = self.list(|parser| {
+            Ok((parser.name("the name of a relation", HELP)?, parser.expected_facts()?))
+        })?;
+        if outputs.iter().all(|(_, expected)| *expected == ExpectedFacts::Unstated) {
+            Ok(Declaration::Output(outputs.into_iter().map(|(name, _)| name).collect()))
+        } else {
+            Ok(Declaration::Outcomes(outputs))
+        }
+    }
+
+    fn expected_facts(&mut self) -> Parsed<ExpectedFacts> {
+        const HELP: &str = "name a relation that has the expected facts, `output p = expected;`, \
+            or say that there are none, `output p = {};`";
+        if !self.accept(TokenKind::Equal) {
+            return Ok(ExpectedFacts::Unstated);
+        }
+        if self.accept(TokenKind::LeftBrace) {
+            self.expect(TokenKind::RightBrace, "`}`", HELP)?;
+            return Ok(ExpectedFacts::Empty);
+        }
+        self.name("the name of a relation", HELP).map(ExpectedFacts::Of)
     }
 
     pub(super) fn node_names(&mut self) -> Parsed<Vec<Term>> {

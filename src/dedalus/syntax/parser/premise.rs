@@ -45,15 +45,22 @@ impl Parser<'_> {
         }
     }
 
-    /// Parses what follows `lemma`. If any atom has an [`Aspect`], a keyword such as `kept`, the
-    /// result is a *hint*, which only proofs read.
+    /// Parses what follows `lemma`. With `finally`, with a group such as `notin (…)`, or with an
+    /// [`Aspect`] such as `kept`, the result is a *hint*, which only proofs read.
     pub(super) fn lemma(&mut self) -> Parsed<Declaration> {
+        let is_final = self.accept_word("finally");
         if !self.accept_word("never") {
             let help = "state the bad case: `lemma never won(#A), won(#B), A != B;`";
             return Err(self.unexpected("`never`", help));
         }
+        if is_final {
+            return self.list(Self::hint_literal).map(Declaration::FinalHint);
+        }
+
         let mut rest_of_item = (0..).take_while(|&ahead| !self.kind_ahead(ahead).ends_item());
-        if rest_of_item.any(|ahead| self.aspect_ahead(ahead).is_some()) {
+        if rest_of_item
+            .any(|ahead| self.aspect_ahead(ahead).is_some() || self.is_group_ahead(ahead))
+        {
             self.list(Self::hint_literal).map(Declaration::Hint)
         } else {
             self.forbidden_body().map(Declaration::Lemma)
@@ -67,6 +74,15 @@ impl Parser<'_> {
         }
         let word = self.word_ahead(ahead);
         Aspect::WITH_KEYWORD.into_iter().find(|aspect| aspect.prefix().trim_end() == word)
+    }
+
+    /// Whether a token starts `notin (…)` or `forall (…)`.
+    fn is_group_ahead(&self, ahead: usize) -> bool {
+        let is_keyword = matches!(self.word_ahead(ahead), "forall" | "notin" | "not")
+            || self.kind_ahead(ahead) == TokenKind::Bang;
+        is_keyword
+            && self.kind_ahead(ahead + 1) == TokenKind::LeftParen
+            && !self.is_membership_ahead(ahead + 1)
     }
 
     /// Parses what follows `rank`.
@@ -89,13 +105,11 @@ impl Parser<'_> {
 
     /// Comments stay pending, so that the enclosing item takes them.
     fn hint_literal(&mut self) -> Parsed<HintLiteral> {
-        let is_forall = self.word() == "forall";
-        let is_negation = matches!(self.word(), "notin" | "not") || self.kind() == TokenKind::Bang;
-        let is_group = self.kind_ahead(1) == TokenKind::LeftParen && !self.is_membership_ahead(1);
-        if !(is_forall || is_negation) || !is_group {
+        if !self.is_group_ahead(0) {
             return self.simple_hint_literal();
         }
 
+        let is_forall = self.word() == "forall";
         let help =
             "write `notin (kept p(#A, X), X > 1)` or `forall (peer(#A, B) => kept p(#B, _))`";
         let start = self.advance().span(self.file);

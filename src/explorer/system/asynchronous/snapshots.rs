@@ -142,14 +142,13 @@ impl AsynchronousSystem<'_> {
             return Ok(Vec::new());
         }
 
-        // `never` sees crashed nodes too, whereas `finally` and `finally never` do not.
         let program = self.program;
         let crashed = self.crashed_nodes(state);
         let mut evaluated_view = None;
         let mut contradicted = Vec::new();
         for (index, property) in (0..).zip(&program.properties) {
             let view = if crashed.contains(&true) {
-                VisibleNodes::for_property(property.kind)
+                VisibleNodes::for_property(program, property)
             } else {
                 VisibleNodes::All
             };
@@ -197,7 +196,10 @@ impl AsynchronousSystem<'_> {
             }
             if !crashed[node] || view == VisibleNodes::All {
                 for &fact in self.steps.snapshot_facts(words[node]) {
-                    observers.add_shown(name, self.steps.fact(fact));
+                    let fact = self.steps.fact(fact);
+                    if !(crashed[node] && program.ends_with_crash(fact.relation)) {
+                        observers.add_shown(name, fact);
+                    }
                 }
             }
         }
@@ -214,12 +216,11 @@ impl AsynchronousSystem<'_> {
     }
 
     /// Empties the snapshot of a crashed node, so that states which differ only there are merged.
-    /// It is kept if there is a global `never` property, the only kind that could read it.
+    /// It is kept if some property could read it.
     pub(super) fn clear_snapshot_if_crashed(&self, node: NodeId, state: &mut [u32]) {
         let program = self.program;
-        let has_global_never =
-            program.never_relations().any(|relation| program.relation(relation).observer);
-        if !has_global_never && self.has_stopped(state, node) {
+        let is_read = program.has_global_invariants() || !program.outcomes.is_empty();
+        if !is_read && self.has_stopped(state, node) {
             state[self.snapshot_index(node)] = EMPTY_SNAPSHOT;
         }
     }

@@ -1,8 +1,11 @@
 //! Prints cubes in the syntax of lemmas, so that users can paste them into their programs.
 
 use super::tables;
-use crate::translate::rules::{AggregateKind, ClausalProgram, PredicateId, PredicateKind};
-use dedalus::program::cube::{Cube, Destructor, Operand, RelationAspect};
+use crate::counterexample::remembered_message;
+use crate::translate::rules::{
+    AggregateKind, ClausalProgram, PredicateId, PredicateKind, predicate_of,
+};
+use dedalus::program::cube::{Aspect, Cube, Destructor, Operand, RelationAspect};
 use dedalus::program::{Expr, HeadTerm, Program, RelationId, Rule, Spelling, Term, VariableId};
 use itertools::Itertools as _;
 use std::collections::BTreeMap;
@@ -17,7 +20,9 @@ pub(crate) fn is_writable(cube: &Cube, program: &Program, rules: &ClausalProgram
     let has_name = |predicate: PredicateId| {
         let whole = rules.merged_from(predicate).unwrap_or(predicate);
         let is_built_in = predicate == rules.node || Some(predicate) == rules.restarted;
-        is_built_in || rules.predicates[whole].relation.is_some()
+        is_built_in
+            || rules.predicates[whole].relation.is_some()
+            || remembered_message(program, predicate).is_some()
     };
     // A lemma cannot take the remainder of a constant, as in `n % 2`.
     let is_size = |predicate: PredicateId| program.size_constant(RelationId(predicate.0)).is_some();
@@ -137,6 +142,13 @@ pub(crate) fn show_atom(
         && let Some(size) = columns.last()
     {
         return format!("{constant} == {size}");
+    }
+
+    if let Some(message) = remembered_message(program, predicate) {
+        // The view is located at the sender, and its first column is the receiver.
+        let sender = columns.remove(0);
+        let atom = show_atom(program, rules, (Aspect::Once, predicate_of(message)), columns);
+        return if sender == "_" { atom } else { format!("{atom} from {sender}") };
     }
 
     let width = rules.predicates[predicate].sorts.len();

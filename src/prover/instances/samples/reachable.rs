@@ -10,7 +10,7 @@ use crate::instances::{GeneratedInstance, InstanceGenerator};
 use crate::translate::rules::ClausalProgram;
 use dedalus::program::Program;
 use dedalus::program::cube::{Aspect, Cube, RelationAspect};
-use dedalus::schedule::ScheduledStep;
+use dedalus::schedule::{Schedule, ScheduledStep};
 use rand::SeedableRng as _;
 use rand::rngs::ChaCha8Rng;
 use rand::seq::SliceRandom as _;
@@ -72,7 +72,9 @@ pub(crate) fn sample_states(
         };
         let scheduler = scheduler_for_run(&instance, set, seed);
         let simulation = Simulation::memoizing(&instance, &budget);
-        work += add_states_of_run(&mut states, Recorder::new(simulation, scheduler, rules));
+        if let Some(recorder) = Recorder::new(simulation, scheduler, rules) {
+            work += add_states_of_run(&mut states, recorder);
+        }
     }
     tracing::debug!(states = states.len(), work, "sampled reachable states");
 
@@ -161,8 +163,8 @@ pub(crate) fn sample_steps(
         }
 
         let scheduler = scheduler_for_run(&instance, SampleSet::Training, seed);
-        let mut recorder =
-            Recorder::new(Simulation::memoizing(&instance, &budget), scheduler, rules);
+        let simulation = Simulation::memoizing(&instance, &budget);
+        let Some(mut recorder) = Recorder::new(simulation, scheduler, rules) else { continue };
         let mut before = Rc::new(recorder.current_state());
         while before.row_count() < MAX_ROWS
             && let Some(record) = recorder.take_step()
@@ -186,6 +188,16 @@ pub struct SimulatedViolation {
     pub instance: Option<String>,
     /// The steps of the run.
     pub records: Vec<StepRecord>,
+}
+
+impl SimulatedViolation {
+    /// Returns the schedule of the run.
+    pub fn schedule(&self) -> Schedule {
+        Schedule {
+            stem: self.records.iter().map(StepRecord::scheduled).collect(),
+            cycle: Vec::new(),
+        }
+    }
 }
 
 /// Repeats the runs of [`SampleSet::Training`] until a state matches a cube, and shortens that run.
@@ -219,9 +231,9 @@ pub(crate) fn find_violation(
     instances.into_iter().find_map(|(seed, program, instance)| {
         let simulation = || Simulation::memoizing(&program, &budget);
         let scheduler = scheduler_for_run(&program, SampleSet::Training, seed);
-        let records = run_until_match(Recorder::new(simulation(), scheduler, rules), cube)?;
+        let records = run_until_match(Recorder::new(simulation(), scheduler, rules)?, cube)?;
         let records = shortened(records, |steps| {
-            run_until_match(Recorder::replaying(simulation(), steps, rules), cube)
+            run_until_match(Recorder::replaying(simulation(), steps, rules)?, cube)
         });
         Some(SimulatedViolation { program, instance, records })
     })

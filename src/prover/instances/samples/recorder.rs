@@ -7,9 +7,10 @@ use crate::translate::rules::{
     AggregateKind, ClausalProgram, PredicateId, PredicateKind, TimeDomain, predicate_of,
 };
 use dedalus::program::cube::Aspect;
-use dedalus::program::{Fact, NodeId, Program, When};
+use dedalus::program::{Fact, NodeId, Program, RelationId, When};
 use dedalus::schedule::ScheduledStep;
 use runs::sampling::Scheduler;
+use semantics::snapshot::VisibleNodes;
 use semantics::{Simulation, StepRecord};
 
 /// Where the steps of a run come from.
@@ -30,11 +31,12 @@ pub(super) struct Recorder<'r> {
 }
 
 impl<'r> Recorder<'r> {
+    /// Returns `None` if the program has static views, and they cannot be evaluated.
     pub(super) fn new(
         simulation: Simulation<'r>,
         scheduler: Scheduler,
         rules: &'r ClausalProgram,
-    ) -> Self {
+    ) -> Option<Self> {
         Self::start(simulation, Steps::Random(Box::new(scheduler)), rules)
     }
 
@@ -42,11 +44,15 @@ impl<'r> Recorder<'r> {
         simulation: Simulation<'r>,
         steps: Vec<ScheduledStep>,
         rules: &'r ClausalProgram,
-    ) -> Self {
+    ) -> Option<Self> {
         Self::start(simulation, Steps::Given(steps.into_iter()), rules)
     }
 
-    fn start(simulation: Simulation<'r>, steps: Steps, rules: &'r ClausalProgram) -> Self {
+    fn start(
+        mut simulation: Simulation<'r>,
+        steps: Steps,
+        rules: &'r ClausalProgram,
+    ) -> Option<Self> {
         let program = simulation.program();
         let is_stored = PredicateId::range(rules.predicates.len())
             .map(|predicate| rules.is_stored(predicate))
@@ -63,7 +69,12 @@ impl<'r> Recorder<'r> {
                 }
             }
         }
-        Recorder { simulation, steps, encoder, past, position: 0 }
+        for fact in static_views(&mut simulation, rules)? {
+            let (predicate, values) = encode_fact(program, rules, None, &fact);
+            past.add((Aspect::Plain, predicate), values);
+            add_values(&mut past, &fact);
+        }
+        Some(Recorder { simulation, steps, encoder, past, position: 0 })
     }
 
     /// Returns `None` at the end of the run, or if the step fails.
@@ -231,6 +242,22 @@ fn add_values(state: &mut NumericFacts, fact: &Fact) {
     for &value in &fact.values {
         state.add_value(value);
     }
+}
+
+/// Returns the facts of the observers that proofs treat as static, or `None` if a rule fails.
+fn static_views(simulation: &mut Simulation<'_>, rules: &ClausalProgram) -> Option<Vec<Fact>> {
+    let program = simulation.program();
+    let is_view = |relation: RelationId| {
+        let declaration = &rules.predicates[relation];
+        program.relation(relation).observer
+            && declaration.time == TimeDomain::Static
+            && !matches!(declaration.kind, PredicateKind::BuiltIn(_))
+    };
+    if !program.observers.iter().any(|rule| is_view(rule.head.relation)) {
+        return Some(Vec::new());
+    }
+    let snapshot = simulation.whole_snapshot(VisibleNodes::All).ok()??;
+    Some(snapshot.into_iter().filter(|fact| is_view(fact.relation)).collect())
 }
 
 /// Returns the `@1` facts of a node, with those of a lattice relation joined.

@@ -13,6 +13,9 @@ use report::words::{counted, listed};
 use verify::restriction::Restriction;
 use verify::{Basis, GoalStatus, Scope, Verdict};
 
+/// The maximum number of missing and extra facts that a headline names.
+const MAX_DIFFERENCES: usize = 3;
+
 /// Returns the first line of the answer.
 pub fn headline(case: &CheckCase<'_>) -> Headline {
     let verdict = case.answer.verdict;
@@ -111,8 +114,18 @@ pub fn violated_properties(case: &CheckCase<'_>) -> String {
         return format!("the replicas can fail to converge on `{}`", convergence.relation);
     }
 
-    let name = &program.relation(property.declared_relation()).name;
     let run = answer.violations.iter().find(|run| run.property == *property);
+    if program.stated_outcome(property.relation).is_some() {
+        let differences =
+            run.map(|run| format!(": {}", listed(&run.violation.facts, MAX_DIFFERENCES)));
+        let declaration = program.show_property(property);
+        return format!(
+            "a fair run does not end with `{declaration}`{}",
+            differences.unwrap_or_default()
+        );
+    }
+
+    let name = &program.relation(property.declared_relation()).name;
     let when = match run.map(|run| run.violation.records.len()) {
         None => String::new(),
         Some(0) => " in the initial state".to_string(),

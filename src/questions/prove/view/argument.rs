@@ -56,6 +56,13 @@ fn meaning(proof: &ProveCase<'_>, goal: Goal) -> String {
         );
     }
 
+    if let Some(outcome) = program.stated_outcome(property.relation) {
+        let name = &program.relation(outcome.output).name;
+        return format!(
+            "in every fair run, `{name}` eventually has exactly the stated facts for good"
+        );
+    }
+
     let name = &program.relation(property.declared_relation()).name;
     match (property.promise, property.kind) {
         (Some(Promise::Key(_)), _) => {

@@ -4,13 +4,13 @@ use super::failed_proofs;
 use crate::prove::proof::ProveCase;
 use crate::view;
 use dedalus::aggregate::AggregateFunction;
-use dedalus::program::{HeadTerm, Property, PropertyKind, RelationId, Rule};
+use dedalus::program::{HeadTerm, Property, PropertyKind, Relation, RelationId, Rule, Spelling};
 use dedalus::source::Span;
-use prover::{CandidateCounterexample, HintStatus, Remedy};
+use prover::{CandidateCounterexample, HintStatus, Remark, Remedy};
 use verify::{Goal, GoalStatus, Verdict};
 
 /// Returns the suggestions, as clauses without a full stop.
-pub(super) fn steps(proof: &ProveCase<'_>) -> Vec<String> {
+pub(crate) fn steps(proof: &ProveCase<'_>) -> Vec<String> {
     let mut steps = Vec::from_iter(view::advice_on_false_lemma(&proof.case()));
     if may_extend_to_restarts(proof) {
         let step =
@@ -98,19 +98,27 @@ fn steps_toward_proof(proof: &ProveCase<'_>) -> Vec<String> {
         ));
     }
 
-    if let Some((span, _)) =
-        proof.hints().find(|(_, status)| matches!(status, Some(HintStatus::Unknown)))
-    {
-        steps.push(format!(
-            "the solver could not decide the lemma at {}, so split it, or \
-            state what it follows from",
-            proof.sources.file_and_line(span)
-        ));
-    }
-
+    steps.extend(advice_on_outcome(proof));
+    let is_undecided = |status| matches!(status, Some(&HintStatus::Unknown(_)));
     let failed = failed_proofs(proof);
     let with_counterexample = failed.iter().find(|(_, story)| !story.lines.is_empty());
-    if let Some((_, story)) = with_counterexample.or(failed.first()) {
+    let of_hints = proof.hints().filter(|&(_, status)| is_undecided(status)).map(|(span, _)| span);
+    let of_lemmas = proof.stories().filter_map(|(goal, story)| {
+        let property = &program.properties[goal.property()?];
+        let is_left = story.obligation.is_some() && story.lines.is_empty();
+        (property.is_lemma() && is_left).then_some(property.span)
+    });
+    if let Some(span) = of_hints.chain(of_lemmas).next() {
+        steps.push(format!(
+            "the solver could not decide the lemma at {}, so state what it follows from in a lemma \
+             before it, or allow more work with `--effort`; induction needs a recursive \
+             view, whose atom with the longest derivation must come first",
+            proof.sources.file_and_line(span)
+        ));
+    } else if proof.hints().any(|(_, status)| matches!(status, Some(HintStatus::False(_)))) {
+        steps.push("weaken the false lemma until it allows the end of this run".to_string());
+    } else if let Some((_, story)) = with_counterexample.or(failed.first()) {
+        steps.extend(advice_on_timers(proof, story));
         steps.push(advice_on_story(story));
     }
     if let Some(effort) = proof.found.exhausted_effort {
@@ -126,12 +134,49 @@ fn steps_toward_proof(proof: &ProveCase<'_>) -> Vec<String> {
     steps
 }
 
+/// If confluence is open, says how to state the outcome of a relation that lacks one.
+fn advice_on_outcome(proof: &ProveCase<'_>) -> Option<String> {
+    let program = proof.program;
+    let is_open = proof.goal_status(Goal::Outcome) == GoalStatus::Open;
+    // Without a finding, the prover has refused the program.
+    if !is_open || proof.finding(Goal::Outcome).is_none() {
+        return None;
+    }
+    let unstated =
+        program.compared_relations().find(|&id| program.outcome_property(id).is_none())?;
+
+    let Relation { name, arity, .. } = program.relation(unstated);
+    let location = if program.spelling == Spelling::Hash { "#N" } else { "N" };
+    let columns: String = (1..=*arity).map(|column| format!(", X{column}")).collect();
+    Some(format!(
+        "no automatic rule proves confluence here, so state the outcome: write `output {name} = \
+         expected_{name};` and rules `expected_{name}({location}{columns}) :- …;` that compute it \
+         from the inputs of any nodes; `prove` then asks for the lemmas that it needs"
+    ))
+}
+
+fn advice_on_timers(proof: &ProveCase<'_>, story: &CandidateCounterexample) -> Vec<String> {
+    let timers = story.canceled_timers().map(|timer| &proof.program.relation(timer).name);
+    let advice = |name| {
+        format!(
+            "the timer `{name}` does not count as sure to come, because a step may cancel it; \
+             if that cannot go on forever, show with lemmas that late steps cancel no timer that \
+             is set"
+        )
+    };
+    timers.map(advice).collect()
+}
+
 /// Returns what to do about a failed proof. `story` is the solver's counterexample, which need not
 /// be a real run.
 fn advice_on_story(story: &CandidateCounterexample) -> String {
     let text = if story.is_reached == Some(true) {
         "if both results can occur and last, change the rules so that they agree; otherwise, say \
          in lemmas what the nodes store once all messages have arrived"
+    } else if story.remarks.contains(&Remark::CutRecursion) {
+        "the solver gave up, so this state may have facts of a recursive view that cannot be \
+         derived; if so, rule them out in an earlier lemma whose first atom is that view, which is \
+         then proved by induction; if not, rule out the state with `lemma never`"
     } else if story.remedy == Remedy::Rank {
         "if such steps cannot go on forever, name a view that they shrink and that no other step \
          grows, as in `rank owed(C) :- kept dirty(#C);`, or else rule out this state with \
@@ -141,6 +186,12 @@ fn advice_on_story(story: &CandidateCounterexample) -> String {
             "`lemma never {lemma};` would exclude this state, but it is only a guess from \
              simulation; if it looks right, add it to see what its proof needs"
         )
+    } else if story.remedy == Remedy::LemmaAtRest && story.lines.is_empty() {
+        "the solver has no state to show, so divide the argument at rest into steps with \
+         `lemma finally never …`, or allow more work with `--effort`"
+    } else if story.remedy == Remedy::LemmaAtRest {
+        "if no run comes to rest in this state, say why with `lemma never`: where its facts come \
+         from, or which message or timer is pending while one is missing"
     } else if story.lines.is_empty() {
         "the solver has no counterexample to show, so try `check` on a larger network, or split \
          your argument into lemmas (`lemma never …`)"

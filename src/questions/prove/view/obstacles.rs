@@ -57,9 +57,12 @@ fn cannot_prove(program: &Program, obstacle: ProofObstacle, goals: &[Goal]) -> D
         ProofObstacle::Synchronous(_) => {
             ("in synchronous rounds", "`watershed faults` checks such programs")
         }
-        ProofObstacle::EndlessRecursion(_) => {
-            ("if a recursion may compute new values forever", use_check)
-        }
+        ProofObstacle::EndlessRecursion(_) => (
+            "if a recursion may compute new values forever",
+            "let each recursive rule add a positive constant to a column, and find the old \
+                 value in an input, as in `due(I + 1) :- due(I), record(I, _);`, or take the new \
+                 value from one",
+        ),
         ProofObstacle::FrozenSize(FrozenSize::Use(_)) => (
             "if the size of a role is used like this",
             "a proof can vary the size in rules, assumptions and the columns of facts, and where a \

@@ -4,6 +4,7 @@
 use crate::check::view::{named_violations, outcome_rows};
 use crate::prove::proof::{ProveCase, covered_faults};
 use crate::view::{self, AnswerRows, MAX_GOALS, MAX_NAMES, labeled, scope};
+use dedalus::program::HintKind;
 use dedalus::program::Promise;
 use prover::HintStatus;
 use report::document::{LabeledRow, Text};
@@ -159,24 +160,38 @@ fn is_news(proof: &ProveCase<'_>, index: usize) -> bool {
     }
 }
 
-/// Returns a row for each lemma that only proofs read. There can be dozens, so the proved ones
-/// share a row.
+/// Returns the rows for the lemmas that only proofs read. There can be dozens, so only one that has
+/// failed gets a row of its own.
 fn hint_rows(proof: &ProveCase<'_>) -> Vec<LabeledRow> {
     let mut rows = Vec::new();
-    for (span, finding) in proof.hints() {
-        let status = match finding {
-            Some(HintStatus::Proved(_)) => continue,
-            Some(HintStatus::False(_)) => ": false in a simulated run, and not used",
-            Some(HintStatus::NotInductive(_)) => ": not inductive, and not used",
-            Some(HintStatus::Conditional) => ": needs a lemma or a property that is not proved",
-            Some(HintStatus::Unknown) | None => ": not proved, and not used",
+    let [mut proved, mut conditional, mut unchecked] = [0; 3];
+    for (hint, (span, finding)) in proof.program.premises.hints.iter().zip(proof.hints()) {
+        let mut add_row = |status| {
+            rows.push(LabeledRow::new("lemma", Text::place(proof.sources, span).and(status)));
         };
-        rows.push(LabeledRow::new("lemma", Text::place(proof.sources, span).and(status)));
+        match finding {
+            Some(HintStatus::Proved(_)) => proved += 1,
+            Some(HintStatus::Conditional) => conditional += 1,
+            Some(HintStatus::Unchecked) | None => unchecked += 1,
+            Some(HintStatus::False(_)) => add_row(": false in a simulated run, and not used"),
+            Some(HintStatus::NotInductive(_)) if hint.kind == HintKind::Rest => {
+                add_row(": not shown at rest, and not used");
+            }
+            Some(HintStatus::NotInductive(_)) => add_row(": not inductive, and not used"),
+            Some(HintStatus::Unknown(_)) => add_row(": not proved, and not used"),
+        }
     }
 
     let count = proof.hints().count();
     if rows.len() < count {
-        let proved = format!("{} of {count} proved", count - rows.len());
+        let mut proved = format!("{proved} of {count} proved");
+        for (number, status) in
+            [(conditional, "shown if the rest holds"), (unchecked, "not checked")]
+        {
+            if number > 0 {
+                proved.push_str(&format!(", {number} {status}"));
+            }
+        }
         let further = proof.further_assumptions_of_hints();
         let assumed = further.iter().map(|assumption| {
             Text::from("also assuming: ").and(scope::with_place(

@@ -26,7 +26,8 @@ pub(crate) fn check(program: &Program, diagnostics: &mut Vec<Diagnostic>) {
 
     // Walk down from the properties, and track the polarity of each relation: whether having more
     // facts helps the property to hold.
-    let liveness = program.properties.iter().filter(|property| property.kind.is_eventual());
+    let liveness =
+        program.properties.iter().filter(|property| !program.sees_crashed_nodes(property));
     let mut worklist: Vec<_> = liveness
         .map(|property| (property.relation, property.kind == PropertyKind::Finally))
         .collect();

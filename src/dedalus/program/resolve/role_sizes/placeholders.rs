@@ -104,6 +104,7 @@ impl Placeholders {
                         Declaration::Premise(_)
                         | Declaration::Lemma(_)
                         | Declaration::Hint(_)
+                        | Declaration::FinalHint(_)
                         | Declaration::Rank(..),
                     ) => visitor.item(item),
                     ItemKind::Declaration(_) | ItemKind::Fact(_) | ItemKind::Include(_) => {}
@@ -204,7 +205,12 @@ impl Placeholders {
 fn may_become_cube(item: &Item) -> bool {
     matches!(
         item.kind,
-        ItemKind::Declaration(Declaration::Lemma(_) | Declaration::Hint(_) | Declaration::Rank(..))
+        ItemKind::Declaration(
+            Declaration::Lemma(_)
+                | Declaration::Hint(_)
+                | Declaration::FinalHint(_)
+                | Declaration::Rank(..)
+        )
     )
 }
 

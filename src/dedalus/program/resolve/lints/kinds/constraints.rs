@@ -221,7 +221,11 @@ impl<'a> ConstraintWriter<'a> {
                 self.literals(&rule.body);
                 self.atom(&rule.head);
             }
-            ItemKind::Declaration(Declaration::Hint(body) | Declaration::Rank(_, _, body)) => {
+            ItemKind::Declaration(
+                Declaration::Hint(body)
+                | Declaration::FinalHint(body)
+                | Declaration::Rank(_, _, body),
+            ) => {
                 self.hint(body);
             }
             _ => self.literals(item.body()),

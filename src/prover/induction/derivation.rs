@@ -1,0 +1,137 @@
+//! The two further inductions that the proof of an [ordered lemma](super::OrderedLemma) may use.
+//!
+//! **Soundness.** Suppose that some cube of an invariant has a match in some run. Take
+//!
+//! 1. the first state with a match,
+//! 2. if that state violates any ordered lemmas, the first of them, and
+//! 3. if the first atom of that lemma reads a recursive view, a match whose fact of the view has a
+//!    shortest derivation.
+//!
+//! The query about that lemma describes this match, so it may assume that (1) no cube has a match
+//! before the step, (2) no earlier lemma has one after it, and (3) the premises of that derivation
+//! are part of no match. The first state has no step before it, so there only (2) and (3) apply.
+//!
+//! For (3), the premises are the atoms of the view itself in the last rule of the derivation. All
+//! other atoms, in that rule and in the lemma, read whole relations. A fact that is given, carried
+//! or received has a derivation without premises. A value that merges has no single derivation, so
+//! (3) does not apply to a recursion with a lattice.
+
+use super::encoding::{PredicateCopy, StepEncoding};
+use super::system::Version;
+use super::{Induction, Obligation, cubes};
+use crate::translate::rules::{ClauseAtom, ClauseLiteral, PredicateId, PredicateKind};
+use dedalus::plant_bug;
+use dedalus::program::cube::Aspect;
+use smt::terms::AxiomSource;
+
+impl Induction<'_, '_> {
+    /// Whether the cube with this number is an ordered lemma that reads only static relations.
+    pub(super) fn is_static(&self, number: usize) -> bool {
+        let mut tables = cubes::tables(&self.outline.cubes[&number]);
+        self.position_of(number).is_some()
+            && tables.all(|(_, predicate)| self.system.encoding.is_static(predicate))
+    }
+
+    /// Adds the hypotheses (2) and (3) to a query, if `body` is the match of an ordered lemma.
+    pub(super) fn narrow_to_first_violation(
+        &self,
+        query: &mut Obligation,
+        body: &mut Vec<ClauseLiteral>,
+        number: usize,
+        version: Version,
+    ) {
+        let Some(position) = self.position_of(number) else { return };
+        let omitted = self.prover.limits.skipped_obligation;
+        plant_bug!(omitted, "only earlier", position = self.prover.lemmas.len());
+
+        // What an ordinary lemma says after the step follows from the hypotheses of the query
+        // anyway. So it is left out, unless the solver has already given up once.
+        let is_special =
+            |number| self.is_static(number) || self.recursion(number, version).is_some();
+        let wants_all = is_special(number) || self.outline.split.contains(&number);
+        for lemma in &self.prover.lemmas[..position] {
+            let Some(earlier) = self.number_of(&lemma.cube) else { continue };
+            let is_assumed_already = matches!(version, Version::After) && self.is_static(earlier);
+            if (wants_all || is_special(earlier)) && !is_assumed_already {
+                query.earlier.push((earlier, version));
+            }
+        }
+
+        if let Some(view) = self.recursion(number, version) {
+            narrow_to_shortest(&mut query.encoding, body, view, omitted);
+        }
+    }
+
+    /// Returns the index of a cube among the ordered lemmas.
+    fn position_of(&self, number: usize) -> Option<usize> {
+        self.prover.lemmas.iter().position(|lemma| lemma.cube == self.outline.cubes[&number])
+    }
+
+    /// If the first atom of a cube is about a recursive view, returns the copy in which the rules
+    /// derive its new facts.
+    fn recursion(&self, number: usize, version: Version) -> PredicateCopy {
+        let &(table @ (aspect, view), _) = self.outline.cubes[&number].present.first()?;
+        let StepEncoding { program: rules, structure, .. } = &self.system.encoding;
+        let component = structure.deductive_component[view];
+        let merges = PredicateId::enumerate(&rules.predicates).any(|(predicate, declaration)| {
+            structure.deductive_component[predicate] == component
+                && (declaration.is_part || declaration.kind != PredicateKind::Derived)
+        });
+        plant_bug!(self.prover.limits.skipped_obligation, "no merging", merges = false);
+        if !structure.is_recursive[view] || merges {
+            return None;
+        }
+
+        match (aspect, version) {
+            (Aspect::Plain, _) => self.system.encoding.is_static(view).then_some(view),
+            (Aspect::Kept, _) if !rules.is_stored(view) => self.system.copy_of(table, version),
+            (Aspect::Kept | Aspect::Latest | Aspect::Ever, Version::After) => {
+                self.system.step.facts.get(&view).copied()
+            }
+            _ => None,
+        }
+    }
+}
+
+/// Narrows the matches of `body` by hypothesis (3). `view` is a recursive copy with the columns of
+/// its first atom.
+///
+/// That atom may read a table with further facts, such as those of other nodes or earlier steps. If
+/// no match has a fact of `view`, the premises are empty, and nothing is assumed.
+fn narrow_to_shortest(
+    encoding: &mut StepEncoding,
+    body: &mut Vec<ClauseLiteral>,
+    view: PredicateId,
+    omitted: Option<&str>,
+) {
+    let Some(ClauseLiteral::Positive(first)) = body.first().cloned() else { return };
+    let row = encoding.row(view);
+    let premises = encoding.declare_named("premises", PredicateKind::Subset, &row);
+    encoding.add_clause(premises, (row.clone(), vec![encoding.has(Some(&view), &row)]));
+
+    let shortest = encoding.declare_named("shortest", PredicateKind::Derived, &row);
+    for mut clause in Vec::from_iter(encoding.rules.clauses_of(view).cloned()) {
+        for literal in &mut clause.body {
+            if let ClauseLiteral::Positive(atom) = literal
+                && atom.predicate == view
+            {
+                atom.predicate = premises;
+            }
+        }
+        clause.body.extend(clause.location.iter().map(|node| encoding.is_node(node)));
+        encoding.add_clause(shortest, (clause.head.arguments, clause.body));
+    }
+    let has_further_facts = first.predicate != view;
+    plant_bug!(omitted, "other facts", has_further_facts = false);
+    if has_further_facts {
+        let is_in_table = encoding.has(Some(&first.predicate), &row);
+        let is_in_view = encoding.has(Some(&view), &row);
+        encoding.add_clause(shortest, (row, vec![is_in_table, !is_in_view]));
+    }
+
+    let reading = |predicate| ClauseLiteral::Positive(ClauseAtom { predicate, ..first.clone() });
+    let mut with_premise = body.clone();
+    with_premise.insert(0, reading(premises));
+    encoding.forbid(AxiomSource::Goal, with_premise);
+    body.insert(0, reading(shortest));
+}
