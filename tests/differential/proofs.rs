@@ -7,6 +7,7 @@
 mod certificates;
 mod interim;
 mod obligations;
+mod outcomes;
 mod role_sizes;
 mod snapshots;
 mod values;
@@ -186,7 +187,8 @@ fn compare(
         );
         kinds.extend(proof.coverage.restarts.then_some("with restarts"));
     }
-    if kinds.contains(&"by catch-up") && sample.is_audited {
+    let has_outcome = !sample.program.outcomes.is_empty();
+    if (kinds.contains(&"by catch-up") || has_outcome) && sample.is_audited {
         prover::certificate::read(task(sample, theory), &findings.certificate, &Budget::default())
             .map_err(|flaw| format!("{flaw:?}\n{}", sample.text))?;
     }
@@ -226,6 +228,7 @@ fn limits(work: u64) -> ProofLimits {
         query: work,
         commuting: work,
         quiescence: work,
+        route: work,
         simulates: false,
         ..ProofLimits::FIRST
     }

@@ -17,6 +17,7 @@ pub mod liveness;
 pub mod local_steps;
 pub mod mixed;
 pub mod model;
+pub mod outcomes;
 pub mod overwriting;
 pub mod proof_samples;
 pub mod protocols;

@@ -1,5 +1,5 @@
-//! Each side condition of commuting updates, quiescence and catch-up has a wrong program that
-//! is proved if the condition is left out. Neither a search nor the audit gets to object.
+//! Each side condition of commuting updates, quiescence, catch-up and the route has a wrong program
+//! that is proved if the condition is left out. Neither a search nor the audit gets to object.
 
 use super::{is_refuted, task};
 use dedalus::program::resolve::FaultOptions;
@@ -16,6 +16,11 @@ const PARTS: &[(&str, &str)] = &[
         "BROKEN",
         "nodes a; finally never bad; table broken(-> flag); broken(#a, yes)@1;
          bad() :- broken(_);",
+    ),
+    (
+        "NO_MAXIMUM",
+        "nodes a; never bad; s(#a, 0); n(#a, 0, 0, 0); top(max<X>) :- n(_, _, X);
+         bad() :- n(_, _, _), notin top(_);",
     ),
     ("TICKS", "timer t; up(#a); t()@async :- up();"),
     (
@@ -350,6 +355,53 @@ const MUTANTS: &[(&str, &str)] = &[
     ),
     ("no cycle", "RACING o()@next :- x(), notin y(); o()@next :- o(), x();"),
     ("choices stay", "RACING keep o; choice c; c() :- x(), notin y(); o() :- c();"),
+    (
+        "only earlier",
+        "nodes a; never bad; s(#a, 1); keep t; t(X)@next :- s(X); bad() :- t(_);
+         lemma never s(#_, _);",
+    ),
+    (
+        "no merging",
+        "nodes a; never bad; lattice m(s: set); seed(#a, 1); e(#a, 1, 2); m({X}) :- seed(X);
+         m({Y}) :- m(S), X in S, e(X, Y); keep t; t()@next :- m(S), 1 in S, 2 in S; bad() :- t();
+         lemma never m(#_, S), 1 in S, 2 in S, notin (node(N), N != N); lemma never kept t(#_);",
+    ),
+    (
+        "other facts",
+        "nodes a, b; never bad; keep r, off; e(#a, 1, 2); r(#a, 1)@1; r(Y) :- r(X), e(X, Y), Y != 1;
+         up(#b); off()@next :- up(#b); bad() :- r(#a, 1), off(#b);
+         lemma never kept r(#a, _), kept off(#b);",
+    ),
+    (
+        "all cases",
+        "nodes a; never bad; keep t; once m(#a)@async :- node(_); t()@next :- node(_), notin m();
+         bad() :- t(); lemma never kept t(#_);",
+    ),
+    (
+        "from scratch",
+        "nodes a; finally never v; up(#a); v()@next :- up(), notin v();
+         lemma never kept v(#N), notin node(N);",
+    ),
+    ("final lemmas", "BROKEN lemma finally never broken(#_, _);"),
+    ("all outputs", "RACING keep o; o() :- x(), notin y(); c() :- up(); output c = up;"),
+    (
+        "choices too",
+        "nodes a, b; choice p; keep p; up(#a); c() :- up(); once p(#b)@async :- up();
+         output c = up; // omissions",
+    ),
+    (
+        "one relation",
+        "NO_MAXIMUM n(I + 1, J, X + 1) :- n(I, J, X), s(I); k(X) :- n(_, _, X); n(0, 0, X) :- k(X);
+         // infinite",
+    ),
+    ("one atom", "NO_MAXIMUM n(I + 1, J, X + Y + 1) :- n(I, J, X), s(I), n(_, _, Y); // infinite"),
+    (
+        "never lowered",
+        "NO_MAXIMUM n(I + 1, 0, X + 1) :- n(I, _, X), s(I); n(0, J + 1, X + 1) :- n(_, J, X), s(J);
+         // infinite",
+    ),
+    ("found below", "NO_MAXIMUM n(I + 1, J, X + 1) :- n(I, J, X); // infinite"),
+    ("positive", "NO_MAXIMUM n(I + 0, J, X + 1) :- n(I, J, X), s(I); // infinite"),
 ];
 
 fn is_needed(obligation: &'static str, text: &str) -> Result<(), String> {
@@ -370,6 +422,7 @@ fn is_needed(obligation: &'static str, text: &str) -> Result<(), String> {
             query: 200_000,
             commuting: 1_500_000,
             quiescence: 1_500_000,
+            route: 1_500_000,
             simulates: false,
             skipped_obligation: without,
             ..ProofLimits::FIRST
