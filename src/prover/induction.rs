@@ -336,6 +336,9 @@ impl<'p> Prover<'p> {
         }
 
         let table = match &entry.claim {
+            _ if self.static_cube(claim).is_some() => {
+                (Aspect::Plain, predicate_of(self.property_of(claim)?.relation))
+            }
             ProofClaim::Invariant(cube) => return Some(cube.clone()),
             ProofClaim::Snapshots(PropertyKind::Never, predicate) => (Aspect::Plain, *predicate),
             ProofClaim::Never(lemma) => {
@@ -360,6 +363,11 @@ impl<'p> Prover<'p> {
         self.rules.restated_lemmas.get(&relation)
     }
 
+    /// If a claim is a lemma about static relations, returns the cube from which it should follow.
+    fn static_cube(&self, claim: ClaimId) -> Option<&Cube> {
+        self.rules.static_lemmas.get(&self.property_of(claim)?.relation)
+    }
+
     /// Returns the cubes of the program's lemmas, and of its `never` properties if it has lemmas
     /// about states, since these are written to be inductive together.
     fn stated_cubes(&self) -> Vec<Cube> {
@@ -368,7 +376,9 @@ impl<'p> Prover<'p> {
             |claim| self.property_of(claim).is_some_and(|property| property.promise.is_none());
         let claims = ClaimId::range(self.entries.len())
             .filter(|&claim| self.is_lemma(claim) || (is_invariant(claim) && !hints.is_empty()));
-        let mut cubes = Vec::from_iter(claims.filter_map(|claim| self.forbidden_cube(claim)));
+        let cube_of =
+            |claim| self.static_cube(claim).cloned().or_else(|| self.forbidden_cube(claim));
+        let mut cubes = Vec::from_iter(claims.filter_map(cube_of));
         cubes.extend(hints);
         cubes
     }

@@ -282,6 +282,7 @@ impl Prover<'_> {
         );
         stated.extend(cubes::dead_facts(&self.rules));
         stated.extend(self.rules.restated_lemmas.values().cloned());
+        stated.extend(self.rules.static_lemmas.values().cloned());
         stated.extend_from_slice(self.routine.as_deref().unwrap_or_default());
         stated.extend(self.rules.hints_of(HintKind::States).cloned());
         outline

@@ -193,7 +193,9 @@ impl Translator<'_> {
     fn add_item(&mut self, rule: &Rule, item: Item) {
         let relation = rule.head.relation;
         let treatment = match item {
-            Item::Observer if self.is_lemma_about_runs(rule) => Ok(Treatment::Lemma),
+            Item::Observer if self.is_lemma_about_runs(rule) && !self.is_static_lemma(relation) => {
+                Ok(Treatment::Lemma)
+            }
             Item::Observer if self.program.premises.between == Some(relation) => {
                 Ok(Treatment::Ring)
             }

@@ -124,7 +124,7 @@ pub struct Premises {
     /// so they are not among the properties.
     pub hints: Vec<Hint>,
     /// The other lemmas that can be written with `ever` before each atom that changes, with the
-    /// relations of their properties.
+    /// relations of their properties. If no atom changes, the cube need not be equivalent.
     pub restated_lemmas: Vec<(RelationId, Cube)>,
     /// The `rank` declarations.
     pub ranks: Vec<RankRule>,

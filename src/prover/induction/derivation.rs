@@ -3,7 +3,7 @@
 //! **Soundness.** Suppose that some cube of an invariant has a match in some run. Take
 //!
 //! 1. the first state with a match,
-//! 2. if that state violates any ordered lemmas, the first of them, and
+//! 2. the first ordered lemma that this state violates, or else any other cube, and
 //! 3. if the first atom of that lemma reads a recursive view, a match whose fact of the view has a
 //!    shortest derivation.
 //!
@@ -40,7 +40,14 @@ impl Induction<'_, '_> {
         number: usize,
         version: Version,
     ) {
-        let Some(position) = self.position_of(number) else { return };
+        let Some(position) = self.position_of(number) else {
+            // Any other cube comes after all ordered lemmas. After a step, it has the static ones.
+            let lemmas = self.prover.lemmas.iter().filter_map(|lemma| self.number_of(&lemma.cube));
+            let needed =
+                lemmas.filter(|&it| matches!(version, Version::Start) && self.is_static(it));
+            query.earlier.extend(needed.map(|lemma| (lemma, version)));
+            return;
+        };
         let omitted = self.prover.limits.skipped_obligation;
         plant_bug!(omitted, "only earlier", position = self.prover.lemmas.len());
 

@@ -13,10 +13,10 @@ use crate::claims::{ClaimId, Prover};
 use crate::counterexample::CandidateCounterexample;
 use crate::instances::samples::{SimulatedViolation, find_violation};
 use crate::schedule::{Allowance, STEP_QUERY, Scheduled as _, share};
-use crate::translate::rules::{AggregateKind, PredicateKind, TimeDomain};
+use crate::translate::rules::{AggregateKind, PredicateKind};
 use dedalus::plant_bug;
 use dedalus::program::HintKind;
-use dedalus::program::cube::{Cube, RelationAspect};
+use dedalus::program::cube::Cube;
 use smt::ground::with_fresh_context;
 use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -84,12 +84,9 @@ impl Prover<'_> {
         for hint in self.rules.hints.iter().filter(|hint| hint.kind == HintKind::States) {
             lemmas.push((hint.span, OrderedLemma { cube: hint.cube.clone(), claim: None }));
         }
-        let is_static =
-            |(_, read): RelationAspect| self.rules.predicates[read].time == TimeDomain::Static;
         for claim in ClaimId::range(self.entries.len()) {
             if let Some(property) = self.property_of(claim)
-                && let Some(cube) = self.restated_cube(claim)
-                && cubes::tables(cube).all(is_static)
+                && let Some(cube) = self.static_cube(claim)
             {
                 lemmas
                     .push((property.span, OrderedLemma { cube: cube.clone(), claim: Some(claim) }));

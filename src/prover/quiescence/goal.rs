@@ -135,9 +135,12 @@ impl Quiescence<'_, '_, '_> {
         let mut case = query.clone();
         case.title = format!("{} {claim} fact {AT_REST}", self.names([output]));
 
-        // A difference has its kind after its location.
+        // A difference has its kind after its location, which an output that all nodes share lacks.
         let (mut row, body) = case.encoding.instantiate(clause, &self.system.actor, facts);
         row.remove(1);
+        if !self.rules.predicates[output].is_located {
+            row.remove(0);
+        }
         let wrong = case.encoding.select(output, &row, body.clone());
         let shown = EncodedFacts::from_iter(wrong.map(|copy| (output, copy)));
         case.conclusion = Some(ShownFacts::new(label, shown));
@@ -293,11 +296,11 @@ impl Quiescence<'_, '_, '_> {
             if self.are_steady([predicate], BTreeSet::new()) {
                 continue;
             }
+            let mut outcomes = self.program.outcomes.iter();
+            let copied = outcomes.find(|outcome| predicate_of(outcome.current) == predicate);
+            let name = self.names([copied.map_or(predicate, |it| predicate_of(it.output))]);
             let mut query = self.late.query.clone();
-            query.title = format!(
-                "in the end, {} depends on the stored state alone",
-                self.names([predicate])
-            );
+            query.title = format!("in the end, {name} depends on the stored state alone");
             let row = query.encoding.row_at(predicate, &self.system.actor);
             for body in differences(
                 &query.encoding,

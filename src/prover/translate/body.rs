@@ -239,11 +239,16 @@ impl<'b, 'p> ClauseBuilder<'b, 'p> {
 
     /// Returns the predicate that an atom reads. So that searches can check a lemma, its atoms were
     /// redirected to helpers that remember all past facts of a relation. In the prover, these atoms
-    /// mean "at some time" anyway, so they read the original relations.
+    /// mean "at some time" anyway, so they read the original relations. A lemma about static
+    /// relations does so even in a snapshot, since each step has all their facts.
     fn predicate_to_read(&self, relation: RelationId) -> PredicateId {
         let remembered = &self.translator.program.premises.seen;
+        let is_timeless = || {
+            self.time == TimeDomain::Static
+                || self.translator.is_static_lemma(self.rule.head.relation)
+        };
         match remembered.iter().find(|(helper, _)| *helper == relation) {
-            Some(&(_, original)) if self.time == TimeDomain::Static => predicate_of(original),
+            Some(&(_, original)) if is_timeless() => predicate_of(original),
             _ => predicate_of(relation),
         }
     }

@@ -6,7 +6,9 @@ use super::Translator;
 use super::rules::{AggregateKind, PredicateKind};
 use super::sorts::{ClassIndex, NODES, ValuePart};
 use crate::translate::rules::{PredicateId, predicate_of};
-use dedalus::program::cube::{Aspect, Cube, Destructor, NODE, Operand, RESTARTED, RankRule};
+use dedalus::program::cube::{
+    Aspect, Cube, Destructor, NODE, Operand, RESTARTED, RankRule, RelationAspect,
+};
 use dedalus::program::{Comparator, Hint, RelationId};
 use itertools::Itertools as _;
 use std::collections::BTreeMap;
@@ -20,9 +22,14 @@ impl Translator<'_> {
             self.rules.hints.push(Hint { cube, ..*hint });
         }
         for (relation, cube) in &premises.restated_lemmas {
-            let cube = self.with_predicates(cube, &[]);
-            self.unify_classes(&cube);
-            self.rules.restated_lemmas.insert(*relation, cube);
+            if self.is_static_lemma(*relation) {
+                let cube = self.with_predicates(cube, &[]);
+                self.unify_classes(&cube);
+                self.rules.static_lemmas.insert(*relation, cube);
+            } else {
+                self.unify_classes(cube);
+                self.rules.restated_lemmas.insert(*relation, cube.clone());
+            }
         }
 
         let mut column_classes = BTreeMap::new();
@@ -35,6 +42,16 @@ impl Translator<'_> {
             }
             self.rules.ranks.push(RankRule { body, ..rule.clone() });
         }
+    }
+
+    /// Whether a relation is the property of a lemma whose cube reads only static relations.
+    pub(super) fn is_static_lemma(&self, relation: RelationId) -> bool {
+        let is_static = |&((aspect, read), _): &(RelationAspect, Vec<Operand>)| {
+            aspect == Aspect::Plain
+                && (read == NODE || !self.program.is_history(RelationId(read.0)))
+        };
+        let mut lemmas = self.program.premises.restated_lemmas.iter();
+        lemmas.any(|(lemma, cube)| *lemma == relation && cube.atoms().all(is_static))
     }
 
     /// Whether some hint could tell the value that a rule sends from the parts of that value, so

@@ -396,6 +396,9 @@ pub(crate) struct ClausalProgram {
     pub hints: Vec<Hint>,
     /// The lemmas about runs that have an equivalent cube with `ever`, by their properties.
     pub restated_lemmas: BTreeMap<RelationId, Cube>,
+    /// The lemmas that read only static relations, by their properties, each with a cube that
+    /// resembles it. No proof takes the two for equivalent. The property has a clause of its own.
+    pub static_lemmas: BTreeMap<RelationId, Cube>,
     pub ranks: Vec<RankRule>,
     /// Maps projections to their history predicates (see [`Self::add_histories`]).
     pub histories: BTreeMap<PredicateId, PredicateId>,

@@ -46,7 +46,8 @@ pub(super) fn drop_locations(rules: &mut ClausalProgram) {
     }
     let node = rules.node;
     let hints = rules.hints.iter_mut().map(|hint| &mut hint.cube);
-    for cube in hints.chain(rules.restated_lemmas.values_mut()) {
+    let lemmas = rules.restated_lemmas.values_mut().chain(rules.static_lemmas.values_mut());
+    for cube in hints.chain(lemmas) {
         drop_locations_in_cube(cube, &[], &shared, node);
     }
     for rule in &mut rules.ranks {

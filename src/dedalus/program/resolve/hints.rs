@@ -109,8 +109,7 @@ fn add_rank(
     Ok(())
 }
 
-/// Restates a lemma about runs as an equivalent one about states, if it reads only static
-/// relations, or has only positive atoms and comparisons. Also returns the relation of its
+/// Restates a lemma without keywords as a cube, if possible. Also returns the relation of its
 /// property.
 fn restate(program: &Program, body: &[Literal], span: Span) -> Option<(RelationId, Cube)> {
     let mut lemmas =
@@ -122,32 +121,28 @@ fn restate(program: &Program, body: &[Literal], span: Span) -> Option<(RelationI
         let relation = program.relation_named(&atom.name.text);
         atom.is_built_in_node() || relation.is_some_and(|id| reader.is_static[id])
     };
-    let reads_only_static = body.iter().flat_map(Literal::atoms).all(is_static);
-    let default_location = only_location(body).filter(|_| reads_only_static);
-
-    // In a rule, `node(M)` has a location like any other atom, but in a cube it has none. That
-    // makes a difference if the location comes from an observer, whose first column need not be a
-    // node.
-    let is_observer = |atom: &Atom| {
-        program.relation_named(&atom.name.text).is_some_and(|id| program.relation(id).observer)
+    let literals = if body.iter().flat_map(Literal::atoms).all(is_static) {
+        with_locations(program, body)
+    } else {
+        with_ever(&reader, body)?
     };
-    let allows_node = reads_only_static && !body.iter().flat_map(Literal::atoms).any(is_observer);
+    let cube = HintReader::new(program).conjunction(&literals).ok()?;
+    Some((property.relation, cube))
+}
 
+/// Returns the literals of a lemma about runs as an equivalent one about states, if it has only
+/// comparisons, and positive atoms of history and of the relations of nodes.
+fn with_ever(reader: &HintReader<'_>, body: &[Literal]) -> Option<Vec<HintLiteral>> {
+    let program = reader.program;
     let mut literals = Vec::new();
-    for mut literal in body.iter().cloned() {
-        let aspect = match &mut literal.kind {
-            LiteralKind::Negative(_) if !reads_only_static => return None,
-            LiteralKind::Positive(atom) | LiteralKind::Negative(atom)
-                if reads_only_static && atom.is_built_in_node() =>
-            {
-                allows_node.then_some(Aspect::Plain)?
-            }
-            LiteralKind::Positive(atom) | LiteralKind::Negative(atom) => {
+    for literal in body {
+        let aspect = match &literal.kind {
+            LiteralKind::Positive(atom) => {
                 let id = program.relation_named(&atom.name.text)?;
-                if needs_hash(program, id) && atom.location.is_none() {
-                    atom.location = Some(default_location?.clone());
-                }
-                if program.relation(id).lattice.is_some() {
+                let relation = program.relation(id);
+                let lacks_location = needs_hash(program, id) && atom.location.is_none();
+                let is_view = relation.observer && !program.is_history(id);
+                if lacks_location || is_view || relation.lattice.is_some() {
                     return None;
                 }
                 if reader.is_permanent(id) { Aspect::Plain } else { Aspect::Ever }
@@ -155,12 +150,30 @@ fn restate(program: &Program, body: &[Literal], span: Span) -> Option<(RelationI
             LiteralKind::Comparison(..) | LiteralKind::Member(..) | LiteralKind::NonMember(..) => {
                 Aspect::Plain
             }
-            LiteralKind::Forall(..) => return None,
+            LiteralKind::Negative(_) | LiteralKind::Forall(..) => return None,
         };
-        literals.push(HintLiteral::Simple(aspect, Box::new(literal), [None, None]));
+        literals.push(HintLiteral::Simple(aspect, Box::new(literal.clone()), [None, None]));
     }
-    let cube = HintReader::new(program).conjunction(&literals).ok()?;
-    Some((property.relation, cube))
+    Some(literals)
+}
+
+/// Returns the literals of a lemma about static relations, with the locations that a hint needs.
+///
+/// The result may mean something slightly different, for example at a location that is no node. So
+/// the prover proves it for its own sake, and needs a further query to derive the lemma from it.
+fn with_locations(program: &Program, body: &[Literal]) -> Vec<HintLiteral> {
+    let mut literals = body.to_vec();
+    for literal in &mut literals {
+        if let LiteralKind::Positive(atom) | LiteralKind::Negative(atom) = &mut literal.kind
+            && atom.location.is_none()
+            && !atom.is_built_in_node()
+            && program.relation_named(&atom.name.text).is_some_and(|id| needs_hash(program, id))
+        {
+            atom.location = only_location(body).cloned();
+        }
+    }
+    let plain = |literal| HintLiteral::Simple(Aspect::Plain, Box::new(literal), [None, None]);
+    literals.into_iter().map(plain).collect()
 }
 
 /// Returns the location of the atoms without `#`, if all others have that location, and a positive
