@@ -260,7 +260,11 @@ fn premise() -> impl Strategy<Value = Declaration> {
         relation().prop_map(Premise::Ring),
         vec(term(constant()), 1..3).prop_map(Premise::Nodes),
     ];
-    prop_oneof![premise.prop_map(Declaration::Premise), body().prop_map(Declaration::Lemma)]
+    let lemma = body().prop_filter("with such a group, it would be a hint", |body| {
+        let text: String = body.iter().map(Literal::to_string).collect();
+        !["forall", "not(", "notin("].iter().any(|start| text.contains(start))
+    });
+    prop_oneof![premise.prop_map(Declaration::Premise), lemma.prop_map(Declaration::Lemma)]
 }
 
 fn shorthand() -> impl Strategy<Value = Shorthand> {
