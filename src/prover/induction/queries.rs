@@ -19,6 +19,7 @@ use crate::translate::rules::{
 };
 use dedalus::plant_bug;
 use dedalus::program::cube::{Aspect, Cube, RelationAspect};
+use itertools::Itertools as _;
 use smt::terms::{Axiom, AxiomSource, SmtTerm, TermHead};
 use std::collections::BTreeMap;
 use std::collections::BTreeSet;
@@ -426,7 +427,8 @@ impl Induction<'_, '_> {
         query: &Obligation,
     ) -> Vec<Constraint> {
         let mut constraints = Vec::new();
-        for &(number, version) in &query.earlier {
+        // A program may state the same lemma twice.
+        for &(number, version) in query.earlier.iter().unique_by(|&&(number, _)| number) {
             let mut parts = self.outline.parts.iter();
             if let Some(index) = parts.position(|&part| part == ProofPart::Reached(number))
                 && let Some(body) = simplified(self.encode_cube(encoding, number, version, None))
