@@ -171,7 +171,7 @@ impl Prover<'_> {
             Some(Agreement::Open(claim)) if self.route.failures.contains_key(&claim) => {
                 // A stated outcome has told this story already.
                 let is_told = self.property_claims().any(|goal| goal == claim);
-                let candidate = self.candidate_counterexample(claim).filter(|_| !is_told);
+                let candidate = if is_told { None } else { self.candidate_counterexample(claim) };
                 report.outcome = Some(ProofStatus::Open(candidate));
             }
             Some(Agreement::Open(claim)) => {
@@ -218,7 +218,8 @@ impl Prover<'_> {
     fn candidate_counterexample(&self, claim: ClaimId) -> Option<CandidateCounterexample> {
         // Other claims may be waiting for a lemma that has failed.
         if let Some((position, status)) = &self.route.failed_lemma {
-            return status.counterexample().filter(|_| self.lemmas[*position].claim == Some(claim));
+            let is_to_blame = self.lemmas[*position].claim == Some(claim);
+            return if is_to_blame { status.counterexample() } else { None };
         }
         if let Some(failure) = self.route.failures.get(&claim) {
             return failure.clone();

@@ -230,7 +230,7 @@ impl Prover<'_> {
             self.finish_route(&goals, is_confluence_open);
         }
         if self.limits.is_last || self.has_run_out {
-            let at_rest = self.same_at_rest_claim().filter(|_| is_confluence_open);
+            let at_rest = if is_confluence_open { self.same_at_rest_claim() } else { None };
             self.explain_open_goals(goals.into_iter().chain(at_rest));
         }
         if is_confluence_open { self.agreement_on_route().or(agreement) } else { agreement }

@@ -102,7 +102,8 @@ impl Prover<'_> {
         let failure = induction.first_false_lemma().or_else(|| induction.first_open_lemma());
         induction.save_progress();
         // An interrupted query says nothing about its lemma.
-        self.route.failed_lemma = failure.filter(|_| self.budget.check().is_ok());
+        let is_interrupted = self.budget.check().is_err();
+        self.route.failed_lemma = if is_interrupted { None } else { failure };
     }
 
     /// Tries to prove each hint about states from those that do not fail.
@@ -313,7 +314,9 @@ impl Induction<'_, '_> {
             self.prover.work_spent += attempt.work;
             match attempt.result {
                 Ok(proof) => {
-                    self.outline.split.extend(part.cube_number().filter(|_| attempt.is_split));
+                    if attempt.is_split {
+                        self.outline.split.extend(part.cube_number());
+                    }
                     self.proofs.insert(part, proof);
                 }
                 Err(open) => failures.push((part, open)),

@@ -162,7 +162,7 @@ impl Quiescence<'_, '_, '_> {
         let hints = self.rules.hints.iter().enumerate();
         for (index, Hint { cube, .. }) in hints.filter(|(_, hint)| hint.kind == HintKind::Rest) {
             let terms = CubeTerms::new(cube, self.rules, &format!("F{index}"));
-            let Some(terms) = terms.filter(|_| self.system.can_express(cube)) else {
+            let (Some(terms), true) = (terms, self.system.can_express(cube)) else {
                 self.record_final_lemma(index, HintStatus::Unknown(None));
                 return None;
             };
