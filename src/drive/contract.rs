@@ -40,10 +40,10 @@ pub(crate) struct Contract {
     pub program: Program,
     /// The model with only the definitions that goals and history need.
     pub goal_rules: Program,
-    /// The parts of it for invariants and for liveness. They see different snapshots after a crash,
-    /// and a rule of one could fail on that of the other.
-    pub invariant_rules: Program,
-    pub liveness_rules: Program,
+    /// The parts of it for the properties that see all nodes, and for those that see only the
+    /// running ones. After a crash, a rule of one could fail on the snapshot of the other.
+    pub rules_for_all: Program,
+    pub rules_for_running: Program,
     /// The model with only the guards and their definitions.
     pub guard_rules: Program,
     pub properties: Vec<Property>,
@@ -126,8 +126,8 @@ impl Contract {
         let read = &read_by_goals | &read_by_guards;
         moments::check_reports(&origins, if follows { &reported } else { &read })?;
         let goal_rules = origins.slice(&read_by_goals);
-        let [invariant_rules, liveness_rules] = [false, true].map(|is_eventual| {
-            let goals = properties.iter().filter(|it| it.kind.is_eventual() == is_eventual);
+        let [rules_for_all, rules_for_running] = [true, false].map(|sees_all| {
+            let goals = properties.iter().filter(|it| program.sees_crashed_nodes(it) == sees_all);
             origins.slice(&origins.cone(goals.map(|it| it.relation)))
         });
         let contract = Contract {
@@ -138,8 +138,8 @@ impl Contract {
             given: given_inputs(program)?,
             program: program.clone(),
             goal_rules,
-            invariant_rules,
-            liveness_rules,
+            rules_for_all,
+            rules_for_running,
             guard_rules,
             properties,
             outputs,

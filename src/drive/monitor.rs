@@ -38,8 +38,8 @@ pub(crate) struct Monitor<'c> {
     contract: &'c Contract,
     properties: &'c [Property],
     goals: Naive<'c>,
-    invariants: Naive<'c>,
-    liveness: Naive<'c>,
+    all_nodes: Naive<'c>,
+    running_nodes: Naive<'c>,
     guards: Naive<'c>,
     pub vocabulary: Vocabulary<'c>,
     nodes: Vec<MonitoredNode>,
@@ -57,8 +57,8 @@ impl<'c> Monitor<'c> {
             contract,
             properties,
             goals: Naive::within(&contract.goal_rules, budget.clone()),
-            invariants: Naive::within(&contract.invariant_rules, budget.clone()),
-            liveness: Naive::within(&contract.liveness_rules, budget.clone()),
+            all_nodes: Naive::within(&contract.rules_for_all, budget.clone()),
+            running_nodes: Naive::within(&contract.rules_for_running, budget.clone()),
             guards: Naive::within(&contract.guard_rules, budget.clone()),
             vocabulary: Vocabulary::new(&contract.program),
             nodes: vec![MonitoredNode::default(); count],
@@ -213,8 +213,8 @@ impl<'c> Monitor<'c> {
     /// Returns `None` until all nodes have started, and if none is visible.
     fn snapshot(&mut self, nodes: VisibleNodes) -> Result<Option<BTreeSet<Fact>>, Stop> {
         let evaluator = match nodes {
-            VisibleNodes::All => &mut self.invariants,
-            VisibleNodes::Running => &mut self.liveness,
+            VisibleNodes::All => &mut self.all_nodes,
+            VisibleNodes::Running => &mut self.running_nodes,
         };
         Ok(snapshot_of(&self.nodes, &self.crashed, &self.history).facts(evaluator, nodes)?)
     }
