@@ -510,10 +510,10 @@ fn wrong_messages_do_not_end_the_session() {
     assert_eq!(client.wait(), Some(1), "the client closed the connection without `shutdown`");
 }
 
-/// Returns all programs of the corpus.
-fn programs() -> Vec<PathBuf> {
+/// Returns all programs below a folder of the repository.
+fn programs(folder: &str) -> Vec<PathBuf> {
     let mut files: Vec<PathBuf> = Vec::new();
-    let mut directories = vec![root().join("tests/corpus")];
+    let mut directories = vec![root().join(folder)];
     while let Some(directory) = directories.pop() {
         for entry in fs::read_dir(directory).expect("a directory") {
             let path = entry.expect("an entry").path();
@@ -533,7 +533,7 @@ fn programs() -> Vec<PathBuf> {
 #[test]
 fn no_text_causes_an_internal_error() {
     let mut client = session("");
-    let files = programs();
+    let files = programs("tests/corpus");
     let mut answers = 0;
     for (number, file) in files.iter().enumerate().step_by(support::seeds::size(27, 9)) {
         let text = fs::read_to_string(file).expect("a program");
@@ -606,7 +606,7 @@ fn tree_sitter_parses_all_programs() {
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
     let parse = tree_sitter()
         .args(["parse", "--quiet"])
-        .args(programs())
+        .args(["tests/corpus", "benchmarks/proofs"].into_iter().flat_map(programs))
         .current_dir(directory.path())
         .env("XDG_CACHE_HOME", directory.path())
         .output();

@@ -7,11 +7,11 @@ const declarations = [
   "key", "const", "keep", "timely", "history", "reachable",
 ];
 
-const aspects = ["earlier", "kept", "latest", "flying", "sent", "ever"];
+const aspects = ["earlier", "kept", "latest", "flying", "sent", "ever", "once"];
 
 // All words that start an item or a literal. They are also names of relations and symbols.
 const words = [
-  ...declarations, "include", "table", "message", "lattice", "join", "function", "monotone", "morphism", "seal", "maybe", "once",
+  ...declarations, "include", "table", "message", "lattice", "join", "function", "monotone", "morphism", "seal", "maybe",
   "delete", "may", "must", "converge", "fifo", "timer", "shared", "fixed", "ring", "forall", "lemma", "rank", ...aspects,
 ];
 
@@ -41,7 +41,7 @@ module.exports = grammar({
 
     _declared: ($) => choice($._expression, $.comparison, $.role, $.negation, $.member),
 
-    lemma: ($) => seq("lemma", "never", $._literals),
+    lemma: ($) => seq("lemma", optional("finally"), "never", $._literals),
 
     rank: ($) => seq("rank", field("head", $.atom), $._body),
 

@@ -48,6 +48,6 @@
 ["," ";" "." ":"] @punctuation.delimiter
 ["(" ")" "{" "}" "[" "]"] @punctuation.bracket
 
-(lemma ["lemma" "never"] @keyword)
+(lemma ["lemma" "finally" "never"] @keyword)
 (rank "rank" @keyword)
-(aspect ["earlier" "kept" "latest" "flying" "sent" "ever" "from" "at"] @keyword)
+(aspect ["earlier" "kept" "latest" "flying" "sent" "ever" "once" "from" "at"] @keyword)
