@@ -23,6 +23,8 @@ pub struct Truth {
     pub models: BTreeSet<Facts>,
     /// The same models, each with the inputs of its runs.
     pub behaviors: BTreeSet<(Vec<Fact>, Facts)>,
+    /// The steps that some fair run takes infinitely often, as their nodes and their outputs.
+    pub late_steps: BTreeSet<(Node, Facts)>,
     /// For each `reachable` property that holds, the number of steps of a shortest run.
     pub distances: BTreeMap<RelationId, usize>,
     /// Whether a timely run can fire timers in a busy system forever.
@@ -136,6 +138,8 @@ impl<'g> Judge<'g> {
                     .map(|&steps| (relation, steps)),
             );
         }
+        let late_steps = parts.iter().flatten();
+        truth.late_steps.extend(late_steps.map(|step| (step.node, Facts::clone(&step.outputs))));
         truth.is_cut |= graph.is_cut;
         let is_trapped = program.timely && !graph.is_cut && self.is_trapped(&timely);
         assert!(
