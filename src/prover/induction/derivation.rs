@@ -15,13 +15,16 @@
 //! other atoms, in that rule and in the lemma, read whole relations. A fact that is given, carried
 //! or received has a derivation without premises. A value that merges has no single derivation, so
 //! (3) does not apply to a recursion with a lattice.
+//!
+//! A lemma with `finally` is about one state at rest. If that state has a match, it has one with a
+//! shortest derivation, so (3) applies there too.
 
 use super::encoding::{PredicateCopy, StepEncoding};
 use super::system::Version;
 use super::{Induction, Obligation, cubes};
 use crate::translate::rules::{ClauseAtom, ClauseLiteral, PredicateId, PredicateKind};
 use dedalus::plant_bug;
-use dedalus::program::cube::Aspect;
+use dedalus::program::cube::{Aspect, Cube};
 use smt::terms::AxiomSource;
 
 impl Induction<'_, '_> {
@@ -48,13 +51,18 @@ impl Induction<'_, '_> {
             query.earlier.extend(needed.map(|lemma| (lemma, version)));
             return;
         };
-        let omitted = self.prover.limits.skipped_obligation;
-        plant_bug!(omitted, "only earlier", position = self.prover.lemmas.len());
+        plant_bug!(
+            self.prover.limits.skipped_obligation,
+            "only earlier",
+            position = self.prover.lemmas.len()
+        );
 
         // What an ordinary lemma says after the step follows from the hypotheses of the query
         // anyway. So it is left out, unless the solver has already given up once.
-        let is_special =
-            |number| self.is_static(number) || self.recursion(number, version).is_some();
+        let is_special = |number| {
+            self.is_static(number)
+                || self.recursion(&self.outline.cubes[&number], version).is_some()
+        };
         let wants_all = is_special(number) || self.outline.split.contains(&number);
         for lemma in &self.prover.lemmas[..position] {
             let Some(earlier) = self.number_of(&lemma.cube) else { continue };
@@ -64,7 +72,19 @@ impl Induction<'_, '_> {
             }
         }
 
-        if let Some(view) = self.recursion(number, version) {
+        self.narrow_to_shortest_derivation(query, body, &self.outline.cubes[&number], version);
+    }
+
+    /// Adds hypothesis (3) to a query, if it applies. `body` is a match of the cube.
+    pub(crate) fn narrow_to_shortest_derivation(
+        &self,
+        query: &mut Obligation,
+        body: &mut Vec<ClauseLiteral>,
+        cube: &Cube,
+        version: Version,
+    ) {
+        if let Some(view) = self.recursion(cube, version) {
+            let omitted = self.prover.limits.skipped_obligation;
             narrow_to_shortest(&mut query.encoding, body, view, omitted);
         }
     }
@@ -76,8 +96,8 @@ impl Induction<'_, '_> {
 
     /// If the first atom of a cube is about a recursive view, returns the copy in which the rules
     /// derive its new facts.
-    fn recursion(&self, number: usize, version: Version) -> PredicateCopy {
-        let &(table @ (aspect, view), _) = self.outline.cubes[&number].present.first()?;
+    fn recursion(&self, cube: &Cube, version: Version) -> PredicateCopy {
+        let &(table @ (aspect, view), _) = cube.present.first()?;
         let StepEncoding { program: rules, structure, .. } = &self.system.encoding;
         let component = structure.deductive_component[view];
         let merges = PredicateId::enumerate(&rules.predicates).any(|(predicate, declaration)| {

@@ -169,7 +169,15 @@ impl Quiescence<'_, '_, '_> {
             let copy_of = |table| self.system.copy_of(table, Version::Before);
             let body = terms.encode(&mut query.encoding, &format!("final-{index}"), &copy_of);
 
-            let mut violation = query.clone().given(body.clone());
+            let mut violation = query.clone();
+            let mut first = body.clone();
+            self.induction.narrow_to_shortest_derivation(
+                &mut violation,
+                &mut first,
+                cube,
+                Version::Before,
+            );
+            violation.encoding.given.extend(first);
             violation.compares_counts = self.depends_on_count();
             violation.title = format!("it holds {AT_REST}");
             self.allow_guesses(share::ALL);

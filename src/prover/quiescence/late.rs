@@ -100,8 +100,7 @@ impl Quiescence<'_, '_, '_> {
         if let Some(consequence) = activity.consequence() {
             let happens = self.encode(&mut query.encoding, &consequence);
             let is_large = self.exceeds_bound(&consequence)?;
-            let title =
-                format!("{}, and stops at a bound that the program has as a constant", query.title);
+            let title = format!("{}, and not forever", query.title);
             obligations.push(
                 Obligation { title, ..query.clone() }.given(happens.clone()).given([is_large]),
             );

@@ -77,7 +77,7 @@ impl Quiescence<'_, '_, '_> {
         let supposed = std::mem::replace(&mut self.late, late);
         plant_bug!(self.omitted, "from scratch", self.late = supposed);
 
-        let reasons = self.settle();
+        let reasons = self.with_share(share::FIRST_TRY, Self::settle);
         if reasons.is_none() {
             let title = self.settling_title();
             let found = &mut self.induction.counterexample;

@@ -16,11 +16,11 @@ pub(crate) const ALL: Share = Share(1);
 
 /// The consecution of a lemma, before it is split into cases.
 pub(crate) const WHOLE_LEMMA: Share = Share(5);
-/// An obligation without which the proof may still succeed, such as that a message ends.
+/// An obligation without which the proof may still succeed, such as a measure that is not written.
 pub(crate) const FIRST_TRY: Share = Share(3);
 /// A query that has a counterexample unless facts of recursive views need derivations.
 pub(crate) const BEHIND_RECURSION: Share = Share(4);
-/// A query about something that the user has not written, such as a measure of a table.
+/// Any other query about something that the user has not written, such as a routine invariant.
 pub(crate) const ROUTINE_QUERY: Share = Share(12);
 /// All other rules together, after the route to a stated outcome has failed.
 pub(crate) const AFTER_ROUTE: Share = Share(5);

@@ -54,6 +54,10 @@ const REACHABILITY: Model = Model {
         "finally never link(#N, X, Y), notin have(#N, X, Y)",
         "finally never have(#N, X, _), notin kept path(#N, X)",
         "finally never kept path(#_, _)",
+        "finally never kept path(#N, X), notin root(#N, X)",
+        "finally never kept path(#N, X), notin kept have(#N, _, X), notin root(#N, X)",
+        "finally never reach(#N, X), notin kept path(#N, X)",
+        "finally never reach(#N, X), kept have(#N, _, X)",
     ],
 };
 
@@ -91,6 +95,8 @@ const RUNNING_TOTAL: Model = Model {
         "finally never item(#src, I, N), notin entry(#dst, I, N)",
         "finally never total(#dst, I, _), item(#src, I, _)",
         "finally never total(#dst, I, _), item(#src, J, _), I < J",
+        "finally never fold(#N, I, _), kept total(#N, J, _), J < I",
+        "finally never fold(#N, I, _), kept total(#N, J, _), I < J",
     ],
 };
 

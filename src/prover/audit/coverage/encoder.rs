@@ -44,7 +44,7 @@ impl<'e> SubjectEncoder<'e> {
     pub(super) fn subjects(&mut self) -> Vec<Subject> {
         let ClauseEvaluator { program, rules } = self.evaluator;
         let mut subjects = Vec::new();
-        for (relation, items) in items_by_head(program) {
+        for (relation, mut items) in items_by_head(program) {
             let kind = rules.predicates[rules.head_predicate(predicate_of(relation))].kind;
             // An arbitrary relation has no clauses, and `between` has the axioms about rings
             // instead.
@@ -55,6 +55,9 @@ impl<'e> SubjectEncoder<'e> {
             if let Some((_, body)) = rules.lemmas.iter().find(|(lemma, _)| *lemma == relation) {
                 subjects.push(self.encode_forbidden_body(&items[0].rule, body));
             } else {
+                if rules.static_lemmas.contains_key(&relation) {
+                    read_originals(program, &mut items[0].rule);
+                }
                 let translation = self.encode_relation(relation, &items);
                 subjects.push(Subject { relation, items, translation });
             }
@@ -74,17 +77,8 @@ impl<'e> SubjectEncoder<'e> {
     /// Encodes a lemma or an assumption. The facts of a state then stand for those that hold at
     /// some time.
     fn encode_forbidden_body(&mut self, rule: &Rule, body: &[ClauseLiteral]) -> Subject {
-        // A lemma reads helpers that remember the facts of relations. Read those relations instead.
         let mut rule = rule.clone();
-        let remembered: BTreeMap<_, _> =
-            self.evaluator.program.premises.seen.iter().copied().collect();
-        let positive = rule.positive.iter_mut().map(|atom| &mut atom.relation);
-        let negative = rule.negative.iter_mut().map(|atom| &mut atom.relation);
-        for relation in positive.chain(negative) {
-            if let Some(&original) = remembered.get(relation) {
-                *relation = original;
-            }
-        }
+        read_originals(self.evaluator.program, &mut rule);
 
         let relation = rule.head.relation;
         let no_columns = &[];
@@ -222,6 +216,18 @@ impl<'e> SubjectEncoder<'e> {
         let row = self.encoding.row(predicate);
         let is_given = self.encoding.has(self.given.get(&predicate), &row);
         self.encoding.add_clause(copy, (row, vec![is_given]));
+    }
+}
+
+/// Lets the rule of a lemma read relations instead of the helpers that remember their facts.
+fn read_originals(program: &Program, rule: &mut Rule) {
+    let remembered: BTreeMap<_, _> = program.premises.seen.iter().copied().collect();
+    let positive = rule.positive.iter_mut().map(|atom| &mut atom.relation);
+    let negative = rule.negative.iter_mut().map(|atom| &mut atom.relation);
+    for relation in positive.chain(negative) {
+        if let Some(&original) = remembered.get(relation) {
+            *relation = original;
+        }
     }
 }
 

@@ -111,8 +111,8 @@ fn steps_toward_proof(proof: &ProveCase<'_>) -> Vec<String> {
     if let Some(span) = of_hints.chain(of_lemmas).next() {
         steps.push(format!(
             "the solver could not decide the lemma at {}, so state what it follows from in a lemma \
-             before it, or allow more work with `--effort`; induction needs a recursive \
-             view, whose atom with the longest derivation must come first",
+             before it, or allow more work with `--effort`; if it needs an induction, which the \
+             prover does only on a recursive view, put that atom first",
             proof.sources.file_and_line(span)
         ));
     } else if proof.hints().any(|(_, status)| matches!(status, Some(HintStatus::False(_)))) {
