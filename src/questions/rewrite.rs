@@ -115,6 +115,16 @@ pub fn merged_items(program: &Program, trees: &[Ast]) -> Vec<Item> {
         _ if declares_outputs(item) => replaces_outputs,
         _ => false,
     });
+    if !program.premises.hints.is_empty() || !program.premises.ranks.is_empty() {
+        drop_spare_observers(program, &mut kept);
+    }
+    if replaces_outputs {
+        for item in &mut kept {
+            if let ItemKind::Declaration(declaration) = &mut item.kind {
+                declaration.drop_unstated_outputs();
+            }
+        }
+    }
 
     let mut items = Vec::new();
     if replaces_network {
@@ -140,6 +150,26 @@ pub fn merged_items(program: &Program, trees: &[Ast]) -> Vec<Item> {
         item.leading.retain(|comment| !is_expectation(comment));
     }
     items
+}
+
+/// Removes the rules, facts and declarations of the observer relations that at most hints need.
+fn drop_spare_observers(program: &Program, items: &mut Vec<Item>) {
+    let observers = program.spare_observers();
+    let is_dropped =
+        |name: &str| program.relation_named(name).is_some_and(|id| observers.contains(&id));
+
+    items.retain_mut(|item| {
+        if let ItemKind::Declaration(Declaration::History(names)) = &mut item.kind {
+            names.retain(|name| !is_dropped(&name.text));
+            return !names.is_empty();
+        }
+        let mut is_about_them = false;
+        let mut visitor = read::Visitor(|part| {
+            is_about_them |= matches!(part, read::Part::Relation(name) if is_dropped(name));
+        });
+        visitor.item(item);
+        !is_about_them
+    });
 }
 
 /// Returns whether a `fifo … by` names this message. That counts even if `--network any` has

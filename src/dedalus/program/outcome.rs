@@ -33,6 +33,16 @@ impl Program {
         self.outputs.iter().chain(choices).copied().unique()
     }
 
+    /// Iterates over the outputs, except for those that are stated to end up empty.
+    pub fn outputs_with_facts(&self) -> impl Iterator<Item = RelationId> {
+        let is_emptied = |output| {
+            self.outcomes
+                .iter()
+                .any(|outcome| outcome.output == output && outcome.expected.is_none())
+        };
+        self.outputs.iter().copied().filter(move |&output| !is_emptied(output))
+    }
+
     /// Returns the *ghost* relations whose rules may fail with a runtime error. Lemmas, ranks or
     /// stated outcomes depend on a ghost relation, but no other goal, message or input does.
     pub fn fallible_ghosts(&self) -> Vec<RelationId> {

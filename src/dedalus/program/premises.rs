@@ -148,13 +148,7 @@ pub struct AppliedValuation {
 impl Premises {
     /// Returns the relations that assumptions, facts with a body, and cubes read.
     pub(super) fn reads(&self) -> Vec<RelationId> {
-        let mut relations = Vec::new();
-        for (premise, _) in &self.assumptions {
-            if let Premise::Never(rule) = premise {
-                relations.extend(rule.reads());
-            }
-        }
-        relations.extend(self.initial.iter().flat_map(Rule::reads));
+        let mut relations = self.read_by_rules();
         let ranks = self.ranks.iter().map(|rule| &rule.body);
         let restated = self.restated_lemmas.iter().map(|(_, cube)| cube);
         for cube in self.hints.iter().map(|hint| &hint.cube).chain(restated).chain(ranks) {
@@ -164,6 +158,18 @@ impl Premises {
                 }
             }
         }
+        relations
+    }
+
+    /// Like [`Self::reads`], without the cubes.
+    fn read_by_rules(&self) -> Vec<RelationId> {
+        let mut relations = Vec::new();
+        for (premise, _) in &self.assumptions {
+            if let Premise::Never(rule) = premise {
+                relations.extend(rule.reads());
+            }
+        }
+        relations.extend(self.initial.iter().flat_map(Rule::reads));
         relations
     }
 }
@@ -178,13 +184,25 @@ impl Program {
             && !self.premises.fixed.contains(&id)
     }
 
+    /// Returns the observer relations on which no property, assumption or rule of a node depends.
+    /// Unless a hint or a rank reads them, most of them are errors.
+    pub fn spare_observers(&self) -> BTreeSet<RelationId> {
+        let properties = self.properties.iter().map(|property| property.relation);
+        let in_rounds = ["pre", "post"].into_iter().filter_map(|name| self.relation_named(name));
+        let in_rules = self.rules.iter().flat_map(Rule::reads).chain(self.premises.read_by_rules());
+        let is_needed = self.cone_of_influence(properties.chain(in_rounds).chain(in_rules));
+        let heads = self.observers.iter().map(|rule| rule.head.relation);
+        heads.filter(|&id| !is_needed[id]).collect()
+    }
+
     /// Returns the rule with which a lemma remembers facts that a node can forget, if there is one.
     ///
     /// That memory is part of the node's state, so a waiting loop that adds to it would not return
     /// to its start. The lemma would thus change which runs are `timely` (semantics §2).
     pub fn memory_for_lemma(&self) -> Option<&Rule> {
-        let is_kept = |id| {
-            self.relation(id).normalised || self.rules_deriving(id).any(Rule::is_exact_persistence)
+        let is_static = self.static_relations();
+        let is_kept = |id: RelationId| {
+            is_static[id] || self.rules_deriving(id).any(Rule::is_exact_persistence)
         };
         let mut forgetful = self.premises.seen.iter().filter(|&&(_, read)| !is_kept(read));
         forgetful.find_map(|&(helper, _)| self.rules_deriving(helper).next())

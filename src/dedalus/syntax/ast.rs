@@ -320,6 +320,13 @@ impl Declaration {
             _ => &[],
         }
     }
+
+    /// Turns `output r = e, s;` into `output r = e;`. Any other kind of declaration stays as it is.
+    pub fn drop_unstated_outputs(&mut self) {
+        if let Self::Outcomes(outputs) = self {
+            outputs.retain(|(_, expected)| *expected != ExpectedFacts::Unstated);
+        }
+    }
 }
 
 /// What follows the name of an output.

@@ -336,7 +336,7 @@ impl RelationTable {
     }
 
     /// Relations are observed if they are outputs, or if a property, a lemma, an assumption, a
-    /// fault specification or an observer is about them or reads them.
+    /// stated outcome, a fault specification or an observer is about them or reads them.
     fn find_observed(&mut self, program: &Program) {
         let name = |id: RelationId| program.relation(id).name.clone();
         if program.asks_for_confluence() {
@@ -507,7 +507,7 @@ fn is_specification(program: &Program, id: RelationId) -> bool {
     is_property || is_fault_specification || relation.observer || program.choices.contains(&id)
 }
 
-/// Returns the relations that assumptions and lemmas are about.
+/// Returns the relations that assumptions, lemmas and stated outcomes are about.
 fn read_by_premises(program: &Program) -> Vec<RelationId> {
     let mut relations = Vec::new();
     for (premise, _) in &program.premises.assumptions {
@@ -524,5 +524,11 @@ fn read_by_premises(program: &Program) -> Vec<RelationId> {
     for &(helper, read) in &program.premises.seen {
         relations.extend([helper, read]);
     }
+
+    // All that an outcome is computed from must stay static.
+    let expected = program.outcomes.iter().filter_map(|outcome| outcome.expected);
+    let is_read = program.cone_of_influence(expected);
+    relations.extend(is_read.into_iter().positions(|is_read| is_read).map(RelationId::new));
+    relations.extend(program.outcomes.iter().map(|outcome| outcome.output));
     relations
 }

@@ -152,7 +152,7 @@ fn empty_outcomes(case: &CheckCase<'_>) -> Vec<Diagnostic> {
         && known.chosen.is_empty()
         && known.undecided.is_empty();
     if is_outcome_empty {
-        let Some(&output) = program.outputs.first() else { return Vec::new() };
+        let Some(output) = program.outputs_with_facts().next() else { return Vec::new() };
         let message =
             "all runs agree, but on an empty outcome: no output fact becomes permanently true";
         let warning = Diagnostic::new(codes::EMPTY_OUTCOME, message);
@@ -164,8 +164,8 @@ fn empty_outcomes(case: &CheckCase<'_>) -> Vec<Diagnostic> {
 
     // An output that is merely empty in this instance, like `abort` if all vote yes, is no mistake.
     let recurrence = Recurrence::of(program, &case.analysis.dependencies);
-    let transient = program.outputs.iter().filter(|&&output| !recurrence.is_recurrent(output));
-    transient.map(|&output| transient_output_warning(program, output)).collect()
+    let transient = program.outputs_with_facts().filter(|&output| !recurrence.is_recurrent(output));
+    transient.map(|output| transient_output_warning(program, output)).collect()
 }
 
 fn transient_output_warning(program: &Program, output: RelationId) -> Diagnostic {

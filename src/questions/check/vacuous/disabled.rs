@@ -113,7 +113,9 @@ impl ProgramChange<'_> {
     /// silent.
     fn subjects(&self, goal: Goal) -> Vec<Vec<RelationId>> {
         let program = &self.before[0];
-        let Goal::Property(index) = goal else { return vec![program.outputs.clone()] };
+        let Goal::Property(index) = goal else {
+            return vec![program.outputs_with_facts().collect()];
+        };
 
         let property = &self.case.program.properties[index];
         let is_prohibition =

@@ -151,6 +151,13 @@ impl SourceEditor<'_> {
     fn replacement(&mut self, item: &ItemKind) -> Option<String> {
         let is_obsolete = match item {
             ItemKind::Declaration(Declaration::Const(pairs)) => return self.redefine(pairs),
+            ItemKind::Declaration(outcomes @ Declaration::Outcomes(_))
+                if self.options.outputs.is_some() =>
+            {
+                let mut stated = outcomes.clone();
+                stated.drop_unstated_outputs();
+                return Some(format!("{stated};"));
+            }
             ItemKind::Declaration(declaration) => self.is_superseded(declaration),
             ItemKind::Include(name) => ready_made::text(&name.value).is_none(),
             ItemKind::Fact(_) | ItemKind::Rule(_) => false,
