@@ -315,6 +315,8 @@ impl<'p> Origins<'p> {
     fn new(program: &'p Program, reported: &BTreeSet<RelationId>) -> Result<Self, Abort> {
         let protocol = protocol_relations(program);
         let is_static = program.static_relations();
+        let expected = program.outcomes.iter().filter_map(|outcome| outcome.expected);
+        let is_in_outcome = program.cone_of_influence(expected);
         let mut of = Vec::new();
         for (id, relation) in RelationId::enumerate(&program.relations) {
             let is_in_protocol = protocol.contains(&id) && !is_static[id];
@@ -331,6 +333,11 @@ impl<'p> Origins<'p> {
                 )
             } else if relation.kind == RelationKind::Static {
                 ("static", HELP_FOR_DECLARATIONS)
+            } else if is_in_outcome[id] {
+                (
+                    "part of a stated outcome",
+                    "leave it out of `state`, since Watershed computes what to expect",
+                )
             } else {
                 require_one_source(program, id)?;
                 of.push(Origin::Reported);

@@ -159,7 +159,9 @@ fn drop_spare_observers(program: &Program, items: &mut Vec<Item>) {
         |name: &str| program.relation_named(name).is_some_and(|id| observers.contains(&id));
 
     items.retain_mut(|item| {
-        if let ItemKind::Declaration(Declaration::History(names)) = &mut item.kind {
+        if let ItemKind::Declaration(Declaration::History(names) | Declaration::Durable(names)) =
+            &mut item.kind
+        {
             names.retain(|name| !is_dropped(&name.text));
             return !names.is_empty();
         }
