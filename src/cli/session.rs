@@ -210,6 +210,12 @@ impl Session {
         }
     }
 
+    /// Makes the progress on a terminal show these lines too, while `prove` goes on.
+    pub(crate) fn set_first_obstacle(&self, lines: &[String]) {
+        let escaped = lines.iter().map(|line| dedalus::escape::line(line).to_string());
+        self.output().first_obstacle = escaped.collect();
+    }
+
     /// Says once that the search may not end because of a counter. This is a note and not a
     /// warning, because the search may still end, and then the answer has nothing to warn about.
     pub(crate) fn note_growth(&self, model: &Model, counter: &Counter) {

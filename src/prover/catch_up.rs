@@ -54,6 +54,7 @@
 
 mod congruence;
 mod counting;
+mod failure;
 mod fairness;
 mod history;
 mod inclusion;
@@ -65,6 +66,7 @@ mod search;
 pub(crate) mod steps;
 mod tables;
 
+pub(crate) use failure::FailedQuery;
 pub(crate) use prefix::Machine;
 pub(crate) use search::CatchUpSearch;
 pub(crate) use tables::{Direction, TableClaim};
@@ -74,6 +76,7 @@ use crate::confluence::ConfluenceClaim;
 use crate::translate::rules::{ClauseAtom, PredicateId};
 use dedalus::plant_bug;
 use dedalus::program::Feature;
+use dedalus::program::cube::Cube;
 use law::{Law, actor, current, in_first_run};
 use smt::terms::{Axiom, AxiomSource};
 use std::collections::BTreeSet;
@@ -160,6 +163,19 @@ impl<'p> Prover<'p> {
         assumed: &[ClaimId],
         extent: QueryExtent,
     ) -> Option<Vec<CatchUpQuery>> {
+        let guesses = &[];
+        self.catch_up_queries_given(claim, assumed, guesses, extent)
+    }
+
+    /// Like [`Self::catch_up_queries`], but takes some invariants for granted. So with any
+    /// `guesses`, the queries prove nothing.
+    fn catch_up_queries_given(
+        &self,
+        claim: ClaimId,
+        assumed: &[ClaimId],
+        guesses: &[Cube],
+        extent: QueryExtent,
+    ) -> Option<Vec<CatchUpQuery>> {
         let goal = &self.entries[claim].claim;
         let cone = match extent {
             QueryExtent::All => PredicateId::range(self.rules.predicates.len()).collect(),
@@ -181,6 +197,7 @@ impl<'p> Prover<'p> {
         if extent == QueryExtent::All || assumed.iter().any(is_invariant) {
             of_one_run.extend(theory.laws_of_moments());
         }
+        of_one_run.extend(theory.laws_of_guesses(guesses));
         for &lemma in &assumed {
             of_one_run.extend(self.cite(lemma, "claim", theory.lemma_laws(lemma)));
         }

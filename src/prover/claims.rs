@@ -14,12 +14,13 @@ pub(crate) mod strengthen;
 pub(crate) use query::{QueryExtent, predicates_in_assumptions, with_background_axioms};
 
 use crate::axioms::RunSetting;
+use crate::catch_up::FailedQuery;
 use crate::confluence::ConfluenceClaim;
 use crate::induction::Progress;
 use crate::induction::cubes::NumericFacts;
 use crate::induction::{OrderedLemma, Outline, cubes};
 use crate::instances::samples::{self, RefutedClaims, SampleSet, SampledStep};
-use crate::schedule::{Allowance, Route, share};
+use crate::schedule::{Allowance, Route, SMALL_MODEL, share};
 use crate::translate::rules::{
     ClausalProgram, ClauseAtom, ClauseLiteral, PredicateId, PredicateStructure, TimeDomain,
     predicate_of,
@@ -32,9 +33,10 @@ use dedalus::program::cube::RelationAspect;
 use dedalus::program::{Feature, HintKind, Promise, Property, PropertyKind};
 use semantics::budget::Budget;
 use smt::instantiation::{
-    PartialModel, PortfolioEntry, QueryLimits, QueryResult, Refutation, refute,
+    PartialModel, PortfolioEntry, QueryLimits, QueryResult, Refutation, SmallModel, Stride, refute,
+    small_model,
 };
-use smt::terms::{AxiomSource, SmtTerm, Theory};
+use smt::terms::{Axiom, AxiomSource, FunctionSymbol, SmtTerm, Theory};
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 use std::sync::Arc;
@@ -231,6 +233,8 @@ pub(crate) struct ClaimEntry {
     pub reason: Option<String>,
     /// The counterexample to an obligation about steps, if a proof has ended with one.
     pub counterexample: Option<CandidateCounterexample>,
+    /// That obligation, if it is one of catch-up whose counterexample is not yet small.
+    pub failed_query: Option<FailedQuery>,
 }
 
 /// The latest query that tried to prove a claim from the axioms about runs.
@@ -242,6 +246,9 @@ pub(crate) struct LastQuery {
     pub proved_count: usize,
     /// The solver's last model in the latest query that failed. It is not kept for guesses.
     pub model: Option<PartialModel>,
+    /// The hypotheses of that query, and its limit on the cost of instances.
+    pub hypotheses: Vec<ClaimId>,
+    pub max_cost: Option<u32>,
 }
 
 /// One attempt at a task. Each proof method adds its own `impl` block.
@@ -386,6 +393,7 @@ impl<'p> Prover<'p> {
             quiescence_work: 0,
             reason: None,
             counterexample: None,
+            failed_query: None,
         });
         ClaimId::new(self.entries.len() - 1)
     }
@@ -472,6 +480,7 @@ impl<'p> Prover<'p> {
 
     /// Returns states of simulated runs. The first call for each set of samples simulates them.
     pub(crate) fn sampled_states(&mut self, set: SampleSet) -> Rc<[NumericFacts]> {
+        let mut work_spent = 0;
         let cache = match set {
             SampleSet::Training => &mut self.training_states,
             SampleSet::HeldOut => &mut self.held_out_states,
@@ -480,10 +489,12 @@ impl<'p> Prover<'p> {
             let max_work = self.sampling_work;
             let (states, work) =
                 samples::sample_states(self.task.program, &self.rules, set, max_work, self.budget);
-            self.work_spent += work;
+            work_spent = work;
             states.into()
         });
-        Rc::clone(states)
+        let states = Rc::clone(states);
+        self.spend(work_spent);
+        states
     }
 
     /// Returns steps of simulated runs. The first call simulates them.
@@ -520,8 +531,27 @@ impl<'p> Prover<'p> {
         let effort = QueryLimits { work: effort.work.min(self.work_left()), ..effort };
         let (result, work) = refute(portfolio, effort, self.budget);
         self.queries += 1;
-        self.work_spent += work;
-        self.publish_progress();
+        self.spend(work);
+        result
+    }
+
+    /// Looks for a model of some axioms that is easy to read. `shown` has the names of the
+    /// predicates that the user will see.
+    pub(crate) fn small_model(
+        &mut self,
+        axioms: &[Axiom],
+        shown: &BTreeSet<String>,
+        max_cost: Option<u32>,
+        stride: Stride,
+    ) -> SmallModel {
+        let is_shown = |function: &FunctionSymbol| {
+            function.name.strip_prefix("r.").is_some_and(|name| shown.contains(name))
+        };
+        let limits = QueryLimits { work: SMALL_MODEL.min(self.work_left()), max_cost };
+        let (result, work) = small_model(axioms, &is_shown, limits, stride, self.budget);
+        tracing::debug!(work, is_found = matches!(result, SmallModel::Found(_)), "small model");
+        self.queries += 1;
+        self.spend(work);
         result
     }
 
@@ -551,8 +581,26 @@ impl<'p> Prover<'p> {
         };
         if entry.guess.is_none() {
             entry.last_query.model = model;
+            entry.last_query.hypotheses = hypotheses.to_vec();
+            entry.last_query.max_cost = effort.max_cost;
         }
         None
+    }
+
+    /// Replaces the model of a claim's [`LastQuery`] by a small one, if that is quick to find.
+    pub(crate) fn simplify_last_model(&mut self, claim: ClaimId) {
+        let LastQuery { model: Some(_), hypotheses, max_cost, .. } =
+            &self.entries[claim].last_query
+        else {
+            return;
+        };
+        let axioms = self.query(claim, hypotheses, QueryExtent::Cone);
+        let shown = BTreeSet::new();
+        if let SmallModel::Found(model) =
+            self.small_model(&axioms, &shown, *max_cost, Stride::SHORT)
+        {
+            self.entries[claim].last_query.model = Some(model);
+        }
     }
 
     /// Whether a claim is open, and a query would have more work or more lemmas than its last one.

@@ -12,7 +12,8 @@
 //! | [`directed`] | instances with the numbers that certain rules need |
 //! | [`repair`] | makes random inputs satisfy the assumptions |
 //! | [`build`] | turns nodes and inputs into a program, and checks it |
-//! | [`exclude`] | suggests an assumption that rules out an instance |
+//! | [`simplify`] | smaller and more natural versions of an instance that fails |
+//! | [`suggestions`] | the assumptions that could rule out such an instance |
 //! | [`runs::sampling`], [`trace`] | random runs of an instance |
 //! | [`samples`] | what such runs tell the prover |
 #![expect(
@@ -23,12 +24,15 @@
 
 mod build;
 mod directed;
-mod exclude;
 mod generate;
 mod inputs;
 mod repair;
 pub(crate) mod samples;
+mod simplify;
+mod suggestions;
 pub(crate) mod trace;
+
+pub use suggestions::CandidateAssumption;
 
 use crate::translate::rules::ClausalProgram;
 use crate::translate::{SerialNodes, faulty_nodes, roles, serial_nodes, translate};
@@ -36,8 +40,9 @@ use dedalus::program::{
     Fact, Premise, Program, RelationId, Spelling, SymbolId, Symbols, Value, When,
 };
 use inputs::InputRelation;
-use itertools::Itertools as _;
+use itertools::{Itertools as _, chain};
 use std::collections::{BTreeMap, BTreeSet};
+use suggestions::{Constraint, LOCATION, Position};
 
 /// A network grows up to this size, unless the program needs more nodes.
 const MAX_NODES: usize = 5;
@@ -60,6 +65,23 @@ impl InputFact {
     /// Iterates over its location and its columns.
     fn values(&self) -> impl Iterator<Item = Value> {
         std::iter::once(self.node).chain(self.fact.values.iter().copied())
+    }
+
+    fn value(&self, position: Position) -> Value {
+        if position == LOCATION { self.node } else { self.fact.values[position - 1] }
+    }
+
+    fn values_at(&self, positions: &[Position]) -> Vec<Value> {
+        positions.iter().map(|&position| self.value(position)).collect()
+    }
+
+    fn with_value(&self, position: Position, value: Value) -> InputFact {
+        if position == LOCATION {
+            return self.at_node(value);
+        }
+        let mut changed = self.clone();
+        changed.fact.values[position - 1] = value;
+        changed
     }
 
     /// Returns the same fact at another node.
@@ -134,6 +156,8 @@ pub struct InstanceGenerator {
     serial: SerialNodes,
     /// The nodes that every instance has, with the same role as in the program, or with none.
     fixed_nodes: BTreeSet<Value>,
+    /// What the instances satisfy beside the program's assumptions ([`Self::assume`]).
+    assumed: Vec<CandidateAssumption>,
 }
 
 impl InstanceGenerator {
@@ -168,6 +192,7 @@ impl InstanceGenerator {
             roles,
             serial: serial_nodes(program),
             fixed_nodes,
+            assumed: Vec::new(),
         }
     }
 
@@ -180,59 +205,27 @@ impl InstanceGenerator {
         self.roles.iter().any(|role| role.relation == input.fact.relation)
     }
 
-    /// Iterates over the valid instances that have one node or one fact less, or an event moved to
-    /// the first step. These are the candidates for shrinking a counterexample.
-    pub fn smaller<'g>(
-        &'g self,
-        instance: &'g GeneratedInstance,
-    ) -> impl Iterator<Item = GeneratedInstance> + 'g {
-        let GeneratedInstance { inputs, program } = instance;
-        let fewer_nodes =
-            program.nodes.iter().filter_map(|&node| self.without_node(instance, node));
-        let fewer_facts = inputs.iter().filter_map(|input| self.without_input(instance, input));
-        let late_events = inputs.iter().filter(|input| matches!(input.when, When::Step(2..)));
-        let earlier = late_events.filter_map(|event| self.with_event_first(instance, event));
-        fewer_nodes.chain(fewer_facts).chain(earlier)
-    }
-
-    fn without_node(&self, instance: &GeneratedInstance, node: Value) -> Option<GeneratedInstance> {
-        let mut nodes = instance.nodes();
-        nodes.remove(&node);
-        let mut inputs = instance.inputs.clone();
-        inputs.retain(|input| !input.values().contains(&node));
-        self.build(&nodes, inputs)
-    }
-
-    fn without_input(
-        &self,
-        instance: &GeneratedInstance,
-        removed: &InputFact,
-    ) -> Option<GeneratedInstance> {
-        let nodes = instance.nodes();
-        let mut inputs = instance.inputs.clone();
-        inputs.remove(removed);
-        if let Some(smaller) = self.build(&nodes, inputs.clone()) {
-            return Some(smaller);
-        }
-
-        // A fact that all nodes must share can only go at all of them.
-        inputs.retain(|input| input.fact != removed.fact);
-        self.build(&nodes, inputs)
-    }
-
-    fn with_event_first(
-        &self,
-        instance: &GeneratedInstance,
-        event: &InputFact,
-    ) -> Option<GeneratedInstance> {
-        let mut inputs = instance.inputs.clone();
-        inputs.remove(event);
-        inputs.insert(InputFact { when: When::Step(1), ..event.clone() });
-        self.build(&instance.nodes(), inputs)
-    }
-
     /// Returns an instance as `--instance` reads it, such as `nodes a, n1; put(#a, v1)@2;`.
     pub fn text(&self, instance: &GeneratedInstance) -> String {
+        instance.text_with(&self.new_names(instance))
+    }
+
+    /// Lists the facts of an instance that breaks an assumption, without its network and its roles,
+    /// as in `put(#a, v1)@2; no start`.
+    pub fn summary(&self, instance: &GeneratedInstance, broken: &CandidateAssumption) -> String {
+        let mut inputs = instance.inputs.clone();
+        inputs.retain(|input| !self.is_role_fact(input));
+        let mut texts = instance.show_facts(&inputs, &self.new_names(instance));
+
+        let is_absent = inputs.iter().all(|input| input.fact.relation != broken.relation);
+        if is_absent && matches!(broken.constraint, Constraint::Fixed(_)) {
+            texts.push(format!("no {}", self.program.relation(broken.relation).name));
+        }
+        texts.join("; ")
+    }
+
+    /// Returns names for the symbols that the program does not have.
+    fn new_names(&self, instance: &GeneratedInstance) -> BTreeMap<&Value, String> {
         let program = &instance.program;
         let mut new_names = BTreeMap::new();
         new_names.extend(self.new_nodes.iter().zip(unused_names(program, "n")));
@@ -245,7 +238,7 @@ impl InstanceGenerator {
             let names = unused_names(program, &program.relation(role.relation).name);
             new_names.extend(new_members.zip(names));
         }
-        instance.text_with(&new_names)
+        new_names
     }
 }
 
@@ -255,14 +248,26 @@ impl GeneratedInstance {
     fn text_with(&self, new_names: &BTreeMap<&Value, String>) -> String {
         // `--instance` replaces the fixed inputs too, so the text lists them.
         let program = &self.program;
-        let inputs = &given_inputs(program, |id| program.relation(id).is_edb());
-        let show = |value: &Value| match new_names.get(value) {
-            Some(name) => name.clone(),
-            None => program.show_value(*value),
-        };
+        let inputs = given_inputs(program, |id| program.relation(id).is_edb());
+        let nodes = program.nodes.iter().map(|node| self.show_value(node, new_names)).join(", ");
+        let items = chain!([format!("nodes {nodes}")], self.show_facts(&inputs, new_names));
+        items.map(|item| item + ";").join(" ")
+    }
 
+    fn show_value(&self, value: &Value, new_names: &BTreeMap<&Value, String>) -> String {
+        new_names.get(value).cloned().unwrap_or_else(|| self.program.show_value(*value))
+    }
+
+    fn show_facts(
+        &self,
+        inputs: &BTreeSet<InputFact>,
+        new_names: &BTreeMap<&Value, String>,
+    ) -> Vec<String> {
+        let program = &self.program;
+        let show = |value: &Value| self.show_value(value, new_names);
         let is_hash = program.spelling == Spelling::Hash;
-        let mut text = format!("nodes {};", program.nodes.iter().map(show).join(", "));
+
+        let mut texts = Vec::new();
         for input in inputs {
             // In the hash spelling, a fact that all nodes have is written once, without a location.
             let is_everywhere = is_hash
@@ -284,9 +289,9 @@ impl GeneratedInstance {
                 When::Always if relation.normalised => "@1".to_string(),
                 When::Always => String::new(),
             };
-            text.push_str(&format!(" {}({}){step};", relation.name, columns.join(", ")));
+            texts.push(format!("{}({}){step}", relation.name, columns.join(", ")));
         }
-        text
+        texts
     }
 }
 

@@ -110,7 +110,7 @@ pub use counterexample::{CandidateCounterexample, CounterexampleLine, Remark, Re
 pub use induction::HintStatus;
 pub use instances::samples::SimulatedViolation;
 pub use report::{FaultCoverage, ProofBasis, ProofStatus, ProverReport};
-pub use schedule::{ProofLimits, latest_work_left};
+pub use schedule::{ProofLimits, takes_route, work_so_far};
 pub use translate::roles;
 pub use translate::rules::ProofAssumption;
 

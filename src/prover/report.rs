@@ -38,7 +38,7 @@ pub struct ProverReport {
     pub work: u64,
     /// The part of it that the route took.
     pub route_work: u64,
-    /// Whether [`crate::ProofLimits::total`] has cut the attempt short.
+    /// Whether one of the totals in [`crate::ProofLimits`] has cut the attempt short.
     pub has_run_out: bool,
 }
 

@@ -16,8 +16,8 @@
 //!
 //! The [`ProofLimits`] of an attempt are fixed. A rule works within an [`Allowance`], and what
 //! it spends there costs its caller nothing, so that a further goal takes no work from the others.
-//! Only [`ProofLimits::total`] counts everything but the route. No share depends on it, so it cuts
-//! an attempt short without changing its course.
+//! Only [`ProofLimits::route_total`] counts all work on the route, and [`ProofLimits::total`] all
+//! other work. No share depends on them, so they cut an attempt short without changing its course.
 //!
 //! An attempt with guesses follows one that has taken the route in vain. So it leaves the third row
 //! until the end, where it serves to explain a failure.
@@ -31,6 +31,7 @@ mod safety;
 pub(crate) mod share;
 
 pub(crate) use route::Route;
+pub use route::takes_route;
 
 use crate::claims::{ClaimId, Prover};
 use crate::confluence::Agreement;
@@ -43,19 +44,22 @@ use std::sync::atomic::{AtomicU64, Ordering};
 /// The work for an ordinary query about one step.
 pub(crate) const STEP_QUERY: u64 = 3_000_000;
 
-/// The work for a lemma about states outside the route, or for shrinking a counterexample.
+/// The work for a lemma about states outside the route, or for explaining a failure.
 pub(crate) const SIDE_TASK: u64 = 2 * STEP_QUERY;
+
+/// The work for making one counterexample small.
+pub(crate) const SMALL_MODEL: u64 = STEP_QUERY / 2;
 
 /// The maximum cost of an axiom instance in a query about a goal.
 const MAX_COST_FOR_GOAL: u32 = 90;
 
 /// This is global so that another thread can read it while the solver blocks this one.
-static LATEST_WORK_LEFT: AtomicU64 = AtomicU64::new(u64::MAX);
+static WORK_SO_FAR: AtomicU64 = AtomicU64::new(0);
 
-/// Returns what was left of [`ProofLimits::total`] after the latest query of this process. It is
+/// Returns the work of all attempts and threads of this process, up to their latest queries. It is
 /// only meant for showing progress.
-pub fn latest_work_left() -> u64 {
-    LATEST_WORK_LEFT.load(Ordering::Relaxed)
+pub fn work_so_far() -> u64 {
+    WORK_SO_FAR.load(Ordering::Relaxed)
 }
 
 /// The limits and options of an *attempt*, which is one call of [`crate::prove`].
@@ -64,9 +68,11 @@ pub fn latest_work_left() -> u64 {
 /// take a second.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ProofLimits {
-    /// The maximum work for all rules and goals together, apart from the route. Explaining a
-    /// failure can take a few million units more.
+    /// The maximum work for all rules and goals together, apart from the route. Explaining
+    /// failures can take [`Self::EXPLANATION`] more.
     pub total: u64,
+    /// The maximum work for the route as a whole.
+    pub route_total: u64,
     /// The maximum general work, which does not count the next two.
     pub work: u64,
     /// The maximum work for proofs from updates that commute.
@@ -104,9 +110,16 @@ impl ProofLimits {
     /// The [total](Self::total) that all attempts of `prove` share, unless `--effort` scales it.
     pub const DEFAULT_TOTAL: u64 = 40_000_000;
 
+    /// The same for [`Self::route_total`].
+    pub const DEFAULT_ROUTE_TOTAL: u64 = 100_000_000;
+
+    /// The work beyond the [total](Self::total) that is reserved for explaining failures.
+    pub const EXPLANATION: u64 = 8_000_000;
+
     /// The limits for a first attempt of `prove`.
     pub const FIRST: ProofLimits = ProofLimits {
         total: u64::MAX,
+        route_total: u64::MAX,
         work: 5_000_000,
         commuting: 10_000_000,
         quiescence: 10_000_000,
@@ -142,13 +155,6 @@ impl ProofLimits {
         guesses: true,
         ..Self::FIRST
     };
-
-    /// Scales the work of the route in the ratio of `total` to [`Self::DEFAULT_TOTAL`].
-    #[must_use]
-    pub fn with_effort(self, total: u64) -> ProofLimits {
-        let effort = total as f64 / Self::DEFAULT_TOTAL as f64;
-        ProofLimits { route: (effort * self.route as f64) as u64, ..self }
-    }
 }
 
 /// What the rule that is working may spend, in the units of [`ProofLimits`].
@@ -161,6 +167,8 @@ pub(crate) struct Allowance {
     /// The [charged work](Prover::charged_work) at which all rules must stop. Inner allowances
     /// inherit it.
     pub total: u64,
+    /// The same for explaining a failure.
+    pub total_with_explanations: u64,
     /// The maximum work for one query.
     pub query: u64,
     /// Whether the rule gets no further try, and so must explain a failure.
@@ -171,12 +179,18 @@ impl Allowance {
     /// Returns the allowance with which an attempt starts.
     pub(crate) fn initial(limits: ProofLimits) -> Allowance {
         let ProofLimits { total, work, query, is_last, .. } = limits;
-        Allowance { work, until: work, total, query, is_last }
+        let total_with_explanations = total.saturating_add(ProofLimits::EXPLANATION);
+        Allowance { work, until: work, total, total_with_explanations, query, is_last }
     }
 
-    /// Returns an allowance that limits only the single queries.
-    pub(crate) fn for_each_query(query: u64) -> Allowance {
-        Allowance { work: u64::MAX, until: u64::MAX, total: u64::MAX, query, is_last: false }
+    /// Returns an allowance that limits only the single queries, and the total.
+    pub(crate) fn for_each_query(self, query: u64) -> Allowance {
+        Allowance { work: u64::MAX, until: u64::MAX, query, is_last: false, ..self }
+    }
+
+    /// Replaces the total. Explanations get no work beyond it.
+    pub(crate) fn with_total(self, total: u64) -> Allowance {
+        Allowance { total, total_with_explanations: total, ..self }
     }
 }
 
@@ -229,11 +243,8 @@ impl Prover<'_> {
         if self.limits.guesses {
             self.finish_route(&goals, is_confluence_open);
         }
-        if self.limits.is_last || self.has_run_out {
-            let at_rest = if is_confluence_open { self.same_at_rest_claim() } else { None };
-            self.explain_open_goals(goals.into_iter().chain(at_rest));
-        }
-        if is_confluence_open { self.agreement_on_route().or(agreement) } else { agreement }
+        self.has_run_out |= self.route.work >= self.limits.route_total;
+        self.explain_failures(&goals, agreement)
     }
 
     /// Tries the rules for goals about fair runs, and then guesses for all open goals. Returns the
@@ -257,12 +268,10 @@ impl Prover<'_> {
         self.prove_fair(goals)
     }
 
-    /// Updates [`latest_work_left`], unless the work is not being charged.
-    pub(crate) fn publish_progress(&self) {
-        if self.allowance.total < u64::MAX {
-            let left = self.limits.total.saturating_sub(self.charged_work());
-            LATEST_WORK_LEFT.store(left, Ordering::Relaxed);
-        }
+    /// Notes work that has been done.
+    pub(crate) fn spend(&mut self, work: u64) {
+        self.work_spent += work;
+        WORK_SO_FAR.fetch_add(work, Ordering::Relaxed);
     }
 
     /// Returns the work that counts toward [`ProofLimits::total`].
@@ -282,8 +291,7 @@ impl Prover<'_> {
 
     /// Returns an allowance of [`SIDE_TASK`] for explaining a failure, even beyond the total.
     pub(crate) fn allow_explanation(&self) -> Allowance {
-        let allowance = self.allow(SIDE_TASK);
-        Allowance { total: allowance.total.max(self.charged_work() + SIDE_TASK), ..allowance }
+        Allowance { total: self.allowance.total_with_explanations, ..self.allow(SIDE_TASK) }
     }
 
     /// Whether the rule must stop, because its work or the caller's budget is used up.
@@ -296,7 +304,8 @@ impl Prover<'_> {
         self.allowance_left().min(self.total_left())
     }
 
-    fn total_left(&self) -> u64 {
+    /// Returns what is left of [`Allowance::total`].
+    pub(crate) fn total_left(&self) -> u64 {
         self.allowance.total.saturating_sub(self.charged_work())
     }
 

@@ -179,7 +179,8 @@ impl Prover<'_> {
             if let Some(ClaimEvidence::Query(refutation)) = &mut self.entries[claim].evidence
                 && self.limits.certifies
             {
-                self.work_spent += refutation.trim(self.limits.query, self.budget);
+                let work = refutation.trim(self.limits.query, self.budget);
+                self.spend(work);
             }
             self.justification(claim)
         })

@@ -91,6 +91,7 @@ fn translate_items<'p>(program: &'p Program, is_wanted: &[bool]) -> Translator<'
     let Premises {
         initial,
         facts,
+        fixable: _,
         assumptions: _,
         roles: _,
         batching_roles: _,

@@ -16,6 +16,7 @@ use itertools::Itertools;
 use search::explore::SearchProgress;
 use semantics::budget::{Bound, Budget};
 use std::borrow::Cow;
+use verify::effort::Effort;
 use verify::family::{CaseWatcher, expect_program};
 use verify::plan::{StopCondition, WorkClock};
 use verify::problem::Goals;
@@ -25,8 +26,8 @@ use verify::scheduler::decide_by_rules;
 use verify::valuations::ValuationsError;
 use verify::{Basis, Plan, Problem, ProblemAnswer, valuations};
 
-/// The limit of the search in `prove --no-guess`, which should answer within seconds.
-const TRANSITIONS_WITHOUT_GUESSES: usize = 1 << 17;
+/// `prove --no-guess` should answer within seconds, so its search is this many times shorter.
+const DISCOUNT_WITHOUT_GUESSES: usize = 8;
 
 /// The caller of a check, which watches it and may provide storage for its searches.
 pub trait Host: CaseWatcher {
@@ -225,15 +226,13 @@ impl Settings {
         let problem =
             Problem { bare: bare.as_ref(), ..self.proof_problem(&model.program, &model.analysis)? };
         let plan = if self.guesses { Plan::PROVE } else { Plan::PROVE_WRITTEN };
-        let plan = Plan {
-            proof_work: self.proof_work(),
-            wants_certificate: self.wants_certificate,
-            ..plan
-        };
+        let plan =
+            Plan { effort: Effort(self.effort), wants_certificate: self.wants_certificate, ..plan };
         let plan = plan.with_search_options(self.limits.search_options());
         let mut budget = budget.clone();
         if !self.guesses {
-            budget.max_transitions = budget.max_transitions.min(TRANSITIONS_WITHOUT_GUESSES);
+            let usual = plan.effort.search_budget(&Budget::default()).max_transitions;
+            budget.max_transitions = budget.max_transitions.min(usual / DISCOUNT_WITHOUT_GUESSES);
         }
         let result = prove(&problem, plan, &budget, watch, on_interim)
             .map_err(|failure| Error::with_failing_run(model, &failure))?;

@@ -10,11 +10,8 @@
 
 mod certificate;
 mod divisions;
-pub mod events;
 pub mod proof;
 pub mod question;
 pub mod recheck;
 mod unvaried;
 pub mod view;
-
-pub use prover::latest_work_left;

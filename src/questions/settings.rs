@@ -49,11 +49,6 @@ impl Settings {
         }
     }
 
-    /// Returns the work after which `prove` gives up, in the units of [`prover::ProofLimits`].
-    pub fn proof_work(&self) -> u64 {
-        (self.effort * prover::ProofLimits::DEFAULT_TOTAL as f64).round() as u64
-    }
-
     /// Like [`Self::new`], for a program in a text, without faults.
     pub fn from_text(text: impl Into<String>) -> Self {
         let input = SourceInput::Text { name: "program.ded".to_string(), text: text.into() };

@@ -4,6 +4,7 @@
 use crate::answer::Satisfiability;
 use crate::instantiation::arena::{FunctionId, InternedHead, TermArena, TermRef};
 use crate::terms::{SmtOperator, Sort};
+use itertools::Itertools as _;
 use rustc_hash::{FxHashMap, FxHashSet};
 use semantics::budget::Budget;
 use std::time::Instant;
@@ -97,6 +98,34 @@ impl GroundSolver {
     /// Decides whether the asserted formulas have a model, which [`Self::value`] can then read.
     pub fn check(&mut self, max_work: u64, budget: &Budget) -> Satisfiability {
         let assumptions: &[Bool] = &[];
+        self.check_under(assumptions, max_work, budget)
+    }
+
+    /// Like [`Self::check`], if some Boolean constants are true. Without a model, it also returns
+    /// the indices of those that are to blame.
+    pub(crate) fn check_assuming(
+        &mut self,
+        arena: &TermArena,
+        constants: &[TermRef],
+        max_work: u64,
+        budget: &Budget,
+    ) -> (Satisfiability, Vec<usize>) {
+        let translate = |&constant| expect_bool(&self.translate(arena, constant));
+        let assumptions = Vec::from_iter(constants.iter().map(translate));
+        let answer = self.check_under(&assumptions, max_work, budget);
+        if answer != Satisfiability::Unsat {
+            return (answer, Vec::new());
+        }
+        let core: FxHashSet<Bool> = self.solver.get_unsat_core().into_iter().collect();
+        (answer, assumptions.iter().positions(|assumption| core.contains(assumption)).collect())
+    }
+
+    fn check_under(
+        &mut self,
+        assumptions: &[Bool],
+        max_work: u64,
+        budget: &Budget,
+    ) -> Satisfiability {
         let result = self.solve(assumptions, max_work, budget);
         self.opaque_values.clear();
         self.model = if result == SatResult::Sat { self.solver.get_model() } else { None };

@@ -36,14 +36,17 @@ pub mod arena;
 mod compile;
 mod refutation;
 mod round;
+mod small;
 mod table;
 
 pub use refutation::{Refutation, axiom_definitions};
 pub use round::{ModelFact, PartialModel};
+pub use small::{SmallModel, small_model};
 
 use crate::answer::Satisfiability;
 use crate::ground::GroundSolver;
 use crate::terms::Axiom;
+use arena::TermRef;
 use itertools::Itertools as _;
 use round::InstantiationRound;
 use semantics::budget::Budget;
@@ -238,19 +241,30 @@ impl Attempt {
 
     /// Gives the solver the newly selected instances, and selects further ones from its model.
     fn run_round(&mut self, limits: QueryLimits, stride: Stride, budget: &Budget) -> RoundResult {
+        self.assert_selected();
+        match self.solver.check(limits.work, budget) {
+            Satisfiability::Unsat => RoundResult::Unsatisfiable,
+            Satisfiability::Unknown => RoundResult::SolverGaveUp,
+            Satisfiability::Sat => self.read_model(limits, stride),
+        }
+    }
+
+    /// Gives the solver the newly selected instances, and returns their formulas.
+    fn assert_selected(&mut self) -> Vec<TermRef> {
         let Attempt { table, solver, .. } = self;
-        for &instance in &table.selected[self.asserted_count..] {
-            solver.assert(&table.arena, table.instances[instance].formula);
+        let selected = table.selected[self.asserted_count..].iter();
+        let formulas = Vec::from_iter(selected.map(|&instance| table.instances[instance].formula));
+        for &formula in &formulas {
+            solver.assert(&table.arena, formula);
         }
         self.asserted_count = table.selected.len();
+        formulas
+    }
+
+    /// Selects the instances that the solver's latest model needs or violates.
+    fn read_model(&mut self, limits: QueryLimits, stride: Stride) -> RoundResult {
         self.round_count += 1;
-
-        match solver.check(limits.work, budget) {
-            Satisfiability::Unsat => return RoundResult::Unsatisfiable,
-            Satisfiability::Unknown => return RoundResult::SolverGaveUp,
-            Satisfiability::Sat => {}
-        }
-
+        let Attempt { table, solver, .. } = self;
         let cumulative_limits = QueryLimits { work: table.work + limits.work, ..limits };
         let mut round =
             InstantiationRound::new(table, solver, self.round_count, cumulative_limits, stride);

@@ -34,6 +34,16 @@ impl GroundSolver {
         Satisfiability::Unknown
     }
 
+    pub(crate) fn check_assuming(
+        &mut self,
+        _: &TermArena,
+        _: &[TermRef],
+        _: u64,
+        _: &Budget,
+    ) -> (Satisfiability, Vec<usize>) {
+        (Satisfiability::Unknown, Vec::new())
+    }
+
     pub fn check_with(&mut self, _: &TermArena, _: TermRef, _: u64, _: &Budget) -> Satisfiability {
         Satisfiability::Unknown
     }

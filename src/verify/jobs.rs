@@ -13,6 +13,7 @@ mod repeating_search;
 mod simulation;
 mod theorem;
 
+use crate::effort::{Effort, INSTANCE_WORK};
 use crate::plan::WorkShare::{Last, Lead, Once, Retried, Steady};
 use crate::plan::{JobKind, JobMethod, Plan, StopCondition, WorkShare};
 use crate::task::{ExhaustiveOptions, OutcomeDetail};
@@ -81,17 +82,19 @@ const EXPLORE: &[(JobKind, WorkShare)] = with_searches![
 ];
 
 /// Most wrong programs have a counterexample among their first states, so even the proofs wait for
-/// the first tick, at which the lead search pauses after `8 * K` transitions.
+/// the first tick, at which the lead search pauses after `8 * K` transitions. Other instances then
+/// get a short turn, since most first drafts lack an assumption.
 const PROVE: &[(JobKind, WorkShare)] = with_searches![
     (PROOF_FOR_CERTIFICATE, Once { at: 0, work: OWN_BUDGET }),
     (THEOREM, Once { at: 0, work: OWN_BUDGET }),
     (SIMULATION, Once { at: 8 * K, work: 256 * K }),
     (TINY_INSTANCES, Once { at: 8 * K, work: 48 * K }),
+    (RANDOM_INSTANCES, Once { at: 8 * K, work: 128 * K }),
     (SHORT_PROOF, Once { at: 8 * K, work: OWN_BUDGET }),
     (SIMULATION, Steady { from: 8 * K, to: usize::MAX, percent: 120 }),
-    (RANDOM_INSTANCES, Once { at: 128 * K, work: 512 * K }),
+    (RANDOM_INSTANCES, Once { at: 128 * K, work: 384 * K }),
     (PROOF_WITH_GUESSES, Once { at: 128 * K, work: OWN_BUDGET }),
-    (RANDOM_INSTANCES, Last { percent: 0, at_least: 4 * M }),
+    (RANDOM_INSTANCES, Last { percent: 0, at_least: INSTANCE_WORK - (48 + 128 + 384) * K }),
 ];
 
 /// A user who works on lemmas wants an answer within seconds, so this leaves out the long jobs.
@@ -100,6 +103,7 @@ const PROVE_WRITTEN: &[(JobKind, WorkShare)] = with_searches![
     (THEOREM, Once { at: 0, work: OWN_BUDGET }),
     (SIMULATION, Once { at: 8 * K, work: 256 * K }),
     (TINY_INSTANCES, Once { at: 8 * K, work: 48 * K }),
+    (RANDOM_INSTANCES, Once { at: 8 * K, work: 128 * K }),
     (WRITTEN_PROOF, Once { at: 8 * K, work: OWN_BUDGET }),
 ];
 
@@ -112,7 +116,7 @@ impl Plan {
         generalizes: true,
         audits_proofs: true,
         wants_certificate: false,
-        proof_work: prover::ProofLimits::DEFAULT_TOTAL,
+        effort: Effort(1.0),
         search: ExhaustiveOptions::DEFAULT,
     };
 

@@ -160,7 +160,7 @@ impl Evidence {
         })
     }
 
-    /// Returns whether the prover has used up [`crate::Plan::proof_work`].
+    /// Returns whether the prover has used up its part of [`crate::Plan::effort`].
     pub fn is_out_of_proof_work(&self) -> bool {
         self.findings.iter().any(|report| report.has_run_out)
     }

@@ -32,6 +32,7 @@ mod agenda;
 pub mod answer;
 mod confirm;
 pub mod datalog_model;
+pub mod effort;
 mod exhaustive;
 pub mod family;
 mod growth;

@@ -22,8 +22,20 @@ pub struct RandomCounterexample {
     pub answer: ProblemAnswer,
     /// The instance.
     pub instance: RefutingCase,
-    /// An assumption to suggest to the user: it excludes this instance, but not the program's own.
-    pub assumption: Option<String>,
+}
+
+/// An assumption that the program's own instance satisfies, with an instance that breaks it and
+/// refutes a goal.
+#[derive(Debug, Clone)]
+pub struct SuggestedAssumption {
+    /// Its declaration, such as `key log(K, _);`.
+    pub declaration: String,
+    /// The facts of the instance, without its network and its roles.
+    pub summary: String,
+    /// The instance, as a text for `--instance`.
+    pub instance: String,
+    /// The constants that size its roles, as texts for `--const` such as `n=4`.
+    pub constants: Vec<String>,
 }
 
 /// What jobs have found in other instances.
@@ -33,6 +45,10 @@ pub struct OtherInstances {
     pub random_count: usize,
     /// The random instance that refutes a goal.
     pub counterexample: Option<Box<RandomCounterexample>>,
+    /// The assumptions that exclude the refuting instances that were found.
+    pub suggestions: Vec<SuggestedAssumption>,
+    /// Whether they also exclude [`Self::counterexample`]. If not, that is probably a real bug.
+    pub is_excluded: bool,
 }
 
 impl OtherInstances {
@@ -43,7 +59,7 @@ impl OtherInstances {
     }
 
     pub(crate) fn merge(&mut self, later: OtherInstances) {
-        self.random_count += later.random_count;
-        self.counterexample = later.counterexample.or(self.counterexample.take());
+        // No job works after a counterexample, so only the count needs to be kept.
+        *self = OtherInstances { random_count: self.random_count + later.random_count, ..later };
     }
 }

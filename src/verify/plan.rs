@@ -11,6 +11,7 @@
 
 pub(crate) mod job;
 
+use crate::effort::Effort;
 use crate::task::{ExhaustiveOptions, OutcomeDetail};
 pub use job::JobKind;
 use semantics::mechanism::Mechanisms;
@@ -78,9 +79,8 @@ pub struct Plan {
     /// Whether the user will save the proofs, so that queries are worth more than temporal
     /// polarity, which no solver can check.
     pub wants_certificate: bool,
-    /// The work that all attempts to prove the goals for every instance share, in the units of
-    /// [`prover::ProofLimits`].
-    pub proof_work: u64,
+    /// The factor on the work for proving or refuting the goals for every instance.
+    pub effort: Effort,
     /// The options of the exhaustive search.
     pub search: ExhaustiveOptions,
 }

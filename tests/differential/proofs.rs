@@ -10,6 +10,7 @@ mod obligations;
 mod outcomes;
 mod role_sizes;
 mod snapshots;
+mod suggestions;
 mod values;
 mod withdrawal;
 

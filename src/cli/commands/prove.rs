@@ -22,6 +22,7 @@ use report::formats::DrawableRuns;
 use semantics::budget::{Bound, Budget};
 use serde::Serialize;
 use std::path::{Path, PathBuf};
+use verify::effort::Effort;
 use verify::read::Model;
 use verify::statistics::SearchStatistics;
 use verify::{Problem, Verdict};
@@ -52,7 +53,8 @@ pub struct ProveArguments {
     /// Use only the lemmas that the program states, and answer within seconds
     #[arg(long, help_heading = None)]
     no_guess: bool,
-    /// Multiply the work after which the prover gives up, where 1 takes about 20 seconds
+    /// Multiply the work after which `prove` gives up, where 1 takes about 20 seconds, or a minute
+    /// with many lemmas
     #[arg(
         long,
         help_heading = None,
@@ -135,6 +137,7 @@ pub(super) fn run(arguments: &ProveArguments, session: &mut Session) -> Result<E
             suggests_saving,
         };
         session.set_open_goals(program, proof.open_goals());
+        session.set_first_obstacle(&view::first_obstacle(&proof));
         match found.cut {
             Some(bound) => session.set_partial_fallback(&proof, bound),
             // Exit code 0 promises that the proof was saved, so `write_files` hands over
@@ -143,7 +146,8 @@ pub(super) fn run(arguments: &ProveArguments, session: &mut Session) -> Result<E
             None => session.set_fallback(&proof),
         }
     };
-    let found = progress_line.during_proof(settings.proof_work(), || {
+    let total_work = Effort(settings.effort).total_work(program);
+    let found = progress_line.during_proof(total_work, || {
         settings.find_proof(&subject, &budget, &mut progress::record, on_interim)
     })?;
 

@@ -7,7 +7,7 @@ use analysis::infinite::{self, Counter};
 use dedalus::escape;
 use dedalus::program::Program;
 use indicatif::{HumanCount, ProgressBar, ProgressDrawTarget, ProgressStyle};
-use questions::prove::latest_work_left;
+use itertools::Itertools as _;
 use report::words::show_bytes;
 use search::explore::SearchProgress;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -16,6 +16,7 @@ use std::sync::{Arc, Mutex};
 use std::thread;
 use std::time::Duration;
 use verify::Goal;
+use verify::effort::work_so_far;
 use verify::read::Model;
 use verify::statistics::SearchStatistics;
 
@@ -137,19 +138,20 @@ impl ProgressLine {
         }
     }
 
-    /// Shows how much of its `total` work the prover has used while `prove` runs. This takes a
-    /// thread, because a single query can last for seconds.
+    /// Shows how much of its `total` work `prove` has used. This takes a thread, because a single
+    /// query can last for seconds.
     pub(crate) fn during_proof<T>(mut self, total: u64, prove: impl FnOnce() -> T) -> T {
         let (running, ended) = mpsc::channel::<()>();
         let keep_showing = move || {
-            let mut used = 0;
+            let mut transitions = 0;
             while ended.recv_timeout(REDRAW_INTERVAL) == Err(RecvTimeoutError::Timeout) {
-                // The queries of an audit have no total, and must not reset the display.
-                used = total.saturating_sub(latest_work_left()).max(used);
+                // The count drops when a search starts over.
+                transitions = transitions.max(latest_statistics().transitions);
+                let percent = (100 * work_so_far(transitions) / total.max(1)).min(100);
                 let now = self.bar.elapsed();
                 if self.is_due(now) {
                     self.shown_at = now;
-                    self.show(self.describe_proof(100 * used / total.max(1), now));
+                    self.show(self.describe_proof(percent, now));
                 }
             }
         };
@@ -164,7 +166,15 @@ impl ProgressLine {
 
     fn describe_proof(&self, percent: u64, now: Duration) -> String {
         let memory = show_bytes((self.used_memory)());
-        format!("{}: {percent}% of the effort used, {memory}, {} s", self.subject(), now.as_secs())
+        let seconds = now.as_secs();
+        let line =
+            format!("{}: {percent}% of the effort used, {memory}, {seconds} s", self.subject());
+        // A log would repeat the obstacle with each line.
+        if self.bar.is_hidden() {
+            return line;
+        }
+        let obstacle = watchdog::lock(&self.output).first_obstacle.clone();
+        std::iter::once(line).chain(obstacle).join("\n")
     }
 
     fn subject(&self) -> String {

@@ -67,6 +67,8 @@ pub struct OutputState {
     pub partial_fallbacks: BTreeMap<Bound, PartialAnswer>,
     /// The goals that are being decided, as the progress names them.
     pub open_goals: Option<String>,
+    /// The lines with which the progress of `prove` shows where its first attempt has failed.
+    pub first_obstacle: Vec<String>,
     /// Whether the progress has said that a counter keeps growing.
     pub has_noted_growth: bool,
     /// The size that is being checked, if `--const` has a range.

@@ -40,7 +40,7 @@ impl Premise {
     }
 }
 
-/// A fact of a derived relation or of a [fixed input](Premises::fixed), as the program writes it.
+/// A fact as the program writes it, which does not depend on the network.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct WrittenFact {
     /// The node at which it holds. `None` if it holds at every node.
@@ -112,6 +112,8 @@ pub struct Premises {
     pub initial: Vec<Rule>,
     /// The other facts of these relations.
     pub facts: Vec<WrittenFact>,
+    /// The facts of free inputs without columns, for which `prove` may suggest `assume fixed`.
+    pub fixable: Vec<WrittenFact>,
     /// The event relations to which the program also gives a static fact. An instance may then give
     /// such a relation both static facts and events.
     pub lasting: Vec<RelationId>,

@@ -325,7 +325,7 @@ fn build_program(
         relations: &relations,
         is_synchronous: options.synchronous,
     };
-    let (facts, written_facts) = reader.read(diagnostics);
+    let (facts, with_facts) = reader.read(diagnostics);
     lints::underived::check(&drafts, &relations, &environment, suggestions, diagnostics);
 
     // What to check, and in which runs.
@@ -373,12 +373,7 @@ fn build_program(
         properties_declared: goals.properties.iter().any(|property| property.promise.is_none()),
         choices: goals.choices,
         properties: goals.properties,
-        premises: Premises {
-            facts: written_facts,
-            seen,
-            constants: definitions.used,
-            ..Premises::default()
-        },
+        premises: Premises { seen, constants: definitions.used, ..with_facts },
         keys,
         columns: Default::default(),
         table_writes: Default::default(),

@@ -28,7 +28,7 @@ use crate::translate::sorts::ClassIndex;
 use dedalus::program::cube::Operand::{self, Variable};
 use dedalus::program::cube::{Aspect, Cube};
 use dedalus::program::{Comparator, Program, Value};
-use itertools::{Itertools, iproduct};
+use itertools::iproduct;
 use semantics::budget::Budget;
 use std::collections::BTreeSet;
 
@@ -43,9 +43,6 @@ const MAX_KEY_SIZE: usize = 3;
 
 /// Keys are chosen among this many leading columns.
 const MAX_KEY_CANDIDATES: usize = 8;
-
-/// The maximum number of ways to join two atoms.
-const MAX_JOINS: usize = 256;
 
 /// Returns the guesses about the predicates in `cone` that no sample refutes, simple ones first.
 pub(crate) fn guess_lemmas(
@@ -320,52 +317,4 @@ fn candidate_keys(width: usize) -> Vec<Vec<usize>> {
     keys.retain(|key| key.len() <= MAX_KEY_SIZE);
     keys.sort_by_key(Vec::len);
     keys
-}
-
-/// Returns bodies with an atom of each of two predicates. For each way to join them, these are
-/// `p(…), q(…)`, the same with one `!=` between their columns, and `p(…), notin q(…)`.
-pub(crate) fn two_atom_cubes(
-    rules: &ClausalProgram,
-    first: PredicateId,
-    second: PredicateId,
-) -> Vec<Cube> {
-    let first_classes = &rules.predicates[first].classes;
-    let second_classes = &rules.predicates[second].classes;
-    let only_first = cubes::any_fact(rules, (Aspect::Plain, first));
-
-    let mut bodies = Vec::new();
-    for variables in ways_to_join(first_classes, second_classes) {
-        let row: Vec<Operand> = variables.iter().copied().map(Variable).collect();
-        let second_atom = ((Aspect::Plain, second), row);
-        let mut both = only_first.clone();
-        both.present.push(second_atom.clone());
-        bodies.push(both.clone());
-
-        for (left, right) in iproduct!(0..first_classes.len(), 0..second_classes.len()) {
-            let is_joined = variables[right] < first_classes.len();
-            if first_classes[left] == second_classes[right] && !is_joined {
-                let differs = (Comparator::Ne, Variable(left), Variable(variables[right]));
-                bodies.push(Cube { tests: vec![differs], ..both.clone() });
-            }
-        }
-        if first != second {
-            bodies.push(Cube { absent: vec![second_atom], ..only_first.clone() });
-        }
-    }
-    bodies
-}
-
-/// Returns the ways to give each column of a second atom either a new variable, or a variable of
-/// the first atom with the same class.
-fn ways_to_join(first: &[ClassIndex], second: &[ClassIndex]) -> Vec<Vec<usize>> {
-    let mut rows = vec![Vec::new()];
-    for (column, class) in second.iter().enumerate() {
-        let mut choices = vec![first.len() + column];
-        choices.extend(first.iter().positions(|first_class| first_class == class));
-        rows = iproduct!(&rows, &choices)
-            .map(|(row, &variable)| [&row[..], &[variable]].concat())
-            .take(MAX_JOINS)
-            .collect();
-    }
-    rows
 }

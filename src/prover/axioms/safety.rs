@@ -54,7 +54,8 @@ impl Prover<'_> {
 
             // An unsatisfiable core may need fewer hypotheses.
             if !self.open_hypotheses(claim, &refutation).is_empty() {
-                self.work_spent += refutation.trim(effort.work, self.budget);
+                let work = refutation.trim(effort.work, self.budget);
+                self.spend(work);
             }
             let needs = self.open_hypotheses(claim, &refutation);
             if needs.is_empty() {

@@ -7,9 +7,10 @@ use crate::axioms::integer_variable;
 use crate::claims::{ClaimId, Lemma, ProofClaim};
 use crate::induction::cubes::{self, CubeTerms};
 use crate::induction::encoding::{anywhere, equal};
-use crate::translate::rules::{ClauseAtom, ClauseLiteral, PredicateId};
+use crate::translate::rules::{ArrivalKind, ClauseAtom, ClauseLiteral, PredicateId};
 use dedalus::plant_bug;
 use dedalus::program::cube::{Aspect, Cube, RelationAspect};
+use itertools::Itertools as _;
 use smt::terms::{AxiomSource, SmtTerm};
 use std::collections::BTreeMap;
 
@@ -97,6 +98,36 @@ impl StepTheory<'_> {
             body.iter().any(|literal| matches!(literal, ClauseLiteral::Negative(_)));
         let law = Law::given(body.into_iter().chain([self.moment(&t)]));
         Some(law.costing(if is_implication { IMPLICATION_COST } else { 0 }))
+    }
+
+    /// Says that no step has a fact which one of some invariants forbids by itself, given the
+    /// static facts. This is only for [showing a failure](super::failure).
+    pub(super) fn laws_of_guesses(&mut self, guesses: &[Cube]) -> Vec<Law> {
+        let mut laws = Vec::new();
+        for (index, cube) in guesses.iter().enumerate() {
+            laws.extend(self.law_of_guess(&format!("guess!{index}"), cube));
+        }
+        law::numbered("guesses", AxiomSource::Runs, laws)
+    }
+
+    fn law_of_guess(&mut self, prefix: &str, cube: &Cube) -> Option<Law> {
+        let is_changing = |&(_, predicate): &RelationAspect| !self.encoding.is_static(predicate);
+        let changing = cubes::tables(cube).filter(is_changing).exactly_one().ok()?;
+        if cube.present.iter().all(|&(table, _)| table != changing) {
+            return None;
+        }
+        // The theory does not say which timers are set, but only such a one can arrive.
+        let (aspect, predicate) = changing;
+        let copy = match self.rules.predicates[predicate].arrival {
+            Some(ArrivalKind::Timer) if aspect == Aspect::Flying => {
+                self.copy(Stage::Arrived, predicate)?
+            }
+            _ => self.copy_of_table(changing)?,
+        };
+
+        let copy_of = |table: RelationAspect| Some(if table == changing { copy } else { table.1 });
+        let terms = CubeTerms::new(cube, self.rules, "G")?;
+        Some(Law::given(terms.encode(&mut self.encoding, prefix, &copy_of)))
     }
 
     /// Returns the copy that means the same as a table of the transition system, if there is one.

@@ -3,7 +3,7 @@
 //! A query may assume all candidates that have not failed. Those that its refutation uses are
 //! tried next, and if one of them fails, the proofs that rest on it are tried again without it.
 
-use super::CatchUpQuery;
+use super::{CatchUpQuery, FailedQuery};
 use crate::claims::{
     ClaimEvidence, ClaimId, LastQuery, ProofClaim, Prover, QueryExtent, used_claims,
 };
@@ -19,7 +19,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 /// The cheap laws lead to few instances, so a round can afford to try many at once.
-const STRIDE: Stride = Stride { window: 16, lookahead: 4 };
+pub(super) const STRIDE: Stride = Stride { window: 16, lookahead: 4 };
 
 /// Refuted obligations, with their titles.
 type Refutations = Vec<(String, Arc<Refutation>)>;
@@ -108,7 +108,8 @@ impl Prover<'_> {
 
             let model = match result {
                 QueryResult::Unsatisfiable(mut refutation) => {
-                    self.work_spent += refutation.trim(search.effort.work, self.budget);
+                    let work = refutation.trim(search.effort.work, self.budget);
+                    self.spend(work);
                     proof.push((title, Arc::new(refutation)));
                     continue;
                 }
@@ -116,7 +117,8 @@ impl Prover<'_> {
                 QueryResult::Exhausted(model) => model.unwrap_or_default(),
             };
             if is_own {
-                self.record_failure(claim, &title, &model, search.effort);
+                let query = FailedQuery { title, assumed, max_cost: search.effort.max_cost };
+                self.record_failure(claim, query, &model, search.effort);
             }
             return None;
         }
@@ -126,7 +128,7 @@ impl Prover<'_> {
     fn record_failure(
         &mut self,
         claim: ClaimId,
-        title: &str,
+        query: FailedQuery,
         model: &PartialModel,
         effort: QueryLimits,
     ) {
@@ -135,11 +137,14 @@ impl Prover<'_> {
             return;
         }
 
-        let candidate = counterexample::from_two_runs(self.task.program, &self.rules, title, model);
+        let program = self.task.program;
+        let candidate = counterexample::from_two_runs(program, &self.rules, &query.title, model);
         let work_limit = if was_cut_short { 0 } else { effort.work };
         let proved_count = self.proved_claims().count();
         self.entries[claim].counterexample = Some(candidate);
-        self.entries[claim].last_query = LastQuery { work_limit, proved_count, model: None };
+        self.entries[claim].failed_query = Some(query);
+        self.entries[claim].last_query =
+            LastQuery { work_limit, proved_count, ..LastQuery::default() };
     }
 
     /// Returns the candidates and the proved lemmas that are about something on which a claim or a

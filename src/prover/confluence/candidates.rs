@@ -110,7 +110,7 @@ impl Prover<'_> {
     pub(crate) fn simulation_refutes(&mut self, claim: &ConfluenceClaim) -> bool {
         if self.refuted_by_simulation.is_none() && self.limits.simulates {
             let refuted = RefutedClaims::simulate(self.task.program, &self.rules, self.budget);
-            self.work_spent += refuted.work;
+            self.spend(refuted.work);
             self.refuted_by_simulation = Some(refuted);
         }
 

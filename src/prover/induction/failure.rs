@@ -1,18 +1,17 @@
 //! Explains why no inductive invariant was found. The search meets many counterexamples, of which
 //! the user sees one, if possible with a suggested lemma that would exclude it.
 
-use super::cubes::{self, CubeMatcher, NumericFacts};
-use super::search::{FEW_VALUES, SmallValues};
+use super::cubes::{self, CubeMatcher};
 use super::system::Version;
 use super::{Induction, Obligation, ProofPart};
 use crate::claims::{ClaimId, Prover};
 use crate::counterexample::{self, CandidateCounterexample, Remark};
 use crate::instances::samples::SampleSet;
 use crate::schedule::{Allowance, STEP_QUERY, Scheduled as _};
+use crate::translate::rules::predicate_of;
 use dedalus::program::cube::{Aspect, Cube};
 use semantics::mechanism::Mechanism;
-use smt::instantiation::{PartialModel, QueryResult};
-use smt::terms::AxiomSource;
+use smt::instantiation::{PartialModel, QueryResult, SmallModel, Stride};
 use std::collections::BTreeSet;
 
 /// A counterexample to an obligation.
@@ -215,46 +214,42 @@ impl Induction<'_, '_> {
             query.encoding.given.extend(matches_guess);
         }
 
+        let shown = self.shown_predicates(&query);
+
         // Queries assume `outline.parts`, so go back to the invariant at the time of the failure.
         let current = std::mem::replace(&mut self.outline.parts, failure.assumed.clone());
-        let smaller = self.within(self.prover.allow_explanation(), |induction| {
-            let minimal = induction.minimal_counterexample(query.clone());
-            minimal.or_else(|| match induction.solve(&query, STEP_QUERY) {
-                QueryResult::Saturated(model) => Some(model),
-                _ => None,
-            })
-        });
+        let axioms = self.axioms(&query);
         self.outline.parts = current;
-        smaller
+
+        let allowance = self.prover.allow_explanation();
+        match self
+            .prover
+            .within(allowance, |prover| prover.small_model(&axioms, &shown, None, Stride::SHORT))
+        {
+            SmallModel::Found(model) => Some(model),
+            SmallModel::Unsatisfiable | SmallModel::Exhausted(_) => None,
+        }
     }
 
-    /// Looks for a counterexample with as few values as possible, and then empties one table after
-    /// the other.
-    fn minimal_counterexample(&mut self, mut query: Obligation) -> Option<PartialModel> {
-        let mut sizes = [true, false].into_iter().flat_map(|has_digits| {
-            (1..=FEW_VALUES).map(move |count| SmallValues { count, has_digits })
-        });
-        let (values, mut model) = sizes
-            .find_map(|values| Some((values, self.small_counterexample(query.clone(), values)?)))?;
-
-        let tables = self.visible_tables(query.aspects, query.reordered.as_ref());
-        for (&table, &copy) in tables.iter().rev() {
-            let is_empty = NumericFacts::in_model(&query.encoding.rules, &tables, &model)
-                .rows_of(table)
-                .is_empty();
-            if is_empty || query.encoding.is_static(table.1) {
-                continue;
-            }
-            let mut smaller = query.clone();
-            smaller.encoding.forbid(
-                AxiomSource::Goal,
-                vec![query.encoding.has(Some(&copy), &query.encoding.row(copy))],
-            );
-            if let Some(smaller_model) = self.small_counterexample(smaller.clone(), values) {
-                query = smaller;
-                model = smaller_model;
-            }
+    /// Returns the names of the predicates that should have few facts. Views of a state and the
+    /// offers of `may` rules are left out, because with `notin` they shrink as a state grows.
+    fn shown_predicates(&self, query: &Obligation) -> BTreeSet<String> {
+        let mut tables =
+            Vec::from_iter(self.visible_tables(query.aspects, query.reordered.as_ref()));
+        tables.extend(self.second_tables(query));
+        if query.is_about_step {
+            tables.extend(self.tables_in(Version::After));
+            let sent = self.system.step.sent.iter();
+            tables.extend(sent.map(|(&message, &copy)| ((Aspect::Sent, message), copy)));
         }
-        Some(model)
+        let inputs = &self.prover.task.program.environment.inputs;
+        tables.retain(|&((aspect, predicate), _)| {
+            let is_view = aspect == Aspect::Kept && !query.encoding.program.has_state(predicate);
+            !is_view && inputs.iter().all(|input| predicate_of(input.offer) != predicate)
+        });
+
+        let mut copies = Vec::from_iter(tables.into_iter().map(|(_, copy)| copy));
+        copies.extend(query.shown.iter().flat_map(|facts| facts.copies.values()));
+        copies.into_iter().map(|copy| query.encoding.rules.predicates[copy].name.clone()).collect()
     }
 }

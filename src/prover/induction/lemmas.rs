@@ -12,14 +12,14 @@ use crate::ProofAssumption;
 use crate::claims::{ClaimId, Prover};
 use crate::counterexample::CandidateCounterexample;
 use crate::instances::samples::{SimulatedViolation, find_violation};
-use crate::schedule::{Allowance, STEP_QUERY, Scheduled as _, share};
+use crate::schedule::{STEP_QUERY, Scheduled as _, share};
 use crate::translate::rules::{AggregateKind, PredicateKind};
 use dedalus::plant_bug;
 use dedalus::program::HintKind;
 use dedalus::program::cube::Cube;
 use smt::ground::with_fresh_context;
 use std::collections::BTreeSet;
-use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 
 /// What is known about a lemma that only proofs read.
 #[derive(Debug, Clone)]
@@ -233,6 +233,9 @@ impl Induction<'_, '_> {
             if wave.is_empty() {
                 break;
             }
+            if self.prover.total_left() == 0 {
+                return self.first_unchecked(&lemmas);
+            }
             let assumed = self.outline.parts.clone();
             for (part, open) in
                 self.prove_in_parallel(&wave, &lemmas, |worker, part| worker.insist(part))
@@ -265,6 +268,14 @@ impl Induction<'_, '_> {
         Some((position, HintStatus::after(self.counterexample.take())))
     }
 
+    /// Returns the first lemma that lacks a proof because the route has run out of work.
+    fn first_unchecked(&mut self, lemmas: &[ProofPart]) -> Option<(usize, HintStatus)> {
+        let passed = lemmas.iter().take_while(|lemma| self.proofs.contains_key(lemma));
+        self.prover.route.passed_lemmas = passed.count();
+        let position = lemmas.iter().position(|&lemma| self.first_unproved(lemma).is_some())?;
+        Some((position, HintStatus::Unchecked))
+    }
+
     /// Assumes all stated cubes, including those that an earlier proof has given up.
     fn resume_lemmas(&mut self) {
         for cube in self.prover.stated_cubes() {
@@ -278,6 +289,9 @@ impl Induction<'_, '_> {
 
     /// Tries the parts of a wave, up to the first of the `lemmas` that fails. Keeps the proofs, and
     /// returns the failures.
+    ///
+    /// The part with which the work reaches its total is discarded, as are all later ones. A thread
+    /// may not know yet what the earlier parts take, but then only does too much.
     fn prove_in_parallel(
         &mut self,
         wave: &[ProofPart],
@@ -286,9 +300,9 @@ impl Induction<'_, '_> {
     ) -> Vec<(ProofPart, Box<OpenObligation>)> {
         let Prover { task, theory, limits, budget, .. } = *self.prover;
         let Induction { system, outline, tables, .. } = &*self;
-        let attempt = |part| {
+        let attempt = |part, total| {
             let mut prover = Prover::new(task, theory, limits, budget);
-            prover.allowance = Allowance::for_each_query(limits.route);
+            prover.allowance = prover.allowance.for_each_query(limits.route).with_total(total);
             let mut worker =
                 Induction::new(&mut prover, tables.clone(), Progress::new(system.clone()));
             worker.outline = outline.clone();
@@ -296,11 +310,16 @@ impl Induction<'_, '_> {
             worker.into_attempt(part, result)
         };
 
+        let total = self.prover.total_left();
         let last_needed = AtomicUsize::new(wave.len());
+        let spent = Vec::from_iter(wave.iter().map(|_| AtomicU64::new(0)));
         let mut attempts = Vec::from_iter(wave.iter().map(|_| None));
         budget.threads.share(&mut attempts, |index, slot| {
-            if index <= last_needed.load(Ordering::Relaxed) {
-                let done = slot.insert(with_fresh_context(|| attempt(wave[index])));
+            let earlier = spent[..index].iter().map(|work| work.load(Ordering::Relaxed));
+            let left = total.saturating_sub(earlier.sum());
+            if index <= last_needed.load(Ordering::Relaxed) && left > 0 {
+                let done = slot.insert(with_fresh_context(|| attempt(wave[index], left)));
+                spent[index].store(done.work, Ordering::Relaxed);
                 if done.result.is_err() && lemmas.contains(&wave[index]) {
                     last_needed.fetch_min(index, Ordering::Relaxed);
                 }
@@ -310,8 +329,12 @@ impl Induction<'_, '_> {
 
         let mut failures = Vec::new();
         for (&part, attempt) in wave.iter().zip(attempts.into_iter().flatten()) {
+            // The thread has already reported this work as progress.
+            self.prover.work_spent += attempt.work.min(self.prover.total_left());
+            if self.prover.total_left() == 0 {
+                break;
+            }
             self.prover.queries += attempt.queries;
-            self.prover.work_spent += attempt.work;
             match attempt.result {
                 Ok(proof) => {
                     if attempt.is_split {
@@ -342,7 +365,7 @@ impl Induction<'_, '_> {
         }
         let has_cases = part.cube_number().is_some_and(|number| !self.is_static(number));
         let share = if has_cases { share::WHOLE_LEMMA } else { share::ALL };
-        let as_whole = Allowance::for_each_query(share.of(self.prover.limits.route));
+        let as_whole = self.prover.allowance.for_each_query(share.of(self.prover.limits.route));
         let mut result = self.within(as_whole, |induction| induction.prove_part(part));
         let skips_whole = false;
         plant_bug!(self.prover.limits.skipped_obligation, "all cases", skips_whole = true);

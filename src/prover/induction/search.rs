@@ -14,7 +14,7 @@ use super::system::Version;
 use super::{Induction, Obligation, PartProof, ProofPart};
 use crate::instances::samples::SampleSet;
 use crate::schedule::{STEP_QUERY, share};
-use crate::translate::rules::{ClausalProgram, ClauseLiteral, STAMP};
+use crate::translate::rules::{ClausalProgram, ClauseLiteral};
 use crate::translate::rules::{PredicateId, PredicateKind};
 use dedalus::program::cube::{Aspect, Cube, RelationAspect};
 use smt::instantiation::{PartialModel, PortfolioEntry, QueryLimits, QueryResult, Stride};
@@ -32,22 +32,13 @@ const QUICK_WORK: u64 = 200_000;
 const MAX_WORK_FOR_GOAL: u64 = 5 * STEP_QUERY;
 
 /// The number of values of each class in a small counterexample, apart from constants.
-pub(super) const FEW_VALUES: usize = 3;
+const FEW_VALUES: usize = 3;
 
 /// An obligation that the solver did not refute.
 pub(super) struct OpenObligation {
     pub obligation: Obligation,
     /// The counterexample, unless the solver ran out of work.
     pub model: Option<PartialModel>,
-}
-
-/// The values that a small counterexample may have.
-#[derive(Clone, Copy)]
-pub(super) struct SmallValues {
-    /// The number of values of each class, apart from constants.
-    pub count: usize,
-    /// Whether numbers may instead be all those from 0 to 9, which are easy to read.
-    pub has_digits: bool,
 }
 
 impl Induction<'_, '_> {
@@ -176,7 +167,8 @@ impl Induction<'_, '_> {
             };
 
             // Only the cubes in the unsatisfiable core need proofs of their own.
-            self.prover.work_spent += refutation.trim(STEP_QUERY, self.prover.budget);
+            let work = refutation.trim(STEP_QUERY, self.prover.budget);
+            self.prover.spend(work);
             for source in refutation.sources() {
                 if let AxiomSource::Invariant(index) = source {
                     proof.needs.insert(assumed[index]);
@@ -288,10 +280,10 @@ impl Induction<'_, '_> {
         }
 
         // The facts that matter may have drowned in a large counterexample.
-        let tiny = SmallValues { count: FEW_VALUES - 1, has_digits: false };
         if is_near_root
             && open.model.is_some()
-            && let Some(model) = self.small_counterexample(open.obligation.clone(), tiny)
+            && let QueryResult::Saturated(model) =
+                self.solve_small(open.obligation.clone(), FEW_VALUES - 1)
             && let Some(number) = self.guess_cube(&open.obligation, &model, max_cost)
         {
             return Some(number);
@@ -330,7 +322,7 @@ impl Induction<'_, '_> {
         };
         let mut generalizer = Generalizer::new(&self.system.encoding.program, samples, &is_wanted);
         let cheapest = generalizer.cheapest_cube(&bad_states, max_cost, self.prover.budget);
-        self.prover.work_spent += generalizer.work();
+        self.prover.spend(generalizer.work());
         let (cube, excluded) = cheapest?;
 
         let number = self.assume(cube)?;
@@ -428,7 +420,7 @@ impl Induction<'_, '_> {
         // work. Queries about updates are expensive, so they get only one such try.
         let fewest = if self.after_updates.is_empty() { FEW_VALUES - 1 } else { FEW_VALUES };
         for count in (fewest..=FEW_VALUES).rev() {
-            match self.solve_small(obligation.clone(), SmallValues { count, has_digits: false }) {
+            match self.solve_small(obligation.clone(), count) {
                 QueryResult::Saturated(model) => return QueryResult::Saturated(model),
                 QueryResult::Unsatisfiable(_) => break,
                 QueryResult::Exhausted(_) => {}
@@ -458,21 +450,9 @@ impl Induction<'_, '_> {
             .then(|| Obligation { cuts_recursion: true, ..obligation.clone() })
     }
 
-    /// Looks for a counterexample whose states have only a few values of each class. Without this
-    /// restriction, the solver invents a new value wherever it can.
-    pub(super) fn small_counterexample(
-        &mut self,
-        obligation: Obligation,
-        values: SmallValues,
-    ) -> Option<PartialModel> {
-        if let QueryResult::Saturated(model) = self.solve_small(obligation, values) {
-            Some(model)
-        } else {
-            None
-        }
-    }
-
-    fn solve_small(&mut self, mut obligation: Obligation, values: SmallValues) -> QueryResult {
+    /// Looks for a counterexample whose states have only `count` values of each class, apart from
+    /// constants. Without this restriction, the solver invents a new value wherever it can.
+    fn solve_small(&mut self, mut obligation: Obligation, count: usize) -> QueryResult {
         let mut reachable = self.visible_tables(self.aspects, None);
         let stored = self
             .system
@@ -492,7 +472,7 @@ impl Induction<'_, '_> {
             }
             let row = encoding.row(copy);
             let columns = row.iter().zip(rules.columns((aspect, predicate)));
-            let bounds = columns.map(|(value, column)| is_small(&rules, value, column, values));
+            let bounds = columns.map(|(value, column)| is_small(&rules, value, column, count));
             let is_large = !ClauseLiteral::Test(SmtTerm::all(bounds));
             encoding.forbid(AxiomSource::Goal, vec![encoding.has(Some(&copy), &row), is_large]);
         }
@@ -546,17 +526,9 @@ fn is_small(
     rules: &ClausalProgram,
     value: &SmtTerm,
     (class, sort): Column,
-    values: SmallValues,
+    count: usize,
 ) -> SmtTerm {
-    let is_number = class == STAMP || rules.numbers.contains(&class);
-    if is_number && values.has_digits {
-        return SmtTerm::all([
-            SmtTerm::integer(0).at_most(value.clone()),
-            value.clone().at_most(SmtTerm::integer(9)),
-        ]);
-    }
-
-    let mut allowed: Vec<SmtTerm> = (0..values.count)
+    let mut allowed: Vec<SmtTerm> = (0..count)
         .map(|index| SmtTerm::apply(format!("few!{class}!{index}"), Vec::new(), sort.clone()))
         .collect();
     let constants = rules.constants.iter().filter(|constant| constant.class == class);

@@ -14,6 +14,9 @@ impl InstanceGenerator {
         nodes: &BTreeSet<Value>,
         inputs: BTreeSet<InputFact>,
     ) -> Option<GeneratedInstance> {
+        if self.assumed.iter().any(|assumed| !assumed.violations(nodes, &inputs).is_empty()) {
+            return None;
+        }
         let program = self.program_with(nodes, &inputs)?;
         let may_differ: &[&str] = &[];
         // An observer may leave out the location only of facts that all nodes have.

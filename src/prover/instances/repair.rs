@@ -1,6 +1,7 @@
 //! Changes random inputs so that they are likely to satisfy the program's assumptions, since few
 //! would do so by chance. This is only a heuristic, whose result [`super::build`] checks.
 
+use super::suggestions::Constraint;
 use super::{GeneratedInstance, InputFact, InstanceGenerator};
 use dedalus::program::{
     Atom, Fact, HeadTerm, Premise, Program, RelationId, Rule, Term, Value, VariableId, When,
@@ -37,6 +38,7 @@ impl InstanceGenerator {
         let mut inputs = self.without_repetitions(inputs);
 
         for _ in 0..MAX_ROUNDS {
+            self.follow_suggestions(nodes, &shared, &mut inputs);
             let violations = self.violations(&self.program_with(nodes, &inputs)?);
             if violations.is_empty() {
                 break;
@@ -46,6 +48,29 @@ impl InstanceGenerator {
             }
         }
         self.build(nodes, inputs)
+    }
+
+    /// Removes the facts that break what [`Self::assume`] has added, and restores fixed events.
+    fn follow_suggestions(
+        &self,
+        nodes: &BTreeSet<Value>,
+        shared: &BTreeSet<RelationId>,
+        inputs: &mut BTreeSet<InputFact>,
+    ) {
+        // An inclusion may lose its target to an assumption that comes after it.
+        for assumed in self.assumed.iter().chain(&self.assumed) {
+            for violation in assumed.violations(nodes, inputs) {
+                if !inputs.contains(&violation)
+                    && matches!(assumed.constraint, Constraint::Fixed(_))
+                {
+                    inputs.insert(violation);
+                } else if shared.contains(&assumed.relation) {
+                    inputs.retain(|input| input.fact != violation.fact);
+                } else {
+                    inputs.remove(&violation);
+                }
+            }
+        }
     }
 
     fn assumptions(&self) -> impl Iterator<Item = &Premise> {
@@ -89,7 +114,7 @@ impl InstanceGenerator {
 
     /// Returns the relations that must have the same facts at all nodes: roles, those that
     /// observers read without naming a node, and those in `assume shared`.
-    fn shared_relations(&self) -> BTreeSet<RelationId> {
+    pub(super) fn shared_relations(&self) -> BTreeSet<RelationId> {
         let mut shared: BTreeSet<RelationId> =
             self.roles.iter().map(|role| role.relation).collect();
         shared.extend(self.program.environment.anywhere.iter().map(|&(relation, _)| relation));
@@ -98,6 +123,8 @@ impl InstanceGenerator {
                 shared.insert(*relation);
             }
         }
+        let suggested = self.assumed.iter().filter(|it| it.constraint == Constraint::Shared);
+        shared.extend(suggested.map(|assumed| assumed.relation));
         shared
     }
 

@@ -15,7 +15,7 @@ use crate::confluence::Agreement;
 use crate::counterexample::CandidateCounterexample;
 use crate::induction::HintStatus;
 use crate::quiescence::Order;
-use dedalus::program::HintKind;
+use dedalus::program::{HintKind, Premises, Program};
 use itertools::Itertools as _;
 use semantics::mechanism::Mechanism;
 use std::collections::BTreeMap;
@@ -23,7 +23,7 @@ use std::collections::BTreeMap;
 /// How far the route has come.
 #[derive(Default)]
 pub(crate) struct Route {
-    /// Its work, which does not count toward [`ProofLimits::total`].
+    /// Its work, which counts toward [`ProofLimits::route_total`] instead of the other total.
     pub work: u64,
     /// The number of leading [lemmas](Prover::lemmas) that follow from all lemmas together.
     pub passed_lemmas: usize,
@@ -33,6 +33,12 @@ pub(crate) struct Route {
     pub final_lemmas: BTreeMap<usize, HintStatus>,
     /// The goals that it has left open. They have no counterexample if a lemma is to blame.
     pub failures: BTreeMap<ClaimId, Option<CandidateCounterexample>>,
+}
+
+/// Returns whether the route may have work in a program, because it has lemmas or a stated outcome.
+pub fn takes_route(program: &Program) -> bool {
+    let Premises { hints, restated_lemmas, .. } = &program.premises;
+    !program.outcomes.is_empty() || !hints.is_empty() || !restated_lemmas.is_empty()
 }
 
 impl Prover<'_> {
@@ -130,7 +136,9 @@ impl Prover<'_> {
         }
         let work_before = self.work_spent;
         let query = share::ROUTINE_QUERY.of(limits.route);
-        let allowance = Allowance { total: u64::MAX, query, ..self.allow(limits.route) };
+        let left = limits.route_total.saturating_sub(self.route.work);
+        let allowance = Allowance { query, ..self.allow(limits.route) }
+            .with_total(self.charged_work().saturating_add(left));
 
         self.limits = ProofLimits { guesses: false, ..limits };
         self.within(allowance, stage);

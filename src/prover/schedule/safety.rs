@@ -232,7 +232,7 @@ impl Prover<'_> {
             share::SAMPLED_RUNS.of(self.allowance.until),
             self.budget,
         );
-        self.work_spent += samples.work;
+        self.spend(samples.work);
 
         let mut properties = goals.iter().filter_map(|&goal| self.entries[goal].property);
         if self.limits.simulates

@@ -5,7 +5,6 @@ use crate::json::{
     invariants, nodes, outputs, polarity, witness,
 };
 use crate::keywords::ClassName;
-use crate::prove::events::VariedEvents;
 use crate::prove::proof::{ProveCase, covered_faults};
 use crate::prove::view::next;
 use crate::view::hypotheses::Hypotheses;
@@ -14,6 +13,7 @@ use prover::{HintStatus, ProofStatus, Remark};
 use report::words::show_facts;
 use schemars::JsonSchema;
 use serde::Serialize;
+use verify::other_instances::SuggestedAssumption;
 use verify::{Goal, Scope, Verdict};
 use witness::file::{InvariantObject, WitnessObject};
 
@@ -71,11 +71,11 @@ pub struct ProofObject {
     pub instance: Option<String>,
     /// The constants that size the roles of this instance, as texts for `--const` such as `n=4`.
     pub instance_constants: Vec<String>,
-    /// A declaration that excludes this instance, and that the program's own instance satisfies.
-    pub exclusion: Option<String>,
-    /// If the counterexample needs events of the file to be absent, repeated or elsewhere: the
-    /// declaration that keeps them as written.
-    pub fixed_events: Option<String>,
+    /// Assumptions that the program's own instance satisfies, and that exclude the small instances
+    /// which were found to fail.
+    pub suggestions: Vec<SuggestionObject>,
+    /// Whether they also exclude `instance`. If they do not, that is probably a real bug.
+    pub instance_excluded: bool,
     /// The number of random instances that were searched.
     pub random_instances: usize,
     /// The hypotheses of the proved goals.
@@ -185,7 +185,7 @@ impl ProofObject {
     ) -> Self {
         let ProveCase { program, analysis, sources, found, .. } = *proof;
         let case = proof.case();
-        let random_counterexample = found.other_instances.counterexample.as_ref();
+        let others = &found.other_instances;
         let contested = if case.answer.witness.is_some() {
             Some(show_facts(case.program, &case.answer.known.contested))
         } else {
@@ -233,15 +233,33 @@ impl ProofObject {
             instance_confluent: proof.instance_confluence(),
             instance: case.instance.map(str::to_string),
             instance_constants: case.constants_of_instance(),
-            exclusion: random_counterexample.and_then(|random| random.assumption.clone()),
-            fixed_events: found.varied_events.as_ref().map(VariedEvents::assumption),
-            random_instances: found.other_instances.random_count,
+            suggestions: others.suggestions.iter().map(SuggestionObject::new).collect(),
+            instance_excluded: others.is_excluded,
+            random_instances: others.random_count,
             hypotheses: HypothesesObject::new(proof.hypotheses()),
             unexamined: scope::unexamined(sources, &found.own_answer.known.unaudited_rules),
             audit_cut_short: found.own_answer.known.is_audit_cut_short,
             next: next::steps(proof),
             polarity: polarity::polarity(program, sources, analysis),
         }
+    }
+}
+
+/// An assumption that the program may lack.
+#[derive(Debug, Clone, Serialize, JsonSchema)]
+pub struct SuggestionObject {
+    /// The line to add.
+    pub declaration: String,
+    /// An instance that breaks it and refutes a goal, as a text for `--instance`.
+    pub instance: String,
+    /// The constants that size the roles of this instance, as texts for `--const` such as `n=4`.
+    pub instance_constants: Vec<String>,
+}
+
+impl SuggestionObject {
+    fn new(suggestion: &SuggestedAssumption) -> Self {
+        let SuggestedAssumption { declaration, instance, constants, .. } = suggestion.clone();
+        SuggestionObject { declaration, instance, instance_constants: constants }
     }
 }
 

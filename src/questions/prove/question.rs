@@ -3,9 +3,8 @@
 //! Cheap things come first: theorems, the program's own instance, tiny instances and short proofs.
 //! Then lemmas are guessed, and further instances are searched.
 
-use super::events::{VariedEvents, varied_events};
 use dedalus::diagnostic::{Diagnostic, codes};
-use prover::{CandidateCounterexample, ProofLimits};
+use prover::CandidateCounterexample;
 use search::explore::SearchProgress;
 use semantics::assumptions::is_excluded;
 use semantics::budget::{Bound, Budget};
@@ -18,13 +17,6 @@ use verify::scheduler::{SUDDEN_LIMITS, SchedulerContext, decide_in};
 use verify::unprovable::unprovable_goals;
 use verify::valuations::{self, ValuationsAnswer, ValuationsError};
 use verify::{Goal, GoalStatus, Plan, Problem, ProblemAnswer, RuntimeFailure, Verdict, family};
-
-/// The maximum number of states that are explored for a counterexample, unless the caller sets a
-/// lower one.
-const MAX_STATES: usize = 200_000;
-
-/// The same for transitions. A node that counts forever takes many of them between two states.
-const MAX_TRANSITIONS: usize = 1 << 20;
 
 /// The maximum number of transitions for each case of unknown inputs.
 const MAX_TRANSITIONS_PER_CASE: usize = 1 << 17;
@@ -39,8 +31,6 @@ pub struct ProveResult {
     pub own_answer: ProblemAnswer,
     /// For a refuted goal: a state and some updates that do not commute, if a run reaches them.
     pub cause: Option<CandidateCounterexample>,
-    /// The events of the file that the refuting instance has to change, if any.
-    pub varied_events: Option<VariedEvents>,
     /// What was found in other instances.
     pub other_instances: OtherInstances,
     /// The limit on time or memory, or the interrupt, that ended the work early.
@@ -97,7 +87,7 @@ pub fn prove(
     let problem =
         &Problem { unprovable: unprovable_goals(problem, plan, budget), ..problem.clone() };
     let pass_on = &mut |answer: &ProblemAnswer| report_interim(problem, answer, on_interim);
-    let limited = search_budget(budget);
+    let limited = plan.effort.search_budget(budget);
     let context =
         SchedulerContext { on_interim: Some(pass_on), ..SchedulerContext::new(&limited, watch) };
     let (own, others) = decide_in(problem, plan, context)?;
@@ -106,7 +96,6 @@ pub fn prove(
         own_answer: own,
         other_instances: others,
         cause: None,
-        varied_events: None,
         cut: None,
         exhausted_effort: None,
         unprovable: problem.unprovable.clone(),
@@ -116,8 +105,7 @@ pub fn prove(
         let of_search = result.own_answer.known.bound().filter(|it| SUDDEN_LIMITS.contains(it));
         result.cut = budget.check().err().or(of_search);
         if result.own_answer.known.is_out_of_proof_work() {
-            result.exhausted_effort =
-                Some(plan.proof_work as f64 / ProofLimits::DEFAULT_TOTAL as f64);
+            result.exhausted_effort = Some(plan.effort.0);
         }
         return Ok(result);
     }
@@ -128,21 +116,8 @@ pub fn prove(
     let properties =
         problem.goals.properties.iter().copied().filter(|&index| fails(Goal::Property(index)));
     let refuted = Goals { outcome: fails(Goal::Outcome), properties: properties.collect() };
-    if let Some((instance, _)) = result.refuting() {
-        let problem = Problem { goals: refuted.clone(), ..problem.clone() };
-        result.varied_events = varied_events(&problem, instance, &limited);
-    }
     result.cause = prover::explain(problem.proof_task(&refuted), budget);
     Ok(result)
-}
-
-/// Returns the budget for the searches beside a proof, which must end even without a timeout.
-pub(super) fn search_budget(budget: &Budget) -> Budget {
-    Budget {
-        max_states: budget.max_states.min(MAX_STATES),
-        max_transitions: budget.max_transitions.min(MAX_TRANSITIONS),
-        ..budget.clone()
-    }
 }
 
 /// Passes on an interim answer of the scheduler, as [`prove`] describes.
@@ -155,7 +130,6 @@ fn report_interim(
         own_answer: answer.clone(),
         other_instances: OtherInstances::default(),
         cause: None,
-        varied_events: None,
         cut: None,
         exhausted_effort: None,
         unprovable: problem.unprovable.clone(),

@@ -7,7 +7,6 @@
 //! unchecked.
 
 use crate::prove::certificate::{RULE, WITHOUT_QUERY, rule_texts};
-use crate::prove::question::search_budget;
 use crate::view::goal_name;
 use analysis::Theorem;
 use dedalus::source::SourceMap;
@@ -165,7 +164,7 @@ fn decide_again(
         Goal::Property(index) => Goals { outcome: false, properties: vec![index] },
     };
     let single_goal = Problem { goals, ..problem.clone() };
-    let budget = search_budget(budget);
+    let budget = Plan::RECHECK.effort.search_budget(budget);
     let answer = decide(&single_goal, Plan::RECHECK, &budget, &mut |_| ())
         .map_err(|_| flaw("leads to a runtime error"))?;
 

@@ -23,11 +23,15 @@ use report::document::{Block, Document, DocumentPart, Headline, PartVisibility};
 use report::style::Tone;
 use report::words::{conjoined, counted};
 use semantics::budget::Bound;
+use verify::other_instances::{OtherInstances, SuggestedAssumption};
 use verify::{Goal, Verdict};
 use witness::trace::{RecordedRun, TraceSubject};
 
 /// The maximum number of failed proofs that an answer explains.
 const MAX_STORIES: usize = 2;
+
+/// The input for a suggested assumption gets a line of its own beyond this many characters.
+const MAX_SUGGESTION_WIDTH: usize = 110;
 
 /// Returns the first line of the answer.
 pub fn headline(proof: &ProveCase<'_>) -> Headline {
@@ -70,8 +74,8 @@ fn proved(proof: &ProveCase<'_>) -> String {
 
 /// Says what goes wrong, and on which instance.
 fn refuted(proof: &ProveCase<'_>) -> String {
-    let instance = if let Some(varied) = &proof.found.varied_events {
-        &format!("if {}", varied.difference)
+    let instance = if proof.found.other_instances.is_excluded {
+        "unless you assume more about the inputs"
     } else if proof.refuting_instance().is_some() {
         "on a small network"
     } else if proof.valuation.is_some() {
@@ -122,12 +126,6 @@ pub fn document<'a>(proof: &ProveCase<'a>, statistics: &Statistics) -> Document<
     let ProveCase { program, sources, analysis, found: result, .. } = *proof;
     let case = CheckCase { suggests_saving: proof.suggests_saving, ..proof.case() };
     let mut summary = all_unreached(&case);
-    if let Some(varied) = &result.varied_events {
-        let line = varied.assumption();
-        let advice =
-            format!("A proof varies the events of a file. To keep them as written, add `{line}`");
-        summary.insert(0, advice.into());
-    }
     if let Some(bound) = result.cut {
         let why = advice::meaning(bound);
         summary.push(format!("There may be more to find, because {why} (bound:{bound}).").into());
@@ -157,8 +155,15 @@ pub fn document<'a>(proof: &ProveCase<'a>, statistics: &Statistics) -> Document<
     // The evidence: the first counterexample, the failed proofs, or the argument of a proof.
     let mut parts = Vec::new();
     let schedules = counterexample_schedules(&case);
-    if !schedules.is_empty() {
-        parts.extend(runs::case_traces(&case).into_iter().next().map(runs::part));
+    let trace = runs::case_traces(&case).into_iter().next().map(runs::part);
+    let suggestions = suggestions_part(&result.other_instances);
+    if result.other_instances.is_excluded {
+        parts.extend(suggestions);
+        parts.extend(trace.map(|part| part.heading("One of these failures")));
+    } else if !schedules.is_empty() {
+        // A counterexample that no suggestion excludes is probably a real bug, so it comes first.
+        parts.extend(trace);
+        parts.extend(suggestions);
     }
     parts.extend(false_lemma_part(proof));
     parts.extend(story_parts(proof));
@@ -197,6 +202,29 @@ pub fn document<'a>(proof: &ProveCase<'a>, statistics: &Statistics) -> Document<
         parts,
         statistics: view::statistics(statistics, None),
     }
+}
+
+/// Shows the suggested assumptions as lines to paste, each with the input that needs it.
+fn suggestions_part<'a>(found: &OtherInstances) -> Option<DocumentPart<'a>> {
+    if found.suggestions.is_empty() {
+        return None;
+    }
+    let finding = if found.is_excluded {
+        "Each input that failed breaks a rule that yours obeys"
+    } else {
+        "Other inputs fail too, but break a rule that yours obeys"
+    };
+    let heading = format!("{finding}. If you meant these rules, add them");
+    let mut lines = Vec::new();
+    for SuggestedAssumption { declaration, summary, .. } in &found.suggestions {
+        let line = format!("{declaration}  // else: {summary}");
+        if line.len() <= MAX_SUGGESTION_WIDTH {
+            lines.push(line);
+        } else {
+            lines.extend([declaration.clone(), format!("  // else: {summary}")]);
+        }
+    }
+    Some(DocumentPart::new("assumptions", vec![Block::Code(lines)]).heading(heading))
 }
 
 /// Returns the schedule of the first violation, or else the two of a divergence.
@@ -267,11 +295,7 @@ fn false_lemma_part<'a>(proof: &ProveCase<'a>) -> Option<DocumentPart<'a>> {
 fn story_parts<'a>(proof: &ProveCase<'_>) -> Vec<DocumentPart<'a>> {
     let mut parts = Vec::new();
     for (goal, story) in failed_proofs(proof) {
-        let heading = match &story.obligation {
-            Some(obligation) => format!("The proof of {goal} could not show that {obligation}"),
-            None => format!("How {goal} could fail, as far as the solver can tell"),
-        };
-        parts.push(story_part(&story, heading));
+        parts.push(story_part(&story, story_heading(&goal, &story)));
     }
     if let Some(story) = &proof.found.cause
         && let Some(obligation) = &story.obligation
@@ -279,6 +303,22 @@ fn story_parts<'a>(proof: &ProveCase<'_>) -> Vec<DocumentPart<'a>> {
         parts.push(story_part(story, format!("A likely cause: it is not true that {obligation}")));
     }
     parts
+}
+
+/// Returns the lines that show the first failed proof while the work goes on, if there is one.
+pub fn first_obstacle(proof: &ProveCase<'_>) -> Vec<String> {
+    let Some((goal, story)) = failed_proofs(proof).into_iter().next() else { return Vec::new() };
+    let mut lines = vec![story_heading(&goal, &story)];
+    lines.extend(story.indented_lines().map(|line| format!("    {line}")));
+    lines.push("Watershed is still trying to get past this. Ctrl-C stops it.".to_string());
+    lines
+}
+
+fn story_heading(goal: &str, story: &CandidateCounterexample) -> String {
+    match &story.obligation {
+        Some(obligation) => format!("The proof of {goal} could not show that {obligation}"),
+        None => format!("How {goal} could fail, as far as the solver can tell"),
+    }
 }
 
 fn story_part<'a>(story: &CandidateCounterexample, heading: String) -> DocumentPart<'a> {

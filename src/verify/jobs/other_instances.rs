@@ -4,8 +4,11 @@
 //! An instance that refutes a goal is read again from its text, and decided like any other, so a
 //! bug in the generator cannot cause a wrong verdict.
 
+mod suggest;
+
+use crate::effort;
 use crate::family::Family;
-use crate::other_instances::{OtherInstances, RandomCounterexample};
+use crate::other_instances::RandomCounterexample;
 use crate::plan::job::{Job, JobReport, JobRequest, JobResult, Resources};
 use crate::plan::{JobKind, JobMethod, Plan};
 use crate::problem::{InputDomain, Problem};
@@ -13,10 +16,11 @@ use crate::read::ReadResult;
 use crate::read::bare::BareProgram;
 use crate::scheduler::decide;
 use analysis::analyze;
-use prover::instances::{GeneratedInstance, InstanceGenerator};
+use prover::instances::{CandidateAssumption, GeneratedInstance, InstanceGenerator};
 use semantics::assumptions::is_excluded;
 use semantics::budget::Budget;
 use semantics::mechanism::Mechanism;
+use std::cell::{Cell, OnceCell};
 use std::collections::BTreeSet;
 use tracing::info;
 
@@ -95,46 +99,48 @@ impl<'d> Job<'d> for RandomInstances<'d> {
 
     fn advance(&mut self, request: &JobRequest<'_, 'd>, _: &mut Resources<'_>) -> JobReport {
         let Some((problem, bare)) = refutable_problem(request) else { return JobReport::default() };
-        let search = self.search.get_or_insert_with(|| {
-            RandomSearch::new(&problem, bare, self.size, request.plan, request.budget)
-        });
+        let search = self
+            .search
+            .get_or_insert_with(|| RandomSearch::new(&problem, bare, request.plan, request.budget));
         // Other jobs may have decided some goals since the search was created.
         search.problem.goals = problem.goals;
 
-        let work_before = search.work_spent;
+        let work_before = search.work_spent.get();
         let seen_before = search.seen.len();
-        let counterexample = search.advance(request.work).map(Box::new);
-        let instances =
-            OtherInstances { counterexample, random_count: search.seen.len() - seen_before };
-        JobReport::new(JobResult::Elsewhere(instances), search.work_spent - work_before)
+        let failure = search.next_failure(self.size, request.work);
+        let mut instances = failure.map(|first| search.look_further(first)).unwrap_or_default();
+        instances.random_count = search.seen.len() - seen_before;
+        JobReport::new(JobResult::Elsewhere(instances), search.work_spent.get() - work_before)
     }
+}
+
+/// An instance that refutes a goal, and is as simple as we could make it.
+struct Failure {
+    instance: GeneratedInstance,
+    counterexample: RandomCounterexample,
 }
 
 /// A search of random instances that can be continued.
 struct RandomSearch<'s> {
     problem: Problem<'s>,
     bare: &'s BareProgram,
-    size: Size,
+    /// The plan of the whole problem.
     plan: Plan,
     /// The limits for each instance.
     budget: Budget,
     generator: InstanceGenerator,
+    /// The assumptions that could be suggested, once an instance has failed.
+    candidates: OnceCell<Vec<CandidateAssumption>>,
     seed: u64,
     /// The texts of the instances so far.
     seen: BTreeSet<String>,
     /// The estimated work so far, in transitions.
-    work_spent: usize,
+    work_spent: Cell<usize>,
 }
 
 impl<'s> RandomSearch<'s> {
     /// Prepares a search for the goals of a problem.
-    fn new(
-        problem: &Problem<'s>,
-        bare: &'s BareProgram,
-        size: Size,
-        plan: Plan,
-        budget: &Budget,
-    ) -> Self {
+    fn new(problem: &Problem<'s>, bare: &'s BareProgram, plan: Plan, budget: &Budget) -> Self {
         let budget = Budget {
             max_transitions: budget.max_transitions.min(MAX_TRANSITIONS),
             ..budget.clone()
@@ -144,52 +150,62 @@ impl<'s> RandomSearch<'s> {
         RandomSearch {
             problem,
             bare,
-            size,
-            plan: match size {
-                Size::Tiny => plan.searches_only(),
-                Size::Any => plan.without_theorems(),
-            },
+            plan,
             budget,
+            candidates: OnceCell::new(),
             generator,
             seed: 0,
             seen: BTreeSet::new(),
-            work_spent: 0,
+            work_spent: Cell::new(0),
         }
     }
 
     /// Tries further instances for about as long as `work` transitions would take.
-    fn advance(&mut self, work: usize) -> Option<RandomCounterexample> {
-        let max_work = self.work_spent + work;
+    fn next_failure(&mut self, size: Size, work: usize) -> Option<Failure> {
+        let max_work = self.work_after(work);
         while self.may_continue(max_work) {
-            let Some(instance) = self.generate_unseen() else { continue };
-            if !self.try_to_refute(&instance) {
+            let Some(instance) = self.generate_unseen(size) else { continue };
+            if !self.try_to_refute(&instance, size) {
                 continue;
             }
 
-            info!(seed = self.seed, "shrinking a random instance that refutes a goal");
-            let smallest = self.shrink(instance.clone());
-            // Shrinking leaves shared facts at one node, which `assume shared` would then blame.
-            let shared = self.generator.with_shared_facts(&smallest);
-            let smallest = shared.filter(|shared| self.try_to_refute(shared)).unwrap_or(smallest);
-            if let Some(counterexample) = self.confirm(&smallest, &instance) {
-                return Some(counterexample);
-            }
-            info!("discarding the instance, because it refutes nothing when read from its text");
+            // Confirm it first, because time may run out later.
+            let Some(original) = self.confirm(instance, size) else {
+                info!("discarding an instance, because it refutes nothing when read from its text");
+                continue;
+            };
+            info!(seed = self.seed, "simplifying a random instance that refutes a goal");
+            let simple = self.simplify(original.instance.clone(), size);
+            return Some(self.confirm(simple, size).unwrap_or(original));
         }
         None
     }
 
+    fn candidates(&self) -> &[CandidateAssumption] {
+        self.candidates.get_or_init(|| self.generator.candidate_assumptions())
+    }
+
+    fn charge(&self, work: usize) {
+        self.work_spent.update(|spent| spent + work);
+        effort::note_instances(work);
+    }
+
+    /// Returns what [`Self::work_spent`] will be after some work, which `--effort` scales.
+    fn work_after(&self, work: usize) -> usize {
+        self.work_spent.get().saturating_add(self.plan.effort.of_count(work))
+    }
+
     fn may_continue(&self, max_work: usize) -> bool {
-        self.work_spent < max_work && self.budget.check().is_ok()
+        self.work_spent.get() < max_work && self.budget.check().is_ok()
     }
 
     /// Returns the instance for the next seed, unless there is none or it was tried before.
-    fn generate_unseen(&mut self) -> Option<GeneratedInstance> {
+    fn generate_unseen(&mut self, size: Size) -> Option<GeneratedInstance> {
         self.seed += 1;
-        self.work_spent += SETUP_WORK;
+        self.charge(SETUP_WORK);
         let wants_low_integer =
             self.seed >= FIRST_LOW_INTEGER && self.seed.is_multiple_of(LOW_INTEGER_PERIOD);
-        let instance = match self.size {
+        let instance = match size {
             Size::Tiny => self.generator.tiny(self.seed)?,
             Size::Any if wants_low_integer => self.generator.with_low_integer(self.seed)?,
             Size::Any => self.generator.instance(self.seed)?,
@@ -198,13 +214,20 @@ impl<'s> RandomSearch<'s> {
         if is_new { Some(instance) } else { None }
     }
 
+    fn plan_for(&self, size: Size) -> Plan {
+        match size {
+            Size::Tiny => self.plan.searches_only(),
+            Size::Any => self.plan.without_theorems(),
+        }
+    }
+
     /// Decides an instance, counts the work, and returns whether some goal fails in it.
-    fn try_to_refute(&mut self, instance: &GeneratedInstance) -> bool {
+    fn try_to_refute(&self, instance: &GeneratedInstance, size: Size) -> bool {
         // If the rules have the value of a role's size, they must be read again with the new one.
         let reread;
         let mut program = &instance.program;
         if program.first_frozen_size().is_some() {
-            self.work_spent += SETUP_WORK;
+            self.charge(SETUP_WORK);
             reread = self.read(instance);
             let Some((resized, _)) = &reread.program else { return false };
             program = resized;
@@ -213,53 +236,38 @@ impl<'s> RandomSearch<'s> {
         let analysis = analyze(program);
         let problem = self.problem.for_instance(program, &analysis);
         // An instance with a runtime error has no answer, and refutes nothing.
-        let answer = decide(&problem, self.plan, &self.budget, &mut |_| ()).ok();
+        let answer = decide(&problem, self.plan_for(size), &self.budget, &mut |_| ()).ok();
 
-        self.work_spent += SETUP_WORK;
+        self.charge(SETUP_WORK);
         if let Some(answer) = &answer {
-            self.work_spent += answer.known.statistics.transitions;
+            self.charge(answer.known.statistics.transitions);
         }
         let search_gave_up = answer.as_ref().is_none_or(|answer| answer.known.bound().is_some());
-        if search_gave_up && self.size == Size::Any {
-            self.work_spent += SIMULATION_WORK;
+        if search_gave_up && size == Size::Any {
+            self.charge(SIMULATION_WORK);
         }
 
         answer.is_some_and(|answer| answer.verdict.is_negative())
     }
 
-    /// Removes nodes and facts as long as some goal still fails.
-    fn shrink(&mut self, mut instance: GeneratedInstance) -> GeneratedInstance {
-        let max_work = self.work_spent + MAX_SHRINKING_WORK;
-        let mut start = 0;
-        loop {
-            let smaller: Vec<GeneratedInstance> = self.generator.smaller(&instance).collect();
-            let Some(index) = self.find_refuting(&smaller, start, max_work) else {
-                return instance;
-            };
-            instance = smaller[index].clone();
-            // The removals before this one have just failed and probably will again, so they come
-            // last next time.
-            start = index;
-        }
-    }
-
-    /// Returns the index of a candidate that refutes a goal. Begins at `start`, and wraps around.
-    fn find_refuting(
-        &mut self,
-        candidates: &[GeneratedInstance],
-        start: usize,
-        max_work: usize,
-    ) -> Option<usize> {
-        for offset in 0..candidates.len() {
-            if !self.may_continue(max_work) {
-                break;
+    /// Moves on to [simpler](InstanceGenerator::simpler) instances as long as some goal still
+    /// fails.
+    fn simplify(&self, mut instance: GeneratedInstance, size: Size) -> GeneratedInstance {
+        let max_work = self.work_spent.get() + MAX_SHRINKING_WORK;
+        let mut tried = BTreeSet::new();
+        'simpler: loop {
+            for simpler in self.generator.simpler(&instance.clone(), self.candidates()) {
+                if !self.may_continue(max_work) {
+                    break;
+                }
+                let is_new = tried.insert(self.generator.text(&simpler));
+                if is_new && self.try_to_refute(&simpler, size) {
+                    instance = simpler;
+                    continue 'simpler;
+                }
             }
-            let index = (start + offset) % candidates.len();
-            if self.try_to_refute(&candidates[index]) {
-                return Some(index);
-            }
+            return instance;
         }
-        None
     }
 
     /// Reads an instance from its text, as if the user had written it.
@@ -268,14 +276,10 @@ impl<'s> RandomSearch<'s> {
         self.bare.with_instance(&text, &instance.program.sizes_in_instance())
     }
 
-    /// [Reads](Self::read) an instance, and decides it again. It was shrunk from `original`.
-    fn confirm(
-        &self,
-        instance: &GeneratedInstance,
-        original: &GeneratedInstance,
-    ) -> Option<RandomCounterexample> {
-        let text = self.generator.text(instance);
-        let read = self.read(instance);
+    /// [Reads](Self::read) an instance, and decides it again.
+    fn confirm(&self, instance: GeneratedInstance, size: Size) -> Option<Failure> {
+        let text = self.generator.text(&instance);
+        let read = self.read(&instance);
         let (program, _) = read.program.as_ref()?;
         if is_excluded(program) {
             return None;
@@ -283,15 +287,12 @@ impl<'s> RandomSearch<'s> {
 
         let max_transitions = CONFIRMATION_FACTOR * self.budget.max_transitions;
         let budget = Budget { max_transitions, ..self.budget.clone() };
-        let mut family = Family::new(&self.problem, self.plan, &self.budget);
+        let mut family = Family::new(&self.problem, self.plan_for(size), &self.budget);
         let answer = family.decide_case(&text, &read, &budget, &mut |_| ()).ok()?;
         family.add_case(&text, read, answer);
         let enumeration_limit = None;
         let (answer, refuting) = family.finish(enumeration_limit);
-        Some(RandomCounterexample {
-            answer,
-            instance: refuting?,
-            assumption: self.generator.assumption_excluding([instance, original]),
-        })
+        let counterexample = RandomCounterexample { answer, instance: refuting? };
+        Some(Failure { instance, counterexample })
     }
 }

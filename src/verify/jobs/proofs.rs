@@ -174,8 +174,14 @@ impl ProofJob {
         if request.problem.inputs == InputDomain::Any {
             let JobRequest { plan, known, .. } = request;
             let on_route: u64 = known.findings.iter().map(|report| report.route_work).sum();
-            let total = plan.proof_work.saturating_sub(known.statistics.proof_work - on_route);
-            return ProofLimits { total, ..self.full_limits.with_effort(plan.proof_work) };
+            let elsewhere = known.statistics.proof_work - on_route;
+            let effort = plan.effort;
+            return ProofLimits {
+                total: effort.of(ProofLimits::DEFAULT_TOTAL).saturating_sub(elsewhere),
+                route_total: effort.of(ProofLimits::DEFAULT_ROUTE_TOTAL).saturating_sub(on_route),
+                route: effort.of(self.full_limits.route),
+                ..self.full_limits
+            };
         }
 
         // For one instance, the job keeps to the requested amount of work, and nobody asks for a

@@ -178,3 +178,20 @@ fn a_printed_invariant_can_be_pasted_and_a_false_lemma_is_not_used() {
     assert!(with_input(&["check", "-"], &pasted).stdout.contains("only `prove` reads"));
     assert_eq!(with_input(&["prove", "-", "--network", "any"], &pasted).code, Some(1));
 }
+
+#[cfg(feature = "z3")]
+#[test]
+fn the_effort_cuts_the_route_at_the_same_lemma_on_any_number_of_threads() {
+    let files = ["left-join.ded", "lemmas/left-join.ded"]
+        .map(|name| format!("benchmarks/proofs/outcomes/{name}"));
+    let [alone, together] = ["1", "4"].map(|threads| {
+        let options = ["--no-guess", "--effort", "0.05", "--format", "json", "--threads", threads];
+        watershed(&[&["prove", &files[0], &files[1]][..], &options].concat()).json()
+    });
+
+    assert_eq!(alone["effort_exhausted"], true);
+    let lemmas = alone["hints"].to_string();
+    assert!(lemmas.contains(r#""proved""#) && lemmas.contains(r#""unchecked""#), "{lemmas}");
+    assert_eq!(alone["hints"], together["hints"]);
+    assert_eq!(alone["statistics"]["proof_work"], together["statistics"]["proof_work"]);
+}

@@ -34,10 +34,8 @@ fn a_small_instance_can_refute_a_program_that_its_own_does_not() {
         (&"diffluent".into(), &"this-instance".into(), &"explored".into())
     );
     assert_eq!(json["instance_confluent"], true);
-    assert!(
-        json["random_instances"].as_u64() > Some(0) && json["exclusion"].is_string(),
-        "{json:#}"
-    );
+    assert!(json["random_instances"].as_u64() > Some(0), "{json:#}");
+    assert_eq!(json["instance_excluded"], false, "no usual assumption forbids a second write");
     let instance = json["instance"].as_str().expect("an instance");
     assert_eq!(instance.matches("put(").count(), 2, "{instance}");
     assert_eq!(watershed(&["check", program, "--instance", instance, "-q"]).code, Some(1));
@@ -126,4 +124,53 @@ fn an_obligation_that_fails_refutes_nothing() {
         );
         assert!(shown.contains("random instances, with up to 5 nodes"), "{shown}");
     }
+}
+
+#[test]
+fn each_suggestion_has_an_instance_that_needs_it() {
+    let program = "tests/golden/prove/assumptions/sharded-log.ded";
+    let json = watershed(&["prove", program, "--format", "json"]).json();
+    assert_eq!((&json["verdict"], &json["instance_excluded"]), (&"diffluent".into(), &true.into()));
+
+    let suggestions = json["suggestions"].as_array().expect("a list");
+    assert!(suggestions.len() > 1, "{json:#}");
+    for suggestion in suggestions {
+        let [declaration, instance] =
+            ["declaration", "instance"].map(|name| suggestion[name].as_str().expect("a text"));
+        let without = watershed(&["check", program, "--instance", instance, "-q"]);
+        assert_eq!(without.code, Some(1), "{without:#?}");
+        let with = with_input(&["prove", program, "-", "--instance", instance], declaration);
+        assert_eq!(with.code, Some(2), "{declaration} allows {instance}");
+    }
+}
+
+/// Runs its arguments on a terminal, copies what they show, and interrupts them at an obstacle.
+#[cfg(feature = "z3")]
+const ON_TERMINAL: &str = "
+import os, pty, sys
+child, terminal = pty.fork()
+if child == 0:
+    os.execv(sys.argv[1], sys.argv[1:])
+shown = b''
+while b'Ctrl-C stops it' not in shown:
+    shown += os.read(terminal, 4096) or sys.exit('no obstacle')
+os.kill(child, 9)
+sys.stdout.buffer.write(shown)";
+
+#[cfg(feature = "z3")]
+#[test]
+fn a_terminal_shows_the_first_obstacle_while_the_work_goes_on() {
+    let output = std::process::Command::new("python3")
+        .current_dir(support::repository::root())
+        .env("TERM", "xterm")
+        .args(["-c", ON_TERMINAL])
+        .arg(support::command::executable())
+        .args(["prove", "tests/golden/prove/failures/eighth-item.ded", "--effort", "100"])
+        .output()
+        .expect("Python is installed");
+    let shown = String::from_utf8_lossy(&output.stdout);
+    for text in ["% of the effort used", "The proof of confluence could not show", "ready(#s)"] {
+        assert!(shown.contains(text), "{output:?}");
+    }
+    assert!(!shown.contains("not proved"), "{shown}");
 }

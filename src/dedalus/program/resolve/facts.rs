@@ -4,7 +4,9 @@ use super::body::misplaced_aggregate;
 use super::constants::Constants;
 use super::drafts::{Drafts, FactDraft, LocationTerm, entangled, step_zero, unknown_step};
 use crate::diagnostic::{Diagnostic, codes};
-use crate::program::{Fact, InitialFact, NodeId, Relation, Spelling, Value, When, WrittenFact};
+use crate::program::{
+    Fact, InitialFact, NodeId, Premises, Relation, Spelling, Value, When, WrittenFact,
+};
 use crate::source::Span;
 use crate::syntax::ast::{Argument, Ast, Time};
 
@@ -26,13 +28,10 @@ enum Location {
 
 impl FactReader<'_> {
     /// Returns all facts, sorted and without duplicates, where a fact without a location has a copy
-    /// for each node. Also returns the facts that proofs do not vary, as they are written.
-    pub(super) fn read(
-        &self,
-        diagnostics: &mut Vec<Diagnostic>,
-    ) -> (Vec<InitialFact>, Vec<WrittenFact>) {
+    /// for each node. Also returns premises that have only the facts as they are written.
+    pub(super) fn read(&self, diagnostics: &mut Vec<Diagnostic>) -> (Vec<InitialFact>, Premises) {
         let mut facts = Vec::with_capacity(self.drafts.facts.len());
-        let mut written_facts = Vec::new();
+        let mut premises = Premises::default();
         for draft in &self.drafts.facts {
             let Some(written) = self.evaluate(draft, diagnostics) else { continue };
             let relation = self.relation(draft);
@@ -41,7 +40,9 @@ impl FactReader<'_> {
                 continue;
             }
             if !relation.is_edb() || self.drafts.entry(draft.atom.relation).is_fixed {
-                written_facts.push(written.clone());
+                premises.facts.push(written.clone());
+            } else if relation.arity == 0 {
+                premises.fixable.push(written.clone());
             }
 
             let WrittenFact { node, when, fact, span, .. } = written;
@@ -62,7 +63,7 @@ impl FactReader<'_> {
         facts.dedup_by(|later, first| {
             (later.node, later.when, &later.fact) == (first.node, first.when, &first.fact)
         });
-        (facts, written_facts)
+        (facts, premises)
     }
 
     fn relation(&self, draft: &FactDraft<'_>) -> &Relation {

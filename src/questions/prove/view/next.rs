@@ -4,7 +4,7 @@ use super::failed_proofs;
 use crate::prove::proof::ProveCase;
 use crate::view;
 use dedalus::aggregate::AggregateFunction;
-use dedalus::program::{HeadTerm, Property, PropertyKind, Relation, RelationId, Rule, Spelling};
+use dedalus::program::{HeadTerm, Property, PropertyKind, Relation, Rule, Spelling};
 use dedalus::source::Span;
 use prover::{CandidateCounterexample, HintStatus, Remark, Remedy};
 use verify::{Goal, GoalStatus, Verdict};
@@ -24,30 +24,18 @@ pub(crate) fn steps(proof: &ProveCase<'_>) -> Vec<String> {
     steps
 }
 
-/// Says how to rule out the instance of a counterexample, unless the answer has done so already.
+/// Says what to do about a counterexample in another instance.
 fn advice_on_inputs(proof: &ProveCase<'_>) -> Option<String> {
-    let counterexample = proof.found.other_instances.counterexample.as_ref()?;
-    if counterexample.assumption.is_some() {
-        let step = "if such inputs cannot occur, say so with `assume`; the suggestion is only a \
-            guess at what is wrong with them";
-        return Some(step.to_string());
-    }
-    // Unknown inputs cannot be fixed.
-    if proof.found.varied_events.is_some() || proof.valuation.is_some() {
-        return None;
-    }
-
-    let program = proof.program;
-    let can_be_fixed = |id: &RelationId| {
-        let has_facts = program.facts.iter().any(|given| given.fact.relation == *id);
-        has_facts && !program.premises.roles.contains(id)
+    let found = &proof.found.other_instances;
+    found.counterexample.as_ref()?;
+    let step = if found.is_excluded {
+        "add a suggested line only if its input cannot occur, since it would otherwise hide a bug; \
+         larger inputs may need further ones"
+    } else {
+        "suspect a real bug, since `prove` found no usual assumption against this instance; if it \
+         cannot occur, rule it out with `assume`"
     };
-    let inputs = view::scope::free_inputs(program).filter(can_be_fixed);
-    let names = Vec::from_iter(inputs.map(|id| program.relation(id).name.as_str())).join(", ");
-    if names.is_empty() {
-        return None;
-    }
-    Some(format!("a proof varies the inputs; `assume fixed {names};` keeps them as written"))
+    Some(step.to_string())
 }
 
 fn may_extend_to_restarts(proof: &ProveCase<'_>) -> bool {

@@ -279,9 +279,6 @@ fn other_instance_rows(proof: &ProveCase<'_>) -> Vec<LabeledRow> {
         if !constants.is_empty() {
             rows.push(LabeledRow::new("constants", constants.join(", ")));
         }
-        if let Some(assumption) = &counterexample.assumption {
-            rows.push(LabeledRow::new("suggestion", assumption.as_str()));
-        }
     }
     rows
 }
