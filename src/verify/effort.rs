@@ -10,7 +10,7 @@ use semantics::budget::Budget;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 /// The work for tiny and random instances, in transitions.
-pub(crate) const INSTANCE_WORK: usize = 4656 << 10;
+pub(crate) const INSTANCE_WORK: usize = 1 << 22;
 
 /// The maximum number of states in the search of the program's own instance.
 const MAX_STATES: usize = 200_000;
