@@ -3,10 +3,9 @@
 
 use analysis::{Analysis, analyze};
 use cpu_time::ThreadTime;
-use dedalus::program::{Program, resolve};
-use dedalus::source::SourceMap;
-use dedalus::syntax::parser;
+use dedalus::program::Program;
 use std::time::Duration;
+use syntax::load::{SourceInput, load_alone};
 
 /// The processor time of each stage.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -26,13 +25,11 @@ pub(crate) struct Stages {
 /// # Panics
 /// Panics if the text is not a valid program.
 pub(crate) fn classify(text: &str) -> (Program, Analysis, Stages) {
-    let mut sources = SourceMap::new();
-    let file = sources.add("generated.ded", text);
+    let input = SourceInput::Text { name: "generated.ded".into(), text: text.into() };
     let start = ThreadTime::now();
-    let (tree, _) = parser::parse(&sources, file);
+    let loaded = load_alone(&input);
     let parsed = ThreadTime::now();
-    let trees = [tree];
-    let (program, _) = resolve::resolve(&sources, &trees, &resolve::ResolveOptions::default());
+    let program = model::compile(&loaded, &Default::default()).program;
     let program = program.expect("generated programs are valid");
     let resolved = ThreadTime::now();
     let analysis = analyze(&program);

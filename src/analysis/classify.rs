@@ -361,7 +361,7 @@ fn nonmonotonic_reasons(program: &Program, dependencies: &Dependencies) -> Vec<E
         let sign = if is_collected { Sign::Aggregated } else { sign };
         // The helper that holds at every node reads nothing, so it is as good as an input.
         let is_constant_helper = is_collected
-            && program.helpers.contains(&relation)
+            && program.is_helper(relation)
             && dependencies.edges_into(relation).next().is_none();
         let is_allowed = sign == Sign::Positive
             || program.relation(relation).is_edb()
@@ -422,13 +422,13 @@ pub(crate) fn quantifiers(program: &Program) -> BTreeSet<RelationId> {
 fn shorthand_message(program: &Program, read: RelationId) -> Option<String> {
     let name = program.source_name(read);
     Some(match program.helper_kind(read)? {
-        HelperKind::Table => {
+        HelperKind::Table(_) => {
             format!("`{name}` is a table, whose updates are defined with negation")
         }
         HelperKind::Once => format!("`once` sends `{name}` only if it has not just done so"),
         HelperKind::Forall => format!("this `forall` in `{name}` is defined with negation"),
-        HelperKind::Comprehension => format!("this comprehension in `{name}` is an aggregate"),
-        HelperKind::Property => format!("this declaration about `{name}` is checked with negation"),
+        HelperKind::Comprehension(_) => format!("this comprehension in `{name}` is an aggregate"),
+        HelperKind::Check(_) => format!("this declaration about `{name}` is checked with negation"),
         HelperKind::Environment | HelperKind::OnceMemory => return None,
     })
 }

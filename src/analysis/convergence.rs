@@ -21,8 +21,8 @@ pub fn warnings(program: &Program, dependencies: &Dependencies) -> Vec<Diagnosti
     let mut warnings = Vec::new();
     for property in &program.properties {
         let Some(convergence) = program.convergence(property.relation) else { continue };
-        let name = &convergence.relation;
-        let Some(relation) = program.relation_named(name) else { continue };
+        let relation = convergence.relation;
+        let name = &program.relation(relation).name;
         if program.relation(relation).observer || while_idle.is_recurrent(relation) {
             continue;
         }

@@ -42,7 +42,7 @@ pub fn can_be_kept(program: &Program, dependencies: &Dependencies) -> Vec<bool> 
     let inputs = program.environment.inputs.iter().map(|rule| &rule.relation);
     let tables = program.columns.keys().filter(|&&relation| program.is_table(relation));
     let restarted = &program.environment.restarted;
-    for &relation in inputs.chain(tables).chain(restarted).chain(&program.helpers) {
+    for relation in inputs.chain(tables).chain(restarted).copied().chain(program.helpers()) {
         can_be_kept[relation] = false;
     }
     can_be_kept

@@ -107,11 +107,11 @@ fn describe_point(
 ) -> String {
     let name = program.source_name(read);
     let what = match (program.helper_kind(read), sign) {
-        (Some(HelperKind::Comprehension), _) => "this comprehension".to_string(),
+        (Some(HelperKind::Comprehension(_)), _) => "this comprehension".to_string(),
         (Some(HelperKind::Forall), _) => "this `forall`".to_string(),
-        (Some(HelperKind::Table), _) => format!("updating the table `{name}`"),
+        (Some(HelperKind::Table(_)), _) => format!("updating the table `{name}`"),
         (Some(HelperKind::Once), _) => format!("how often `{name}` is sent"),
-        (Some(HelperKind::Property), _) => format!("this declaration about `{name}`"),
+        (Some(HelperKind::Check(_)), _) => format!("this declaration about `{name}`"),
         (_, Sign::Negated) => format!("this negation of `{name}`"),
         (_, Sign::Exact) => format!("this read of `{name}`"),
         (_, Sign::Positive | Sign::Aggregated) => format!("this aggregate over `{name}`"),
@@ -147,7 +147,7 @@ pub fn written_meetings<'m>(program: &Program, meetings: &'m [Meeting]) -> Vec<&
         let head_kind = program.helper_kind(rule.head.relation);
         program.maintains_table(id)
             || program.is_comprehension_value(rule.head.relation)
-            || matches!(head_kind, Some(HelperKind::Forall | HelperKind::Property))
+            || matches!(head_kind, Some(HelperKind::Forall | HelperKind::Check(_)))
             || rule.reads().any(|read| program.helper_kind(read) == Some(HelperKind::Once))
     };
     let written = meetings.iter().filter(|meeting| !is_generated(meeting.rule));

@@ -30,10 +30,10 @@ use analysis::infinite::Counter;
 use dedalus::diagnostic::render::render;
 use dedalus::diagnostic::{Code, Diagnostic, codes};
 use dedalus::program::Program;
-use dedalus::program::resolve;
 use dedalus::program::unsupported::Unsupported;
 use dedalus::source::SourceMap;
 use dedalus::{escape, files};
+use model::ResolveOptions;
 use questions::json::{DiagnosticObject, Statistics};
 use questions::load::LoadedProgram;
 use questions::{Error, Settings, machine};
@@ -46,7 +46,7 @@ use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Instant;
 use verify::Goal;
-use verify::read::Model;
+use verify::read::AnalyzedProgram;
 use verify::statistics::SearchStatistics;
 
 /// The state of one invocation.
@@ -218,7 +218,7 @@ impl Session {
 
     /// Says once that the search may not end because of a counter. This is a note and not a
     /// warning, because the search may still end, and then the answer has nothing to warn about.
-    pub(crate) fn note_growth(&self, model: &Model, counter: &Counter) {
+    pub(crate) fn note_growth(&self, model: &AnalyzedProgram, counter: &Counter) {
         let Some(note) = progress::describe_growth(model, counter) else { return };
         let is_repeated = std::mem::replace(&mut self.output().has_noted_growth, true);
         if !is_repeated && self.verbosity > Verbosity::Quiet {
@@ -228,8 +228,8 @@ impl Session {
     }
 
     /// Returns the options for the resolver, which rejects the [`Self::unsupported`] features.
-    pub(crate) fn resolve_options(&self, options: &ProgramOptions) -> resolve::ResolveOptions {
-        resolve::ResolveOptions { gap: self.unsupported, ..options.resolve_options() }
+    pub(crate) fn resolve_options(&self, options: &ProgramOptions) -> ResolveOptions {
+        ResolveOptions { gap: self.unsupported, ..options.resolve_options() }
     }
 
     /// Returns the settings for the program that these options name.
@@ -249,7 +249,10 @@ impl Session {
     }
 
     /// Loads a program that is to run. Unknown inputs and a network without nodes are errors.
-    pub(crate) fn load_instance(&mut self, options: &ProgramOptions) -> Result<Model, Error> {
+    pub(crate) fn load_instance(
+        &mut self,
+        options: &ProgramOptions,
+    ) -> Result<AnalyzedProgram, Error> {
         let subject = LoadedProgram::closed(self.settings(options).read()?)?;
         self.accept(subject)?.into_runnable_model()
     }

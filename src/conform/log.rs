@@ -11,11 +11,11 @@ mod resolve;
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::program::Program;
 use dedalus::source::{SourceMap, Span};
-use dedalus::syntax::ast::{Argument, Expr, ExprKind};
-use dedalus::syntax::parser;
 use parse::{ParsedLine, SourceLine, SpellChecker};
 use semantics::log::LoggedStep;
 use std::collections::BTreeSet;
+use syntax::ast::{Argument, Expr, ExprKind};
+use syntax::parser;
 
 /// Reading stops once a log has this many errors.
 const MAX_ERRORS: usize = 20;

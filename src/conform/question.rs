@@ -66,12 +66,12 @@ impl StateLimit {
 /// ```
 /// use conform::log::ParsedLog;
 /// use conform::question::{Conformance, conform};
-/// use dedalus::syntax::load::SourceInput;
+/// use syntax::load::SourceInput;
 /// use semantics::{budget::Budget, log::LogGuarantees};
 ///
 /// let text = "nodes a, b; event start; start(#a)@1; ping(#b)@async <- start(#a);";
 /// let input = SourceInput::Text { name: "ping.ded".into(), text: text.into() };
-/// let model = verify::read::read(&[input], &Default::default()).into_model().unwrap();
+/// let model = verify::read::read(&[input], &Default::default()).into_analyzed().unwrap();
 ///
 /// // The message is sent once, but the log says that it arrives twice.
 /// let line = r#"{"node": "b", "received": "ping(#b)"}"#;

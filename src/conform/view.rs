@@ -167,7 +167,7 @@ fn faults_row(run: &ExplainingRun) -> Option<LabeledRow> {
 fn violation_row(case: &ConformCase<'_>, violation: &LogViolation) -> LabeledRow {
     let LogViolation { property, facts, run } = violation;
     // The facts of a generated helper relation would mean nothing to the user.
-    let what = if case.program.helpers.contains(&property.relation) {
+    let what = if case.program.is_helper(property.relation) {
         "it fails".into()
     } else {
         facts_or_nothing(facts.clone()).and(" holds")

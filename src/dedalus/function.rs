@@ -214,7 +214,7 @@ pub enum Function {
     Above(Lattice),
     /// The join (least upper bound) of the arguments in this lattice.
     Join(Lattice),
-    /// `S | T`. If an operand has a lattice type, the resolver replaces it with [`Function::Join`].
+    /// `S | T`. If an operand has a lattice type, lowering replaces it with [`Function::Join`].
     Union,
     /// `S & T`
     Intersection,
@@ -227,7 +227,7 @@ pub enum Function {
     /// For the arguments S and X, 1 if `X in S` holds, and 0 otherwise. `notin X in S` tests for 0.
     Contains,
     /// `versions(V)`: the join of all versions in a [`Lattice::Dom`]. The lattice of the versions
-    /// is `None` until the resolver infers it.
+    /// is `None` until lowering infers it.
     Versions(Option<Box<Lattice>>),
     /// `values(V)`: the elements of the values of all versions, as a set.
     Values,
@@ -256,8 +256,8 @@ impl Function {
         }
     }
 
-    /// The functions that programs can call by name, with their names and the number of their
-    /// arguments. `at(M, k)` is not among them, because it may have no value; the resolver replaces
+    /// The [built-in functions](syntax::ast::BUILT_IN_FUNCTIONS), each with the number of its
+    /// arguments. `at(M, k)` is not among them, because it may have no value; lowering replaces
     /// it.
     const NAMED: [(&'static str, Function, usize); 9] = [
         ("size", Function::Size, 1),
@@ -270,16 +270,6 @@ impl Function {
         ("difference", Function::Difference, 2),
         ("subsets", Function::Subsets, 1),
     ];
-
-    /// The names that programs can call.
-    pub fn names() -> impl Iterator<Item = &'static str> {
-        Self::NAMED.iter().map(|(name, ..)| *name).chain(["at"])
-    }
-
-    /// Whether programs can call a function with this name.
-    pub fn is_name(name: &str) -> bool {
-        Self::names().any(|known| known == name)
-    }
 
     /// Returns the function with this name, and the number of its arguments.
     pub fn named(name: &str) -> Option<(Function, usize)> {
@@ -302,7 +292,7 @@ impl Function {
 
     /// Specializes `|` or `versions` to an argument of type `lattice`. Returns `None` for functions
     /// that need no type, or do not accept this one.
-    pub(crate) fn specialize(&self, lattice: &Lattice) -> Option<Function> {
+    pub fn specialize(&self, lattice: &Lattice) -> Option<Function> {
         match (self, lattice) {
             (Function::Union, _) => Some(Function::Join(lattice.clone())),
             (Function::Versions(None), Lattice::Dom(types)) => {
@@ -316,7 +306,7 @@ impl Function {
     /// Returns the lattice in which the result grows, and how, if the argument with index
     /// `argument` grows in `lattice` while the others stay fixed. For example, `size` is monotone
     /// from `set` to `max`. Returns `None` if the result is not known to grow.
-    pub(crate) fn monotonicity_in(
+    pub fn monotonicity_in(
         &self,
         argument: usize,
         lattice: &Lattice,
@@ -367,7 +357,7 @@ impl Function {
     /// Fails if an argument is outside the function's domain, or if the result is too large.
     ///
     /// # Panics
-    /// Panics on a wrong number of arguments, or if the resolver has not inferred a needed lattice.
+    /// Panics on a wrong number of arguments, or if lowering has not inferred a needed lattice.
     pub fn apply(&self, arguments: &[Value]) -> Result<Value, RuntimeError> {
         match (self, arguments) {
             (Function::Tuple, _) => Ok(Value::tuple(arguments.to_vec())?),

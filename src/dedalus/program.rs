@@ -1,6 +1,5 @@
 //! The checked program, on which the evaluators, analyses and searches work.
 //!
-//! [`resolve`] creates it from the syntax trees ([`crate::syntax::ast`]) and reports all errors.
 //! The [crate documentation](crate) has an example. These terms recur (semantics §1):
 //!
 //! - The *location* of a fact is the node at which it holds. Whichever [`Spelling`] the source
@@ -17,7 +16,8 @@
 pub mod binding;
 pub mod clauses;
 pub mod columns;
-mod comprehension;
+
+pub mod anywhere;
 pub mod cube;
 mod delivery;
 pub mod environment;
@@ -25,16 +25,18 @@ mod fact;
 mod faults;
 pub mod feature;
 pub mod guarantee;
+pub mod integers;
+pub mod laws;
 mod names;
 pub mod operand_log;
 mod order;
 mod origin;
 pub mod outcome;
+pub mod placement;
 pub mod premises;
 mod property;
 mod records;
 mod relation;
-pub mod resolve;
 pub mod role_size;
 pub mod rule;
 pub mod scalar;
@@ -43,10 +45,12 @@ mod visibility;
 
 use crate::diagnostic::{Diagnostic, codes};
 use crate::source::Span;
-pub use crate::syntax::ast::HelperKind;
-pub use crate::syntax::expand::Convergence;
+pub use origin::{
+    CheckPart, ComprehensionPart, HelperKind, RelationOrigin, RuleOrigin, RulePart, TableUpdate,
+};
+
 pub use crate::value::{Constant, SymbolId, Symbols, Value};
-pub use comprehension::ComprehensionHelpers;
+
 pub use delivery::{Delivery, SendKey, SortedSends};
 pub use environment::Environment;
 pub use fact::{Fact, InitialFact, LocatedFact, NodeId, When};
@@ -55,7 +59,7 @@ pub use feature::Feature;
 pub use order::DeliveryOrder;
 pub use outcome::StatedOutcome;
 pub use premises::{Hint, HintKind, Premise, Premises, WrittenFact};
-pub use property::{Key, Promise, Property, PropertyKind, ReplicaDifference};
+pub use property::{Convergence, Key, Promise, Property, PropertyKind, ReplicaDifference};
 pub use relation::{Relation, RelationId, RelationKind};
 pub use rule::{
     Aggregate, Atom, Comparator, Condition, Destination, Expr, Head, HeadTerm, NegatedAtom,
@@ -119,10 +123,6 @@ pub struct Program {
     pub durable: Vec<RelationId>,
     /// The timers, the inputs that may come, and the history.
     pub environment: Environment,
-    /// Relations that shorthands such as `table` add. Pictures of runs do not show their facts.
-    pub helpers: Vec<RelationId>,
-    /// For each helper that serves a particular relation: its shorthand, and that relation.
-    pub helper_origins: BTreeMap<RelationId, (HelperKind, RelationId)>,
     /// The faults that runs can have. The program text does not say this; commands set it.
     pub faults: FaultLimits,
     /// The facts of the program, sorted and without duplicates. A fact that holds at every node has
@@ -152,8 +152,6 @@ pub struct Program {
     pub premises: Premises,
     /// The names of the columns of tables and declared messages.
     pub columns: BTreeMap<RelationId, columns::Columns>,
-    /// For each generated relation that records writes to a table: that table, and what is written.
-    pub table_writes: BTreeMap<RelationId, (RelationId, columns::TableUpdate)>,
     /// The declared keys.
     pub keys: Vec<Key>,
     /// The `converge` declarations. Each is among the properties, as `finally never` of a generated
@@ -161,9 +159,6 @@ pub struct Program {
     pub convergences: Vec<Convergence>,
     /// The stated outcomes, which are among the properties in the same way.
     pub outcomes: Vec<StatedOutcome>,
-    /// The relations that stand for comprehensions. They are among the `helpers`, and matter only
-    /// for what the user is told.
-    pub comprehensions: Vec<ComprehensionHelpers>,
     /// The stratum of each relation for the operational deductive rules, indexed by [`RelationId`].
     /// The lowest stratum is 0.
     pub strata: Vec<usize>,
@@ -224,6 +219,11 @@ impl Program {
         self.rules.iter().chain(&self.observers)
     }
 
+    /// Iterates over [`Self::rules_and_observers`], and then over [`Self::synchronous`].
+    pub fn all_rules(&self) -> impl Iterator<Item = &Rule> {
+        self.rules_and_observers().chain(&self.synchronous)
+    }
+
     /// Iterates over [`Self::rules_and_observers`], and then over [`Premises::initial`].
     pub fn rules_with_initial(&self) -> impl Iterator<Item = &Rule> {
         self.rules_and_observers().chain(&self.premises.initial)
@@ -244,8 +244,7 @@ impl Program {
                 return Some(given.span);
             }
         }
-        let mut rules = self.rules_and_observers().chain(&self.synchronous);
-        rules.find(|rule| rule.uses_compounds()).map(|rule| rule.span)
+        self.all_rules().find(|rule| rule.uses_compounds()).map(|rule| rule.span)
     }
 
     /// Returns whether `upper` implies `lower`: they are equal, or belong to the same cell with

@@ -13,8 +13,7 @@ use crate::values::{RealFact, node_name};
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::graph::reachable;
 use dedalus::program::{
-    FaultKind, HelperKind, InitialFact, Program, Property, RelationId, RelationKind, Rule,
-    RuleKind, When,
+    FaultKind, InitialFact, Program, Property, RelationId, RelationKind, Rule, RuleKind, When,
 };
 use itertools::Itertools;
 use ordering::OrderedColumns;
@@ -208,8 +207,7 @@ fn is_guard(program: &Program, rule: &Rule) -> bool {
 }
 
 fn is_of_protocol(program: &Program, rule: &Rule) -> bool {
-    !is_guard(program, rule)
-        && program.helper_kind(rule.head.relation) != Some(HelperKind::Property)
+    !is_guard(program, rule) && !program.checks_declaration(rule.head.relation)
 }
 
 /// Returns the inputs with `@1` by node, and refuses the facts for which there is no request.

@@ -9,7 +9,7 @@ use conform::log::ParsedLog;
 use conform::question::{Conformance, conform};
 use conform::view::near_miss;
 use dedalus::diagnostic::{Diagnostic, codes};
-use dedalus::program::{Fault, FaultLimits, HelperKind, Program};
+use dedalus::program::{Fault, FaultLimits, Program};
 use dedalus::schedule::ScheduledStep;
 use dedalus::source::SourceMap;
 use itertools::Itertools as _;
@@ -209,9 +209,7 @@ fn require_single_steps(
         let Ok(idle) = simulation.deliver(&ScheduledStep::new(node, [])) else { continue };
         simulation.rewind(saved);
         let written = |facts: &FactSet| {
-            facts
-                .filtered(|fact| program.helper_kind(fact.relation) != Some(HelperKind::Property))
-                .to_set()
+            facts.filtered(|fact| !program.checks_declaration(fact.relation)).to_set()
         };
         // A kept view is stored one step after it first holds, which changes nothing.
         let changed = &(&written(&idle.carried) - &idle.derived.to_set())

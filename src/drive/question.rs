@@ -18,7 +18,7 @@ use questions::replay::{ReplayStop, replay_without_claim, stop_reason};
 use questions::{Error, Settings};
 use semantics::budget::{Bound, Budget};
 use std::collections::BTreeSet;
-use verify::read::Model;
+use verify::read::AnalyzedProgram;
 use witness::file::WitnessClaims;
 use witness::file::driven::{DrivenRuns, DrivenStep, DrivenTrigger};
 
@@ -268,7 +268,7 @@ impl Findings {
 #[derive(Debug)]
 pub struct DriveResult {
     /// The model.
-    pub model: Model,
+    pub model: AnalyzedProgram,
     pub(crate) question: DriveQuestion,
     /// The instance and the values of unknown inputs, if an option or the witness gives them.
     pub(crate) given_facts: Vec<String>,
@@ -332,8 +332,7 @@ pub fn load(settings: &Settings) -> Result<LoadedProgram, Error> {
     settings.options.limits_inputs = true;
     let mut loaded = settings.read().and_then(LoadedProgram::closed);
 
-    let harmless = [codes::NEVER_UNDERIVABLE, codes::OUTPUT_UNDERIVABLE, codes::UNREAD_HEAD];
-    let matters = |warning: &Diagnostic| !harmless.contains(&warning.code);
+    let matters = |warning: &Diagnostic| warning.code != codes::UNREAD_HEAD;
     match &mut loaded {
         Ok(subject) => subject.warnings.retain(matters),
         Err(error) => error.reports.iter_mut().for_each(|(_, report)| report.retain(matters)),
@@ -348,7 +347,7 @@ pub fn load(settings: &Settings) -> Result<LoadedProgram, Error> {
 /// the replies are not enough to judge a goal.
 pub fn drive(
     settings: &Settings,
-    model: Model,
+    model: AnalyzedProgram,
     question: DriveQuestion,
     adapter: &mut impl Adapter,
     budget: &Budget,
@@ -385,7 +384,9 @@ fn test(
     budget: &Budget,
     watch: &mut dyn FnMut(DriveCounts),
 ) -> Result<(), Abort> {
-    let DriveResult { model: Model { program, .. }, question, contract, findings, .. } = result;
+    let DriveResult {
+        model: AnalyzedProgram { program, .. }, question, contract, findings, ..
+    } = result;
     let seed = question.first_seed();
     let reported = reported_relations(host, program, seed)?;
     let contract = contract.insert(Contract::new(

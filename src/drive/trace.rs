@@ -84,10 +84,9 @@ fn show_located(program: &Program, fact: &RealFact) -> String {
 /// Describes a fact that violates a property. Its first value is its location.
 pub(crate) fn show_forbidden_fact(program: &Program, fact: &RealFact) -> String {
     if let Some(convergence) = program.convergence(fact.relation)
-        && let Some(relation) = program.relation_named(&convergence.relation)
         && let [has, lacks, row @ ..] = &fact.values[..]
     {
-        let row = RealFact { relation, values: row.to_vec() }.show(program);
+        let row = RealFact { relation: convergence.relation, values: row.to_vec() }.show(program);
         return format!("{has} has {row}, but {lacks} does not");
     }
     if let Some(outcome) = program.stated_outcome(fact.relation)

@@ -24,8 +24,6 @@
 //! Node `a` sends a ping to `b`, which violates an invariant after two steps:
 //!
 //! ```
-//! use dedalus::program::resolve::resolve;
-//! use dedalus::syntax::load::{SourceInput, load};
 //! use explorer::driver::{Driver, Storage};
 //! use explorer::reduction::Reductions;
 //! use explorer::safety::SafetySearch;
@@ -37,9 +35,7 @@
 //!     ping(#b)@async :- start(#a);
 //!     pinged() :- ping();
 //!     never pinged;";
-//! let loaded = load(&[SourceInput::Text { name: "ping.ded".into(), text: text.into() }]);
-//! let (program, _diagnostics) = resolve(&loaded.sources, &loaded.trees, &Default::default());
-//! let program = program.expect("the program is valid");
+//! let program = model::program(text).expect("the program is valid");
 //!
 //! let budget = Budget::default();
 //! let search = SafetySearch::new(&program, &budget, Reductions::ALL);

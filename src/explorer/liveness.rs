@@ -246,8 +246,6 @@ struct Control {
 /// A search of all fair runs of a program.
 ///
 /// ```
-/// use dedalus::program::resolve;
-/// use dedalus::syntax::load::{SourceInput, load};
 /// use explorer::driver::ResumableSearch as _;
 /// use explorer::liveness::{FairSearch, FairSearchOptions, OutcomeDetail};
 /// use explorer::reduction::Reductions;
@@ -255,9 +253,7 @@ struct Control {
 /// use semantics::budget::Budget;
 ///
 /// let text = "nodes a, b; start(#a)@1; hello(#b)@async :- start(#a); keep hello; output hello;";
-/// let loaded = load(&[SourceInput::Text { name: "hello.ded".into(), text: text.into() }]);
-/// let (program, _) = resolve::resolve(&loaded.sources, &loaded.trees, &Default::default());
-/// let program = program.unwrap();
+/// let program = model::program(text).expect("the program is valid");
 ///
 /// let options = FairSearchOptions {
 ///     reductions: Reductions::ALL,

@@ -85,8 +85,6 @@ enum Purpose {
 /// Takes random runs of a program, and collects their violations and outcomes.
 ///
 /// ```
-/// # use dedalus::program::resolve::resolve;
-/// # use dedalus::syntax::load::{SourceInput, load};
 /// use explorer::simulation::Sampler;
 /// use semantics::budget::Budget;
 ///
@@ -96,9 +94,7 @@ enum Purpose {
 ///     ping(#b)@async :- start(#a);
 ///     pinged() :- ping();
 ///     never pinged;";
-/// # let loaded = load(&[SourceInput::Text { name: "ping.ded".into(), text: text.into() }]);
-/// # let (program, _) = resolve(&loaded.sources, &loaded.trees, &Default::default());
-/// # let program = program.expect("the program is valid");
+/// # let program = model::program(text).expect("the program is valid");
 /// let mut sampler = Sampler::new(&program, &Budget::default());
 /// sampler.seeks_violation.fill(true);
 ///

@@ -6,16 +6,15 @@ use crate::hover::signature;
 use crate::names::NameKind;
 use crate::navigation::Reference;
 use dedalus::aggregate::AggregateFunction;
-use dedalus::function::Function;
 use dedalus::source::FileId;
-use dedalus::syntax::lexer::lex;
-use dedalus::syntax::parser::ITEM_KEYWORDS;
-use dedalus::syntax::token::TokenKind;
 use dedalus::value::quote;
 use lsp_types::{CompletionItem, CompletionItemKind};
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
+use syntax::lexer::lex;
+use syntax::parser::ITEM_KEYWORDS;
+use syntax::token::TokenKind;
 
 /// What can stand at a position.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -54,7 +53,7 @@ pub(crate) fn items(
         CursorContext::Suffix => keywords(&["next", "async"]),
         CursorContext::Item => [keywords(&ITEM_KEYWORDS), relations(files)].concat(),
         CursorContext::Literal => {
-            let functions = suggest(CompletionItemKind::Function, Function::names());
+            let functions = suggest(CompletionItemKind::Function, syntax::ast::BUILT_IN_FUNCTIONS);
             [
                 relations(files),
                 keywords(&["notin", "exact", "forall", "self"]),

@@ -5,7 +5,6 @@ use crate::program::AnalyzedProgram;
 use crate::text::{PositionEncoding, byte_range};
 use dedalus::diagnostic::{Diagnostic, Severity, SpanLabel, codes};
 use dedalus::escape;
-use dedalus::syntax::ready_made::is_ready_made;
 use itertools::Itertools as _;
 use lsp_types::{
     CodeAction, CodeActionKind, DiagnosticRelatedInformation, DiagnosticSeverity,
@@ -14,6 +13,7 @@ use lsp_types::{
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::ops::Range;
+use syntax::ready_made::is_ready_made;
 
 /// Returns the diagnostics of a program by URI, also for files without any.
 pub(crate) fn by_file(

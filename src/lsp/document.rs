@@ -4,11 +4,11 @@ use crate::names::{NameKind, NameOccurrence, names};
 use crate::text::{PositionEncoding, byte_range};
 use dedalus::diagnostic::any_error;
 use dedalus::source::{FileId, SourceFile, SourceMap};
-use dedalus::syntax::ast::ItemKind;
-use dedalus::syntax::parser;
 use lsp_types::{Location, Position, TextDocumentContentChangeEvent};
 use std::ops::Range;
 use std::sync::OnceLock;
+use syntax::ast::ItemKind;
+use syntax::parser;
 
 /// The maximum size of a text that the server parses itself. A larger file has diagnostics, but no
 /// names.

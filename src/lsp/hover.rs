@@ -6,11 +6,11 @@ use crate::names::{NameKind, NameRole};
 use crate::navigation::{Reference, SelectedName};
 use crate::program::AnalyzedProgram;
 use analysis::{Analysis, Class};
-use dedalus::program::resolve::{ColumnKinds, column_kinds};
 use dedalus::program::{Program, RelationId, RelationKind, Spelling};
 use dedalus::source::SourceMap;
-use dedalus::syntax::ast::Ast;
 use itertools::Itertools;
+use model::ColumnKinds;
+use model::Model;
 use questions::json::PolarityObject;
 use questions::view::classification::{changes, with_remedy};
 use std::collections::BTreeMap;
@@ -105,9 +105,9 @@ pub(crate) fn relations(
     program: &Program,
     sources: &SourceMap,
     analysis: &Analysis,
-    trees: &[Ast],
+    model: &Model,
 ) -> BTreeMap<String, String> {
-    let kinds = column_kinds(program, trees);
+    let kinds = model.column_kinds(program);
     let mut reasons = vec![Vec::new(); program.relations.len()];
     for reason in &analysis.classification.reasons {
         let (line, _) = sources.line_column(reason.span);

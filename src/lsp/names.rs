@@ -5,14 +5,14 @@
 
 use crate::text::byte_range;
 use dedalus::source::Span;
-use dedalus::syntax::ast::{
+use std::borrow::Cow;
+use std::ops::Range;
+use syntax::ast::{
     Aggregate, Argument, Ast, Atom, Clause, ClauseKind, Declaration, Expr, ExprKind, Function,
     HintLiteral, Item, ItemKind, Literal, LiteralKind, MergeType, Name, NetworkMember, Premise,
     Rule, Shorthand, Term, TermKind, Time,
 };
-use dedalus::syntax::lexer::unescape;
-use std::borrow::Cow;
-use std::ops::Range;
+use syntax::lexer::unescape;
 
 /// What a name stands for. Names of different kinds are different, even if they are spelled alike.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]

@@ -9,12 +9,12 @@ use crate::document::{MAX_PARSED_BYTES, TextDocument};
 use crate::worker::{AnalysisRequest, AnalysisSummary, AnalysisWorker};
 use dedalus::diagnostic::Diagnostic;
 use dedalus::source::FileId;
-use dedalus::syntax::load::{SourceInput, read_text};
 use dedalus::{escape, files};
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Component, Path, PathBuf};
 use std::sync::Arc;
 use std::sync::mpsc::Receiver;
+use syntax::load::{SourceInput, read_text};
 
 /// The open files, by name.
 pub(crate) type Documents = BTreeMap<String, Arc<TextDocument>>;

@@ -7,7 +7,6 @@ use crate::navigation::SelectedName;
 use crate::program::AnalyzedProgram;
 use crate::text::PositionEncoding;
 use crate::{completion, diagnostics, hover};
-use dedalus::syntax::load::{SourceInput, load_alone};
 use lsp_server::ErrorCode;
 use lsp_types::{
     CodeActionParams, Location, Position, Range, RenameParams, SymbolKind,
@@ -20,6 +19,7 @@ use std::borrow::Cow;
 use std::collections::BTreeSet;
 use std::path::Path;
 use std::sync::Arc;
+use syntax::load::{SourceInput, load_alone};
 
 /// The command of the code lens and of the source action.
 pub(crate) const CHECK: &str = "watershed.check";

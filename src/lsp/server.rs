@@ -11,7 +11,6 @@ use crate::text::{PositionEncoding, file_name};
 use crate::worker::AnalysisWorker;
 use crate::{diagnostics, framing};
 use dedalus::escape;
-use dedalus::syntax::ready_made::is_ready_made;
 use lsp_server::{ErrorCode, Message, Notification, Request, RequestId, Response};
 use lsp_types::{Diagnostic, DidChangeTextDocumentParams, DidOpenTextDocumentParams};
 use serde_json::{Value, json};
@@ -23,6 +22,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::{Receiver, Sender, channel};
 use std::thread::{self, JoinHandle};
+use syntax::ready_made::is_ready_made;
 
 /// The protocol's `TextDocumentSyncKind.Incremental`.
 const INCREMENTAL_SYNC: u8 = 2;

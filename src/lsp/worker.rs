@@ -6,13 +6,13 @@
 
 use crate::hover;
 use dedalus::diagnostic::{Diagnostic, codes};
-use dedalus::syntax::load::SourceInput;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::io::{self, Write as _};
 use std::path::PathBuf;
 use std::process::{Command, Stdio};
-use verify::read::read_trees;
+use syntax::load::SourceInput;
+use verify::read::read_model;
 
 /// The maximum number of diagnostics of a program.
 const MAX_DIAGNOSTICS: usize = 1_000;
@@ -120,7 +120,7 @@ fn summarize(AnalysisRequest { root, texts }: &AnalysisRequest) -> AnalysisSumma
     let edited =
         edited.map(|(name, text)| SourceInput::Edited { path: name.into(), text: text.clone() });
     let inputs: Vec<SourceInput> = std::iter::once(first).chain(edited).collect();
-    let (read, trees) = read_trees(&inputs, &Default::default());
+    let (read, model) = read_model(&inputs, &Default::default());
 
     let files = read.sources.files().map(|(_, file)| {
         let name = crate::program::normalize(file.name.as_ref());
@@ -138,7 +138,7 @@ fn summarize(AnalysisRequest { root, texts }: &AnalysisRequest) -> AnalysisSumma
     AnalysisSummary {
         files: files.collect(),
         relations: analyzed.map(|(program, analysis)| {
-            hover::relations(&program, &read.sources, &analysis, &trees)
+            hover::relations(&program, &read.sources, &analysis, &model)
         }),
         diagnostics: errors.into_iter().chain(warnings).take(MAX_DIAGNOSTICS).collect(),
     }

@@ -8,13 +8,13 @@ use super::ConditionBug;
 use super::sorts::Slot;
 use super::symbols::SymbolPlaces;
 use super::walk::{Operator, ValueFlow};
-use dedalus::program::resolve::goal_slices;
+use dedalus::program::integers::goal_slices;
 use dedalus::program::rule::{BinaryOperator, Comparator};
 use dedalus::program::{Constant, Program, SymbolId};
-use dedalus::syntax::ast::{Assumption, Expr, ExprKind, TermKind};
-use dedalus::syntax::unknowns::{Unknowns, Valuation};
 use std::collections::{BTreeMap, BTreeSet};
 use std::num::NonZeroU64;
+use syntax::ast::{Assumption, Expr, ExprKind, TermKind};
+use syntax::unknowns::{Unknowns, Valuation};
 
 /// The place of the first symbol: the greatest integer plus 1.
 pub(crate) const FIRST_SYMBOL_PLACE: i128 = 1 << 63;

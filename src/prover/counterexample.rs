@@ -17,8 +17,8 @@ pub(crate) use step::from_obligation;
 pub(crate) use two_runs::from_two_runs;
 
 use crate::translate::rules::{ClausalProgram, PredicateId, predicate_of};
+use dedalus::program::HelperKind;
 use dedalus::program::{Program, RelationId};
-use dedalus::syntax::ast::HelperKind;
 use itertools::Itertools as _;
 use smt::instantiation::ModelFact;
 use std::collections::BTreeSet;

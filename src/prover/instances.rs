@@ -128,14 +128,11 @@ fn roles_of(program: &Program) -> Vec<NodeRole> {
 /// Creates instances of a program. The same seed always gives the same instance.
 ///
 /// ```
-/// use dedalus::program::resolve::{ResolveOptions, resolve};
-/// use dedalus::syntax::load::{SourceInput, load};
 /// use prover::instances::InstanceGenerator;
 ///
 /// let text = "nodes a, b; output heavy; weight(#a, 7); heavy() :- weight(W), W > 5;";
-/// let loaded = load(&[SourceInput::Text { name: "heavy.ded".into(), text: text.into() }]);
-/// let (program, _) = resolve(&loaded.sources, &loaded.trees, &ResolveOptions::default());
-/// let generator = InstanceGenerator::new(&program.unwrap());
+/// let program = model::program(text).expect("the program is valid");
+/// let generator = InstanceGenerator::new(&program);
 ///
 /// // Seed 0 gives the program's own instance.
 /// let instance = generator.instance(0).unwrap();

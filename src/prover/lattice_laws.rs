@@ -2,7 +2,7 @@
 //! values: they are total, idempotent, commutative and associative. A state-based CRDT needs this
 //! of its merge function (Shapiro et al. 2011, §2, <https://doi.org/10.1007/978-3-642-24550-3_29>).
 //!
-//! The resolver checks these laws on small values. That finds mistakes, but is no proof, so
+//! Lowering checks these laws on small values. That finds mistakes, but is no proof, so
 //! theorems rely on such a type only if Z3 finds no counterexample among all values.
 //!
 //! # Example
@@ -337,7 +337,7 @@ impl<'e> ClauseEncoder<'e> {
 
     /// Returns the formula for a comparison.
     fn compare(&self, comparator: Comparator, left: &Expr, right: &Expr) -> Option<String> {
-        // The resolver writes `A >= B` for sets as a function, which is 1 if A contains B.
+        // Lowering writes `A >= B` for sets as a function, which is 1 if A contains B.
         if let Expr::Apply(Function::Above(Lattice::Set), sets) = left
             && comparator == Comparator::Eq
             && matches!(right, Expr::Constant(Value::Int(1)))

@@ -54,8 +54,6 @@
 //! On any network, a node gets answers only from those that it has asked:
 //!
 //! ```
-//! use dedalus::program::resolve::{ResolveOptions, resolve};
-//! use dedalus::syntax::load::{SourceInput, load};
 //! use prover::obstacle::{ProofObstacle, obstacle};
 //! use prover::{ProofLimits, ProofStatus, ProofTask, prove};
 //! use semantics::budget::Budget;
@@ -67,9 +65,7 @@
 //!     ping(#P, N)@async :- start(#N, P);
 //!     pong(#N, P)@async :- ping(#P, N);
 //!     unasked(P) :- pong(P), notin asked(P);";
-//! let loaded = load(&[SourceInput::Text { name: "ping.ded".into(), text: text.into() }]);
-//! let (program, _) = resolve(&loaded.sources, &loaded.trees, &ResolveOptions::default());
-//! let program = program.expect("the program has no errors");
+//! let program = model::program(text).expect("the program is valid");
 //! let analysis = analysis::analyze(&program);
 //!
 //! let task = ProofTask {

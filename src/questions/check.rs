@@ -10,7 +10,6 @@ pub mod sizes;
 pub mod vacuous;
 pub mod view;
 pub mod warnings;
-pub mod wrong_node;
 
 use crate::check::sizes::SizeSweep;
 use crate::check::vacuous::Vacuity;

@@ -21,7 +21,7 @@ use verify::family::{CaseWatcher, expect_program};
 use verify::plan::{StopCondition, WorkClock};
 use verify::problem::Goals;
 use verify::read::open::OpenProgram;
-use verify::read::{Model, ReadResult};
+use verify::read::{AnalyzedProgram, ReadResult};
 use verify::scheduler::decide_by_rules;
 use verify::valuations::ValuationsError;
 use verify::{Basis, Plan, Problem, ProblemAnswer, valuations};
@@ -34,7 +34,7 @@ pub trait Host: CaseWatcher {
     /// Decides a problem about a single instance, by default in the memory of this process.
     fn search(
         &mut self,
-        model: &Model,
+        model: &AnalyzedProgram,
         problem: &Problem<'_>,
         plan: Plan,
         budget: &Budget,
@@ -49,7 +49,7 @@ impl<F: FnMut(SearchProgress)> Host for F {}
 /// An answer, and the instance that it is about.
 pub struct DecidedInstance<'m> {
     /// The model. If the runs of the answer belong to a valuation, it has these values.
-    pub model: Cow<'m, Model>,
+    pub model: Cow<'m, AnalyzedProgram>,
     /// The verdict with its evidence.
     pub answer: ProblemAnswer,
     /// The cases into which the search has split the unknown inputs, if the program has any.
@@ -66,11 +66,11 @@ impl<'m> DecidedInstance<'m> {
     /// Fails if the search has met values that break a law of a declared type, because the program
     /// then has no meaning.
     fn new(
-        model: &'m Model,
+        model: &'m AnalyzedProgram,
         counterexample: Option<ReadResult>,
         answer: ProblemAnswer,
     ) -> Result<Self, Error> {
-        let model = match counterexample.and_then(ReadResult::into_model) {
+        let model = match counterexample.and_then(ReadResult::into_analyzed) {
             Some(instance) => Cow::Owned(instance),
             None => Cow::Borrowed(model),
         };
@@ -88,7 +88,7 @@ impl<'m> DecidedInstance<'m> {
         files: &'a [String],
         shell_words: &'a [String],
     ) -> CheckCase<'a> {
-        let Model { sources, program, analysis } = &*self.model;
+        let AnalyzedProgram { sources, program, analysis } = &*self.model;
         CheckCase {
             valuations: self.valuations.as_ref(),
             open: self.open,
@@ -108,7 +108,7 @@ impl Settings {
     }
 
     /// Returns what is asked about a model, or an error if it lacks a selected property.
-    pub fn problem<'m>(&self, model: &'m Model) -> Result<Problem<'m>, Error> {
+    pub fn problem<'m>(&self, model: &'m AnalyzedProgram) -> Result<Problem<'m>, Error> {
         self.select_goals(&model.program, &model.analysis)
     }
 

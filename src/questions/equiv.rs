@@ -12,7 +12,7 @@ use dedalus::diagnostic::{Diagnostic, codes};
 use question::{EquivRequirement, EquivResult, OutcomeComparison};
 use search::explore::SearchProgress;
 use semantics::budget::Budget;
-use verify::read::Model;
+use verify::read::AnalyzedProgram;
 use verify::ultimate_models::ExhaustiveOptions;
 
 /// The default of `--max-models`. It is high because behaviors are compared, and not printed.
@@ -26,7 +26,7 @@ pub struct EquivCase {
     /// The arguments that pass each program to another command, quoted for a shell.
     pub shell_words: [Vec<String>; 2],
     /// The two programs, in the order of the command line.
-    pub sides: [Model; 2],
+    pub sides: [AnalyzedProgram; 2],
     /// The relations that are left out because only one program derives them.
     pub unmatched: Vec<String>,
     /// The result of comparing them.
@@ -71,7 +71,7 @@ impl EquivCase {
             Error::failing_rule(&sides[side].sources, &sides[side].program, &failure)
         })?;
 
-        for Model { sources, program, .. } in &sides {
+        for AnalyzedProgram { sources, program, .. } in &sides {
             if let Some(broken_law) = program.broken_law() {
                 return Err(Error::new(sources, [broken_law]));
             }
@@ -90,7 +90,7 @@ impl EquivCase {
             return None;
         }
 
-        let Model { sources, program, .. } = &self.sides[0];
+        let AnalyzedProgram { sources, program, .. } = &self.sides[0];
         let message = "this program takes none of the other's inputs, so only runs without inputs \
                        were compared";
         let mut warning = Diagnostic::new(codes::TAKES_NO_INPUT, message)

@@ -11,7 +11,7 @@ use semantics::eval::RuntimeError;
 use semantics::violation::failing_step_in;
 use std::fmt;
 use verify::RuntimeFailure;
-use verify::read::Model;
+use verify::read::AnalyzedProgram;
 
 /// Why a question has no answer: the program or a setting is invalid, or a rule fails in a
 /// reachable step.
@@ -63,7 +63,7 @@ impl Error {
     }
 
     /// Like [`Self::failing_rule`], but also keeps the schedule, which can be replayed on `model`.
-    pub fn with_failing_run(model: &Model, failure: &RuntimeFailure) -> Self {
+    pub fn with_failing_run(model: &AnalyzedProgram, failure: &RuntimeFailure) -> Self {
         let schedule = Some(failure.schedule.show(&model.program));
         Error { schedule, ..Error::failing_rule(&model.sources, &model.program, failure) }
     }

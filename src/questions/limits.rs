@@ -1,8 +1,8 @@
 //! The limits of a question, which [`Settings`](crate::Settings) or the options of a command set.
 
 use dedalus::diagnostic::{Diagnostic, codes};
-use dedalus::program::resolve::FaultOptions;
 use explorer::reduction::Reductions;
+use model::FaultOptions;
 use semantics::budget::Budget;
 use semantics::threads::Threads;
 use std::num::NonZeroUsize;

@@ -13,14 +13,14 @@ use semantics::assumptions;
 use semantics::budget::Budget;
 use verify::read::bare::BareProgram;
 use verify::read::open::OpenProgram;
-use verify::read::{Model, ReadResult, read, read_bare, read_with_instance};
+use verify::read::{AnalyzedProgram, ReadResult, read, read_bare, read_with_instance};
 
 /// A program that was read without errors, with what is needed to give it other inputs.
 #[derive(Debug)]
 pub struct LoadedProgram {
     /// The sources, program and analysis. If the program is open, its facts have placeholders for
     /// the unknown inputs.
-    pub model: Model,
+    pub model: AnalyzedProgram,
     /// The warnings from reading it.
     pub warnings: Vec<Diagnostic>,
     /// The unknown inputs, if there are any.
@@ -35,7 +35,7 @@ impl LoadedProgram {
         let ReadResult { sources, program, diagnostics, .. } = read;
         let Some((program, analysis)) = program else { return Err((sources, diagnostics).into()) };
         Ok(LoadedProgram {
-            model: Model { sources, program, analysis },
+            model: AnalyzedProgram { sources, program, analysis },
             warnings: diagnostics,
             open: None,
             bare: None,
@@ -54,7 +54,7 @@ impl LoadedProgram {
     }
 
     /// Returns the model, or an error if its network has no nodes.
-    pub fn into_runnable_model(self) -> Result<Model, Error> {
+    pub fn into_runnable_model(self) -> Result<AnalyzedProgram, Error> {
         if self.model.program.nodes.is_empty() { Err(no_nodes().into()) } else { Ok(self.model) }
     }
 }
@@ -91,7 +91,7 @@ impl Settings {
     /// instance shows that its assumptions have a model.
     pub fn load_for_proof(&mut self, budget: &Budget) -> Result<LoadedProgram, Error> {
         let subject = self.load_with_values(budget)?;
-        let Model { sources, program, .. } = &subject.model;
+        let AnalyzedProgram { sources, program, .. } = &subject.model;
         match program.broken_key() {
             Some(key) => Err(Error::new(sources, [broken_key(program, key)])),
             None => Ok(subject),

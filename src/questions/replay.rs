@@ -119,7 +119,7 @@ impl ReplayedSchedule {
         }
 
         self.violated.push(*declared);
-        if violation.facts.is_empty() || program.helpers.contains(&property.relation) {
+        if violation.facts.is_empty() || program.is_helper(property.relation) {
             self.violations.push(program.show_property(property));
         } else {
             self.violations.extend(violation.facts);

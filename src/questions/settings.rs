@@ -1,8 +1,8 @@
 //! What a question is about.
 
 use crate::limits::QuestionLimits;
-use dedalus::program::resolve;
-use dedalus::syntax::load::SourceInput;
+use model::ResolveOptions;
+use syntax::load::SourceInput;
 
 /// A program together with the constants, faults and limits under which to check it.
 #[derive(Debug, Clone)]
@@ -10,7 +10,7 @@ pub struct Settings {
     /// The source files and texts, the include permissions, and the values of constants.
     pub inputs: Vec<SourceInput>,
     /// The faults, and the settings that override declarations of the program.
-    pub options: resolve::ResolveOptions,
+    pub options: ResolveOptions,
     /// The text that replaces the network and the input facts.
     pub instance: Option<String>,
     /// The text that gives values to the unknown inputs.
@@ -33,7 +33,7 @@ pub struct Settings {
 
 impl Settings {
     /// Returns the default settings for a program.
-    pub fn new(inputs: Vec<SourceInput>, options: resolve::ResolveOptions) -> Self {
+    pub fn new(inputs: Vec<SourceInput>, options: ResolveOptions) -> Self {
         Settings {
             inputs,
             options,
@@ -52,6 +52,6 @@ impl Settings {
     /// Like [`Self::new`], for a program in a text, without faults.
     pub fn from_text(text: impl Into<String>) -> Self {
         let input = SourceInput::Text { name: "program.ded".to_string(), text: text.into() };
-        Settings::new(vec![input], resolve::ResolveOptions::default())
+        Settings::new(vec![input], ResolveOptions::default())
     }
 }

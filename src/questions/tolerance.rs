@@ -13,11 +13,11 @@ use crate::series::{FULL_CHECK, SHORT_CHECK, SeriesUpdate, SeriesWatcher};
 use crate::{Error, Settings};
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::program::FaultKind;
-use dedalus::program::resolve::FaultOptions;
-use dedalus::syntax::load::pin_sources;
+use model::FaultOptions;
 use search::explore::SearchProgress;
 use semantics::budget::{Bound, Budget};
 use std::time::Instant;
+use syntax::load::pin_sources;
 pub use table::{FaultCell, FaultColumn, FaultTable};
 use verify::{Basis, Plan};
 

@@ -188,7 +188,7 @@ impl RecordedRounds<'_> {
         let mut texts = Vec::new();
         for fact in rounds[round].derived.iter().filter(|fact| fact.values[0] == location) {
             let is_hidden = program.relation(fact.relation).kind == RelationKind::Static
-                || program.helpers.contains(&fact.relation);
+                || program.is_helper(fact.relation);
             let is_in_baseline =
                 baseline.is_some_and(|baseline| rounds[baseline].derived.contains(fact));
             if !is_hidden && !is_in_baseline && !self.is_only_received(program, node, round, fact) {

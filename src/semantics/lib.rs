@@ -41,6 +41,7 @@ pub mod channels;
 pub mod divergence;
 pub mod eval;
 pub mod facts;
+pub mod facts_with_body;
 pub mod log;
 pub mod mechanism;
 pub mod replay;

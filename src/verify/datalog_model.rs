@@ -49,7 +49,7 @@ pub fn ultimate_model(
         return None;
     }
     // A comprehension reads only inputs here, but its elements must be complete before its value.
-    if !program.comprehensions.is_empty() {
+    if program.helpers().any(|id| program.collects_elements(id)) {
         return stratified_model(program, budget);
     }
     let one_stratum = vec![0; program.relations.len()];

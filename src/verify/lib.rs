@@ -15,13 +15,13 @@
 //! | find out whether a rule ever applies | [`probe`] |
 //!
 //! ```
-//! use dedalus::syntax::load::SourceInput;
+//! use syntax::load::SourceInput;
 //! use semantics::budget::Budget;
 //! use verify::{Plan, Problem, Verdict, decide, read::read};
 //!
 //! let text = "nodes a, b; start(#a)@1; ping(#b)@async :- start(#a); never ping;";
 //! let input = SourceInput::Text { name: "ping.ded".to_string(), text: text.to_string() };
-//! let model = read(&[input], &Default::default()).into_model().expect("a valid program");
+//! let model = read(&[input], &Default::default()).into_analyzed().expect("a valid program");
 //!
 //! let problem = Problem::new(&model.program, &model.analysis);
 //! let answer = decide(&problem, Plan::CHECK, &Budget::default(), &mut |_progress| ());

@@ -115,12 +115,12 @@ pub enum InputDomain {
 /// A program with its network, its limits on faults, and its goals.
 ///
 /// ```
-/// use dedalus::syntax::load::SourceInput;
+/// use syntax::load::SourceInput;
 /// use verify::{Goal, Problem, read::read};
 ///
 /// let text = "nodes a, b; start(#a)@1; ping(#b)@async :- start(#a); never ping;";
 /// let input = SourceInput::Text { name: "ping.ded".to_string(), text: text.to_string() };
-/// let model = read(&[input], &Default::default()).into_model().expect("a valid program");
+/// let model = read(&[input], &Default::default()).into_analyzed().expect("a valid program");
 ///
 /// // The program declares a property and no output, so it does not ask for confluence.
 /// let problem = Problem::new(&model.program, &model.analysis);

@@ -278,7 +278,7 @@ fn decide_without_cases(
     budget: &Budget,
 ) -> Option<ValuationsAnswer> {
     // Runtime errors cannot be ruled out while some facts are missing.
-    if open.deferred_facts().next().is_some() {
+    if open.has_deferred_facts() {
         return None;
     }
     // The prover varies only the inputs, so it would take other stand-ins at face value.

@@ -24,7 +24,7 @@ use std::fmt;
 use std::time::Instant;
 use verify::Goal;
 use verify::answer::ReplayedDivergence;
-use verify::read::Model;
+use verify::read::AnalyzedProgram;
 
 /// The answer of a check, an exploration or a proof. `Display` and `Debug` write it for people,
 /// with diagrams of its runs.
@@ -348,8 +348,12 @@ impl Run {
 }
 
 impl Replay {
-    pub(crate) fn new(model: &Model, replayed: ReplayedSchedule, warnings: &[Diagnostic]) -> Self {
-        let Model { sources, program, .. } = model;
+    pub(crate) fn new(
+        model: &AnalyzedProgram,
+        replayed: ReplayedSchedule,
+        warnings: &[Diagnostic],
+    ) -> Self {
+        let AnalyzedProgram { sources, program, .. } = model;
         match replayed.failure {
             Some(failure) => Replay::NotReproduced(failure.message),
             None => Replay::Reproduced {

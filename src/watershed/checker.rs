@@ -2,9 +2,9 @@
 
 use crate::{Answer, Error, Replay, Verdict};
 use dedalus::diagnostic::{Diagnostic, codes};
-use dedalus::program::{DeliveryOrder, resolve};
-use dedalus::syntax::load::SourceInput;
+use dedalus::program::DeliveryOrder;
 use explorer::reduction::Reductions;
+use model::ResolveOptions;
 use questions::Settings;
 use questions::check::warnings::warnings;
 use questions::check::{CheckCommand, vacuous};
@@ -17,8 +17,9 @@ use std::fmt::Display;
 use std::num::NonZeroUsize;
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
+use syntax::load::SourceInput;
 use verify::Plan;
-use verify::read::Model;
+use verify::read::AnalyzedProgram;
 
 /// A program together with the constants, faults and limits under which to check it.
 ///
@@ -49,7 +50,7 @@ impl Checker {
     /// Creates a checker for the program that these files make up together.
     pub fn from_files(paths: impl IntoIterator<Item = impl Into<PathBuf>>) -> Self {
         let inputs = paths.into_iter().map(|path| SourceInput::Path(path.into())).collect();
-        Checker { settings: Settings::new(inputs, resolve::ResolveOptions::default()) }
+        Checker { settings: Settings::new(inputs, ResolveOptions::default()) }
     }
 
     /// Creates a checker for the text of a program, which counts as the file `program.ded` in the
@@ -266,7 +267,7 @@ impl Checker {
                 .into());
         }
 
-        let Model { sources, program, analysis } = &subject.model;
+        let AnalyzedProgram { sources, program, analysis } = &subject.model;
         let proof = ProveCase {
             files: &[],
             shell_words: &[],

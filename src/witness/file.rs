@@ -324,7 +324,7 @@ impl InvariantObject {
         let name_of = |relation| program.relation(relation).name.clone();
         let (name, kind, among) = if let Some(convergence) = program.convergence(property.relation)
         {
-            (convergence.relation.clone(), "converge", convergence.role.clone())
+            (name_of(convergence.relation), "converge", convergence.role.clone())
         } else if let Some(outcome) = program.stated_outcome(property.relation) {
             (name_of(outcome.output), "output", None)
         } else {

@@ -103,22 +103,20 @@ impl<'a> RecordedRun<'a> {
 ///
 /// ```
 /// use dedalus::program::NodeId;
-/// use dedalus::program::resolve::resolve;
 /// use dedalus::schedule::ScheduledStep;
-/// use dedalus::syntax::load::{SourceInput, load};
 /// use semantics::Simulation;
 /// use witness::trace::{RecordedRun, ShownSteps, TraceSubject};
 ///
 /// let text = "nodes a, b; go(#a)@1; ping(#b)@async :- go(#a);";
-/// let loaded = load(&[SourceInput::Text { name: "ping.ded".into(), text: text.into() }]);
-/// let (program, _) = resolve(&loaded.sources, &loaded.trees, &Default::default());
-/// let program = program.expect("the text has no errors");
+/// let program = model::program(text).expect("the program is valid");
+/// let mut sources = dedalus::source::SourceMap::new();
+/// sources.add("ping.ded", text);
 ///
 /// let mut simulation = Simulation::new(&program, &Default::default());
 /// let records = [simulation.deliver(&ScheduledStep::new(NodeId(0), [])).expect("a can start")];
 /// let run = RecordedRun::new(&records, records.len());
 ///
-/// let trace = TraceSubject::new(&program, &loaded.sources, [run]).trace(ShownSteps::Relevant);
+/// let trace = TraceSubject::new(&program, &sources, [run]).trace(ShownSteps::Relevant);
 /// let (_, effect) = &trace.sections[0].rows[0].effects[0];
 /// assert_eq!(effect, "sends ping to b");
 /// ```

@@ -24,7 +24,7 @@ use support::seeds;
 const LIMITS: (usize, usize) = (6, 200);
 
 fn program(text: &str) -> Program {
-    Source::text(text).resolve_with_facts().checked().program
+    Source::text(text).resolve().checked().program
 }
 
 /// Statistics about the compared programs.
@@ -135,7 +135,7 @@ fn answer_sets_are_the_runs_of_the_corpus() {
     let Some(mut solver) = Solver::find() else { return };
     let mut tally = Tally::default();
     for path in seeds::sample(corpus(), 7) {
-        let program = Source::file(path.clone()).resolve_with_facts().checked().program;
+        let program = Source::file(path.clone()).resolve().checked().program;
         // The translation does not support restrictions on deliveries and steps, and only has
         // integers and symbols. It knows no timers, inputs or history either.
         if !program.is_restricted()

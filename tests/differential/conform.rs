@@ -43,7 +43,7 @@ pub(crate) fn logged(
         let at_node = |fact| program.show_fact(record.node, fact);
         // The built-in relation `node` cannot be named in a log.
         let is_named = |fact: &&Fact| {
-            !program.relation(fact.relation).builtin && !program.helpers.contains(&fact.relation)
+            !program.relation(fact.relation).builtin && !program.is_helper(fact.relation)
         };
         let sent = record.sent.iter().map(|message| program.show_fact(message.node, &message.fact));
         let received = record.delivered.iter().map(|delivered| at_node(&delivered.fact));

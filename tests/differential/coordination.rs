@@ -12,7 +12,6 @@ use blazes::coordinate::{
     check_full_rewrite, find_rewrite, seal_everything,
 };
 use dedalus::program::Program;
-use dedalus::syntax::ast::Ast;
 use rayon::prelude::*;
 use semantics::budget::Budget;
 use std::fmt::Write as _;
@@ -27,7 +26,7 @@ struct Subject {
     name: String,
     program: Program,
     analysis: Analysis,
-    trees: Vec<Ast>,
+    as_written: model::Model,
 }
 
 fn corpus() -> PathBuf {
@@ -35,9 +34,9 @@ fn corpus() -> PathBuf {
 }
 
 fn load(name: &str) -> Option<Subject> {
-    let (read, trees) = Source::file(corpus().join(name)).read_trees();
+    let (read, as_written) = Source::file(corpus().join(name)).read_model();
     let (program, analysis) = read.program?;
-    Some(Subject { name: name.to_string(), program, analysis, trees })
+    Some(Subject { name: name.to_string(), program, analysis, as_written })
 }
 
 /// Loads the programs of the corpus that have asynchronous runs and no unknown inputs.
@@ -109,11 +108,11 @@ fn budget() -> Budget {
 }
 
 fn least(subject: &Subject) -> Option<CoordinateAnswer> {
-    let Subject { program, analysis, trees, .. } = subject;
+    let Subject { program, analysis, as_written, .. } = subject;
     find_rewrite(
         program,
         analysis,
-        trees,
+        as_written,
         PlanCriteria::default(),
         &budget(),
         ExhaustiveOptions::default(),
@@ -123,11 +122,11 @@ fn least(subject: &Subject) -> Option<CoordinateAnswer> {
 }
 
 fn in_full(subject: &Subject) -> Option<Coordinated> {
-    let Subject { program, analysis, trees, .. } = subject;
+    let Subject { program, analysis, as_written, .. } = subject;
     check_full_rewrite(
         program,
         analysis,
-        trees,
+        as_written,
         &budget(),
         ExhaustiveOptions::default(),
         &mut |_| (),
@@ -335,9 +334,9 @@ fn rules_wait_for_one_sender_if_that_is_enough() {
     // A rule that counts over all boxes cannot wait for a single sender.
     let text = "nodes chair, east, west; output counted; box(#east, ann); box(#west, cyd); ballot(#chair, B, V)@async :- box(#B, V); \
                 ballot(B, V)@next :- ballot(B, V); counted(V, count<B>) :- ballot(B, V); counted(V, N)@next :- counted(V, N);";
-    let (read, trees) = Source::text(text).read_trees();
+    let (read, as_written) = Source::text(text).read_model();
     let (program, analysis) = read.program.expect("a program");
-    let subject = Subject { name: "all.ded".to_string(), program, analysis, trees };
+    let subject = Subject { name: "all.ded".to_string(), program, analysis, as_written };
     let channels = ChannelGraph::new(&subject.program, &subject.analysis.dependencies);
     assert_eq!(channels.points.len(), 1);
     assert!(
@@ -349,7 +348,7 @@ fn sealed_text(name: &str, how: SealMethod) -> (Subject, String) {
     let subject = load(name).expect("a program of the corpus");
     let channels = ChannelGraph::new(&subject.program, &subject.analysis.dependencies);
     let plan = CoordinationPlan::Seals(seal_everything(&channels, how));
-    let text = rewrite(&subject.program, &subject.trees, &channels, &plan).text;
+    let text = rewrite(&subject.program, &subject.as_written, &channels, &plan).text;
     (subject, text)
 }
 
@@ -410,12 +409,12 @@ fn mistakes_in_the_rewrite_are_detected() {
 fn seals_read_inductive_rules_as_deductive() {
     let text = "output r; end(#n1, 1); end(#n1, 9); counter(#n1, 1); counter(X + 1)@next :- counter(X), X < 9; p(X)@async :- counter(X), end(X); \
                 p(X)@next :- p(X); r(42) :- p(1), notin p(9); r(X)@next :- r(X);";
-    let (read, trees) = Source::text(text).read_trees();
+    let (read, as_written) = Source::text(text).read_model();
     let (program, analysis) = read.program.expect("a program");
     let channels = ChannelGraph::new(&program, &analysis.dependencies);
     for how in [SealMethod::Acknowledgements, SealMethod::Counts] {
         let plan = CoordinationPlan::Seals(seal_everything(&channels, how));
-        let text = rewrite(&program, &trees, &channels, &plan).text;
+        let text = rewrite(&program, &as_written, &channels, &plan).text;
         assert_eq!(answer(&text), (Verdict::Confluent, Some(0)));
         let (deductive, inductive) = ("counter(X + 1) :-", "counter(X + 1)@next :-");
         assert!(text.contains(deductive), "{text}");

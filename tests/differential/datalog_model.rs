@@ -12,7 +12,7 @@ use verify::ultimate_models::{ExhaustiveOptions, explore_instance};
 fn the_explored_model_is_the_datalog_model() {
     let mut compared = 0;
     for file in corpus_files() {
-        let Some(program) = Source::file(&file).resolve_with_facts().program else {
+        let Some(program) = Source::file(&file).resolve().program else {
             continue;
         };
         if analysis::analyze(&program).classification.class != Class::DedalusPlus {

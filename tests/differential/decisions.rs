@@ -10,7 +10,7 @@ use support::campaign::{Tally, each_seed};
 use support::generators::mixed::text_and_faults;
 use support::load::Source;
 use verify::problem::Goals;
-use verify::read::Model;
+use verify::read::AnalyzedProgram;
 use verify::{Plan, Problem, decide};
 use witness::decision::DecisionKind;
 use witness::file::DecisionObject;
@@ -31,7 +31,8 @@ fn two_runs_are_identical_up_to_their_decision_and_take_its_choices() {
 }
 
 fn check(source: Source, tally: &mut Tally) -> Result<(), String> {
-    let Some(Model { sources, program, analysis }) = &source.read().into_model() else {
+    let Some(AnalyzedProgram { sources, program, analysis }) = &source.read().into_analyzed()
+    else {
         return Ok(());
     };
     if !program.asks_for_confluence() {

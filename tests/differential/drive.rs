@@ -5,10 +5,10 @@
 
 use conform::notation::{fact_from_json, to_json};
 use dedalus::graph::reachable;
-use dedalus::program::resolve::FaultOptions;
 use dedalus::program::{
     Fact, NodeId, Program, Property, RelationId, RelationKind, Rule, RuleKind, When,
 };
+use model::FaultOptions;
 use semantics::eval::LocalStep as _;
 use semantics::eval::naive::Naive;
 use serde_json::{Value as Json, json};

@@ -2,9 +2,10 @@
 //! gossip and counters, and on the programs in `tests/differential/liveness`, each of which needs a
 //! particular condition of a reduction.
 
-use dedalus::program::{Program, resolve};
+use dedalus::program::Program;
 use explorer::liveness::monotonicity::needs_every_snapshot;
 use explorer::reduction::{ReductionBug, Reductions};
+use model::ResolveOptions;
 use rayon::prelude::*;
 use semantics::budget::Budget;
 use semantics::mechanism::Mechanism;
@@ -256,7 +257,7 @@ impl Case {
                 .filter_map(move |line| line.strip_prefix(key))
                 .flat_map(|list| list.split(", "))
         };
-        let mut resolving = resolve::ResolveOptions::default();
+        let mut resolving = ResolveOptions::default();
         for fault in header("// faults: ") {
             let (limit, count) = match fault.split_once(' ') {
                 Some(("omissions", count)) => (&mut resolving.faults.omissions, count),

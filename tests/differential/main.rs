@@ -37,6 +37,7 @@ mod reclaim;
 mod renaming;
 mod rendering;
 mod replicated_types;
+mod rewrites;
 mod sampling;
 mod short_forms;
 mod simulation;

@@ -5,10 +5,9 @@
 //! so we also compare how their views are read, and what a proof may assume about the network.
 
 use crate::rendering::render;
-use dedalus::program::resolve::{FaultOptions, ResolveOptions};
 use dedalus::program::{Program, RelationId, Spelling};
-use dedalus::syntax::load::SourceInput;
 use itertools::Itertools;
+use model::{FaultOptions, ResolveOptions};
 use prover::ProofAssumption;
 use questions::Settings;
 use questions::check::CheckCommand;
@@ -22,6 +21,7 @@ use support::generators::general::{self, Fragment};
 use support::generators::{mixed, protocols, services};
 use support::repository::{corpus_files, files_below, root};
 use support::seeds;
+use syntax::load::SourceInput;
 use verify::{Goal, Plan};
 
 /// The additions. `NAME` stands for a relation, `ATOM` for an atom of it, and `HEAD` for a new one.

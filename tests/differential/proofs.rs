@@ -15,9 +15,9 @@ mod values;
 mod withdrawal;
 
 use analysis::{Analysis, analyze};
-use dedalus::program::resolve::FaultOptions;
 use dedalus::program::{FaultLimits, Program, RelationId};
 use itertools::Itertools as _;
+use model::FaultOptions;
 use prover::instances::InstanceGenerator;
 use prover::theory::RUNS;
 use prover::{ProofBasis, ProofLimits, ProofStatus, ProofTask, audit, prove};

@@ -7,12 +7,13 @@
 
 mod sizes;
 
-use dedalus::program::{Fact, Program, Value, resolve};
+use dedalus::program::{Fact, Program, Value};
 use explorer::driver::{Driver, SearchEnd, Storage};
 use explorer::reduction::symmetry::{SymbolDifference, exchange};
 use explorer::reduction::{ReductionBug, Reductions, symmetry};
 use explorer::safety::SafetySearch;
 use explorer::system::asynchronous::{AsynchronousSystem, CopyCounting};
+use model::FaultOptions;
 use rayon::prelude::*;
 use semantics::budget::Budget;
 use semantics::mechanism::Mechanism;
@@ -371,7 +372,7 @@ fn small_programs_detect_further_deliberate_bugs() {
         (ReductionBug::Accelerated, once, 0),
         (ReductionBug::DeadImages, images, 0),
     ] {
-        let faults = resolve::FaultOptions { restarts, ..resolve::FaultOptions::default() };
+        let faults = FaultOptions { restarts, ..FaultOptions::default() };
         let protocol = Protocol { text: format!("never bad; {text}\n"), faults };
         assert!(detects(&protocol, 0, mutation), "{mutation:?}");
     }

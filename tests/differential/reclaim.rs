@@ -36,12 +36,12 @@ fn reclaimed_within(
     faults: MessageFaults,
     mutation: Option<ReclaimMutation>,
 ) -> ReclaimAnswer {
-    let (read, trees) = Source::text(text).read_trees();
+    let (read, as_written) = Source::text(text).read_model();
     let (program, analysis) =
         read.program.unwrap_or_else(|| panic!("{text}\n{:?}", read.diagnostics));
     let options = ReclaimOptions { faults, instance: Default::default(), mutation };
     let budget = Budget { max_states, ..Budget::default() };
-    reclaim_without_panic(&program, &analysis, &trees, options, &budget, &mut |_| ())
+    reclaim_without_panic(&program, &analysis, &as_written, options, &budget, &mut |_| ())
         .expect("no rule fails")
 }
 
@@ -154,10 +154,10 @@ fn after_events(text: &str, events: &str, rounds: u64) -> StorageUse {
             events.replace("$i", &round.to_string()).replace("$h", &(round - 1).to_string())
         })
         .collect();
-    let (read, trees) =
-        Source::text(&format!("{}\n{}\n", rules.join("\n"), more.join("\n"))).read_trees();
+    let (read, as_written) =
+        Source::text(&format!("{}\n{}\n", rules.join("\n"), more.join("\n"))).read_model();
     let (program, _) = read.program.unwrap_or_else(|| panic!("{:?}", read.diagnostics));
-    measure_storage(&program, &RelationTable::read(&program, &trees), &Budget::default())
+    measure_storage(&program, &RelationTable::read(&program, &as_written), &Budget::default())
         .expect("a run that repeats itself")
 }
 

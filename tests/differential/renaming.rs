@@ -1,16 +1,16 @@
 //! Renaming variables and replacing constants by `const` changes no verdict of the corpus: the
 //! resolved programs are the same, apart from positions and the names of variables.
 
-use dedalus::program::resolve::{ResolveOptions, resolve};
-use dedalus::syntax::ast::{TermKind, Time};
-use dedalus::syntax::load::{SourceInput, load};
-use dedalus::syntax::print::print;
-use dedalus::syntax::unknowns::Unknowns;
-use dedalus::syntax::visit::change::{Part, parts};
+use model::Model;
+use model::ResolveOptions;
 use std::path::Path;
 use support::load::Source;
 use support::repository::corpus_files;
 use support::seeds::sample;
+use syntax::ast::{TermKind, Time};
+use syntax::load::{SourceInput, load};
+use syntax::print::print;
+use syntax::visit::change::{Part, parts};
 
 /// The names that shorthands and the resolver would like to give to their own variables.
 const HOSTILE: [&str; 14] =
@@ -59,16 +59,13 @@ fn reworded(file: &Path, shift: usize) -> String {
 
 /// Returns everything that a verdict depends on, or `None` if the program has errors.
 fn meaning(file: &Path, text: String) -> Option<String> {
-    let loaded = verify::read::expand_facts_and_foralls(
-        load(&[SourceInput::Text { name: file.display().to_string(), text }]),
-        &Default::default(),
-    );
-    if dedalus::diagnostic::any_error(&loaded.diagnostics) {
-        return None;
-    }
-    let (unknowns, _) = Unknowns::collect(&loaded.trees);
-    let trees = unknowns.placeholder_valuation(&loaded.trees).apply(&loaded.trees);
-    let program = resolve(&loaded.sources, &trees, &ResolveOptions::default()).0?;
+    let loaded = load(&[SourceInput::Text { name: file.display().to_string(), text }]);
+    let options = ResolveOptions::default();
+    let model = Model::resolve(&loaded, &options);
+    let program = model
+        .lower(&model.instance.with_valuation(&model.instance.stand_ins()), &options)
+        .program?;
+    let unknowns = &model.unknowns;
     let assumed: Vec<String> = unknowns.assumptions.iter().map(ToString::to_string).collect();
     let mut text = format!("{program:?} {unknowns} {assumed:?}");
     for (start, end) in

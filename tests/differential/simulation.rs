@@ -1,6 +1,7 @@
 //! Tests single runs that decide programs that are too large for a complete search.
 
-use dedalus::program::{DeliveryOrder, resolve};
+use dedalus::program::DeliveryOrder;
+use model::ResolveOptions;
 use runs::{SchedulingPolicy, run};
 use semantics::budget::{Bound, Budget};
 use semantics::violation::check_violation;
@@ -28,10 +29,7 @@ fn answer_by(
     until: StopCondition,
 ) -> Option<ProblemAnswer> {
     let read = Source::text(text)
-        .with_options(&resolve::ResolveOptions {
-            order: Some(order),
-            ..resolve::ResolveOptions::default()
-        })
+        .with_options(&ResolveOptions { order: Some(order), ..ResolveOptions::default() })
         .read();
     let (program, analysis) = read.program.filter(|(program, _)| !program.nodes.is_empty())?;
     decide(&Problem::new(&program, &analysis), plan.until(until), budget, &mut |_| ()).ok()

@@ -4,14 +4,14 @@
 
 mod random;
 
-use dedalus::syntax::ast::TermKind;
-use dedalus::syntax::unknowns::Valuation;
 use semantics::budget::Budget;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicUsize, Ordering};
 use support::load::Source;
 use support::repository::root;
 use support::seeds;
+use syntax::ast::TermKind;
+use syntax::unknowns::Valuation;
 use verify::read::open::OpenProgram;
 use verify::valuations::{ValuationsAnswer, ValuationsError, search};
 use verify::{Basis, Plan, Problem, Scope, Verdict, decide};

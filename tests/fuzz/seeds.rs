@@ -3,8 +3,6 @@
 
 use crate::home;
 use analysis::analyze;
-use dedalus::program::resolve;
-use dedalus::syntax::load::{SourceInput, load};
 use fuzzing::target::{DIVIDER, Limits, Target, witness_file};
 use semantics::budget::Budget;
 use std::fs;
@@ -51,11 +49,7 @@ fn files(directory: &Path) -> Vec<PathBuf> {
 /// Returns inputs for [`Target::Replay`]: the program with the witness file that `check` finds, and
 /// the program with one of the schedules. Returns nothing if there is no witness.
 fn with_witness(text: &str) -> Vec<Vec<u8>> {
-    let loaded =
-        load(&[SourceInput::Text { name: "seed.ded".to_string(), text: text.to_string() }]);
-    let (Some(program), _) =
-        resolve::resolve(&loaded.sources, &loaded.trees, &resolve::ResolveOptions::default())
-    else {
+    let Ok(program) = model::program(text) else {
         return Vec::new();
     };
     let budget = Budget { max_states: 2000, ..Budget::default() };

@@ -3,12 +3,10 @@
 
 use analysis::{Analysis, analyze, dot};
 use dedalus::diagnostic::{Diagnostic, any_error, render};
-use dedalus::program::{Program, resolve};
+use dedalus::program::Program;
 use dedalus::schedule;
 use dedalus::source::{FileId, SourceMap};
-use dedalus::syntax::ast::Ast;
-use dedalus::syntax::expand::expand;
-use dedalus::syntax::{parser, print};
+use model::{Lowered, ResolveOptions, compile};
 use questions::check::{CheckCase, CheckCommand, view};
 use questions::json::Statistics;
 use report::page;
@@ -18,6 +16,9 @@ use semantics::violation::check_violation;
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
+use syntax::ast::Ast;
+use syntax::load::LoadedSources;
+use syntax::{parser, print};
 use verify::{Basis, Plan, Problem, ProblemAnswer, decide};
 use witness::file;
 
@@ -105,7 +106,6 @@ fn parsed(text: &str) -> (SourceMap, Ast, Vec<Diagnostic>) {
 fn classified(text: &str, trail: &mut Trail) -> Option<(SourceMap, Program, Analysis)> {
     let (sources, tree, diagnostics) = parsed(text);
     codes(&sources, &diagnostics, trail);
-    let sound = !any_error(&diagnostics);
     if diagnostics.is_empty() {
         let printed = print::print(&tree);
         let (_, again, diagnostics) = parsed(&printed);
@@ -120,29 +120,23 @@ fn classified(text: &str, trail: &mut Trail) -> Option<(SourceMap, Program, Anal
             "printing changed the tree:\n{printed}"
         );
     }
-    let mut trees = vec![tree];
-    let mut expansion = expand(&mut trees, &[(0, Reverse(0))], &[]);
-    resolve::forall::write_out(
-        &sources,
-        &mut trees,
-        &resolve::ResolveOptions::default(),
-        &mut expansion,
-    );
-    codes(&sources, &expansion, trail);
-    let sound = sound && !any_error(&expansion);
-    let (program, diagnostics) =
-        resolve::resolve(&sources, &trees, &resolve::ResolveOptions::default());
+    let loaded = LoadedSources {
+        sources: sources.clone(),
+        trees: vec![tree],
+        precedences: vec![(0, Reverse(0))],
+        diagnostics,
+        ..LoadedSources::default()
+    };
+    let Lowered { program, diagnostics } = compile(&loaded, &ResolveOptions::default());
     codes(&sources, &diagnostics, trail);
     assert_eq!(
         program.is_none(),
         any_error(&diagnostics),
         "a program comes out unless there are errors"
     );
-    let synchronous =
-        resolve::ResolveOptions { synchronous: true, ..resolve::ResolveOptions::default() };
-    let (_, diagnostics) = resolve::resolve(&sources, &trees, &synchronous);
-    codes(&sources, &diagnostics, trail);
-    let program = program.filter(|_| sound)?;
+    let synchronous = ResolveOptions { synchronous: true, ..ResolveOptions::default() };
+    codes(&sources, &compile(&loaded, &synchronous).diagnostics, trail);
+    let program = program?;
     let analysis = analyze(&program);
     codes(&sources, &analysis.warnings(&program), trail);
     assert!(dot::to_dot(&program, &analysis.dependencies).ends_with("}\n"));

@@ -11,11 +11,11 @@
 
 use dedalus::diagnostic::render::render;
 use dedalus::diagnostic::{Diagnostic, any_error};
-use dedalus::program::resolve::{FaultOptions, ResolveOptions, forall, resolve};
 use dedalus::program::{Program, RelationId};
 use dedalus::source::{SourceMap, Span};
-use dedalus::syntax::load::{LoadedSources, SourceInput, load, load_alone};
+use model::{FaultOptions, Lowered, ResolveOptions, compile};
 use std::path::PathBuf;
+use syntax::load::{LoadedSources, SourceInput, load, load_alone};
 
 /// Resolves a text that must have no errors.
 pub fn program(text: &str) -> Program {
@@ -44,7 +44,7 @@ pub struct Resolved {
     pub sources: SourceMap,
     /// `None` if there are errors.
     pub program: Option<Program>,
-    /// The diagnostics of the resolver, followed by those of the earlier stages.
+    /// The diagnostics of all stages.
     pub diagnostics: Vec<Diagnostic>,
 }
 
@@ -85,8 +85,7 @@ impl Source {
         self
     }
 
-    /// Makes `parse` and `resolve` skip includes, shorthands and the warning about variables that
-    /// occur once.
+    /// Makes `parse` and `resolve` skip includes and the warning about variables that occur once.
     pub fn unexpanded(mut self) -> Source {
         self.expands = false;
         self
@@ -96,24 +95,9 @@ impl Source {
         if self.expands { load(&self.inputs) } else { load_alone(&self.inputs[0]) }
     }
 
-    /// Resolves the program. Facts with a body need an evaluator, so they are errors here.
     pub fn resolve(&self) -> Resolved {
-        let mut loaded = self.parse();
-        forall::write_out(
-            &loaded.sources,
-            &mut loaded.trees,
-            &self.options,
-            &mut loaded.diagnostics,
-        );
-        self.resolve_trees(loaded)
-    }
-
-    fn resolve_trees(&self, loaded: LoadedSources) -> Resolved {
-        let (mut program, mut diagnostics) = resolve(&loaded.sources, &loaded.trees, &self.options);
-        if any_error(&loaded.diagnostics) {
-            program = None;
-        }
-        diagnostics.extend(loaded.diagnostics);
+        let loaded = self.parse();
+        let Lowered { program, diagnostics } = compile(&loaded, &self.options);
         Resolved { sources: loaded.sources, program, diagnostics }
     }
 
@@ -130,18 +114,13 @@ impl Source {
 
 #[cfg(feature = "verify")]
 impl Source {
-    /// Like `resolve`, but first evaluates the facts that have a body.
-    pub fn resolve_with_facts(&self) -> Resolved {
-        self.resolve_trees(verify::read::expand_facts_and_foralls(self.parse(), &self.options))
-    }
-
     pub fn read(&self) -> verify::read::ReadResult {
         verify::read::read(&self.inputs, &self.options)
     }
 
-    /// Like `read`, but also returns the syntax trees.
-    pub fn read_trees(&self) -> (verify::read::ReadResult, Vec<dedalus::syntax::ast::Ast>) {
-        verify::read::read_trees(&self.inputs, &self.options)
+    /// Like `read`, but also returns the model.
+    pub fn read_model(&self) -> (verify::read::ReadResult, model::Model) {
+        verify::read::read_model(&self.inputs, &self.options)
     }
 
     #[track_caller]

@@ -3,7 +3,6 @@
 
 mod limits;
 
-use dedalus::syntax::parser::ITEM_KEYWORDS;
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
@@ -12,6 +11,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use support::editor::{Client, at, edited, large, on};
 use support::repository::root;
+use syntax::parser::ITEM_KEYWORDS;
 
 const URI: &str = "file:///nowhere/register.ded";
 

@@ -75,13 +75,13 @@ const ABSENCES: &[Absence] = &[
     Absence {
         of: &["explorer/system"],
         except: &[],
-        absent: &["dedalus::schedule", "dedalus::syntax", "search::explore", "search::ultimate"],
+        absent: &["dedalus::schedule", "syntax::", "search::explore", "search::ultimate"],
         reason: "a transition system does not depend on who searches it",
     },
     Absence {
         of: &["search/"],
         except: &["search/system"],
-        absent: &["dedalus::program", "dedalus::schedule", "dedalus::syntax", "semantics::eval"],
+        absent: &["dedalus::program", "dedalus::schedule", "syntax::", "semantics::eval"],
         reason: "a search sees only the trait `System`",
     },
     Absence {
@@ -90,12 +90,6 @@ const ABSENCES: &[Absence] = &[
         except: &["prover/audit"],
         absent: &["program::scalar", "eval::scalar", "eval::naive"],
         reason: "proofs share no evaluator with the search, so that each can check the other",
-    },
-    Absence {
-        of: &["dedalus/syntax"],
-        except: &[],
-        absent: &["crate::program"],
-        reason: "syntax has no meaning",
     },
     Absence {
         of: &[
@@ -279,9 +273,17 @@ fn the_library_needs_no_command_line_server_or_paper() {
 
 #[test]
 fn the_tests_of_the_language_need_no_search() {
-    let options = ["--package=dedalus", "--edges=normal,build,dev"];
-    let findings = dependencies_among(&options, &["analysis", "semantics", "explorer"]);
-    none("`cargo test -p dedalus` should not have to compile these packages", findings);
+    let options = ["--package=model", "--edges=normal,build,dev"];
+    let findings = dependencies_among(&options, &["analysis", "search", "explorer"]);
+    none("`cargo test -p model` should not have to compile these packages", findings);
+}
+
+#[test]
+fn no_engine_depends_on_the_model_and_its_lints() {
+    for engine in ["analysis", "explorer", "path_conditions", "prover", "semantics"] {
+        let options = [&format!("--package={engine}"), "--edges=normal,build"];
+        none("an engine reads only the program", dependencies_among(&options, &["model"]));
+    }
 }
 
 /// Returns the lines of each function of a formatted file.

@@ -33,7 +33,7 @@ use std::path::PathBuf;
 use units::UnitServer;
 use verify::family::{CaseWatcher, expect_program};
 use verify::parallel::{RemoteWorkers, UnitUpdate};
-use verify::read::{Model, ReadResult};
+use verify::read::{AnalyzedProgram, ReadResult};
 use verify::scheduler::{SchedulerContext, decide_in};
 use verify::{Plan, Problem, ProblemAnswer};
 
@@ -231,7 +231,7 @@ impl<'a> CheckRequest<'a> {
 
     /// Hands the answer so far to the watchdog, and its open goals and growing counter to the
     /// progress.
-    fn set_interim(&self, model: &Model, answer: &ProblemAnswer, session: &Session) {
+    fn set_interim(&self, model: &AnalyzedProgram, answer: &ProblemAnswer, session: &Session) {
         let open = answer.goals.iter().filter(|&goal| answer.known.status(goal).is_open());
         session.set_open_goals(&model.program, open);
         if let Some(counter) = &answer.known.growing_counter {
@@ -240,7 +240,7 @@ impl<'a> CheckRequest<'a> {
 
         let files = self.program.names();
         let shell_words = self.program.shell_words();
-        let Model { sources, program, analysis } = model;
+        let AnalyzedProgram { sources, program, analysis } = model;
         let case =
             CheckCase::new(self.command, &files, &shell_words, sources, program, analysis, answer);
 
@@ -270,7 +270,7 @@ impl<'a> CommandHost<'a> {
     }
 
     /// Handles an update from another thread, which is checking `model`.
-    fn update(&mut self, model: &Model, update: UnitUpdate) {
+    fn update(&mut self, model: &AnalyzedProgram, update: UnitUpdate) {
         match update {
             UnitUpdate::Progress(progress) => self.progress(progress),
             UnitUpdate::Interim(answer) => self.request.set_interim(model, &answer, self.session),
@@ -319,7 +319,7 @@ impl CaseWatcher for CommandHost<'_> {
 impl Host for CommandHost<'_> {
     fn search(
         &mut self,
-        model: &Model,
+        model: &AnalyzedProgram,
         problem: &Problem<'_>,
         plan: Plan,
         budget: &Budget,

@@ -16,7 +16,7 @@ use questions::view::classification;
 use report::document::Document;
 use serde::Serialize;
 use std::path::PathBuf;
-use verify::read::Model;
+use verify::read::AnalyzedProgram;
 
 /// The arguments of `watershed classify`.
 #[derive(Debug, clap::Args)]
@@ -58,7 +58,7 @@ pub(super) fn run(arguments: &ClassifyArguments, session: &mut Session) -> Resul
 
 struct ClassifyAnswer {
     files: Vec<String>,
-    model: Model,
+    model: AnalyzedProgram,
     is_verbose: bool,
 }
 
@@ -72,7 +72,7 @@ impl CommandAnswer for ClassifyAnswer {
     }
 
     fn object(&self, diagnostics: Vec<DiagnosticObject>, statistics: Statistics) -> impl Serialize {
-        let Model { sources, program, analysis } = &self.model;
+        let AnalyzedProgram { sources, program, analysis } = &self.model;
         ClassificationObject::new(
             self.files.clone(),
             program,

@@ -13,7 +13,6 @@ use conform::view::{ConformCase, document};
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::escape;
 use dedalus::program::{Program, Property};
-use dedalus::syntax::load::{SourceInput, read_text};
 use questions::Error;
 use questions::error::both;
 use questions::json::{DiagnosticObject, Statistics};
@@ -22,7 +21,8 @@ use report::document::Document;
 use semantics::log::{LogGuarantees, LoggedStep};
 use serde::Serialize;
 use std::ffi::OsString;
-use verify::read::Model;
+use syntax::load::{SourceInput, read_text};
+use verify::read::AnalyzedProgram;
 use verify::statistics::SearchStatistics;
 
 /// The arguments of `watershed conform`.
@@ -87,7 +87,7 @@ pub(super) fn run(arguments: &ConformArguments, session: &mut Session) -> Result
 
     options.reading.symbols = log.symbols();
     options.reading.replaces_events = log.has_inputs();
-    let Model { program, sources, .. } = &load_program(&options, session)?;
+    let AnalyzedProgram { program, sources, .. } = &load_program(&options, session)?;
     let steps = log.steps(program).map_err(|errors| Error::new(&log.sources, errors))?;
     session.report_without_span(log.warning_if_empty().as_slice());
 
@@ -125,7 +125,7 @@ pub(super) fn run(arguments: &ConformArguments, session: &mut Session) -> Result
     Ok(session.print_answer(&case))
 }
 
-fn load_program(options: &ProgramOptions, session: &mut Session) -> Result<Model, Error> {
+fn load_program(options: &ProgramOptions, session: &mut Session) -> Result<AnalyzedProgram, Error> {
     let mut subject = LoadedProgram::closed(session.settings(options).read()?)?;
     // The log can refer to a relation that no rule reads, such as a reply to a client.
     subject.warnings.retain(|warning| warning.code != codes::UNREAD_HEAD);

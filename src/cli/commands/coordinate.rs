@@ -15,7 +15,6 @@ use blazes::coordinate::{
 use blazes::keywords::CoordinateVerdict;
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::source::SourceMap;
-use dedalus::syntax::load::{SourceInput, read_text};
 use questions::error::both;
 use questions::json::{DiagnosticObject, Statistics};
 use questions::series::SeriesUpdate;
@@ -23,6 +22,7 @@ use questions::{Error, Settings};
 use report::document::Document;
 use serde::Serialize;
 use std::path::{Path, PathBuf};
+use syntax::load::{SourceInput, read_text};
 use verify::scheduler::SUDDEN_LIMITS;
 use verify::statistics::SearchStatistics;
 

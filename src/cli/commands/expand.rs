@@ -4,16 +4,12 @@ use crate::commands::Exit;
 use crate::session::Session;
 use crate::session::limits::ResourceOptions;
 use crate::session::options::{ProgramOptions, ReadingOptions};
-use dedalus::program::{HelperKind, Program};
-use dedalus::syntax::ast::{Ast, Declaration, Item, ItemKind, Name};
-use dedalus::syntax::expand::promises;
-use dedalus::syntax::print::print;
-use dedalus::syntax::spelling::confirm_hash;
 use questions::Error;
 use questions::load::LoadedProgram;
+use questions::rewrite::print_expanded;
 use std::ffi::OsString;
 use std::path::PathBuf;
-use verify::read::{Model, read_trees};
+use verify::read::{AnalyzedProgram, read_model};
 
 /// The arguments of `watershed expand`.
 #[derive(Debug, Clone, clap::Args)]
@@ -41,9 +37,9 @@ pub(super) fn run(arguments: &ExpandArguments, session: &mut Session) -> Result<
     let ExpandArguments { files, nodes, constants, include, .. } = arguments.clone();
     let reading = ReadingOptions { nodes, constants, include, ..ReadingOptions::default() };
     let options = ProgramOptions { files, compare: None, reading };
-    let (read, trees) = read_trees(&options.inputs(), &options.resolve_options());
+    let (read, model) = read_model(&options.inputs(), &options.resolve_options());
     // Unknown inputs are printed as they are.
-    let LoadedProgram { model: Model { sources, program, .. }, warnings, .. } =
+    let LoadedProgram { model: AnalyzedProgram { sources, program, .. }, warnings, .. } =
         LoadedProgram::new(read)?;
 
     // This command prints only the warnings that `--deny` turns into failures.
@@ -51,56 +47,6 @@ pub(super) fn run(arguments: &ExpandArguments, session: &mut Session) -> Result<
         warnings.into_iter().filter(|diagnostic| session.request.denies(diagnostic.code)).collect();
     session.report(&sources, &denied);
 
-    let items = plain_items(&program, &trees);
-    let closing_comments = trees.into_iter().flat_map(|tree| tree.closing_comments).collect();
-    let mut tree = Ast { items, closing_comments, ..Ast::default() };
-    confirm_hash(&mut tree);
-    let text = print(&tree);
+    let text = print_expanded(&program, &model);
     Ok(session.print_verbatim(&text, Exit::Yes))
-}
-
-/// Returns the items of all files, without shorthands and includes.
-fn plain_items(program: &Program, trees: &[Ast]) -> Vec<Item> {
-    let is_input =
-        |name: &str| program.relation_named(name).is_some_and(|id| program.relation(id).is_edb());
-    let mut items = Vec::from_iter(output_declaration(program, trees));
-    items.extend(promises::desugared_items(trees, is_input));
-    items.extend(trees.iter().flat_map(|tree| tree.deferred_facts.clone()));
-    items.retain(|item| !matches!(item.kind, ItemKind::Include(_)));
-
-    // `key`, `seal` and `converge` read the views of single nodes. The plain program has ordinary
-    // properties instead, so the heads of these views must name their location.
-    let checks = program.helpers.iter().copied();
-    let checks = checks.filter(|&id| program.helper_kind(id) == Some(HelperKind::Property));
-    let is_checked = program.cone_of_influence(checks);
-    for item in &mut items {
-        if let ItemKind::Rule(rule) = &item.kind
-            && rule.head.time.is_none()
-            && program.relation_named(&rule.head.name.text).is_some_and(|id| is_checked[id])
-        {
-            questions::rewrite::locate_heads(program, std::slice::from_mut(item));
-        }
-    }
-    questions::rewrite::anonymize_singletons(&mut items);
-    items
-}
-
-/// Returns an `output` declaration if the outputs are inferred, and the relations that shorthands
-/// generate could change the result of that inference.
-fn output_declaration(program: &Program, trees: &[Ast]) -> Option<Item> {
-    let has_helpers = program.properties.iter().any(|property| property.promise.is_some())
-        || trees.iter().any(|tree| !tree.helpers.is_empty());
-    let has_inferred_outputs =
-        !program.outputs_declared && program.asks_for_confluence() && !program.outputs.is_empty();
-    if !has_helpers || !has_inferred_outputs {
-        return None;
-    }
-
-    let names = program.outputs.iter().map(|&output| {
-        let relation = program.relation(output);
-        Name { text: relation.name.clone(), span: relation.span }
-    });
-    let span = program.relation(program.outputs[0]).span;
-    let kind = ItemKind::Declaration(Declaration::Output(names.collect()));
-    Some(Item { kind, span, leading: Vec::new(), trailing: Vec::new(), follows_empty_line: false })
 }

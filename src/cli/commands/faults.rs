@@ -14,9 +14,7 @@ use crate::session::format::PageOptions;
 use crate::session::limits::CaseLimitOptions;
 use crate::session::options::{FaultArguments, ProgramOptions};
 use dedalus::source::SourceMap;
-use dedalus::syntax::ast::{Ast, Declaration, ItemKind};
-use dedalus::syntax::expand::RelationCatalog;
-use dedalus::syntax::load::{load, pin_sources};
+use model::Model;
 use questions::json::{DiagnosticObject, Statistics, ToleranceObject};
 use questions::keywords::ToleranceVerdict;
 use questions::series::SeriesUpdate;
@@ -28,6 +26,10 @@ use report::formats::DrawableRuns;
 use rounds::RoundOptions;
 use semantics::budget::Budget;
 use serde::Serialize;
+use syntax::ast::Shorthand;
+use syntax::ast::all_items;
+use syntax::ast::{Declaration, ItemKind};
+use syntax::load::{load, pin_sources};
 use verify::scheduler::SUDDEN_LIMITS;
 use verify::statistics::SearchStatistics;
 
@@ -83,7 +85,7 @@ pub(super) fn run(arguments: &FaultsArguments, session: &mut Session) -> Result<
     }
     pin_sources(&mut settings.inputs, &loaded.sources);
 
-    if is_written_for_rounds(&loaded.trees) {
+    if is_written_for_rounds(&Model::resolve(&loaded, &settings.options)) {
         rounds::run(arguments, settings, &budget, session)
     } else {
         run_table(arguments, settings, &budget, session)
@@ -92,16 +94,17 @@ pub(super) fn run(arguments: &FaultsArguments, session: &mut Session) -> Result<
 
 /// A program with only one of `pre` and `post` has probably misspelled the other, unless it has
 /// goals of its own.
-fn is_written_for_rounds(trees: &[Ast]) -> bool {
-    let relations = RelationCatalog::collect(trees);
-    let [has_pre, has_post] = ["pre", "post"].map(|name| relations.arity(name).is_some());
-    let has_goals = trees.iter().flat_map(|tree| &tree.items).any(|item| {
-        matches!(
-            item.kind,
-            ItemKind::Declaration(
-                Declaration::Output(_) | Declaration::Outcomes(_) | Declaration::Property(..)
-            )
-        )
+fn is_written_for_rounds(model: &Model) -> bool {
+    let [has_pre, has_post] = ["pre", "post"].map(|name| model.has_relation(name));
+    let has_goals = all_items(&model.parsed).any(|item| match &item.kind {
+        ItemKind::Declaration(
+            Declaration::Output(_)
+            | Declaration::Outcomes(_)
+            | Declaration::Property(..)
+            | Declaration::Converge(..),
+        ) => true,
+        ItemKind::Rule(rule) => matches!(rule.shorthand, Some(Shorthand::Property(_))),
+        _ => false,
     });
     if has_goals { has_pre && has_post } else { has_pre || has_post }
 }

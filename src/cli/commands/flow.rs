@@ -14,13 +14,13 @@ use blazes::flow::question::{
 };
 use blazes::flow::view;
 use dedalus::source::SourceMap;
-use dedalus::syntax::load::SourceInput;
 use questions::Error;
 use questions::json::{DiagnosticObject, Statistics};
 use report::document::Document;
 use serde::Serialize;
 use std::ffi::OsString;
 use std::path::PathBuf;
+use syntax::load::SourceInput;
 use verify::Plan;
 use verify::statistics::SearchStatistics;
 

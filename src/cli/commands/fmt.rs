@@ -6,10 +6,10 @@ use crate::session::Session;
 use crate::session::limits::ResourceOptions;
 use clap::Args;
 use dedalus::escape;
-use dedalus::syntax::load::{SourceInput, load_alone};
 use questions::Error;
 use std::ffi::OsString;
 use std::path::Path;
+use syntax::load::{SourceInput, load_alone};
 
 /// The arguments of `watershed fmt`.
 #[derive(Debug, Clone, Args)]

@@ -23,7 +23,7 @@ use semantics::budget::{Bound, Budget};
 use serde::Serialize;
 use std::path::{Path, PathBuf};
 use verify::effort::Effort;
-use verify::read::Model;
+use verify::read::AnalyzedProgram;
 use verify::statistics::SearchStatistics;
 use verify::{Problem, Verdict};
 
@@ -114,7 +114,7 @@ pub(super) fn run(arguments: &ProveArguments, session: &mut Session) -> Result<E
         return recheck_certificate(path, names, model, &problem, &budget, session);
     }
 
-    let Model { sources, program, analysis } = model;
+    let AnalyzedProgram { sources, program, analysis } = model;
     session.report(sources, &obstacles::warnings(&problem));
     session.set_open_goals(&problem.program, problem.goals.iter());
     let progress_line = session.progress_line();
@@ -197,7 +197,7 @@ fn write_files(arguments: &ProveArguments, proof: &ProveCase<'_>, session: &mut 
 fn recheck_certificate(
     path: &Path,
     program_files: Vec<String>,
-    model: &Model,
+    model: &AnalyzedProgram,
     problem: &Problem<'_>,
     budget: &Budget,
     session: &mut Session,

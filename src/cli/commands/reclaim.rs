@@ -7,20 +7,20 @@ use crate::session::answer::CommandAnswer;
 use crate::session::format::Format;
 use crate::session::limits::LimitOptions;
 use crate::session::options::{ProgramOptions, parse_count};
-use dedalus::program::resolve::ResolveOptions;
 use dedalus::source::SourceMap;
 use edelweiss::json::ReclaimObject;
 use edelweiss::keywords::ReclaimVerdict;
 use edelweiss::question::{MessageFaults, ReclaimAnswer, ReclaimOptions, reclaim};
 use edelweiss::view;
 use edelweiss::view::ReclaimCase;
+use model::ResolveOptions;
 use questions::Error;
 use questions::json::{DiagnosticObject, Statistics};
 use questions::load::LoadedProgram;
 use report::document::{Document, Headline};
 use serde::Serialize;
 use std::path::PathBuf;
-use verify::read::{Model, compound_node_error, read_trees};
+use verify::read::{AnalyzedProgram, compound_node_error, read_model};
 
 /// The arguments of `watershed reclaim`.
 #[derive(Debug, clap::Args)]
@@ -67,8 +67,8 @@ pub(super) fn run(arguments: &ReclaimArguments, session: &mut Session) -> Result
 
     let reading =
         ResolveOptions { limits_inputs: true, ..session.resolve_options(&arguments.program) };
-    let (read, trees) = read_trees(&arguments.program.inputs(), &reading);
-    let Model { sources, program, analysis } =
+    let (read, model) = read_model(&arguments.program.inputs(), &reading);
+    let AnalyzedProgram { sources, program, analysis } =
         session.accept(LoadedProgram::closed(read)?)?.into_runnable_model()?;
     if let Some(error) = compound_node_error(&program, "the new program declares its network") {
         return Err(error.into());
@@ -91,7 +91,7 @@ pub(super) fn run(arguments: &ReclaimArguments, session: &mut Session) -> Result
     };
     let options = ReclaimOptions { faults, instance: limits.search_options(), mutation: None };
     let answer =
-        reclaim(&program, &analysis, &trees, options, &budget, &mut session.progress(), on_interim);
+        reclaim(&program, &analysis, &model, options, &budget, &mut session.progress(), on_interim);
     let answer = answer.map_err(|error| Error::failing_rule(&sources, &program, &error))?;
 
     let case = ReclaimCase {

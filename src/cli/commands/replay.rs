@@ -31,7 +31,7 @@ use semantics::divergence::check_faults;
 use semantics::replay::{ClaimError, LassoRun, check_claim};
 use serde::Serialize;
 use std::ffi::OsString;
-use verify::read::Model;
+use verify::read::AnalyzedProgram;
 use witness::decision::Decision;
 use witness::file::StepObject;
 use witness::file::{ClaimedWitness, WitnessClaims, check_claimed_violation};
@@ -212,7 +212,7 @@ fn false_claim(program: &Program, error: &ClaimError) -> Result<Diagnostic, Repl
 /// The runs with their claims, or the limit that ended the replay.
 struct ReplayAnswer {
     files: Vec<String>,
-    model: Model,
+    model: AnalyzedProgram,
     runs: Vec<ReplayedSchedule>,
     /// See [`ClaimedWitness::choices`].
     choices: Option<[String; 2]>,
@@ -296,7 +296,7 @@ impl ReplayAnswer {
 
     /// Returns the trace of one run or two. Two are a divergence if only one has the fact.
     fn subject<'a>(&'a self, runs: &'a [ReplayedSchedule]) -> TraceSubject<'a> {
-        let Model { program, sources, .. } = &self.model;
+        let AnalyzedProgram { program, sources, .. } = &self.model;
 
         let runs = Vec::from_iter(runs.iter().sorted_by_key(|run| !has_fact(run)));
         let mut subject = TraceSubject::new(

@@ -13,7 +13,6 @@ use dedalus::diagnostic::typos::nearest;
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::files;
 use dedalus::source::SourceMap;
-use dedalus::syntax::load::{SourceInput, read_text};
 use questions::Error;
 use questions::json::{DiagnosticObject, Statistics};
 use report::document::Document;
@@ -29,6 +28,7 @@ use std::io::{self, Write as _};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::Ordering;
 use std::time::Duration;
+use syntax::load::{SourceInput, read_text};
 use verify::statistics::SearchStatistics;
 
 /// The arguments of `watershed reproduce`.

@@ -33,7 +33,7 @@ use semantics::violation::{check_violation, may_violate, violating_part_in};
 use serde::Serialize;
 use verify::RuntimeFailure;
 use verify::answer::ReplayedViolation;
-use verify::read::Model;
+use verify::read::AnalyzedProgram;
 use witness::file::{InvariantObject, StepObject};
 use witness::trace::{RecordedRun, TraceSubject};
 
@@ -147,7 +147,7 @@ pub(super) fn run(arguments: &RunArguments, session: &mut Session) -> Result<Exi
 /// Simulates one run. If a rule fails, the error has the schedule that leads to the failure.
 fn simulate(
     simulator: &Simulator,
-    model: &Model,
+    model: &AnalyzedProgram,
     policy: SchedulingPolicy,
     budget: &Budget,
 ) -> Result<SimulatedRun, Error> {
@@ -172,7 +172,7 @@ struct PropertyCheck {
 /// Checks the properties on one run. It is an error if one of their rules fails.
 fn check_properties(
     simulator: &Simulator,
-    model: &Model,
+    model: &AnalyzedProgram,
     run: &SimulatedRun,
     budget: &Budget,
 ) -> Result<PropertyCheck, Error> {
@@ -229,7 +229,7 @@ fn find_violation(
 }
 
 /// Returns the cost of a run whose loop starts after `stem` steps.
-fn cost(model: &Model, run: &SimulatedRun, stem: usize) -> CostObject {
+fn cost(model: &AnalyzedProgram, run: &SimulatedRun, stem: usize) -> CostObject {
     let sent = |records: &[StepRecord]| records.iter().map(|record| record.sent.len()).sum();
     CostObject {
         messages: sent(&run.records[..stem]),
@@ -241,7 +241,7 @@ fn cost(model: &Model, run: &SimulatedRun, stem: usize) -> CostObject {
 /// Returns the JSON object of an answer without a run.
 fn base_object(
     arguments: &RunArguments,
-    model: &Model,
+    model: &AnalyzedProgram,
     verdict: RunVerdict,
     basis: String,
     diagnostics: Vec<DiagnosticObject>,
@@ -270,7 +270,7 @@ fn base_object(
 /// A run, with the properties that it violates.
 struct RunAnswer<'a> {
     arguments: &'a RunArguments,
-    model: Model,
+    model: AnalyzedProgram,
     /// The simulator that has taken the run, and remembers its steps.
     simulator: Simulator,
     run: SimulatedRun,
@@ -307,7 +307,7 @@ impl RunAnswer<'_> {
     /// Returns the whole run, followed by the part of it that violates each property. The whole run
     /// is left out if one of these parts already has all its steps.
     fn subjects(&self) -> Vec<TraceSubject<'_>> {
-        let Model { program, sources, .. } = &self.model;
+        let AnalyzedProgram { program, sources, .. } = &self.model;
         let mut runs = Vec::new();
         for violation in &self.violations {
             runs.push(RecordedRun {
@@ -396,7 +396,7 @@ impl CommandAnswer for RunAnswer<'_> {
     }
 
     fn document(&self, _: &Statistics) -> Document<'_> {
-        let Model { sources, program, analysis } = &self.model;
+        let AnalyzedProgram { sources, program, analysis } = &self.model;
 
         // `replay` rejects an empty schedule, unless the initial state violates a property.
         let mut schedules = Vec::new();

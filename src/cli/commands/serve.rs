@@ -12,14 +12,14 @@ use crate::session::options::{FaultArguments, ProgramOptions, ReadingOptions};
 use crate::session::{Session, quantity};
 use clap::Args;
 use dedalus::diagnostic::{Diagnostic, codes};
-use dedalus::syntax::load::{SourceInput, load};
-use dedalus::syntax::ready_made::is_ready_made;
 use questions::Error;
 use serde_json::json;
 use std::ffi::OsString;
 use std::io::{self, IsTerminal as _};
 use std::net::{Ipv4Addr, TcpListener};
 use std::process::{Command, Stdio};
+use syntax::load::{SourceInput, load};
+use syntax::ready_made::is_ready_made;
 use web::page::EXAMPLE;
 use web::server::WebServer;
 

@@ -16,13 +16,13 @@ use crate::session::limits::CaseLimitOptions;
 use answer::TestAnswer;
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::files;
-use dedalus::syntax::load::SourceInput;
 use examine::test_program;
 use questions::Error;
 use semantics::budget::Bound;
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 use std::time::Instant;
+use syntax::load::SourceInput;
 
 /// The arguments of `watershed test`.
 #[derive(Debug, clap::Args)]

@@ -8,7 +8,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
-use verify::read::Model;
+use verify::read::AnalyzedProgram;
 
 /// Options that save a search.
 #[derive(Debug, Clone, clap::Args)]
@@ -42,7 +42,7 @@ impl CheckpointOptions {
     pub(crate) fn open(
         &self,
         question: &str,
-        model: &Model,
+        model: &AnalyzedProgram,
         is_distributed: bool,
     ) -> Result<Option<Checkpoints>, Error> {
         let interval = collect_errors(|errors| {

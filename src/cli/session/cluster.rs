@@ -215,7 +215,7 @@ impl SearchBackend {
 #[cfg(not(feature = "timely"))]
 pub(crate) fn join(
     _: &Topology,
-    _: &verify::read::Model,
+    _: &verify::read::AnalyzedProgram,
     _: &str,
     _: impl Fn(&[u8], &semantics::budget::Budget) -> Option<Vec<u8>>,
     _: &semantics::budget::Budget,

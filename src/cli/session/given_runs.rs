@@ -5,12 +5,12 @@ use super::options::{ProgramOptions, ReadingOptions};
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::program::Program;
 use dedalus::schedule::Schedule;
-use dedalus::syntax::load::{SourceInput, read_text};
 use itertools::Itertools as _;
 use questions::Error;
 use questions::replay::read_schedule;
 use std::ffi::OsString;
 use std::path::Path;
+use syntax::load::{SourceInput, read_text};
 use witness::file::restrictions::WitnessRestrictions;
 use witness::file::{self, WitnessClaims};
 

@@ -9,12 +9,14 @@ use clap::Args;
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::escape;
-use dedalus::program::{DeliveryOrder, resolve};
-use dedalus::syntax::load::{SourceInput, read_text};
+use dedalus::program::DeliveryOrder;
+use model::FaultOptions;
+use model::ResolveOptions;
 use questions::limits::{MAX_FAULTS, faulty_without_faults};
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
+use syntax::load::{SourceInput, read_text};
 
 /// Options that name a program and change how it is read.
 #[derive(Debug, Clone, Args)]
@@ -80,7 +82,7 @@ pub struct ReadingOptions {
     pub drift: Option<u32>,
     /// The faults that runs can have. Only some commands have options for them.
     #[arg(skip)]
-    pub faults: resolve::FaultOptions,
+    pub faults: FaultOptions,
     /// Symbols that occur outside the program, such as in the log of `conform`.
     #[arg(skip)]
     pub symbols: Vec<String>,
@@ -158,21 +160,18 @@ impl FaultArguments {
     ///
     /// # Errors
     /// Returns a diagnostic for each invalid number.
-    pub(crate) fn limits(&self) -> Result<resolve::FaultOptions, Vec<Diagnostic>> {
+    pub(crate) fn limits(&self) -> Result<FaultOptions, Vec<Diagnostic>> {
         self.limits_or(0)
     }
 
     /// Like [`Self::limits`], with this number for each kind of fault that no option names.
-    pub(crate) fn limits_or(
-        &self,
-        default: usize,
-    ) -> Result<resolve::FaultOptions, Vec<Diagnostic>> {
+    pub(crate) fn limits_or(&self, default: usize) -> Result<FaultOptions, Vec<Diagnostic>> {
         let mut errors = Vec::new();
         let mut limit = |option, text| {
             let number = parse_count(option, text, &mut errors).unwrap_or(default);
             u32::try_from(number).unwrap_or(u32::MAX).min(MAX_FAULTS)
         };
-        let faults = resolve::FaultOptions {
+        let faults = FaultOptions {
             omissions: limit("--omissions", &self.omissions),
             crashes: limit("--crashes", &self.crashes),
             restarts: limit("--restarts", &self.restarts),
@@ -250,16 +249,15 @@ impl ProgramOptions {
     }
 
     /// Returns the options in the form that the resolver takes.
-    pub(crate) fn resolve_options(&self) -> resolve::ResolveOptions {
+    pub(crate) fn resolve_options(&self) -> ResolveOptions {
         let reading = &self.reading;
-        resolve::ResolveOptions {
+        ResolveOptions {
             nodes: reading.nodes.as_deref().map(list::items),
             outputs: self.compare.as_deref().map(list::items),
             symbols: reading.symbols.clone(),
             replaces_events: reading.replaces_events,
             is_driven: false,
-            lasting: Vec::new(),
-            fixed: Vec::new(),
+            role_sizes: Default::default(),
             order: reading.network,
             serial: reading.delivery.as_ref().map(|delivery| delivery == "one"),
             drift: reading.drift,

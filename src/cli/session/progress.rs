@@ -17,7 +17,7 @@ use std::thread;
 use std::time::Duration;
 use verify::Goal;
 use verify::effort::work_so_far;
-use verify::read::Model;
+use verify::read::AnalyzedProgram;
 use verify::statistics::SearchStatistics;
 
 /// A line that shows the progress of a search. Dropping it removes the line from a terminal.
@@ -79,8 +79,8 @@ pub(crate) fn describe_goals(
 
 /// Returns the note that a counter keeps growing, unless an `// allow:` comment silences its
 /// warning.
-pub(crate) fn describe_growth(model: &Model, counter: &Counter) -> Option<String> {
-    let Model { sources, program, .. } = model;
+pub(crate) fn describe_growth(model: &AnalyzedProgram, counter: &Counter) -> Option<String> {
+    let AnalyzedProgram { sources, program, .. } = model;
     let warning = infinite::warning(program, counter);
     if sources.silences(&warning) {
         return None;

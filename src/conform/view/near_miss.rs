@@ -179,7 +179,7 @@ impl Comparison<'_> {
 
     fn describe_state(&self) -> Text {
         let mut stored = self.attempt.carried.clone();
-        stored.retain(|fact| !self.program.helpers.contains(&fact.relation));
+        stored.retain(|fact| !self.program.is_helper(fact.relation));
         let has_started =
             self.attempt.before.schedule.stem.iter().any(|step| step.node == self.logged.node);
         let state = if has_started {

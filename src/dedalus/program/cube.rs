@@ -6,9 +6,9 @@
 
 use super::RelationId;
 use super::{Comparator, Value};
-pub use crate::syntax::aspect::Aspect;
 use itertools::Itertools as _;
 use serde::{Deserialize, Serialize};
+pub use syntax::aspect::Aspect;
 
 /// A column of an atom, or a side of a comparison. Variables are numbered from 0.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -138,7 +138,7 @@ impl Cube {
     }
 
     /// Iterates over the operands of the outermost scope, in the order of the fields.
-    pub(crate) fn operands_mut(&mut self) -> impl Iterator<Item = &mut Operand> {
+    pub fn operands_mut(&mut self) -> impl Iterator<Item = &mut Operand> {
         self.operands_and_nested().0
     }
 

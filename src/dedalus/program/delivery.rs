@@ -29,7 +29,7 @@ pub struct Delivery {
 
 impl Delivery {
     /// Puts the causal relations that are on no connection so far on one of their own.
-    pub(super) fn connect_causal_relations(&mut self) {
+    pub fn connect_causal_relations(&mut self) {
         self.causal = self.causal.iter().copied().unique().collect();
         let mut unconnected = self.causal.clone();
         unconnected.retain(|relation| !self.connections.iter().flatten().contains(relation));

@@ -10,6 +10,7 @@
 //!
 //! The simulator and the searches interpret the facts of these helpers instead of sending them.
 
+use super::RuleId;
 use super::{
     Fact, NodeId, Program, PropertyKind, RelationId, RelationKind, Rule, RuleKind, Value, When,
 };
@@ -130,6 +131,12 @@ impl Program {
     /// Returns whether a relation is declared with `timer`.
     pub fn is_timer(&self, relation: RelationId) -> bool {
         self.environment.timers.contains(&relation)
+    }
+
+    /// Returns the first rule that may set this timer at another node.
+    pub fn misplacing_rule(&self, timer: RelationId) -> Option<RuleId> {
+        let is_misplacing = |rule: &Rule| rule.head.relation == timer && rule.may_send_elsewhere();
+        self.rules.iter().position(is_misplacing).map(RuleId::new)
     }
 
     /// Returns whether the facts that `@async` rules derive for a relation travel on the network.

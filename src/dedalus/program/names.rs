@@ -1,9 +1,9 @@
 //! Formats values, nodes and facts as the program spells them (interface, *JSON*).
 
 use super::{Constant, Fact, NodeId, Program, RelationId, Spelling, Value};
-use crate::syntax::ast::TermKind;
 use itertools::Itertools;
 use std::fmt::Write as _;
+use syntax::ast::TermKind;
 
 impl Program {
     /// Returns a value in a form that does not depend on the symbol table of this program.
@@ -37,11 +37,10 @@ impl Program {
     pub fn show_global_fact(&self, fact: &Fact) -> String {
         // A violation of `converge` names a replica that has a row, and one that lacks it.
         if let Some(convergence) = self.convergence(fact.relation)
-            && let Some(relation) = self.relation_named(&convergence.relation)
             && let [has, lacks, row @ ..] = &fact.values[..]
         {
-            let present = self.show_at(relation, *has, row);
-            let missing = self.show_at(relation, *lacks, row);
+            let present = self.show_at(convergence.relation, *has, row);
+            let missing = self.show_at(convergence.relation, *lacks, row);
             return format!("{present} without {missing}");
         }
 

@@ -7,7 +7,11 @@ use super::{Program, Promise, Property, RelationId, RuleKind, Value};
 use itertools::Itertools as _;
 use serde::{Deserialize, Serialize};
 
-pub use crate::syntax::expand::premises::{EXTRA, MISSING};
+/// Marks a difference as a fact that only the output has.
+pub const EXTRA: i64 = 0;
+
+/// Marks a difference as a fact that the output lacks.
+pub const MISSING: i64 = 1;
 
 /// The claim that in every fair run, an output ends up with exactly the facts of a static relation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -65,7 +69,7 @@ impl Program {
         let ghosts =
             fallible.map(|rule| rule.head.relation).filter(|&id| helps[id] && !is_needed[id]);
         let named = ghosts.map(|id| self.source_relation(self.table_written_by(id).unwrap_or(id)));
-        named.filter(|id| !self.helpers.contains(id)).unique().collect()
+        named.filter(|id| !self.is_helper(*id)).unique().collect()
     }
 
     /// Returns the stated outcome for which the relation of a property was generated.

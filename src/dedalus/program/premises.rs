@@ -4,8 +4,8 @@
 use super::cube::{Cube, NODE, RESTARTED, RankRule};
 use super::role_size::RoleSize;
 use super::{
-    Destination, Expr, Fact, HeadTerm, HelperKind, Program, RelationId, RelationKind, Rule,
-    RuleKind, Term, Value, When,
+    Destination, Expr, Fact, HeadTerm, Program, RelationId, RelationKind, Rule, RuleKind, Term,
+    Value, When,
 };
 use crate::source::Span;
 use serde::{Deserialize, Serialize};
@@ -149,7 +149,7 @@ pub struct AppliedValuation {
 
 impl Premises {
     /// Returns the relations that assumptions, facts with a body, and cubes read.
-    pub(super) fn reads(&self) -> Vec<RelationId> {
+    pub fn reads(&self) -> Vec<RelationId> {
         let mut relations = self.read_by_rules();
         let ranks = self.ranks.iter().map(|rule| &rule.body);
         let restated = self.restated_lemmas.iter().map(|(_, cube)| cube);
@@ -215,9 +215,7 @@ impl Program {
     pub fn protocol_relations(&self) -> Vec<bool> {
         let acting = self.rules.iter().filter(|rule| rule.kind != RuleKind::Deductive);
         let heads = acting.map(|rule| rule.head.relation);
-        self.cone_of_influence(
-            heads.filter(|&id| self.helper_kind(id) != Some(HelperKind::Property)),
-        )
+        self.cone_of_influence(heads.filter(|&id| !self.checks_declaration(id)))
     }
 
     /// Returns the constants at which the protocol runs a rule, to which it sends, or that have one

@@ -1,12 +1,12 @@
 //! Properties: what a program claims about all of its runs (semantics §3).
 
 use super::Rule;
-use super::{Convergence, Fact, NodeId, Program, RelationId, Value, When};
+use super::{Fact, NodeId, Program, RelationId, Value, When};
 use crate::graph::reachable;
 use crate::source::Span;
-pub use crate::syntax::ast::PropertyKind;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
+pub use syntax::ast::PropertyKind;
 
 /// A property that the program declares.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -72,6 +72,18 @@ pub struct Key {
     pub is_implicit: bool,
 }
 
+/// What a `converge` declaration says about one relation.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Convergence {
+    /// The relation whose facts must become equal.
+    pub relation: RelationId,
+    /// The role after `among`, or `None` for all nodes.
+    pub role: Option<String>,
+    /// The generated relation, which has `(#A, B, X̄)` if A has the fact with the columns X̄ and B
+    /// does not.
+    pub differences: RelationId,
+}
+
 /// Two replicas that disagree. Each has its name, and the facts that it has and the other lacks, as
 /// the program spells them.
 pub type ReplicaDifference = [(String, Vec<String>); 2];
@@ -97,17 +109,14 @@ impl Program {
 
     /// Returns the `converge` declaration for which a relation was generated.
     pub fn convergence(&self, relation: RelationId) -> Option<&Convergence> {
-        self.convergences
-            .iter()
-            .find(|convergence| convergence.differences == self.relation(relation).name)
+        self.convergences.iter().find(|convergence| convergence.differences == relation)
     }
 
     /// Returns the first two replicas that disagree, given the facts that violate a property.
     /// Returns `None` unless the property comes from `converge`.
     pub fn replica_difference(&self, facts: &[Fact]) -> Option<ReplicaDifference> {
         let first = facts.first()?;
-        let convergence = self.convergence(first.relation)?;
-        let relation = self.relation_named(&convergence.relation)?;
+        let relation = self.convergence(first.relation)?.relation;
 
         // Each fact consists of a replica that has a row, a replica that lacks it, and that row.
         let extra_rows = |has: Value, lacks: Value| {
@@ -125,7 +134,7 @@ impl Program {
     pub fn show_property(&self, property: &Property) -> String {
         if let Some(Convergence { relation, role, .. }) = self.convergence(property.relation) {
             let among = role.as_ref().map(|role| format!(" among {role}")).unwrap_or_default();
-            return format!("converge {relation}{among}");
+            return format!("converge {}{among}", self.relation(*relation).name);
         }
         if let Some(outcome) = self.stated_outcome(property.relation) {
             return self.show_outcome(outcome);
@@ -148,9 +157,9 @@ impl Program {
         }
 
         // Commands remove properties, so we count their helpers, which stay.
-        let stem = |id| self.relation(id).name.trim_end_matches(|c: char| c.is_ascii_digit());
-        let earlier = self.helper_origins.range(..violations);
-        let namesakes = earlier.filter(|&(&id, _)| stem(id) == stem(violations)).count();
+        let origin = self.relation(violations).origin;
+        let earlier = &self.relations[..violations.index()];
+        let namesakes = earlier.iter().filter(|relation| relation.origin == origin).count();
         let name = self.show_property(property);
         Some(if namesakes == 0 { name } else { format!("{name} {}", namesakes + 1) })
     }
@@ -158,7 +167,8 @@ impl Program {
     /// Returns whether `name` names a property: `never two`, or `two` for short.
     pub fn is_named(&self, property: &Property, name: &str) -> bool {
         let is_short_name = if let Some(convergence) = self.convergence(property.relation) {
-            name.strip_prefix("converge ").unwrap_or(name) == convergence.relation
+            name.strip_prefix("converge ").unwrap_or(name)
+                == self.relation(convergence.relation).name
         } else if let Some(outcome) = self.stated_outcome(property.relation) {
             name.strip_prefix("output ").unwrap_or(name) == self.relation(outcome.output).name
         } else {

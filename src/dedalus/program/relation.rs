@@ -1,6 +1,7 @@
 //! Relations and their kinds. As usual in Datalog, the inputs are called *EDB* (extensional)
 //! relations, and the derived ones *IDB* (intensional) relations.
 
+use super::RelationOrigin;
 use crate::lattice::Lattice;
 use crate::source::Span;
 use serde::{Deserialize, Serialize};
@@ -44,6 +45,8 @@ pub struct Relation {
     /// Whether normalization turned its `@1` facts and its persistence rule into static facts
     /// (semantics §1).
     pub normalised: bool,
+    /// Who has introduced it.
+    pub origin: RelationOrigin,
     /// The position where it first appears.
     pub span: Span,
 }
@@ -60,6 +63,7 @@ impl Relation {
             observer: false,
             builtin: false,
             normalised: false,
+            origin: RelationOrigin::Internal,
             span,
         }
     }

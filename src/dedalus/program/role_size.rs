@@ -8,8 +8,8 @@ use serde::{Deserialize, Serialize};
 /// A constant such as `n` in `nodes replica[n]; won() :- votes(K), 2 * K > n;`.
 ///
 /// The program of one instance has its value in the rules, so nothing that is proved about those
-/// rules carries over to other sizes. [`for_any_size`](super::resolve::for_any_size) returns a
-/// program that counts the role instead.
+/// rules carries over to other sizes. The crate `model` can also lower it to a program that counts
+/// the role instead.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct RoleSize {
     /// The name of the constant. If it is defined from another, this is the last of the chain.

@@ -4,15 +4,16 @@
 //! atoms, and then the expressions of the head. Within each group, the order of the vectors
 //! applies.
 
+use super::RuleOrigin;
 use super::operand_log::OperandLog;
 use super::{RelationId, Value};
 pub use crate::aggregate::{AggregateBehavior, AggregateFunction};
 use crate::function::{Function, Monotonicity};
 use crate::lattice::Lattice;
 use crate::source::Span;
-pub use crate::syntax::ast::{BinaryOperator, Comparator};
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
+pub use syntax::ast::{BinaryOperator, Comparator};
 
 crate::define_id! {
     /// Identifies a rule: its index in a list of rules, such as [`super::Program::rules`].
@@ -59,7 +60,9 @@ pub struct Rule {
     /// constants in the head cannot fail. A rule that can fail must be evaluated strictly in the
     /// order that the [module](self) describes.
     pub can_err: bool,
-    /// The position of the whole rule.
+    /// Where it comes from.
+    pub origin: RuleOrigin,
+    /// The position of the whole rule, or of the item for which it was generated.
     pub span: Span,
 }
 
@@ -238,7 +241,7 @@ impl Expr {
 
 impl Rule {
     /// Creates a deductive rule that applies in every step of every node.
-    pub(super) fn without_body(relation: RelationId, terms: Vec<HeadTerm>, span: Span) -> Rule {
+    pub fn without_body(relation: RelationId, terms: Vec<HeadTerm>, span: Span) -> Rule {
         Rule {
             kind: RuleKind::Deductive,
             head: Head { relation, destination: Destination::Here, terms, span },
@@ -248,7 +251,17 @@ impl Rule {
             negative: Vec::new(),
             variables: Vec::new(),
             can_err: false,
+            origin: RuleOrigin::default(),
             span,
+        }
+    }
+
+    /// Returns whether it may send its head to another node.
+    pub fn may_send_elsewhere(&self) -> bool {
+        match (&self.head.destination, self.location) {
+            (Destination::Here, _) => false,
+            (Destination::At(Expr::Constant(to)), Some(Term::Constant(from))) => *to != from,
+            _ => true,
         }
     }
 

@@ -49,7 +49,7 @@ impl Program {
 
     /// Finds the event relations, as a greatest fixpoint so that recursive views of messages count.
     /// A relation drops out once one of its deductive rules has no positive atom of an event.
-    pub(super) fn find_events(&self) -> BTreeSet<RelationId> {
+    pub fn find_events(&self) -> BTreeSet<RelationId> {
         let readers = self.deductive_readers();
         let mut is_event = vec![true; self.relations.len()];
         let mut non_events = self.obvious_non_events();

@@ -12,12 +12,10 @@ use crate::program::{
     AffectedMessages, Fact, LocatedFact, NodeId, Program, RelationId, Spelling, Value,
 };
 use crate::source::{SourceMap, Span};
-use crate::syntax::ast::{self, Argument, Atom, Expr, ExprKind, Term};
-use crate::syntax::parser;
-use crate::syntax::schedule_tree::{
-    AffectedSyntax, DeliverySyntax, FaultSyntax, InputSyntax, StepSyntax,
-};
 use std::collections::{BTreeMap, BTreeSet};
+use syntax::ast::{self, Argument, Atom, Expr, ExprKind, Term};
+use syntax::parser;
+use syntax::schedule_tree::{AffectedSyntax, DeliverySyntax, FaultSyntax, InputSyntax, StepSyntax};
 
 /// Parses a schedule for `program`. `name` is the name of the text in diagnostics.
 ///

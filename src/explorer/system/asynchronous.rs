@@ -64,16 +64,12 @@ use transitions::{NodeChoices, TransitionCaches};
 /// states.
 ///
 /// ```
-/// use dedalus::program::resolve::{ResolveOptions, resolve};
-/// use dedalus::syntax::load::{SourceInput, load};
 /// use explorer::system::asynchronous::{AsynchronousSystem, CopyCounting};
 /// use search::system::System;
 /// use semantics::budget::Budget;
 ///
 /// let text = "nodes a, b;  peer(#a, b)@1;  ping(#To)@async :- peer(To);";
-/// let loaded = load(&[SourceInput::Text { name: "ping.ded".into(), text: text.into() }]);
-/// let (program, _) = resolve(&loaded.sources, &loaded.trees, &ResolveOptions::default());
-/// let program = program.expect("a valid program");
+/// let program = model::program(text).expect("the program is valid");
 /// let counting = CopyCounting::default();
 /// let mut system = AsynchronousSystem::new(&program, &Budget::default(), &counting);
 ///

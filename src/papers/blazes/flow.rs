@@ -59,7 +59,7 @@ pub struct FlowAnalysis {
 ///
 /// ```
 /// use blazes::flow::{analyze, read};
-/// use dedalus::syntax::load::SourceInput;
+/// use syntax::load::SourceInput;
 ///
 /// let text = "Count: { paths: [{ from: words, to: counts, label: OW, gate: [batch] }] }";
 /// let input = SourceInput::Text { name: "count.yaml".into(), text: text.into() };

@@ -5,10 +5,8 @@
 //! columns in both spellings, `p(#L, X)` and `p(L, X)`.
 
 use dedalus::program::{RuleKind, Spelling};
-use dedalus::syntax::ast::{
-    self, Argument, Comparator, Expr, ExprKind, LiteralKind, TermKind, Time,
-};
-use dedalus::syntax::expand::own_node::named_location;
+use syntax::ast::{self, Argument, Comparator, Expr, ExprKind, LiteralKind, TermKind, Time};
+
 use std::collections::{BTreeMap, BTreeSet};
 
 /// A column of an atom, or its location.
@@ -130,7 +128,7 @@ impl TextAtom {
     pub fn read(atom: &ast::Atom, spelling: Spelling) -> Self {
         let mut columns: Vec<Column> = atom.arguments.iter().map(Column::from_argument).collect();
         let location = match spelling {
-            Spelling::Hash => named_location(atom).map(|term| Column::from_term(&term.kind)),
+            Spelling::Hash => atom.named_location().map(|term| Column::from_term(&term.kind)),
             Spelling::FirstColumn if columns.is_empty() => None,
             Spelling::FirstColumn => Some(columns.remove(0)),
         };

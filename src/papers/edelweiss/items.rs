@@ -2,10 +2,10 @@
 
 use crate::clause::TextClause;
 use dedalus::program::Spelling;
-use dedalus::source::SourceMap;
-use dedalus::syntax::ast::{Comment, Item, ItemKind, Spacing};
-use dedalus::syntax::parser;
-use questions::rewrite::wrap_as_comments;
+
+use syntax::ast::{Comment, Item, ItemKind, Spacing};
+
+use questions::rewrite::{parse_added, wrap_as_comments};
 
 /// A rule that a rewrite adds or changes.
 #[derive(Debug, Clone)]
@@ -24,7 +24,7 @@ impl NewRule {
 
     /// Returns the item of the rule, which inherits the comments of the item that it replaces.
     pub(crate) fn into_item(self, replaced: Option<Item>, spelling: Spelling) -> Item {
-        let mut item = parse_rule(&self.clause.text(spelling));
+        let mut item = parse_added(&self.clause.text(spelling)).remove(0);
         if let Some(replaced) = replaced {
             inherit_comments(&mut item, replaced);
         }
@@ -44,24 +44,20 @@ pub(crate) fn commented(comment: String, clauses: Vec<TextClause>) -> Vec<NewRul
     rules
 }
 
-/// Returns the items of the rules that replace an item. The first one inherits its comments.
+/// Returns the items of the rules that replace an item, at its position. The first one inherits its
+/// comments.
 pub(crate) fn replace_item(replaced: Item, rules: Vec<NewRule>, spelling: Spelling) -> Vec<Item> {
+    let span = replaced.span;
     let mut replaced = Some(replaced);
-    rules.into_iter().map(|rule| rule.into_item(replaced.take(), spelling)).collect()
-}
-
-fn parse_rule(text: &str) -> Item {
-    let mut sources = SourceMap::new();
-    let file = sources.add("<reclaimed>", text.to_string());
-    let (tree, diagnostics) = parser::parse(&sources, file);
-    match tree.items.into_iter().next() {
-        Some(item) if diagnostics.is_empty() => item,
-        _ => panic!("internal error: a generated rule has a mistake: {text}"),
-    }
+    rules
+        .into_iter()
+        .map(|rule| Item { span, ..rule.into_item(replaced.take(), spelling) })
+        .collect()
 }
 
 /// Comments from inside the old rule move above the new one.
 fn inherit_comments(new: &mut Item, old: Item) {
+    new.span = old.span;
     new.leading = old.leading;
     new.trailing = old.trailing;
     new.follows_empty_line = old.follows_empty_line;

@@ -19,13 +19,14 @@ use crate::uses::ReclaimMutation;
 use crate::write::LogRewriter;
 use analysis::Analysis;
 use dedalus::plant_bug;
-use dedalus::program::{Program, Promise, Property, PropertyKind, RelationId, Spelling, resolve};
+use dedalus::program::{Program, Promise, Property, PropertyKind, RelationId};
 use dedalus::source::SourceMap;
-use dedalus::syntax::ast::{Ast, Atom, Declaration, Item, ItemKind, Literal};
+use model::Model;
+use model::{FaultOptions, ResolveOptions};
+use questions::rewrite::{Draft, print_as_written, print_plain};
+use syntax::ast::{Atom, Declaration, Item, ItemKind, Literal};
 use verify::problem::Goals;
 
-use dedalus::syntax::load::SourceInput;
-use dedalus::syntax::print::print;
 use itertools::Itertools;
 use questions::equiv::question::{
     self as equiv, DistinguishingRun, EquivRequirement, OutcomeComparison,
@@ -34,9 +35,10 @@ use questions::rewrite::names::UsedNames;
 use search::explore::SearchProgress;
 use semantics::budget::{Bound, Budget};
 use std::collections::BTreeMap;
+use syntax::load::SourceInput;
 use verify::answer::ReplayedViolation;
 use verify::plan::StopCondition;
-use verify::read::{LOCATION_MARKER, Model, ReadResult, read_trees};
+use verify::read::{AnalyzedProgram, ReadResult, read_model};
 use verify::scheduler::SUDDEN_LIMITS;
 use verify::ultimate_models::ExhaustiveOptions;
 use verify::{Basis, Problem, RuntimeFailure, decide};
@@ -160,9 +162,7 @@ impl ReclaimAnswer {
         let text = &self.written.text;
         match self.verdict() {
             ReclaimVerdict::Derived => Some(text.clone()),
-            ReclaimVerdict::Inconclusive => {
-                Some(questions::rewrite::format_rewritten(format!("// not fully checked\n{text}")))
-            }
+            ReclaimVerdict::Inconclusive => Some(format!("// not fully checked\n{text}")),
             _ => None,
         }
     }
@@ -179,7 +179,7 @@ impl ReclaimAnswer {
 /// Writes the program in which as many logs as possible lose entries. The text is not checked yet.
 ///
 /// ```
-/// use dedalus::syntax::load::SourceInput;
+/// use syntax::load::SourceInput;
 ///
 /// let text = "
 ///     output inbox;
@@ -189,25 +189,23 @@ impl ReclaimAnswer {
 ///     inbox(X)@next :- inbox(X);
 /// ";
 /// let input = SourceInput::Text { name: "example".to_string(), text: text.to_string() };
-/// let (read, trees) = verify::read::read_trees(&[input], &Default::default());
+/// let (read, model) = verify::read::read_model(&[input], &Default::default());
 /// let (program, _) = read.program.unwrap();
 ///
-/// let reclaimed = edelweiss::question::write(&program, &trees, None);
+/// let reclaimed = edelweiss::question::write(&program, &model, None);
 /// assert!(reclaimed.text.contains("notin inbox_acked(N, X)"));
 /// ```
 pub fn write(
     program: &Program,
-    trees: &[Ast],
+    model: &Model,
     mutation: Option<ReclaimMutation>,
 ) -> ReclaimedProgram {
-    // The analysis must see the very rules that are rewritten.
-    let merged = Ast { items: questions::rewrite::merged_items(program, trees), ..Ast::default() };
-    let mut relations = RelationTable::read(program, std::slice::from_ref(&merged));
+    let mut relations = RelationTable::read(program, model);
     plant_bug!(mutation, ReclaimMutation::IgnoreKeys, relations.identify_by_last_columns());
-    let names = UsedNames::of(program, trees);
+    let names = UsedNames::of(program, model);
     let plan = select_logs(program, &relations, &names, mutation);
 
-    let mut items = merged.items;
+    let mut items = Draft::new(program, model).items;
     let rules_before = count_rules(&items);
     if !plan.freed.is_empty() {
         items = LogRewriter::new(&relations, &plan, &names, mutation).rewrite(items);
@@ -216,7 +214,7 @@ pub fn write(
     }
 
     let mut written = ReclaimedProgram {
-        text: print_items(program, items),
+        text: print_as_written(program, model, items),
         rules_before,
         rules_after: rules_before,
         helpful_keys: helpful_keys(program, &relations, &names, &plan),
@@ -232,7 +230,7 @@ pub fn write(
     if !written.plan.freed.is_empty() {
         written.compress_ranges(program);
     }
-    written.text = questions::rewrite::restore_roles(written.text, trees);
+
     written
 }
 
@@ -249,8 +247,8 @@ impl ReclaimedProgram {
 
     fn drop_replaced_versions(&mut self, original: &Program, mutation: Option<ReclaimMutation>) {
         loop {
-            let (program, trees) = self.reread(original);
-            let relations = RelationTable::read(&program, &trees);
+            let (program, model) = reread(&self.text, original);
+            let relations = RelationTable::read(&program, &model);
             let Some(versions) = VersionedLogs::find(&program, &relations, mutation) else {
                 return;
             };
@@ -260,9 +258,12 @@ impl ReclaimedProgram {
                 // These entries stay until they are replaced, so there are no uses to list.
                 self.plan.freed.insert(log.to_string(), Vec::new());
             }
-            let items = questions::rewrite::merged_items(&program, &trees);
-            self.text =
-                print_items(original, versions.rewrite(items, &UsedNames::of(&program, &trees)));
+            let items = Draft::new(&program, &model).items;
+            self.text = print_as_written(
+                &program,
+                &model,
+                versions.rewrite(items, &UsedNames::of(&program, &model)),
+            );
         }
     }
 
@@ -270,9 +271,9 @@ impl ReclaimedProgram {
     fn compress_ranges(&mut self, original: &Program) {
         let mut tried: Vec<String> = Vec::new();
         loop {
-            let (program, trees) = self.reread(original);
-            let relations = RelationTable::read(&program, &trees);
-            let items = questions::rewrite::merged_items(&program, &trees);
+            let (program, model) = reread(&self.text, original);
+            let relations = RelationTable::read(&program, &model);
+            let items = Draft::new(&program, &model).items;
             let mut untried = relations.all.keys().filter(|name| !tried.contains(name));
             let Some(memory) = untried.find(|name| ranges::can_compress(&relations, name)) else {
                 self.rules_after = count_rules(&items);
@@ -282,9 +283,12 @@ impl ReclaimedProgram {
             tried.push(memory.clone());
 
             // The program may now have a cycle through negation. Then the memory stays as it is.
-            let names = UsedNames::of(&program, &trees);
-            let compressed =
-                print_items(original, ranges::compress(&relations, items, memory, &names));
+            let names = UsedNames::of(&program, &model);
+            let compressed = print_as_written(
+                &program,
+                &model,
+                ranges::compress(&relations, items, memory, &names),
+            );
             let (read, _) = read_like(&compressed, original, MessageFaults::NONE);
             // Nor may a lookup become the helper of a property, which would read all nodes.
             if read.program.is_some_and(|(new, _)| new.observers.len() == program.observers.len()) {
@@ -295,16 +299,17 @@ impl ReclaimedProgram {
             }
         }
     }
+}
 
-    fn reread(&self, original: &Program) -> (Program, Vec<Ast>) {
-        let (read, trees) = read_like(&self.text, original, MessageFaults::NONE);
-        let Some((program, _)) = read.program else {
-            let error = read.diagnostics.iter().find(|diagnostic| diagnostic.is_error());
-            let message = error.map_or("", |error| &error.message);
-            panic!("internal error: the new program has an error: {message}");
-        };
-        (program, trees)
-    }
+/// Reads a rewrite of `original`, which must be valid.
+fn reread(text: &str, original: &Program) -> (Program, Model) {
+    let (read, model) = read_like(text, original, MessageFaults::NONE);
+    let Some((program, _)) = read.program else {
+        let error = read.diagnostics.iter().find(|diagnostic| diagnostic.is_error());
+        let message = error.map_or("", |error| &error.message);
+        panic!("internal error: the new program has an error: {message}");
+    };
+    (program, model)
 }
 
 fn growing_logs(relations: &RelationTable) -> Vec<String> {
@@ -318,32 +323,18 @@ fn count_rules(items: &[Item]) -> usize {
     items.iter().filter(|item| matches!(item.kind, ItemKind::Rule(_))).count()
 }
 
-/// Prints a rewrite of `program`. Without any `#`, its first columns would be taken for locations.
-fn print_items(program: &Program, items: Vec<Item>) -> String {
-    let tree = Ast { items, ..Ast::default() };
-    let mut text = print(&tree);
-    if program.spelling == Spelling::Hash
-        && !tree.marks_locations()
-        && let Some(node) = program.node_ids().next()
-    {
-        text += &format!("\n{LOCATION_MARKER}(#{});\n", program.show_node(node));
-    }
-    questions::rewrite::format_rewritten(text)
-}
-
 /// Reads a program text with the delivery guarantees of `program`, which the command line may have
 /// set. Runs can have this number of omissions and duplications.
 fn read_like(
     text: &str,
     program: &Program,
     MessageFaults { omissions, duplications }: MessageFaults,
-) -> (ReadResult, Vec<Ast>) {
+) -> (ReadResult, Model) {
     let input = SourceInput::Text { name: "<reclaimed>".to_string(), text: text.to_string() };
-    let faults =
-        resolve::FaultOptions { omissions, duplications, ..resolve::FaultOptions::default() };
-    read_trees(
+    let faults = FaultOptions { omissions, duplications, ..FaultOptions::default() };
+    read_model(
         &[input],
-        &resolve::ResolveOptions {
+        &ResolveOptions {
             faults,
             limits_inputs: true,
             ..questions::rewrite::options_like(program)
@@ -373,29 +364,29 @@ impl<'p> Side<'p> {
             _ => false,
         };
         let items = items.into_iter().filter(|item| !is_claim(item)).collect();
-        Side { text: print_items(program, items), program, compared }
+        Side { text: print_plain(program, items), program, compared }
     }
 
-    fn read(&self, faults: MessageFaults) -> (Model, RelationTable) {
-        let (read, trees) = read_like(&self.text, self.program, faults);
+    fn read(&self, faults: MessageFaults) -> (AnalyzedProgram, RelationTable) {
+        let (read, model) = read_like(&self.text, self.program, faults);
         let Some((mut program, _)) = read.program else {
             unreachable!("internal error: a program without its promises has errors");
         };
-        let relations = RelationTable::read(&program, &trees);
+        let relations = RelationTable::read(&program, &model);
 
         program.outputs =
             self.compared.iter().filter_map(|name| program.relation_named(name)).collect();
         let analysis = analysis::analyze(&program);
-        (Model { sources: read.sources, program, analysis }, relations)
+        (AnalyzedProgram { sources: read.sources, program, analysis }, relations)
     }
 }
 
 /// Returns the program before, and the one with this text.
-fn both_sides<'p>(program: &'p Program, trees: &[Ast], text: &str) -> [Side<'p>; 2] {
-    let (_, new_trees) = read_like(text, program, MessageFaults::NONE);
-    let old_items = questions::rewrite::merged_items(program, trees);
-    let new_items = new_trees.into_iter().flat_map(|tree| tree.items).collect();
-    let compared = compared_relations(program, &RelationTable::read(program, trees));
+fn both_sides<'p>(program: &'p Program, model: &Model, text: &str) -> [Side<'p>; 2] {
+    let (new_program, new_model) = reread(text, program);
+    let old_items = Draft::new(program, model).items;
+    let new_items = Draft::new(&new_program, &new_model).items;
+    let compared = compared_relations(program, &RelationTable::read(program, model));
     [old_items, new_items].map(|items| Side::new(items, program, compared.clone()))
 }
 
@@ -444,13 +435,13 @@ impl ReclaimChecks {
 /// Panics if that happens only in the other program.
 pub fn recheck(
     program: &Program,
-    trees: &[Ast],
+    model: &Model,
     text: &str,
     options: ReclaimOptions,
     budget: &Budget,
     watch: &mut dyn FnMut(SearchProgress),
 ) -> Result<ReclaimChecks, Box<RuntimeFailure>> {
-    let sides = both_sides(program, trees, text);
+    let sides = both_sides(program, model, text);
     let mut compare = |faults: MessageFaults, demand| -> Result<OutputCheck, Box<RuntimeFailure>> {
         let [old, new] = sides.each_ref().map(|side| side.read(faults).0);
         let faults = old.program.faults.clone();
@@ -506,7 +497,7 @@ fn reproduce_failure(
     budget: &Budget,
     watch: &mut dyn FnMut(SearchProgress),
 ) -> Result<Bound, Box<RuntimeFailure>> {
-    let model = || Model {
+    let model = || AnalyzedProgram {
         sources: SourceMap::new(),
         program: program.clone(),
         analysis: analysis::analyze(program),
@@ -527,7 +518,7 @@ fn reproduce_failure(
 /// limit ends the process.
 ///
 /// ```
-/// use dedalus::syntax::load::SourceInput;
+/// use syntax::load::SourceInput;
 /// use edelweiss::keywords::ReclaimVerdict;
 /// use edelweiss::question::reclaim;
 ///
@@ -538,11 +529,11 @@ fn reproduce_failure(
 ///     inbox(#b, X)@async :- outbox(X);
 /// ";
 /// let input = SourceInput::Text { name: "example".to_string(), text: text.to_string() };
-/// let (read, trees) = verify::read::read_trees(&[input], &Default::default());
+/// let (read, model) = verify::read::read_model(&[input], &Default::default());
 /// let (program, analysis) = read.program.unwrap();
 ///
 /// let (options, budget) = Default::default();
-/// let answer = reclaim(&program, &analysis, &trees, options, &budget, &mut |_| (), &mut |_| ());
+/// let answer = reclaim(&program, &analysis, &model, options, &budget, &mut |_| (), &mut |_| ());
 /// assert_eq!(answer.unwrap().verdict(), ReclaimVerdict::Derived);
 /// ```
 ///
@@ -555,19 +546,19 @@ fn reproduce_failure(
 pub fn reclaim(
     program: &Program,
     analysis: &Analysis,
-    trees: &[Ast],
+    model: &Model,
     options: ReclaimOptions,
     budget: &Budget,
     watch: &mut dyn FnMut(SearchProgress),
     on_interim: &mut dyn FnMut(&ReclaimAnswer),
 ) -> Result<ReclaimAnswer, Box<RuntimeFailure>> {
-    let written = write(program, trees, options.mutation);
+    let written = write(program, model, options.mutation);
     for bound in SUDDEN_LIMITS {
         let unchecked = ReclaimAnswer::unchecked(written.clone());
         on_interim(&ReclaimAnswer { bound: Some(bound), ..unchecked });
     }
 
-    let answer = check_rewrite(program, analysis, trees, written, options, budget, watch)?;
+    let answer = check_rewrite(program, analysis, model, written, options, budget, watch)?;
     if let Some(difference) = answer.difference() {
         panic!("internal error: the new program has another outcome: {:?}", difference.model);
     }
@@ -605,7 +596,7 @@ fn changed_property(
         answer.goal_status(verify::Goal::Property(index)).holds()
     };
 
-    let (rewritten, _) = written.reread(program);
+    let (rewritten, _) = reread(&written.text, program);
     if let Some(relation) = questions::rewrite::relocated_relation(program, &rewritten) {
         return Some(relation.to_string());
     }
@@ -624,20 +615,20 @@ fn changed_property(
 pub fn reclaim_without_panic(
     program: &Program,
     analysis: &Analysis,
-    trees: &[Ast],
+    model: &Model,
     options: ReclaimOptions,
     budget: &Budget,
     watch: &mut dyn FnMut(SearchProgress),
 ) -> Result<ReclaimAnswer, Box<RuntimeFailure>> {
-    let written = write(program, trees, options.mutation);
-    check_rewrite(program, analysis, trees, written, options, budget, watch)
+    let written = write(program, model, options.mutation);
+    check_rewrite(program, analysis, model, written, options, budget, watch)
 }
 
 /// Measures the storage, checks the promises, and compares the programs.
 fn check_rewrite(
     program: &Program,
     analysis: &Analysis,
-    trees: &[Ast],
+    model: &Model,
     written: ReclaimedProgram,
     options: ReclaimOptions,
     budget: &Budget,
@@ -648,7 +639,7 @@ fn check_rewrite(
     if frees_logs {
         // The verdict does not depend on these figures, so they must not use up the time.
         let budget = budget.with_half_the_time();
-        let sides = both_sides(program, trees, &answer.written.text);
+        let sides = both_sides(program, model, &answer.written.text);
         [answer.storage_before, answer.storage_after] = sides.map(|side| {
             let (model, relations) = side.read(MessageFaults::NONE);
             measure_storage(&model.program, &relations, &budget)
@@ -660,7 +651,7 @@ fn check_rewrite(
         return Ok(answer);
     }
 
-    let checks = recheck(program, trees, &answer.written.text, options, budget, watch)?;
+    let checks = recheck(program, model, &answer.written.text, options, budget, watch)?;
     if let Some((faults, compared)) = checks.faults.last()
         && matches!(compared.comparison, OutcomeComparison::Different(_))
     {

@@ -25,9 +25,9 @@ use crate::clause::{Column, TextAtom, TextClause, TextFilter, TextLiteral, fresh
 use crate::items::{NewRule, commented, replace_item};
 use crate::relations::RelationTable;
 use dedalus::program::RuleKind;
-use dedalus::syntax::ast::{Item, ItemKind};
 use questions::rewrite::names::UsedNames;
 use std::collections::BTreeSet;
+use syntax::ast::{Item, ItemKind};
 
 /// Returns whether a relation is a memory of integers that can be stored as ranges.
 pub(crate) fn can_compress(relations: &RelationTable, name: &str) -> bool {

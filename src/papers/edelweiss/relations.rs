@@ -3,7 +3,7 @@
 //! The *carrier* of a relation is its first `@next` rule that reads the relation itself. A *memory*
 //! has only one such rule, which is plain persistence: `r(X̄)@next :- r(X̄)`.
 //!
-//! These terms are about the rules as written. The resolver replaces a memory that has only facts
+//! These terms are about the rules as written. Lowering replaces a memory that has only facts
 //! `@1` by a static relation, but here it remains a memory, because other instances may give it
 //! facts in later steps.
 
@@ -12,9 +12,11 @@ use dedalus::graph::reachable;
 use dedalus::program::premises::Premise;
 use dedalus::program::{Program, RelationId, RuleKind, Spelling};
 use dedalus::source::Span;
-use dedalus::syntax::ast::{Ast, Declaration, Fact, ItemKind, Rule, Shorthand, Time};
 use itertools::Itertools;
+use model::Model;
+use questions::rewrite::Draft;
 use std::collections::{BTreeMap, BTreeSet};
+use syntax::ast::{Declaration, Fact, ItemKind, Rule, Shorthand, Time};
 
 /// A rule with its position.
 #[derive(Debug, Clone)]
@@ -146,8 +148,8 @@ pub struct RelationTable {
 }
 
 impl RelationTable {
-    /// Reads a program that was resolved from `trees`.
-    pub fn read(program: &Program, trees: &[Ast]) -> Self {
+    /// Reads a program that was lowered from `model`, as a [`Draft`] has it.
+    pub fn read(program: &Program, model: &Model) -> Self {
         let spelling = program.spelling;
         let mut table = RelationTable {
             rules: Vec::new(),
@@ -173,7 +175,7 @@ impl RelationTable {
             table.all.insert(relation.name.clone(), known);
         }
 
-        for item in trees.iter().flat_map(|tree| &tree.items) {
+        for item in &Draft::new(program, model).items {
             match &item.kind {
                 ItemKind::Rule(rule) if rule.shorthand.is_some() => table.add_guarded_rule(rule),
                 ItemKind::Rule(rule) => table.add_rule(rule, item.span),
@@ -289,7 +291,7 @@ impl RelationTable {
     }
 
     /// Adds a rule with `may` or `must`, or one that cancels a timer. These are the only shorthands
-    /// that are still in the trees.
+    /// that a draft has.
     fn add_guarded_rule(&mut self, rule: &Rule) {
         let clause = TextClause::read(rule, self.spelling);
         for atom in clause.atoms().chain([&clause.head]) {

@@ -54,11 +54,11 @@ use crate::receipts::notices_traffic;
 use crate::relations::RelationTable;
 use crate::uses::ReclaimMutation;
 use dedalus::program::{DeliveryOrder, Program, RuleKind};
-use dedalus::syntax::ast::{Item, ItemKind};
 use itertools::Itertools;
 use layout::{Later, Layout, Stamp, VersionComparison, suggest_layout};
 use questions::rewrite::names::UsedNames;
 use std::collections::{BTreeMap, BTreeSet};
+use syntax::ast::{Item, ItemKind};
 
 type Logs<'a> = BTreeSet<&'a str>;
 

@@ -15,10 +15,10 @@ use crate::select::{Auxiliary, ReclaimPlan};
 use crate::uses::{EntryUse, ReclaimMutation};
 use dedalus::plant_bug;
 use dedalus::program::RuleKind;
-use dedalus::syntax::ast::{Comment, Declaration, Item, ItemKind, Spacing};
 use itertools::Itertools;
 use questions::rewrite::names::UsedNames;
 use std::collections::{BTreeMap, BTreeSet};
+use syntax::ast::{Comment, Declaration, Item, ItemKind, Spacing};
 
 /// What the rewrite does with one of the author's rules.
 enum RuleEdit {

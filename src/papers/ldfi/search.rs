@@ -180,7 +180,7 @@ pub struct FailedRun {
 /// A message that is sent only once can be lost:
 ///
 /// ```
-/// use dedalus::program::resolve::{ResolveOptions, resolve};
+/// use syntax::load::{SourceInput, load};
 ///
 /// let text = r#"
 ///     send("a", "b")@1;
@@ -189,11 +189,9 @@ pub struct FailedRun {
 ///     post(To, 1)@async :- send(From, To);
 ///     post(N, X)@next :- post(N, X);
 /// "#;
-/// let mut sources = dedalus::source::SourceMap::new();
-/// let file = sources.add("once.ded", text);
-/// let (tree, _) = dedalus::syntax::parser::parse(&sources, file);
-/// let options = ResolveOptions { synchronous: true, ..ResolveOptions::default() };
-/// let program = resolve(&sources, &[tree], &options).0.unwrap();
+/// let loaded = load(&[SourceInput::Text { name: "once.ded".into(), text: text.into() }]);
+/// let options = model::ResolveOptions { synchronous: true, ..Default::default() };
+/// let program = model::compile(&loaded, &options).program.unwrap();
 ///
 /// let crash_mode = ldfi::CrashMode::LosesSends;
 /// let question = ldfi::FaultsQuestion {

@@ -1,8 +1,8 @@
 //! What a reader needs to check a row: its programs and its answer. The web page includes both,
 //! because links to files would break once the page is shared.
 
-use dedalus::syntax::load::{SourceInput, load, read_text};
 use std::path::Path;
+use syntax::load::{SourceInput, load, read_text};
 
 /// The input and output of a row's command.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -10,6 +10,7 @@ use super::transitions::TransitionChecker;
 use crate::instances::trace::RandomRun;
 use crate::translate::rules::PredicateStructure;
 use crate::translate::translate;
+use dedalus::program::RuleOrigin;
 use dedalus::program::{
     Atom, Destination, Expr, Fact, Head, HeadTerm, InitialFact, Premises, Program, Relation,
     RelationId, RelationKind, Rule, RuleKind, Term, Value, When,
@@ -122,6 +123,7 @@ fn sending_rule(program: &Program, relation: RelationId, first_value: usize, eve
 
     let terms = event.values.iter().copied().map(Term::Constant).collect();
     Rule {
+        origin: RuleOrigin::default(),
         kind: RuleKind::Async,
         head: Head {
             relation,

@@ -7,8 +7,7 @@ use crate::theory::RUNS;
 use crate::translate::rules::{NormalClause, PredicateStructure};
 use crate::{ProofLimits, ProofTask};
 use analysis::analyze;
-use dedalus::program::{Program, RuleKind, resolve};
-use dedalus::syntax::load::{SourceInput, load};
+use dedalus::program::{Program, RuleKind};
 use semantics::budget::Budget;
 use smt::terms::Theory;
 
@@ -31,11 +30,7 @@ const PROGRAM: &str = "
     split() :- crowned(N, W), vote(#M, N, V), M != N, V >= W;";
 
 fn read(text: &str) -> Program {
-    let loaded =
-        load(&[SourceInput::Text { name: "test.ded".to_string(), text: text.to_string() }]);
-    let (program, diagnostics) =
-        resolve::resolve(&loaded.sources, &loaded.trees, &resolve::ResolveOptions::default());
-    let mut program = program.unwrap_or_else(|| panic!("{diagnostics:?}"));
+    let mut program = model::program(text).expect("a valid program");
     program.faults.restarts = 1;
     program
 }

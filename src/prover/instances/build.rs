@@ -2,9 +2,12 @@
 
 use super::{GeneratedInstance, InputFact, InstanceGenerator, roles_of};
 use crate::translate::{SerialNodes, faulty_nodes, split_into_roles};
-use dedalus::program::resolve::ambiguous_locations;
-use dedalus::program::{Delivery, Fact, InitialFact, NodeId, Program, Rule, Value, When, scalar};
-use semantics::assumptions::{apply_to_inputs, is_excluded};
+use dedalus::program::anywhere::ambiguous_locations;
+use dedalus::program::{
+    Delivery, InitialFact, LocatedFact, NodeId, Program, Rule, Value, When, WrittenFact,
+};
+use semantics::assumptions::is_excluded;
+use semantics::facts_with_body;
 use std::collections::BTreeSet;
 
 impl InstanceGenerator {
@@ -68,12 +71,13 @@ impl InstanceGenerator {
         }
         set_limits(&mut program);
         program.facts.extend(written_facts(&program)?);
-        let computed = computed_facts(&program)?;
+        // The bodies can read the written facts.
+        program.facts.extend(computed_facts(&program)?);
 
         let serial = self.serial_nodes(&program);
         program.delivery.serial = nodes.iter().map(|node| serial.contains(node)).collect();
         program.faults.nodes = self.faulty_nodes(&program);
-        program.facts.extend(computed);
+
         program.facts.sort();
         program.facts.dedup_by(|a, b| (a.node, a.when, &a.fact) == (b.node, b.when, &b.fact));
         Some(program)
@@ -133,47 +137,32 @@ fn set_limits(program: &mut Program) {
 fn written_facts(program: &Program) -> Option<Vec<InitialFact>> {
     let mut facts = Vec::new();
     for written in &program.premises.facts {
-        let fact = match &written.rule {
-            Some(rule) => with_sizes(program, rule)?,
-            None => written.fact.clone(),
-        };
+        let WrittenFact { when, span, .. } = *written;
+        if let Some(rule) = &written.rule {
+            facts.extend(derived_by(program, rule, when)?);
+            continue;
+        }
         for node in program.node_ids() {
             if written.node.is_none_or(|location| location == program.node_value(node)) {
-                let fact = fact.clone();
-                facts.push(InitialFact { node, when: written.when, fact, span: written.span });
+                facts.push(InitialFact { node, when, fact: written.fact.clone(), span });
             }
         }
     }
     Some(facts)
 }
 
-/// Evaluates the [rule of a fact](dedalus::program::WrittenFact::rule), whose nth atom binds its
-/// nth variable to a size.
-fn with_sizes(program: &Program, rule: &Rule) -> Option<Fact> {
-    let mut sizes = Vec::new();
-    for view in rule.reads() {
-        let size = program.premises.sizes.iter().find(|size| size.view == Some(view))?;
-        sizes.push(Value::Int(size.in_instance(program)?));
-    }
-
-    let mut values = Vec::new();
-    for column in rule.exprs() {
-        values.push(scalar::evaluate(column, &|variable| sizes[variable]).ok()?);
-    }
-    Some(Fact { relation: rule.head.relation, values: values.into() })
-}
-
 /// Evaluates the facts that have a body, such as `term(#R, 0)@1 :- replica(R);`.
 fn computed_facts(program: &Program) -> Option<Vec<InitialFact>> {
     let mut facts = Vec::new();
     for rule in &program.premises.initial {
-        for Fact { relation, values } in apply_to_inputs(program, rule).ok()? {
-            let node = program.node_of(values[0])?;
-            let fact = Fact { relation, values: values[1..].into() };
-            let when =
-                if program.relation(relation).normalised { When::Always } else { When::Step(1) };
-            facts.push(InitialFact { node, when, fact, span: rule.span });
-        }
+        let is_static = program.relation(rule.head.relation).normalised;
+        let when = if is_static { When::Always } else { When::Step(1) };
+        facts.extend(derived_by(program, &facts_with_body::at_one_node(rule), when)?);
     }
     Some(facts)
+}
+
+fn derived_by(program: &Program, rule: &Rule, when: When) -> Option<Vec<InitialFact>> {
+    let place = |LocatedFact { node, fact }| InitialFact { node, when, fact, span: rule.span };
+    Some(facts_with_body::evaluate(program, rule).ok()?.into_iter().map(place).collect())
 }

@@ -75,7 +75,7 @@ impl Translator<'_> {
 
         let index = self.add_predicate(&escaped(&relation.name), time, is_located, kind, classes);
         let predicate = &mut self.rules.predicates[index];
-        if !program.helpers.contains(&id) {
+        if !program.is_helper(id) {
             predicate.relation = Some(id);
         }
         predicate.is_kept = program.is_history(id);

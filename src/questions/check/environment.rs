@@ -8,8 +8,10 @@
 
 use super::CheckCase;
 use dedalus::diagnostic::{Diagnostic, codes};
-use dedalus::program::columns::TableUpdate;
+use dedalus::program::TableUpdate;
+use dedalus::program::When;
 use dedalus::program::environment::InputRule;
+use dedalus::program::placement::possible_locations;
 use dedalus::program::{NegatedTerm, Program, RelationId, Rule, RuleKind, Term};
 use runs::{ScriptedChooser, run_with_chooser};
 use semantics::budget::Budget;
@@ -131,13 +133,29 @@ fn changes_of(
     let Some(key_count) = program.columns.get(&relation).and_then(|columns| columns.keys) else {
         return vec![relation];
     };
-    let is_seen = |update: TableUpdate| match update {
+    let reads_values = (key_count..program.relation(relation).arity).any(&is_read);
+    let is_seen = |helper, update| match update {
         TableUpdate::Column(index) => is_read(key_count + index),
-        TableUpdate::Row | TableUpdate::Deletion => true,
+        TableUpdate::Row => {
+            reads_values || key_count > 0 || !has_initial_row(program, relation, helper)
+        }
+        TableUpdate::Deletion => true,
     };
-    let writes = program.table_writes.iter();
-    let seen = writes.filter(|&(_, &(table, update))| table == relation && is_seen(update));
-    seen.map(|(&helper, _)| helper).collect()
+    let writes = |helper: &RelationId| {
+        program
+            .table_update(*helper)
+            .is_some_and(|(table, update)| table == relation && is_seen(*helper, update))
+    };
+    program.helpers().filter(writes).collect()
+}
+
+/// Returns whether a table without keys starts with its row at each node where `helper` can write
+/// it.
+fn has_initial_row(program: &Program, table: RelationId, helper: RelationId) -> bool {
+    let initial =
+        program.facts.iter().filter(|it| it.fact.relation == table && it.when == When::Step(1));
+    let holders = BTreeSet::from_iter(initial.map(|given| given.node));
+    possible_locations(program, helper).iter().all(|node| holders.contains(node))
 }
 
 /// Returns whether an async rule other than `may` derives a relation.

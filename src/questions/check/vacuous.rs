@@ -5,9 +5,7 @@
 //! and Rodeh, "Efficient Detection of Vacuity in ACTL Formulas", CAV 1997). We look for:
 //!
 //! - *dead rules*, which fire in no step of any run ([`dead_rules`]),
-//! - literals that keep the rule of a property from ever firing ([`false_literals`]),
-//! - updates of rows that never exist ([`missing_rows`]),
-//! - properties that read a relation at the wrong node ([`wrong_node`]), and
+//! - literals that keep the rule of a property from ever firing ([`false_literals`]), and
 //! - guards such as `Round < 3` that may end a livelock ([`counter_limits`]).
 //!
 //! With unknown inputs, we look only for rules that are dead in [`all_cases`].
@@ -21,15 +19,14 @@ mod counter_limits;
 mod dead_rules;
 pub mod disabled;
 mod false_literals;
-mod missing_rows;
+
 mod other_sizes;
 pub(crate) mod rules;
 
 pub use counter_limits::limit_in_run;
 
-use super::wrong_node::{self, WrongNode};
 use super::{CheckCase, CheckCommand, properties_with_status};
-use dedalus::diagnostic::{Diagnostic, codes};
+use dedalus::diagnostic::codes;
 use dedalus::program::{Program, Property, PropertyKind, RelationId, Rule};
 use dedalus::source::Span;
 use explorer::reduction::Reductions;
@@ -77,10 +74,6 @@ pub struct Vacuity<'p> {
     pub dead: Vec<DeadRule<'p>>,
     /// The literals that make a property hold, whatever the rest of their rule says.
     pub false_literals: Vec<FalseLiteral<'p>>,
-    /// The atoms with which a property reads a node that never has their relation.
-    pub wrong_nodes: Vec<WrongNode<'p>>,
-    /// The warnings about updates of rows that never exist.
-    pub missing_rows: Vec<Diagnostic>,
     /// The number of rules for which probing could not tell whether they apply. It stays 0 if
     /// `counts` is filled, which then lists these rules.
     pub undecided_rules: usize,
@@ -214,15 +207,6 @@ impl<'p> Vacuity<'p> {
             }
         }
 
-        let mut reads = wrong_node::located_reads(case, properties);
-        reads.retain(|read| {
-            !self.reports_literal(read.span)
-                && !is_allowed_to_be_dead(case, read.rule)
-                && !sources.allows(codes::CANNOT_FAIL, read.span)
-        });
-        self.wrong_nodes = wrong_node::find(&reads, prober, &variants);
-        self.missing_rows = missing_rows::warnings(prober);
-
         if properties.iter().any(|property| property.kind.is_eventual()) {
             self.limits = counter_limits::reached_limits(case.analysis, prober);
             self.limits.retain(|&limit| !sources.allows(codes::LIMIT_ENDS_RUN, limit));
@@ -239,11 +223,6 @@ impl<'p> Vacuity<'p> {
         let is_effect =
             |dead: &DeadRule<'_>| dead.lacking.is_some_and(|read| dead_heads.contains(&read));
         self.dead.sort_by_key(is_effect);
-    }
-
-    fn reports_literal(&self, span: Span) -> bool {
-        self.dead.iter().any(|dead| dead.literal == span)
-            || self.false_literals.iter().any(|reported| reported.literal == span)
     }
 }
 

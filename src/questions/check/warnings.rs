@@ -35,12 +35,8 @@ pub fn warnings(case: &CheckCase<'_>, reported: &[Code]) -> Vec<Diagnostic> {
         warnings.extend(empty_outcomes(case));
         warnings.extend(vacuous::dead_rules(case));
         if let Some(vacuity) = case.vacuity {
-            warnings.extend(vacuity.missing_rows.iter().cloned());
             for literal in &vacuity.false_literals {
                 warnings.push(vacuous::false_literal(case, literal));
-            }
-            for wrong_node in &vacuity.wrong_nodes {
-                warnings.push(vacuous::wrong_node(case, wrong_node));
             }
         }
     }

@@ -6,7 +6,7 @@ use semantics::budget::{Bound, Budget};
 use std::collections::{BTreeMap, BTreeSet};
 use verify::knowledge::{RunEnding, StopReason};
 use verify::plan::StopCondition;
-use verify::read::Model;
+use verify::read::AnalyzedProgram;
 use verify::statistics::SearchStatistics;
 use verify::ultimate_models::{ExhaustiveOptions, OutcomeDetail, explore_instance};
 use verify::{Basis, Evidence, Plan, Problem, RuntimeFailure, decide};
@@ -74,7 +74,7 @@ pub(super) struct Behaviors {
 impl Behaviors {
     /// Searches a program in which each `may` rule without a limit gets the limit `max_inputs`.
     pub(super) fn explore(
-        model: &Model,
+        model: &AnalyzedProgram,
         max_inputs: u32,
         facts: &mut SharedFacts,
         budget: &Budget,

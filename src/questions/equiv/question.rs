@@ -25,7 +25,7 @@ use std::collections::BTreeSet;
 use verify::RuntimeFailure;
 use verify::answer::settle_history;
 use verify::knowledge::RunEnding;
-use verify::read::Model;
+use verify::read::AnalyzedProgram;
 use verify::statistics::SearchStatistics;
 use verify::ultimate_models::{ExhaustiveOptions, OutcomeDetail, run_with_ending};
 use witness::shrink::{ScheduleClaim, shrink_schedule};
@@ -144,7 +144,7 @@ impl EquivResult {
 /// # Panics
 /// Panics if a run does not replay. An internal error is better than a wrong verdict.
 pub fn compare(
-    sides: &[Model; 2],
+    sides: &[AnalyzedProgram; 2],
     requirement: EquivRequirement,
     budget: &Budget,
     options: ExhaustiveOptions,
@@ -190,9 +190,9 @@ pub fn compare(
 }
 
 /// Returns the names of the relations for which either program has a `may` rule without a limit.
-pub fn unlimited_inputs(sides: &[Model; 2]) -> BTreeSet<&str> {
+pub fn unlimited_inputs(sides: &[AnalyzedProgram; 2]) -> BTreeSet<&str> {
     let mut names = BTreeSet::new();
-    for Model { program, .. } in sides {
+    for AnalyzedProgram { program, .. } in sides {
         let unlimited = program.may_rules().filter(|rule| rule.limit.is_none());
         names.extend(unlimited.map(|rule| program.relation(rule.relation).name.as_str()));
     }
@@ -201,7 +201,7 @@ pub fn unlimited_inputs(sides: &[Model; 2]) -> BTreeSet<&str> {
 
 /// The behaviors of both programs, for one limit on the `may` rules that have none.
 struct BehaviorLists<'a> {
-    sides: &'a [Model; 2],
+    sides: &'a [AnalyzedProgram; 2],
     budget: &'a Budget,
     options: ExhaustiveOptions,
     unlimited: BTreeSet<&'a str>,
@@ -212,7 +212,7 @@ struct BehaviorLists<'a> {
 
 impl<'a> BehaviorLists<'a> {
     fn new(
-        sides: &'a [Model; 2],
+        sides: &'a [AnalyzedProgram; 2],
         max_inputs: u32,
         budget: &'a Budget,
         options: ExhaustiveOptions,

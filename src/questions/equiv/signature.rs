@@ -7,7 +7,7 @@ use dedalus::program::Program;
 use dedalus::source::Span;
 use itertools::Itertools;
 use std::collections::BTreeSet;
-use verify::read::Model;
+use verify::read::AnalyzedProgram;
 
 /// Why two programs cannot be compared.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -28,7 +28,7 @@ pub enum NotComparable {
 
 impl NotComparable {
     /// Returns the error to show.
-    pub fn error(&self, sides: &[Model; 2]) -> Error {
+    pub fn error(&self, sides: &[AnalyzedProgram; 2]) -> Error {
         let message = format!("the programs cannot be compared: {self}");
         let error = Diagnostic::new(codes::NOT_COMPARABLE, message);
         let NotComparable::Input(_, side, span) = *self else {
@@ -45,12 +45,12 @@ impl NotComparable {
 ///
 /// # Errors
 /// Fails if the inputs or outputs of the programs do not match, or if they share no output.
-pub fn align(sides: &mut [Model; 2]) -> Result<(), NotComparable> {
+pub fn align(sides: &mut [AnalyzedProgram; 2]) -> Result<(), NotComparable> {
     check_inputs(sides, 1)?;
     check_inputs(sides, 0)?;
 
     let outputs = shared_outputs(&sides[0].program, &sides[1].program)?;
-    for Model { program, analysis, .. } in sides {
+    for AnalyzedProgram { program, analysis, .. } in sides {
         program.outputs = outputs.iter().filter_map(|name| program.relation_named(name)).collect();
         *analysis = analyze(program);
     }
@@ -58,7 +58,7 @@ pub fn align(sides: &mut [Model; 2]) -> Result<(), NotComparable> {
 }
 
 /// Returns the derived relations that only one program has, unless the user has chosen the outputs.
-pub(crate) fn unmatched_relations(sides: &[Model; 2]) -> Vec<String> {
+pub(crate) fn unmatched_relations(sides: &[AnalyzedProgram; 2]) -> Vec<String> {
     if sides.iter().any(|side| side.program.outputs_declared) {
         return Vec::new();
     }
@@ -70,7 +70,7 @@ pub(crate) fn unmatched_relations(sides: &[Model; 2]) -> Vec<String> {
 }
 
 /// Fails if `sides[side]` has an input that the other program lacks.
-fn check_inputs(sides: &[Model; 2], side: usize) -> Result<(), NotComparable> {
+fn check_inputs(sides: &[AnalyzedProgram; 2], side: usize) -> Result<(), NotComparable> {
     let program = &sides[side].program;
     let other = &sides[1 - side].program;
     for rule in program.may_rules() {
@@ -123,7 +123,7 @@ fn shared_outputs(first: &Program, second: &Program) -> Result<Vec<String>, NotC
 fn comparable_arity(program: &Program, name: &str) -> Option<usize> {
     let id = program.relation_named(name)?;
     let relation = program.relation(id);
-    if program.helpers.contains(&id) || relation.observer { None } else { Some(relation.arity) }
+    if program.is_helper(id) || relation.observer { None } else { Some(relation.arity) }
 }
 
 /// Returns whether a relation is a timer, or stands for the steps of a `may` or `must` rule.

@@ -166,7 +166,7 @@ fn actions_without(program: &Program, lacking: &[RelationId]) -> BTreeSet<Span> 
 fn is_action(program: &Program, rule: &Rule) -> bool {
     let head = rule.head.relation;
     match rule.kind {
-        RuleKind::Deductive => program.table_writes.contains_key(&head),
+        RuleKind::Deductive => program.table_update(head).is_some(),
         RuleKind::Inductive => !program.is_table(head) && !rule.is_exact_persistence(),
         RuleKind::Async => true,
     }

@@ -2,9 +2,10 @@
 //! nodes.
 
 use dedalus::program::{Program, Spelling};
-use dedalus::syntax::ast::{Ast, Atom};
-use dedalus::syntax::print::print;
+use model::Model;
 use std::collections::BTreeSet;
+use syntax::ast::Atom;
+use syntax::print::print;
 
 /// The names that a program uses.
 #[derive(Debug, Clone)]
@@ -13,15 +14,15 @@ pub struct UsedNames {
 }
 
 impl UsedNames {
-    /// Collects all names of relations and variables in a program that was resolved from `trees`.
-    /// The result may contain other words of the text, too.
-    pub fn of(program: &Program, trees: &[Ast]) -> Self {
-        let mut used: BTreeSet<String> =
-            program.relations.iter().map(|relation| relation.name.clone()).collect();
-        for tree in trees {
-            let text = print(tree);
-            let words = text.split(|c: char| !(c.is_ascii_alphanumeric() || c == '_' || c == '?'));
-            used.extend(words.map(str::to_string));
+    /// Collects all names of relations and variables in a program and its model. The result may
+    /// contain other words of the text, too.
+    pub fn of(program: &Program, model: &Model) -> Self {
+        let mut used =
+            BTreeSet::from_iter(program.relations.iter().map(|relation| relation.name.clone()));
+        let variables = program.all_rules().flat_map(|rule| &rule.variables);
+        used.extend(variables.cloned());
+        for tree in &model.parsed {
+            used.extend(super::words(&print(tree)).map(str::to_string));
         }
         UsedNames { used }
     }

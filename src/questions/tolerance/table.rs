@@ -10,7 +10,7 @@ use semantics::budget::Bound;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use verify::problem::Goals;
-use verify::read::Model;
+use verify::read::AnalyzedProgram;
 use verify::restriction::{Restriction, of_instance};
 use verify::simplify::needed_faults::is_immune;
 use verify::statistics::SearchStatistics;
@@ -70,7 +70,7 @@ impl FaultColumn {
 #[derive(Debug, Clone)]
 pub struct FaultTable {
     /// The program, which allows the faults of all columns.
-    pub model: Model,
+    pub model: AnalyzedProgram,
     /// Its unknown inputs, if it has any.
     pub unknowns: Option<String>,
     /// The rows.

@@ -14,7 +14,7 @@ use report::document::{Block, Document, DocumentPart, Headline, LabeledRow, Part
 use report::style::Tone;
 use report::words::{conjoined, counted, listed};
 use std::collections::{BTreeMap, BTreeSet};
-use verify::read::{LOCATION_MARKER, Model};
+use verify::read::{AnalyzedProgram, LOCATION_MARKER};
 
 /// The summary names at most this many relations in each row.
 const MAX_NAMES: usize = 3;
@@ -23,8 +23,8 @@ const MAX_NAMES: usize = 3;
 const MAX_OUTPUTS: usize = 5;
 
 /// Returns the answer of `classify`. Unless it is verbose, it fits on a screen.
-pub fn document(model: &Model, is_verbose: bool) -> Document<'_> {
-    let Model { sources, program, analysis } = model;
+pub fn document(model: &AnalyzedProgram, is_verbose: bool) -> Document<'_> {
+    let AnalyzedProgram { sources, program, analysis } = model;
     let mut rows = guarantee_rows(program, analysis);
     if !is_verbose {
         rows.extend(warnings_row(program, analysis));
@@ -106,8 +106,8 @@ fn output_rows(program: &Program, analysis: &Analysis) -> Vec<LabeledRow> {
 
 /// Returns a row for each construct that may race, or that keeps the program out of the next
 /// smaller class, with the first place of each relation.
-fn construct_rows(model: &Model) -> Vec<LabeledRow> {
-    let Model { program, analysis, .. } = model;
+fn construct_rows(model: &AnalyzedProgram) -> Vec<LabeledRow> {
+    let AnalyzedProgram { program, analysis, .. } = model;
     let classification = &analysis.classification;
     let smaller =
         if classification.class == Class::Dedalus { Class::DedalusS } else { Class::DedalusPlus };
@@ -139,8 +139,8 @@ fn construct_rows(model: &Model) -> Vec<LabeledRow> {
 }
 
 /// Lists the first few relations of `reasons`, each with its first line.
-fn places(model: &Model, reasons: &[&Exclusion]) -> Text {
-    let Model { sources, program, .. } = model;
+fn places(model: &AnalyzedProgram, reasons: &[&Exclusion]) -> Text {
+    let AnalyzedProgram { sources, program, .. } = model;
     let reasons = reasons
         .iter()
         .unique_by(|reason| program.source_relation(subject(program, reason)))
@@ -239,7 +239,7 @@ fn describe_race(program: &Program, race: &Exclusion) -> String {
     let relation = subject(program, race);
     let name = program.describe_relation(relation);
     match (program.helper_kind(relation), race.construct) {
-        (Some(HelperKind::Forall | HelperKind::Comprehension | HelperKind::Once), _) => name,
+        (Some(HelperKind::Forall | HelperKind::Comprehension(_) | HelperKind::Once), _) => name,
         (_, Construct::Table) => format!("the table {name}"),
         (_, Construct::Negation) => format!("the negation of {name}"),
         _ if program.relation(relation).lattice.is_some() => format!("the value of {name}"),

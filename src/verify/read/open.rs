@@ -4,30 +4,28 @@
 //! absent, as in `maybe sold(#a);`. A *valuation* chooses a value for each such constant and says
 //! which of these facts are given (semantics §1, *Symbolic inputs*).
 
-use crate::read::bare::{input_declarations, lasting_names};
-use crate::read::computed_facts::{FactBody, deferred_bodies};
-use crate::read::{LOCATION_MARKER, ReadResult, analyze_all_sizes, copy_proved_laws};
+use crate::read::{ReadResult, analyze_all_sizes, copy_proved_laws};
 use analysis::Analysis;
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::program::premises::AppliedValuation;
-use dedalus::program::{Constant, Program, Spelling, resolve};
+use dedalus::program::{Constant, Program};
 use dedalus::source::SourceMap;
-use dedalus::syntax::ast::{Ast, Item, ItemKind, Rule, TermKind};
-use dedalus::syntax::expand::ConstDefinitions;
-use dedalus::syntax::load::LoadedSources;
-use dedalus::syntax::parser;
-use dedalus::syntax::unknowns::{Unknowns, Valuation};
-use dedalus::syntax::visit::change::Visitor;
-use dedalus::syntax::visit::read;
+use model::tree::Atom;
+use model::tree::visit::Visit;
+use model::{FactBody, Instance, Lowered, Model, ResolveOptions};
 use path_conditions::domain::Domain;
 use std::collections::BTreeSet;
+use syntax::ast::TermKind;
+use syntax::parser;
+use syntax::unknowns::{Unknowns, Valuation};
+use syntax::visit::change::Visitor;
+use syntax::visit::read::Part;
 
 /// A program with unknown inputs.
 #[derive(Debug, Clone)]
 pub struct OpenProgram {
-    /// The syntax trees, which still have the unknown inputs.
-    pub(super) loaded: LoadedSources,
-    pub(super) options: resolve::ResolveOptions,
+    pub(super) model: Model,
+    pub(super) options: ResolveOptions,
     /// The unknown inputs.
     pub unknowns: Unknowns,
     /// The same inputs, in which a `maybe` fact that is written twice occurs once.
@@ -54,37 +52,31 @@ impl OpenProgram {
         &self,
         valuation: &Valuation,
     ) -> (ReadResult, Vec<FactBody>) {
-        let (mut read, bodies) = self.read_with_warnings(valuation);
+        let (mut read, bodies) = self.read_with_warnings(self.instance_for(valuation), valuation);
         // Warnings about the program were reported when it was read.
         read.diagnostics.retain(Diagnostic::is_error);
         (read, bodies)
     }
 
-    /// Returns the texts and trees for a valuation, which still lack the deferred facts.
-    fn trees_for(&self, valuation: &Valuation) -> (SourceMap, Vec<Ast>) {
-        let mut sources = self.loaded.sources.clone();
-        let mut trees = valuation.apply(&self.loaded.trees);
-        let declarations = self.declarations_for_absent_facts();
-        if !declarations.is_empty() {
-            let file = sources.add("<valuation>", declarations);
-            let (tree, _) = parser::parse(&sources, file);
-            trees.push(tree);
-        }
-        (sources, trees)
+    /// Returns the instance of a valuation, which still lacks the deferred facts.
+    fn instance_for(&self, valuation: &Valuation) -> Instance {
+        let mut instance = self.model.instance.clone();
+        instance.pin_network(&self.program);
+        instance.with_valuation(valuation)
     }
 
-    fn read_with_warnings(&self, valuation: &Valuation) -> (ReadResult, Vec<FactBody>) {
-        let (sources, mut trees) = self.trees_for(valuation);
-        let bodies = match self.add_deferred_facts(&sources, &mut trees) {
+    fn read_with_warnings(
+        &self,
+        mut instance: Instance,
+        valuation: &Valuation,
+    ) -> (ReadResult, Vec<FactBody>) {
+        let sources = self.model.sources.clone();
+        let bodies = match self.add_deferred_facts(&mut instance) {
             Ok(bodies) => bodies,
             Err(errors) => return (ReadResult::failed(sources, errors), Vec::new()),
         };
 
-        let nodes = self.program.nodes.iter().map(|&node| self.program.show_value(node)).collect();
-        let lasting = lasting_names(&self.program);
-        let options =
-            resolve::ResolveOptions { nodes: Some(nodes), lasting, ..self.options.clone() };
-        let (program, diagnostics) = resolve::resolve(&sources, &trees, &options);
+        let Lowered { program, diagnostics } = self.model.lower(&instance, &self.options);
         let Some(mut program) = program else {
             return (ReadResult::failed(sources, diagnostics), bodies);
         };
@@ -94,28 +86,32 @@ impl OpenProgram {
             fixes_derived_facts: self.derived_relation_with_unknowns().is_some(),
         });
         copy_proved_laws(&self.program, &program);
-        let analysis = analyze_all_sizes(&program, &sources, &trees, &options);
+        let analysis = analyze_all_sizes(&program, &self.model, &instance, &self.options);
         let program = Some((program, analysis));
         (ReadResult { sources, program, diagnostics, open: None }, bodies)
     }
 
     fn add_deferred_facts(
         &self,
-        sources: &SourceMap,
-        trees: &mut Vec<Ast>,
+        instance: &mut Instance,
     ) -> Result<Vec<FactBody>, Vec<Diagnostic>> {
-        let bodies = deferred_bodies(sources, trees, &self.options)?;
+        let bodies = self.model.deferred_bodies(instance, &self.options)?;
         for body in &bodies {
-            let items = body.facts().map_err(|error| vec![*error])?;
-            trees.push(Ast { items, ..Ast::default() });
+            instance.add_facts(body).map_err(|error| vec![*error])?;
         }
         Ok(bodies)
     }
 
-    /// Iterates over the facts whose bodies read unknown inputs.
-    pub(crate) fn deferred_facts(&self) -> impl Iterator<Item = &Rule> {
-        let items = self.loaded.trees.iter().flat_map(|tree| &tree.deferred_facts);
-        items.filter_map(Item::fact_with_body)
+    /// Returns whether the body of some fact reads unknown inputs.
+    pub(crate) fn has_deferred_facts(&self) -> bool {
+        !self.model.instance.deferred.is_empty()
+    }
+
+    /// Iterates over the names of the relations that the bodies of these facts read.
+    pub(crate) fn read_by_deferred_facts(&self) -> impl Iterator<Item = &str> {
+        let atoms =
+            self.model.instance.deferred.iter().flat_map(|rule| model::tree::atoms(&rule.body));
+        atoms.map(|atom| self.model.relation_name(atom.relation))
     }
 
     /// Like [`Self::with_valuation_and_bodies`], but leaves out the facts whose bodies fail, and
@@ -124,15 +120,13 @@ impl OpenProgram {
         &self,
         valuation: &Valuation,
     ) -> (ReadResult, Vec<FactBody>) {
-        let (sources, trees) = self.trees_for(valuation);
-        let mut failing = deferred_bodies(&sources, &trees, &self.options).unwrap_or_default();
-        failing.retain(|body| body.facts().is_err());
+        let mut instance = self.instance_for(valuation);
+        let mut failing = self.model.deferred_bodies(&instance, &self.options).unwrap_or_default();
+        failing.retain(|body| !body.succeeds());
 
-        let mut open = self.clone();
-        for tree in &mut open.loaded.trees {
-            tree.deferred_facts.retain(|item| failing.iter().all(|body| body.span != item.span));
-        }
-        let (mut read, bodies) = open.with_valuation_and_bodies(valuation);
+        instance.deferred.retain(|rule| failing.iter().all(|body| body.rule.span != rule.span));
+        let (mut read, bodies) = self.read_with_warnings(instance, valuation);
+        read.diagnostics.retain(Diagnostic::is_error);
 
         if let Some((program, _)) = &mut read.program {
             let mut assumptions = std::mem::take(&mut program.premises.assumptions);
@@ -147,15 +141,15 @@ impl OpenProgram {
 
     /// Returns the warnings about [`Self::program`] that go away once it has its deferred facts.
     pub(super) fn warnings_about_deferred_facts(&self) -> Vec<Diagnostic> {
-        if self.deferred_facts().next().is_none() {
+        if !self.has_deferred_facts() {
             return Vec::new();
         }
-        let trees = self.stand_ins.apply(&self.loaded.trees);
-        let (_, mut warnings) = resolve::resolve(&self.loaded.sources, &trees, &self.options);
+        let incomplete = self.model.instance.with_valuation(&self.stand_ins);
+        let mut warnings = self.model.lower(&incomplete, &self.options).diagnostics;
 
         let constants = self.domain.values_at(&vec![1; self.domain.names.len()]);
-        let (complete, _) =
-            self.read_with_warnings(&Valuation { constants, ..self.stand_ins.clone() });
+        let valuation = Valuation { constants, ..self.stand_ins.clone() };
+        let (complete, _) = self.read_with_warnings(self.instance_for(&valuation), &valuation);
         warnings.retain(|warning| {
             complete.program.is_some() && !complete.diagnostics.contains(warning)
         });
@@ -166,11 +160,10 @@ impl OpenProgram {
     pub(crate) fn used_constants(&self, valuation: &Valuation) -> Vec<bool> {
         let mut presence = valuation.is_present.iter();
         let mut used = BTreeSet::new();
-        for item in self.loaded.trees.iter().flat_map(|tree| &tree.items) {
-            let ItemKind::Fact(fact) = &item.kind else { continue };
-            let is_absent = fact.maybe && presence.next() == Some(&false);
+        for (atom, maybe) in self.model.instance.facts() {
+            let is_absent = maybe && presence.next() == Some(&false);
             if !is_absent {
-                used.extend(unknown_constants(item));
+                used.extend(unknown_constants(atom));
             }
         }
         self.domain.names.iter().map(|name| used.contains(name.as_str())).collect()
@@ -179,13 +172,12 @@ impl OpenProgram {
     /// Returns the name of a derived relation that has an unknown fact, or a fact with an unknown
     /// constant.
     pub fn derived_relation_with_unknowns(&self) -> Option<&str> {
-        for item in self.loaded.trees.iter().flat_map(|tree| &tree.items) {
-            let ItemKind::Fact(fact) = &item.kind else { continue };
-            if !fact.maybe && unknown_constants(item).is_empty() {
+        for (atom, maybe) in self.model.instance.facts() {
+            if !maybe && unknown_constants(atom).is_empty() {
                 continue;
             }
 
-            let name = fact.atom.name.text.as_str();
+            let name = self.model.relation_name(atom.relation);
             let relation = self.program.relation_named(name);
             let is_input = relation.is_some_and(|id| self.program.relation(id).is_edb());
             if !is_input {
@@ -193,26 +185,6 @@ impl OpenProgram {
             }
         }
         None
-    }
-
-    /// Returns source text for what would be lost with the `maybe` facts that a valuation leaves
-    /// out: that their relations exist, which of them are events, and that locations have a `#`.
-    fn declarations_for_absent_facts(&self) -> String {
-        let maybe_facts = &self.unknowns.facts;
-        if maybe_facts.is_empty() {
-            return String::new();
-        }
-
-        let has_maybe_fact = |name: &str| maybe_facts.iter().any(|fact| fact.name.text == name);
-        let mut text = input_declarations(&self.program, has_maybe_fact);
-        if self.program.spelling == Spelling::Hash
-            && maybe_facts.iter().any(|fact| fact.location.is_some())
-            && let Some(&node) = self.program.nodes.first()
-        {
-            let node = self.program.show_value(node);
-            text.push_str(&format!("{LOCATION_MARKER}(#{node});"));
-        }
-        text
     }
 
     /// Reads the text of a valuation. It can use the `const` declarations of the program.
@@ -227,9 +199,8 @@ impl OpenProgram {
             return Err(bad_valuation(&first.message));
         }
 
-        let definitions = ConstDefinitions::of(&self.loaded.trees);
         for literal in &mut literals {
-            Visitor(|part| definitions.replace(part)).literal(literal);
+            Visitor(|part| self.model.definitions.replace(part)).literal(literal);
         }
 
         let valuation =
@@ -254,10 +225,10 @@ fn bad_valuation(reason: &str) -> Vec<Diagnostic> {
     vec![Diagnostic::new(codes::BAD_VALUATION, format!("`--valuation`: {reason}"))]
 }
 
-fn unknown_constants(item: &Item) -> Vec<&str> {
+fn unknown_constants(atom: &Atom) -> Vec<&str> {
     let mut names = Vec::new();
-    read::parts([item], |part| {
-        if let read::Part::Term(TermKind::Unknown(name), _) = part {
+    atom.read(&mut |part| {
+        if let Part::Term(TermKind::Unknown(name), _) = part {
             names.push(name.as_str());
         }
     });

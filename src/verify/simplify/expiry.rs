@@ -33,6 +33,7 @@
 
 use analysis::faultless::are_faultless;
 use dedalus::plant_bug;
+use dedalus::program::RuleOrigin;
 use dedalus::program::rule::BinaryOperator;
 use dedalus::program::{
     Atom, Destination, Expr, Feature, Head, HeadTerm, NegatedAtom, NegatedTerm, Program, Relation,
@@ -277,6 +278,7 @@ fn join(kind: RuleKind, head: &Atom, body: &[&Atom], variable_count: usize) -> R
         _ => unreachable!("internal error: a generated head without a variable"),
     });
     Rule {
+        origin: RuleOrigin::default(),
         kind,
         head: Head { relation, destination: Destination::Here, terms: terms.collect(), span },
         location: None,

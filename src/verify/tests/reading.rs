@@ -15,7 +15,7 @@ fn the_corpus_is_in_order() {
             assert!(read.open.is_some() && errors.len() == 1, "{}: {errors:#?}", file.display());
             continue;
         }
-        let mut found = Source::file(&file).resolve_with_facts().diagnostics;
+        let mut found = Source::file(&file).resolve().diagnostics;
         let text = std::fs::read_to_string(&file).expect("a text");
         // A program may mention the code of a warning in a comment. Then the warning is allowed.
         found.retain(|finding| finding.is_error() || !text.contains(finding.code.0));

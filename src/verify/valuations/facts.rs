@@ -2,7 +2,7 @@
 
 use crate::read::open::OpenProgram;
 use dedalus::program::{Feature, Program, RelationId, RuleKind};
-use dedalus::syntax::ast::Literal;
+
 use itertools::Itertools;
 use std::collections::BTreeSet;
 
@@ -30,8 +30,7 @@ impl FactChoices {
         let assumed = program.premises.assumptions.iter().flat_map(|(premise, _)| premise.reads());
         let is_needed = program.cone_of_influence(assumed.chain(wanted));
 
-        let atoms = open.deferred_facts().flat_map(|rule| &rule.body).flat_map(Literal::atoms);
-        let read_by_facts: BTreeSet<&str> = atoms.map(|atom| atom.name.text.as_str()).collect();
+        let read_by_facts: BTreeSet<&str> = open.read_by_deferred_facts().collect();
         let can_matter = |name: &str| {
             read_by_facts.contains(name)
                 || program.relation_named(name).is_none_or(|relation| is_needed[relation])

@@ -3,11 +3,10 @@
 use super::ValuationsError;
 use crate::family::expect_program;
 use crate::read::ReadResult;
-use crate::read::computed_facts::FactBody;
 use crate::read::open::OpenProgram;
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::program::Program;
-use dedalus::syntax::unknowns::Valuation;
+use model::FactBody;
 use path_conditions::condition::PathCondition;
 use path_conditions::domain::Point;
 use path_conditions::tracer::Tracer;
@@ -15,6 +14,7 @@ use semantics::assumptions::{Breach, first_breach};
 use semantics::budget::{Bound, Budget};
 use semantics::eval::EvalError;
 use serde::{Deserialize, Serialize};
+use syntax::unknowns::Valuation;
 
 /// A valuation, in the form in which the solver chooses it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

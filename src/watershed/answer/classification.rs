@@ -6,7 +6,7 @@ use analysis::outputs::confluent_outputs;
 use analysis::{Class, Exclusion};
 use questions::view::classification::document;
 use std::fmt;
-use verify::read::Model;
+use verify::read::AnalyzedProgram;
 
 /// What the form of a program's rules guarantees. `Display` writes a summary for people.
 #[derive(Debug, Clone)]
@@ -65,7 +65,7 @@ impl Checker {
     pub fn classify(&self) -> Result<Classification, Error> {
         let subject = self.settings.load()?;
         let model = &subject.model;
-        let Model { sources, program, analysis } = model;
+        let AnalyzedProgram { sources, program, analysis } = model;
 
         let mut warnings = render_warnings(sources, &subject.warnings);
         warnings.extend(render_warnings(sources, &analysis.warnings(program)));
@@ -84,7 +84,7 @@ impl Checker {
 }
 
 impl ClassObstacle {
-    fn new(model: &Model, reason: &Exclusion) -> Self {
+    fn new(model: &AnalyzedProgram, reason: &Exclusion) -> Self {
         ClassObstacle {
             keeps_out_of: reason.keeps_out_of,
             relation: model.program.source_name(reason.relation).to_string(),

@@ -225,8 +225,9 @@ impl<'a> Reader<'a> {
     /// differences between replicas.
     fn convergence(&mut self, raw: &RawInvariant<'a>, name: Option<&str>) -> Option<Property> {
         for declared in &self.program.convergences {
-            if name == Some(&declared.relation) && declared.role == raw.among {
-                let differences = &declared.differences;
+            let name_of = |relation| self.program.relation(relation).name.as_str();
+            if name == Some(name_of(declared.relation)) && declared.role == raw.among {
+                let differences = name_of(declared.differences);
                 return self.resolve_property(raw.name, PropertyKind::FinallyNever, differences);
             }
         }

@@ -13,9 +13,11 @@ mod literal;
 
 use super::facts::{Facts, Relations};
 use crate::provenance::FactPattern;
-use clause::is_once;
+
 use dedalus::graph::reachable;
-use dedalus::program::{Fact, Program, RelationId, RelationKind, Rule, RuleKind, Value};
+use dedalus::program::{
+    Fact, Program, RelationId, RelationKind, RelationOrigin, Rule, RuleKind, Value,
+};
 use dedalus::source::SourceMap;
 use semantics::eval::naive::{Binding, of_relation};
 use std::cell::Cell;
@@ -61,7 +63,7 @@ pub(crate) struct Clauses<'a> {
 
 impl<'a> Clauses<'a> {
     pub(super) fn new(program: &'a Program, sources: &'a SourceMap) -> Self {
-        let generated = generated_relations(program, sources);
+        let generated = generated_relations(program);
         let heads_of_kind = |kind| -> Relations {
             let rules = program.rules_and_observers();
             let heads = rules.filter(|rule| rule.kind == kind).map(|rule| rule.head.relation);
@@ -127,7 +129,7 @@ impl<'a> Clauses<'a> {
         let maintains_state =
             rule.kind != RuleKind::Deductive && (self.is_generated(head) || self.is_table(head));
         let reads_offer = rule.reads().any(|read| self.program.input_rule(read).is_some());
-        maintains_state || reads_offer || is_once(self.program, rule)
+        maintains_state || reads_offer || self.program.sends_once(rule)
     }
 
     fn classify_derived_relations(&mut self) {
@@ -395,12 +397,10 @@ impl<'a> Clauses<'a> {
     }
 }
 
-/// Returns the relations that a trace should not name.
-fn generated_relations(program: &Program, sources: &SourceMap) -> Relations {
+fn generated_relations(program: &Program) -> Relations {
     // Ready-made properties have helpers too, but those have written rules that can be quoted.
-    let is_quotable = |id: RelationId| {
-        let file = sources.file(program.relation(id).span.file);
-        file.name.starts_with("<watershed/") && !program.is_hidden(id)
-    };
-    program.helpers.iter().copied().filter(|&id| !is_quotable(id)).collect()
+    program
+        .helpers()
+        .filter(|&id| program.relation(id).origin != RelationOrigin::ReadyMade)
+        .collect()
 }

@@ -12,10 +12,10 @@ use super::steps::{Received, Run, Step};
 use crate::provenance::FactPattern;
 use dedalus::program::{Fact, Program, RelationId, Term, Value, VariableId};
 use dedalus::source::{SourceMap, Span};
-use dedalus::syntax::lexer::lex;
 use itertools::Itertools;
 use semantics::eval::naive::{Binding, of_relation};
 use std::collections::BTreeSet;
+use syntax::lexer::lex;
 
 /// The names of two runs that are compared, by their index.
 pub const RUN_NAMES: [&str; 2] = ["A", "B"];
@@ -106,7 +106,7 @@ impl Clauses<'_> {
         let mut removed: BTreeSet<Fact> = before.difference(after).cloned().collect();
         let mut texts = Vec::new();
         for fact in after.difference(before) {
-            if self.program.helpers.contains(&fact.relation) {
+            if self.program.is_helper(fact.relation) {
                 continue;
             }
             // A relation with one argument and at most one fact is shown like a variable.

@@ -5,10 +5,10 @@
 
 use super::{logged, steps};
 use conform::question::{Conformance, ExplainingRun, conform};
-use dedalus::program::{
-    AffectedMessages, Fault, FaultKind, NodeId, Program, RelationKind, resolve,
-};
+use dedalus::program::{AffectedMessages, Fault, FaultKind, NodeId, Program, RelationKind};
 use dedalus::schedule::ScheduledStep;
+use model::FaultOptions;
+use model::ResolveOptions;
 use rand::rngs::ChaCha8Rng;
 use rand::seq::IndexedRandom;
 use rand::{RngExt, SeedableRng};
@@ -321,12 +321,7 @@ fn alter(lines: &mut Vec<Value>, random: &mut ChaCha8Rng) {
 
 /// Checks that an accepted run violates nothing, and has no more faults than the log and the limits
 /// allow.
-fn check_run(
-    text: &str,
-    options: &resolve::ResolveOptions,
-    log: &[LoggedStep],
-    run: &ExplainingRun,
-) {
+fn check_run(text: &str, options: &ResolveOptions, log: &[LoggedStep], run: &ExplainingRun) {
     let Some((program, _)) =
         Source::text(text).with_options(options).read().program.filter(|_| run.instance.is_none())
     else {
@@ -356,8 +351,8 @@ fn check_run(
 }
 
 /// Checks a log of a program and an altered one. Returns what came of them.
-fn check(text: &str, faults: resolve::FaultOptions, seed: u64) -> Vec<&'static str> {
-    let resolving = resolve::ResolveOptions { faults, ..Default::default() };
+fn check(text: &str, faults: FaultOptions, seed: u64) -> Vec<&'static str> {
+    let resolving = ResolveOptions { faults, ..Default::default() };
     let Some((program, _)) = Source::text(text).with_options(&resolving).read().program else {
         return Vec::new();
     };
@@ -455,7 +450,7 @@ fn campaign(
     full: u64,
     known: &[u64],
     quotas: &[(&str, u64)],
-    program: impl Fn(u64) -> (String, resolve::FaultOptions) + Sync,
+    program: impl Fn(u64) -> (String, FaultOptions) + Sync,
 ) {
     let programs = seeds::count(seeds::size(sample, full));
     let check = |seed| {
@@ -534,6 +529,6 @@ fn logs_of_programs_that_notice_each_step_are_explained_as_by_a_plain_search() {
         );
         let [omissions, duplications, restarts] =
             [3, 3, 2].map(|choices| random.random_range(0..choices));
-        (text, resolve::FaultOptions { omissions, duplications, restarts, ..Default::default() })
+        (text, FaultOptions { omissions, duplications, restarts, ..Default::default() })
     });
 }

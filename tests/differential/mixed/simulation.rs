@@ -3,8 +3,10 @@
 
 use super::{MAX_TRANSITIONS, has_undefined_rows, holds, is_confluent};
 use crate::simulation::runs_only;
-use dedalus::program::{DeliveryOrder, Program, resolve};
+use dedalus::program::{DeliveryOrder, Program};
 use explorer::simulation::Sampler;
+use model::FaultOptions;
+use model::ResolveOptions;
 use rayon::prelude::*;
 use semantics::budget::Budget;
 use semantics::divergence::check_faults;
@@ -16,19 +18,19 @@ use support::seeds;
 use verify::Problem;
 
 /// Returns what the options of a command line mean.
-fn options(arguments: &[String]) -> resolve::ResolveOptions {
+fn options(arguments: &[String]) -> ResolveOptions {
     let value =
         |name: &str| arguments.iter().find_map(|one| one.strip_prefix(&format!("--{name}=")));
     let number = |name| value(name).map(|number| number.parse().expect("a number"));
     let [omissions, crashes, restarts, duplications] =
         ["omissions", "crashes", "restarts", "duplications"].map(|name| number(name).unwrap_or(0));
     let nodes = value("faulty").map(|node| vec![node.to_string()]);
-    resolve::ResolveOptions {
+    ResolveOptions {
         order: value("network").and_then(DeliveryOrder::named),
         serial: value("delivery").map(|delivery| delivery == "one"),
         drift: number("drift"),
-        faults: resolve::FaultOptions { omissions, crashes, restarts, duplications, nodes },
-        ..resolve::ResolveOptions::default()
+        faults: FaultOptions { omissions, crashes, restarts, duplications, nodes },
+        ..ResolveOptions::default()
     }
 }
 

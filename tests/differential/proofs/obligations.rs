@@ -2,7 +2,7 @@
 //! that is proved if the condition is left out. Neither a search nor the audit gets to object.
 
 use super::{is_refuted, task};
-use dedalus::program::resolve::FaultOptions;
+use model::FaultOptions;
 use prover::theory::RUNS;
 use prover::{ProofLimits, ProofStatus, prove};
 use rayon::prelude::*;

@@ -5,8 +5,6 @@
 use super::{PROOF_WORK, is_refuted, limits};
 use analysis::{Analysis, analyze};
 use dedalus::program::Program;
-use dedalus::syntax::ast::{Declaration, ItemKind, NetworkMember};
-use dedalus::syntax::load::{SourceInput, load_alone};
 use prover::audit::{ProofOrigin, audit_proof};
 use prover::instances::InstanceGenerator;
 use rayon::prelude::*;
@@ -17,6 +15,8 @@ use support::campaign::{Tally, each_seed};
 use support::generators::role_sizes;
 use support::repository::{corpus_files, files_below, root};
 use support::seeds;
+use syntax::ast::{Declaration, ItemKind, NetworkMember};
+use syntax::load::{SourceInput, load_alone};
 use verify::problem::Goals;
 use verify::read::read;
 use verify::{Goal, Problem};

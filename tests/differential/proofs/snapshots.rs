@@ -1,7 +1,7 @@
 //! Checks proofs of properties whose truth depends on the step in which a snapshot reads a fact.
 
 use super::{PROOF_WORK, RUN_WORK, compare, is_refuted, parallel_seeds, task};
-use dedalus::program::resolve::FaultOptions;
+use model::FaultOptions;
 use prover::audit::check_run;
 use prover::theory::RUNS;
 use rand::rngs::ChaCha8Rng;

@@ -2,13 +2,13 @@
 //! pasted into the program, it loads, keeps the program's own instance, and excludes just the
 //! instances that are said to break it.
 
-use dedalus::syntax::load::SourceInput;
 use prover::instances::{CandidateAssumption, InstanceGenerator};
 use rayon::prelude::*;
 use semantics::assumptions::is_excluded;
 use std::path::Path;
 use support::repository::{corpus_files, files_below, root};
 use support::seeds;
+use syntax::load::SourceInput;
 use verify::read::{read, read_with_instance};
 
 /// The number of seeds for the instances of each program.

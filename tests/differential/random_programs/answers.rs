@@ -2,12 +2,12 @@
 //! be compared.
 
 use dedalus::program::{LocatedFact, Program, Value};
-use dedalus::syntax::print::print;
 use explorer::reduction::Reductions;
 use semantics::budget::Budget;
 use std::collections::{BTreeMap, BTreeSet};
 use support::generators::model::Constant;
 use support::load::Source;
+use syntax::print::print;
 use verify::Evidence;
 use verify::knowledge::KnownStatus;
 use verify::ultimate_models::{ExhaustiveOptions, OutcomeDetail, explore_instance};

@@ -40,7 +40,7 @@ fn dedalus_s(seed: u64) -> Model {
 }
 
 fn in_full(model: &Model, tally: &mut Tally) -> Result<(), String> {
-    let (read, trees) = Source::text(&model.text()).read_trees();
+    let (read, as_written) = Source::text(&model.text()).read_model();
     let Some((program, analysis)) = read.program else {
         return Err("the program is refused".to_string());
     };
@@ -57,7 +57,7 @@ fn in_full(model: &Model, tally: &mut Tally) -> Result<(), String> {
     let Some(found) = check_full_rewrite(
         &program,
         &analysis,
-        &trees,
+        &as_written,
         &budget(60_000),
         ExhaustiveOptions::default(),
         &mut |_| (),
@@ -106,7 +106,7 @@ fn the_rewrite_ends_with_the_stratified_model() {
 }
 
 fn least(model: &Model, tally: &mut Tally) -> Result<(), String> {
-    let (read, trees) = Source::text(&model.text()).read_trees();
+    let (read, as_written) = Source::text(&model.text()).read_model();
     let Some((program, analysis)) = read.program else {
         return Err("the program is refused".to_string());
     };
@@ -115,7 +115,7 @@ fn least(model: &Model, tally: &mut Tally) -> Result<(), String> {
     let Ok(answered) = find_rewrite(
         &program,
         &analysis,
-        &trees,
+        &as_written,
         PlanCriteria { prices, wanted: &[] },
         &budget,
         ExhaustiveOptions::default(),
@@ -166,7 +166,7 @@ fn least(model: &Model, tally: &mut Tally) -> Result<(), String> {
                 }
             }
             let smaller = found.price.total(prices);
-            if let Some(whole) = check_full_rewrite(&program, &analysis, &trees, &budget, ExhaustiveOptions::default(), &mut |_| ())
+            if let Some(whole) = check_full_rewrite(&program, &analysis, &as_written, &budget, ExhaustiveOptions::default(), &mut |_| ())
                 && whole.trial.failure.is_none()
                 // If a program has events, the model must be an outcome of the original program.
                 && let Some(model) = &whole.trial.model

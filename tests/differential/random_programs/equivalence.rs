@@ -35,9 +35,9 @@ fn variant(model: &Model) -> Option<Model> {
     Some(variant)
 }
 
-fn side(model: &Model) -> Option<verify::read::Model> {
+fn side(model: &Model) -> Option<verify::read::AnalyzedProgram> {
     let program = try_program(&model.text()).ok()?;
-    Some(verify::read::Model {
+    Some(verify::read::AnalyzedProgram {
         sources: Default::default(),
         analysis: analysis::analyze(&program),
         program,

@@ -34,9 +34,9 @@ fn budget() -> Budget {
 
 /// Rewrites a program and checks the result. Returns `None` if the program is not valid.
 fn answer(text: &str) -> Option<ReclaimAnswer> {
-    let (read, trees) = Source::text(text).read_trees();
+    let (read, as_written) = Source::text(text).read_model();
     let (program, analysis) = read.program?;
-    reclaim_without_panic(&program, &analysis, &trees, options(), &budget(), &mut |_| ()).ok()
+    reclaim_without_panic(&program, &analysis, &as_written, options(), &budget(), &mut |_| ()).ok()
 }
 
 fn check(seed: u64, tally: &mut Tally) -> Result<(), String> {
@@ -71,15 +71,15 @@ fn check(seed: u64, tally: &mut Tally) -> Result<(), String> {
     let rules: Vec<&str> = after.lines().filter(|line| !is_event(line)).collect();
     let events: Vec<&str> = other.lines().filter(is_event).collect();
     let after = format!("{}\n{}\n", rules.join("\n"), events.join("\n"));
-    let (read, trees) = Source::text(&other).read_trees();
+    let (read, as_written) = Source::text(&other).read_model();
     let Some((program, analysis)) = read.program else { return Ok(()) };
     let promises =
-        reclaim_without_panic(&program, &analysis, &trees, options(), &budget(), &mut |_| ());
+        reclaim_without_panic(&program, &analysis, &as_written, options(), &budget(), &mut |_| ());
     if promises.is_ok_and(|answer| !answer.broken.is_empty()) {
         return Ok(());
     }
     tally.count("compared with other events");
-    match recheck(&program, &trees, &after, options(), &budget(), &mut |_| ()) {
+    match recheck(&program, &as_written, &after, options(), &budget(), &mut |_| ()) {
         Ok(checks) => match checks.outputs.comparison {
             OutcomeComparison::Different(difference) => Err(format!(
                 "another outcome {:?} of\n{other}\n// after:\n{after}",

@@ -2,8 +2,6 @@
 
 use super::answers;
 use dedalus::program::Value;
-use dedalus::syntax::ast::TermKind;
-use dedalus::syntax::unknowns::Valuation;
 use rand::rngs::ChaCha8Rng;
 use rand::seq::IndexedRandom;
 use rand::{RngExt, SeedableRng};
@@ -13,6 +11,8 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 use support::campaign::Tally;
 use support::generators::model::{Constant, Model, Term};
 use support::load::Source;
+use syntax::ast::TermKind;
+use syntax::unknowns::Valuation;
 use verify::read::open::OpenProgram;
 use verify::valuations::{ValuationsError, search};
 use verify::{Plan, Problem, Verdict, decide};

@@ -170,7 +170,7 @@ const PROGRAMS: [(&str, &str, &str, &str); 19] = [
 ];
 
 fn program(text: &str) -> Program {
-    let (read, _) = Source::text(text).read_trees();
+    let (read, _) = Source::text(text).read_model();
     read.program.unwrap_or_else(|| panic!("{text}\n{:?}", read.diagnostics)).0
 }
 
@@ -186,14 +186,20 @@ fn the_rules_are_right_for_other_facts() {
         let after: Vec<&str> = answer.written.text.lines().filter(|line| !is_event(line)).collect();
         let after = format!("{}\n{other}", after.join("\n"));
         let before = format!("{rules}\n{other}");
-        let (_, trees) = Source::text(&before).read_trees();
+        let (_, as_written) = Source::text(&before).read_model();
         let options = ReclaimOptions {
             faults: MessageFaults::NONE,
             instance: Default::default(),
             mutation: None,
         };
-        let checks =
-            recheck(&program(&before), &trees, &after, options, &Budget::default(), &mut |_| ());
+        let checks = recheck(
+            &program(&before),
+            &as_written,
+            &after,
+            options,
+            &Budget::default(),
+            &mut |_| (),
+        );
         let checks = checks
             .unwrap_or_else(|error| panic!("{what}: a rule fails: {:?}\n{after}", error.error));
         assert!(

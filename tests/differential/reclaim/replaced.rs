@@ -23,9 +23,9 @@ fn stored_after(text: &str, writes: u64) -> usize {
         .collect::<Vec<_>>()
         .join("\n");
     let events: String = (1..=writes).map(|at| format!("put(#a, k, {at}, x)@{at};")).collect();
-    let (read, trees) = Source::text(&format!("{rules}\n{events}")).read_trees();
+    let (read, as_written) = Source::text(&format!("{rules}\n{events}")).read_model();
     let (program, _) = read.program.expect("a program");
-    measure_storage(&program, &RelationTable::read(&program, &trees), &Budget::default())
+    measure_storage(&program, &RelationTable::read(&program, &as_written), &Budget::default())
         .map_or(0, |stored| stored.relations.get("w").copied().unwrap_or(0))
 }
 
@@ -90,9 +90,9 @@ fn entries_stay_that_are_read_in_unusual_ways() {
         put(#a, a, 1, x)@1; put(#a, a, 2, y)@1; ok(#a, 2)@2;";
     const LATEST: &str = "new(K, max<T>) :- w(K, T, _); value(K, V) :- new(K, T), w(K, T, V);";
     let frees = |rules: &str| {
-        let (read, trees) = Source::text(&format!("{STORE} {rules}")).read_trees();
+        let (read, as_written) = Source::text(&format!("{STORE} {rules}")).read_model();
         let (program, _) = read.program.expect("a valid program");
-        edelweiss::question::write(&program, &trees, None).plan.freed.contains_key("w")
+        edelweiss::question::write(&program, &as_written, None).plan.freed.contains_key("w")
     };
     assert!(frees(LATEST));
     let sent = "w(#b, K, T, V)@async :- w(#a, K, T, V); new(K, max<T>) :- w(K, T, _); value(K, T) :- new(K, T), w(K, T, z);";

@@ -4,10 +4,8 @@
 //! and have the verdict of each case and each printed condition that includes it.
 
 use dedalus::diagnostic::codes::DISPUTED_UNKNOWN;
-use dedalus::program::resolve::ResolveOptions;
-use dedalus::syntax::ast::TermKind;
-use dedalus::syntax::unknowns::{Unknowns, Valuation};
 use explorer::reduction::Reductions;
+use model::ResolveOptions;
 use path_conditions::ConditionBug;
 use path_conditions::solver::CaseSolver;
 use rand::rngs::ChaCha8Rng;
@@ -20,6 +18,8 @@ use support::campaign::{Tally, each_seed};
 use support::generators::unknowns::{program, program_with_ranges, program_with_sets};
 use support::load::Source;
 use support::seeds;
+use syntax::ast::TermKind;
+use syntax::unknowns::{Unknowns, Valuation};
 use verify::read::open::OpenProgram;
 use verify::ultimate_models::ExhaustiveOptions;
 use verify::valuations::{Sample, SearchedCases, ValuationsAnswer, ValuationsError, search};
@@ -151,7 +151,8 @@ impl<'t> PrintedCondition<'t> {
         let (words, comparisons): (Vec<_>, Vec<_>) =
             conjuncts.iter().partition(|text| text.contains(" is a") || text.contains('#'));
         let text: String = comparisons.iter().map(|text| format!("assume {text};")).collect();
-        let (comparisons, _) = Unknowns::collect(&Source::text(&text).parse().trees);
+        let comparisons =
+            model::Model::resolve(&Source::text(&text).parse(), &Default::default()).unknowns;
         PrintedCondition { words, comparisons }
     }
 

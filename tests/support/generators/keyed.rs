@@ -5,7 +5,7 @@
 //! line, `$r(K, V)` is an atom whose two columns the generator may swap or pack into a tuple.
 
 use super::protocols::Protocol;
-use dedalus::program::resolve::FaultOptions;
+use model::FaultOptions;
 use rand::rngs::ChaCha8Rng;
 use rand::seq::IndexedRandom;
 use rand::{RngExt, SeedableRng};

@@ -1,6 +1,8 @@
 //! Creates random programs and inputs from a list of numbers. Shorter lists and smaller numbers
 //! give simpler programs, so proptest can shrink them.
 
+use dedalus::program::RelationOrigin;
+use dedalus::program::RuleOrigin;
 use dedalus::program::rule::{AggregateFunction, BinaryOperator, Comparator};
 use dedalus::program::{
     Aggregate, Atom, Condition, DeliveryOrder, Destination, Expr, Fact, Head, HeadTerm,
@@ -80,6 +82,7 @@ impl<'a> Choices<'a> {
 /// Returns a random program with two nodes and some facts.
 pub fn program(choices: &mut Choices, fragment: Fragment) -> Program {
     let relations = RELATIONS.iter().enumerate().map(|(i, &(name, arity, _))| Relation {
+        origin: RelationOrigin::Written,
         name: name.to_string(),
         arity,
         lattice: None,
@@ -105,7 +108,6 @@ pub fn program(choices: &mut Choices, fragment: Fragment) -> Program {
         order: DeliveryOrder::Any,
         delivery: Default::default(),
         durable: Default::default(),
-        helpers: Vec::new(),
         constants: Default::default(),
         given_constants: Vec::new(),
         switched_off: Default::default(),
@@ -119,11 +121,8 @@ pub fn program(choices: &mut Choices, fragment: Fragment) -> Program {
         properties: Vec::new(),
         keys: Vec::new(),
         columns: Default::default(),
-        helper_origins: Default::default(),
-        table_writes: Default::default(),
         convergences: Vec::new(),
         outcomes: Vec::new(),
-        comprehensions: Vec::new(),
         premises: Default::default(),
         strata: RELATIONS.iter().map(|&(_, _, stratum)| stratum).collect(),
         observer_strata: vec![0; RELATIONS.len()],
@@ -233,6 +232,7 @@ impl RuleMaker<'_, '_> {
                 HeadTerm::Aggregate(aggregate) => aggregate.function == AggregateFunction::Sum,
             });
         Rule {
+            origin: RuleOrigin::default(),
             kind,
             head: Head { relation: RelationId(relation as u32), destination, terms, span: span() },
             location,

@@ -696,19 +696,13 @@ impl Generator {
 }
 
 /// Returns the text of the program of a seed with the current [`focus`], and its limits on faults.
-pub fn text_and_faults(seed: u64) -> (String, dedalus::program::resolve::FaultOptions) {
+pub fn text_and_faults(seed: u64) -> (String, model::FaultOptions) {
     let program = program(seed, focus());
     let Faults { omissions, crashes, restarts, duplications } = program.faults;
     let [omissions, crashes, restarts, duplications] =
         [omissions, crashes, restarts, duplications].map(u32::from);
     (
         program.text(),
-        dedalus::program::resolve::FaultOptions {
-            omissions,
-            crashes,
-            restarts,
-            duplications,
-            nodes: None,
-        },
+        model::FaultOptions { omissions, crashes, restarts, duplications, nodes: None },
     )
 }

@@ -4,7 +4,7 @@
 //! are then changed independently, and further lemmas are added, so that many are false.
 
 use super::proof_samples::Sample;
-use dedalus::program::resolve::FaultOptions;
+use model::FaultOptions;
 use rand::rngs::ChaCha8Rng;
 use rand::seq::IndexedRandom as _;
 use rand::{RngExt as _, SeedableRng as _};

@@ -4,7 +4,8 @@ use super::general::{self, Fragment};
 use crate::load::Source;
 use crate::repository::root;
 use analysis::Analysis;
-use dedalus::program::{Program, resolve};
+use dedalus::program::Program;
+use model::FaultOptions;
 use rand::rngs::ChaCha8Rng;
 use rand::seq::IndexedRandom;
 use rand::{RngExt, SeedableRng};
@@ -50,7 +51,7 @@ pub struct Sample {
 }
 
 impl Sample {
-    pub fn read(text: String, faults: resolve::FaultOptions) -> Option<Sample> {
+    pub fn read(text: String, faults: FaultOptions) -> Option<Sample> {
         let (program, analysis) = Source::text(&text).with_faults(faults.clone()).read().program?;
         let text = format!("{text}\n// {faults:?}");
         let properties = (0..program.properties.len()).collect();

@@ -8,7 +8,7 @@
 mod questions;
 
 use crate::load::Source;
-use dedalus::program::resolve::FaultOptions;
+use model::FaultOptions;
 use rand::rngs::ChaCha8Rng;
 use rand::seq::IndexedRandom;
 use rand::{RngExt, SeedableRng};

@@ -2,7 +2,7 @@
 //! with a random mistake.
 
 use super::proof_samples::Sample;
-use dedalus::program::resolve::FaultOptions;
+use model::FaultOptions;
 use rand::rngs::ChaCha8Rng;
 use rand::seq::IndexedRandom as _;
 use rand::{RngExt as _, SeedableRng as _};

@@ -3,7 +3,7 @@
 
 use super::proof_samples::Sample;
 use super::replicas::{mistaken, pick};
-use dedalus::program::resolve::FaultOptions;
+use model::FaultOptions;
 use rand::rngs::ChaCha8Rng;
 use rand::{RngExt as _, SeedableRng as _};
 

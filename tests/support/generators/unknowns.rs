@@ -4,7 +4,7 @@
 //! the view. Each of these stages is drawn from a list, so every operator meets every way in which
 //! a value can arrive, and a verdict usually depends on the values.
 
-use dedalus::program::resolve::{FaultOptions, ResolveOptions};
+use model::{FaultOptions, ResolveOptions};
 use rand::rngs::ChaCha8Rng;
 use rand::seq::IndexedRandom;
 use rand::{RngExt, SeedableRng};

@@ -5,6 +5,7 @@
 //! rules become deductive ones. The rules are written as a program with one node, and the reference
 //! evaluator evaluates it. So nothing is shared with the library's own evaluator of such programs.
 
+use dedalus::program::RelationOrigin;
 use dedalus::program::{
     Atom, Destination, Expr, Fact, HeadTerm, LocatedFact, NegatedTerm, NodeId, Program, Relation,
     RelationId, Rule, RuleKind, Term, Value, VariableId,
@@ -66,6 +67,7 @@ fn one_node(program: &Program) -> Program {
         relation.builtin = false;
     }
     global.relations.push(Relation {
+        origin: RelationOrigin::Written,
         name: "network".to_string(),
         arity: 1,
         lattice: None,

@@ -251,7 +251,7 @@ fn options_replace_network_and_outputs() {
 #[test]
 fn quiet_is_one_line_and_no_warning() {
     let warned = "nodes a, a; s(#a, 0)@1; s(#X, N + 1)@next :- s(#X, N), N < 2; t(#X) :- s(#X, 1); t(#X)@next :- t(#X);
-        u(#X, N + 1)@next :- u(#X, N), go(#X); // allow: W0213
+        u(#X, N + 1)@next :- u(#X, N), go(#X); // allow: W0213, W0707
         go(#a); pre(#X) :- t(#X); post(#X) :- t(#X); output t;";
     let directory = directory();
     let with = file(directory.path(), "a.ded", &format!("// expect: confluent\n{warned}"));

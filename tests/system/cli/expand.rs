@@ -26,15 +26,15 @@ fn each_shorthand_stands_for_rules() {
             "output t; table t(k -> v); t(K, 0)@next :- add(#a, K); delete t(K)@next :- drop(K);",
             "output t;\nt(K, V)@next :- t_row(K, V), notin t_deleted(K);\n\
              t(K, V)@next :- t(K, V), notin t_row(K, _), notin t_deleted(K);\n\
-             t_key(K) :- t(K, A), t(K, B), A != B;\nnever t_key;\nt_row(#a, K, 0) :- add(#a, K);\nt_deleted(K) :- drop(K);\n",
+             never t_key;\nt_key(K) :- t(K, A), t(K, B), A != B;\nt_row(#a, K, 0) :- add(#a, K);\nt_deleted(K) :- drop(K);\n",
         ),
         (
             "never p; key p(K, _); p(K, V) :- q(K, V);",
-            "never p;\np_key(K) :- p(K, A), p(K, B), A != B;\nnever p_key;\np(K, V) :- q(K, V);\n",
+            "never p;\nnever p_key;\np_key(Node) :- p(Node, A), p(Node, B), A != B;\np(K, V) :- q(K, V);\n",
         ),
         (
             "never p; key p(K, _), q(K, _); p(K, V) :- q(K, V);",
-            "never p;\nkey q(K, _);\np_key(K) :- p(K, A), p(K, B), A != B;\nnever p_key;\np(K, V) :- q(K, V);\n",
+            "never p;\nnever p_key;\nkey q(K, _);\np_key(Node) :- p(Node, A), p(Node, B), A != B;\np(K, V) :- q(K, V);\n",
         ),
     ] {
         assert_eq!(plain(short), long, "{short}");

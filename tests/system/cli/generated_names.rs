@@ -77,7 +77,7 @@ fn scan(text: &str, commands: &[(&str, &str)]) {
             assert!(matches!(output.code, Some(0 | 1 | 3)), "{command}: {output:?}");
 
             for line in output.stdout.lines().chain(output.stderr.lines()) {
-                for &helper in &program.helpers {
+                for helper in program.helpers() {
                     let name = &program.relation(helper).name;
                     assert!(!mentions(line, name), "`{name}` in {command}, {format}: {line}");
                 }

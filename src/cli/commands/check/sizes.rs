@@ -10,13 +10,13 @@ use crate::session::Session;
 use crate::session::cluster::{ProcessRole, SearchBackend};
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::source::SourceMap;
-use dedalus::syntax::load::{SourceInput, pin_sources};
 use questions::check::sizes::{ConstantRange, SizeSweep, describe};
 use questions::decide::DecidedInstance;
 use questions::json::SpanObject;
 use questions::load::LoadedProgram;
 use questions::{Error, Settings};
 use std::borrow::Cow;
+use syntax::load::{SourceInput, pin_sources};
 use verify::parallel::{WorkQueue, with_queue};
 use verify::{Scope, restriction, valuations};
 

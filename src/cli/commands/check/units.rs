@@ -2,7 +2,6 @@
 //! of one size, and the replies of the other processes to process 0.
 
 use dedalus::diagnostic::Diagnostic;
-use dedalus::syntax::load::SourceInput;
 use questions::check::CheckCommand;
 use questions::check::sizes::SizeSweep;
 use questions::check::warnings::warnings;
@@ -10,13 +9,14 @@ use questions::decide::{DecidedInstance, Host};
 use questions::{Error, Settings};
 use search::explore::SearchProgress;
 use semantics::budget::Budget;
+use syntax::load::SourceInput;
 use verify::family::CaseWatcher;
 use verify::jobs::{BatchRequest, PartRequest};
 use verify::parallel::remote::{UnitKind, UnitRequest, decode, encode, read_request};
 use verify::parallel::{UnitUpdate, UnitWatcher, Work};
 use verify::problem::Goals;
 use verify::read::open::OpenProgram;
-use verify::read::{Model, ReadResult};
+use verify::read::{AnalyzedProgram, ReadResult};
 use verify::scheduler::{SchedulerContext, Storage, decide_in};
 use verify::valuations::{CaseUnit, SearchedCases};
 use verify::{Plan, Problem, ProblemAnswer};
@@ -47,7 +47,7 @@ pub(super) enum SizeResult {
 
 /// A [`DecidedInstance`] that borrows nothing.
 pub(super) struct SizeAnswer {
-    pub model: Model,
+    pub model: AnalyzedProgram,
     pub answer: ProblemAnswer,
     pub valuations: Option<SearchedCases>,
 }
@@ -115,7 +115,7 @@ impl CaseWatcher for UnitHost<'_> {
 impl Host for UnitHost<'_> {
     fn search(
         &mut self,
-        model: &Model,
+        model: &AnalyzedProgram,
         problem: &Problem<'_>,
         plan: Plan,
         budget: &Budget,

@@ -32,7 +32,7 @@ use report::document::Document;
 use report::formats::DrawableRuns;
 use semantics::budget::Budget;
 use serde::Serialize;
-use verify::read::Model;
+use verify::read::AnalyzedProgram;
 
 const DEFAULT_EOT: u64 = 3;
 const DEFAULT_EFF: u64 = 2;
@@ -101,7 +101,7 @@ pub(super) fn run(
     let specification = parse_specification(arguments, &mut errors);
     Error::if_any(errors)?;
 
-    let Model { sources, program, .. } = load(settings, session)?;
+    let AnalyzedProgram { sources, program, .. } = load(settings, session)?;
     let mut fact_to_explain = match &arguments.rounds.why {
         Some(text) => Some(parse_global_fact(&program, "--why", text)?),
         None => None,
@@ -170,7 +170,7 @@ fn inapplicable_options(arguments: &FaultsArguments, settings: &Settings) -> Vec
 }
 
 /// Loads the program for synchronous rounds.
-fn load(mut settings: Settings, session: &mut Session) -> Result<Model, Error> {
+fn load(mut settings: Settings, session: &mut Session) -> Result<AnalyzedProgram, Error> {
     settings.options.synchronous = true;
     let model = session.accept(LoadedProgram::closed(settings.read()?)?)?.model;
 

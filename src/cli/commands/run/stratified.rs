@@ -25,7 +25,7 @@ use semantics::budget::{Bound, Budget};
 use semantics::eval::EvalError;
 use serde::Serialize;
 use verify::datalog_model::stratified_model;
-use verify::read::Model;
+use verify::read::AnalyzedProgram;
 
 /// Adds an error for the options and the formats that make sense only for a run.
 pub(super) fn reject_schedule_options(
@@ -96,7 +96,7 @@ fn not_in_dedalus_s(reason: &Exclusion) -> Diagnostic {
 
 struct StratifiedAnswer<'a> {
     arguments: &'a RunArguments,
-    model: &'a Model,
+    model: &'a AnalyzedProgram,
     /// The facts of the stratified model, or the limit that ended its evaluation.
     outcome: Result<Vec<String>, Bound>,
 }
@@ -110,7 +110,7 @@ impl CommandAnswer for StratifiedAnswer<'_> {
     }
 
     fn document(&self, _: &Statistics) -> Document<'_> {
-        let Model { sources, program, analysis } = self.model;
+        let AnalyzedProgram { sources, program, analysis } = self.model;
         let headline = match self.outcome {
             Ok(_) => Headline::new(
                 RunVerdict::Ended,

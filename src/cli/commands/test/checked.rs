@@ -10,6 +10,8 @@ use dedalus::program::Program;
 use dedalus::schedule::parse::parse_fact;
 use dedalus::source::SourceMap;
 use explorer::reduction::Reductions;
+use model::Model;
+use model::tree::Action;
 use questions::check::vacuous::failed_properties;
 use questions::check::warnings::warnings;
 use questions::check::{CheckCase, CheckCommand, vacuous};
@@ -19,6 +21,7 @@ use questions::load::LoadedProgram;
 use questions::{Error, Settings};
 use report::words::{listed, show_facts};
 use semantics::budget::{Bound, Budget};
+use syntax::load::load;
 use verify::plan::StopCondition;
 use verify::statistics::SearchStatistics;
 use verify::{Basis, Goal, GoalStatus, Plan, ProblemAnswer, Verdict};
@@ -121,6 +124,16 @@ impl<'b> CheckedProgram<'b> {
         }
         self.answer = Some(decided.answer);
         self
+    }
+
+    /// Returns whether the program is a model for `drive`: it offers inputs, but has no rule that
+    /// stores or sends anything, because real code takes the place of the protocol.
+    pub(super) fn lacks_protocol(&self) -> bool {
+        let model = Model::resolve(&load(&self.settings.inputs), &self.settings.options);
+        let actions = Vec::from_iter(model.written.clauses().map(|clause| &clause.action));
+        let is_offer = |action: &&Action| matches!(action, Action::Offer { .. });
+        actions.iter().any(is_offer)
+            && actions.iter().all(|it| is_offer(it) || **it == Action::Derive)
     }
 
     /// Returns the program, if it is valid and has no unknown inputs.

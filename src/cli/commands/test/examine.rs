@@ -4,15 +4,17 @@ use crate::commands::test::checked::CheckedProgram;
 use crate::commands::test::expectation::{self, Expectation};
 use crate::commands::test::faults;
 use analysis::Class;
+use dedalus::diagnostic::codes;
 use dedalus::diagnostic::{Diagnostic, Severity};
-use dedalus::program::{Program, resolve};
+use dedalus::program::Program;
 use dedalus::source::{SourceMap, Span};
-use dedalus::syntax::load::{SourceInput, pin_sources};
+use model::ResolveOptions;
 use questions::Settings;
 use questions::limits::QuestionLimits;
 use semantics::budget::{Bound, Budget};
 use std::collections::BTreeMap;
 use std::path::Path;
+use syntax::load::{SourceInput, pin_sources};
 use verify::Verdict;
 use verify::statistics::SearchStatistics;
 use verify::ultimate_models::ExhaustiveOptions;
@@ -89,7 +91,7 @@ pub fn test_program(
         budget,
     };
     let no_constants = &[];
-    let for_check = loader.load(no_constants, resolve::ResolveOptions::default());
+    let for_check = loader.load(no_constants, ResolveOptions::default());
     pin_sources(&mut loader.inputs, &for_check.sources);
     let main_file = for_check.sources.files().next().map(|(id, _)| id);
     let (expectations, malformed) =
@@ -181,11 +183,7 @@ struct ProgramLoader<'b> {
 }
 
 impl<'b> ProgramLoader<'b> {
-    fn load(
-        &self,
-        constants: &[SourceInput],
-        options: resolve::ResolveOptions,
-    ) -> CheckedProgram<'b> {
+    fn load(&self, constants: &[SourceInput], options: ResolveOptions) -> CheckedProgram<'b> {
         let inputs = [&self.inputs, constants].concat();
         let settings = Settings { theorems: self.theorems, ..Settings::new(inputs, options) };
         CheckedProgram::load(Settings { limits: self.limits.clone(), ..settings }, self.budget)
@@ -194,7 +192,7 @@ impl<'b> ProgramLoader<'b> {
     /// Loads the program for synchronous rounds, as `watershed faults` does.
     fn load_for_rounds(&self) -> CheckedProgram<'b> {
         let no_constants = &[];
-        let options = resolve::ResolveOptions { synchronous: true, ..Default::default() };
+        let options = ResolveOptions { synchronous: true, ..Default::default() };
         self.load(no_constants, options)
     }
 }
@@ -269,6 +267,12 @@ impl<'a> Variants<'a> {
                 }
                 warnings.push(warning);
             }
+        }
+
+        let about_missing_rules =
+            [codes::NEVER_DERIVED, codes::UNREAD_HEAD, codes::VACUOUS_PROPERTY];
+        if !warnings.is_empty() && self.base.lacks_protocol() {
+            warnings.retain(|warning| !about_missing_rules.contains(&warning.code));
         }
         warnings
     }

@@ -21,9 +21,10 @@ use crate::session::list::items;
 use crate::session::options::FaultArguments;
 use clap::Parser;
 use dedalus::diagnostic::{Diagnostic, codes};
-use dedalus::program::{DeliveryOrder, resolve};
+use dedalus::program::DeliveryOrder;
 use dedalus::source::{FileId, SourceMap, Span};
-use dedalus::syntax::load::SourceInput;
+use model::ResolveOptions;
+use syntax::load::SourceInput;
 
 /// An expected answer.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -263,15 +264,15 @@ struct ExpectationOptions {
 
 /// Parses the options of an expectation into those of the resolver, and an
 /// [`SourceInput::Constant`] for each `--const`. Returns `None` if they are invalid.
-pub(super) fn parse_options(text: &str) -> Option<(resolve::ResolveOptions, Vec<SourceInput>)> {
+pub(super) fn parse_options(text: &str) -> Option<(ResolveOptions, Vec<SourceInput>)> {
     let ExpectationOptions { faults, network, delivery, drift, constants } =
         ExpectationOptions::try_parse_from(text.split_whitespace()).ok()?;
-    let options = resolve::ResolveOptions {
+    let options = ResolveOptions {
         faults: faults.limits().ok()?,
         order: network.and_then(|name| DeliveryOrder::named(&name)),
         serial: delivery.map(|name| name == "one"),
         drift,
-        ..resolve::ResolveOptions::default()
+        ..ResolveOptions::default()
     };
     Some((options, constants.into_iter().map(SourceInput::Constant).collect()))
 }

@@ -13,7 +13,7 @@ use questions::Error;
 use semantics::budget::{Bound, Budget};
 use std::collections::BTreeSet;
 use std::sync::Arc;
-use verify::read::Model;
+use verify::read::AnalyzedProgram;
 
 /// The maximum number of notes that a process prints while it connects.
 const MAX_NOTES: usize = 10;
@@ -24,7 +24,7 @@ const MAX_NOTES: usize = 10;
 /// In all processes except process 0, this function returns only when process 0 is finished.
 pub(crate) fn join(
     topology: &Topology,
-    model: &Model,
+    model: &AnalyzedProgram,
     question: &str,
     handler: impl Fn(&[u8], &Budget) -> Option<Vec<u8>> + Send + Sync + 'static,
     budget: &Budget,
@@ -124,13 +124,13 @@ pub(super) fn diagnostics(workers: &Workers, addresses: &[String]) -> Vec<Diagno
 
 /// Returns the FNV-1a hash of the program, the network, the outputs, the question and the version
 /// of watershed. Processes compare it to detect that they were started with different arguments.
-fn fingerprint(model: &Model, question: &str) -> u64 {
+fn fingerprint(model: &AnalyzedProgram, question: &str) -> u64 {
     const FNV_OFFSET_BASIS: u64 = 0xcbf2_9ce4_8422_2325;
     const FNV_PRIME: u64 = 0x0000_0100_0000_01b3;
     /// This byte never occurs in UTF-8.
     const SEPARATOR: u8 = 0xff;
 
-    let Model { sources, program, .. } = model;
+    let AnalyzedProgram { sources, program, .. } = model;
     let version = env!("CARGO_PKG_VERSION");
     let settings = format!("{version} {question} {:?} {:?}", program.nodes, program.outputs);
     let texts = sources.files().map(|(_, file)| file.text.as_str());

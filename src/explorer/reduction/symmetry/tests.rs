@@ -2,8 +2,7 @@
 //! then taking a step must give the same result as taking the step and then exchanging them.
 
 use super::*;
-use dedalus::program::{Fact, LocatedFact, NodeId, When, resolve};
-use dedalus::syntax::load::{LoadedSources, SourceInput, load};
+use dedalus::program::{Fact, LocatedFact, NodeId, When};
 use itertools::Itertools;
 use semantics::eval::naive::Naive;
 use semantics::eval::{LocalStep, StepResult};
@@ -17,14 +16,7 @@ const BASE: &str = "nodes hub, worker[2]; item(u)@1; item(v)@1; me(#N, N) :- wor
     got(#hub, N, X)@async :- me(N), item(X); keep got;";
 
 fn parse(text: &str) -> Program {
-    let mut loaded = load(&[SourceInput::Text { name: "test.ded".into(), text: text.into() }]);
-    let options = resolve::ResolveOptions::default();
-    let LoadedSources { sources, trees, diagnostics, .. } = &mut loaded;
-    resolve::forall::write_out(sources, trees, &options, diagnostics);
-
-    let (program, diagnostics) = resolve::resolve(&loaded.sources, &loaded.trees, &options);
-    assert!(!dedalus::diagnostic::any_error(&loaded.diagnostics), "{text}");
-    program.unwrap_or_else(|| panic!("{text}\n{diagnostics:?}"))
+    model::program(text).unwrap_or_else(|errors| panic!("{text}\n{errors:?}"))
 }
 
 /// Returns the classes in the form `u,v worker1,worker2`.

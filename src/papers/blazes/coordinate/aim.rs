@@ -4,12 +4,13 @@
 //! relation is complete before a rule negates or aggregates it.
 
 use crate::coordinate::rewrite::with_permanent_inputs;
-use dedalus::program::{DeliveryOrder, FaultLimits, LocatedFact, Program, Rule, RuleKind, resolve};
-use dedalus::syntax::ast::Ast;
-use dedalus::syntax::load::SourceInput;
+use dedalus::program::{DeliveryOrder, FaultLimits, LocatedFact, Program, Rule, RuleKind};
+use model::Model;
+use model::ResolveOptions;
 use search::explore::SearchProgress;
 use semantics::budget::Budget;
 use std::collections::BTreeSet;
+use syntax::load::SourceInput;
 use verify::datalog_model::stratified_model;
 use verify::read::read;
 use verify::ultimate_models::{ExhaustiveOptions, OutcomeDetail, explore_instance};
@@ -97,7 +98,7 @@ impl Aim {
 /// place, or if the computation reaches a limit.
 pub(super) fn stratified(
     program: &Program,
-    trees: &[Ast],
+    written: &Model,
     budget: &Budget,
 ) -> Option<PrintedModel> {
     // The model reads `@next` as "at once", with which `once` would never send. So it gets no
@@ -122,12 +123,9 @@ pub(super) fn stratified(
         return None;
     }
 
-    let text = with_permanent_inputs(program, trees);
+    let text = with_permanent_inputs(program, written);
     let input = SourceInput::Text { name: "<lasting>".to_string(), text };
-    let options = resolve::ResolveOptions {
-        order: Some(DeliveryOrder::Any),
-        ..resolve::ResolveOptions::default()
-    };
+    let options = ResolveOptions { order: Some(DeliveryOrder::Any), ..ResolveOptions::default() };
     let (permanent, _) = read(&[input], &options).program?;
     let model = stratified_model(&without_memory(&permanent), budget)?.ok()?;
     Some(print_model(&permanent, &model))

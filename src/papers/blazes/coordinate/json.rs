@@ -16,7 +16,7 @@ use questions::series::view::RefutationObject;
 use schemars::JsonSchema;
 use serde::Serialize;
 use std::sync::Arc;
-use verify::read::Model;
+use verify::read::AnalyzedProgram;
 use verify::{Basis, Verdict};
 
 /// The answer of `coordinate`.
@@ -162,7 +162,7 @@ impl CoordinateObject {
         diagnostics: Vec<DiagnosticObject>,
         statistics: Statistics,
     ) -> Self {
-        let Model { program, sources, .. } = &*answer.model;
+        let AnalyzedProgram { program, sources, .. } = &*answer.model;
         let basis = match (answer.verdict(), answer.bound) {
             (CoordinateVerdict::Inconclusive, Some(bound)) => Basis::Bound(bound),
             _ => Basis::Explored,

@@ -16,7 +16,6 @@ use analysis::safety::Instability;
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::program::Feature;
 use dedalus::schedule::parse::parse_fact;
-use dedalus::syntax::load::pin_sources;
 use explorer::reduction::Reductions;
 use itertools::Itertools;
 use questions::load::LoadedProgram;
@@ -25,8 +24,9 @@ use questions::{Error, Settings};
 use semantics::budget::{Bound, Budget};
 use std::sync::Arc;
 use std::time::Instant;
+use syntax::load::pin_sources;
 use verify::read::compound_node_error;
-use verify::read::{Model, read_trees};
+use verify::read::{AnalyzedProgram, read_model};
 use verify::statistics::SearchStatistics;
 
 /// The default limit on the transitions of each check for the second kind of plan. That kind suits
@@ -59,7 +59,7 @@ pub struct CoordinateOptions {
 #[derive(Debug, Clone)]
 pub struct Coordination {
     /// The program without a plan.
-    pub model: Arc<Model>,
+    pub model: Arc<AnalyzedProgram>,
     /// What was asked.
     pub options: CoordinateOptions,
     /// The search for declarations, if there was one.
@@ -239,7 +239,7 @@ pub fn coordinate_loaded(
 }
 
 /// Spells the aims so that they can be compared as text, and returns the names of their relations.
-fn normalize_aims(aims: &mut [String], model: &Model) -> Result<Vec<String>, Error> {
+fn normalize_aims(aims: &mut [String], model: &AnalyzedProgram) -> Result<Vec<String>, Error> {
     let program = &model.program;
     let mut relations = Vec::new();
     for text in aims {
@@ -287,8 +287,8 @@ fn kinds_to_try(
 
 /// Returns whether a program is written as in the papers. One in DedalusS has an intended outcome,
 /// to which seals lead. One that resends in every step would flood an ordered channel.
-fn prefers_rewrites(model: &Model, budget: &Budget) -> bool {
-    let Model { program, analysis, .. } = model;
+fn prefers_rewrites(model: &AnalyzedProgram, budget: &Budget) -> bool {
+    let AnalyzedProgram { program, analysis, .. } = model;
     let has_event_loop = program.has(Feature::Timers) || program.has(Feature::Serial);
     if !program.asks_for_confluence() || has_event_loop {
         return false;
@@ -297,7 +297,8 @@ fn prefers_rewrites(model: &Model, budget: &Budget) -> bool {
     // A single run can miss the resending, but with tables, the rules alone suspect too much.
     let is_resent = |cause: &Instability| matches!(cause, Instability::Resent { .. });
     analysis.classification.class <= Class::DedalusS
-        || (program.table_writes.is_empty() && analysis.instabilities.iter().any(is_resent))
+        || (program.table_updates().next().is_none()
+            && analysis.instabilities.iter().any(is_resent))
         || measure(program, budget).is_some_and(|run| run.resent > 0)
 }
 
@@ -376,8 +377,8 @@ impl Coordination {
         budget: &Budget,
         watch: SeriesWatcher<'_, Coordination>,
     ) -> Result<Rewrites, Error> {
-        let Model { sources, program, analysis } = &*self.model;
-        let (_, trees) = read_trees(&settings.inputs, &settings.options);
+        let AnalyzedProgram { sources, program, analysis } = &*self.model;
+        let (_, written) = read_model(&settings.inputs, &settings.options);
         let options = settings.limits.search_options();
         let watch = &mut |progress| watch(SeriesUpdate::Progress(progress));
 
@@ -386,7 +387,7 @@ impl Coordination {
             check_without_plan(program, analysis, budget, options, watch)
         } else {
             let criteria = PlanCriteria { prices: self.options.prices, wanted: &self.options.aims };
-            find_rewrite(program, analysis, &trees, criteria, budget, options, watch)
+            find_rewrite(program, analysis, &written, criteria, budget, options, watch)
         };
         let answered = answered.map_err(|error| Error::failing_rule(sources, program, &error))?;
 
@@ -395,7 +396,7 @@ impl Coordination {
             program.asks_for_confluence() && matches!(answered.outcome, PlanResult::Found(_));
         let mut full = None;
         if wants_full || (is_comparable && budget.check().is_ok()) {
-            full = check_full_rewrite(program, analysis, &trees, budget, options, watch);
+            full = check_full_rewrite(program, analysis, &written, budget, options, watch);
         }
         if let Some(full) = &mut full
             && full.trial.failure.is_none()

@@ -1,7 +1,7 @@
 //! Adds coordination to a program. The result is the text of a program (semantics §4).
 //!
 //! The rewrites follow Marczak et al., *Confluence analysis for distributed programs* (2012), §4.2,
-//! and Alvaro et al., *Blazes* (2014). They take the syntax trees of a program and return text as a
+//! and Alvaro et al., *Blazes* (2014). They take the model of a program and return text as a
 //! person would write it. Comments say what each added rule is for. The text is parsed, resolved
 //! and checked like any other program. That cannot show that its properties still mean the same,
 //! which `specification` and the check of each plan see to.
@@ -30,11 +30,12 @@ pub use plan::{CoordinationPlan, QueueSite, QueuedCopies, SealMethod, Sealing};
 use analysis::persistence;
 use context::RewriteContext;
 use dedalus::program::{Program, RelationId, RuleKind};
-use dedalus::syntax::ast::{Ast, Declaration, ItemKind};
-use dedalus::syntax::print::print;
+use model::Model;
+use syntax::ast::{Declaration, ItemKind};
+
 use editor::RuleEditor;
 use questions::rewrite::names::UsedNames;
-use questions::rewrite::{drop_stale_sorting, format_rewritten, merged_items, restore_roles};
+use questions::rewrite::{Draft, drop_stale_sorting, parse_added, print_as_written, print_plain};
 use std::collections::BTreeSet;
 use writer::{CoordinationWriter, column_variables};
 
@@ -47,47 +48,47 @@ pub struct Rewritten {
     pub rules_added: usize,
 }
 
-/// Applies a plan to `program`, which was resolved from `trees`. The result has the same output
+/// Applies a plan to `program`, which was lowered from `model`. The result has the same output
 /// relations.
 pub fn rewrite(
     program: &Program,
-    trees: &[Ast],
+    model: &Model,
     channels: &ChannelGraph,
     plan: &CoordinationPlan,
 ) -> Rewritten {
-    let names = UsedNames::of(program, trees);
-    let context = RewriteContext::new(program, trees, &names, channels);
-    let editor = RuleEditor::new(program, &names);
+    let names = UsedNames::of(program, model);
+    let context = RewriteContext::new(program, model, &names, channels);
+    let Draft { mut items, rule_ids } = Draft::new(program, model);
+    let editor = RuleEditor::new(program, &names, rule_ids);
     let mut writer = CoordinationWriter::new(program, &names);
-    let mut tree = Ast { items: merged_items(program, trees), ..Ast::default() };
 
     match plan {
         CoordinationPlan::Once(chosen) => {
-            order::redirect_to_outboxes(&context, &editor, chosen, &mut tree.items);
+            order::redirect_to_outboxes(&context, &editor, chosen, &mut items);
             order::write_send_once(&context, chosen, &mut writer);
         }
         CoordinationPlan::Seals(sealing) => {
-            seal::add_seals(&context, &editor, sealing, &mut tree.items, &mut writer);
+            seal::add_seals(&context, &editor, sealing, &mut items, &mut writer);
         }
         CoordinationPlan::Order(chosen, site, copies) => {
-            order::redirect_to_outboxes(&context, &editor, chosen, &mut tree.items);
+            order::redirect_to_outboxes(&context, &editor, chosen, &mut items);
             order::write_queues(&context, chosen, *site, *copies, &mut writer);
         }
     }
 
-    drop_stale_sorting(&mut tree.items);
-    let generated = writer.finish(&tree);
-    let text = format!("{}{}", print(&tree), generated.text);
-    let text = restore_roles(format_rewritten(text), trees);
+    drop_stale_sorting(&mut items);
+    let generated = writer.finish(&items);
+    items.extend(parse_added(&generated.text));
+    let text = print_as_written(program, model, items);
     Rewritten { text, rules_added: generated.rule_count }
 }
 
 /// Returns the text of the program with permanent events and messages. Facts lose their `@k`, and
 /// message relations get their exact persistence rule, `m(X)@next :- m(X)`, if they have none.
 /// Seals lead to the stratified model of this program.
-pub(crate) fn with_permanent_inputs(program: &Program, trees: &[Ast]) -> String {
-    let names = UsedNames::of(program, trees);
-    let mut items = merged_items(program, trees);
+pub(crate) fn with_permanent_inputs(program: &Program, model: &Model) -> String {
+    let names = UsedNames::of(program, model);
+    let mut items = Draft::new(program, model).items;
     items.retain(|item| !matches!(item.kind, ItemKind::Declaration(Declaration::Event(_))));
     for item in &mut items {
         if let ItemKind::Fact(fact) = &mut item.kind {
@@ -109,6 +110,6 @@ pub(crate) fn with_permanent_inputs(program: &Program, trees: &[Ast]) -> String 
         writer.persist(&relation.name, &column_variables(relation.arity));
     }
 
-    let tree = Ast { items, ..Ast::default() };
-    format_rewritten(format!("{}{}", print(&tree), writer.finish(&tree).text))
+    items.extend(parse_added(&writer.finish(&items).text));
+    print_plain(program, items)
 }

@@ -61,7 +61,7 @@ use crate::coordinate::trial::{
 };
 use analysis::Analysis;
 use dedalus::program::Program;
-use dedalus::syntax::ast::Ast;
+use model::Model;
 use search::explore::SearchProgress;
 use semantics::budget::{Bound, Budget};
 use std::collections::BTreeSet;
@@ -146,7 +146,7 @@ pub struct PlanCriteria<'a> {
 pub fn find_rewrite(
     program: &Program,
     analysis: &Analysis,
-    trees: &[Ast],
+    written: &Model,
     PlanCriteria { prices, wanted }: PlanCriteria<'_>,
     budget: &Budget,
     options: ExhaustiveOptions,
@@ -156,12 +156,12 @@ pub fn find_rewrite(
     let certain = print_model(program, baseline.before.known.certain.iter().flatten());
     if baseline.before.verdict.is_positive() && has_all(&certain, wanted) {
         let missed_model =
-            missed_model(program, analysis, trees, &baseline.before, budget, options);
+            missed_model(program, analysis, written, &baseline.before, budget, options);
         return Ok(CoordinateAnswer { missed_model, ..baseline });
     }
 
     let mut search = PlanSearch {
-        problem: CoordinationProblem { program, trees, channels: &baseline.channels, wanted },
+        problem: CoordinationProblem { program, written, channels: &baseline.channels, wanted },
         costs: CostModel::new(program, &baseline.channels, budget),
         before: &baseline.before,
         prices,
@@ -188,7 +188,7 @@ pub fn find_rewrite(
 fn missed_model(
     program: &Program,
     analysis: &Analysis,
-    trees: &[Ast],
+    written: &Model,
     before: &ProblemAnswer,
     budget: &Budget,
     options: ExhaustiveOptions,
@@ -201,7 +201,7 @@ fn missed_model(
 
     let max_transitions = budget.max_transitions.min(MAX_TRANSITIONS);
     let budget = Budget { max_transitions, ..budget.with_half_the_time() };
-    let model = stratified(program, trees, &budget)?;
+    let model = stratified(program, written, &budget)?;
     let outcomes = ultimate_models(program, before, &budget, options, &mut |_| ());
     if outcomes.may_contain(&model) { None } else { Some(model) }
 }
@@ -239,15 +239,15 @@ pub fn check_without_plan(
 pub fn check_full_rewrite(
     program: &Program,
     analysis: &Analysis,
-    trees: &[Ast],
+    written: &Model,
     budget: &Budget,
     options: ExhaustiveOptions,
     watch: &mut dyn FnMut(SearchProgress),
 ) -> Option<Coordinated> {
-    let aim = Aim::Stratified(stratified(program, trees, budget)?);
+    let aim = Aim::Stratified(stratified(program, written, budget)?);
     let channels = ChannelGraph::new(program, &analysis.dependencies);
     let plan = CoordinationPlan::Seals(seal_everything(&channels, SealMethod::Acknowledgements));
-    let problem = CoordinationProblem { program, trees, channels: &channels, wanted: &[] };
+    let problem = CoordinationProblem { program, written, channels: &channels, wanted: &[] };
     let price = CostModel::new(program, &channels, budget).plan(&channels, &plan);
     let trial = check_plan(problem, &plan, &aim, budget, options, watch);
     Some(Coordinated { plan, price, trial })
@@ -292,9 +292,9 @@ enum InductiveRules {
 impl PlanSearch<'_, '_> {
     /// Returns the cheapest plan that works, if there is one, and the intended outcome.
     fn run(&mut self, analysis: &Analysis) -> (Option<Coordinated>, Aim) {
-        let CoordinationProblem { program, trees, wanted, .. } = self.problem;
+        let CoordinationProblem { program, written, wanted, .. } = self.problem;
         let stratified_model =
-            stratified(program, trees, self.budget).filter(|model| has_all(model, wanted));
+            stratified(program, written, self.budget).filter(|model| has_all(model, wanted));
         if !program.asks_for_confluence() {
             return (self.find_for_properties(analysis, stratified_model), Aim::Any);
         }

@@ -7,13 +7,13 @@ use crate::coordinate::rewrite::{ChannelGraph, CoordinationPlan, Rewritten, rewr
 use analysis::{Analysis, Class};
 use dedalus::graph::reachable;
 use dedalus::program::{Program, Property, RelationId, Rule, RuleKind};
-use dedalus::syntax::ast::Ast;
-use dedalus::syntax::load::SourceInput;
+use model::Model;
 use questions::check::vacuous::disabled::ProgramChange;
 use questions::check::{CheckCase, CheckCommand};
 use search::explore::SearchProgress;
 use semantics::budget::{Bound, Budget};
 use std::collections::BTreeSet;
+use syntax::load::SourceInput;
 use verify::plan::StopCondition;
 use verify::read::{ReadResult, read};
 use verify::statistics::SearchStatistics;
@@ -107,7 +107,7 @@ pub(super) struct CoordinationProblem<'a> {
     /// The resolved program.
     pub program: &'a Program,
     /// The syntax trees from which the program was resolved.
-    pub trees: &'a [Ast],
+    pub written: &'a Model,
     /// The channels of the program, and the rules that may have to wait.
     pub channels: &'a ChannelGraph,
     /// The facts that the outcome must have (`--aim`), written as in the program.
@@ -138,7 +138,7 @@ pub(super) fn check_plan(
     watch: &mut dyn FnMut(SearchProgress),
 ) -> PlanCheck {
     let Rewritten { text, rules_added } =
-        rewrite(subject.program, subject.trees, subject.channels, plan);
+        rewrite(subject.program, subject.written, subject.channels, plan);
     let mut trial = PlanCheck {
         text,
         rules_added,

@@ -34,6 +34,7 @@ mod replicas;
 pub use replicas::{ReplicaMismatch, compare_replicas};
 
 use analysis::analyze;
+use dedalus::program::RuleOrigin;
 use dedalus::program::{
     Atom, Destination, Expr, Fact, Head, HeadTerm, LocatedFact, Program, Relation, RelationId,
     RelationKind, Rule, RuleKind, Term, VariableId,
@@ -290,6 +291,7 @@ fn copy_rule(source: &Relation, kind: RuleKind, from: RelationId, to: RelationId
     let variables = || (0..source.arity as u32).map(VariableId);
     let span = source.span;
     Rule {
+        origin: RuleOrigin::default(),
         kind,
         head: Head {
             relation: to,

@@ -24,8 +24,8 @@ use crate::flow::yaml::YamlNode;
 use component::{COMPONENT_HELP, read_component};
 use dedalus::diagnostic::{Diagnostic, any_error, codes};
 use dedalus::source::{SourceMap, Span};
-use dedalus::syntax::load::{SourceInput, read_text};
 use shape::{Spellings, YamlEntry, YamlReader};
+use syntax::load::{SourceInput, read_text};
 use wiring::DeclaredStream;
 
 /// The maximum number of paths and streams together.

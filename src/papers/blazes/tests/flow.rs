@@ -5,10 +5,10 @@ mod white_box;
 
 use blazes::flow::strategy::RaceMeasure;
 use blazes::flow::{FlowAnalysis, FlowGraph, StreamLabel, analyze, read};
-use dedalus::syntax::load::SourceInput;
 use proptest::prelude::*;
 use support::repository::root;
 use support::seeds;
+use syntax::load::SourceInput;
 
 fn graph_of(text: &str) -> FlowGraph {
     let read = read(&SourceInput::Text { name: "graph.yaml".to_string(), text: text.to_string() });

@@ -2,9 +2,9 @@
 //! on (semantics §5), with results that were derived by hand.
 
 use crate::running::{outcome, round};
-use dedalus::program::resolve::ResolveOptions;
 use dedalus::program::{NodeId, Program};
 use ldfi::{Crash, CrashMode, FaultSet, Omission, Specification, SynchronousRun, run};
+use model::ResolveOptions;
 use semantics::budget::Budget;
 use semantics::rounds::global::RoundProgram;
 use semantics::rounds::specification::RoundFault;

@@ -50,9 +50,9 @@ pub(crate) fn without_helpers(
 /// Returns whether a claim is about a generated relation.
 pub(crate) fn is_about_helper(program: &Program, claim: &LineageClaim) -> bool {
     match claim {
-        LineageClaim::Holds(fact, _) => program.helpers.contains(&fact.relation),
+        LineageClaim::Holds(fact, _) => program.is_helper(fact.relation),
         LineageClaim::Absent(pattern, _) | LineageClaim::Fails(_, pattern, _) => {
-            program.helpers.contains(&pattern.relation)
+            program.is_helper(pattern.relation)
         }
         LineageClaim::Lost(..) | LineageClaim::Condition(_) => false,
     }

@@ -9,11 +9,11 @@ use super::{
 use crate::chart::{MAX_COORDINATE, is_coordinate};
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::source::{FileId, SourceMap, Span};
-use dedalus::syntax::load::{SourceInput, read_text};
 use serde::Deserialize;
 use std::collections::BTreeSet;
 use std::ops::Range;
 use std::path::{Component, Path, PathBuf};
+use syntax::load::{SourceInput, read_text};
 use toml::Spanned;
 
 /// The options, in addition to `-o`, with which a command writes a file. Rows must not use them.

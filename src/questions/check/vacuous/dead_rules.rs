@@ -75,7 +75,7 @@ pub(super) fn root_cause<'p>(
     prober: &Prober<'_>,
     goal: RelationId,
 ) -> Option<DeadRule<'p>> {
-    let rules = written_rules(program, contributing_rules(program, goal));
+    let rules = written_rules(contributing_rules(program, goal));
     let (_, mut dead) = find(prober, &rules, SamplingGoal::FirstHits);
 
     let mut cause = None;

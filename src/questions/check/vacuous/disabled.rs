@@ -13,7 +13,7 @@
 use super::is_allowed_to_be_dead;
 use super::rules::{protocol_rules, rules_not_forbidden_by};
 use crate::check::CheckCase;
-use dedalus::program::columns::TableUpdate;
+use dedalus::program::TableUpdate;
 use dedalus::program::{
     Feature, HelperKind, Program, PropertyKind, RelationId, Rule, RuleKind, When,
 };
@@ -167,10 +167,12 @@ fn writers(program: &Program, relation: RelationId) -> impl Iterator<Item = &Rul
 /// Returns whether a rule gives a relation facts, directly or through a shorthand.
 fn adds_to(program: &Program, rule: &Rule, relation: RelationId) -> bool {
     let head = rule.head.relation;
-    let is_nested_body =
-        matches!(program.helper_kind(head), Some(HelperKind::Forall | HelperKind::Comprehension));
+    let is_nested_body = matches!(
+        program.helper_kind(head),
+        Some(HelperKind::Forall | HelperKind::Comprehension(_))
+    );
     let deletes = program.cancellation(head).is_some()
-        || matches!(program.table_writes.get(&head), Some((_, TableUpdate::Deletion)));
+        || matches!(program.table_update(head), Some((_, TableUpdate::Deletion)));
     !is_nested_body && !deletes && program.source_relation(head) == relation
 }
 

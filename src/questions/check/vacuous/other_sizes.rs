@@ -7,16 +7,16 @@
 use super::DeadRule;
 use super::rules::{forbidden_relations, isolate_atom, needs_any, switched_off_relations};
 use crate::check::CheckCase;
-use dedalus::program::resolve::ResolveOptions;
 use dedalus::program::{
     Condition, Constant, Expr, FaultLimits, Program, Property, Rule, Value, scalar,
 };
-use dedalus::source::{FileId, Span};
-use dedalus::syntax::ast::{Declaration, ItemKind, NetworkMember, Term};
-use dedalus::syntax::load::SourceInput;
-use dedalus::syntax::parser::parse;
-use dedalus::syntax::ready_made::is_ready_made;
+use dedalus::source::FileId;
+use model::ResolveOptions;
 use std::collections::BTreeMap;
+use syntax::ast::{Declaration, ItemKind, NetworkMember, Term};
+use syntax::load::SourceInput;
+use syntax::parser::parse;
+use syntax::ready_made::is_ready_made;
 use verify::probe::{BodyTruth, Prober, SMALL_SEARCH, SamplingGoal};
 use verify::read::read;
 
@@ -88,48 +88,48 @@ fn are_exercised(properties: &[&Property], prober: &Prober<'_>) -> bool {
 fn resized(case: &CheckCase<'_>, resize: fn(i64) -> i64) -> Option<Program> {
     let original = case.program;
     let mut constants = original.constants.clone();
+    let mut options =
+        ResolveOptions { guarantees: Some(original.guarantees()), ..ResolveOptions::default() };
     let mut inputs = Vec::new();
     for (id, file) in case.sources.files().filter(|(_, file)| !is_ready_made(&file.name)) {
-        let text = resized_text(case, id, resize, &mut constants)?;
+        let text = resized_text(case, id, resize, &mut constants, &mut options.role_sizes)?;
         inputs.push(SourceInput::Text { name: file.name.clone(), text });
     }
     let settings = constants.iter().map(|(name, value)| format!("{name}={value}"));
     inputs.extend(settings.map(SourceInput::Constant));
 
-    let options =
-        ResolveOptions { guarantees: Some(original.guarantees()), ..ResolveOptions::default() };
     let (mut program, _) = read(&inputs, &options).program?;
     program.faults = FaultLimits { nodes: None, ..original.faults };
     Some(program)
 }
 
-/// Replaces the sizes that a file writes as numbers, and updates `constants` for the others. It
-/// also blanks the includes of the user's files, which are all passed as inputs.
+/// Updates the `constants` that size the roles of a file, and the `sizes` of its other roles.
+/// Returns its text without the includes of the user's files, which are all passed as inputs.
 fn resized_text(
     case: &CheckCase<'_>,
     file: FileId,
     resize: fn(i64) -> i64,
     constants: &mut BTreeMap<String, Constant>,
+    sizes: &mut BTreeMap<String, i64>,
 ) -> Option<String> {
     let mut text = case.sources.file(file).text.clone();
-    let mut overwrite = |span: Span, new: &str| {
-        let range = span.start as usize..span.end as usize;
-        let padded = format!("{new:width$}", width = range.len());
-        (padded.len() == range.len()).then(|| text.replace_range(range, &padded))
-    };
-
     for item in parse(case.sources, file).0.items {
         match item.kind {
-            ItemKind::Include(name) if !is_ready_made(&name.value) => overwrite(item.span, "")?,
+            ItemKind::Include(name) if !is_ready_made(&name.value) => {
+                let range = item.span.start as usize..item.span.end as usize;
+                text.replace_range(range.clone(), &" ".repeat(range.len()));
+            }
             ItemKind::Declaration(Declaration::Roles(members)) => {
                 for member in members {
-                    let NetworkMember::Role(_, Term { kind, span }) = member else { continue };
+                    let NetworkMember::Role(role, Term { kind, .. }) = member else { continue };
                     match kind.constant()? {
                         Constant::Symbol(name) => {
                             let size = case.program.constants.get(name)?.integer()?;
                             constants.insert(name.clone(), Constant::Int(resize(size)));
                         }
-                        size => overwrite(span, &resize(size.integer()?).to_string())?,
+                        size => {
+                            sizes.insert(role.text, resize(size.integer()?));
+                        }
                     }
                 }
             }

@@ -6,8 +6,8 @@
 
 use dedalus::graph::reachable;
 use dedalus::program::{Atom, Program, Property, PropertyKind, RelationId, Rule, RuleKind, Term};
-use dedalus::syntax::ready_made::is_ready_made;
 use std::collections::{BTreeSet, VecDeque};
+use syntax::ready_made::is_ready_made;
 
 /// Returns the written rules that nodes evaluate and that are meant to fire. That excludes the
 /// rules of ready-made properties, rules that derive or need a forbidden relation, and rules that a
@@ -30,7 +30,7 @@ pub(crate) fn rules_not_forbidden_by<'p>(
             && !is_off_on_purpose(program, rule)
             && !needs_any(program, rule, &switched_off)
     });
-    written_rules(program, meant_to_fire)
+    written_rules(meant_to_fire)
 }
 
 /// Returns the written rules with several positive atoms that can violate these properties, each
@@ -56,7 +56,7 @@ pub(crate) fn violating_joins<'p>(
     let forbidden_by: Vec<_> =
         properties.iter().map(|&property| forbidden_relations(program, [property])).collect();
     let mut violating = Vec::new();
-    for rule in written_rules(program, joins) {
+    for rule in written_rules(joins) {
         let head = rule.head.relation;
         if let Some(index) = forbidden_by.iter().position(|forbidden| forbidden.contains(&head)) {
             violating.push((properties[index], rule));
@@ -67,14 +67,11 @@ pub(crate) fn violating_joins<'p>(
 
 /// Keeps the rules whose body the user wrote, except for those that only persist facts. A rule that
 /// changes several columns of a table counts once.
-pub(crate) fn written_rules<'p>(
-    program: &Program,
-    rules: impl IntoIterator<Item = &'p Rule>,
-) -> Vec<&'p Rule> {
+pub(crate) fn written_rules<'p>(rules: impl IntoIterator<Item = &'p Rule>) -> Vec<&'p Rule> {
     let mut spans = BTreeSet::new();
     let mut written = Vec::new();
     for rule in rules {
-        if is_generated(program, rule) || rule.is_exact_persistence() {
+        if !rule.has_written_body() || rule.is_exact_persistence() {
             continue;
         }
         if spans.insert(rule.span) {
@@ -82,35 +79,6 @@ pub(crate) fn written_rules<'p>(
         }
     }
     written
-}
-
-/// All parts of a generated rule have the span of its shorthand, so we recognize it by a body that
-/// does not follow its head in the text. Atoms that read a comprehension do not count, because the
-/// user may have written that in the head.
-fn is_generated(program: &Program, rule: &Rule) -> bool {
-    if evaluates_nested_body(program, rule) {
-        return true;
-    }
-
-    let head = rule.head.span;
-    let is_written = |atom: &&Atom| !program.is_comprehension_value(atom.relation);
-    let positive = rule.positive.iter().filter(is_written).map(|atom| atom.span);
-    let negative = rule.negative.iter().map(|atom| atom.span);
-    positive.chain(negative).any(|atom| atom.start <= head.start || atom.end <= head.end)
-}
-
-/// Returns whether a rule is a helper of a comprehension or a `forall`. The head of the latter has
-/// the same span as the negated atom that replaces the `forall`.
-fn evaluates_nested_body(program: &Program, rule: &Rule) -> bool {
-    let head = &rule.head;
-    if !program.helpers.contains(&head.relation) {
-        return false;
-    }
-
-    let mut negated = program.rules_and_observers().flat_map(|reader| &reader.negative);
-    program.collects_elements(head.relation)
-        || program.is_comprehension_value(head.relation)
-        || negated.any(|atom| atom.span == head.span)
 }
 
 fn is_in_user_file(program: &Program, rule: &Rule) -> bool {

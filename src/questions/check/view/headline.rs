@@ -111,7 +111,10 @@ pub fn violated_properties(case: &CheckCase<'_>) -> String {
         return format!("the {} {names} do not hold", property_noun(&violated));
     };
     if let Some(convergence) = program.convergence(property.relation) {
-        return format!("the replicas can fail to converge on `{}`", convergence.relation);
+        return format!(
+            "the replicas can fail to converge on `{}`",
+            program.relation(convergence.relation).name
+        );
     }
 
     let run = answer.violations.iter().find(|run| run.property == *property);

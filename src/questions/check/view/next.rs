@@ -204,7 +204,6 @@ fn useful_options(case: &CheckCase<'_>) -> Vec<String> {
 }
 
 fn expects_restarts(program: &Program) -> bool {
-    let declares_durable =
-        program.durable.iter().any(|relation| !program.helpers.contains(relation));
+    let declares_durable = program.durable.iter().any(|relation| !program.is_helper(*relation));
     declares_durable || program.environment.restarted.is_some()
 }

@@ -3,11 +3,11 @@
 use crate::check::CheckCase;
 use crate::view::advice::profile_of_large_search;
 use dedalus::program::{Feature, RelationId};
-use dedalus::syntax::ast::{Declaration, ItemKind};
-use dedalus::syntax::parser::parse;
 use explorer::reduction::symmetry;
 use itertools::Itertools;
 use report::document::{Block, DocumentPart, LabeledRow};
+use syntax::ast::{Declaration, ItemKind};
+use syntax::parser::parse;
 
 /// The maximum number of names in a row.
 const MAX_NAMES: usize = 3;

@@ -6,7 +6,7 @@ use crate::check::CheckCase;
 use crate::check::vacuous::{
     DeadRule, FalseLiteral, Vacuity, limit_in_run, possibly_vacuous, unreached,
 };
-use crate::check::wrong_node::WrongNode;
+
 use crate::view::scope::on_one_line;
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::program::Property;
@@ -116,24 +116,6 @@ pub(crate) fn false_literal(
         "check the constants, the variables and the order of columns; if this is \
          intended, add `// allow: W0709`",
     )
-}
-
-/// Returns the warning about a property that reads a relation at a node that never has it.
-pub(crate) fn wrong_node(
-    case: &CheckCase<'_>,
-    WrongNode { read, holders }: &WrongNode<'_>,
-) -> Diagnostic {
-    let program = case.program;
-    let property = program.show_property(read.property);
-    let relation = program.source_name(read.relation);
-    let node = program.show_node(read.node);
-    let holders: Vec<String> =
-        holders.iter().map(|&holder| format!("`{}`", program.show_node(holder))).collect();
-
-    let message = format!("`{property}` reads `{relation}` at `{node}`, which never has it");
-    Diagnostic::at(codes::VACUOUS_GOAL, read.span, message, "matches no fact of any run")
-        .help(format!("`{relation}` has facts at {}", listed(&holders, MAX_LISTED)))
-        .help("check the location; if this is intended, add `// allow: W0711`")
 }
 
 /// Returns the warning about limits that may end a livelock.

@@ -52,7 +52,7 @@ fn meaning(proof: &ProveCase<'_>, goal: Goal) -> String {
     if let Some(convergence) = program.convergence(property.relation) {
         return format!(
             "in every fair run, the replicas eventually agree on `{}` and stay in agreement",
-            convergence.relation
+            program.relation(convergence.relation).name
         );
     }
 

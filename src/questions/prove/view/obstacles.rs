@@ -104,7 +104,7 @@ fn left_out(
     UntranslatedItem { span, reason, relation }: UntranslatedItem,
 ) -> Diagnostic {
     let help = match relation {
-        Some(relation) if !program.helpers.contains(&relation) && !program.is_hidden(relation) => {
+        Some(relation) if !program.is_helper(relation) && !program.is_hidden(relation) => {
             format!("a proof has to hold whatever facts `{}` has", program.relation(relation).name)
         }
         Some(_) => "a proof has to hold whatever it derives".to_string(),

@@ -5,7 +5,7 @@ use super::literal::{evaluate, expression};
 use crate::provenance::FactPattern;
 use crate::trace::facts::{Located, Relations};
 use crate::trace::preference::move_to_front;
-use dedalus::program::columns::TableUpdate;
+use dedalus::program::TableUpdate;
 use dedalus::program::{
     Destination, Expr, Fact, HeadTerm, NegatedTerm, Program, RelationId, Rule, RuleKind, Term,
     Value, VariableId,
@@ -126,7 +126,7 @@ impl Clause {
     /// helper. This gives such a clause the head that the user wrote.
     pub(super) fn restore_head(&mut self, program: &Program) {
         let helper = self.target;
-        if let Some(&(table, change)) = program.table_writes.get(&helper) {
+        if let Some((table, change)) = program.table_update(helper) {
             if let TableUpdate::Column(skipped) = change {
                 // The helper has only the key and the new value. Move that value to its column.
                 let last = self.head.len() - 1;
@@ -139,7 +139,7 @@ impl Clause {
         }
 
         let sends_helper =
-            |rule: &&Rule| is_once(program, rule) && rule.positive[0].relation == helper;
+            |rule: &&Rule| program.sends_once(rule) && rule.positive[0].relation == helper;
         if let Some(rule) = program.rules.iter().find(sends_helper) {
             // Take the head of the sending rule, and replace each variable by the expression that
             // this clause passes to it through the helper.
@@ -299,14 +299,6 @@ fn is_early_comprehension(program: &Program, literal: &Literal, bound: &[Variabl
     let Literal::Positive(atom) = literal else { return false };
     let is_unbound = |term: &Term| matches!(term, Term::Variable(id) if !bound.contains(id));
     program.is_comprehension_value(atom.relation) && atom.terms.iter().rev().skip(1).any(is_unbound)
-}
-
-/// Whether this is the generated rule that sends the message of a `once` rule.
-pub(super) fn is_once(program: &Program, rule: &Rule) -> bool {
-    rule.kind == RuleKind::Async
-        && rule.positive.len() == 1
-        && !program.is_comprehension_value(rule.positive[0].relation)
-        && rule.reads().all(|read| program.helpers.contains(&read))
 }
 
 /// Converts a column of a head, if it is a plain constant or variable.

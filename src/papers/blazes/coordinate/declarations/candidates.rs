@@ -4,8 +4,8 @@ use super::{DeclarationPlan, GuaranteePrices, PlannedDeclaration};
 use crate::coordinate::cheapest::{SelectionConstraint, cheapest_selection};
 use dedalus::program::guarantee::{Guarantee, Guarantees, causal_messages, connections};
 use dedalus::program::{Feature, Program, RelationId, RuleKind};
-use dedalus::syntax::expand::DeclaredRole;
 use itertools::{Itertools, iproduct};
+use model::DeclaredRole;
 use std::collections::BTreeSet;
 
 /// A selection must have one of some guarantees, or lack one of some others.
@@ -218,7 +218,7 @@ fn state_relations(program: &Program) -> impl Iterator<Item = RelationId> {
     // With unknown inputs, a fact with a body may exist for some values only.
     let heads = inductive.chain(&program.premises.initial).map(|rule| rule.head.relation);
     let relations = heads.chain(reset.map(|fact| fact.relation));
-    relations.filter(|&id| !program.helpers.contains(&id) && !program.relation(id).is_edb())
+    relations.filter(|&id| !program.is_helper(id) && !program.relation(id).is_edb())
 }
 
 /// The nodes of a role run the same code, so `serial` is for all of them or none.

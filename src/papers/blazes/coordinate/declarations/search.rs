@@ -11,9 +11,8 @@ use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::program::guarantee::{Guarantee, Guarantees, causal_messages};
 use dedalus::program::{Program, RelationId};
 use dedalus::source::Span;
-use dedalus::syntax::expand::ConstDefinitions;
-use dedalus::syntax::load::load;
 use itertools::Itertools;
+use model::Model;
 use questions::check::CheckCommand;
 use questions::check::vacuous::disabled::ProgramChange;
 use questions::decide::DecidedInstance;
@@ -24,8 +23,9 @@ use semantics::budget::{Bound, Budget};
 use semantics::simulate::Simulation;
 use std::collections::BTreeSet;
 use std::sync::Arc;
+use syntax::load::load;
 use verify::problem::Goals;
-use verify::read::Model;
+use verify::read::AnalyzedProgram;
 use verify::statistics::SearchStatistics;
 use verify::{Basis, Goal, Verdict};
 
@@ -41,7 +41,7 @@ const MAX_TIES: usize = 4;
 pub(crate) struct DeclarationQuestion<'a> {
     /// Reads the program, and has its faults and goals.
     pub settings: &'a Settings,
-    pub model: &'a Model,
+    pub model: &'a AnalyzedProgram,
     pub prices: GuaranteePrices,
     /// The facts that the outcome must have.
     pub wanted: &'a [String],
@@ -70,7 +70,9 @@ pub(crate) fn find_declarations(
         statistics: SearchStatistics::default(),
     };
 
-    let roles = ConstDefinitions::of(&load(&question.settings.inputs).trees).roles;
+    let roles = Model::resolve(&load(&question.settings.inputs), &question.settings.options)
+        .definitions
+        .roles;
     let mut search = DeclarationSearch {
         question,
         goals,
@@ -252,7 +254,7 @@ impl DeclarationSearch<'_, '_> {
         if let (Some(open), Some(searched)) = (decided.open, &decided.valuations) {
             for case in &searched.cases {
                 let read = open.with_valuation(&case.sample.valuation(open));
-                programs.extend(read.into_model().map(|model| model.program));
+                programs.extend(read.into_analyzed().map(|model| model.program));
             }
         }
 

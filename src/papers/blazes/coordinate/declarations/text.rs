@@ -6,17 +6,17 @@
 
 use super::DeclarationPlan;
 use dedalus::program::guarantee::connections;
-use dedalus::program::resolve::ResolveOptions;
 use dedalus::program::{DeliveryOrder, Program};
 use dedalus::source::{FileId, SourceMap};
-use dedalus::syntax::ast::{Declaration, ItemKind, Name, Term, TermKind};
-use dedalus::syntax::expand::ConstDefinitions;
-use dedalus::syntax::load::load;
-use dedalus::syntax::{parser, ready_made};
 use dedalus::value::Constant;
 use itertools::Itertools;
+use model::ResolveOptions;
+use model::{ConstDefinitions, Model};
 use questions::Settings;
 use std::collections::BTreeSet;
+use syntax::ast::{Declaration, ItemKind, Name, Term, TermKind};
+use syntax::load::load;
+use syntax::{parser, ready_made};
 
 /// Returns the text of the program that `settings` name, with the declarations of a plan.
 ///
@@ -64,7 +64,7 @@ fn write(settings: &Settings, program: &Program, plan: &DeclarationPlan) -> Stri
     let loaded = load(&settings.inputs);
     let mut editor = SourceEditor {
         options: &settings.options,
-        constants: ConstDefinitions::of(&loaded.trees),
+        constants: Model::resolve(&loaded, &settings.options).definitions,
         defined: BTreeSet::new(),
         reconnected: reconnected_messages(plan),
     };

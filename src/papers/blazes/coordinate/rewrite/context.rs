@@ -7,10 +7,13 @@
 use crate::coordinate::rewrite::channels::{Awaits, ChannelGraph};
 use crate::coordinate::rewrite::writer::{CoordinationWriter, column_variables};
 use dedalus::program::{Program, Relation, RelationId, Spelling};
-use dedalus::syntax::ast::{self, Ast, Declaration, ItemKind};
 use itertools::Itertools;
+use model::Model;
+use model::Promises;
 use questions::rewrite::names::UsedNames;
+use questions::rewrite::plain_items;
 use std::collections::{BTreeMap, BTreeSet};
+use syntax::ast::{self, Declaration, ItemKind};
 
 /// The program and its channels, with the names of generated relations.
 pub(super) struct RewriteContext<'p> {
@@ -26,10 +29,10 @@ pub(super) struct RewriteContext<'p> {
 }
 
 impl<'p> RewriteContext<'p> {
-    /// Chooses the names for `program`, which was resolved from `trees`.
+    /// Chooses the names for `program`, which was resolved from `model`.
     pub(super) fn new(
         program: &'p Program,
-        trees: &[Ast],
+        model: &Model,
         names: &'p UsedNames,
         channels: &'p ChannelGraph,
     ) -> Self {
@@ -66,7 +69,7 @@ impl<'p> RewriteContext<'p> {
         }
 
         let mut lattices = Vec::new();
-        for item in trees.iter().flat_map(|tree| &tree.items) {
+        for item in plain_items(program, model, Promises::Declared) {
             if let ItemKind::Declaration(Declaration::Lattice(lattice)) = &item.kind {
                 lattices.push(lattice.clone());
             }
@@ -159,7 +162,7 @@ impl<'p> RewriteContext<'p> {
         let mut lattice = declared.clone();
         lattice.name.text.clone_from(&value);
         lattice.keys.insert(after_location, addressee);
-        writer.declare(Declaration::Lattice(lattice));
+        writer.declare(&Declaration::Lattice(lattice));
 
         let to = self.name(channel, "to");
         let xs = self.columns(channel);

@@ -2,16 +2,13 @@
 //! *outbox*, a local relation from which generated rules send the messages.
 
 use dedalus::program::{Destination, Program, RuleId, RuleKind, Spelling};
-use dedalus::source::{FileId, Span};
-use dedalus::syntax::ast::{
-    Argument, Atom, Comparator, Expr, ExprKind, Literal, LiteralKind, Name, Rule, Term, TermKind,
-};
+use itertools::Itertools;
+use questions::rewrite::NOWHERE;
 use questions::rewrite::names::UsedNames;
-use std::collections::BTreeMap;
-
-/// The position of generated syntax. Nobody sees it, because the syntax is printed and the text is
-/// parsed again.
-const NOWHERE: Span = Span { file: FileId(0), start: 0, end: 0 };
+use syntax::ast::{
+    Argument, Atom, Comparator, Expr, ExprKind, Item, ItemKind, Literal, LiteralKind, Name, Rule,
+    Term, TermKind,
+};
 
 /// A positive atom to add to the body of a rule. It is at the location of the body.
 #[derive(Debug, Clone)]
@@ -27,25 +24,30 @@ pub(super) struct SealGuard {
 pub(super) struct RuleEditor<'p> {
     program: &'p Program,
     names: &'p UsedNames,
-    by_head: BTreeMap<Span, RuleId>,
+    /// See [`Draft::rule_ids`](questions::rewrite::Draft::rule_ids).
+    rule_ids: Vec<Option<RuleId>>,
 }
 
 impl<'p> RuleEditor<'p> {
-    /// Prepares changes to a program that was resolved from syntax trees. `names` are the names
-    /// that it uses.
-    pub(super) fn new(program: &'p Program, names: &'p UsedNames) -> Self {
-        let by_head = (0..)
-            .map(RuleId)
-            .zip(program.visible_rules())
-            .map(|(id, rule)| (rule.head.span, id))
-            .collect();
-        RuleEditor { program, names, by_head }
+    /// Prepares changes to the draft of a program. `names` are the names that it uses.
+    pub(super) fn new(
+        program: &'p Program,
+        names: &'p UsedNames,
+        rule_ids: Vec<Option<RuleId>>,
+    ) -> Self {
+        RuleEditor { program, names, rule_ids }
     }
 
-    /// Returns the operational rule that belongs to a rule of the syntax tree. Returns `None` for
-    /// observer rules, repeated rules, and rules that normalization removed.
-    pub(super) fn rule_id(&self, rule: &Rule) -> Option<RuleId> {
-        self.by_head.get(&rule.head.span).copied()
+    /// Iterates over the operational rules of the draft. No rule may have been added or removed.
+    pub(super) fn rules<'i>(
+        &self,
+        items: &'i mut [Item],
+    ) -> impl Iterator<Item = (RuleId, &'i mut Rule)> {
+        let rules = items.iter_mut().filter_map(|item| match &mut item.kind {
+            ItemKind::Rule(rule) => Some(&mut **rule),
+            _ => None,
+        });
+        self.rule_ids.iter().zip_eq(rules).filter_map(|(&id, rule)| Some((id?, rule)))
     }
 
     /// Appends the guards to the body of a rule.
@@ -77,7 +79,8 @@ impl<'p> RuleEditor<'p> {
         }
         // `everyone` keeps messages out of the outbox if their addressee is not a node. A message
         // to the sender itself needs no such check.
-        if addressee.kind != ExprKind::Term(here.clone()) {
+        let is_remote = addressee.kind != ExprKind::Term(here.clone());
+        if is_remote {
             rule.body.push(self.everyone_literal(&here, addressee.clone()));
         }
 
@@ -86,8 +89,15 @@ impl<'p> RuleEditor<'p> {
             Spelling::Hash => &rule.head.arguments,
             Spelling::FirstColumn => &rule.head.arguments[1..],
         });
-        // The position of the head identifies the rule, which may still have to get its guards.
-        rule.head = Atom { span: rule.head.span, ..self.located_atom(outbox, &here, columns) };
+        rule.head = self.located_atom(outbox, &here, columns);
+
+        // Only a message to the sender itself needs a name for it.
+        if is_remote && here == self.fresh_variable("Here") {
+            let body = rule.body.iter_mut().flat_map(Literal::atoms_mut);
+            for atom in body.chain([&mut rule.head]) {
+                atom.location.take_if(|location| location.kind == here);
+            }
+        }
     }
 
     /// Returns where an async rule sends its head. For a broadcast, this is a fresh variable.

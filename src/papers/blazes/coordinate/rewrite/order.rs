@@ -34,8 +34,8 @@ use crate::coordinate::rewrite::plan::{QueueSite, QueuedCopies};
 use crate::coordinate::rewrite::writer::CoordinationWriter;
 use dedalus::graph::reachable;
 use dedalus::program::{Program, RelationId, RelationKind, Rule, RuleKind};
-use dedalus::syntax::ast::{Item, ItemKind};
 use std::collections::BTreeSet;
+use syntax::ast::Item;
 
 /// Returns whether a sender knows all messages of a channel when its events are over. This requires
 /// that the async rule depends only on static facts and events, through deductive rules.
@@ -70,11 +70,8 @@ pub(super) fn redirect_to_outboxes(
     items: &mut [Item],
 ) {
     let channel_of_rule = context.channels.by_rule(chosen.iter().copied());
-    for item in items {
-        if let ItemKind::Rule(rule) = &mut item.kind
-            && let Some(id) = editor.rule_id(rule)
-            && let Some(&channel) = channel_of_rule.get(&id)
-        {
+    for (id, rule) in editor.rules(items) {
+        if let Some(&channel) = channel_of_rule.get(&id) {
             editor.redirect_to_outbox(id, rule, &context.redirected_head(channel));
         }
     }

@@ -57,9 +57,9 @@ use dedalus::program::{
     Expr, HeadTerm, NegatedTerm, Program, Relation, RelationId, Rule, RuleId, RuleKind, Term,
     VariableId,
 };
-use dedalus::syntax::ast::{self, Declaration, Item, ItemKind, TermKind};
 use itertools::Itertools;
 use std::collections::{BTreeMap, BTreeSet};
+use syntax::ast::{self, Declaration, Item, ItemKind, TermKind};
 
 /// Returns whether seals send their messages in every step instead of once, so as to survive loss.
 /// A restart loses none of them, because they are durable, and resending cannot undo a crash.
@@ -92,9 +92,7 @@ pub(super) fn add_seals(
     make_permanent(&transient, items, writer);
 
     let made_deductive = plan.made_deductive(program);
-    for item in items.iter_mut() {
-        let ItemKind::Rule(rule) = &mut item.kind else { continue };
-        let Some(id) = editor.rule_id(rule) else { continue };
+    for (id, rule) in editor.rules(items) {
         if let Some(guards) = guards.by_rule.get(&id) {
             editor.add_guards(rule, guards);
         }

@@ -12,15 +12,15 @@
 
 use super::seal::resends;
 use dedalus::program::{NodeId, Program, Spelling};
-use dedalus::source::{FileId, Span};
-use dedalus::syntax::ast::{Ast, Declaration, Item, ItemKind};
-use dedalus::syntax::print::print;
-use dedalus::syntax::visit::read::{Part, parts};
+
+use syntax::ast::{Declaration, Item};
+
 use itertools::Itertools;
 use questions::rewrite::names::UsedNames;
 use questions::rewrite::wrap_as_comments;
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
+use syntax::visit::read::{Part, parts};
 
 /// Returns a variable for each column, such as `, X1, X2`.
 pub(super) fn column_variables(arity: usize) -> String {
@@ -111,17 +111,8 @@ impl<'p> CoordinationWriter<'p> {
     }
 
     /// Writes a declaration.
-    pub(super) fn declare(&mut self, declaration: Declaration) {
-        let span = Span::new(FileId(0), 0, 0);
-        let kind = ItemKind::Declaration(declaration);
-        let item = Item {
-            kind,
-            span,
-            leading: Vec::new(),
-            trailing: Vec::new(),
-            follows_empty_line: false,
-        };
-        self.text.push_str(&print(&Ast { items: vec![item], ..Ast::default() }));
+    pub(super) fn declare(&mut self, declaration: &Declaration) {
+        let _ = writeln!(self.text, "{declaration};");
     }
 
     /// Writes an assumption, such as `fixed start`, which the user's instance must satisfy. Without
@@ -132,9 +123,21 @@ impl<'p> CoordinationWriter<'p> {
 
     /// Writes the exact persistence rule of a relation. `columns` is empty or starts with a comma.
     pub(super) fn persist(&mut self, relation: &str, columns: &str) {
+        if self.program.spelling == Spelling::Hash {
+            if self.program.relation_named(relation).is_none() {
+                self.stored.insert(relation.to_string());
+            }
+            self.declare_kept(relation);
+            return;
+        }
         // The location variable is `L_`, because `columns` may contain `L`: with `, L, X1`, the
         // atom is `msg(#L_, L, X1)`.
         self.rule(&format!("{relation}(#L_{columns})@next :- {relation}(#L_{columns})"));
+    }
+
+    fn declare_kept(&mut self, relation: &str) {
+        let _ = writeln!(self.text, "keep {relation};");
+        self.rule_count += 1;
     }
 
     /// Writes a fact that every node has. `suffix` is empty, or a step such as `@1`.
@@ -175,11 +178,11 @@ impl<'p> CoordinationWriter<'p> {
 
     /// Returns the text. If it or the `changed` program uses `everyone` or `first_node`, the text
     /// starts with their definitions.
-    pub(super) fn finish(mut self, changed: &Ast) -> GeneratedText {
+    pub(super) fn finish(mut self, changed: &[Item]) -> GeneratedText {
         // This is the same name that `Self::everyone` returns.
         let everyone = self.names.fresh("everyone");
         let mut needs_everyone = self.uses_everyone || self.uses_first_node;
-        parts(&changed.items, |part| {
+        parts(changed, |part| {
             if matches!(part, Part::Relation(name) if *name == everyone) {
                 needs_everyone = true;
             }

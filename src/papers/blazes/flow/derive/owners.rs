@@ -18,7 +18,7 @@ use crate::flow::read::shape::suggestion_or;
 use crate::flow::yaml::clipped;
 use analysis::Analysis;
 use dedalus::diagnostic::{Diagnostic, codes};
-use dedalus::program::{HelperKind, Program, RelationId, RuleId, RuleKind};
+use dedalus::program::{Program, RelationId, RuleId, RuleKind};
 use dedalus::source::Span;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -243,8 +243,8 @@ fn assign_relations(
     }
 
     // The rules that a shorthand stands for belong to the component of its relation.
-    for &helper in &program.helpers {
-        if program.helper_kind(helper) != Some(HelperKind::Property) {
+    for helper in program.helpers() {
+        if !program.checks_declaration(helper) {
             owners[helper] = owners[program.source_relation(helper)];
         }
     }

@@ -5,10 +5,11 @@ use crate::flow::read::program::{ProgramDescription, read_description};
 use crate::flow::{self, DerivedGraph, FlowGraph, ParsedDescription, derive};
 use analysis::Analysis;
 use dedalus::diagnostic::{Diagnostic, any_error, codes};
-use dedalus::program::{Program, resolve, unsupported};
+use dedalus::program::{Program, unsupported};
 use dedalus::source::{SourceMap, Span};
-use dedalus::syntax::load::{ReadableDirectories, SourceInput};
+use model::ResolveOptions;
 use std::path::{Path, PathBuf};
+use syntax::load::{ReadableDirectories, SourceInput};
 use verify::read::read as read_program;
 
 /// The result of loading a description together with its program.
@@ -106,7 +107,7 @@ fn load_white_box(
 
     let mut inputs: Vec<SourceInput> = files.iter().cloned().map(SourceInput::Path).collect();
     inputs.extend(directories.into_iter().map(SourceInput::Includes));
-    let options = resolve::ResolveOptions { gap: Some(&unsupported::FLOW), ..Default::default() };
+    let options = ResolveOptions { gap: Some(&unsupported::FLOW), ..Default::default() };
     let loaded = read_program(&inputs, &options);
     let mut sources = loaded.sources;
     let mut diagnostics = loaded.diagnostics;

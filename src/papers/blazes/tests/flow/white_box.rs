@@ -7,12 +7,12 @@ use blazes::flow::question::{
     AnomalyVerdict, DescribedGraph, FlowAnswer, LoadedFlow, WhiteBox, examine,
 };
 use blazes::flow::{analyze, question};
-use dedalus::syntax::load::SourceInput;
 use semantics::budget::Budget;
 use semantics::replay::check_lasso;
 use std::path::PathBuf;
 use support::repository::root;
 use support::seeds;
+use syntax::load::SourceInput;
 use verify::Plan;
 
 fn read(input: &SourceInput) -> LoadedFlow {

@@ -1,0 +1,61 @@
+//! Warns about a property of a step that cannot see a restart. Here, a restart lowers the term, but
+//! it also erases the copy with which the invariant would have noticed:
+//!
+//! ```text
+//! previous(T)@next :- term(T);
+//! never regresses() :- previous(Old), term(New), New < Old;
+//! ```
+
+use dedalus::diagnostic::{Diagnostic, codes};
+use dedalus::graph::reachable;
+use dedalus::program::{Feature, Program, RelationId, Rule, RuleKind};
+use itertools::Itertools as _;
+use std::collections::BTreeSet;
+
+/// Warns about each copy that an invariant reads along with its original, if neither is durable.
+pub(crate) fn check(program: &Program, diagnostics: &mut Vec<Diagnostic>) {
+    if !program.has(Feature::Restarts) {
+        return;
+    }
+
+    let invariants = Vec::from_iter(program.never_relations().map(|it| read_in_step(program, it)));
+    for rule in &program.rules {
+        let Some([copy, original]) = copied_state(program, rule) else { continue };
+        let are_volatile = !program.durable.contains(&copy) && !program.durable.contains(&original);
+        let are_compared =
+            invariants.iter().any(|read| read.contains(&copy) && read.contains(&original));
+        if !are_volatile || !are_compared {
+            continue;
+        }
+
+        let [copy, original] = [copy, original].map(|id| program.source_name(id));
+        let message = format!("no invariant can see what a restart does to `{original}`");
+        let label = "a restart erases this copy too";
+        let warning = Diagnostic::at(codes::HIDDEN_BY_RESTART, rule.head.span, message, label);
+        diagnostics.push(warning.help(format!("declare `durable {copy};`")));
+    }
+}
+
+/// Returns the copy and the original, if a rule only stores another relation of the node's state.
+fn copied_state(program: &Program, rule: &Rule) -> Option<[RelationId; 2]> {
+    let head = rule.head.relation;
+    let copy = match program.table_update(head) {
+        Some((table, _)) => table,
+        None if rule.kind == RuleKind::Inductive => head,
+        None => return None,
+    };
+    let original = rule.reads().exactly_one().ok()?;
+    let is_state = !program.is_event(original)
+        && !program.relation(original).is_edb()
+        && !program.is_helper(original);
+    if is_state && original != copy { Some([copy, original]) } else { None }
+}
+
+/// Returns the relations from which a step or a snapshot deduces one.
+fn read_in_step(program: &Program, root: RelationId) -> BTreeSet<RelationId> {
+    reachable([root], |relation| {
+        let deduces =
+            move |rule: &&Rule| rule.kind == RuleKind::Deductive && rule.head.relation == relation;
+        program.rules_and_observers().filter(deduces).flat_map(Rule::reads)
+    })
+}

@@ -1,0 +1,113 @@
+//! Reports the errors that only the assembled program shows.
+
+use crate::ResolveOptions;
+use crate::plain::Plain;
+use crate::plain::observers::molly_crash;
+use dedalus::diagnostic::{Diagnostic, codes};
+use dedalus::program::anywhere::ambiguous_locations;
+use dedalus::program::{Program, Property, RelationId, unsupported};
+use std::collections::BTreeSet;
+
+pub(super) fn check(
+    program: &Program,
+    plain: &Plain,
+    has_all_facts: bool,
+    options: &ResolveOptions,
+    diagnostics: &mut Vec<Diagnostic>,
+) {
+    let assumed_to_differ = &[];
+    diagnostics.extend(ambiguous_locations(program, assumed_to_differ));
+    if !options.synchronous {
+        reject_round_features(program, molly_crash(plain), diagnostics);
+    }
+
+    // Facts that come from elsewhere can have sets, even if the program text has none.
+    let has_external_facts =
+        plain.relations.entries().iter().zip(&program.relations).any(|(entry, relation)| {
+            entry.given.declared_input.is_some()
+                || (relation.normalised && entry.given.first.is_none())
+        });
+    if has_all_facts && !has_external_facts && !options.is_driven {
+        diagnostics.extend(super::lattices::elements_without_sets(program));
+    }
+
+    let rejected = if options.synchronous { Some(&unsupported::ROUNDS) } else { options.gap };
+    diagnostics.extend(rejected.and_then(|features| features.refusal(program)));
+    if !options.limits_inputs {
+        diagnostics.extend(unlimited_inputs(program));
+    }
+    diagnostics.extend(mismatched_pre_and_post(program));
+}
+
+/// Reports the properties that depend on the facts of a numbered step or on Molly's `crash`, which
+/// exist only in the synchronous rounds of `watershed faults`.
+fn reject_round_features(
+    program: &Program,
+    crash: Option<RelationId>,
+    diagnostics: &mut Vec<Diagnostic>,
+) {
+    let mut visited = BTreeSet::new();
+    let mut worklist: Vec<(RelationId, &Property)> =
+        program.properties.iter().map(|property| (property.relation, property)).collect();
+    while let Some((head, property)) = worklist.pop() {
+        if !visited.insert(head) {
+            continue;
+        }
+        let error = |span, feature| {
+            let message = format!("`{}` depends on {feature}", program.show_property(property));
+            let label = "only available in `watershed faults`";
+            Diagnostic::at(codes::ROUND_IN_BODY, span, message, label)
+        };
+
+        for rule in program.observers.iter().filter(|rule| rule.head.relation == head) {
+            let positive = rule.positive.iter().map(|atom| (atom.relation, atom.time, atom.span));
+            let negative = rule.negative.iter().map(|atom| (atom.relation, atom.time, atom.span));
+            for (relation, time, span) in positive.chain(negative) {
+                if time.is_some() {
+                    let help = "remember the fact: `first(X)@next :- r(X);` and \
+                                `first(X)@next :- first(X);`";
+                    diagnostics.push(error(span, "the facts of a numbered step").help(help));
+                } else if Some(relation) == crash {
+                    let help = "write `crashed(N)`, which is true once the node N has crashed";
+                    diagnostics.push(error(span, "`crash`").help(help));
+                }
+                worklist.push((relation, property));
+            }
+        }
+    }
+}
+
+/// Returns an error for each `may` rule without a limit, if the program asks for confluence.
+fn unlimited_inputs(program: &Program) -> impl Iterator<Item = Diagnostic> {
+    let unlimited =
+        program.may_rules().filter(|rule| rule.limit.is_none() && program.asks_for_confluence());
+    unlimited.map(|rule| {
+        let message = "the program asks for confluence, but this `may` rule has no limit";
+        Diagnostic::at(codes::INPUT_LIMIT, rule.span, message, "expected a number after `may`")
+            .help(
+                "confluence compares runs with the same inputs, so they must be finite: \
+                 `may 2 put(X) :- …`",
+            )
+            .help("or declare a property such as `never r;`, and no `output`")
+    })
+}
+
+/// Returns an error if only one of `pre` and `post` has a location. `watershed faults` compares
+/// their facts, and none would be equal.
+fn mismatched_pre_and_post(program: &Program) -> Option<Diagnostic> {
+    let pre = program.relation_named("pre")?;
+    let post = program.relation_named("post")?;
+    let is_unlocated = |relation| program.environment.unlocated.contains(&relation);
+    let (unlocated, located) = match (is_unlocated(pre), is_unlocated(post)) {
+        (true, false) => (program.relation(pre), program.relation(post)),
+        (false, true) => (program.relation(post), program.relation(pre)),
+        _ => return None,
+    };
+
+    let message = format!("`{}` has a location, but `{}` has none", located.name, unlocated.name);
+    let help =
+        "in an observer rule, a head without `#` has no location; write the node in the head: `#N`";
+    let error =
+        Diagnostic::at(codes::OBSERVER_LOCATION, unlocated.span, message, "expected a location");
+    Some(error.help(help))
+}
