@@ -81,7 +81,7 @@ pub struct Analysis {
     pub any_size: Option<Result<Arc<AnySize>, FrozenSize>>,
 }
 
-/// A program [for any size](model::for_any_size) of its roles.
+/// A program for any size of its roles.
 #[derive(Debug)]
 pub struct AnySize {
     /// The program, whose rules count the roles.
@@ -125,7 +125,7 @@ pub fn analyze(program: &Program) -> Analysis {
 }
 
 impl Analysis {
-    /// Adds the result of [`for_any_size`](model::for_any_size). A theorem
+    /// Adds the result of `Model::lower_for_any_size`. A theorem
     /// about that program also covers this one, which is one of its instances.
     #[must_use]
     pub fn with_any_size(self, general: Result<Program, FrozenSize>) -> Analysis {

@@ -1,5 +1,5 @@
 //! A Dedalus program as it was written, and the way from there to a checked
-//! [`Program`](dedalus::program::Program).
+//! [`Program`].
 //!
 //! ```text
 //! syntax trees ── resolve ──▶ Model ── lower(Instance) ──▶ Program

@@ -131,13 +131,12 @@ impl<'a> Folding<'a> {
     /// Returns the constants whose values occur in the parts of `items` that the author has not
     /// written, unless no rule or fact uses them.
     fn copied_constants(&self, items: &[Item]) -> BTreeSet<&'a str> {
+        let by_span =
+            BTreeMap::from_iter(all_items(&self.model.parsed).map(|item| (item.span, item)));
         let mut added = Vec::new();
         for item in items {
-            let written = self
-                .groups
-                .get(&item.span)
-                .map(|group| texts_of_parts(group.written))
-                .unwrap_or_default();
+            let written =
+                by_span.get(&item.span).map(|&written| texts_of_parts(written)).unwrap_or_default();
             added.extend(texts_of_parts(item).into_iter().filter(|part| !written.contains(part)));
         }
         let added = BTreeSet::from_iter(added.iter().flat_map(|part| words(part)));
