@@ -10,6 +10,7 @@
 //! - `specification` finds the rules that state properties, which must stay as they are.
 //! - `plan` defines plans: what to coordinate, and how.
 //! - [`seal`] writes seals, and `vote` those of channels that feed each other.
+//! - `once` simplifies the `once` rules that a seal replaces.
 //! - `order` writes queues that fix the order of deliveries.
 //! - `editor` changes the user's rules, `writer` adds new ones, and `context` names their
 //!   relations.
@@ -17,6 +18,7 @@
 mod channels;
 mod context;
 mod editor;
+mod once;
 pub(crate) mod order;
 mod plan;
 pub mod seal;
@@ -30,13 +32,13 @@ pub use plan::{CoordinationPlan, QueueSite, QueuedCopies, SealMethod, Sealing};
 use analysis::persistence;
 use context::RewriteContext;
 use dedalus::program::{Program, RelationId, RuleKind};
-use model::Model;
-use syntax::ast::{Declaration, ItemKind};
-
 use editor::RuleEditor;
+use model::Model;
+use once::OnceRules;
 use questions::rewrite::names::UsedNames;
 use questions::rewrite::{Draft, drop_stale_sorting, parse_added, print_as_written, print_plain};
 use std::collections::BTreeSet;
+use syntax::ast::{Declaration, ItemKind};
 use writer::{CoordinationWriter, column_variables};
 
 /// A rewritten program.
@@ -56,10 +58,18 @@ pub fn rewrite(
     channels: &ChannelGraph,
     plan: &CoordinationPlan,
 ) -> Rewritten {
-    let names = UsedNames::of(program, model);
+    let simplified = match plan {
+        CoordinationPlan::Seals(sealing) => OnceRules::sealed_by(sealing, program, channels),
+        CoordinationPlan::Once(_) | CoordinationPlan::Order(..) => Vec::new(),
+    };
+    let mut names = UsedNames::of(program, model);
+    for once in &simplified {
+        names.release(&program.relation(program.rules[once.memory].head.relation).name);
+    }
+
     let context = RewriteContext::new(program, model, &names, channels);
     let Draft { mut items, rule_ids } = Draft::new(program, model);
-    let editor = RuleEditor::new(program, &names, rule_ids);
+    let mut editor = RuleEditor::new(program, &names, rule_ids);
     let mut writer = CoordinationWriter::new(program, &names);
 
     match plan {
@@ -68,7 +78,7 @@ pub fn rewrite(
             order::write_send_once(&context, chosen, &mut writer);
         }
         CoordinationPlan::Seals(sealing) => {
-            seal::add_seals(&context, &editor, sealing, &mut items, &mut writer);
+            seal::add_seals(&context, &mut editor, sealing, &simplified, &mut items, &mut writer);
         }
         CoordinationPlan::Order(chosen, site, copies) => {
             order::redirect_to_outboxes(&context, &editor, chosen, &mut items);

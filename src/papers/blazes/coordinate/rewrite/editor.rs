@@ -1,10 +1,12 @@
 //! Edits the user's own rules: adds guards to them, and turns async rules into rules that fill an
 //! *outbox*, a local relation from which generated rules send the messages.
 
+use super::once::{OnceRules, send_directly};
 use dedalus::program::{Destination, Program, RuleId, RuleKind, Spelling};
 use itertools::Itertools;
 use questions::rewrite::NOWHERE;
 use questions::rewrite::names::UsedNames;
+use std::collections::BTreeMap;
 use syntax::ast::{
     Argument, Atom, Comparator, Expr, ExprKind, Item, ItemKind, Literal, LiteralKind, Name, Rule,
     Term, TermKind,
@@ -38,7 +40,7 @@ impl<'p> RuleEditor<'p> {
         RuleEditor { program, names, rule_ids }
     }
 
-    /// Iterates over the operational rules of the draft. No rule may have been added or removed.
+    /// Iterates over the operational rules of the draft. Only this editor may have removed any.
     pub(super) fn rules<'i>(
         &self,
         items: &'i mut [Item],
@@ -48,6 +50,25 @@ impl<'p> RuleEditor<'p> {
             _ => None,
         });
         self.rule_ids.iter().zip_eq(rules).filter_map(|(&id, rule)| Some((id?, rule)))
+    }
+
+    /// Replaces the three rules of a `once` by one async rule, which counts as the sending one.
+    pub(super) fn remove_memory(&mut self, once: OnceRules, items: &mut Vec<Item>) {
+        let mut rules = BTreeMap::from_iter(self.rules(items));
+        let sending = rules[&once.sending].clone();
+        let body = rules.get_mut(&once.body).expect("a draft has each rule");
+        let message = self.program.rules[once.sending].head.relation;
+        send_directly(body, &sending, self.program.relation(message).arity);
+
+        let is_removed = |id: &Option<RuleId>| [Some(once.memory), Some(once.sending)].contains(id);
+        let mut ids = self.rule_ids.iter();
+        items.retain(|item| {
+            !matches!(item.kind, ItemKind::Rule(_)) || !ids.next().is_some_and(is_removed)
+        });
+        self.rule_ids.retain(|id| !is_removed(id));
+        for id in self.rule_ids.iter_mut().filter(|id| **id == Some(once.body)) {
+            *id = Some(once.sending);
+        }
     }
 
     /// Appends the guards to the body of a rule.

@@ -49,6 +49,7 @@
 use crate::coordinate::rewrite::channels::{Awaits, ChannelGraph, given_as_events};
 use crate::coordinate::rewrite::context::RewriteContext;
 use crate::coordinate::rewrite::editor::{RuleEditor, SealGuard, term_expr};
+use crate::coordinate::rewrite::once::OnceRules;
 use crate::coordinate::rewrite::plan::{SealMethod, Sealing};
 use crate::coordinate::rewrite::writer::{CoordinationWriter, column_variables};
 use crate::coordinate::rewrite::{order, vote};
@@ -68,10 +69,12 @@ pub(crate) fn resends(program: &Program) -> bool {
 }
 
 /// Adds guards to the rules among `items` that wait, and writes the rules that seal their channels.
+/// The `simplified` rules lose their memory.
 pub(super) fn add_seals(
     context: &RewriteContext<'_>,
-    editor: &RuleEditor<'_>,
+    editor: &mut RuleEditor<'_>,
     plan: &Sealing,
+    simplified: &[OnceRules],
     items: &mut Vec<Item>,
     writer: &mut CoordinationWriter<'_>,
 ) {
@@ -99,6 +102,9 @@ pub(super) fn add_seals(
         if made_deductive.contains(&id) {
             rule.head.time = None;
         }
+    }
+    for &once in simplified {
+        editor.remove_memory(once, items);
     }
     order::redirect_to_outboxes(context, editor, &sealed, items);
 

@@ -12,14 +12,12 @@
 
 use super::seal::resends;
 use dedalus::program::{NodeId, Program, Spelling};
-
-use syntax::ast::{Declaration, Item};
-
 use itertools::Itertools;
 use questions::rewrite::names::UsedNames;
 use questions::rewrite::wrap_as_comments;
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
+use syntax::ast::{Declaration, Item};
 use syntax::visit::read::{Part, parts};
 
 /// Returns a variable for each column, such as `, X1, X2`.
@@ -75,8 +73,8 @@ impl<'p> CoordinationWriter<'p> {
     /// as in `p(#L, X)`, and only `forall` may have other parentheses.
     pub(super) fn rule(&mut self, rule: &str) {
         let (head_relation, _) = rule.split_once('(').expect("a generated rule has a head");
-        if rule.contains(")@next") && self.program.relation_named(head_relation).is_none() {
-            self.stored.insert(head_relation.to_string());
+        if rule.contains(")@next") {
+            self.record_stored(head_relation);
         }
 
         let spelled = match self.program.spelling {
@@ -124,10 +122,9 @@ impl<'p> CoordinationWriter<'p> {
     /// Writes the exact persistence rule of a relation. `columns` is empty or starts with a comma.
     pub(super) fn persist(&mut self, relation: &str, columns: &str) {
         if self.program.spelling == Spelling::Hash {
-            if self.program.relation_named(relation).is_none() {
-                self.stored.insert(relation.to_string());
-            }
-            self.declare_kept(relation);
+            self.record_stored(relation);
+            self.rule_count += 1;
+            let _ = writeln!(self.text, "keep {relation};");
             return;
         }
         // The location variable is `L_`, because `columns` may contain `L`: with `, L, X1`, the
@@ -135,9 +132,11 @@ impl<'p> CoordinationWriter<'p> {
         self.rule(&format!("{relation}(#L_{columns})@next :- {relation}(#L_{columns})"));
     }
 
-    fn declare_kept(&mut self, relation: &str) {
-        let _ = writeln!(self.text, "keep {relation};");
-        self.rule_count += 1;
+    /// Records that a relation is carried to the next step, unless the user has written it.
+    fn record_stored(&mut self, relation: &str) {
+        if self.program.relation_named(relation).is_none_or(|id| self.program.is_helper(id)) {
+            self.stored.insert(relation.to_string());
+        }
     }
 
     /// Writes a fact that every node has. `suffix` is empty, or a step such as `@1`.
