@@ -16,7 +16,7 @@ use std::collections::BTreeMap;
 use syntax::ast::{Declaration, ItemKind, NetworkMember, Term};
 use syntax::load::SourceInput;
 use syntax::parser::parse;
-use syntax::ready_made::is_ready_made;
+use syntax::ready_made::{self, is_ready_made};
 use verify::probe::{BodyTruth, Prober, SMALL_SEARCH, SamplingGoal};
 use verify::read::read;
 
@@ -115,7 +115,7 @@ fn resized_text(
     let mut text = case.sources.file(file).text.clone();
     for item in parse(case.sources, file).0.items {
         match item.kind {
-            ItemKind::Include(name) if !is_ready_made(&name.value) => {
+            ItemKind::Include(name) if ready_made::text(&name.value).is_none() => {
                 let range = item.span.start as usize..item.span.end as usize;
                 text.replace_range(range.clone(), &" ".repeat(range.len()));
             }
