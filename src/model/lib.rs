@@ -59,12 +59,13 @@ use dedalus::diagnostic::{Diagnostic, any_error, codes};
 use dedalus::program::anywhere::ambiguous_locations;
 use dedalus::program::role_size::FrozenSize;
 use dedalus::program::{Program, RelationId, Spelling};
-use dedalus::source::SourceMap;
+use dedalus::source::{FileId, SourceMap};
 use lower::Context;
 use plain::Plain;
 use resolve::Resolved;
 use rustc_hash::FxHashMap;
 use syntax::ast;
+use syntax::lexer::words;
 use syntax::load::{LoadedSources, SourceInput, load};
 use syntax::unknowns::Unknowns;
 use tree::Tree;
@@ -89,7 +90,7 @@ pub struct Model {
     /// The program without shorthands, or its outline if it has errors.
     expansion: Tree,
     plain: Plain,
-    files: Vec<String>,
+    files: Files,
     /// The problems in the form of items. An item with such an error is missing from the tree.
     omissions: Vec<Diagnostic>,
     /// The errors that have kept nested bodies from being expanded.
@@ -98,6 +99,24 @@ pub struct Model {
     diagnostics: Vec<Diagnostic>,
     /// Whether a file or the spelling is in doubt, so that those other problems may be spurious.
     is_unreadable: bool,
+}
+
+/// The source files of a model. The ready-made ones come last.
+#[derive(Debug, Clone)]
+struct Files {
+    names: Vec<String>,
+    user_file_count: usize,
+}
+
+impl Files {
+    fn of(loaded: &LoadedSources) -> Self {
+        let names = loaded.sources.files().map(|(_, file)| file.name.clone()).collect();
+        Files { names, user_file_count: loaded.user_file_count() }
+    }
+
+    fn is_ready_made(&self, file: FileId) -> bool {
+        file.index() >= self.user_file_count
+    }
 }
 
 /// The result of lowering.
@@ -117,7 +136,7 @@ impl Model {
         let mut diagnostics = Vec::new();
         let Resolved { tree: written, mut instance, definitions, syntax, doubts_spelling } =
             resolve::resolve(loaded, options, &mut omissions, &mut diagnostics);
-        let files = Vec::from_iter(loaded.sources.files().map(|(_, file)| file.name.clone()));
+        let files = Files::of(loaded);
         let context =
             Context { options, definitions: &definitions, files: &files, syntax: &syntax };
 
@@ -229,6 +248,11 @@ impl Model {
         self.written.relations.named(name).is_some()
     }
 
+    /// Returns whether one of [`Self::sources`] is a ready-made property.
+    pub fn is_ready_made(&self, file: FileId) -> bool {
+        self.files.is_ready_made(file)
+    }
+
     /// Returns the name of a relation of [`Self::written`] or [`Self::instance`].
     pub fn relation_name(&self, relation: RelationId) -> &str {
         &self.expansion.relations[relation].name
@@ -287,9 +311,4 @@ fn drop_errors_about_missing_items(sources: &SourceMap, diagnostics: &mut Vec<Di
         _ => false,
     };
     diagnostics.retain(|diagnostic| !may_be_spurious(diagnostic));
-}
-
-/// Splits a text at each character that cannot be part of a name.
-fn words(text: &str) -> impl Iterator<Item = &str> {
-    text.split(|c: char| !(c.is_ascii_alphanumeric() || c == '_' || c == '?'))
 }

@@ -48,7 +48,7 @@ use crate::instance::Instance;
 use crate::plain::{Plain, environment};
 use crate::resolve::ConstDefinitions;
 use crate::tree::ItemKind;
-use crate::{ResolveOptions, lints};
+use crate::{Files, ResolveOptions, lints};
 use body::RuleContext;
 use constants::Constants;
 use dedalus::diagnostic::{Diagnostic, any_error, codes};
@@ -63,8 +63,7 @@ use user_types::UserTypes;
 pub(crate) struct Context<'a> {
     pub options: &'a ResolveOptions,
     pub definitions: &'a ConstDefinitions,
-    /// The names of the source files.
-    pub files: &'a [String],
+    pub files: &'a Files,
     /// The syntax of the written items, for lints.
     pub syntax: &'a [ast::Item],
 }
@@ -84,7 +83,9 @@ pub(crate) fn lower(
     let constants = Constants::collect(plain, instance, extra_symbols);
     let facts = facts::FactReader { plain, instance, constants: &constants };
 
-    let (mut program, given) = lower_rules(&facts, context, diagnostics);
+    let mut about_facts = Vec::new();
+    let (mut program, given) = lower_rules(&facts, context, diagnostics, &mut about_facts);
+    diagnostics.extend(about_facts);
     network::read(&mut program, &facts, given_nodes.as_deref(), context, diagnostics);
     facts.place(&mut program, given, options, diagnostics);
     deliveries::read(&mut program, plain, &constants, context, diagnostics);
@@ -133,20 +134,16 @@ pub(crate) fn rules_alone(
 ) -> Program {
     let constants = Constants::collect(plain, instance, []);
     let facts = facts::FactReader { plain, instance, constants: &constants };
-    let mut problems = Vec::new();
-    let (program, _) = lower_rules(&facts, context, &mut problems);
-
-    let mut about_facts = Vec::new();
-    facts.evaluate(&mut program.clone(), &mut about_facts);
-    diagnostics.extend(problems.into_iter().filter(|problem| !about_facts.contains(problem)));
-    program
+    lower_rules(&facts, context, diagnostics, &mut Vec::new()).0
 }
 
-/// Like [`rules_alone`], but also returns the values of all facts.
+/// Like [`rules_alone`], but also returns the values of all facts, whose problems go to
+/// `about_facts`.
 fn lower_rules<'f>(
     facts: &facts::FactReader<'f>,
     context: Context<'_>,
     diagnostics: &mut Vec<Diagnostic>,
+    about_facts: &mut Vec<Diagnostic>,
 ) -> (Program, Vec<facts::EvaluatedFact<'f>>) {
     let facts::FactReader { plain, instance, constants } = *facts;
     let Context { options, definitions, files, .. } = context;
@@ -177,7 +174,7 @@ fn lower_rules<'f>(
     let tables = RelationId::enumerate(plain.relations.entries());
 
     let mut program = Program {
-        files: files.to_vec(),
+        files: files.names.clone(),
         spelling: plain.spelling,
         symbols: constants.symbols.clone(),
         constants: definitions.values(),
@@ -211,7 +208,7 @@ fn lower_rules<'f>(
         integers: integers.0,
     };
 
-    let given = facts.evaluate(&mut program, diagnostics);
+    let given = facts.evaluate(&mut program, about_facts);
     outcomes::read(&mut program, plain);
     premises::read(&mut program, plain, instance, context, diagnostics);
     outcomes::check_static(&program, plain, diagnostics);

@@ -77,6 +77,7 @@ impl Plain {
         for (index, item) in tree.items.iter_mut().enumerate() {
             if let ItemKind::Clause(clause) = &mut item.kind {
                 clause.origin.item = Some(index);
+                clause.origin.is_ready_made = context.files.is_ready_made(item.source.file);
             }
         }
         let premises = premises::encode(&mut tree, readings, diagnostics);

@@ -6,7 +6,7 @@ use crate::tree::{
     Action, Atom, Clause, FactRule, ItemKind, Literal, LiteralKind, Location, Promise, PromiseKind,
 };
 use dedalus::program::{
-    CheckPart, HelperKind, HintKind, Program, PropertyKind, RelationId, Spelling,
+    CheckPart, HelperKind, HintKind, Program, PropertyKind, RelationId, RuleOrigin, Spelling,
 };
 use dedalus::source::Span;
 use syntax::aspect::Aspect;
@@ -26,8 +26,14 @@ pub enum Promises {
 pub struct PlainItem {
     /// Its syntax, without comments. Its position is that of the written item that it comes from.
     pub syntax: ast::Item,
-    /// For a rule, the [`item`](dedalus::program::RuleOrigin::item) in its origin.
-    pub index: Option<usize>,
+    /// The origin that it has in a program, if it is a rule. Any other item has the default.
+    pub origin: RuleOrigin,
+}
+
+impl From<ast::Item> for PlainItem {
+    fn from(syntax: ast::Item) -> Self {
+        PlainItem { syntax, origin: RuleOrigin::default() }
+    }
 }
 
 impl Model {
@@ -36,21 +42,21 @@ impl Model {
     pub fn plain_items(&self, program: &Program, promises: Promises) -> Vec<PlainItem> {
         let printer = Printer { model: self, program, promises };
         let mut items = Vec::new();
-        let mut add = |kind, source, index| {
-            items.push(PlainItem { syntax: ast::Item::new(kind, source), index })
-        };
-
         for (nodes, source) in &self.instance.networks {
-            add(ast::ItemKind::Declaration(Declaration::Nodes(nodes.clone())), *source, None);
+            let network = ast::ItemKind::Declaration(Declaration::Nodes(nodes.clone()));
+            items.push(PlainItem::from(ast::Item::new(network, *source)));
         }
         for fact in &self.instance.facts {
-            let atom = printer.atom(&fact.atom);
-            add(ast::ItemKind::Fact(ast::Fact { maybe: fact.maybe, atom }), fact.source, None);
+            let syntax = ast::Fact { maybe: fact.maybe, atom: printer.atom(&fact.atom) };
+            items.push(PlainItem::from(ast::Item::new(ast::ItemKind::Fact(syntax), fact.source)));
         }
         for (index, item) in self.expansion.items.iter().enumerate() {
-            let index = matches!(item.kind, ItemKind::Clause(_)).then_some(index);
+            let origin = match &item.kind {
+                ItemKind::Clause(clause) => RuleOrigin { item: Some(index), ..clause.origin },
+                _ => RuleOrigin::default(),
+            };
             for kind in printer.item(&item.kind, item.source) {
-                add(kind, item.source, index);
+                items.push(PlainItem { syntax: ast::Item::new(kind, item.source), origin });
             }
         }
 

@@ -109,12 +109,6 @@ fn variables(item: &Item) -> BTreeSet<String> {
     names
 }
 
-/// Splits a text into its names and numbers.
-fn words(text: &str) -> impl Iterator<Item = &str> {
-    let pieces = text.split(|c: char| !(c.is_ascii_alphanumeric() || c == '_' || c == '?'));
-    pieces.filter(|word| !word.is_empty())
-}
-
 fn relations(item: &Item) -> BTreeSet<&str> {
     let mut names = BTreeSet::new();
     read::parts([item], |part| {

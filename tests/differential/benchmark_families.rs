@@ -13,7 +13,7 @@ use verify::ultimate_models::ExhaustiveOptions;
 use verify::{Plan, Problem, ProblemAnswer, decide};
 
 fn resolved(text: &str) -> Program {
-    let Resolved { sources, program, diagnostics } = Source::text(text).unexpanded().resolve();
+    let Resolved { sources, program, diagnostics } = Source::text(text).alone().resolve();
     assert!(diagnostics.is_empty(), "{}\n{text}", render(&sources, &diagnostics, false));
     program.expect("a program comes out unless there are diagnostics")
 }

@@ -27,7 +27,7 @@ fn number(known: &mut Vec<String>, new: String) -> usize {
 /// Returns the text of a file with a `const` for each constant. The variables of each item get
 /// hostile names, starting with the one at `shift`.
 fn reworded(file: &Path, shift: usize) -> String {
-    let mut tree = Source::file(file).unexpanded().parse().trees.remove(0);
+    let mut tree = Source::file(file).alone().parse().trees.remove(0);
     let mut constants = Vec::new();
     let mut name = |value: String| format!("named_{}", number(&mut constants, value));
     for item in &mut tree.items {

@@ -24,19 +24,19 @@ pub fn program(text: &str) -> Program {
 
 /// Like [`program`], but for the synchronous rounds of `watershed faults`.
 pub fn synchronous_program(text: &str) -> Program {
-    Source::text(text).unexpanded().synchronous().program()
+    Source::text(text).alone().synchronous().program()
 }
 
-/// Like [`program`], but keeps the sources, and takes the rules exactly as they are written.
+/// Like [`program`], but keeps the sources, and reads the text [alone](Source::alone).
 pub fn checked(text: &str) -> Checked {
-    Source::text(text).unexpanded().checked()
+    Source::text(text).alone().checked()
 }
 
 /// The text or file of a program, and how to read it.
 pub struct Source {
     inputs: [SourceInput; 1],
     options: ResolveOptions,
-    expands: bool,
+    is_alone: bool,
 }
 
 /// The result of the resolver.
@@ -56,7 +56,7 @@ pub struct Checked {
 
 impl Source {
     fn new(input: SourceInput) -> Source {
-        Source { inputs: [input], options: ResolveOptions::default(), expands: true }
+        Source { inputs: [input], options: ResolveOptions::default(), is_alone: false }
     }
 
     /// A text, which diagnostics call `test.ded`.
@@ -86,13 +86,13 @@ impl Source {
     }
 
     /// Makes `parse` and `resolve` skip includes and the warning about variables that occur once.
-    pub fn unexpanded(mut self) -> Source {
-        self.expands = false;
+    pub fn alone(mut self) -> Source {
+        self.is_alone = true;
         self
     }
 
     pub fn parse(&self) -> LoadedSources {
-        if self.expands { load(&self.inputs) } else { load_alone(&self.inputs[0]) }
+        if self.is_alone { load_alone(&self.inputs[0]) } else { load(&self.inputs) }
     }
 
     pub fn resolve(&self) -> Resolved {

@@ -84,6 +84,15 @@ pub struct RuleOrigin {
     pub part: RulePart,
     /// Its index among the items of the program without shorthands, if it is one of them.
     pub item: Option<usize>,
+    /// Whether the written item is in a ready-made property, instead of a file of the user.
+    pub is_ready_made: bool,
+}
+
+impl RuleOrigin {
+    /// Returns the origin of a rule whose item is not known yet.
+    pub fn of_part(part: RulePart) -> Self {
+        RuleOrigin { part, ..RuleOrigin::default() }
+    }
 }
 
 /// Which part of a written item a rule evaluates.

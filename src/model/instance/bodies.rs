@@ -337,7 +337,8 @@ impl BodyReader<'_> {
         let given = &self.tree.relations[relation].given;
         let mut facts = self.instance.facts.iter().map(|fact| &fact.atom);
         let event = facts.find(|atom| atom.relation == relation && atom.time.is_some());
-        let event = event.map(|atom| atom.name_span).or(given.first.filter(|_| given.has_timed()));
+        let in_text = if given.has_timed() { given.first } else { None };
+        let event = event.map(|atom| atom.name_span).or(in_text);
         causes.extend(event.map(|span| (span, NotStatic::GivenAtOneStep)));
         causes.into_iter().min_by_key(|&(span, _)| span)
     }
@@ -403,7 +404,7 @@ fn as_clause(rule: &FactRule) -> Clause {
         head.location = Location::Omitted;
     }
 
-    let origin = RuleOrigin { part: RulePart::Body, item: None };
+    let origin = RuleOrigin::of_part(RulePart::Body);
     Clause { origin, ..build.clause(Action::Derive, head, body) }
 }
 

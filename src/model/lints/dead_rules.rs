@@ -19,7 +19,6 @@ use dedalus::program::{Property, PropertyKind};
 use dedalus::source::Span;
 use itertools::Itertools;
 use std::collections::BTreeSet;
-use syntax::ready_made::is_ready_made;
 use syntax::unknowns::is_stand_in;
 
 /// A column with more values than this can have any.
@@ -66,7 +65,7 @@ pub(crate) fn check(program: &Program, plain: &Plain, diagnostics: &mut Vec<Diag
 fn should_fire(program: &Program, rule: &Rule) -> bool {
     let origin = program.relation(rule.head.relation).origin;
     let is_claim = origin == RelationOrigin::Premise || origin.checks_declaration();
-    rule.has_written_body() && !is_claim && !is_ready_made(&program.files[rule.span.file])
+    rule.has_written_body() && !is_claim && !rule.origin.is_ready_made
 }
 
 /// Returns whether a rule only says that a value must not occur, as `never bad() :- level(0);`

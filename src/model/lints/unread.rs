@@ -8,7 +8,6 @@ use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::program::{Program, Relation, RelationId, Rule, RuleKind, Spelling};
 use itertools::Itertools;
 use rustc_hash::{FxHashMap, FxHashSet};
-use syntax::ready_made::is_ready_made;
 
 /// The maximum number of unread relations that are examined, since each name is compared with all
 /// others.
@@ -31,7 +30,7 @@ pub(crate) fn check(
     let unread = first_rules.filter(|rule| {
         !uses.generated.contains(&rule.head.relation)
             && !uses.is_used(rule.head.relation)
-            && !is_ready_made(&program.files[rule.span.file])
+            && !rule.origin.is_ready_made
     });
     // Programs for Molly share libraries of which each uses a part, and `--compare` leaves outputs
     // aside on purpose.

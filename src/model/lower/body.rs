@@ -328,7 +328,7 @@ impl<'a> RuleResolver<'_, '_, 'a> {
             if atom.location.is_written() { &atom.location } else { &self.body_location.term };
         let is_at_body_location =
             !atom.location.is_written() || self.body_location.naming_literal == Some(index);
-        let implicit_node = self.implicit_node.filter(|_| is_at_body_location);
+        let implicit_node = if is_at_body_location { self.implicit_node } else { None };
         self.named_node(location).or(implicit_node.map(Term::Variable)).unwrap_or(Term::Anonymous)
     }
 

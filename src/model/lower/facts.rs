@@ -13,7 +13,7 @@ use dedalus::program::{
     Fact, InitialFact, Program, Relation, RelationId, Spelling, Value, When, WrittenFact,
 };
 use dedalus::source::Span;
-use syntax::ast::{Argument, Time};
+use syntax::ast::{Argument, TermKind, Time};
 
 /// The facts of an instance, and what gives them their values.
 pub(crate) struct FactReader<'f> {
@@ -150,6 +150,10 @@ impl<'f> FactReader<'f> {
         let Some(term) = atom.location.term() else { return Some(None) };
         if let Some(node) = self.constants.value(term) {
             return Some(Some(node));
+        }
+        // `unknowns::collect` has reported this.
+        if matches!(term, TermKind::Unknown(_)) {
+            return None;
         }
 
         let message = format!("the location of a fact is the variable `{term}`");

@@ -43,10 +43,12 @@ impl RulesByRole {
             }
 
             // Even an invalid clause is resolved, to report the mistakes in its variables too.
-            let rule = resolve_rule(context, clause, location, role, diagnostics);
-            let Some(rule) = rule.filter(|_| clause.is_valid) else {
-                rules.invalid_heads.push(clause.head.relation);
-                continue;
+            let rule = match resolve_rule(context, clause, location, role, diagnostics) {
+                Some(rule) if clause.is_valid => rule,
+                _ => {
+                    rules.invalid_heads.push(clause.head.relation);
+                    continue;
+                }
             };
 
             match role {
@@ -77,7 +79,6 @@ impl RulesByRole {
         &mut self,
         relations: &[Relation],
         lemma_helpers: &[(RelationId, RelationId)],
-
         integers: &IntegerColumns,
         diagnostics: &mut Vec<Diagnostic>,
     ) {

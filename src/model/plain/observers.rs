@@ -285,7 +285,7 @@ enum NonlocalAccess<'a> {
 
 /// Returns whether this is a `may` or `must` rule, or was generated for a part of one.
 fn is_guard(clause: &Clause, environment: &Environment) -> bool {
-    environment.inputs.iter().any(|input| clause.span.starts_within(input.span))
+    environment.inputs.iter().any(|input| clause.span == input.span)
 }
 
 /// With `knows_history`, the node is given the history as if those facts were its own.

@@ -176,7 +176,7 @@ impl<'e> Encoder<'e> {
 
     /// Adds a rule with a written body.
     fn add_rule(&mut self, head: Atom, body: Vec<Literal>, span: Span) {
-        let origin = RuleOrigin { part: RulePart::Body, item: None };
+        let origin = RuleOrigin::of_part(RulePart::Body);
         let clause = Builder(span).clause(Action::Derive, head, body);
         self.tree.append(span, [ItemKind::Clause(Clause { origin, ..clause })]);
     }

@@ -2,9 +2,9 @@
 //! rules*, and §3, *History*).
 //!
 //! The observer relations whose heads have no location, and in the hash spelling all history, are
-//! *unlocated*: their facts belong to no node. Yet in a checked observer
-//! rule, every atom has a location as its first term. So such a fact is derived at the dummy
-//! location [`NOWHERE`], and read at `_`.
+//! *unlocated*: their facts belong to no node. Yet in a checked observer rule, every atom has a
+//! location as its first term. So such a fact is derived at the dummy location [`NOWHERE`], and
+//! read at `_`.
 
 use super::Plain;
 use super::location::BodyLocation;

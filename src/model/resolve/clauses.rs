@@ -228,7 +228,7 @@ impl<'r> Resolver<'r> {
         let suffixes = if is_plain { Suffixes::Ignored } else { Suffixes::Misplaced };
         let body = self.literals(rule.body, suffixes);
         let is_valid = self.has_no_error_since(earlier, &[atoms(&body), vec![&head]].concat());
-        let origin = RuleOrigin { part: RulePart::Body, item: None };
+        let origin = RuleOrigin::of_part(RulePart::Body);
         Ok(Clause { action, head, body, origin, span, is_valid })
     }
 

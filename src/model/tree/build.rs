@@ -102,9 +102,9 @@ pub(crate) fn numbered(letter: &str, count: usize) -> Vec<TermKind> {
 /// A negated atom allows only `_` in a column that merges. So such a fact is missing if its cell is
 /// empty, or has another value.
 pub(crate) fn ways_to_lack(row: Atom, relations: &Relations) -> Vec<Vec<Literal>> {
-    let value = row.columns.last().and_then(|column| column.as_term());
-    let Some(value) = value.filter(|_| relations.merges(row.relation)) else {
-        return vec![vec![row.absent()]];
+    let value = match row.columns.last().and_then(|column| column.as_term()) {
+        Some(value) if relations.merges(row.relation) => value,
+        _ => return vec![vec![row.absent()]],
     };
 
     let with_value = |value: TermKind| {

@@ -4,7 +4,6 @@ use super::locations::{locate_heads, spell_out_self};
 use super::names::is_node_fact;
 use super::{NOWHERE, relations};
 use dedalus::program::{Program, RuleId};
-use dedalus::source::Span;
 use itertools::Itertools;
 use model::{Model, PlainItem, Promises};
 use std::collections::{BTreeMap, BTreeSet};
@@ -46,7 +45,7 @@ impl Draft {
                 // Observer rules, and persistence rules that became static facts, are absent too.
                 let relation =
                     program.relation_named(&rule.head.name.text).map(|id| program.relation(id));
-                item.index.is_some_and(|index| !lowered.contains(&index))
+                item.origin.item.is_some_and(|index| !lowered.contains(&index))
                     && relation.is_some_and(|relation| !relation.observer && !relation.normalised)
             }
             _ if declares_nodes(program, &item.syntax) => replaces_network,
@@ -60,7 +59,7 @@ impl Draft {
         let ids =
             BTreeMap::from_iter(numbered.filter_map(|(id, rule)| Some((rule.origin.item?, id))));
         let rules = kept.iter().filter(|item| matches!(item.syntax.kind, ItemKind::Rule(_)));
-        let rule_ids = rules.map(|item| ids.get(&item.index?).copied()).collect();
+        let rule_ids = rules.map(|item| ids.get(&item.origin.item?).copied()).collect();
 
         let mut added = Vec::from_iter(replaces_network.then_some(network));
         // Declaring outputs would add the goal of confluence to a program that has only properties.
@@ -98,7 +97,7 @@ pub(super) fn unedited_items(program: &Program, model: &Model) -> Vec<PlainItem>
     let (mut ready_made, mut items): (Vec<_>, Vec<_>) =
         commented_items(program, model, Promises::Declared)
             .into_iter()
-            .partition(|item| is_in_ready_made(model, item.syntax.span));
+            .partition(|item| model.is_ready_made(item.syntax.span.file));
     ready_made
         .retain(|item| !matches!(item.syntax.kind, ItemKind::Declaration(Declaration::Const(_))));
     if let Some(position) = items.iter().position(|item| includes_ready_made(&item.syntax)) {
@@ -128,10 +127,6 @@ pub(super) fn includes_ready_made(item: &Item) -> bool {
     matches!(&item.kind, ItemKind::Include(name) if ready_made::text(&name.value).is_some())
 }
 
-pub(super) fn is_in_ready_made(model: &Model, span: Span) -> bool {
-    ready_made::is_ready_made(&model.sources.file(span.file).name)
-}
-
 /// Like [`plain_items`], but keeps the includes and the `const` declarations.
 fn commented_items(program: &Program, model: &Model, promises: Promises) -> Vec<PlainItem> {
     let mut groups =
@@ -141,10 +136,7 @@ fn commented_items(program: &Program, model: &Model, promises: Promises) -> Vec<
     for written in all_items(&model.parsed) {
         let mut group = groups.remove(&written.span).unwrap_or_default();
         if let ItemKind::Include(_) | ItemKind::Declaration(Declaration::Const(_)) = written.kind {
-            group = vec![PlainItem {
-                syntax: Item::new(written.kind.clone(), written.span),
-                index: None,
-            }];
+            group = vec![Item::new(written.kind.clone(), written.span).into()];
         }
 
         comments.extend_from_slice(&written.leading);
@@ -205,10 +197,7 @@ fn define_each_constant_once(model: &Model, items: &mut Vec<PlainItem>) {
         let value = Term { kind: value_of(&name.to_string().into()), span: NOWHERE };
         let declaration =
             Declaration::Const(vec![(Name { text: name.to_string(), span: NOWHERE }, value)]);
-        items.push(PlainItem {
-            syntax: Item::new(ItemKind::Declaration(declaration), NOWHERE),
-            index: None,
-        });
+        items.push(Item::new(ItemKind::Declaration(declaration), NOWHERE).into());
     }
 }
 

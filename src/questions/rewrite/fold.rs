@@ -9,17 +9,18 @@
 //! A folded item hides its helpers, so they cannot be shared with one that is printed plain. And an
 //! atom that names or omits columns needs the declaration of its table or message.
 
-use super::draft::{includes_ready_made, is_in_ready_made, unedited_items};
+use super::draft::{includes_ready_made, unedited_items};
 use super::{
     anonymize_singletons, options_like, print_plain, print_tree, relations, relocated_relation,
-    variables, words,
+    variables,
 };
-use dedalus::program::Program;
+use dedalus::program::{Program, RulePart};
 use dedalus::source::Span;
 use itertools::Itertools;
-use model::{Model, ResolveOptions, compile};
+use model::{Model, PlainItem, ResolveOptions, compile};
 use std::collections::{BTreeMap, BTreeSet};
 use syntax::ast::{Ast, Atom, Declaration, Item, ItemKind, Name, Rule, Time, all_items};
+use syntax::lexer::words;
 use syntax::load::{SourceInput, load};
 use syntax::visit::{change, read};
 
@@ -72,8 +73,8 @@ struct Folding<'a> {
 
 impl<'a> Folding<'a> {
     fn new(program: &'a Program, model: &'a Model, edited: &'a [Item]) -> Self {
-        let unedited = unedited_items(program, model).into_iter().map(|item| item.syntax);
-        let mut before = unedited.into_group_map_by(|item| item.span);
+        let unedited = unedited_items(program, model).into_iter();
+        let mut before = unedited.into_group_map_by(|item| item.syntax.span);
         let mut after = edited.iter().into_group_map_by(|item| item.span);
 
         let mut groups = BTreeMap::new();
@@ -141,7 +142,7 @@ impl<'a> Folding<'a> {
         }
         let added = BTreeSet::from_iter(added.iter().flat_map(|part| words(part)));
         let own =
-            all_items(&self.model.parsed).filter(|item| !is_in_ready_made(self.model, item.span));
+            all_items(&self.model.parsed).filter(|item| !self.model.is_ready_made(item.span.file));
         let written = own.flat_map(texts_of_parts).join(" ");
         let written = BTreeSet::from_iter(words(&written));
 
@@ -206,11 +207,7 @@ impl<'a> Folding<'a> {
         }
         inline_constants(self.model, &mut items, &inlined);
 
-        let own = self
-            .model
-            .sources
-            .files()
-            .filter(|&(file, _)| !is_in_ready_made(self.model, Span::new(file, 0, 0)));
+        let own = self.model.sources.files().filter(|&(file, _)| !self.model.is_ready_made(file));
         let closing_comments =
             own.flat_map(|(file, _)| self.model.parsed[file].closing_comments.clone()).collect();
         Ast { items, closing_comments }
@@ -218,7 +215,12 @@ impl<'a> Folding<'a> {
 }
 
 /// Returns what the author would write for the `edited` items, which were `before` at first.
-fn fold(model: &Model, written: &Item, before: &[Item], edited: &[&Item]) -> Option<Vec<Item>> {
+fn fold(
+    model: &Model,
+    written: &Item,
+    before: &[PlainItem],
+    edited: &[&Item],
+) -> Option<Vec<Item>> {
     if let ItemKind::Declaration(Declaration::Keep(names)) = &written.kind {
         return Some(fold_keep(names, before, edited));
     }
@@ -227,11 +229,11 @@ fn fold(model: &Model, written: &Item, before: &[Item], edited: &[&Item]) -> Opt
     }
 
     let pairs = before.iter().zip(edited);
-    let changed = pairs.filter(|(old, new)| text(&old.kind) != text(&new.kind));
+    let changed = pairs.filter(|(old, new)| text(&old.syntax.kind) != text(&new.kind));
     let kinds = match (changed.at_most_one().ok()?, &written.kind) {
         (Some((old, new)), _) => vec![with_guards(written, old, new)?],
         (None, ItemKind::Include(_)) => {
-            let own = all_items(&model.parsed).filter(|item| !is_in_ready_made(model, item.span));
+            let own = all_items(&model.parsed).filter(|item| !model.is_ready_made(item.span.file));
             own.filter(|item| includes_ready_made(item)).map(|item| item.kind.clone()).collect()
         }
         // The draft has the values that count.
@@ -246,12 +248,13 @@ fn fold(model: &Model, written: &Item, before: &[Item], edited: &[&Item]) -> Opt
 }
 
 /// Replaces the unchanged rules of a `keep` by one such declaration, in the place of the first.
-fn fold_keep(names: &[Name], before: &[Item], edited: &[&Item]) -> Vec<Item> {
+fn fold_keep(names: &[Name], before: &[PlainItem], edited: &[&Item]) -> Vec<Item> {
     let mut items: Vec<Item> = Vec::new();
     let mut kept = Vec::new();
     let mut first_kept = None;
     for &item in edited {
-        let Some(position) = before.iter().position(|old| text(&old.kind) == text(&item.kind))
+        let Some(position) =
+            before.iter().position(|old| text(&old.syntax.kind) == text(&item.kind))
         else {
             items.push(item.clone());
             continue;
@@ -272,7 +275,7 @@ fn fold_keep(names: &[Name], before: &[Item], edited: &[&Item]) -> Vec<Item> {
 /// Replaces some constants by their values, and removes their declarations.
 fn inline_constants(model: &Model, items: &mut Vec<Item>, names: &BTreeSet<&str>) {
     // A ready-made file still reads the constants that it declares.
-    let ready_made = all_items(&model.parsed).filter(|item| is_in_ready_made(model, item.span));
+    let ready_made = all_items(&model.parsed).filter(|item| model.is_ready_made(item.span.file));
     let ready_made = ready_made.map(|item| text(&item.kind)).join(" ");
     let is_included = items.iter().any(includes_ready_made);
     let is_obsolete =
@@ -315,16 +318,15 @@ fn texts_of_parts(item: &Item) -> Vec<String> {
 
 /// If `old` has the body of a written rule, and `new` only adds literals to that, returns the
 /// written rule with these literals.
-fn with_guards(written: &Item, old: &Item, new: &Item) -> Option<ItemKind> {
+fn with_guards(written: &Item, old: &PlainItem, new: &Item) -> Option<ItemKind> {
+    let has_written_body = old.origin.part == RulePart::Body;
     let (ItemKind::Rule(rule), ItemKind::Rule(old), ItemKind::Rule(new)) =
-        (&written.kind, &old.kind, &new.kind)
+        (&written.kind, &old.syntax.kind, &new.kind)
     else {
         return None;
     };
     let mut unguarded = new.clone();
     let guards = unguarded.body.split_off(old.body.len().min(new.body.len()));
-    let has_written_body =
-        rule.body.iter().all(|literal| old.body.iter().any(|it| it.span == literal.span));
     if !has_written_body || unguarded.to_string() != old.to_string() {
         return None;
     }

@@ -5,6 +5,7 @@ use dedalus::program::{Program, Spelling};
 use model::Model;
 use std::collections::BTreeSet;
 use syntax::ast::Atom;
+use syntax::lexer::words;
 use syntax::print::print;
 
 /// The names that a program uses.
@@ -22,9 +23,14 @@ impl UsedNames {
         let variables = program.all_rules().flat_map(|rule| &rule.variables);
         used.extend(variables.cloned());
         for tree in &model.parsed {
-            used.extend(super::words(&print(tree)).map(str::to_string));
+            used.extend(words(&print(tree)).map(str::to_string));
         }
         UsedNames { used }
+    }
+
+    /// Frees the name of a helper that a rewrite removes.
+    pub fn release(&mut self, name: &str) {
+        self.used.remove(name);
     }
 
     /// Returns `name`, followed by underscores if the program uses this name. The same `name`

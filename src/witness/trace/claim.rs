@@ -363,14 +363,12 @@ impl<'a> ClaimBuilder<'_, 'a> {
         self.record_compared(test, binding);
         let text = self.clauses.quote(test.span()).text;
         let operands = self.clauses.show_operands(clause, test, binding);
-        // A test that `converge` generates has the span of a relation's name.
-        let shows_variable = text.contains(char::is_uppercase) || text.contains(" for ");
         let is_in_fact = |variable| {
             let mut atoms = clause.positive_atoms().filter(|atom| atom.binds().contains(&variable));
             atoms.any(|atom| atom.relation().is_some_and(|read| !self.clauses.is_generated(read)))
         };
         let is_news = !operands.is_empty() && !test.variables().into_iter().all(is_in_fact);
-        if has_own_text(clause, test) && shows_variable && is_news {
+        if clause.is_quotable && is_news {
             self.claim.conditions.push(format!("{text} with {operands}"));
         }
     }
@@ -401,7 +399,7 @@ impl<'a> ClaimBuilder<'_, 'a> {
 
     /// Quotes a shorthand such as `forall`, which has become the negation of a generated relation.
     fn add_generated_negation(&mut self, clause: &Clause, literal: &Literal, pattern: FactPattern) {
-        if has_own_text(clause, literal) {
+        if clause.is_quotable {
             let text = self.clauses.quote(literal.span()).text;
             let topic = self.explanation.start_topic(ONLY_RUN, &text, Presence::Present);
             self.claim.wanted.push(WantedFact { topic, pattern: pattern.clone() });
@@ -484,11 +482,6 @@ impl<'a> ClaimBuilder<'_, 'a> {
         let topic = self.add_condition(run_index, &FactPattern::from_fact(fact), verb);
         self.claim.unwanted.push(UnwantedFact { topic, fact: fact.clone() });
     }
-}
-
-/// Whether a literal can be quoted, unlike a generated one that borrows the span of its whole rule.
-fn has_own_text(clause: &Clause, literal: &Literal) -> bool {
-    literal.span().start > clause.span.start
 }
 
 /// Lemmas and premises read generated copies of the user's relations. Returns the original of such

@@ -288,7 +288,6 @@ impl<'o> NestedWriter<'o> {
         }
 
         // If the outline reads the atoms without `#` at an arbitrary node, they get no location.
-
         let lacks_default_node = atoms.iter().any(|atom| self.outline.is_read_anywhere(atom))
             || (is_observer && self.asks_about_crash(&rule.body, &BTreeSet::new()));
         let node = match &locations[..] {
@@ -503,7 +502,7 @@ impl<'o> NestedWriter<'o> {
     /// Adds a rule for a helper, whose number of columns is only known by now.
     fn add_rule(&mut self, head: Atom, body: Vec<Literal>) {
         self.relations[head.relation].arity = head.columns.len();
-        let origin = RuleOrigin { part: RulePart::NestedBody, item: None };
+        let origin = RuleOrigin::of_part(RulePart::NestedBody);
         let clause = Builder(self.span).clause(Action::Derive, head, body);
         self.generated.push(ItemKind::Clause(Clause { origin, ..clause }));
     }

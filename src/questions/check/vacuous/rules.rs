@@ -7,7 +7,6 @@
 use dedalus::graph::reachable;
 use dedalus::program::{Atom, Program, Property, PropertyKind, RelationId, Rule, RuleKind, Term};
 use std::collections::{BTreeSet, VecDeque};
-use syntax::ready_made::is_ready_made;
 
 /// Returns the written rules that nodes evaluate and that are meant to fire. That excludes the
 /// rules of ready-made properties, rules that derive or need a forbidden relation, and rules that a
@@ -24,7 +23,7 @@ pub(crate) fn rules_not_forbidden_by<'p>(
     let forbidden = forbidden_relations(program, properties);
     let switched_off = switched_off_relations(program, |rule| is_off_on_purpose(program, rule));
     let meant_to_fire = program.visible_rules().filter(|rule| {
-        is_in_user_file(program, rule)
+        !rule.origin.is_ready_made
             && !forbidden.contains(&rule.head.relation)
             && !needs_any(program, rule, &forbidden)
             && !is_off_on_purpose(program, rule)
@@ -48,9 +47,7 @@ pub(crate) fn violating_joins<'p>(
         exempt.extend(deductive.map(|rule| rule.head.relation));
     }
     let joins = program.rules_and_observers().filter(|rule| {
-        rule.positive.len() > 1
-            && is_in_user_file(program, rule)
-            && !needs_any(program, rule, &exempt)
+        rule.positive.len() > 1 && !rule.origin.is_ready_made && !needs_any(program, rule, &exempt)
     });
 
     let forbidden_by: Vec<_> =
@@ -79,10 +76,6 @@ pub(crate) fn written_rules<'p>(rules: impl IntoIterator<Item = &'p Rule>) -> Ve
         }
     }
     written
-}
-
-fn is_in_user_file(program: &Program, rule: &Rule) -> bool {
-    !is_ready_made(&program.files[rule.span.file])
 }
 
 pub(super) fn needs_any(program: &Program, rule: &Rule, relations: &BTreeSet<RelationId>) -> bool {

@@ -6,10 +6,9 @@ use crate::check::CheckCase;
 use crate::check::vacuous::{
     DeadRule, FalseLiteral, Vacuity, limit_in_run, possibly_vacuous, unreached,
 };
-
 use crate::view::scope::on_one_line;
 use dedalus::diagnostic::{Diagnostic, codes};
-use dedalus::program::Property;
+use dedalus::program::{HelperKind, Program, Property};
 use dedalus::source::{SourceMap, Span};
 use report::document::{Block, DocumentPart, LabeledRow, PartVisibility, Text};
 use report::words::{counted, listed};
@@ -24,28 +23,29 @@ fn quoted(sources: &SourceMap, span: Span) -> String {
 
 /// Returns whether a quote of the blamed literal needs `notin` in front, because the span of a
 /// negated atom leaves it out. A `forall` becomes a negated atom too, but its span is complete.
-fn is_written_with_notin(sources: &SourceMap, dead: &DeadRule<'_>) -> bool {
-    let text = sources.text(dead.literal);
-    let is_forall = text.starts_with("forall") && text.contains("=>");
-    !is_forall && dead.rule.negative.iter().any(|atom| atom.span == dead.literal)
+fn is_written_with_notin(program: &Program, dead: &DeadRule<'_>) -> bool {
+    let mut blamed = dead.rule.negative.iter().filter(|atom| atom.span == dead.literal);
+    blamed.any(|atom| {
+        program.helper_kind(program.original(atom.relation)) != Some(HelperKind::Forall)
+    })
 }
 
 /// Returns a clause that says why a rule never fires.
-fn reason(sources: &SourceMap, dead: &DeadRule<'_>) -> String {
+fn reason(case: &CheckCase<'_>, dead: &DeadRule<'_>) -> String {
     let DeadRule { rule, literal, lacking } = *dead;
     let is_alone =
         lacking.is_some() || rule.positive.len() + rule.conditions.len() + rule.negative.len() <= 1;
     let together = if is_alone { "" } else { " together with the rest of the body" };
-    let negation = if is_written_with_notin(sources, dead) { "notin " } else { "" };
-    format!("`{negation}{}` is never true{together}", on_one_line(sources, literal))
+    let negation = if is_written_with_notin(case.program, dead) { "notin " } else { "" };
+    format!("`{negation}{}` is never true{together}", on_one_line(case.sources, literal))
 }
 
 /// Returns the rest of a sentence that starts with "the rule".
-fn never_fires(sources: &SourceMap, dead: &DeadRule<'_>) -> String {
+fn never_fires(case: &CheckCase<'_>, dead: &DeadRule<'_>) -> String {
     format!(
         "for {} never fires, because {}",
-        quoted(sources, dead.rule.head.span),
-        reason(sources, dead)
+        quoted(case.sources, dead.rule.head.span),
+        reason(case, dead)
     )
 }
 
@@ -54,13 +54,13 @@ pub(crate) fn dead_rules(case: &CheckCase<'_>) -> Option<Diagnostic> {
     let (first, others) = case.vacuity?.dead.split_first()?;
     let label = |dead: &DeadRule<'_>| match dead.lacking {
         Some(_) => "never true",
-        None if is_written_with_notin(case.sources, dead) => {
+        None if is_written_with_notin(case.program, dead) => {
             "such a fact exists whenever the rest of the body holds"
         }
         None => "never true together with the rest of the body",
     };
 
-    let mut message = format!("the rule {}", never_fires(case.sources, first));
+    let mut message = format!("the rule {}", never_fires(case, first));
     if !others.is_empty() {
         let verb = if others.len() == 1 { "fires" } else { "fire" };
         let rules = counted(others.len() as u64, "other rule");
@@ -203,7 +203,7 @@ pub(crate) fn why_unreached(case: &CheckCase<'_>, property: &Property) -> Vec<Te
     for (unreached, dead) in &vacuity.unreached_causes {
         if unreached == property {
             let start = Text::from("The rule at ").and(Text::place(case.sources, dead.rule.span));
-            sentences.push(start.and(format!(" {}.", never_fires(case.sources, dead))));
+            sentences.push(start.and(format!(" {}.", never_fires(case, dead))));
         }
     }
     sentences

@@ -5,10 +5,9 @@ use super::literal::{evaluate, expression};
 use crate::provenance::FactPattern;
 use crate::trace::facts::{Located, Relations};
 use crate::trace::preference::move_to_front;
-use dedalus::program::TableUpdate;
 use dedalus::program::{
-    Destination, Expr, Fact, HeadTerm, NegatedTerm, Program, RelationId, Rule, RuleKind, Term,
-    Value, VariableId,
+    Destination, Expr, Fact, HeadTerm, NegatedTerm, Program, RelationId, Rule, RuleKind, RulePart,
+    TableUpdate, Term, Value, VariableId,
 };
 use dedalus::source::Span;
 use semantics::eval::naive::{Binding, add_member, matches_term, row_of_group};
@@ -45,6 +44,8 @@ pub(crate) struct Clause {
     pub combines_matches: bool,
     /// The rule, if its head has aggregates.
     aggregating_rule: Option<Rule>,
+    /// Whether the user has written its literals, unlike those that check a `converge` or a `key`.
+    pub is_quotable: bool,
     pub span: Span,
 }
 
@@ -102,6 +103,7 @@ impl Clause {
             combines_matches: has_aggregate || program.relation(target).lattice.is_some(),
             aggregating_rule: if has_aggregate { Some(rule.clone()) } else { None },
             variables: rule.variables,
+            is_quotable: rule.origin.part != RulePart::Bookkeeping,
             span: rule.span,
         }
     }
