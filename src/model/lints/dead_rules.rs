@@ -96,6 +96,12 @@ impl Values {
         Values::Listed(BTreeSet::from([value]))
     }
 
+    /// Returns what a constant in a fact or a head can be. A stand-in for an unknown is any value.
+    fn of_constant(value: Value, program: &Program) -> Values {
+        let is_unknown = value.symbol().is_some_and(|it| is_stand_in(program.symbols.name(it)));
+        if is_unknown || value.compound().is_some() { Values::Any } else { Values::one(value) }
+    }
+
     fn contains(&self, value: Value) -> bool {
         match self {
             Values::Listed(values) => values.contains(&value),
@@ -185,11 +191,7 @@ impl<'p> PossibleFacts<'p> {
 
     fn add_given_facts(&mut self, plain: &Plain) {
         let program = self.program;
-        let values = |&value: &Value| match value.symbol() {
-            Some(symbol) if is_stand_in(program.symbols.name(symbol)) => Values::Any,
-            _ if value.compound().is_some() => Values::Any,
-            _ => Values::one(value),
-        };
+        let values = |&value: &Value| Values::of_constant(value, program);
         for given in &program.premises.facts {
             let location = given.node.as_ref().map_or(Values::Any, values);
             let columns = given.fact.values.iter().map(values);
@@ -282,8 +284,11 @@ impl<'p> PossibleFacts<'p> {
     }
 
     fn head_values(&self, rule: &Rule, variables: &[Values]) -> Vec<Values> {
-        let of_expr =
-            |expr: &Expr| as_term(expr).map_or(Values::Any, |term| values_of(term, variables));
+        let of_expr = |expr: &Expr| match *expr {
+            Expr::Constant(value) => Values::of_constant(value, self.program),
+            Expr::Variable(variable) => variables[variable].clone(),
+            _ => Values::Any,
+        };
         let location = match &rule.head.destination {
             Destination::Here => values_of(node_term(rule), variables),
             Destination::At(expr) => of_expr(expr),

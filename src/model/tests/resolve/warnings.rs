@@ -19,6 +19,7 @@ fn a_rule_needs_facts_that_fit_at_its_node() {
         // Other instances have other inputs.
         ("m(#N)@async :- go(), peer(N); p() :- m(#a);", &[]),
         ("p() :- peer(a);", &[]),
+        ("s(#a, ?v)@1 :- node(a); s(0)@next :- s(_); p() :- s(7);", &[]),
         ("m(#N)@async :- go(), node(N); p() :- m(#a);", &[]),
         ("m(#b, 0)@async :- go(); m(X + 1)@next :- m(X), X < 3; p() :- m(2);", &[]),
     ] {
