@@ -50,6 +50,22 @@ pub fn parse_added(text: &str) -> Vec<Item> {
     items
 }
 
+/// Like [`Vec::retain_mut`], but the comments above a removed item move to the next one.
+pub fn retain_items(items: &mut Vec<Item>, mut is_kept: impl FnMut(&mut Item) -> bool) {
+    let mut comments = Vec::new();
+    let mut follows_empty_line = false;
+    items.retain_mut(|item| {
+        comments.append(&mut item.leading);
+        follows_empty_line |= item.follows_empty_line;
+        if !is_kept(item) {
+            return false;
+        }
+        item.leading = std::mem::take(&mut comments);
+        item.follows_empty_line = std::mem::take(&mut follows_empty_line);
+        true
+    });
+}
+
 /// Prints the items of a rewrite of `program` as they are, but without singleton variables.
 pub fn print_plain(program: &Program, mut items: Vec<Item>) -> String {
     for item in &mut items {

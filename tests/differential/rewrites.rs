@@ -5,7 +5,7 @@ use analysis::{Analysis, Class};
 use blazes::coordinate::rewrite::{ChannelGraph, CoordinationPlan, SealMethod, rewrite};
 use blazes::coordinate::seal_everything;
 use dedalus::diagnostic::render::render;
-use dedalus::program::Program;
+use dedalus::program::{HelperKind, Program};
 use model::{Model, ResolveOptions};
 use questions::rewrite::{Draft, print_as_written, print_expanded};
 use rayon::prelude::*;
@@ -121,10 +121,13 @@ fn a_draft_without_edits_is_printed_as_written() {
     let count = for_each_program(1, |subject| {
         let Subject { program, model, .. } = subject;
         // A draft lacks the rules that only hints need.
-        if !subject.can_be_rewritten() || !program.spare_observers().is_empty() {
+        let is_for_hints = |id| program.helper_kind(id) == Some(HelperKind::OnceMemory);
+        let loses_rules =
+            !program.spare_observers().is_empty() || program.helpers().any(is_for_hints);
+        if !subject.can_be_rewritten() || loses_rules {
             return Ok(false);
         }
-        let text = print_as_written(program, model, Draft::new(program, model).items);
+        let text = print_as_written(program, model, Draft::new(program, model).items, Vec::new());
         let printed = Subject::reread(&text)?;
         if printed.program.rules.len() != program.rules.len() {
             return Err(format!("another number of rules\n{text}"));

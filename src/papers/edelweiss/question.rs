@@ -214,7 +214,7 @@ pub fn write(
     }
 
     let mut written = ReclaimedProgram {
-        text: print_as_written(program, model, items),
+        text: print_as_written(program, model, items, Vec::new()),
         rules_before,
         rules_after: rules_before,
         helpful_keys: helpful_keys(program, &relations, &names, &plan),
@@ -259,11 +259,8 @@ impl ReclaimedProgram {
                 self.plan.freed.insert(log.to_string(), Vec::new());
             }
             let items = Draft::new(&program, &model).items;
-            self.text = print_as_written(
-                &program,
-                &model,
-                versions.rewrite(items, &UsedNames::of(&program, &model)),
-            );
+            let items = versions.rewrite(items, &UsedNames::of(&program, &model));
+            self.text = print_as_written(&program, &model, items, Vec::new());
         }
     }
 
@@ -284,11 +281,8 @@ impl ReclaimedProgram {
 
             // The program may now have a cycle through negation. Then the memory stays as it is.
             let names = UsedNames::of(&program, &model);
-            let compressed = print_as_written(
-                &program,
-                &model,
-                ranges::compress(&relations, items, memory, &names),
-            );
+            let items = ranges::compress(&relations, items, memory, &names);
+            let compressed = print_as_written(&program, &model, items, Vec::new());
             let (read, _) = read_like(&compressed, original, MessageFaults::NONE);
             // Nor may a lookup become the helper of a property, which would read all nodes.
             if read.program.is_some_and(|(new, _)| new.observers.len() == program.observers.len()) {

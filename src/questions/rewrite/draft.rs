@@ -2,8 +2,8 @@
 
 use super::locations::{locate_heads, spell_out_self};
 use super::names::is_node_fact;
-use super::{NOWHERE, relations};
-use dedalus::program::{Program, RuleId};
+use super::{NOWHERE, relations, retain_items};
+use dedalus::program::{HelperKind, Program, RuleId};
 use itertools::Itertools;
 use model::{Model, PlainItem, Promises};
 use std::collections::{BTreeMap, BTreeSet};
@@ -111,6 +111,11 @@ pub(super) fn unedited_items(program: &Program, model: &Model) -> Vec<PlainItem>
     define_each_constant_once(model, &mut items);
     let mut items = without(items, |item| match &item.syntax.kind {
         ItemKind::Declaration(Declaration::Const(constants)) => constants.is_empty(),
+        // Only lemmas about states read this view, and a draft has none.
+        ItemKind::Rule(rule) => {
+            let head = program.relation_named(&rule.head.name.text);
+            head.and_then(|id| program.helper_kind(id)) == Some(HelperKind::OnceMemory)
+        }
         kind => matches!(kind, ItemKind::Include(_)),
     });
     for item in &mut items {
@@ -261,7 +266,7 @@ pub fn drop_stale_sorting(items: &mut Vec<Item>) {
     }
 
     let mut declared = BTreeSet::new();
-    items.retain(|item| {
+    retain_items(items, |item| {
         let ItemKind::Declaration(Declaration::Message(name, columns)) = &item.kind else {
             return true;
         };

@@ -12,7 +12,7 @@
 use super::draft::{includes_ready_made, unedited_items};
 use super::{
     anonymize_singletons, options_like, print_plain, print_tree, relations, relocated_relation,
-    variables,
+    retain_items, variables,
 };
 use dedalus::program::{Program, RulePart};
 use dedalus::source::Span;
@@ -25,10 +25,17 @@ use syntax::load::{SourceInput, load};
 use syntax::visit::{change, read};
 
 /// Prints an edited draft of `program` with the author's shorthands and constants.
+/// The items of a `protocol` are appended. Unlike its facts, its rules must be the same for all
+/// values of the constants.
 ///
 /// If that text has errors, as after an edit that makes the program invalid, it is printed plain.
-pub fn print_as_written(program: &Program, model: &Model, mut edited: Vec<Item>) -> String {
-    let mut folding = Folding::new(program, model, &edited);
+pub fn print_as_written(
+    program: &Program,
+    model: &Model,
+    mut edited: Vec<Item>,
+    protocol: Vec<Item>,
+) -> String {
+    let mut folding = Folding::new(program, model, &edited, &protocol);
     loop {
         folding.unfold_dependents();
         let text = print_tree(program, folding.tree());
@@ -40,6 +47,7 @@ pub fn print_as_written(program: &Program, model: &Model, mut edited: Vec<Item>)
             break;
         }
     }
+    edited.extend(protocol);
     inline_constants(model, &mut edited, &model.definitions.names().collect());
     print_plain(program, edited)
 }
@@ -67,12 +75,18 @@ struct Folding<'a> {
     program: &'a Program,
     model: &'a Model,
     edited: &'a [Item],
+    protocol: &'a [Item],
     /// By the position of the written item.
     groups: BTreeMap<Span, Group<'a>>,
 }
 
 impl<'a> Folding<'a> {
-    fn new(program: &'a Program, model: &'a Model, edited: &'a [Item]) -> Self {
+    fn new(
+        program: &'a Program,
+        model: &'a Model,
+        edited: &'a [Item],
+        protocol: &'a [Item],
+    ) -> Self {
         let unedited = unedited_items(program, model).into_iter();
         let mut before = unedited.into_group_map_by(|item| item.syntax.span);
         let mut after = edited.iter().into_group_map_by(|item| item.span);
@@ -84,7 +98,7 @@ impl<'a> Folding<'a> {
             let folded = fold(model, written, &before, &edited);
             groups.insert(written.span, Group { written, edited, folded });
         }
-        Folding { program, model, edited, groups }
+        Folding { program, model, edited, protocol, groups }
     }
 
     /// Unfolds the selected groups, and returns whether one of them was folded.
@@ -101,7 +115,7 @@ impl<'a> Folding<'a> {
     fn unfold_dependents(&mut self) {
         let program = self.program;
         loop {
-            let plain = self.edited.iter().filter(|item| !self.is_folded(item));
+            let plain = self.plain_items();
             let mut exposed = BTreeSet::from_iter(plain.flat_map(relations));
             exposed.retain(|name| {
                 program.relation_named(name).is_some_and(|id| program.is_helper(id))
@@ -125,16 +139,35 @@ impl<'a> Folding<'a> {
         }
     }
 
-    fn is_folded(&self, item: &Item) -> bool {
-        self.groups.get(&item.span).is_some_and(|group| group.folded.is_some())
+    /// Iterates over the items that are not folded.
+    fn plain_items(&self) -> impl Iterator<Item = &'a Item> {
+        let is_folded =
+            |item: &Item| self.groups.get(&item.span).is_some_and(|group| group.folded.is_some());
+        self.edited.iter().filter(move |item| !is_folded(item)).chain(self.protocol)
     }
 
-    /// Returns the constants whose values occur in the parts of `items` that the author has not
-    /// written, unless no rule or fact uses them.
+    /// Returns what the facts of the protocol may have taken from constants, as text. Their steps
+    /// are computed from those of the author's events.
+    fn values_in_protocol(&self) -> Vec<String> {
+        let facts = self.protocol.iter().filter(|item| matches!(item.kind, ItemKind::Fact(_)));
+        let mut texts = Vec::from_iter(facts.clone().flat_map(texts_of_parts));
+        if facts.flat_map(atoms).any(|atom| atom.time.is_some()) {
+            let values = self.model.definitions.values();
+            read::parts(all_items(&self.model.parsed), |part| {
+                if let read::Part::Time(Time::Named(step)) = part {
+                    texts.extend(values.get(step).map(ToString::to_string));
+                }
+            });
+        }
+        texts
+    }
+
+    /// Returns the constants whose values occur in the protocol, or in the parts of `items` that
+    /// the author has not written, unless no rule or fact uses them.
     fn copied_constants(&self, items: &[Item]) -> BTreeSet<&'a str> {
         let by_span =
             BTreeMap::from_iter(all_items(&self.model.parsed).map(|item| (item.span, item)));
-        let mut added = Vec::new();
+        let mut added = self.values_in_protocol();
         for item in items {
             let written =
                 by_span.get(&item.span).map(|&written| texts_of_parts(written)).unwrap_or_default();
@@ -162,7 +195,7 @@ impl<'a> Folding<'a> {
     fn has_facts_for_members(&self) -> bool {
         let members =
             Vec::from_iter(self.model.definitions.roles.iter().flat_map(|role| &role.nodes));
-        let plain = self.edited.iter().filter(|item| !self.is_folded(item));
+        let plain = self.plain_items();
         let mut names_member = false;
         read::parts(plain.filter(|item| matches!(item.kind, ItemKind::Fact(_))), |part| {
             if let read::Part::Term(term, _) = part {
@@ -199,6 +232,11 @@ impl<'a> Folding<'a> {
         items.extend(without_facts.map(|item| Item::new(item.kind.clone(), item.span)));
 
         let mut inlined = self.copied_constants(&items);
+        for item in self.protocol {
+            let mut plain = item.clone();
+            anonymize_singletons(self.program, &mut plain);
+            items.push(plain);
+        }
         if self.has_facts_for_members() {
             let sizes = self.model.definitions.sizes.iter();
             inlined.extend(
@@ -281,17 +319,12 @@ fn inline_constants(model: &Model, items: &mut Vec<Item>, names: &BTreeSet<&str>
     let is_obsolete =
         |name: &str| names.contains(name) && !(is_included && words(&ready_made).contains(&name));
 
-    let mut comments = Vec::new();
-    items.retain_mut(|item| {
-        comments.append(&mut item.leading);
-        if let ItemKind::Declaration(Declaration::Const(constants)) = &mut item.kind {
-            constants.retain(|(name, _)| !is_obsolete(&name.text));
-            if constants.is_empty() {
-                return false;
-            }
-        }
-        item.leading = std::mem::take(&mut comments);
-        true
+    retain_items(items, |item| {
+        let ItemKind::Declaration(Declaration::Const(constants)) = &mut item.kind else {
+            return true;
+        };
+        constants.retain(|(name, _)| !is_obsolete(&name.text));
+        !constants.is_empty()
     });
     change::parts(items, |part| {
         let name = match &part {

@@ -88,8 +88,7 @@ pub fn rewrite(
 
     drop_stale_sorting(&mut items);
     let generated = writer.finish(&items);
-    items.extend(parse_added(&generated.text));
-    let text = print_as_written(program, model, items);
+    let text = print_as_written(program, model, items, parse_added(&generated.text));
     Rewritten { text, rules_added: generated.rule_count }
 }
 

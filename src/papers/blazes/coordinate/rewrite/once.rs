@@ -12,7 +12,7 @@
 
 use super::channels::ChannelGraph;
 use super::plan::Sealing;
-use dedalus::program::{Program, RelationId, Rule, RuleId};
+use dedalus::program::{Program, RelationId, RuleId};
 use itertools::Itertools;
 use syntax::ast::{self, Literal};
 
@@ -42,17 +42,11 @@ impl OnceRules {
         sealed.into_keys().filter_map(|sending| Self::of(program, sending)).collect()
     }
 
-    /// Returns `None` if an async rule has no `once`, or its memory matters. That is so if a lemma
-    /// reads it, or if the messages merge, because it then decides which values are merged.
+    /// Returns `None` if an async rule has no `once`, or if its messages merge, because the memory
+    /// then decides which values are merged.
     fn of(program: &Program, sending: RuleId) -> Option<OnceRules> {
         let rule = &program.rules[sending];
         if !program.sends_once(rule) || program.relation(rule.head.relation).lattice.is_some() {
-            return None;
-        }
-
-        let memory = rule.negative[0].relation;
-        let reads_memory = |reader: &&Rule| reader.reads().contains(&memory);
-        if program.all_rules().filter(reads_memory).count() > 1 {
             return None;
         }
 
@@ -61,7 +55,7 @@ impl OnceRules {
         };
         Some(OnceRules {
             body: rule_of(rule.positive[0].relation)?,
-            memory: rule_of(memory)?,
+            memory: rule_of(rule.negative[0].relation)?,
             sending,
         })
     }

@@ -59,6 +59,7 @@ use dedalus::program::{
     VariableId,
 };
 use itertools::Itertools;
+use questions::rewrite::retain_items;
 use std::collections::{BTreeMap, BTreeSet};
 use syntax::ast::{self, Declaration, Item, ItemKind, TermKind};
 
@@ -184,7 +185,7 @@ fn make_permanent(
     writer: &mut CoordinationWriter<'_>,
 ) {
     let permanent: BTreeSet<&String> = relations.iter().map(|relation| &relation.name).collect();
-    items.retain_mut(|item| {
+    retain_items(items, |item| {
         let ItemKind::Declaration(Declaration::Event(names)) = &mut item.kind else { return true };
         names.retain(|name| !permanent.contains(&name.text));
         !names.is_empty()
