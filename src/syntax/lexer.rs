@@ -42,13 +42,13 @@ pub fn lex(file: FileId, text: &str) -> LexedFile {
     lexer.lexed
 }
 
-/// Returns whether `c` may be inside an identifier.
 /// Splits a text into its names and numbers, including those in comments and strings.
 pub fn words(text: &str) -> impl Iterator<Item = &str> {
     let pieces = text.split(|c: char| !(c.is_ascii_alphanumeric() || c == '_' || c == '?'));
     pieces.filter(|word| !word.is_empty())
 }
 
+/// Returns whether `c` may be inside an identifier.
 fn is_identifier_byte(c: u8) -> bool {
     c.is_ascii_alphanumeric() || c == b'_' || c == b'?'
 }

@@ -176,14 +176,16 @@ impl<'p> RuleEditor<'p> {
             return location;
         }
 
-        // Only a positive atom can bind the new variable.
+        // Only a positive atom can bind the new variable, and the built-in `node` has no location.
         for literal in &mut rule.body {
-            if let LiteralKind::Positive(atom) = &mut literal.kind {
+            if let LiteralKind::Positive(atom) = &mut literal.kind
+                && !atom.is_built_in_node()
+            {
                 atom.location = Some(Term { kind: here.clone(), span: NOWHERE });
                 return here;
             }
         }
-        // The body has no positive atom, so add one that holds at every node.
+        // The body has no such atom, so add one that holds at every node.
         rule.body.insert(0, self.everyone_literal(&here, term_expr(TermKind::Anonymous)));
         here
     }
