@@ -332,7 +332,7 @@ impl Program {
         if self.declares_output() {
             self.relations[relation].output
         } else {
-            self.is_derived(relation)
+            self.is_derived(relation) && self.relations[relation].storage != Storage::Timer
         }
     }
 
