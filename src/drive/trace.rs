@@ -16,7 +16,8 @@ use serde_json::Value as Json;
 use std::collections::{BTreeMap, BTreeSet};
 use witness::file::driven::DrivenTrigger;
 use witness::trace::{
-    RuleQuote, StateCell, StepEffectKind, Trace, TraceColumn, TraceRow, TraceSection,
+    EventSource, NodeFault, RuleQuote, StateCell, StepEffectKind, Trace, TraceColumn, TraceEvent,
+    TraceRow, TraceSection,
 };
 
 /// A row shows this many characters of a body.
@@ -67,6 +68,14 @@ pub(crate) fn show_occasion(program: &Program, step: &RealStep) -> String {
         }
         _ if step.is_start => "its start".to_string(),
         (_, trigger) => show_choice(program, trigger),
+    }
+}
+
+fn fault(step: &RealStep) -> Option<NodeFault> {
+    if step.faults.crash {
+        Some(NodeFault::Crash)
+    } else {
+        (step.trigger == DrivenTrigger::Restart).then_some(NodeFault::Restart)
     }
 }
 
@@ -144,6 +153,7 @@ pub(crate) fn trace(contract: &Contract, sources: &SourceMap, run: &Run, title: 
             rows,
             ending: Vec::from_iter(ending(run)),
             last: writer.cells(None),
+            ..TraceSection::default()
         }],
         columns: writer.columns.iter().map(column).collect(),
         final_heading: "Final state".to_string(),
@@ -213,8 +223,9 @@ impl<'t> TraceWriter<'t> {
                 label,
                 node: step.node.index(),
                 trigger: self.trigger(step, sender),
-                senders: Vec::from_iter(sender.cloned()),
-                lost_to: lost.map(|message| message.to.index()).collect(),
+                events: Vec::from_iter(self.event(step, sender)),
+                lost: lost.map(|it| (it.to.index(), show_message(self.program, it))).collect(),
+                fault: fault(step),
                 effects,
                 starts_loop: loop_start.take_if(|start| *start <= index).is_some(),
                 cells: self.cells(Some((step.node, before))),
@@ -222,6 +233,21 @@ impl<'t> TraceWriter<'t> {
             });
         }
         rows
+    }
+
+    /// `sender` is the label of the step that has sent the message, if the step receives one.
+    fn event(&self, step: &RealStep, sender: Option<&String>) -> Option<TraceEvent> {
+        let program = self.program;
+        if let Some((from, message)) = &step.received {
+            let source = EventSource::Message { sender: from.index(), row: sender.cloned() };
+            return Some(TraceEvent::new(show_message(program, message), source));
+        }
+        let (fact, source) = match &step.trigger {
+            DrivenTrigger::Input { fact, .. } => (fact, EventSource::Input),
+            DrivenTrigger::Timer(fact) => (fact, EventSource::Timer),
+            _ => return None,
+        };
+        Some(TraceEvent::new(show_json_fact(program, fact), source))
     }
 
     fn trigger(&self, step: &RealStep, sender: Option<&String>) -> String {
@@ -267,7 +293,7 @@ impl<'t> TraceWriter<'t> {
             let addressees = alike.map(|message| program.show_node(message.to)).join(", ");
             let (kind, fate) = match copies {
                 0 => (StepEffectKind::Fault, " (lost)"),
-                1 => (StepEffectKind::Plain, ""),
+                1 => (StepEffectKind::Send, ""),
                 _ => (StepEffectKind::Fault, " (duplicated)"),
             };
             effects.push((kind, format!("sends {message} to {addressees}{fate}")));

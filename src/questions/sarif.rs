@@ -2,8 +2,9 @@
 //!
 //! These are the places of the results:
 //!
-//! - `diffluent`: the rule at which the decision between the runs matters. Failing that, the points
-//!   of order that the contested fact depends on, or else the first place of its relation
+//! - `diffluent`: the rules of the chain that leads to the outcome, the last one first. Failing
+//!   that, the points of order that the contested fact depends on, or else the first place of its
+//!   relation
 //! - `violated` and `unreachable`: the declaration of the property
 //! - an expectation that is not met: its line
 
@@ -22,7 +23,7 @@ use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use verify::answer::{ReplayedDivergence, ReplayedViolation};
 use verify::{Basis, Verdict};
-use witness::trace::TraceDecision;
+use witness::trace::{RUN_NAMES, TraceChain, TraceDecision};
 
 const SCHEMA: &str =
     "https://docs.oasis-open.org/sarif/sarif/v2.1.0/errata01/os/schemas/sarif-schema-2.1.0.json";
@@ -138,12 +139,16 @@ fn divergence_finding(case: &CheckCase<'_>, witness: &ReplayedDivergence) -> Sar
     let CheckCase { program, analysis, sources, .. } = *case;
     let contested = witness.fact.fact.relation;
     let feeds_contested = analysis.dependencies.read_by([contested]);
-    let decision = runs::divergence(program, sources, witness).describe_decision();
-    let cause = decision.as_ref().and_then(|decision| decision.cause.as_ref());
-    let mut places = Vec::from_iter(cause.map(|cause| SpanObject::new(sources, cause.rule.span)));
+    let subject = runs::divergence(program, sources, witness);
+    let decision = subject.describe_decision();
+    let chain = subject.chain();
+    let steps = Vec::from_iter(chain.iter().flat_map(TraceChain::steps));
+    let rules = steps.iter().flat_map(|(_, step)| &step.rules).rev();
+    let mut places = Vec::from_iter(rules.map(|rule| SpanObject::new(sources, rule.span)));
+    let has_rules = !places.is_empty();
     for point in &analysis.points_of_order {
         let head = program.rules[point.rule].head.relation;
-        if feeds_contested[head] && cause.is_none() {
+        if feeds_contested[head] && !has_rules {
             places.push(SpanObject::new(sources, point.span));
         }
     }
@@ -157,7 +162,8 @@ fn divergence_finding(case: &CheckCase<'_>, witness: &ReplayedDivergence) -> Sar
     if let Some(TraceDecision { choices: [a, b], .. }) = &decision {
         sentences.push(format!("Run A: {a}. Run B: {b}"));
     }
-    sentences.extend(cause.map(|cause| cause.text.clone()));
+    sentences
+        .extend(steps.iter().map(|&(run, step)| format!("Run {}: {}", RUN_NAMES[run], step.text)));
     sentences.push(format!(
         "{fact} becomes permanently true in the fair run {with}, but not in the fair run {without}"
     ));

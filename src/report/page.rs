@@ -199,7 +199,7 @@ impl Writer {
             Block::Table(header, rows) => table(header, rows, |cell| prose(cell)),
             Block::LinkedTable(header, rows) => table(header, rows, text),
             Block::Chart { svg, caption } => html! {
-                figure .chart { (PreEscaped(svg)) figcaption .note { (text(caption)) } }
+                figure .plot { (PreEscaped(svg)) figcaption .note { (text(caption)) } }
             },
             Block::Program(sources, points_of_order) => listing::program(sources, points_of_order),
             Block::Marked(text, marked_lines) => listing::rewritten_program(text, marked_lines),
@@ -207,17 +207,13 @@ impl Writer {
     }
 
     fn trace(&mut self, trace: &Trace, sources: &SourceMap) -> Markup {
-        let markup = html! {
-            (self.markers_if_first())
-            (trace::with_explanation(trace, sources, self.traces_written))
-        };
+        let markup = trace::with_explanation(trace, sources, self.traces_written);
         self.traces_written += 1;
         markup
     }
 
     fn rounds(&mut self, program: &Program, runs: &[RecordedRounds<'_>]) -> Markup {
         let markup = html! {
-            (self.markers_if_first())
             @if runs.len() == 2 {
                 p .note .key {
                     "Filled: the node does something else in this round of the other run. "
@@ -229,19 +225,15 @@ impl Writer {
                     // Runs are compared in pairs.
                     @let partner = if index.is_multiple_of(2) { index + 1 } else { index - 1 };
                     @let trace = run.trace(program, runs.get(partner));
-                    (trace::steps(&trace, self.traces_written + index))
+                    div {
+                        (trace::pictures(&trace))
+                        (trace::steps(&trace, self.traces_written + index))
+                    }
                 }
             }
         };
         self.traces_written += runs.len();
         markup
-    }
-
-    /// Defines the arrowheads for all diagrams, unless an earlier trace has done so.
-    fn markers_if_first(&self) -> Markup {
-        html! {
-            @if self.traces_written == 0 { svg .markers aria-hidden="true" { (trace::markers()) } }
-        }
     }
 }
 

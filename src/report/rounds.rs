@@ -5,12 +5,13 @@
 
 use crate::words::listed;
 use dedalus::program::{Fact, NodeId, Program, RelationKind, RuleKind};
-use itertools::Itertools;
 use semantics::rounds::specification::{CrashMode, FaultSet};
 use semantics::rounds::{RoundMessage, SynchronousRun};
 use std::borrow::Cow;
 use std::collections::BTreeMap;
-use witness::trace::{StepEffectKind, Trace, TraceRow, TraceSection};
+use witness::trace::{
+    EventSource, NodeFault, StepEffectKind, Trace, TraceEvent, TraceRow, TraceSection, spell_fact,
+};
 
 /// The number of facts that one list in a row shows. The others are counted.
 const MAX_FACTS: usize = 24;
@@ -49,7 +50,7 @@ impl RecordedRounds<'_> {
                 // Links point to the first row of a round, so even an idle round needs one.
                 let is_last_node = program.node_ids().last() == Some(node);
                 let is_only_row = is_last_node && labels.is_empty();
-                let is_idle = row.senders.is_empty() && row.effects.is_empty();
+                let is_idle = row.events.is_empty() && row.effects.is_empty();
                 if is_idle && !is_only_row {
                     continue;
                 }
@@ -91,13 +92,18 @@ impl RecordedRounds<'_> {
             trigger += &format!(" gets {}", listed(&facts, MAX_FACTS));
         }
 
-        let senders = received.iter().map(|message| message.from).dedup();
+        let event = |message: &&RoundMessage| {
+            let row = Some(previous_labels[&message.from].clone());
+            let source = EventSource::Message { sender: message.from.index(), row };
+            TraceEvent::new(spell_fact(program, &message.fact), source)
+        };
         let lost = self.messages(round).filter(|message| message.from == node && message.lost);
         TraceRow {
             node: node.index(),
             trigger,
-            senders: senders.map(|sender| previous_labels[&sender].clone()).collect(),
-            lost_to: lost.map(|message| message.to.index()).collect(),
+            events: received.iter().map(event).collect(),
+            lost: lost.map(|it| (it.to.index(), spell_fact(program, &it.fact))).collect(),
+            fault: self.crashes_in(node, round).then_some(NodeFault::Crash),
             effects: self.effects(program, node, round),
             ..TraceRow::default()
         }
@@ -169,7 +175,7 @@ impl RecordedRounds<'_> {
                 sent.push(text);
             }
         }
-        add_list(StepEffectKind::Plain, "sends", sent);
+        add_list(StepEffectKind::Send, "sends", sent);
         add_list(StepEffectKind::Fault, "LOST:", lost);
         effects
     }

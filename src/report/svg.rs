@@ -4,7 +4,7 @@
 //! reader's system. It never conveys anything by color alone. `maud` escapes all text, and
 //! [`dedalus::escape`] makes hidden characters visible.
 
-/// The style of sequence diagrams.
+/// The style of message sequence charts.
 pub(crate) const STYLE: &str = include_str!("svg/picture.css");
 
 /// Returns the text of a file with one picture.

@@ -1,11 +1,11 @@
-//! Prints a [`Trace`] as text. Long facts are wrapped, and never cut. [`page`] and [`svg`] show the
-//! same rows beside a sequence diagram.
+//! Prints a [`Trace`] as text. Long facts are wrapped, and never cut. [`page`] and [`svg`] also
+//! draw it as a message sequence chart.
 //!
-//! A trace starts with its *claim*, such as the violated property. Then each step has a row with
-//! its label, its node, its *trigger* (what the node handles) and its effects. The final state and
-//! the reasons for the claim come last.
+//! A trace starts with its *claim*, such as the violated property. Its reasons follow, or for
+//! two runs the chain that leads to their outcomes. Then each step has a row with its label, its
+//! node, its *trigger* (what the node handles) and its effects. The final state comes last.
 
-mod diagram;
+mod chart;
 mod lists;
 pub mod page;
 pub mod svg;
@@ -16,7 +16,8 @@ use lists::{wrap_item, wrap_list};
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 use witness::trace::{
-    RUN_NAMES, RuleQuote, StepEffectKind, Trace, TraceDecision, TraceReason, TraceRow,
+    ChainStep, RUN_NAMES, RuleQuote, StepEffectKind, Trace, TraceChain, TraceDecision, TraceReason,
+    TraceRow,
 };
 
 /// The number of steps of a run that a page or a picture shows at most.
@@ -30,7 +31,7 @@ const SAMPLE_ROWS: usize = 100;
 pub struct TraceText {
     /// What the trace shows, such as the violated property.
     pub claim: String,
-    /// The steps, the final state and the reasons.
+    /// The chain or the reasons, the steps and the final state.
     pub body: String,
 }
 
@@ -47,9 +48,10 @@ pub fn text(trace: &Trace, style: Style) -> TraceText {
     let mut steps = step_lines(trace, layout, style);
     steps.extend(final_state_lines(trace, style));
     let reasons = reason_lines(trace, layout, style);
+    let chain = trace.chain.as_ref().map(|it| chain_lines(it, style)).unwrap_or_default();
 
     let mut body = String::new();
-    for paragraph in [steps, reasons] {
+    for paragraph in [chain, reasons, steps] {
         if !paragraph.is_empty() {
             body.push('\n');
             body.push_str(&join_lines(paragraph));
@@ -77,7 +79,7 @@ pub fn claim_lines(trace: &Trace, width: usize) -> Vec<String> {
 }
 
 fn decision_lines(decision: &TraceDecision, width: usize) -> Vec<String> {
-    let TraceDecision { choices, outcomes, cause, .. } = decision;
+    let TraceDecision { choices, outcomes, .. } = decision;
     let widest = |texts: &[String; 2]| width_of(&texts[0]).max(width_of(&texts[1]));
     let fits = "  A    ".len() + widest(choices) + widest(outcomes) <= width;
     let choice_width = if fits { widest(choices) } else { 0 };
@@ -92,9 +94,34 @@ fn decision_lines(decision: &TraceDecision, width: usize) -> Vec<String> {
             width,
         ));
     }
-    if let Some(cause) = cause {
-        lines.extend(wrap_item("  ", &format!("{}:", cause.text), width));
-        lines.extend(quote_lines("    ", &cause.rule, width));
+    lines
+}
+
+/// The heading of [`TraceChain::grounds`].
+const GROUNDS: &str = "These steps also rest on";
+
+/// Returns the text of a chain.
+pub fn chain_lines(chain: &TraceChain, style: Style) -> Vec<String> {
+    let width = style.width;
+    let label_width = chain.steps().map(|(_, step)| step.label.len()).max().unwrap_or(0);
+    // Rules start two columns to the right of the sentence that they belong to.
+    let quote_indent = " ".repeat(label_width + 5);
+    let heading = |text: &str| {
+        wrap_item("", text, width).into_iter().map(|line| style.paint(Tone::Strong, &line))
+    };
+
+    let mut lines = Vec::new();
+    for passage in &chain.passages {
+        lines.extend(heading(&passage.heading));
+        for ChainStep { label, text, rules, contrast, .. } in &passage.steps {
+            lines.extend(wrap_item(&format!("  {label:>label_width$} "), text, width));
+            lines.extend(rules.iter().flat_map(|rule| quote_lines(&quote_indent, rule, width)));
+            lines.extend(contrast.iter().flat_map(|text| wrap_item(&quote_indent, text, width)));
+        }
+    }
+    if !chain.grounds.is_empty() {
+        lines.extend(heading(GROUNDS));
+        lines.extend(chain.grounds.iter().flat_map(|rule| quote_lines(&quote_indent, rule, width)));
     }
     lines
 }

@@ -46,4 +46,6 @@ pub use questions::keywords::{EquivVerdict, Survival, ToleranceVerdict};
 pub use semantics::budget::Bound;
 pub use verify::{Basis, Scope, Verdict};
 pub use witness::decision::DecisionKind;
-pub use witness::file::{DecidingRule, DecisionObject as Decision, StepObject as Step};
+pub use witness::file::{
+    ChainStepObject as ChainStep, DecisionObject as Decision, QuotedRule, StepObject as Step,
+};

@@ -115,8 +115,7 @@ pub fn walk(
     let stem = if run_error.is_some() { steps } else { schedule.stem.len() };
     let trace = TraceSubject::new(program, sources, [RecordedRun::new(&walker.records, stem)])
         .trace(ShownSteps::All);
-    let picture =
-        html! { svg .markers { (page::markers()) } (page::steps(&trace, 0)) }.into_string();
+    let picture = html! { (page::pictures(&trace)) (page::steps(&trace, 0)) }.into_string();
 
     // Go back to the selected state.
     let prefix_error = walker.replay(&schedule, position).err();

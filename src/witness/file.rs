@@ -16,7 +16,7 @@ pub use claims::{CheckedClaims, ClaimedWitness, WitnessClaims, check_claimed_vio
 pub use reader::read;
 
 use crate::decision::DecisionKind;
-use crate::trace::{TraceCause, TraceDecision, TraceSubject};
+use crate::trace::{ChainStep, RuleQuote, TraceDecision, TraceSubject};
 use dedalus::program::{DeliveryOrder, Fact, LocatedFact, Program, Property, PropertyKind};
 use dedalus::schedule::{common_prefix_length, show_input, show_steps};
 use restrictions::FaultLimitsObject;
@@ -104,39 +104,62 @@ pub struct DecisionObject {
     pub choices: [String; 2],
     /// How each run ends, in words.
     pub outcomes: [String; 2],
-    /// The rule at which the decision matters, if one was found.
-    pub rule: Option<DecidingRule>,
+    /// The steps that lead from the decision to the outcomes, in the order of events. Empty if none
+    /// were found.
+    pub chain: Vec<ChainStepObject>,
+    /// Further rules on which these steps rest.
+    pub grounds: Vec<QuotedRule>,
 }
 
-/// A rule that behaves differently in two runs, and so decides their outcomes.
+/// Something that a step of one run does, and that contributes to the different outcomes.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
 #[non_exhaustive]
-pub struct DecidingRule {
+pub struct ChainStepObject {
+    /// The index of the run: 0 for the one with the contested fact, and 1 for the other.
+    pub run: usize,
+    /// The index of the step, counted from 0 over the stem and the loop.
+    pub step: usize,
+    /// What it does, in words.
+    pub text: String,
+    /// The rules that decide this, unless an earlier step has them.
+    pub rules: Vec<QuotedRule>,
+}
+
+/// A rule of the program.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
+#[non_exhaustive]
+pub struct QuotedRule {
     /// The source file, as the user wrote it.
     pub file: String,
     /// The first line of the rule, counted from 1.
     pub line: usize,
     /// The rule, on one line.
     pub text: String,
-    /// What it does differently, in words. The first run is called A, and the second B.
-    pub difference: String,
 }
 
 impl DecisionObject {
     /// Describes the decision between the runs of a subject, if it has one.
     pub fn new(subject: &TraceSubject<'_>) -> Option<Self> {
         let TraceSubject { program, sources, runs, .. } = subject;
-        let TraceDecision { decision, choices, outcomes, cause } = subject.describe_decision()?;
+        let TraceDecision { decision, choices, outcomes } = subject.describe_decision()?;
         let node = match decision.kind {
             DecisionKind::Loop => None,
             _ => Some(program.show_node(runs[0].records[decision.step].node)),
         };
-        let rule = cause.map(|TraceCause { text, rule }| DecidingRule {
+
+        let quote = |rule: &RuleQuote| QuotedRule {
             file: sources.file(rule.span.file).name.clone(),
             line: sources.line_column(rule.span).0,
-            text: rule.text,
-            difference: text,
-        });
+            text: rule.text.clone(),
+        };
+        let convert = |(run, step): (usize, &ChainStep)| ChainStepObject {
+            run,
+            step: step.step,
+            text: step.text.clone(),
+            rules: step.rules.iter().map(quote).collect(),
+        };
+        let chain = subject.chain();
+
         let question = decision.question(program, [runs[0].records, runs[1].records]);
         Some(DecisionObject {
             kind: decision.kind,
@@ -145,7 +168,8 @@ impl DecisionObject {
             question,
             choices,
             outcomes,
-            rule,
+            chain: chain.iter().flat_map(|chain| chain.steps()).map(convert).collect(),
+            grounds: chain.iter().flat_map(|chain| &chain.grounds).map(quote).collect(),
         })
     }
 }

@@ -1,5 +1,5 @@
-//! Turns replayed runs into a trace that people can read: the claim, one row for each step, the
-//! final state, and a few reasons that cite steps and rules.
+//! Turns replayed runs into a trace that people can read: the claim, how it comes about, one row
+//! for each step, and the final state.
 //!
 //! | File | Part |
 //! |---|---|
@@ -9,7 +9,7 @@
 //! | [`support`], [`refusal`] | why a rule fires in a step, or why it does not |
 //! | [`claim`] | the conditions of the property |
 //! | [`reasons`], [`explanation`] | the rules that brought them about, or failed to prevent them |
-//! | [`decision`], [`cause`] | where two runs part, and the rule at which that matters |
+//! | [`decision`], [`chain`] | where two runs part, and how that leads to their outcomes |
 //! | [`selection`] | which steps get a row |
 //! | [`rows`], [`words`] | the text |
 //! | [`inspector`] | the state at the end, and previews of further steps |
@@ -30,7 +30,7 @@
 //! - The *slot* of a stored fact is its node and key, under which a write would replace it.
 //! - An *observer* is a rule that reads a *snapshot*, which has the facts of all nodes.
 
-mod cause;
+mod chain;
 mod claim;
 mod clauses;
 mod decision;
@@ -46,10 +46,11 @@ mod steps;
 mod support;
 mod words;
 
+pub use chain::{ChainPassage, ChainStep, Deed, TraceChain};
 pub use inspector::{ExplainedFact, Inspector};
 pub use words::{RUN_NAMES, spell_fact};
 
-use crate::decision::{Decision, DecisionKind};
+use crate::decision::Decision;
 use dedalus::program::{LocatedFact, Program, Property};
 use dedalus::source::{SourceMap, Span};
 use semantics::StepRecord;
@@ -165,8 +166,14 @@ impl<'a> TraceSubject<'a> {
         let decision = self.decision?;
         let clauses = clauses::Clauses::new(self.program, self.sources);
         let runs = Vec::from_iter(self.runs.iter().map(|run| steps::Run::new(&clauses, run)));
-        let cause = cause::find(&clauses, &runs, decision);
-        Some(decision::describe(&clauses, &runs, decision, cause.as_ref()))
+        Some(decision::describe(&clauses, &runs, decision))
+    }
+
+    /// Returns [`Trace::chain`] alone. Its steps have no labels.
+    pub fn chain(&self) -> Option<TraceChain> {
+        let clauses = clauses::Clauses::new(self.program, self.sources);
+        let runs = Vec::from_iter(self.runs.iter().map(|run| steps::Run::new(&clauses, run)));
+        chain::tell(&clauses, &runs)
     }
 
     /// Explains the runs, and returns their trace.
@@ -175,24 +182,13 @@ impl<'a> TraceSubject<'a> {
         let runs: Vec<steps::Run<'_>> =
             self.runs.iter().map(|run| steps::Run::new(&clauses, run)).collect();
 
-        let cause = self.decision.and_then(|decision| cause::find(&clauses, &runs, decision));
-        let decision = self
-            .decision
-            .map(|decision| decision::describe(&clauses, &runs, decision, cause.as_ref()));
+        let decision = self.decision.map(|it| decision::describe(&clauses, &runs, it));
 
         let mut explanation = explanation::Explanation::new(&clauses, &runs, self.in_depth);
         let claim = claim::Claim::formulate(&mut explanation);
-        // A fault leaves no doubt about what it destroys, but about why that matters.
-        let destroys = self.decision.is_some_and(|Decision { kind, step }| {
-            let duplicates =
-                runs.iter().any(|run| run.steps[step].duplicated_messages().next().is_some());
-            kind == DecisionKind::Fault && !duplicates
-        });
-        match &cause {
-            Some(cause) if !self.in_depth && !destroys => {
-                reasons::explain_cause(&mut explanation, cause)
-            }
-            _ => reasons::explain(&mut explanation, &claim),
+        explanation.chain = chain::tell(&clauses, &runs);
+        if explanation.chain.is_none() || self.in_depth {
+            reasons::explain(&mut explanation, &claim);
         }
 
         let all_steps = steps == ShownSteps::All;
@@ -219,6 +215,8 @@ pub struct Trace {
     pub conditions: Vec<String>,
     /// The one choice in which two runs differ.
     pub decision: Option<TraceDecision>,
+    /// How two runs come to different outcomes.
+    pub chain: Option<TraceChain>,
     /// Sentences that qualify the claim.
     pub remarks: Vec<String>,
     /// One run, or else three parts: the steps that two runs share, and the rest of each.
@@ -229,7 +227,7 @@ pub struct Trace {
     pub final_heading: String,
     /// Nodes with equal final states, and their facts, unless the conditions have given those.
     pub final_state: Vec<(String, Vec<String>)>,
-    /// The conditions for which there are reasons.
+    /// The conditions for which there are reasons. If there is a chain, only `--why` adds these.
     pub topics: Vec<TraceTopic>,
 }
 
@@ -242,17 +240,6 @@ pub struct TraceDecision {
     pub choices: [String; 2],
     /// How each run ends, such as `s ends with freed(x)` and `it does not`.
     pub outcomes: [String; 2],
-    /// The rule at which it matters, if one was found.
-    pub cause: Option<TraceCause>,
-}
-
-/// A rule that behaves differently in two runs, and so decides their outcomes.
-#[derive(Debug, Clone)]
-pub struct TraceCause {
-    /// A sentence about the difference, without a full stop. It calls the rule "this rule".
-    pub text: String,
-    /// The rule.
-    pub rule: RuleQuote,
 }
 
 /// A column of the table of state, which has the facts of one relation at one node.
@@ -286,6 +273,8 @@ pub struct TraceSection {
     pub rows: Vec<TraceRow>,
     /// Sentences about the other steps, and about the loop.
     pub ending: Vec<String>,
+    /// For one of two runs, how it ends, such as `s ends without freed(x)`.
+    pub outcome: String,
     /// The final state by [`Trace::columns`], in which the conditions are marked. Empty for shared
     /// steps, and if the loop keeps changing it.
     pub last: Vec<StateCell>,
@@ -307,10 +296,12 @@ pub struct TraceRow {
     pub node: usize,
     /// The input, the `must` action, the timer or the messages that it handles.
     pub trigger: String,
-    /// The labels of the rows from which these messages come.
-    pub senders: Vec<String>,
-    /// The indices of the nodes to which it sends a message that is lost.
-    pub lost_to: Vec<usize>,
+    /// The same, one by one.
+    pub events: Vec<TraceEvent>,
+    /// The messages that it sends and that are lost, each after the index of its addressee.
+    pub lost: Vec<(usize, String)>,
+    /// What happens to its node at the end of the step.
+    pub fault: Option<NodeFault>,
     /// What it does.
     pub effects: Vec<(StepEffectKind, String)>,
     /// Whether a reason cites it.
@@ -323,11 +314,61 @@ pub struct TraceRow {
     pub cells: Vec<StateCell>,
 }
 
+/// A message, a timer or an input that a step handles.
+#[derive(Debug, Clone)]
+pub struct TraceEvent {
+    /// The fact, such as `vote(1)`.
+    pub text: String,
+    /// Where it comes from.
+    pub source: EventSource,
+    /// For the events of a decision about their order: 0 or 1, the same in both runs.
+    pub racer: Option<usize>,
+}
+
+impl TraceEvent {
+    /// Creates an event that does not race.
+    pub fn new(text: String, source: EventSource) -> Self {
+        TraceEvent { text, source, racer: None }
+    }
+
+    /// Returns the label of the row that has sent it, if it is a message.
+    pub fn sending_row(&self) -> Option<&str> {
+        if let EventSource::Message { row, .. } = &self.source { row.as_deref() } else { None }
+    }
+}
+
+/// Where an event comes from.
+#[derive(Debug, Clone)]
+pub enum EventSource {
+    /// An earlier step has sent it.
+    Message {
+        /// The index of the node.
+        sender: usize,
+        /// The label of that step, if it has a row.
+        row: Option<String>,
+    },
+    /// The node has set it as a timer.
+    Timer,
+    /// It is an input, or the step of a `must` rule.
+    Input,
+}
+
+/// A fault of a node, as opposed to one of the network.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum NodeFault {
+    /// It stops for good.
+    Crash,
+    /// It loses what is not durable.
+    Restart,
+}
+
 /// The kind of an effect.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum StepEffectKind {
-    /// A write, a message or a timer, or a remark that nothing changes.
+    /// A write or a timer, or a remark that nothing changes.
     Plain,
+    /// Messages that suffer no fault.
+    Send,
     /// A guard keeps a rule from reacting to the trigger.
     Refusal,
     /// A crash, a restart, or a lost or duplicated message.

@@ -1,4 +1,7 @@
-//! Checks the decision that an answer names against its two runs, on random diffluent programs.
+//! Checks the decision that an answer names, and the chain that it tells, against its two runs, on
+//! random diffluent programs.
+
+mod chains;
 
 use dedalus::program::Program;
 use dedalus::schedule::{Schedule, ScheduledStep, parse};
@@ -25,7 +28,7 @@ fn two_runs_are_identical_up_to_their_decision_and_take_its_choices() {
         let plain = crate::random_programs::random(seed).text();
         check(Source::text(&plain), tally).map_err(|why| format!("{why}\n{plain}"))
     });
-    for kind in ["order", "fault", "loop", "with a rule"] {
+    for kind in ["order", "fault", "loop", "with a chain", "with an order"] {
         tally.share(kind).at_least(1, 100);
     }
 }
@@ -51,9 +54,16 @@ fn check(source: Source, tally: &mut Tally) -> Result<(), String> {
         .map_err(|error| error.describe(program))?;
 
     let subject = divergence(program, sources, &witness);
-    assert_eq!(subject.trace(ShownSteps::Relevant).sections.len(), 3);
+    let trace = subject.trace(ShownSteps::Relevant);
+    assert_eq!(trace.sections.len(), 3);
+    if let Some(chain) = &trace.chain {
+        tally.count("with a chain");
+        tally.count_if(chain.passages.iter().any(|it| it.order.is_some()), "with an order");
+        chains::check(program, chain, [&holding, &lacking])
+            .map_err(|why| format!("{why}\n{}\n{}", a.show(program), b.show(program)))?;
+    }
+
     let Some(decision) = DecisionObject::new(&subject) else { return Ok(()) };
-    tally.count_if(decision.rule.is_some(), "with a rule");
     tally.count(match decision.kind {
         DecisionKind::Order => "order",
         DecisionKind::Batch => "batch",

@@ -7,6 +7,7 @@ mod adapters;
 mod answers;
 mod asynchronous_faults;
 mod channels;
+mod charts;
 mod checkpoints;
 mod classification;
 mod conformance;

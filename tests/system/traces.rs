@@ -26,13 +26,13 @@ const TARGETS: [(&str, usize, &[&str]); 25] = [
     ("07-changelog-shuffle.ded", 45, &["line 26: delete stored(K)"]),
     (
         "08-watermark-after-restart.ded --restarts 1 --faulty reader",
-        105,
-        &["the restart erases mark(", "line 32: result("],
+        110,
+        &["restarts and loses mark(", "line 32: result("],
     ),
     (
         "09-stale-informer.ded",
         45,
-        &["`work` or `list_event` first", "in A it sees cached(", "line 46: writes("],
+        &["`work` or `list_event` first", "controller changes cached(", "line 46: writes("],
     ),
     ("10-tree-moves.ded", 45, &["line 27 needs notin above(X, Y)", "line 27: edge("]),
     (
@@ -101,6 +101,16 @@ fn trace_of(answer: &str) -> &str {
     &answer[..paragraphs.join("\n\n").len()]
 }
 
+/// Splits a trace into its first paragraph, its explanation and its steps.
+fn parts(answer: &str) -> (&str, &str, &str) {
+    let (opening, rest) = trace_of(answer).split_once("\n\n").unwrap_or((answer, ""));
+    if !rest.starts_with("Why ") && !rest.starts_with("In ") {
+        return (opening, "", rest);
+    }
+    let (reasons, steps) = rest.split_once("\n\n").unwrap_or((rest, ""));
+    (opening, reasons, steps)
+}
+
 fn has_phrase(text: &str, phrase: &str) -> bool {
     text.lines().any(|line| {
         phrase.split('*').try_fold(line, |rest, part| Some(rest.split_once(part)?.1)).is_some()
@@ -126,7 +136,7 @@ fn check_form(answer: &str, verbose: &str, program: &str) {
     assert!(!has_phrase(trace, "view 1") && !trace.contains("input may "), "{answer}");
     let headline = trace.lines().next().expect("a headline");
     if let Some(count) = headline.strip_suffix(" steps").and_then(|text| text.rsplit(' ').next()) {
-        let steps = trace.split("\nWhy ").next().expect("steps");
+        let (_, _, steps) = parts(answer);
         let labels = steps
             .lines()
             .filter_map(|line| line.get(2..6)?.split_whitespace().next()?.parse::<usize>().ok());
@@ -174,8 +184,7 @@ fn real_bugs_are_named_within_ten_reasons() {
         check_form(&answer, &verbose, &std::fs::read_to_string(arguments[1]).expect("a program"));
         let trace = trace_of(&answer);
         assert!(trace.lines().count() <= max_lines, "{answer}");
-        let (steps, reasons) = trace.split_once("\nWhy ").unwrap_or((trace, ""));
-        let (opening, steps) = steps.split_once("\n\n").expect("an opening");
+        let (opening, reasons, steps) = parts(&answer);
         let explanation = format!("{opening}\n{reasons}");
         let steps = steps.split_whitespace().collect::<Vec<_>>().join(" ");
         assert!(
@@ -211,8 +220,7 @@ fn the_faulty_rule_of_a_liveness_mutant_is_named() {
         );
         let answer = with_input(&arguments, &format!("{before}{wrong}{after}")).stdout;
 
-        let (_, reasons) =
-            trace_of(&answer).split_once("\nWhy ").unwrap_or_else(|| panic!("{mutant}\n{answer}"));
+        let (_, reasons, _) = parts(&answer);
         let quote = format!("line {}: ", before.matches('\n').count() + 1);
         assert!(
             has_phrase(reasons, if phrase.is_empty() { &quote } else { phrase }),
@@ -305,8 +313,8 @@ fn the_diagram_has_an_arrow_for_each_hop_and_a_cross_for_a_lost_message() {
         three(#d)@async :- two(); got() :- three();";
     let picture =
         with_input(&["check", "-", "--omissions=1", "--faulty=c", "--format=svg"], program).stdout;
-    assert_eq!(picture.matches(" end\"").count(), 2, "{picture}");
-    assert_eq!(picture.matches("class=\"lost\"").count(), 1, "{picture}");
+    assert_eq!(picture.matches("class=\"arrow").count(), 2, "{picture}");
+    assert_eq!(picture.matches("class=\"fault lost\"").count(), 1, "{picture}");
 }
 
 #[test]
@@ -647,7 +655,8 @@ fn the_page_of_rounds_shows_only_what_the_user_wrote() {
         once m(#b, 1)@async :- go(); t(k, v: V)@next :- m(V);
         pre(#b) :- due(#b, _); post(#b) :- due(#b, _), forall (due(#b, K) => t(#b, K, 1, _));";
     let page = with_input(&["faults", "-", "--format", "html"], program).stdout;
-    assert_eq!(page.matches("gains t(#b, k, 0, 0)").count(), 2, "both runs start alike: {page}");
+    let start = "<span class=\"\">gains t(#b, k, 0, 0)";
+    assert_eq!(page.matches(start).count(), 2, "the tables of both runs start alike: {page}");
     for generated in ["m_sent", "t_v", "t_next", "post_missing"] {
         assert!(!page.contains(generated), "{generated}: {page}");
     }

@@ -1,8 +1,8 @@
-//! A trace on a page: a table in which each step has its slice of the sequence diagram, its text,
-//! and the state after it.
+//! A trace on a page: its explanation, its charts, and a table in which each step has its text and
+//! the state after it.
 
-pub use super::diagram::markers;
-use super::diagram::{Diagram, RowPosition};
+use super::GROUNDS;
+use super::chart::charts;
 use crate::document::Text;
 use crate::page::{fact_list, prose, text};
 use crate::trace::MAX_STEPS;
@@ -10,42 +10,84 @@ use dedalus::escape;
 use dedalus::source::SourceMap;
 use maud::{Markup, html};
 use witness::trace::{
-    RUN_NAMES, RuleQuote, StateCell, StepEffectKind, Trace, TraceColumn, TraceDecision,
-    TraceReason, TraceRow,
+    ChainStep, RUN_NAMES, RuleQuote, StateCell, StepEffectKind, Trace, TraceChain, TraceColumn,
+    TraceDecision, TraceReason, TraceRow,
 };
 
-/// With more nodes than this, their names are written vertically to save space.
-const MAX_HORIZONTAL_NAMES: usize = 5;
-/// The names are also written vertically if one has more characters than this.
-const MAX_HORIZONTAL_NAME_LENGTH: usize = 10;
-/// A name with at most this many characters stays horizontal regardless.
-const MAX_SHORT_NAME_LENGTH: usize = 2;
 /// With more nodes than this, the table may scroll sideways.
 const MAX_NODES_WITHOUT_SCROLLING: usize = 7;
 /// The number of relations whose columns the reader can choose. `trace.css` has a rule for each.
 const MAX_RELATIONS: usize = 24;
 
-/// Renders the claim, the steps, the reasons and the final state. `trace_index` distinguishes the
-/// traces of one page.
+/// Renders the claim, its reasons beside the charts, the steps and the final state. `trace_index`
+/// distinguishes the traces of one page.
 pub(crate) fn with_explanation(trace: &Trace, sources: &SourceMap, trace_index: usize) -> Markup {
     html! {
         (claim(trace, sources))
-        (steps(trace, trace_index))
-        p .note .key {
-            "Filled: cited below. Red: refused, or a fault. Dashed: delayed. Cross: lost. "
-            @if trace.decision.is_some() { "Purple: the decision. " }
-            span .state { "Yellow: changed by this step." }
-        }
-        div .topics {
-            @for topic in &trace.topics {
-                div {
-                    h3 { "Why " (escape::lines(&topic.condition)) }
-                    @for reason in &topic.reasons { (reason_item(reason, sources, trace_index)) }
+        div .overview {
+            @if trace.chain.is_some() || !trace.topics.is_empty() {
+                div .topics {
+                    @if let Some(it) = &trace.chain { (chain(it, sources, trace_index)) }
+                    @for topic in &trace.topics {
+                        h3 { "Why " (escape::lines(&topic.condition)) }
+                        @for reason in &topic.reasons {
+                            (reason_item(reason, sources, trace_index))
+                        }
+                    }
                 }
             }
-            @if !trace.final_state.is_empty() { (final_state(trace)) }
+            (pictures(trace))
+        }
+        (steps(trace, trace_index))
+        p .note .key {
+            "Filled: cited above. Red: refused, or a fault. "
+            span .state { "Yellow: changed by this step." }
+        }
+        @if !trace.final_state.is_empty() { (final_state(trace)) }
+    }
+}
+
+/// Renders the message sequence chart of each run.
+pub fn pictures(trace: &Trace) -> Markup {
+    html! {
+        div .charts {
+            @for chart in charts(trace) {
+                svg .picture .chart role="img" aria-label="Message sequence chart"
+                    width=(chart.width) height=(chart.height)
+                    viewBox={ "0 0 " (chart.width) " " (chart.height) }
+                {
+                    (chart.content)
+                }
+            }
         }
     }
+}
+
+fn chain(chain: &TraceChain, sources: &SourceMap, trace_index: usize) -> Markup {
+    html! {
+        @for passage in &chain.passages {
+            h3 { (escape::lines(&passage.heading)) }
+            @for ChainStep { label, text, rules, contrast, .. } in &passage.steps {
+                div .reason {
+                    (badge(trace_index, label))
+                    div {
+                        p { (escape::lines(text)) }
+                        @for rule in rules { (quote(rule, sources)) }
+                        @if let Some(contrast) = contrast { p .note { (prose(contrast)) } }
+                    }
+                }
+            }
+        }
+        @if !chain.grounds.is_empty() {
+            h3 { (GROUNDS) }
+            @for rule in &chain.grounds { (quote(rule, sources)) }
+        }
+    }
+}
+
+/// Renders a link to the row with this label.
+fn badge(trace_index: usize, label: &str) -> Markup {
+    html! { a .badge href={ "#" (anchor(trace_index, label)) } { (label) } }
 }
 
 fn claim(trace: &Trace, sources: &SourceMap) -> Markup {
@@ -55,24 +97,20 @@ fn claim(trace: &Trace, sources: &SourceMap) -> Markup {
         ul .conditions {
             @for condition in &trace.conditions { li { (escape::lines(condition)) } }
         }
-        @if let Some(decision) = &trace.decision { (choices(decision, sources)) }
+        @if let Some(decision) = &trace.decision { (choices(decision)) }
         @for remark in &trace.remarks { p .rule { (prose(remark)) } }
     }
 }
 
-fn choices(decision: &TraceDecision, sources: &SourceMap) -> Markup {
+fn choices(decision: &TraceDecision) -> Markup {
     html! {
         div .decision {
             @for (run, name) in RUN_NAMES.iter().enumerate() {
-                p {
+                p .(format!("racer{run}")) {
                     b { (name) } " " code { (escape::lines(&decision.choices[run])) }
                     " → " (escape::lines(&decision.outcomes[run]))
                 }
             }
-        }
-        @if let Some(cause) = &decision.cause {
-            p .rule { (prose(&cause.text)) ":" }
-            (quote(&cause.rule, sources))
         }
     }
 }
@@ -81,7 +119,7 @@ fn reason_item(reason: &TraceReason, sources: &SourceMap, trace_index: usize) ->
     html! {
         div .reason {
             @if reason.step.is_some() {
-                a .badge href={ "#" (anchor(trace_index, &reason.label)) } { (reason.label) }
+                (badge(trace_index, &reason.label))
             } @else {
                 span .badge { "end" }
             }
@@ -123,19 +161,16 @@ pub(crate) fn anchor(trace_index: usize, label: &str) -> String {
 
 /// Renders the table of steps, with at most [`MAX_STEPS`] of each section, and a checkbox for each
 /// relation of the state. Two runs stand side by side below their shared steps. `trace_index`
-/// distinguishes the traces of one page, which must also contain the [`markers`].
+/// distinguishes the traces of one page.
 pub fn steps(trace: &Trace, trace_index: usize) -> Markup {
-    let has_long_name =
-        trace.nodes.iter().any(|name| name.chars().count() > MAX_HORIZONTAL_NAME_LENGTH);
-    let is_crowded = trace.nodes.len() > MAX_HORIZONTAL_NAMES || has_long_name;
     let is_huge = trace.nodes.len() > MAX_NODES_WITHOUT_SCROLLING;
 
     let relations = trace.columns.chunk_by(|left, right| left.relation == right.relation);
     let relations = relations.take(MAX_RELATIONS).collect();
-    let table = StepTable { trace, trace_index, relations, diagram: Diagram::new(trace) };
+    let table = StepTable { trace, trace_index, relations };
     let sheet = |section| {
         html! {
-            div .sheet .crowded[is_crowded] .huge[is_huge] {
+            div .sheet .huge[is_huge] {
                 table .trace {
                     thead { (table.header_rows()) }
                     tbody { (table.section_rows(section)) }
@@ -161,14 +196,13 @@ fn relation_class(index: usize) -> String {
     format!("r{index}")
 }
 
-/// A table with a column for the diagram, one for the text of the steps, and then the *state
+/// A table with a column for the labels of the steps, one for their text, and then the *state
 /// columns*, each of which shows one relation at one node.
 struct StepTable<'t> {
     trace: &'t Trace,
     trace_index: usize,
     /// The state columns of each relation.
     relations: Vec<&'t [TraceColumn]>,
-    diagram: Diagram<'t>,
 }
 
 impl StepTable<'_> {
@@ -204,15 +238,7 @@ impl StepTable<'_> {
         let trace = self.trace;
         html! {
             tr {
-                th .lanes rowspan="2" {
-                    div {
-                        @for name in &trace.nodes {
-                            @let is_short = name.chars().count() <= MAX_SHORT_NAME_LENGTH;
-                            span .short[is_short] { (escape::lines(name)) }
-                        }
-                    }
-                }
-                th .what rowspan="2" { "Step" }
+                th .what rowspan="2" colspan="2" { "Step" }
                 @for (index, columns) in self.relations.iter().enumerate() {
                     th .state .first .(relation_class(index)) colspan=(columns.len()) {
                         (escape::lines(&columns[0].relation))
@@ -230,7 +256,6 @@ impl StepTable<'_> {
     fn section_rows(&self, section_index: usize) -> Markup {
         let trace = self.trace;
         let section = &trace.sections[section_index];
-        let end = RowPosition { section: section_index, row: section.rows.len() };
         let omitted = section.rows.len().saturating_sub(MAX_STEPS);
 
         html! {
@@ -240,15 +265,14 @@ impl StepTable<'_> {
                 }
             }
             @for (row_index, row) in section.rows.iter().enumerate().take(MAX_STEPS) {
-                @let position = RowPosition { section: section_index, row: row_index };
-                @if row.starts_loop { (self.remark_row(position, "Then forever:")) }
-                (self.step_row(position, row))
+                @if row.starts_loop { (self.remark_row("Then forever:")) }
+                (self.step_row(row_index, row))
             }
 
             @if omitted > 0 {
-                (self.remark_row(end, &format!("The page leaves out {omitted} more steps.")))
+                (self.remark_row(&format!("The page leaves out {omitted} more steps.")))
             }
-            @if !section.ending.is_empty() { (self.remark_row(end, &section.ending.join(" "))) }
+            @if !section.ending.is_empty() { (self.remark_row(&section.ending.join(" "))) }
             @if !section.last.is_empty() {
                 tr .last .state {
                     // This row fills every state column, whether or not the nodes differ in it.
@@ -259,12 +283,12 @@ impl StepTable<'_> {
         }
     }
 
-    fn step_row(&self, position: RowPosition, row: &TraceRow) -> Markup {
+    fn step_row(&self, position: usize, row: &TraceRow) -> Markup {
         let id = anchor(self.trace_index, &row.label);
         let node = &self.trace.nodes[row.node];
         html! {
-            tr .step .cited[row.is_cited] .racing[row.is_racing] id=(id) data-step=(position.row) {
-                td .lanes { svg .diagram { (self.diagram.step_slice(position)) } }
+            tr .step .cited[row.is_cited] .racing[row.is_racing] id=(id) data-step=(position) {
+                td .number { span { (row.label) } }
                 td .what {
                     p { b { (escape::lines(node)) } " " (escape::lines(&row.trigger)) }
                     p .effects { (effects(&row.effects)) }
@@ -274,11 +298,10 @@ impl StepTable<'_> {
         }
     }
 
-    fn remark_row(&self, position: RowPosition, remark: &str) -> Markup {
+    fn remark_row(&self, remark: &str) -> Markup {
         html! {
             tr .remark {
-                td .lanes { svg .diagram { (self.diagram.remark_slice(position)) } }
-                td colspan=(1 + self.trace.columns.len()) { (prose(remark)) }
+                td colspan=(2 + self.trace.columns.len()) { (prose(remark)) }
             }
         }
     }

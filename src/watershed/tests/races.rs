@@ -8,6 +8,11 @@ fn decision(checker: Checker) -> Decision {
     divergence.decision.expect("a decision")
 }
 
+/// Returns the rules of the chain, in its order.
+fn quoted(decision: &Decision) -> Vec<&str> {
+    decision.chain.iter().flat_map(|step| &step.rules).map(|rule| rule.text.as_str()).collect()
+}
+
 #[test]
 fn negations_aggregates_and_joins_are_named() {
     for (name, kind, literal) in [
@@ -20,18 +25,18 @@ fn negations_aggregates_and_joins_are_named() {
     ] {
         let found =
             decision(Checker::from_files([root().join(format!("tests/corpus/{name}.ded"))]));
-        let has_literal = found.rule.as_ref().is_some_and(|rule| rule.text.contains(literal));
+        let has_literal = quoted(&found).iter().any(|rule| rule.contains(literal));
         assert!(found.kind == kind && has_literal, "{name}: {found:?}");
     }
 }
 
 /// `notin late` only passes on what another rule decides.
 #[test]
-fn a_rule_that_passes_on_what_was_decided_is_not_blamed() {
+fn the_chain_goes_from_the_race_to_the_outcome() {
     let text = "output calm; nodes a; go(#a, x)@1; go(#a, y)@1; m(#a, X)@async :- go(X);
         keep m, late; calm() :- end(), notin late(); late() :- m(x), notin m(y);
         end() :- m(x), m(y);";
     let found = decision(Checker::from_text(text));
     assert_eq!(found.choices, ["m(y) from a first", "m(x) from a first"]);
-    assert_eq!(found.rule.expect("a rule").text, "late() :- m(x), notin m(y);");
+    assert_eq!(quoted(&found), ["late() :- m(x), notin m(y);", "calm() :- end(), notin late();"]);
 }

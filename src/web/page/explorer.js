@@ -102,6 +102,7 @@ const showDiagnostics = (all = []) => {
 
 // The verdict.
 let report = "";
+let hasOwnRun = false;
 const showVerdict = ({ verdict, diagnostics, failure }) => {
   if (failure !== undefined) return $("verdict").replaceChildren(paragraph("open", failure));
   showDiagnostics(diagnostics);
@@ -111,15 +112,18 @@ const showVerdict = ({ verdict, diagnostics, failure }) => {
   const load = ({ schedule, at }) => {
     valuationField.value = loadedValuation = verdict.valuation ?? "";
     if (verdict.valuation) $("options").open = true;
-    change({ schedule, at });
+    return change({ schedule, at });
   };
   $("verdict").replaceChildren(
     element("h2", { className: verdict.tone }, prose(verdict.headline)),
     ...verdict.summary.map((sentence) => paragraph("", sentence)),
     element("div", { className: "bar" },
-      verdict.runs.map((run) => element("button", { onclick: () => load(run) }, run.label)),
+      verdict.runs.map((run) => element("button", { onclick: () => ((hasOwnRun = true), load(run)) }, run.label)),
       element("a", { href: report, target: "_blank" }, "Full report"),
       element("span", { className: "note" }, verdict.statistics)));
+
+  // A counterexample is shown at once, but never in place of a run that the user has made or asked for.
+  if (verdict.runs.length && !hasOwnRun) return load(verdict.runs[0]);
 };
 
 // The run.
@@ -134,7 +138,7 @@ const showRun = (view) => {
   $("where").value = `step ${view.at} of ${view.steps}`;
   $("back").disabled = view.at === 0;
   $("next").disabled = view.at === view.steps;
-  $("picture").querySelector(`[data-step="${view.at - 1}"]`)?.classList.add("now");
+  for (const step of $("picture").querySelectorAll(`[data-step="${view.at - 1}"]`)) step.classList.add("now");
   const row = $("picture").querySelector(".step.now")?.getBoundingClientRect(), frame = $("picture").getBoundingClientRect();
   if (row && (row.top < frame.top || row.bottom > frame.bottom)) $("picture").scrollTop += row.top - frame.top - frame.height / 2;
 };
@@ -220,6 +224,7 @@ const start = async () => {
   if (!given.files) return;
   [files, earlier, later, place] = [given.files, [], [], { schedule: given.schedule ?? "", at: given.at }];
   following = given.following ?? [];
+  hasOwnRun = place.schedule !== "";
   for (const field of fields) field.value = given.options?.[field.name] ?? "";
   $("options").open = fields.some((field) => field.value);
   $("file").replaceChildren(...files.map(([name]) => new Option(name.split("/").slice(-2).join("/"))));
@@ -247,6 +252,7 @@ $("share").onclick = async () => {
     () => "Copied. The link contains the program, and opens wherever `watershed serve` runs.",
     () => "Copy the link from the address bar.");
 };
+for (const type of ["click", "submit", "input"]) $("run").addEventListener(type, () => (hasOwnRun = true));
 $("back").onclick = () => jump(Math.min(place.at, $("position").max) - 1);
 $("next").onclick = () => jump(place.at + 1);
 $("position").oninput = () => jump(Number($("position").value));

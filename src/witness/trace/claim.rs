@@ -244,6 +244,12 @@ impl<'a> ClaimBuilder<'_, 'a> {
             return;
         };
 
+        let counterexample = clauses.show_counterexample(run.snapshot(), clause, literal, binding);
+        if !counterexample.is_empty() {
+            let quantifier = clauses.quote(literal.span()).text;
+            self.claim.conditions.push(format!("{quantifier} fails for {counterexample}"));
+        }
+
         let is_generated = clauses.is_generated(pattern.relation);
         if let Some(blocker) = first_match(&run.final_facts, &pattern) {
             if !is_generated {

@@ -1,12 +1,10 @@
-//! Puts the decision between two runs into words: the two choices, what each leads to, and the rule
-//! at which it matters.
+//! Puts the decision between two runs into words: the two choices, and what each leads to.
 
-use super::cause::Cause;
+use super::TraceDecision;
 use super::clauses::Clauses;
 use super::facts::{Located, matching};
 use super::steps::{Run, Step};
 use super::words::distinct;
-use super::{TraceCause, TraceDecision};
 use crate::decision::{Decision, DecisionKind};
 use dedalus::program::{Fact, Fault, Program};
 use itertools::Itertools;
@@ -79,7 +77,6 @@ pub(super) fn describe(
     clauses: &Clauses<'_>,
     runs: &[Run<'_>],
     decision: Decision,
-    cause: Option<&Cause<'_>>,
 ) -> TraceDecision {
     TraceDecision {
         decision,
@@ -88,10 +85,6 @@ pub(super) fn describe(
             Some(fact) => outcomes(clauses, runs, fact),
             None => [0, 1].map(|side| runs[side].recorded.title.clone()),
         },
-        cause: cause.map(|cause| TraceCause {
-            text: cause.text.clone(),
-            rule: clauses.quote(cause.clause.span),
-        }),
     }
 }
 
@@ -160,24 +153,52 @@ fn fault(clauses: &Clauses<'_>, run: &Run<'_>, step: &Step<'_>, rival: &Step<'_>
 
 /// Says that only the first run ends with a fact, and what the second has instead.
 pub(super) fn outcomes(clauses: &Clauses<'_>, runs: &[Run<'_>], fact: &Fact) -> [String; 2] {
-    let (with, without) = (&runs[0], &runs[1]);
-    let slot = clauses.aggregate_group(fact).unwrap_or_else(|| clauses.slot(fact));
-    let similar = clauses.wildcard(fact.relation, Some(fact.location()));
-    let is_permanent = |fact: &Fact| {
-        let mut steps = without.loop_steps().filter(|step| step.node == fact.location());
-        steps.all(|step| without.facts_in(step).contains(fact))
+    let contrast = match Absence::of(clauses, runs, fact) {
+        Absence::Intermittent => "that fact comes and goes forever".to_string(),
+        Absence::Replaced(rival) => format!("it ends with {} instead", clauses.show_fact(rival)),
+        Absence::Plain => "it does not".to_string(),
     };
-    let mut rivals =
-        matching(&without.final_facts, &slot).chain(matching(&without.final_facts, &similar));
+    [outcome(clauses, runs, fact, 0), contrast]
+}
 
-    let contrast = if without.loop_steps().any(|step| without.facts_in(step).contains(fact)) {
-        "that fact comes and goes forever".to_string()
-    } else if let Some(rival) =
-        rivals.find(|rival| !with.final_facts.contains(rival) && is_permanent(rival))
-    {
-        format!("it ends with {} instead", clauses.show_fact(rival))
-    } else {
-        "it does not".to_string()
-    };
-    [format!("{} ends with {}", clauses.show_location(fact), clauses.show_fact(fact)), contrast]
+/// Says how one of the runs ends, in a sentence that stands on its own.
+pub(super) fn outcome(clauses: &Clauses<'_>, runs: &[Run<'_>], fact: &Fact, side: usize) -> String {
+    let node = clauses.show_location(fact);
+    let what = clauses.show_fact(fact);
+    if side == 0 {
+        return format!("{node} ends with {what}");
+    }
+    match Absence::of(clauses, runs, fact) {
+        Absence::Intermittent => format!("{what} comes and goes at {node} forever"),
+        Absence::Replaced(rival) => format!("{node} ends with {}", clauses.show_fact(rival)),
+        Absence::Plain => format!("{node} ends without {what}"),
+    }
+}
+
+/// The way in which the second run lacks the contested fact.
+enum Absence<'r> {
+    Intermittent,
+    /// Only this run has a similar fact.
+    Replaced(&'r Fact),
+    Plain,
+}
+
+impl<'r> Absence<'r> {
+    fn of(clauses: &Clauses<'_>, runs: &'r [Run<'_>], fact: &Fact) -> Self {
+        let (with, without) = (&runs[0], &runs[1]);
+        if without.loop_steps().any(|step| without.facts_in(step).contains(fact)) {
+            return Absence::Intermittent;
+        }
+
+        let slot = clauses.aggregate_group(fact).unwrap_or_else(|| clauses.slot(fact));
+        let similar = clauses.wildcard(fact.relation, Some(fact.location()));
+        let is_permanent = |fact: &Fact| {
+            let mut steps = without.loop_steps().filter(|step| step.node == fact.location());
+            steps.all(|step| without.facts_in(step).contains(fact))
+        };
+        let mut rivals =
+            matching(&without.final_facts, &slot).chain(matching(&without.final_facts, &similar));
+        let rival = rivals.find(|rival| !with.final_facts.contains(rival) && is_permanent(rival));
+        rival.map_or(Absence::Plain, Absence::Replaced)
+    }
 }

@@ -3,13 +3,13 @@
 //! A *condition* is a part of what the runs show, such as "a has leader", and each has a *topic*
 //! that collects its reasons.
 
-use super::TraceTopic;
 use super::clauses::{Clause, Clauses};
 use super::refusal::Refusal;
 use super::steps::Run;
 use super::words::RUN_NAMES;
+use super::{TraceChain, TraceTopic};
 use dedalus::source::Span;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// Whether a topic says that there is a fact, or that there is none.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -49,6 +49,7 @@ pub(crate) struct Explanation<'a> {
     pub runs: &'a [Run<'a>],
     /// Whether to give all reasons in full, as `--why` does.
     pub in_depth: bool,
+    pub chain: Option<TraceChain>,
     pub topics: Vec<TraceTopic>,
     pub citations: Vec<Citation<'a>>,
     /// The refusals to show, by the indices of their run and their step.
@@ -61,6 +62,7 @@ impl<'a> Explanation<'a> {
             clauses,
             runs,
             in_depth,
+            chain: None,
             topics: Vec::new(),
             citations: Vec::new(),
             refusals: BTreeMap::new(),
@@ -79,7 +81,16 @@ impl<'a> Explanation<'a> {
         self.topics.len() - 1
     }
 
-    pub(crate) fn citations_in(&self, run_index: usize) -> impl Iterator<Item = &Citation<'a>> {
-        self.citations.iter().filter(move |citation| self.topics[citation.topic].run == run_index)
+    /// Returns the indices of the steps of a run to which the chain or a reason refers.
+    pub(crate) fn cited_steps(&self, run_index: usize) -> BTreeSet<usize> {
+        let in_run = self.citations.iter().filter(|it| self.topics[it.topic].run == run_index);
+        let mut steps = BTreeSet::from_iter(in_run.filter_map(|citation| citation.step));
+        for passage in self.chain.iter().flat_map(|chain| &chain.passages) {
+            if passage.run == run_index {
+                steps.extend(passage.steps.iter().map(|it| it.step));
+                steps.extend(passage.order.into_iter().flatten());
+            }
+        }
+        steps
     }
 }

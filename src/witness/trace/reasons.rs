@@ -39,10 +39,9 @@ mod replicas;
 mod rules;
 mod updates;
 
-use super::cause::Cause;
 use super::claim::{Claim, UnwantedFact, WantedFact};
 use super::clauses::{Action, Clauses};
-use super::explanation::{Citation, Explanation, Presence};
+use super::explanation::{Citation, Explanation};
 use super::facts::{Located, Relations, matching};
 use super::steps::{Received, Run, Step};
 use super::support::Support;
@@ -177,25 +176,6 @@ pub(super) fn explain(explanation: &mut Explanation<'_>, claim: &Claim) {
 
 fn fault_count(run: &Run<'_>) -> usize {
     run.steps.iter().map(|step| step.record.faults.len()).sum()
-}
-
-/// Adds the reasons why the rule that decides between two runs fires.
-pub(super) fn explain_cause<'a>(explanation: &mut Explanation<'a>, cause: &Cause<'a>) {
-    // A rule that only keeps a fact needs no reason to do so.
-    if cause.clause.is_carrying() {
-        return;
-    }
-    let Explanation { clauses, runs, .. } = *explanation;
-    let condition = format!("{} fires", clauses.show_line(cause.clause));
-    let topic = explanation.start_topic(cause.run, &condition, Presence::Present);
-
-    let mut search = Search::new(clauses, &runs[cause.run], Suspect::Action);
-    let step = &search.run.steps[cause.step];
-    let support =
-        search.support_of_firing(step, cause.clause, &FactPattern::from_fact(&cause.head));
-    search.ask_about_premises(Path::root(topic), step, support);
-    search.answer_questions();
-    search.cite(explanation, cause.run);
 }
 
 /// Returns the most direct reason why a run ends with a stored fact.

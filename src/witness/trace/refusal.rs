@@ -33,6 +33,8 @@ pub(crate) struct Refusal<'c> {
     pub binding: Binding,
     /// The facts that make the guard false.
     pub blockers: Vec<Fact>,
+    /// If the guard is a `forall`, the values for which it fails, such as `X = 1`.
+    pub counterexample: String,
     /// The aggregated views whose values the guard tests.
     pub aggregates: Vec<RelationId>,
 }
@@ -104,6 +106,7 @@ impl Clauses<'_> {
                         effect_clause,
                         clause,
                         guard_index: failure.guard_index,
+                        counterexample: self.show_counterexample(scope, clause, guard, &binding),
                         binding,
                         blockers: Vec::new(),
                         aggregates: Vec::new(),

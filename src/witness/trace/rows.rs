@@ -7,12 +7,16 @@ mod topics;
 
 use super::claim::Claim;
 use super::clauses::Clauses;
+use super::decision::outcome;
 use super::explanation::Explanation;
 use super::facts::{Facts, Located};
 use super::selection::{Selection, Visibility};
 use super::steps::{Received, Run, Step};
 use super::words::{RUN_NAMES, distinct};
-use super::{Trace, TraceColumn, TraceDecision, TraceRow, TraceSection};
+use super::{
+    EventSource, NodeFault, Trace, TraceChain, TraceColumn, TraceDecision, TraceEvent, TraceRow,
+    TraceSection,
+};
 use dedalus::program::{NodeId, RelationId};
 use effects::EffectWriter;
 use itertools::Itertools;
@@ -66,8 +70,7 @@ impl<'w> TraceWriter<'w> {
             relation: clauses.name(column.relation).to_string(),
             is_default: column.is_default,
         });
-        let cause = decision.as_ref().and_then(|decision| decision.cause.as_ref());
-        let topics = self.topics(self.claim.rule.or(cause.map(|cause| cause.rule.span)));
+        let topics = self.topics(self.claim.rule);
         let final_state = self.final_state();
         Trace {
             title: if let [only] = self.runs { only.recorded.title.clone() } else { String::new() },
@@ -75,6 +78,7 @@ impl<'w> TraceWriter<'w> {
             rule: self.claim.rule.map(|span| clauses.quote(span)),
             conditions: if decision.is_some() { Vec::new() } else { self.claim.conditions.clone() },
             decision,
+            chain: self.labeled_chain(),
             remarks: Vec::from_iter(self.remark_on_batches()),
             sections: self.sections(),
             columns: columns.collect(),
@@ -82,6 +86,16 @@ impl<'w> TraceWriter<'w> {
             final_state: final_state.lines,
             topics,
         }
+    }
+
+    fn labeled_chain(&self) -> Option<TraceChain> {
+        let mut chain = self.explanation.chain.clone()?;
+        for passage in &mut chain.passages {
+            for step in &mut passage.steps {
+                step.label.clone_from(&self.selection.labels[passage.run][&step.step]);
+            }
+        }
+        Some(chain)
     }
 
     /// Many readers expect nodes to handle one message at a time.
@@ -122,10 +136,15 @@ impl<'w> TraceWriter<'w> {
                 run.recorded.title.clone()
             };
             let rows = self.rows(run_index, &remaining_steps, &mut states);
+            let outcome = match (self.runs, run.contested()) {
+                ([_, _], Some(fact)) => outcome(self.clauses, self.runs, &fact, run_index),
+                _ => String::new(),
+            };
             sections.push(TraceSection {
                 title,
                 rows,
                 ending: self.ending(run_index),
+                outcome,
                 last: self.final_cells(run),
             });
         }
@@ -156,12 +175,17 @@ impl<'w> TraceWriter<'w> {
             } else {
                 self.describe_triggers(run_index, step)
             };
-            let messages =
-                step.received.iter().filter(|received| !self.clauses.is_timer(run, received));
-            let senders =
-                messages.filter_map(|received| labels.get(&received.sending_step).cloned());
-            let lost_to =
-                step.lost_messages().filter_map(|message| program.node_of(message.location()));
+            let lost = step.lost_messages().filter_map(|message| {
+                Some((
+                    program.node_of(message.location())?.index(),
+                    self.clauses.show_fact(message),
+                ))
+            });
+            let fault = if step.record.crashes() {
+                Some(NodeFault::Crash)
+            } else {
+                step.restarts().then_some(NodeFault::Restart)
+            };
 
             // A reason in either run can cite a shared step.
             let last_run = if step.index < self.selection.shared { 1 } else { run_index };
@@ -171,8 +195,9 @@ impl<'w> TraceWriter<'w> {
                 label: label.clone(),
                 node,
                 trigger,
-                senders: distinct(senders),
-                lost_to: distinct(lost_to.map(|node| node.index())),
+                events: self.events(run_index, step),
+                lost: lost.collect(),
+                fault,
                 effects: writer.effects(step, refusal),
                 is_racing: self.selection.racing[run_index].contains(&step.index),
                 is_cited: self.selection.visibility[run_index][step.index] == Visibility::Cited,
@@ -182,6 +207,25 @@ impl<'w> TraceWriter<'w> {
             has_entered_loop = step.in_loop;
         }
         rows
+    }
+
+    fn events(&self, run_index: usize, step: &Step<'_>) -> Vec<TraceEvent> {
+        let clauses = self.clauses;
+        let run = &self.runs[run_index];
+        let mut events = Vec::new();
+        for (index, fact) in step.triggers.iter().enumerate() {
+            let source = match step.received.get(index) {
+                Some(received) if clauses.is_timer(run, received) => EventSource::Timer,
+                Some(&Received { sending_step, .. }) => EventSource::Message {
+                    sender: run.steps[sending_step].record.node.index(),
+                    row: self.selection.labels[run_index].get(&sending_step).cloned(),
+                },
+                None => EventSource::Input,
+            };
+            let racer = self.selection.racer(run_index, step, fact);
+            events.push(TraceEvent { text: clauses.show_fact(fact), source, racer });
+        }
+        events
     }
 
     /// Returns `vote from a [3] + timer retry`, where 3 is the label of the sending step.

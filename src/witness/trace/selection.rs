@@ -10,7 +10,7 @@ use super::explanation::Explanation;
 use super::facts::Relations;
 use super::preference::move_to_front;
 use super::refusal::Refusal;
-use super::steps::{Run, Step};
+use super::steps::{Run, Step, shared_steps};
 use crate::decision::{Decision, DecisionKind};
 use dedalus::program::{Fact, When};
 use std::collections::{BTreeMap, BTreeSet};
@@ -48,6 +48,8 @@ pub(crate) struct Selection {
     pub shared: usize,
     /// The steps of the decision, by run.
     pub racing: Vec<Vec<usize>>,
+    /// The events of the two choices, if the decision is about their order or their batching.
+    choices: [Vec<Fact>; 2],
 }
 
 impl Selection {
@@ -77,10 +79,20 @@ impl Selection {
         }
 
         let labels = vec![BTreeMap::new(); runs.len()];
-        let mut selection = Selection { visibility, labels, shared: shared_steps(runs), racing };
+        let choices = racing_events(runs, decision);
+        let mut selection =
+            Selection { visibility, labels, shared: shared_steps(runs), racing, choices };
         selection.label_shared_steps();
         selection.label_remaining_steps();
         selection
+    }
+
+    /// Returns [`TraceEvent::racer`](super::TraceEvent::racer) for an event of a step.
+    pub(super) fn racer(&self, run_index: usize, step: &Step<'_>, event: &Fact) -> Option<usize> {
+        if !self.racing[run_index].contains(&step.index) {
+            return None;
+        }
+        self.choices.iter().position(|events| events.contains(event))
     }
 
     /// Gives each shared step the same visibility and label in both runs.
@@ -155,8 +167,7 @@ fn relevant_steps(
 ) -> Vec<Visibility> {
     let Explanation { clauses, runs, .. } = *explanation;
     let run = &runs[run_index];
-    let cited: BTreeSet<usize> =
-        explanation.citations_in(run_index).filter_map(|citation| citation.step).collect();
+    let cited = explanation.cited_steps(run_index);
     let is_short = run.steps.iter().filter(|step| !step.is_idle()).count() <= MAX_SHORT_RUN;
     // The loops of a divergence only matter if they keep the contested fact from settling.
     let is_settled = runs.len() == 2
@@ -164,7 +175,7 @@ fn relevant_steps(
         && !runs.iter().any(Run::loop_changes_state)
         && run.contested().is_some_and(|fact| !reads_events(clauses, &fact));
     // Without reasons, nothing says which steps matter.
-    let can_abridge = !is_short && !cited.is_empty();
+    let can_abridge = !is_short && (!cited.is_empty() || explanation.chain.is_some());
 
     let read = read_by_claim(clauses, claim, run);
     let inputs = read.iter().flat_map(|&relation| clauses.dependencies(relation));
@@ -228,16 +239,6 @@ fn reads_events(clauses: &Clauses<'_>, fact: &Fact) -> bool {
         && clauses.dependencies(fact.relation).iter().any(|&read| clauses.is_event(read))
 }
 
-fn shared_steps(runs: &[Run<'_>]) -> usize {
-    let [a, b] = runs else { return 0 };
-    let pairs = a.steps.iter().zip(&b.steps);
-    pairs
-        .take_while(|(a, b)| {
-            !a.in_loop && !b.in_loop && a.record.scheduled() == b.record.scheduled()
-        })
-        .count()
-}
-
 /// Returns the step in which a run takes its choice, and the one in which it catches up with the
 /// choice of the other run.
 fn racing_steps(runs: &[Run<'_>], run_index: usize, decision: Option<Decision>) -> Vec<usize> {
@@ -245,18 +246,29 @@ fn racing_steps(runs: &[Run<'_>], run_index: usize, decision: Option<Decision>) 
     let rival = &runs[1 - run_index].steps[step];
     let has_whole_batch = kind == DecisionKind::Batch
         && runs[run_index].steps[step].received.len() > rival.received.len();
-    let catches_up = |next: &Step<'_>| {
-        !has_whole_batch && next.triggers.iter().any(|fact| rival.triggers.contains(fact))
+    let own = &runs[run_index].steps[step];
+    let mut later = runs[run_index].steps[step + 1..].iter().filter(|it| it.node == own.node);
+    let catching_up = match kind {
+        DecisionKind::Loop => return Vec::new(),
+        DecisionKind::Order | DecisionKind::Batch if !has_whole_batch => later
+            .find(|it| !it.in_loop && it.triggers.iter().any(|fact| rival.triggers.contains(fact))),
+        DecisionKind::Order | DecisionKind::Batch | DecisionKind::Fault => None,
     };
-    match kind {
-        DecisionKind::Loop => Vec::new(),
-        DecisionKind::Order | DecisionKind::Batch
-            if runs[run_index].steps.get(step + 1).is_some_and(catches_up) =>
-        {
-            vec![step, step + 1]
-        }
-        DecisionKind::Order | DecisionKind::Batch | DecisionKind::Fault => vec![step],
+    [step].into_iter().chain(catching_up.map(|it| it.index)).collect()
+}
+
+/// Returns the events of the two choices. Of a batch and a part of it, the part comes first.
+fn racing_events(runs: &[Run<'_>], decision: Option<Decision>) -> [Vec<Fact>; 2] {
+    let Some(Decision { kind: kind @ (DecisionKind::Order | DecisionKind::Batch), step }) =
+        decision
+    else {
+        return [Vec::new(), Vec::new()];
+    };
+    let mut choices = [0, 1].map(|side| runs[side].steps[step].triggers.clone());
+    if kind == DecisionKind::Batch {
+        choices.sort_by_key(Vec::len);
     }
+    choices
 }
 
 /// Shows the senders of the messages that shown steps receive, and all earlier writes of their

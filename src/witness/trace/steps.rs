@@ -101,6 +101,11 @@ impl<'a> Step<'a> {
         self.before.symmetric_difference(&self.after_writes)
     }
 
+    /// Whether its rules remove a stored fact.
+    pub(super) fn removes(&self, fact: &Fact) -> bool {
+        self.before.contains(fact) && !self.after_writes.contains(fact)
+    }
+
     pub(crate) fn changes_state(&self) -> bool {
         self.before != self.after_writes
     }
@@ -322,6 +327,17 @@ impl<'a> Run<'a> {
         };
         self.steps[..end].iter().rfind(writes)
     }
+}
+
+/// Returns the number of steps with which two runs begin alike, or 0 for a single run.
+pub(super) fn shared_steps(runs: &[Run<'_>]) -> usize {
+    let [a, b] = runs else { return 0 };
+    let pairs = a.steps.iter().zip(&b.steps);
+    pairs
+        .take_while(|(a, b)| {
+            !a.in_loop && !b.in_loop && a.record.scheduled() == b.record.scheduled()
+        })
+        .count()
 }
 
 /// Whether a timer that a step cancels goes with a restart, as opposed to a `delete` rule.

@@ -30,6 +30,7 @@ pub(crate) struct Scope<'s> {
 }
 
 /// A clause with the matches from which it derives one fact.
+#[derive(Clone)]
 pub(crate) struct Derivation<'c> {
     pub clause: &'c Clause,
     /// There are several only for an aggregate or a lattice merge.

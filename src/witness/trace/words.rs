@@ -9,6 +9,7 @@ use super::clauses::{Action, Clause, Clauses, Literal};
 use super::facts::{Facts, Located, first_match, matching};
 use super::refusal::Refusal;
 use super::steps::{Received, Run, Step};
+use super::support::Scope;
 use crate::provenance::FactPattern;
 use dedalus::program::{Fact, Program, RelationId, Term, Value, VariableId};
 use dedalus::source::{SourceMap, Span};
@@ -208,6 +209,31 @@ impl Clauses<'_> {
         texts.join(", ")
     }
 
+    /// If a literal is a `forall` that fails, returns values of its own variables for which it
+    /// does, such as `X = 1`. Returns nothing for any other literal.
+    pub(crate) fn show_counterexample(
+        &self,
+        scope: Scope<'_>,
+        clause: &Clause,
+        literal: &Literal,
+        binding: &Binding,
+    ) -> String {
+        let pattern = literal.pattern(binding).filter(|it| self.is_generated(it.relation));
+        let violation = pattern.and_then(|pattern| first_match(scope.facts, &pattern));
+        let Some(derivation) = violation.and_then(|fact| self.deduction(scope, fact)) else {
+            return String::new();
+        };
+
+        let mut texts = Vec::new();
+        for (name, value) in derivation.clause.variables.iter().zip(&derivation.bindings[0]) {
+            let is_own = !name.starts_with('_') && !clause.variables.contains(name);
+            if is_own && let Some(value) = value {
+                texts.push(format!("{name} = {}", self.program.show_value(*value)));
+            }
+        }
+        texts.join(", ")
+    }
+
     /// Returns the position of the comprehension for whose value a generated variable stands.
     fn comprehension_binding(&self, clause: &Clause, variable: VariableId) -> Option<Span> {
         clause.body.iter().find_map(|literal| {
@@ -361,6 +387,9 @@ impl Clauses<'_> {
         let negation = if is_negated { "notin " } else { "" };
         let needs = format!("{line} needs {negation}{}", self.quote(guard.span()).text);
 
+        if !refusal.counterexample.is_empty() {
+            return format!("{needs}, which fails for {}", refusal.counterexample);
+        }
         let actual = if guard.is_test() {
             self.show_operands(refusal.clause, guard, &refusal.binding)
         } else {

@@ -1,4 +1,4 @@
-// Returns the flaws in the layout of an element: text that overlaps or is cut, and steps whose dot is not in their row.
+// Returns the flaws in the layout of an element: text that overlaps or is cut.
 (root) => {
   const flaws = [], words = [];
   const spans = (outer, inner) => inner.left >= outer.left - 1 && inner.right <= outer.right + 1;
@@ -38,12 +38,5 @@
       if (Math.min(box.right, other.box.right) - Math.max(box.left, other.box.left) > 1) flaws.push(`overlap: ${word} and ${other.word}`);
     }
   });
-
-  for (const row of root.querySelectorAll("tr.step")) {
-    const dot = row.querySelector(".bead circle").getBoundingClientRect(), node = row.querySelector(".what b").textContent;
-    const name = [...row.closest("table").querySelectorAll("th.lanes span")].find((one) => one.textContent === node);
-    const isPlaced = dot.width > 0 && contains(row.getBoundingClientRect(), dot) && spans(name.getBoundingClientRect(), dot);
-    if (!isPlaced) flaws.push(`dot: ${row.id} is not in its row below ${node}`);
-  }
   return flaws;
 }

@@ -67,11 +67,12 @@ def two_runs_and_their_reasons(browser):
     page = Page(browser, "marriage.html")
     assert page.page.title().startswith("diffluent: "), page.page.title()
     assert page.texts(".trace .part") == ["Both runs", "Run A", "Run B"], page.texts(".trace .part")
-    assert page.texts(".bead") == ["1", "2a", "3a", "2b"], page.texts(".bead")
+    assert page.texts(".bead") == ["1", "2a", "3a", "1", "2b"], page.texts(".bead")
     assert set(page.texts(".bead.cited")) >= set(page.texts(".badge"))
-    left, right = (sheet.bounding_box() for sheet in page.page.locator(".fork .sheet").all())
-    assert left["y"] == right["y"] and left["x"] + left["width"] <= right["x"], (left, right)
-    assert page.page.locator(".fork .sheet:has(.arrow.racing)").count() == 2
+    for pair in [".fork .sheet", ".chart"]:
+        left, right = (part.bounding_box() for part in page.page.locator(pair).all())
+        assert left["y"] == right["y"] and left["x"] + left["width"] <= right["x"], (left, right)
+    assert page.page.locator(".chart:has(.arrow.racer0):has(.arrow.racer1)").count() == 2
     column = page.page.locator(".fork th.state", has_text="runaway").first
     assert column.is_visible()
     page.page.get_by_label("runaway").uncheck()
@@ -79,7 +80,7 @@ def two_runs_and_their_reasons(browser):
     page.is_legible()
     page.shot("marriage", whole=True)
     page.page.locator("a.badge").first.click()
-    assert page.texts(".step:target .bead") == page.texts("a.badge")[:1]
+    assert page.texts(".step:target .number") == page.texts("a.badge")[:1]
     page.page.locator(".reason .rule a").first.click()
     assert page.texts(".reason .rule code")[0] in page.texts(".line:target")[0]
     page.settled()
@@ -107,8 +108,7 @@ def bad_layouts_are_noticed(browser):
         ("cut", ".asked { white-space: nowrap; overflow: hidden; text-overflow: ellipsis; }"),
         ("cut", ".sheet { max-height: 5rem; overflow: auto; }"),
         ("overflow", ".trace { min-width: 30rem; }"),
-        ("dot", ".trace .diagram { top: -20px; }"),
-        ("dot", ".trace .diagram { left: 20px; }"),
+        ("overlap", ".chart .effect { transform: translateY(-12px); }"),
     ]:
         page.is_legible()
         added = page.page.add_style_tag(content=style)
@@ -128,12 +128,12 @@ def header_has_the_command(browser):
 def rounds_with_and_without_faults(browser):
     page = Page(browser, "faults.html")
     assert page.texts(".trace .part")[1] == "Without faults", page.texts(".trace .part")
-    for run in [".viewer:first-child", ".viewer:last-child"]:
-        assert {label.split(".")[0] for label in page.texts(f"{run} .bead")} == set("123456"), run
-        assert 0 < len(page.texts(f"{run} .bead.cited")) < len(page.texts(f"{run} .bead")), run
-    faults = page.texts(".viewer:first-child .fault")
+    for run in [".pair > :first-child", ".pair > :last-child"]:
+        assert {label.split(".")[0] for label in page.texts(f"{run} .number")} == set("123456"), run
+        assert 0 < len(page.texts(f"{run} .cited .number")) < len(page.texts(f"{run} .number")), run
+    faults = page.texts(".pair > :first-child .trace .fault")
     assert "CRASHES" in faults and any(fault.startswith("LOST") for fault in faults), faults
-    assert not page.texts(".viewer:last-child .fault")
+    assert not page.texts(".pair > :last-child .fault")
     for width in [1440, 390]:
         page.page.set_viewport_size({"width": width, "height": 900})
         page.is_legible()
@@ -210,7 +210,7 @@ def nothing_else_may_run(browser):
 
 def long_runs_on_six_nodes(browser):
     page = Page(browser, "wide.html")
-    nodes, steps = len(page.texts(".fork > :last-child th.lanes span")), len(page.texts("tr.step"))
+    nodes, steps = len(page.texts(".chart:last-child .node")), len(page.texts("tr.step"))
     assert nodes == 6 and steps >= 40, (nodes, steps)
     for width in [390, 1280, 1920]:
         page.page.set_viewport_size({"width": width, "height": 900})

@@ -70,6 +70,8 @@ def link(text, name="a.ded", **more):
 def edit_and_check(browser):
     page = Explorer(browser)
     page.shows("#verdict h2", "diffluent: ")
+    assert page.texts("#picture .arrow"), "the counterexample needs a click"
+    assert page.page.locator("#colored > div").evaluate_all("lines => lines.every(line => line.offsetHeight === 20)"), "a line wraps"
     page.shot("serve-start")
     text = page.page.input_value("#text")
     page.fill("#text", text.replace("value(V)@next :- write(V)", "value(Typo)@next :- write(V)"))
@@ -93,6 +95,7 @@ def edit_and_check(browser):
 
 def step_undo_and_jump(browser):
     page = Explorer(browser)
+    page.click("Start over")
     page.click("Step without", "[data-node='0']")
     page.click("Step without", "[data-node='1']")
     page.shows(".effect", "+value(red)")
@@ -146,6 +149,7 @@ def runs_of_a_verdict_and_what_must_arrive(browser):
 
 def a_link_opens_on_another_server(browser):
     page = Explorer(browser, permissions=["clipboard-read", "clipboard-write"])
+    page.click("Start over")
     text = page.page.input_value("#text") + "// größer\n"
     page.fill("#text", text)
     page.page.click("#options summary")
@@ -193,6 +197,7 @@ def previews_equal_the_steps(browser):
         name = ["raft", "cache", "job-queue", "garbage-collector", "two-phase-commit"][seed % 5]
         # No run needs the verdict, whose search can take long.
         page = Explorer(browser)
+        page.click("Start over")
         page.page.route("**/ask", lambda route: route.continue_() if route.request.post_data_json["walk"] else route.fulfill(json={"failure": ""}))
         page.fill("#text", (ROOT / f"examples/{name}.ded").read_text())
         choose = random.Random(seed).choice
@@ -208,6 +213,7 @@ def previews_equal_the_steps(browser):
 
 def the_state_and_its_columns(browser):
     page = Explorer(browser, link((ROOT / "examples/raft.ded").read_text(), options={"const": "bug=any_log"}))
+    page.click("Start over")
     page.shows("[data-node='0'] .fact", "role(name: follower)")
     assert not page.texts(".property.bad")
     page.shot("serve-raft-start")

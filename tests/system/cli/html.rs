@@ -48,7 +48,7 @@ fn every_command_that_has_something_to_look_at_writes_a_page() {
     for part in [
         "diffluent",
         "n1 ends with runaway",
-        "Why line 17 fires in run A",
+        "n1 derives runaway",
         "watershed replay",
         "point of order",
     ] {

@@ -13,8 +13,9 @@ use questions::Error;
 use questions::check::{CheckCase, view};
 use questions::json::Statistics;
 use report::document::Document;
+use report::style::Style;
 use report::style::Tone;
-use report::trace::claim_lines;
+use report::trace::{chain_lines, claim_lines};
 use semantics::budget::Budget;
 use serde::Deserialize;
 use serde_json::json;
@@ -215,6 +216,8 @@ fn summary(document: &Document<'_>, trace: Option<&Trace>) -> Vec<String> {
     if let Some(trace) = trace {
         let unwrapped = usize::MAX / 2;
         sentences.extend(claim_lines(trace, unwrapped).iter().map(|line| line.trim().to_string()));
+        let style = Style { width: unwrapped, color: false };
+        sentences.extend(trace.chain.iter().flat_map(|chain| chain_lines(chain, style)));
     }
     sentences.extend(document.summary.iter().map(|sentence| sentence.plain(MAX_LISTED_FACTS)));
     sentences.iter().map(|sentence| escape::line(sentence)).collect()

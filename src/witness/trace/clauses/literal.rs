@@ -53,6 +53,11 @@ impl Literal {
         self.is_test() && !self.binds().is_empty()
     }
 
+    /// Whether it is a test without variables, such as `bug == none`.
+    pub(crate) fn is_constant_test(&self) -> bool {
+        self.is_test() && self.variables().is_empty()
+    }
+
     /// Whether it is a test such as `X in S`.
     pub(crate) fn is_membership(&self) -> bool {
         let Literal::Test(rule) = self else { return false };

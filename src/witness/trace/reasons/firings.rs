@@ -8,7 +8,7 @@ use super::findings::FindingKind;
 use super::{LARGE_DETOUR, MEDIUM_DETOUR, Path, Question, SMALL_DETOUR, Search, Suspect, Window};
 use crate::provenance::FactPattern;
 use crate::trace::clauses::{Action, Clause};
-use crate::trace::facts::{Located, has_match, matching};
+use crate::trace::facts::{Located, has_match};
 use crate::trace::steps::Step;
 use crate::trace::support::{Derivation, Support};
 use dedalus::program::Fact;
@@ -100,43 +100,12 @@ impl<'a> Search<'a> {
                     self.note_effect(path, FindingKind::Obstacle, step, &text, firing.support);
                 path.demoted_by(MEDIUM_DETOUR)
             }
-            Action::Write if !is_written => self.note_discarded_write(path, firing),
+            Action::Write if !is_written => path,
             Action::Write | Action::Delete => path.demoted_by(LARGE_DETOUR),
             Action::Send if self.suspect == Suspect::Action => path.demoted_by(LARGE_DETOUR),
             Action::Send => self.note_last_send(path, firing, wanted, window),
             Action::Derive => path,
         }
-    }
-
-    /// Notes why a write is not in the state after its step.
-    fn note_discarded_write(&mut self, path: Path, firing: Firing<'a>) -> Path {
-        let Search { clauses, run, .. } = *self;
-        let Firing { step, clause, head, support } = firing;
-        let what = clauses.show_pattern(&head);
-
-        // A `delete` takes precedence over a write in the same step.
-        for deletion in clauses.with_action(clause.target, Action::Delete) {
-            let deleted = clauses.heads(run.scope(step.index), deletion);
-            if deleted.iter().any(|row| row.overlaps(&head)) {
-                let support = self.support_of_firing(step, deletion, &head);
-                let text = format!("both writes and deletes {what}");
-                return self.note_effect(
-                    path.promoted(),
-                    FindingKind::Obstacle,
-                    step,
-                    &text,
-                    support,
-                );
-            }
-        }
-
-        let table = clauses.wildcard(clause.target, None);
-        let has_row = matching(&step.before, &table).any(|row| clauses.slot(row).overlaps(&head));
-        if clauses.is_table(clause.target) && !clause.combines_matches && !has_row {
-            let text = format!("has no row for the update {what}");
-            return self.note_effect(path, FindingKind::Obstacle, step, &text, support);
-        }
-        path
     }
 
     /// Notes a message that is sent before the window in which it is needed, and never again.

@@ -48,7 +48,8 @@ impl<'a> Search<'a> {
         moment: usize,
     ) -> Vec<Refusal<'a>> {
         let clauses = self.clauses;
-        let facts = self.run.scope_at(moment).facts;
+        let scope = self.run.scope_at(moment);
+        let facts = scope.facts;
         let Err(BodyFailure { guard_index, bindings }) = clauses.solve(clause, start, facts) else {
             return Vec::new();
         };
@@ -61,8 +62,10 @@ impl<'a> Search<'a> {
                 blockers.extend(first_match(facts, &atom).cloned());
             }
             let effect = narrowed(wanted, &clause.head(&binding));
+            let guard = &clause.body[guard_index];
             Refusal {
                 effect,
+                counterexample: clauses.show_counterexample(scope, clause, guard, &binding),
                 effect_clause: clause,
                 clause,
                 guard_index,

@@ -116,7 +116,7 @@ impl EffectWriter<'_> {
             let text = format!("sends {} to {}", messages.join(", "), destinations.join(", "));
             effects.push(match copies {
                 0 => (StepEffectKind::Fault, format!("{text} (lost)")),
-                1 => (StepEffectKind::Plain, text),
+                1 => (StepEffectKind::Send, text),
                 _ => (StepEffectKind::Fault, format!("{text} (duplicated)")),
             });
         }

@@ -75,7 +75,8 @@ impl TraceWriter<'_> {
         citation: &Citation<'_>,
         quoted_rules: &mut BTreeSet<Span>,
     ) {
-        for span in distinct(citation.clauses.iter().map(|clause| clause.span)) {
+        let written = citation.clauses.iter().filter(|clause| clause.is_quotable);
+        for span in distinct(written.map(|clause| clause.span)) {
             // The decision to fire may lie with any rule between the trigger and the effect, unless
             // it has a single literal, and so only passes a fact on.
             let has_conditions =
