@@ -54,6 +54,10 @@ struct Search<'a> {
 }
 
 impl<'a> Search<'a> {
+    fn is_exhausted(&self) -> bool {
+        self.visited.len() >= MAX_FACTS
+    }
+
     /// Explains why a fact holds here, whereas nothing matches `wanted` there.
     fn fact(
         &mut self,
@@ -63,9 +67,8 @@ impl<'a> Search<'a> {
         there: Option<Moment<'a>>,
     ) -> Option<Chain<'a>> {
         let clauses = self.clauses;
-        let is_new =
-            self.visited.insert((fact.clone(), [Some(here.key()), there.map(Moment::key)]));
-        if !is_new || self.visited.len() > MAX_FACTS {
+        let keys = [Some(here.key()), there.map(Moment::key)];
+        if self.is_exhausted() || !self.visited.insert((fact.clone(), keys)) {
             return None;
         }
 
@@ -158,6 +161,10 @@ impl<'a> Search<'a> {
         here: Moment<'a>,
         there: Moment<'a>,
     ) -> Option<Chain<'a>> {
+        if self.is_exhausted() {
+            return None;
+        }
+
         let failing = clause.body.iter().filter(|it| it.extend(binding, there.facts()).is_empty());
         let rank = |literal: &&Literal| match stuck {
             Some(stuck) if std::ptr::eq(stuck, *literal) => 0,
@@ -199,9 +206,14 @@ impl<'a> Search<'a> {
             return None;
         }
         let head = clauses.heads(there.scope(), clause).into_iter().exactly_one().ok()?;
-        let is_new = !clauses.heads(link.at.scope(), clause).contains(&head);
         let other = Link::plain(there, link.deed, &ground_fact(&head)?);
-        is_new.then(|| format!("In {}, it {} instead", there.name(), other.describe(clauses)))
+        // A match has no effect if a `delete` overrides it, or if `once` has sent it before.
+        let mut effects = there.step.after_writes.iter().chain(there.step.outgoing());
+        let is_common = clauses.heads(link.at.scope(), clause).contains(&head);
+        if is_common || !effects.contains(&other.fact) {
+            return None;
+        }
+        Some(format!("In {}, it {} instead", there.name(), other.describe(clauses)))
     }
 
     /// Explains why the other run does not get a message, a timer or an input at this point.
@@ -252,6 +264,8 @@ impl<'a> Search<'a> {
         }
         let there = self.counterpart(&link);
         let crash = link.at.theirs().find(|it| it.step.record.crashes() && !it.is_shared());
+        let is_local = message.location() == link.at.step.node;
+        let crash = crash.filter(|it| is_local || !it.step.outgoing().contains(message));
         self.firing(link, &FactPattern::from_fact(message), there)
             .or_else(|| Some(Chain::from_link(Link::plain(crash?, Deed::Crashes, message))))
     }
@@ -356,7 +370,8 @@ impl<'a> Search<'a> {
     /// Returns whether a step has something that matches `wanted`, or writes a row in vain.
     fn has_or_writes(&self, at: Moment<'a>, wanted: &FactPattern, row: &Fact) -> bool {
         let may_write = self.clauses.is_table(row.relation) && at.has_event() && !at.is_shared();
-        has_match(at.facts(), wanted)
+        has_match(&at.step.before, wanted)
+            || has_match(at.facts(), wanted)
             || has_match(&at.step.after_writes, wanted)
             || (may_write && !Link::firings(self.clauses, at, row, &[Action::Write]).is_empty())
     }
@@ -378,9 +393,14 @@ impl<'a> Search<'a> {
             return Some(Chain::from_link(Link::plain(removal, Deed::Forgets, erased)));
         }
 
-        let lost = first_match(removal.facts(), wanted).unwrap_or(fact);
+        // After a write in vain, what is lost is the row that it would have replaced.
+        let slot = clauses.slot(fact);
+        let had = first_match(removal.facts(), wanted);
+        let lost = had.or_else(|| first_match(&removal.step.before, &slot)).unwrap_or(fact);
         let mut links = Link::firings(clauses, removal, lost, &[Action::Delete]);
-        if let Some(new) = first_match(&removal.step.after_writes, &clauses.slot(lost)) {
+        if let Some(new) = first_match(&removal.step.after_writes, &clauses.slot(lost))
+            && !removal.step.before.contains(new)
+        {
             let replaced = first_match(&removal.step.before, wanted).cloned();
             let writes = Link::firings(clauses, removal, new, &[Action::Write, Action::Derive]);
             links.extend(writes.into_iter().map(|it| Link { replaced: replaced.clone(), ..it }));
@@ -406,8 +426,11 @@ impl<'a> Search<'a> {
         }
 
         let mut chain = Chain::from_root(Root::Race(early_writer, removal.at));
-        let writes = Link::firings(self.clauses, early_writer, fact, &[Action::Write]);
-        chain.links.extend(writes.into_iter().next());
+        // The other columns of a row may differ between the runs.
+        if let Some(row) = first_match(&early_writer.step.after_writes, &self.clauses.slot(fact)) {
+            let writes = Link::firings(self.clauses, early_writer, row, &[Action::Write]);
+            chain.links.extend(writes.into_iter().next());
+        }
         Some(chain.then(removal.clone()))
     }
 

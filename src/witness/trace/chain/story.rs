@@ -6,6 +6,7 @@ use super::moment::Moment;
 use super::{Chain, ChainPassage, ChainStep, Deed, Link, Root, TraceChain};
 use crate::trace::RuleQuote;
 use crate::trace::clauses::Clauses;
+use crate::trace::facts::Located;
 use dedalus::program::Fact;
 use dedalus::source::Span;
 use itertools::Itertools;
@@ -174,6 +175,9 @@ impl Link<'_> {
     pub(super) fn describe(&self, clauses: &Clauses<'_>) -> String {
         let fact = clauses.show_fact(&self.fact);
         let is_timer = clauses.program.is_timer(self.fact.relation);
+        let is_local = self.fact.location() == self.at.step.node;
+        let was_stored = self.at.step.before.contains(&self.fact);
+
         match (self.deed, &self.replaced) {
             (Deed::Writes | Deed::Derives, Some(old)) => {
                 clauses.describe_replacement(old, &self.fact)
@@ -184,7 +188,8 @@ impl Link<'_> {
             (Deed::Writes, None) => format!("writes {fact}"),
             (Deed::Deletes, _) if is_timer => format!("cancels the timer {fact}"),
             (Deed::Deletes, _) => format!("deletes {fact}"),
-            (Deed::Drops, _) => format!("stops keeping {fact}"),
+            (Deed::Drops, _) if was_stored => format!("stops keeping {fact}"),
+            (Deed::Drops, _) => format!("does not keep {fact}"),
             (Deed::Sends, _) => clauses.describe_send(&self.fact),
             (Deed::Loses, _) => clauses.describe_loss(self.at.step, &self.fact),
             (Deed::Duplicates, _) => {
@@ -194,7 +199,8 @@ impl Link<'_> {
             (Deed::Forgets, _) => format!("restarts and loses {fact}"),
             (Deed::RestartsWith, _) if clauses.is_recovery(&self.fact) => "restarts".to_string(),
             (Deed::RestartsWith, _) => format!("restarts with {fact}"),
-            (Deed::Crashes, _) => format!("crashes, and so never sends {fact}"),
+            (Deed::Crashes, _) if is_local => format!("crashes before it can handle {fact}"),
+            (Deed::Crashes, _) => format!("crashes before it can send {fact}"),
         }
     }
 }
