@@ -8,6 +8,9 @@ use crate::trace::words::RUN_NAMES;
 use dedalus::program::{Fact, Value};
 use itertools::Itertools;
 
+/// The index of a run, and that of one of its steps.
+pub(super) type MomentKey = (usize, usize);
+
 #[derive(Clone, Copy)]
 pub(super) struct Moment<'a> {
     runs: &'a [Run<'a>],
@@ -43,7 +46,7 @@ impl<'a> Moment<'a> {
         self.step.index
     }
 
-    pub(super) fn key(self) -> (usize, usize) {
+    pub(super) fn key(self) -> MomentKey {
         (self.side, self.index())
     }
 

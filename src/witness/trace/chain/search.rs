@@ -9,7 +9,7 @@
 //! | stored | the deletion that has cost the other run this fact, or else the write |
 //! | an event | the rule that has sent or offered it |
 
-use super::moment::Moment;
+use super::moment::{Moment, MomentKey};
 use super::{Chain, Deed, Link, Root};
 use crate::provenance::FactPattern;
 use crate::trace::clauses::{Action, BodyFailure, Clause, Clauses, Literal};
@@ -50,7 +50,7 @@ pub(super) fn find<'a>(clauses: &'a Clauses<'a>, runs: &'a [Run<'a>]) -> Option<
 struct Search<'a> {
     clauses: &'a Clauses<'a>,
     /// The facts that have been followed, each with the keys of its two moments.
-    visited: BTreeSet<(Fact, [Option<(usize, usize)>; 2])>,
+    visited: BTreeSet<(Fact, [Option<MomentKey>; 2])>,
 }
 
 impl<'a> Search<'a> {
