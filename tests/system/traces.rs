@@ -623,7 +623,7 @@ fn reasons_quote_a_broadcast_that_skips_a_peer_and_a_rule_that_drops_a_message()
         removed()@next :- removed(), added(); member() :- added(), notin removed();";
     let answer = with_input(&["check", "-"], set).stdout;
     assert!(
-        answer.contains("stops keeping removed")
+        answer.contains("does not keep removed")
             && answer.contains("removed()@next :- removed(), added();"),
         "{answer}"
     );
