@@ -569,7 +569,8 @@ impl<'i, 'p> Induction<'i, 'p> {
     fn new(prover: &'i mut Prover<'p>, tables: Vec<RelationAspect>, progress: Progress) -> Self {
         let Progress { system, cubes, proofs, restated, split, suspended } = progress;
         let parts = proofs.keys().copied().collect();
-        let wants_routine = prover.limits.guesses || prover.allowance.is_last || prover.has_route();
+        let wants_routine =
+            prover.limits.guesses || prover.allowance.must_explain || prover.has_route();
         Induction {
             prover,
             system,

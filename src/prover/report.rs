@@ -186,7 +186,7 @@ impl Prover<'_> {
         }
 
         let is_last_attempt = self.limits.is_last || self.has_run_out || !report.has_open_goal();
-        if self.limits.certifies && self.limits.simulates && is_last_attempt {
+        if self.limits.shows_failures() && is_last_attempt {
             report.hints = self.judge_hints();
         }
         if self.budget.check().is_err() {

@@ -155,6 +155,12 @@ impl ProofLimits {
         guesses: true,
         ..Self::FIRST
     };
+
+    /// Whether the user sees the failures of this attempt, if only while the next one is working.
+    /// That is so in `prove`, but not when a proof is tried in place of a search.
+    pub(crate) fn shows_failures(&self) -> bool {
+        self.simulates && self.certifies
+    }
 }
 
 /// What the rule that is working may spend, in the units of [`ProofLimits`].
@@ -171,8 +177,8 @@ pub(crate) struct Allowance {
     pub total_with_explanations: u64,
     /// The maximum work for one query.
     pub query: u64,
-    /// Whether the rule gets no further try, and so must explain a failure.
-    pub is_last: bool,
+    /// Whether the user may see a failure of the rule, which must therefore explain it.
+    pub must_explain: bool,
 }
 
 impl Allowance {
@@ -180,12 +186,19 @@ impl Allowance {
     pub(crate) fn initial(limits: ProofLimits) -> Allowance {
         let ProofLimits { total, work, query, is_last, .. } = limits;
         let total_with_explanations = total.saturating_add(ProofLimits::EXPLANATION);
-        Allowance { work, until: work, total, total_with_explanations, query, is_last }
+        Allowance {
+            work,
+            until: work,
+            total,
+            total_with_explanations,
+            query,
+            must_explain: is_last,
+        }
     }
 
     /// Returns an allowance that limits only the single queries, and the total.
     pub(crate) fn for_each_query(self, query: u64) -> Allowance {
-        Allowance { work: u64::MAX, until: u64::MAX, query, is_last: false, ..self }
+        Allowance { work: u64::MAX, until: u64::MAX, query, must_explain: false, ..self }
     }
 
     /// Replaces the total. Explanations get no work beyond it.

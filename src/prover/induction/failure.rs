@@ -173,7 +173,7 @@ impl Induction<'_, '_> {
 
     pub(super) fn report(&mut self, failure: Failure) {
         let failure = self.without_derivations(&failure).unwrap_or(failure);
-        let is_shown = self.work_for_guesses > 0 || self.prover.allowance.is_last;
+        let is_shown = self.work_for_guesses > 0 || self.prover.allowance.must_explain;
         let mut complete = failure.obligation.clone();
         if complete.is_about_step {
             let effects = self

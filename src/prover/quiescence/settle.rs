@@ -128,7 +128,7 @@ impl Quiescence<'_, '_, '_> {
                 break;
             }
         }
-        self.induction.explains = self.induction.prover.allowance.is_last;
+        self.induction.explains = self.induction.prover.allowance.must_explain;
         self.induction.work_for_guesses = 0;
         if self.induction.explains && !self.unsettled().is_empty() {
             self.with_share(share::ALL, |proof| proof.explain_failure(&search));

@@ -39,7 +39,7 @@ impl Prover<'_> {
         let unexplained = Vec::from_iter(goals.filter(|&goal| self.needs_explanation(goal)));
         let limits = self.limits;
         self.limits = ProofLimits { guesses: false, is_last: true, ..limits };
-        self.within(Allowance { is_last: true, ..self.allow_explanation() }, |prover| {
+        self.within(Allowance { must_explain: true, ..self.allow_explanation() }, |prover| {
             for goal in unexplained {
                 prover.explain_goal(goal);
                 // Without a state, the answer shows a run.
@@ -54,8 +54,7 @@ impl Prover<'_> {
     /// Makes the counterexample to a claim towards confluence fit for the user. Returns that claim,
     /// or if its failure is spurious, the claim that all runs agree at rest.
     fn explain_confluence(&mut self, claim: ClaimId) -> ClaimId {
-        // Only `prove` shows failures.
-        if !self.limits.simulates || !self.limits.certifies {
+        if !self.limits.shows_failures() {
             return claim;
         }
         let allowance = self.allow_explanation();

@@ -104,15 +104,16 @@ impl Prover<'_> {
             && let Some(events) = self.operation_events()
         {
             let work = share::QUIESCENCE_WITH_HISTORY.of(self.limits.quiescence);
-            let allowance = Allowance { is_last: false, ..self.allow(work) };
+            let allowance = Allowance { must_explain: false, ..self.allow(work) };
             self.within(allowance, |prover| {
                 prover.prove_by_quiescence(&[claim], Order::SettlingFirst, Some(events))
             });
         }
 
         let is_explained = self.has_route() && self.limits.route > 0;
-        let is_last = self.limits.is_last && work == self.limits.quiescence && !is_explained;
-        let allowance = Allowance { is_last, ..self.allow(work) };
+        let is_shown = self.limits.is_last || self.limits.shows_failures();
+        let must_explain = is_shown && work == self.limits.quiescence && !is_explained;
+        let allowance = Allowance { must_explain, ..self.allow(work) };
         self.within(allowance, |prover| {
             prover.prove_by_quiescence(&[claim], Order::SettlingFirst, None)
         });

@@ -1,6 +1,8 @@
 //! Checks that a limit loses nothing that was known, even if the process has to be ended.
 
-use prover::ProofStatus;
+use model::FaultOptions;
+use prover::theory::RUNS;
+use prover::{ProofLimits, ProofStatus, prove};
 use semantics::budget::Budget;
 use std::sync::atomic::Ordering;
 use support::generators::proof_samples::Sample;
@@ -56,6 +58,21 @@ fn an_interrupted_proof_keeps_its_proved_goals_and_its_failed_obligation() {
             "{finding:?}"
         );
     }
+}
+
+/// Catch-up allows no faults, so only quiescence can say what is missing.
+#[test]
+fn the_first_attempt_has_an_obstacle_to_show_if_messages_can_be_lost() {
+    let text = "nodes a, b; keep got; output got; item(#a, x)@1; got(#b, X)@async :- item(X);";
+    let faults = FaultOptions { omissions: 1, ..FaultOptions::default() };
+    let sample = Sample::read(text.to_string(), faults).expect("a program");
+
+    let report = prove(super::task(&sample, RUNS), ProofLimits::FIRST, &Budget::default());
+    let outcome = report.outcome;
+    assert!(
+        matches!(&outcome, Some(ProofStatus::Open(Some(story))) if story.obligation.is_some()),
+        "{outcome:?}"
+    );
 }
 
 #[test]
