@@ -117,6 +117,7 @@ const showVerdict = ({ verdict, diagnostics, failure }) => {
   $("verdict").replaceChildren(
     element("h2", { className: verdict.tone }, prose(verdict.headline)),
     ...verdict.summary.map((sentence) => paragraph("", sentence)),
+    element("pre", {}, verdict.explanation ?? ""),
     element("div", { className: "bar" },
       verdict.runs.map((run) => element("button", { onclick: () => ((hasOwnRun = true), load(run)) }, run.label)),
       element("a", { href: report, target: "_blank" }, "Full report"),

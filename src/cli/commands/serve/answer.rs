@@ -173,7 +173,8 @@ pub(crate) fn verdict_response(
     let verdict = json!({
         "headline": escape::line(&headline),
         "tone": tone,
-        "summary": summary(&document, trace.as_ref()),
+        "explanation": trace.as_ref().map(explanation),
+        "summary": summary(&document),
         "statistics": document.statistics,
         "runs": runs,
         "valuation": case.valuations.and_then(SearchedCases::valuation),
@@ -210,15 +211,17 @@ fn loadable_runs(case: &CheckCase<'_>) -> Vec<serde_json::Value> {
     buttons
 }
 
-/// Returns the sentences below the headline.
-fn summary(document: &Document<'_>, trace: Option<&Trace>) -> Vec<String> {
-    let mut sentences = Vec::new();
-    if let Some(trace) = trace {
-        let unwrapped = usize::MAX / 2;
-        sentences.extend(claim_lines(trace, unwrapped).iter().map(|line| line.trim().to_string()));
-        let style = Style { width: unwrapped, color: false };
-        sentences.extend(trace.chain.iter().flat_map(|chain| chain_lines(chain, style)));
-    }
-    sentences.extend(document.summary.iter().map(|sentence| sentence.plain(MAX_LISTED_FACTS)));
-    sentences.iter().map(|sentence| escape::line(sentence)).collect()
+/// Returns the claim of a counterexample and its chain, as lines for a monospace font.
+fn explanation(trace: &Trace) -> String {
+    let unwrapped = usize::MAX / 2;
+    let style = Style { width: unwrapped, color: false };
+    let mut lines = claim_lines(trace, unwrapped);
+    lines.extend(trace.chain.iter().flat_map(|chain| chain_lines(chain, style)));
+    Vec::from_iter(lines.iter().map(|line| escape::line(line))).join("\n")
+}
+
+/// Returns the sentences that qualify the headline.
+fn summary(document: &Document<'_>) -> Vec<String> {
+    let sentences = document.summary.iter().map(|sentence| sentence.plain(MAX_LISTED_FACTS));
+    sentences.map(|sentence| escape::line(&sentence)).collect()
 }
