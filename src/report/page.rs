@@ -213,6 +213,13 @@ impl Writer {
     }
 
     fn rounds(&mut self, program: &Program, runs: &[RecordedRounds<'_>]) -> Markup {
+        let trace_of = |(index, run): (usize, &RecordedRounds<'_>)| {
+            // Runs are compared in pairs.
+            let partner = if index.is_multiple_of(2) { index + 1 } else { index - 1 };
+            run.trace(program, runs.get(partner))
+        };
+        let traces = Vec::from_iter(runs.iter().enumerate().map(trace_of));
+
         let markup = html! {
             @if runs.len() == 2 {
                 p .note .key {
@@ -220,15 +227,10 @@ impl Writer {
                     "Red: a fault."
                 }
             }
+            div .charts { @for trace in &traces { (trace::pictures(trace)) } }
             div .pair {
-                @for (index, run) in runs.iter().enumerate() {
-                    // Runs are compared in pairs.
-                    @let partner = if index.is_multiple_of(2) { index + 1 } else { index - 1 };
-                    @let trace = run.trace(program, runs.get(partner));
-                    div {
-                        (trace::pictures(&trace))
-                        (trace::steps(&trace, self.traces_written + index))
-                    }
+                @for (index, trace) in traces.iter().enumerate() {
+                    div { (trace::steps(trace, self.traces_written + index)) }
                 }
             }
         };

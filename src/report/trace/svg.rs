@@ -14,6 +14,9 @@ const MARGIN: f32 = 12.0;
 /// The text above a narrow chart is wrapped at this many characters.
 const MIN_LINE_LENGTH: usize = 76;
 
+/// Every other symbol has its meaning in its label.
+const LEGEND: &str = "Filled circles are the steps that explain the result.";
+
 /// Returns an SVG file with traces one below the other. The charts of two runs that are compared
 /// stand side by side.
 pub fn file(traces: &[Trace]) -> String {
@@ -45,6 +48,14 @@ pub fn file(traces: &[Trace]) -> String {
         }
         width = width.max(x);
         y += height + MARGIN;
+    }
+
+    let mut rows = traces.iter().flat_map(|trace| &trace.sections).flat_map(|it| &it.rows);
+    if rows.any(|row| row.is_cited) {
+        y += LINE_HEIGHT - MARGIN;
+        width = width.max(text_width(LEGEND) + 2.0 * MARGIN);
+        parts.push(html! { text .effect x=(MARGIN) y=(y) { (LEGEND) } });
+        y += MARGIN;
     }
 
     let width = width.ceil();

@@ -20,8 +20,7 @@ const MAX_LINES: usize = 3;
 /// A horizontal part of a chart.
 pub(super) enum Band<'t> {
     Step(StepBand<'t>),
-    /// A line across all lanes, with a remark such as the number of folded steps. The one without a
-    /// remark is where two runs part.
+    /// A line across all lanes, with a remark such as the number of folded steps.
     Divider(String),
 }
 
@@ -56,7 +55,7 @@ pub(super) struct Note<'t> {
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Mark<'t> {
     None,
-    /// An arrow from the step with this label, for a message with this text.
+    /// An arrow from the step with this label, whose first message has this text.
     Arrow(&'t str, &'t str),
     /// A short arrow from outside the chart.
     Stub,
@@ -133,7 +132,7 @@ pub(super) fn bands<'t>(
             bands.push(divider(std::mem::take(&mut folded)));
         }
         if position == shared && shared > 0 {
-            bands.push(Band::Divider(String::new()));
+            bands.push(Band::Divider(" the runs part here ".to_string()));
         }
         if row.starts_loop {
             bands.push(Band::Divider(" then forever ".to_string()));
@@ -150,6 +149,13 @@ fn has_racer(row: &TraceRow) -> bool {
     row.events.iter().any(|event| event.racer.is_some())
 }
 
+/// Returns whether two events of a step are messages from the same step. Those that race stay
+/// apart, since each has its own color.
+fn share_arrow(one: &TraceEvent, other: &TraceEvent) -> bool {
+    let is_same_sender = one.sending_row().is_some() && one.sending_row() == other.sending_row();
+    is_same_sender && one.racer.is_none() && other.racer.is_none()
+}
+
 struct BandWriter<'t, 'w> {
     trace: &'t Trace,
     nodes: &'w [usize],
@@ -158,7 +164,7 @@ struct BandWriter<'t, 'w> {
     /// The number of rows with a racing event, and how many of them have a band so far.
     racing_steps: usize,
     races_seen: usize,
-    /// The marks of the arrows so far, each with the node that it reaches.
+    /// The messages so far, each between the label of its sending step and the node that it reaches.
     delivered: BTreeSet<(&'t str, &'t str, usize)>,
 }
 
@@ -170,7 +176,8 @@ impl<'t> BandWriter<'t, '_> {
     fn band(&mut self, row: &'t TraceRow, position: usize) -> StepBand<'t> {
         let lane = self.lane(row.node);
         self.races_seen += usize::from(has_racer(row));
-        let mut notes = Vec::from_iter(row.events.iter().map(|event| self.label(row, event)));
+        let bundles = row.events.chunk_by(share_arrow);
+        let mut notes = Vec::from_iter(bundles.map(|events| self.label(row, events)));
         if notes.is_empty() && row.fault != Some(NodeFault::Restart) {
             notes.push(Note { mark: Mark::None, lines: abridged(&row.trigger), class: "effect" });
         }
@@ -202,13 +209,20 @@ impl<'t> BandWriter<'t, '_> {
         Side::toward(lane, sender.unwrap_or(if is_rightmost { 0 } else { lane }))
     }
 
-    fn label(&mut self, row: &'t TraceRow, event: &'t TraceEvent) -> Note<'t> {
-        let mut text = event.text.clone();
+    /// Returns the label of one event, or of several messages that [share an arrow](share_arrow).
+    fn label(&mut self, row: &'t TraceRow, events: &'t [TraceEvent]) -> Note<'t> {
+        let event = &events[0];
+        let mut text = events.iter().map(|it| &it.text).join(", ");
         let mark = match &event.source {
-            EventSource::Timer => Mark::Timer,
+            EventSource::Timer => {
+                text = format!("timer {text}");
+                Mark::Timer
+            }
             EventSource::Input => Mark::Stub,
             EventSource::Message { row: Some(label), .. } if self.labels.contains(&**label) => {
-                if !self.delivered.insert((label, &event.text, row.node)) {
+                let is_new =
+                    |it: &&'t TraceEvent| self.delivered.insert((label, &it.text, row.node));
+                if events.iter().filter(is_new).count() == 0 {
                     text.push_str(" again");
                 }
                 Mark::Arrow(label, &event.text)
