@@ -7,12 +7,12 @@
 //!
 //! For example, `freed(X) :- sealed(), object(X), notin live(X)` fires only in run A. Run B has
 //! `live(x)` by then, because it has kept a `pointer` that A gets after the seal. So the chain is:
-//! B keeps the pointer, and derives `live(x)`; in A, that comes too late, and so it frees x.
+//! B keeps the pointer, and derives `live(x)`; in A, the pointer comes too late, and so it frees x.
 //!
 //! Differences are not enough, because a faulty rule often fires alike in both runs. So [`grounds`]
 //! adds the nearest rules on which the links rest, and [`story`] puts it all into words.
 //!
-//! Each link is something that a recorded step does. Which chain is told is a heuristic.
+//! Each link is checked against the record of its step. Which chain is told is a heuristic.
 
 mod grounds;
 mod moment;
@@ -41,7 +41,7 @@ pub struct TraceChain {
 pub struct ChainPassage {
     /// The index of the run.
     pub run: usize,
-    /// A sentence that introduces the steps, such as `In B, that comes too late`.
+    /// A sentence that introduces the steps, such as `In B, vote(1) comes too late`.
     pub heading: String,
     /// If the heading states an order, the indices of two steps of one node. The other run handles
     /// the event of the second one, and has not handled that of the first one by then.
@@ -145,13 +145,18 @@ impl<'a> Chain<'a> {
         Chain { root: Some(root), links: Vec::new() }
     }
 
-    fn from_link(link: Link<'a>) -> Self {
+    fn from_link(link: Link<'a>) -> Option<Self> {
         Chain::default().then(link)
     }
 
-    fn then(mut self, link: Link<'a>) -> Self {
+    /// Appends a link, or returns `None` if the record of its step does not bear it out. The search
+    /// then tries another way, so it need not foresee each way in which a rule can match in vain.
+    fn then(mut self, link: Link<'a>) -> Option<Self> {
+        if !link.is_recorded() {
+            return None;
+        }
         self.links.push(link);
-        self
+        Some(self)
     }
 }
 
@@ -197,6 +202,25 @@ impl<'a> Link<'a> {
                 Link::firings(clauses, sender, event, &[Action::Send]).into_iter().next()
             }
             None => Some(Link::firing(clauses, at, clauses.offer_of(at.scope(), event)?, event)),
+        }
+    }
+
+    /// Returns whether its step has the effect that it states. Faults come from the record anyway.
+    fn is_recorded(&self) -> bool {
+        let Link { at, fact, .. } = self;
+        let holds = at.facts().contains(fact);
+        let is_carried = at.step.after_writes.contains(fact);
+        let is_cancelled = at.step.cancelled_timers.contains(fact);
+        match self.deed {
+            Deed::Takes => at.step.triggers.contains(fact),
+            Deed::Derives => holds,
+            Deed::Keeps => holds && is_carried,
+            Deed::Writes => is_carried,
+            Deed::Deletes => is_cancelled || (holds && !is_carried),
+            Deed::Drops => holds && !is_carried,
+            Deed::Sends => is_cancelled || at.step.outgoing().any(|sent| sent == fact),
+            Deed::Loses | Deed::Duplicates => true,
+            Deed::Forgets | Deed::RestartsWith | Deed::Crashes => true,
         }
     }
 

@@ -378,8 +378,8 @@ impl<'a> Clauses<'a> {
                 return Ok(Vec::new());
             }
 
-            let extended: Vec<Binding> =
-                bindings.iter().flat_map(|binding| literal.extend(binding, facts)).collect();
+            let extend = |binding| literal.extend_charging(binding, facts, |work| self.spend(work));
+            let extended: Vec<Binding> = bindings.iter().flat_map(extend).collect();
             if extended.is_empty() {
                 return Err(BodyFailure { guard_index, bindings });
             }

@@ -38,7 +38,7 @@ pub(crate) struct Derivation<'c> {
 }
 
 impl Derivation<'_> {
-    fn heads(&self) -> impl Iterator<Item = FactPattern> {
+    pub(super) fn heads(&self) -> impl Iterator<Item = FactPattern> {
         self.bindings.iter().map(|binding| self.clause.head(binding))
     }
 }

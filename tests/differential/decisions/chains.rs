@@ -53,8 +53,7 @@ fn does(program: &Program, step: &StepRecord, deed: Deed, located: &Fact) -> boo
         }
         Deed::Writes => is_written,
         Deed::Deletes if program.is_timer(fact.relation) => step.cancelled.contains(&fact),
-        Deed::Deletes => !is_carried,
-        Deed::Drops => step.derived.contains(&fact) && !is_carried,
+        Deed::Deletes | Deed::Drops => step.derived.contains(&fact) && !is_carried,
         Deed::Forgets => restarts && !is_carried,
         Deed::RestartsWith => restarts,
     };

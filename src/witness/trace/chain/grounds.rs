@@ -6,6 +6,7 @@ use crate::trace::clauses::{Action, Clause, Clauses};
 use crate::trace::facts::{Located, matching};
 use dedalus::program::Fact;
 use dedalus::source::Span;
+use itertools::Itertools;
 use std::collections::{BTreeSet, VecDeque};
 
 /// No more links than these are looked at.
@@ -36,7 +37,8 @@ fn views<'a>(clauses: &'a Clauses<'a>, link: &Link<'a>) -> Vec<Link<'a>> {
     }
 
     let mut views = Vec::new();
-    for (fact, clause) in &support.helpers {
+    // One fact stands for all that a view has, which an aggregate may read by the thousand.
+    for (fact, clause) in support.helpers.iter().unique_by(|(_, clause)| clause.span) {
         if support.chain.iter().any(|on_path| std::ptr::eq(*on_path, *clause)) {
             views.extend(origin(clauses, fact, link.at));
         }

@@ -43,7 +43,7 @@ pub(super) fn find<'a>(clauses: &'a Clauses<'a>, runs: &'a [Run<'a>]) -> Option<
     match chain {
         Some(chain) if !chain.links.is_empty() => Some(chain),
         // If the contested fact is itself a message, all that there is to tell is who sends it.
-        _ => Some(chain.unwrap_or_default().then(Link::origin(clauses, fact, here)?)),
+        _ => chain.unwrap_or_default().then(Link::origin(clauses, fact, here)?),
     }
 }
 
@@ -108,7 +108,7 @@ impl<'a> Search<'a> {
             let mut events = self.event_premises(&link).into_iter();
             let chain =
                 events.find_map(|it| self.fact(it, &FactPattern::from_fact(it), here, None));
-            return Some(chain?.then(link));
+            return chain?.then(link);
         };
         if clause.combines_matches {
             return self.combination(link, there);
@@ -120,7 +120,7 @@ impl<'a> Search<'a> {
         let failure = self.clauses.failure(there.scope(), clause, wanted);
         link.contrast = self.contrast(&link, failure.as_ref(), there);
         let stuck = failure.map(|failure| &clause.body[failure.guard_index]);
-        Some(self.body(clause, &bindings[0], stuck, here, there)?.then(link))
+        self.body(clause, &bindings[0], stuck, here, there)?.then(link)
     }
 
     /// Explains an aggregate or a merge by a match that only one of the runs has. For a minimum or
@@ -148,7 +148,7 @@ impl<'a> Search<'a> {
         let chain = candidates.into_iter().find_map(|(_, binding, with, without)| {
             self.body(clause, &binding, None, with, without)
         });
-        Some(chain?.then(link))
+        chain?.then(link)
     }
 
     /// Explains why a match of a body fails there. The literal at which the rule is `stuck` comes
@@ -207,10 +207,8 @@ impl<'a> Search<'a> {
         }
         let head = clauses.heads(there.scope(), clause).into_iter().exactly_one().ok()?;
         let other = Link::plain(there, link.deed, &ground_fact(&head)?);
-        // A match has no effect if a `delete` overrides it, or if `once` has sent it before.
-        let mut effects = there.step.after_writes.iter().chain(there.step.outgoing());
-        let is_common = clauses.heads(link.at.scope(), clause).contains(&head);
-        if is_common || !effects.contains(&other.fact) {
+        let is_common = Link { at: link.at, ..other.clone() }.is_recorded();
+        if is_common || !other.is_recorded() {
             return None;
         }
         Some(format!("In {}, it {} instead", there.name(), other.describe(clauses)))
@@ -221,7 +219,7 @@ impl<'a> Search<'a> {
         let clauses = self.clauses;
         if clauses.is_recovery(event) {
             let restart = here.earlier().next_back().filter(|it| it.step.restarts())?;
-            return Some(Chain::from_link(Link::plain(restart, Deed::RestartsWith, event)));
+            return Chain::from_link(Link::plain(restart, Deed::RestartsWith, event));
         }
         if let Some(twin) = here.twin_for(event) {
             return Some(Chain { root: displacement(here, twin), links: Vec::new() });
@@ -247,7 +245,7 @@ impl<'a> Search<'a> {
         let wanted = FactPattern::from_fact(&link.fact);
         match there {
             Some(there) => self.firing(link, &wanted, Some(there)),
-            None => Some(Chain::from_link(link)),
+            None => Chain::from_link(link),
         }
     }
 
@@ -255,23 +253,21 @@ impl<'a> Search<'a> {
     fn message(&mut self, link: Link<'a>) -> Option<Chain<'a>> {
         let message = &link.fact.clone();
         if !link.at.is_shared() && link.at.step.duplicated_messages().contains(message) {
-            return Some(Chain::from_link(Link { deed: Deed::Duplicates, ..link }));
+            return Chain::from_link(Link { deed: Deed::Duplicates, ..link });
         }
 
         let mut theirs = link.at.theirs().filter(|it| !it.is_shared());
         if let Some(loss) = theirs.find(|it| it.step.lost_messages().contains(message)) {
-            return Some(self.loss(message, loss));
+            return self.loss(message, loss);
         }
         let there = self.counterpart(&link);
         let crash = link.at.theirs().find(|it| it.step.record.crashes() && !it.is_shared());
-        let is_local = message.location() == link.at.step.node;
-        let crash = crash.filter(|it| is_local || !it.step.outgoing().contains(message));
         self.firing(link, &FactPattern::from_fact(message), there)
-            .or_else(|| Some(Chain::from_link(Link::plain(crash?, Deed::Crashes, message))))
+            .or_else(|| Chain::from_link(Link::plain(crash?, Deed::Crashes, message)))
     }
 
     /// Tells that a message is lost, and which deletion keeps it from being sent again.
-    fn loss(&self, message: &Fact, at: Moment<'a>) -> Chain<'a> {
+    fn loss(&self, message: &Fact, at: Moment<'a>) -> Option<Chain<'a>> {
         let clauses = self.clauses;
         let sending = Link::firings(clauses, at, message, &[Action::Send]).into_iter().next();
         let link = sending.unwrap_or_else(|| Link::plain(at, Deed::Sends, message));
@@ -281,9 +277,9 @@ impl<'a> Search<'a> {
             Link::firings(clauses, deleting, premise, &[Action::Delete]).into_iter().next()
         });
 
-        let mut chain = Chain::from_link(Link { deed: Deed::Loses, ..link });
-        chain.links.extend(deletion);
-        chain
+        let mut chain = Chain::from_link(Link { deed: Deed::Loses, ..link })?;
+        chain.links.extend(deletion.filter(Link::is_recorded));
+        Some(chain)
     }
 
     /// Explains why a timer that fires here is cancelled or erased in the other run.
@@ -291,7 +287,7 @@ impl<'a> Search<'a> {
         let clauses = self.clauses;
         here.theirs().filter(|it| !it.is_shared()).find_map(|there| {
             if there.step.erased_timers.contains(timer) {
-                return Some(Chain::from_link(Link::plain(there, Deed::Forgets, timer)));
+                return Chain::from_link(Link::plain(there, Deed::Forgets, timer));
             }
             if !there.step.cancelled_timers.contains(timer) {
                 return None;
@@ -299,6 +295,10 @@ impl<'a> Search<'a> {
             let clause = clauses.cancelling_clause(there.scope(), timer)?;
             let wanted = FactPattern::from_fact(timer);
             let bindings = clauses.solutions(there.scope(), clause, &wanted);
+            // There are none once the work is used up.
+            if bindings.is_empty() {
+                return None;
+            }
             let link = Link::firing(clauses, there, Derivation { clause, bindings }, timer);
             self.write(link, &wanted, None, Some(here))
         })
@@ -313,13 +313,17 @@ impl<'a> Search<'a> {
         here: Option<Moment<'a>>,
         there: Option<Moment<'a>>,
     ) -> Option<Chain<'a>> {
+        // Following a link in vain would mark facts as visited that the next link needs.
+        if !link.is_recorded() {
+            return None;
+        }
         let counterpart = self.counterpart(&link);
         if let (Some(late), Some(there)) = (counterpart, there)
             && late.index() >= there.index()
             && (link.at.twin() == Some(late) || self.fires_alike(&link, late))
         {
             let overtaking = if there.has_event() { there } else { here.unwrap_or(there) };
-            return Some(Chain::from_root(Root::Race(link.at, overtaking)).then(link));
+            return Chain::from_root(Root::Race(link.at, overtaking)).then(link);
         }
         self.firing(link, wanted, counterpart)
     }
@@ -342,27 +346,34 @@ impl<'a> Search<'a> {
         let clauses = self.clauses;
         let writer = here.writer(fact)?;
         if !writer.step.after_writes.contains(fact) {
-            return Some(Chain::from_link(Link::plain(writer, Deed::RestartsWith, fact)));
+            return Chain::from_link(Link::plain(writer, Deed::RestartsWith, fact));
         }
-        if let Some(event) = self.arrival(fact, writer) {
+        if let Some(event) = self.arrival(fact, writer)
+            && writer.facts().contains(fact)
+        {
             let chain = match (writer.twin_for(event), there) {
                 (Some(late), Some(there)) if late.index() >= there.index() => Chain::from_root(
                     Root::Race(writer, if there.has_event() { there } else { here }),
                 ),
                 _ => self.event(event, writer)?,
             };
-            return Some(chain.then(Link::plain(writer, Deed::Keeps, fact)));
+            return chain.then(Link::plain(writer, Deed::Keeps, fact));
         }
 
         let old = first_match(&writer.step.before, &clauses.slot(fact));
-        let links = Link::firings(clauses, writer, fact, &[Action::Write, Action::Derive]);
+        let mut links = Link::firings(clauses, writer, fact, &[Action::Write, Action::Derive]);
+        // Of several rules that update one row, some may only confirm what it has.
+        links.sort_by_key(|link| {
+            let mut heads = link.derivation.iter().flat_map(Derivation::heads);
+            old.is_some_and(|old| heads.all(|head| head.matches(old)))
+        });
         links.into_iter().find_map(|link| {
             let link = Link { replaced: old.cloned(), ..link };
             self.write(link.clone(), wanted, Some(here), there).or_else(|| {
                 // The difference may be in a column that the rule leaves alone.
                 let twin =
                     writer.twin().filter(|it| old.is_some_and(|old| !it.facts().contains(old)))?;
-                Some(self.fact(old?, &FactPattern::from_fact(old?), writer, Some(twin))?.then(link))
+                self.fact(old?, &FactPattern::from_fact(old?), writer, Some(twin))?.then(link)
             })
         })
     }
@@ -390,7 +401,7 @@ impl<'a> Search<'a> {
             return None;
         }
         if let Some(erased) = removal.step.forgotten().find(|it| wanted.matches(it)) {
-            return Some(Chain::from_link(Link::plain(removal, Deed::Forgets, erased)));
+            return Chain::from_link(Link::plain(removal, Deed::Forgets, erased));
         }
 
         // After a write in vain, what is lost is the row that it would have replaced.
@@ -431,7 +442,7 @@ impl<'a> Search<'a> {
             let writes = Link::firings(self.clauses, early_writer, row, &[Action::Write]);
             chain.links.extend(writes.into_iter().next());
         }
-        Some(chain.then(removal.clone()))
+        chain.then(removal.clone())
     }
 
     /// Explains why no rule carries a fact beyond the step `removal`, although one does so here.
@@ -455,7 +466,7 @@ impl<'a> Search<'a> {
                 self.body(derivation.clause, &derivation.bindings[0], None, keeper, removal)?;
             let link =
                 Link { derivation: Some(derivation), ..Link::plain(removal, Deed::Drops, fact) };
-            Some(chain.then(link))
+            chain.then(link)
         })
     }
 

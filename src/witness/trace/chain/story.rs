@@ -32,7 +32,7 @@ pub(super) fn tell<'a>(clauses: &'a Clauses<'a>, chain: &Chain<'a>) -> TraceChai
     while let Some(group) = groups.next() {
         let at = group[0].at;
         if passages.last().is_none_or(|passage| passage.run != at.side) {
-            passages.push(transition(previous.first().map(|link| link.at), at));
+            passages.push(transition(clauses, previous.first().map(|link| link.at), at));
         }
         let step = teller.step(group, previous, groups.peek().is_none());
         passages.last_mut().expect("a passage has been started").steps.push(step);
@@ -70,10 +70,12 @@ fn line_count(passage: &ChainPassage) -> usize {
 }
 
 /// Starts a passage at a moment. The `previous` step of the chain is in the other run.
-fn transition(previous: Option<Moment<'_>>, at: Moment<'_>) -> ChainPassage {
+fn transition(clauses: &Clauses<'_>, previous: Option<Moment<'_>>, at: Moment<'_>) -> ChainPassage {
     let late = previous.and_then(Moment::exact_twin).filter(|&late| at.is_overtaken_by(late));
     let heading = match (previous, late) {
-        (_, Some(_)) => format!("In {}, that comes too late", at.name()),
+        (_, Some(late)) => {
+            format!("In {}, {} comes too late", at.name(), clauses.show_facts(&late.step.triggers))
+        }
         (Some(_), None) => format!("In {}, by contrast", at.name()),
         (None, None) => format!("In {}", at.name()),
     };
@@ -171,12 +173,24 @@ impl Link<'_> {
             || !clauses.support(self.at.scope(), derivation).triggers.is_empty()
     }
 
+    /// Returns whether its node has handled the fact by the end of its step, or else has sent it to
+    /// another node.
+    fn has_happened(&self) -> bool {
+        let mut steps = self.at.earlier().chain([self.at]).map(|it| it.step);
+        if self.fact.location() == self.at.step.node {
+            steps.any(|step| step.triggers.contains(&self.fact))
+        } else {
+            steps.any(|step| step.outgoing().contains(&self.fact))
+        }
+    }
+
     /// Returns a predicate such as `sends ask(1) to b`.
     pub(super) fn describe(&self, clauses: &Clauses<'_>) -> String {
         let fact = clauses.show_fact(&self.fact);
         let is_timer = clauses.program.is_timer(self.fact.relation);
         let is_local = self.fact.location() == self.at.step.node;
         let was_stored = self.at.step.before.contains(&self.fact);
+        let again = if self.deed == Deed::Crashes && self.has_happened() { " again" } else { "" };
 
         match (self.deed, &self.replaced) {
             (Deed::Writes | Deed::Derives, Some(old)) => {
@@ -199,8 +213,8 @@ impl Link<'_> {
             (Deed::Forgets, _) => format!("restarts and loses {fact}"),
             (Deed::RestartsWith, _) if clauses.is_recovery(&self.fact) => "restarts".to_string(),
             (Deed::RestartsWith, _) => format!("restarts with {fact}"),
-            (Deed::Crashes, _) if is_local => format!("crashes before it can handle {fact}"),
-            (Deed::Crashes, _) => format!("crashes before it can send {fact}"),
+            (Deed::Crashes, _) if is_local => format!("crashes before it can handle {fact}{again}"),
+            (Deed::Crashes, _) => format!("crashes before it can send {fact}{again}"),
         }
     }
 }

@@ -174,6 +174,17 @@ impl Literal {
     /// Returns the extensions of a binding with which it holds. There are none if the binding lacks
     /// a value that it needs.
     pub(crate) fn extend(&self, binding: &Binding, facts: &Facts) -> Vec<Binding> {
+        self.extend_charging(binding, facts, |_| ())
+    }
+
+    /// Like [`Self::extend`], and calls `charge` with the number of values that a condition such as
+    /// `I in 1..N` has enumerated.
+    pub(super) fn extend_charging(
+        &self,
+        binding: &Binding,
+        facts: &Facts,
+        charge: impl FnOnce(usize),
+    ) -> Vec<Binding> {
         match self {
             Literal::Positive(atom) => of_relation(facts, atom.relation)
                 .filter_map(|fact| match_atom(atom, fact, binding))
@@ -188,10 +199,10 @@ impl Literal {
                 let agrees = |new: &Binding| {
                     binding.iter().zip(new).all(|(old, new)| old.is_none() || old == new)
                 };
-                satisfying(rule, vec![binding.clone()], &mut |_| {})
-                    .into_iter()
-                    .filter(agrees)
-                    .collect()
+                let mut extended = satisfying(rule, vec![binding.clone()], &mut |_| {});
+                charge(extended.len());
+                extended.retain(agrees);
+                extended
             }
         }
     }
