@@ -222,6 +222,7 @@ impl Session {
             .unwrap_or(usize::MAX);
 
         *self.limits() = WatchedLimits { deadline: budget.deadline, max_memory: Some(max_memory) };
+        memory::set_limit(max_memory);
 
         Budget {
             max_memory: memory::computation_threshold(max_memory),

@@ -6,6 +6,7 @@
 
 use questions::machine;
 use std::cell::Cell;
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 
 /// The smallest limit that we accept, in bytes. The executable and Z3 take up much of it.
@@ -15,12 +16,19 @@ pub(crate) const MIN_LIMIT: usize = 64 << 20;
 /// to fill.
 const MIN_MARGIN: usize = 4 << 20;
 
-/// Asking the system is slow, so a thread reuses its latest reading for this long.
-const MAX_READING_AGE: Duration = Duration::from_millis(1);
+/// The maximum speed at which a process can allocate memory, in bytes per second.
+const MAX_ALLOCATION_RATE: f64 = 4e9;
+
+/// Asking the system is slow, so a reading is used for a time between these two.
+const MIN_READING_AGE: Duration = Duration::from_millis(1);
+const MAX_READING_AGE: Duration = Duration::from_millis(50);
+
+/// The number of bytes up to which no computation needs to know the memory exactly.
+static SAFE_BYTES: AtomicUsize = AtomicUsize::new(0);
 
 #[derive(Clone, Copy)]
 struct Reading {
-    time: Instant,
+    valid_until: Instant,
     resident: usize,
 }
 
@@ -32,14 +40,27 @@ thread_local! {
 /// not report it. This is usually as cheap as reading a clock.
 pub fn used(allocated: fn() -> usize) -> usize {
     if let Some(latest) = LATEST_READING.get()
-        && latest.time.elapsed() < MAX_READING_AGE
+        && Instant::now() < latest.valid_until
     {
         return latest.resident;
     }
 
     let resident = machine::resident_bytes().unwrap_or_else(allocated);
-    LATEST_READING.set(Some(Reading { time: Instant::now(), resident }));
+    let free = SAFE_BYTES.load(Ordering::Relaxed).saturating_sub(resident);
+    let valid_until = Instant::now() + time_until_next_reading(free);
+    LATEST_READING.set(Some(Reading { valid_until, resident }));
     resident
+}
+
+/// Lets [`used`] ask the system less often while the process is far below this many bytes.
+pub(crate) fn set_limit(limit: usize) {
+    SAFE_BYTES.store(limit / 4 * 3, Ordering::Relaxed);
+}
+
+/// Returns a time within which the process can hardly fill this many bytes.
+pub(crate) fn time_until_next_reading(free: usize) -> Duration {
+    let time_to_fill = Duration::from_secs_f64(free as f64 / MAX_ALLOCATION_RATE);
+    time_to_fill.clamp(MIN_READING_AGE, MAX_READING_AGE)
 }
 
 /// Returns the number of bytes at which computations stop by themselves.

@@ -35,13 +35,6 @@ const GRACE_PERIOD: Duration = Duration::from_millis(700);
 /// How long a write may wait for its reader after the [`GRACE_PERIOD`].
 const WRITE_TIMEOUT: Duration = Duration::from_millis(200);
 
-// The bounds on the time between two checks.
-const MIN_PAUSE: Duration = Duration::from_millis(1);
-const MAX_PAUSE: Duration = Duration::from_millis(50);
-
-/// The maximum speed at which a process can allocate memory, in bytes per second.
-const MAX_ALLOCATION_RATE: f64 = 4e9;
-
 /// The limits that the watchdog enforces.
 #[derive(Debug, Clone, Copy, Default)]
 pub(crate) struct WatchedLimits {
@@ -165,8 +158,7 @@ impl Watchdog {
 
             // Check again before the command can have used up the remaining memory.
             let free_memory = max_memory.saturating_sub(used_memory);
-            let time_to_fill = Duration::from_secs_f64(free_memory as f64 / MAX_ALLOCATION_RATE);
-            thread::sleep(time_to_fill.clamp(MIN_PAUSE, MAX_PAUSE));
+            thread::sleep(memory::time_until_next_reading(free_memory));
         }
     }
 
