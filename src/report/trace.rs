@@ -182,6 +182,8 @@ fn reason_lines(trace: &Trace, layout: Layout, style: Style) -> Vec<String> {
             };
             for RuleQuote { line, text, .. } in &reason.quoted {
                 lines.extend(wrap_item(&prefix, &format!("{verb}{line}: {text}"), style.width));
+                // Each reason has its label once, however many rules it quotes.
+                prefix = " ".repeat(prefix.len());
             }
         }
     }

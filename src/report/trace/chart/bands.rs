@@ -164,7 +164,7 @@ struct BandWriter<'t, 'w> {
     /// The number of rows with a racing event, and how many of them have a band so far.
     racing_steps: usize,
     races_seen: usize,
-    /// The messages so far, each between the label of its sending step and the node that it reaches.
+    /// The messages so far, each with the label of its sending step and the node that it reaches.
     delivered: BTreeSet<(&'t str, &'t str, usize)>,
 }
 
