@@ -5,7 +5,7 @@ mod reading;
 
 use criterion::{BenchmarkId, Criterion, Throughput, criterion_group, criterion_main};
 use dedalus::program::{Fact, NodeId, Program, When};
-use explorer::eval::seminaive::SemiNaive;
+use explorer::eval::dataflow::Dataflow;
 use explorer::system::asynchronous::{AsynchronousSystem, CopyCounting};
 use families::Family;
 use search::explore::explore;
@@ -39,9 +39,9 @@ fn local_steps(criterion: &mut Criterion) {
         group.bench_function(BenchmarkId::new("naive", messages), |bench| {
             bench.iter(|| naive.step(node, &facts).expect("nothing errs"));
         });
-        let mut fast = SemiNaive::new(&program, Budget::default());
+        let mut fast = Dataflow::new(&program, Budget::default());
         let ids: Vec<_> = facts.iter().map(|fact| fast.facts_mut().intern(fact)).collect();
-        group.bench_function(BenchmarkId::new("semi-naive", messages), |bench| {
+        group.bench_function(BenchmarkId::new("memoized", messages), |bench| {
             bench.iter(|| fast.step_interned(node, &ids).expect("nothing errs"));
         });
     }

@@ -7,10 +7,12 @@
 //!
 //! - [`store`] interns facts, and indexes those of the current step.
 //! - [`plan`] compiles rules to join plans.
-//! - [`seminaive`] executes the plans up to a fixpoint.
+//! - [`seminaive`] executes the plans of recursive rules up to a fixpoint.
+//! - [`dataflow`] evaluates whole steps, and runs only the joins whose results it does not know.
 //! - [`observers`] uses it for the rules that read a snapshot of all nodes.
 //! - [`sharing`] hands the results to a simulation.
 
+pub mod dataflow;
 pub(crate) mod observers;
 mod plan;
 pub mod seminaive;
@@ -20,7 +22,7 @@ pub mod store;
 use semantics::simulate::Simulator;
 use sharing::SharingEvaluator;
 
-/// Returns a simulator with the semi-naive evaluator, for single runs on large inputs. It remembers
+/// Returns a simulator with the fast evaluator, for single runs on large inputs. It remembers
 /// the results of steps, so it must be used for only one program.
 pub fn fast_simulator() -> Simulator {
     Simulator::with_evaluator(|program, budget| Box::new(SharingEvaluator::new(program, budget)))

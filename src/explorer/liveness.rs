@@ -128,6 +128,9 @@ use std::io;
 use stems::{FETCHED_AT_ONCE, StemSystem, StoredStems, UncoveredState, unpack_state};
 use tables::{FairTables, TableAccess};
 
+/// Adding this many local steps to their table takes about as long as a transition.
+const STEPS_PER_TRANSITION: usize = 2;
+
 /// Returns whether the search covers programs with a feature.
 pub fn supports(feature: Feature) -> bool {
     use Feature::*;
@@ -336,9 +339,11 @@ impl<'p> FairSearch<'p> {
         self.cover.transitions
     }
 
-    /// The number of rules and resulting facts, summed over all local steps that were evaluated.
+    /// The work of computing local steps, in transitions. [`Self::progress`] does not include it,
+    /// although the tests for dead messages can need far more steps than the search takes.
     pub fn evaluation_work(&self) -> usize {
-        self.stems.tables.steps.system.steps.work()
+        let steps = &self.stems.tables.steps;
+        steps.system.steps.charged_work() + steps.count() / STEPS_PER_TRANSITION
     }
 
     /// Returns what the reductions have left out.

@@ -152,9 +152,9 @@ impl<'p> SafetySearch<'p> {
         self.cover.transitions
     }
 
-    /// The number of rules and resulting facts, summed over all local steps that were evaluated.
+    /// The work of evaluating rules, in transitions. [`Self::progress`] does not include it.
     pub fn evaluation_work(&self) -> usize {
-        self.system().steps.work()
+        self.system().steps.charged_work()
     }
 
     /// Returns what the reductions have left out.

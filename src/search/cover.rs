@@ -71,10 +71,6 @@ pub trait MonotoneSystem: Sync {
     /// can call it in parallel. Returns whether the expansion is complete.
     fn try_expand(&self, state: &[u32], expansion: &mut Expansion) -> bool;
 
-    /// Announces the states that [`Self::expand`] gets next, so that spare threads can fill caches.
-    /// This must not change any result.
-    fn prepare(&mut self, _states: &mut dyn Iterator<Item = &[u32]>) {}
-
     /// Returns how each word of a state is compared.
     fn words(&self) -> Vec<WordOrder>;
 
@@ -519,9 +515,6 @@ impl CoverSearch {
                 buffer.begin(system, &self.order, words);
             }
         });
-
-        let incomplete = buffers.iter().zip(&uncovered).filter(|(buffer, _)| !buffer.is_complete);
-        system.prepare(&mut incomplete.map(|(_, &(_, words))| words));
 
         // This thread does the rest in the order of the states, which keeps it deterministic.
         let mut transitions = self.transitions;

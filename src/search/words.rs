@@ -121,6 +121,11 @@ impl SliceInterner {
         growth_of(&self.words) + growth_of(&self.ends) + self.index.growth()
     }
 
+    /// The approximate number of bytes that the slices and their index take.
+    pub fn bytes(&self) -> usize {
+        size_of_val(&self.words[..]) + 3 * size_of_val(&self.ends[..])
+    }
+
     /// The slice with this number.
     #[inline]
     pub fn get(&self, id: u32) -> &[u32] {
@@ -154,8 +159,7 @@ pub fn number(len: usize) -> u32 {
     u32::try_from(len).expect("internal error: a table of 2^32 entries")
 }
 
-/// A table of distinct sets of numbers. A set can carry a *mark*, such as a local clock, which is
-/// part of its identity.
+/// A table of distinct sets of numbers.
 ///
 /// A set is stored as a header word followed by a bitmap or a sorted list, whichever is shorter.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
@@ -165,22 +169,13 @@ pub struct SetInterner {
     scratch: Vec<u32>,
 }
 
-/// The bit of a header that tells how the set is stored. The bits above it hold the mark.
-const FORMAT_MASK: u32 = 1;
+/// The headers that tell how a set is stored.
 const BITMAP_FORMAT: u32 = 0;
 const LIST_FORMAT: u32 = 1;
-const MARK_SHIFT: u32 = 1;
 
 impl SetInterner {
-    /// Returns the number of a set with mark 0. `sorted` contains its members, sorted and without
-    /// duplicates.
+    /// Returns the number of a set. `sorted` contains its members, sorted and without duplicates.
     pub fn intern(&mut self, sorted: &[u32]) -> u32 {
-        self.intern_marked(0, sorted)
-    }
-
-    /// Returns the number of a set with this mark, which must be below 2³¹. `sorted` contains its
-    /// members, sorted and without duplicates.
-    pub fn intern_marked(&mut self, mark: u32, sorted: &[u32]) -> u32 {
         debug_assert!(sorted.is_sorted_by(|a, b| a < b));
         let encoded = &mut self.scratch;
         encoded.clear();
@@ -188,27 +183,22 @@ impl SetInterner {
         let bitmap_words = sorted.last().map_or(0, |&last| last as usize / 32 + 1);
         if bitmap_words <= sorted.len() {
             encoded.resize(1 + bitmap_words, 0);
-            encoded[0] = (mark << MARK_SHIFT) | BITMAP_FORMAT;
+            encoded[0] = BITMAP_FORMAT;
             let bitmap = &mut encoded[1..];
             for &member in sorted {
                 bitmap[member as usize / 32] |= 1 << (member % 32);
             }
         } else {
-            encoded.push((mark << MARK_SHIFT) | LIST_FORMAT);
+            encoded.push(LIST_FORMAT);
             encoded.extend_from_slice(sorted);
         }
         self.slices.intern(encoded)
     }
 
-    /// The mark of a set.
-    pub fn mark(&self, id: u32) -> u32 {
-        self.slices.get(id)[0] >> MARK_SHIFT
-    }
-
     /// Appends the members of a set to `members`, sorted.
     pub fn append_members(&self, id: u32, members: &mut Vec<u32>) {
         let Some((header, body)) = self.slices.get(id).split_first() else { return };
-        if header & FORMAT_MASK == LIST_FORMAT {
+        if *header == LIST_FORMAT {
             members.extend_from_slice(body);
             return;
         }

@@ -96,7 +96,7 @@ impl Threads {
 
     /// Whether some processor besides the caller's is not reserved.
     #[inline]
-    pub fn has_spare(&self) -> bool {
+    fn has_spare(&self) -> bool {
         self.permits.load(Ordering::Relaxed) + 1 < self.count()
     }
 

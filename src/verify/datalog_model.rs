@@ -27,7 +27,7 @@ use dedalus::program::{
     Atom, Destination, Expr, Fact, Head, HeadTerm, LocatedFact, NegatedTerm, NodeId, Program,
     Relation, RelationId, Rule, RuleId, RuleKind, Term, Value, VariableId,
 };
-use explorer::eval::seminaive::SemiNaive;
+use explorer::eval::dataflow::Dataflow;
 use explorer::eval::store::{FactId, FactTable};
 use semantics::budget::Budget;
 use semantics::eval::EvalError;
@@ -93,7 +93,7 @@ fn compute_model(
     // The user's limit is for the step of one node, whereas this step has the facts of all.
     let max_derived = budget.max_facts.saturating_mul(program.nodes.len().max(1));
     let max_facts = max_derived.saturating_add(program.facts.len());
-    let mut evaluator = SemiNaive::new(&global.program, Budget { max_facts, ..budget.clone() });
+    let mut evaluator = Dataflow::new(&global.program, Budget { max_facts, ..budget.clone() });
     let input = intern_input(program, evaluator.facts_mut());
     let step = evaluator
         .step_interned(NodeId(0), &input)

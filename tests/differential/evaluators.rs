@@ -4,7 +4,7 @@
 mod incremental;
 mod unread_variables;
 
-use explorer::eval::seminaive::SemiNaive;
+use explorer::eval::dataflow::Dataflow;
 use incremental::Stepper;
 use proptest::prelude::*;
 use proptest::test_runner::TestRunner;
@@ -37,12 +37,12 @@ fn kind(outcome: &Result<StepResult, EvalError>, input: usize) -> &'static str {
     }
 }
 
-fn semi_naive_equals_naive(choices: &[u16]) -> Result<(), TestCaseError> {
+fn dataflow_equals_naive(choices: &[u16]) -> Result<(), TestCaseError> {
     let mut choices = Choices::new(choices);
     let program = local_steps::program(&mut choices, Fragment::Full);
     let max_facts = choices.max_facts();
     let mut naive = Naive::new(&program, max_facts);
-    let mut fast = SemiNaive::new(&program, Budget { max_facts, ..Budget::default() });
+    let mut fast = Dataflow::new(&program, Budget { max_facts, ..Budget::default() });
     let mut incremental = BTreeMap::new();
     for _ in 0..6 {
         let (node, facts) = local_steps::input(&mut choices);
@@ -79,11 +79,11 @@ fn choices() -> impl Strategy<Value = Vec<u16>> {
 }
 
 #[test]
-fn semi_naive_is_naive() {
+fn the_fast_evaluator_agrees_with_the_reference() {
     let config = seeds::proptest_cases(seeds::size(1200, 6000));
     let cases = config.cases;
     if let Err(failure) =
-        TestRunner::new(config).run(&choices(), |choices| semi_naive_equals_naive(&choices))
+        TestRunner::new(config).run(&choices(), |choices| dataflow_equals_naive(&choices))
     {
         panic!("{failure}");
     }

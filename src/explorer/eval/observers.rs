@@ -3,22 +3,21 @@
 //! In an observer rule, the location is the first column of each atom. So a snapshot is like one
 //! step of a single node, in a program whose relations have one more column.
 
-use super::seminaive::{InternedStepResult, SemiNaive};
-use super::store::FactId;
+use super::dataflow::Dataflow;
+use super::store::{EMPTY_SET, FactId};
 use dedalus::program::{Fact, NodeId, Program, RelationId, RuleId, RuleKind, Value};
 use semantics::budget::Budget;
 use semantics::eval::EvalError;
 
 /// A fast form of [`semantics::snapshot::Snapshot::facts`]. Add the facts of a snapshot, and then
 /// call [`Self::evaluate`].
-#[derive(Debug, Clone)]
+#[derive(Debug)]
 pub(crate) struct ObserverEvaluator {
-    evaluator: SemiNaive,
+    evaluator: Dataflow,
     /// For each rule of the evaluator, its index in [`Program::observers`].
     rule_ids: Vec<RuleId>,
     input: Vec<FactId>,
     row: Vec<Value>,
-    result: InternedStepResult,
 }
 
 impl ObserverEvaluator {
@@ -35,11 +34,10 @@ impl ObserverEvaluator {
         }
 
         ObserverEvaluator {
-            evaluator: SemiNaive::new(&flat, budget.clone()),
+            evaluator: Dataflow::new(&flat, budget.clone()),
             rule_ids,
             input: Vec::new(),
             row: Vec::new(),
-            result: InternedStepResult::default(),
         }
     }
 
@@ -61,7 +59,7 @@ impl ObserverEvaluator {
     /// # Errors
     /// Fails like a local step. The rule in the error is an index into [`Program::observers`].
     pub(crate) fn evaluate(&mut self) -> Result<(), EvalError> {
-        let mut result = self.evaluator.step_into(NodeId(0), &self.input, &mut self.result);
+        let mut result = self.evaluator.step_on_facts(NodeId(0), &self.input);
         self.input.clear();
         if let Err(EvalError::RuntimeError { rule, .. }) = &mut result {
             *rule = self.rule_ids.get(rule.index()).copied().unwrap_or(*rule);
@@ -71,7 +69,6 @@ impl ObserverEvaluator {
 
     /// Returns whether a relation has a fact in the snapshot that was evaluated last.
     pub(crate) fn has_fact(&self, relation: RelationId) -> bool {
-        let facts = self.evaluator.facts();
-        self.result.derived.iter().any(|&id| facts.get(id).relation == relation)
+        self.evaluator.latest(NodeId(0)).extent(relation) != EMPTY_SET
     }
 }

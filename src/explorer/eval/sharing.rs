@@ -1,11 +1,11 @@
-//! Connects the semi-naive evaluator to a simulation.
+//! Connects the fast evaluator to a simulation.
 //!
 //! The evaluator works on interned facts, and a simulation on sorted sets. Translating everything
 //! in each step would cost far more than the evaluation, so we translate only what has changed
 //! since the node's previous step. The other facts are shared between the two steps.
 
-use super::seminaive::SemiNaive;
-use super::store::{FactId, FactTable};
+use super::dataflow::Dataflow;
+use super::store::{AddressedFact, FactId, FactTable};
 use dedalus::program::{LocatedFact, Program};
 use itertools::{EitherOrBoth, Itertools as _};
 use semantics::budget::Budget;
@@ -53,10 +53,10 @@ struct LatestSets {
     carried: TranslatedSet,
 }
 
-/// The semi-naive evaluator, with results that share their facts.
+/// The fast evaluator, with results that share their facts.
 #[derive(Debug)]
 pub(super) struct SharingEvaluator {
-    evaluator: SemiNaive,
+    evaluator: Dataflow,
     /// Indexed by node.
     latest: Vec<LatestSets>,
 }
@@ -64,7 +64,7 @@ pub(super) struct SharingEvaluator {
 impl SharingEvaluator {
     pub(super) fn new(program: &Program, budget: &Budget) -> Self {
         SharingEvaluator {
-            evaluator: SemiNaive::new(program, budget.clone()),
+            evaluator: Dataflow::new(program, budget.clone()),
             latest: vec![LatestSets::default(); program.nodes.len()],
         }
     }
@@ -81,7 +81,8 @@ impl FastEvaluator for SharingEvaluator {
         let result = self.evaluator.step_interned(input.node, &ids)?;
 
         let table = self.evaluator.facts();
-        let to_message = |(node, id)| LocatedFact { node, fact: table.get(id).clone() };
+        let to_message =
+            |AddressedFact { to, fact }| LocatedFact { node: to, fact: table.get(fact).clone() };
         Ok(StepResult {
             derived: latest.derived.resolve(table, result.derived),
             next: latest.carried.resolve(table, result.next),

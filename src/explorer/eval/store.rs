@@ -5,9 +5,47 @@
 
 pub(super) mod step;
 
-use dedalus::program::{Fact, RelationId, Value};
+use bytemuck::{Pod, Zeroable};
+use dedalus::program::{Fact, NodeId, RelationId, Value};
 use hashbrown::HashTable;
 pub use search::system::FactId;
+use search::words::ListInterner;
+use serde::{Deserialize, Serialize};
+
+dedalus::define_id! {
+    /// Identifies a set of facts, or a set of messages.
+    pub struct SetId;
+}
+
+/// The set without members, in every table.
+pub(crate) const EMPTY_SET: SetId = SetId(0);
+
+/// Distinct sets of facts, as sorted lists.
+pub(crate) type SetTable = ListInterner<FactId, SetId>;
+
+/// An interned fact with its addressee. Sorting a list of these groups it by addressee.
+#[derive(
+    Debug,
+    Clone,
+    Copy,
+    Default,
+    PartialEq,
+    Eq,
+    PartialOrd,
+    Ord,
+    Hash,
+    Pod,
+    Zeroable,
+    Serialize,
+    Deserialize,
+)]
+#[repr(C)]
+pub struct AddressedFact {
+    /// The node that gets the fact.
+    pub to: NodeId,
+    /// The payload.
+    pub fact: FactId,
+}
 
 /// Assigns consecutive identifiers to distinct facts.
 ///

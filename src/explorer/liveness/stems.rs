@@ -217,10 +217,6 @@ impl MonotoneSystem for StemSystem<'_> {
         is_complete
     }
 
-    fn prepare(&mut self, states: &mut dyn Iterator<Item = &[u32]>) {
-        self.tables.evaluate_ahead(states.flat_map(node_words).map(|node| node.configuration));
-    }
-
     fn words(&self) -> Vec<WordOrder> {
         let mutation = self.tables.steps.mutation;
 

@@ -335,6 +335,11 @@ impl Steps<'_> {
         Ok(id)
     }
 
+    /// The number of steps that have been computed.
+    pub(super) fn count(&self) -> usize {
+        self.table.steps.len()
+    }
+
     pub(super) fn idle_step(&mut self, local: LocalRef) -> Result<StepId, SearchStop> {
         self.step(local, StepAction::Evaluate, List::EMPTY)
     }

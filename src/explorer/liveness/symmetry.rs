@@ -31,7 +31,7 @@ use super::states::GlobalState;
 use super::steps::{LocalStateInfo, StepInfo, Steps};
 use super::tables::{FairTables, TableAccess};
 use crate::Inline;
-use crate::eval::store::FactId;
+use crate::eval::store::{FactId, SetId};
 use crate::reduction::ReductionBug;
 use crate::reduction::renaming::{IDENTITY, ImageKey, Renaming, RenamingScratch};
 use crate::system::asynchronous::parts::{Parts, StateItem, StatePart};
@@ -164,6 +164,18 @@ impl Parts for FairTables<'_> {
             }
             _ => self.steps.system.visit(part, word, each),
         }
+    }
+
+    fn carried(&self, node: NodeId, word: u32) -> &[SetId] {
+        let local = LocalRef(word);
+        if self.steps.has_crashed(local) {
+            return &[];
+        }
+        self.steps.system.carried(node, self.steps.local(local).id.0)
+    }
+
+    fn visit_set(&self, node: NodeId, set: SetId, each: &mut dyn FnMut(StateItem<'_>)) {
+        self.steps.system.visit_set(node, set, each);
     }
 
     fn renamed(

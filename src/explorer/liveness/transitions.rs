@@ -16,7 +16,6 @@ use super::ids::{
 use super::steps::{StepAction, StepInfo};
 use super::tables::FairTables;
 use crate::reduction::ReductionBug;
-use crate::system::local::{Prospect, offer_relations};
 use dedalus::plant_bug;
 use search::system::SearchStop;
 use search::words::number;
@@ -105,33 +104,6 @@ impl FairTables<'_> {
         let range = number(start)..number(self.cache.transitions.len());
         self.cache.entries[from].transitions = Some(range.clone());
         Ok(range.map(TransitionId))
-    }
-
-    /// Lets all threads evaluate the local steps that [`Self::transitions`] is going to need.
-    pub(super) fn evaluate_ahead(&mut self, upcoming: impl Iterator<Item = ConfigurationId>) {
-        if !self.steps.system.steps.can_evaluate_ahead(&self.steps.budget.threads) {
-            return;
-        }
-        let is_new =
-            |&id: &ConfigurationId| self.entry(id).transitions.is_none() && !self.has_crashed(id);
-        let prospects = upcoming.filter(is_new).map(|id| self.prospect(id)).collect();
-        self.steps.system.steps.evaluate_ahead(prospects, &self.steps.budget.threads);
-    }
-
-    fn prospect(&self, from: ConfigurationId) -> Prospect {
-        let Configuration { local, counters, .. } = self[from];
-        let program = self.steps.program;
-        let messages = self.due_messages(from).chain(self.lasting(from).iter().copied());
-        let messages = messages.map(|id| self.steps.message(id));
-        let evaluated =
-            messages.filter(|message| message.channel.is_none() && !message.is_staged());
-        let is_left = |rule| counters.includes(CounterSet::of_input_rule(program, rule));
-        Prospect {
-            node: self.steps.local(local).node,
-            local: self.steps.local(local).id,
-            messages: evaluated.map(|message| message.fact).collect(),
-            offers: offer_relations(program, is_left),
-        }
     }
 
     /// Returns the idle transition from a configuration, if it has one that is already computed.

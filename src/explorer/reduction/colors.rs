@@ -7,13 +7,16 @@
 //! `b`. Renaming a state therefore permutes the colors along with the values.
 //!
 //! A color is a sum with a term for each occurrence of the value, so the share of each word of a
-//! state (the number of one local state or buffer, for example) can be cached. A collision of
-//! hashes can only make the reduction less effective.
+//! state (the number of one local state or buffer, for example) can be cached, and so can that of
+//! each set in a local state. A collision of hashes can only make the reduction less effective.
 
+use crate::Inline;
+use crate::eval::store::{EMPTY_SET, SetId};
 use crate::system::asynchronous::parts::{Parts, StateItem, StatePart};
-use dedalus::program::Value;
+use dedalus::program::{NodeId, Value};
 use dedalus::value::CompoundShape;
 use rustc_hash::FxHashMap;
+use search::words::map_growth;
 
 /// Each occurrence adds this to a color, along with a much smaller hash. Values are thus sorted by
 /// how often they occur, for example in messages, before their other differences count.
@@ -47,6 +50,8 @@ struct Member {
 #[derive(Debug)]
 pub(super) struct Palette {
     members: FxHashMap<Value, Member>,
+    /// What each set of facts adds to the colors if this node carries it.
+    shares_of_sets: FxHashMap<(NodeId, SetId), Box<[ColorShare]>>,
 }
 
 impl Palette {
@@ -59,7 +64,7 @@ impl Palette {
                 members.insert(value, Member { index, class });
             }
         }
-        Palette { members }
+        Palette { members, shares_of_sets: FxHashMap::default() }
     }
 
     /// Returns the index of a value in the concatenation of the classes, if it is in one.
@@ -69,35 +74,63 @@ impl Palette {
 
     /// Returns what a word of a state adds to the colors of the values that occur in it.
     pub(super) fn color_shares(
-        &self,
+        &mut self,
         system: &dyn Parts,
         part: StatePart,
         word: u32,
     ) -> Box<[ColorShare]> {
-        let mut shares = Vec::new();
-        let mut row = Vec::new();
-        let mut worklist = Vec::new();
-        system.visit(part, word, &mut |item: StateItem<'_>| {
-            // The location and the sender count like further columns of the fact.
-            row.clear();
-            for node in item.node.into_iter().chain(item.sender) {
-                row.push(system.program().nodes[node]);
-            }
-            if let Some(fact) = item.fact {
-                row.extend_from_slice(&fact.values);
-            }
+        let mut shares = Inline::new();
+        system.visit(part, word, &mut |item| self.add_item(&mut shares, system, part, item));
+        let StatePart::Local(node) = part else { return shares[..].into() };
 
-            let seed = hash_without_values(part, &item);
-            worklist.clone_from(&row);
-            while let Some(subject) = worklist.pop() {
-                if let Some(compound) = subject.compound() {
-                    worklist.extend_from_slice(compound.parts());
-                } else if let Some(index) = self.index_of(subject) {
-                    add_occurrence(&mut shares, index, self.hash_sequence(seed, &row, subject));
-                }
+        for &set in system.carried(node, word).iter().filter(|&&set| set != EMPTY_SET) {
+            for &share in self.shares_of_set(system, node, set) {
+                add_share(&mut shares, share);
             }
-        });
-        shares.into()
+        }
+        shares[..].into()
+    }
+
+    fn shares_of_set(&mut self, system: &dyn Parts, node: NodeId, set: SetId) -> &[ColorShare] {
+        if !self.shares_of_sets.contains_key(&(node, set)) {
+            let mut shares = Inline::new();
+            let part = StatePart::Local(node);
+            system.visit_set(node, set, &mut |item| self.add_item(&mut shares, system, part, item));
+            self.shares_of_sets.insert((node, set), shares[..].into());
+        }
+        &self.shares_of_sets[&(node, set)]
+    }
+
+    /// The number of bytes that the palette may allocate at its next growth.
+    pub(super) fn growth(&self) -> usize {
+        map_growth(&self.shares_of_sets)
+    }
+
+    /// Adds an occurrence for each interchangeable value in an item.
+    fn add_item(
+        &self,
+        shares: &mut Inline<ColorShare>,
+        system: &dyn Parts,
+        part: StatePart,
+        item: StateItem<'_>,
+    ) {
+        // The location and the sender count like further columns of the fact.
+        let nodes = item.node.into_iter().chain(item.sender);
+        let mut row = Inline::from_iter(nodes.map(|node| system.program().nodes[node]));
+        if let Some(fact) = item.fact {
+            row.extend_from_slice(&fact.values);
+        }
+
+        let seed = hash_without_values(part, &item);
+        let mut worklist = row.clone();
+        while let Some(subject) = worklist.pop() {
+            if let Some(compound) = subject.compound() {
+                worklist.extend_from_slice(compound.parts());
+            } else if let Some(index) = self.index_of(subject) {
+                let color = occurrence_color(self.hash_sequence(seed, &row, subject));
+                add_share(shares, ColorShare { index, color });
+            }
+        }
     }
 
     fn hash_sequence(&self, seed: u64, values: &[Value], subject: Value) -> u64 {
@@ -140,11 +173,14 @@ fn hash_without_values(part: StatePart, item: &StateItem<'_>) -> u64 {
     mix(mix(part_tag, relation_tag.into()), item.amount.into())
 }
 
-fn add_occurrence(shares: &mut Vec<ColorShare>, index: u32, hash: u64) {
-    let color = OCCURRENCE_WEIGHT + (hash >> (u64::BITS - OCCURRENCE_HASH_BITS));
-    match shares.iter_mut().find(|share| share.index == index) {
-        Some(share) => share.color = share.color.wrapping_add(color),
-        None => shares.push(ColorShare { index, color }),
+fn occurrence_color(hash: u64) -> u64 {
+    OCCURRENCE_WEIGHT + (hash >> (u64::BITS - OCCURRENCE_HASH_BITS))
+}
+
+fn add_share(shares: &mut Inline<ColorShare>, added: ColorShare) {
+    match shares.iter_mut().find(|share| share.index == added.index) {
+        Some(share) => share.color = share.color.wrapping_add(added.color),
+        None => shares.push(added),
     }
 }
 

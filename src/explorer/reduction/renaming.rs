@@ -183,7 +183,9 @@ impl Renaming {
 
     /// The number of bytes that the tables may allocate at their next growth.
     pub(crate) fn growth(&self) -> usize {
-        map_growth(&self.images) + self.color_shares.iter().map(growth_of).sum::<usize>()
+        self.palette.growth()
+            + map_growth(&self.images)
+            + self.color_shares.iter().map(growth_of).sum::<usize>()
     }
 
     /// Returns the image of a value under a permutation.

@@ -50,6 +50,7 @@ type Multiset = Vec<[u32; 2]>;
 
 impl MonotoneSystem for MoveSystem<'_> {
     fn expand(&mut self, state: &[u32], expansion: &mut Expansion) -> Result<(), SearchStop> {
+        self.node_states.forget_if_single_node();
         self.retry(|system| system.find_violations(state, &mut expansion.violated))?;
 
         let mut scratch = std::mem::take(&mut self.scratch);
@@ -62,10 +63,6 @@ impl MonotoneSystem for MoveSystem<'_> {
         let mut scratch = RenamingScratch::default();
         self.add_successors(state, &mut expansion.successors, &mut scratch).is_ok()
             && self.find_violations(state, &mut expansion.violated).is_ok()
-    }
-
-    fn prepare(&mut self, states: &mut dyn Iterator<Item = &[u32]>) {
-        self.node_states.evaluate_ahead(states);
     }
 
     fn words(&self) -> Vec<WordOrder> {

@@ -15,7 +15,7 @@ use crate::reduction::{ReductionBug, Reductions};
 use crate::system::asynchronous::adversary::NO_INJECTIONS;
 use crate::system::asynchronous::parts::{Parts as _, StatePart};
 use crate::system::asynchronous::{AsynchronousSystem, buffer, local, set_buffer, set_local};
-use crate::system::local::{LocalId, Prospect, offer_relations};
+use crate::system::local::LocalId;
 use crate::system::network::EMPTY_BUFFER;
 use crate::system::network::traffic::Traffic;
 use bytemuck::{Pod, Zeroable, cast_slice};
@@ -41,6 +41,9 @@ const MAX_ORDERED_COPIES: u32 = 4;
 
 /// With more distinct steps between local states, finding dead messages costs more than it saves.
 const MAX_NOTED_STEPS: usize = 1 << 18;
+
+/// This many node states fit into the processor's cache.
+const MAX_ENTRIES_OF_SINGLE_NODE: usize = 1 << 10;
 
 /// The maximum number of batches of messages that a node can receive in one node state.
 const MAX_BATCHES: usize = 1 << 12;
@@ -202,6 +205,22 @@ impl<'p> NodeStates<'p> {
     /// Forgets all node states, whose buffers depend on which messages were taken to be dead.
     pub(super) fn clear(&mut self) {
         self.work = 0;
+        self.forget();
+    }
+
+    /// With a single node, a node state is a whole state, which the search expands only once. The
+    /// table would just be a second copy of the graph, so it is emptied whenever it has grown.
+    ///
+    /// This invalidates all [`NodeStateId`]s. An entry that is needed again, such as for a
+    /// counterexample, must get the same moves, which guesses about dead messages could change.
+    pub(super) fn forget_if_single_node(&mut self) {
+        let is_only_cache = self.system.nodes() == 1 && self.dead.is_none();
+        if is_only_cache && self.entries.len() > MAX_ENTRIES_OF_SINGLE_NODE {
+            self.forget();
+        }
+    }
+
+    fn forget(&mut self) {
         self.ids.clear();
         self.entries.clear();
         self.steps.clear();
@@ -383,35 +402,6 @@ impl<'p> NodeStates<'p> {
         }
     }
 
-    /// Lets all threads evaluate the local steps that [`Self::list_steps`] is going to need.
-    pub(super) fn evaluate_ahead(&mut self, states: &mut dyn Iterator<Item = &[u32]>) {
-        if !self.system.steps.can_evaluate_ahead(&self.budget.threads) {
-            return;
-        }
-        let mut prospects = Vec::new();
-        for state in states {
-            let nodes = self.system.program.node_ids();
-            prospects.extend(nodes.filter_map(|node| self.prospect(self.read(state, node))));
-        }
-        self.system.steps.evaluate_ahead(prospects, &self.budget.threads);
-    }
-
-    fn prospect(&self, node_state: NodeState) -> Option<Prospect> {
-        let NodeState { node, local, buffer, adversary: word, .. } = node_state;
-        let adversary = self.system.adversary.as_ref();
-        let is_listed =
-            self.ids.get(&node_state).is_some_and(|&id| self.entries[id].steps.is_some());
-        if is_listed || adversary.is_some_and(|it| !it.may_step(word, node)) {
-            return None;
-        }
-
-        let may_wait = self.system.is_ordered() || self.layout.precedence.is_some();
-        let messages = if may_wait { Vec::new() } else { self.system.traffic().facts(buffer) };
-        let is_left = |rule| adversary.is_some_and(|it| it.allows_input(word, rule));
-        let offers = offer_relations(self.system.program, is_left);
-        Some(Prospect { node, local, messages, offers })
-    }
-
     /// Takes all steps from a node state, and adds them to the table.
     pub(super) fn list_steps(&mut self, from: NodeStateId) -> Result<(), SearchStop> {
         let before = self.entries[from].node_state;
@@ -458,6 +448,7 @@ impl<'p> NodeStates<'p> {
         }
 
         self.work += choices.len();
+        self.system.steps.charge(node, before.local, choices.len());
         self.entries[from].violated = self.intern_set(violated);
         self.entries[from].steps = Some(number(first_step)..number(self.steps.len()));
         Ok(())

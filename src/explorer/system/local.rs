@@ -9,24 +9,20 @@
 //!
 //! Other crates see only [`LocalId`] and [`ObservedRelations`].
 
-mod ahead;
 mod observation;
 mod outputs;
 mod states;
 
-pub(crate) use ahead::{Prospect, offer_relations};
 pub use observation::ObservedRelations;
 pub(crate) use observation::{EMPTY_SNAPSHOT, UNDEFINED_SNAPSHOT};
 pub(crate) use outputs::FactBounds;
 
 use super::cache::DirectMappedCache;
 use super::network::{AddressedFact, EMPTY_INBOX};
-use crate::eval::seminaive::{InternedStepResult, SemiNaive};
-use crate::eval::store::FactId;
-use ahead::StepsAhead;
+use crate::eval::dataflow::Dataflow;
+use crate::eval::store::{EMPTY_SET, FactId, SetId};
 use dedalus::program::{Fact, NodeId, Program, RelationId, RuleId, Value};
 use outputs::OutputTables;
-use rustc_hash::FxHashMap;
 use search::checkpoint::{CheckpointReader, CheckpointWriter};
 use search::system::TransitionError;
 use search::words::ListInterner;
@@ -41,7 +37,10 @@ dedalus::define_id! {
 }
 
 /// The value of [`LocalTransition::sent`] for a step that sends nothing.
-pub(crate) const NOTHING_SENT: u32 = 0;
+pub(crate) const NOTHING_SENT: u32 = EMPTY_SET.0;
+
+/// Evaluating a step with this many rules and carried facts takes about as long as a transition.
+const SIZE_PER_TRANSITION: usize = 128;
 
 /// What determines a local step.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
@@ -67,36 +66,15 @@ pub(crate) struct LocalTransition {
     pub violates_invariant: bool,
 }
 
-/// The effects of a local step, before its lists are interned. All lists are sorted.
-#[derive(Debug, Default)]
-struct EvaluatedStep {
-    next: LocalId,
-    sent: Vec<AddressedFact>,
-    violates_invariant: bool,
-    /// The facts that global properties or history rules read.
-    observed: Vec<FactId>,
-    outputs: Vec<FactId>,
-}
-
-/// Why the facts of a relation matter beyond the step in which they hold.
-#[derive(Debug, Clone, Copy, Default)]
-struct RelationUses {
-    is_output: bool,
-    /// Whether a global property or a history rule reads the relation.
-    is_observed: bool,
-    /// Whether it has a `never` property that is checked in the steps of single nodes.
-    is_forbidden: bool,
-    /// Whether its facts survive a restart.
-    is_durable: bool,
-}
-
 /// The local steps of one program, which are evaluated on demand.
 #[derive(Debug)]
 pub(crate) struct LocalSteps {
-    evaluator: SemiNaive,
+    evaluator: Dataflow,
     rule_count: usize,
-    /// Indexed by relation.
-    relation_uses: Vec<RelationUses>,
+    /// The relations with a `never` property that is checked in the steps of single nodes.
+    forbidden: Vec<RelationId>,
+    /// For each [carried relation](Dataflow::carried_relations), whether it survives a restart.
+    is_durable: Vec<bool>,
     /// Reads no relation if the program has no global property.
     observation: ObservedRelations,
     /// The timers that a node might try to set at another node, which is a runtime error. Each
@@ -105,7 +83,6 @@ pub(crate) struct LocalSteps {
 
     /// Indexed by node.
     states: Vec<LocalStateTable>,
-    sent_sets: ListInterner<AddressedFact>,
     /// The sets of facts that snapshots show or history rules read.
     observed_sets: ListInterner<FactId>,
     output_tables: OutputTables,
@@ -114,28 +91,23 @@ pub(crate) struct LocalSteps {
     transitions: DirectMappedCache<StepKey, LocalTransition>,
     /// The results of [`Self::idle_snapshot`].
     idle_snapshots: DirectMappedCache<(NodeId, LocalId), u32>,
-    /// Idle steps that were recently evaluated for a snapshot. A search is about to take them.
-    prefetched_idle_steps: FxHashMap<(NodeId, LocalId), EvaluatedStep>,
-    ahead: StepsAhead,
-    /// Whether there are several threads, and the program
-    /// [allows them](Program::is_self_contained).
-    may_work_ahead: bool,
 
-    /// The input of the latest call of [`Self::run_evaluator`].
-    input: Vec<FactId>,
-    /// Its result.
-    result: InternedStepResult,
-    /// The step of the latest call of [`Self::step_uncached`].
-    latest_step: EvaluatedStep,
+    /// Space for the facts of a step that are neither static nor carried.
+    arriving: Vec<FactId>,
     /// See [`Self::work`].
     work: usize,
+    /// The number of rules and carried facts, summed over all [charged](Self::charge) steps.
+    charged_size: usize,
 }
 
 impl LocalSteps {
     pub(crate) fn new(program: &Program, budget: &Budget) -> Self {
-        let observation = ObservedRelations::for_program(program).unwrap_or_default();
-        let mut evaluator = SemiNaive::new(program, budget.clone());
-        let states = LocalStateTable::for_all_nodes(program, evaluator.facts_mut());
+        let mut evaluator = Dataflow::new(program, budget.clone());
+        let states = LocalStateTable::for_all_nodes(program, &mut evaluator);
+
+        let is_local = |&relation: &RelationId| !program.relation(relation).observer;
+        let carried = evaluator.carried_relations().iter();
+        let is_durable = carried.map(|relation| program.durable.contains(relation)).collect();
 
         let mut misplaced_timers = Vec::new();
         for &timer in &program.environment.timers {
@@ -147,22 +119,18 @@ impl LocalSteps {
         LocalSteps {
             evaluator,
             rule_count: program.rules.len(),
-            relation_uses: relation_uses(program, &observation),
-            observation,
+            forbidden: program.never_relations().filter(is_local).collect(),
+            is_durable,
+            observation: ObservedRelations::for_program(program).unwrap_or_default(),
             misplaced_timers,
             states,
-            sent_sets: ListInterner::default(),
             observed_sets: ListInterner::default(),
             output_tables: OutputTables::new(program),
             transitions: DirectMappedCache::default(),
             idle_snapshots: DirectMappedCache::default(),
-            prefetched_idle_steps: FxHashMap::default(),
-            ahead: StepsAhead::default(),
-            may_work_ahead: budget.threads.count() > 1 && program.is_self_contained(),
-            input: Vec::new(),
-            result: InternedStepResult::default(),
-            latest_step: EvaluatedStep::default(),
+            arriving: Vec::new(),
             work: 0,
+            charged_size: 0,
         }
     }
 
@@ -200,38 +168,37 @@ impl LocalSteps {
     }
 
     /// Like [`Self::step`], but neither reads nor fills its cache.
-    #[inline(always)]
     pub(crate) fn step_uncached(
         &mut self,
         node: NodeId,
         local: LocalId,
         delivered: &[FactId],
     ) -> Result<LocalTransition, TransitionError> {
-        if delivered.is_empty()
-            && let Some(idle_step) = self.prefetched_idle_steps.remove(&(node, local))
-        {
-            self.latest_step = idle_step;
-        } else {
-            let recycled = std::mem::take(&mut self.latest_step);
-            self.latest_step = self.evaluate(node, local, delivered, recycled)?;
-        }
-        if !self.misplaced_timers.is_empty() {
-            self.check_timers(node)?;
-        }
+        self.evaluate(node, local, delivered)?;
+        self.latest_transition(node, local)
+    }
 
-        let step = &self.latest_step;
+    /// Returns the effects of the step that `node` has just taken from `local`. This may evaluate
+    /// further steps.
+    fn latest_transition(
+        &mut self,
+        node: NodeId,
+        local: LocalId,
+    ) -> Result<LocalTransition, TransitionError> {
+        let step = self.evaluator.latest(node);
         let mut transition = LocalTransition {
-            next: step.next,
-            sent: NOTHING_SENT,
-            violates_invariant: step.violates_invariant,
+            next: self.states[node].successor(local, step.carried())?,
+            sent: step.sent().0,
+            violates_invariant: self.forbidden.iter().any(|&it| step.extent(it) != EMPTY_SET),
             ..LocalTransition::default()
         };
-        if !step.sent.is_empty() {
-            transition.sent = self.sent_sets.intern(&step.sent);
+        if !self.misplaced_timers.is_empty() {
+            self.check_timers(node, transition.sent)?;
         }
+
         if !self.observation.is_empty() {
-            transition.recorded = self.intern_recorded_facts();
-            transition.snapshot = self.snapshot_after_latest_step(node, local)?;
+            transition.recorded = self.intern_recorded_facts(node);
+            transition.snapshot = self.snapshot_after_latest_step(node, local, transition.next)?;
         }
         Ok(transition)
     }
@@ -246,62 +213,31 @@ impl LocalSteps {
         local: LocalId,
         delivered: &[FactId],
     ) -> Result<Vec<FactId>, TransitionError> {
-        self.run_evaluator(node, local, delivered)?;
-        Ok(self.result.derived.clone())
+        self.evaluate(node, local, delivered)?;
+        Ok(self.evaluator.latest(node).derived())
     }
 
-    /// Computes the effects of a step. `step` only provides memory, and is overwritten.
+    /// Applies the rules, and leaves the result in [`Dataflow::latest`].
     fn evaluate(
         &mut self,
         node: NodeId,
         local: LocalId,
         delivered: &[FactId],
-        mut step: EvaluatedStep,
-    ) -> Result<EvaluatedStep, TransitionError> {
-        self.run_evaluator(node, local, delivered)?;
-        step.next = self.states[node].successor(local, &self.result.next)?;
-        step.sent.clear();
-        step.sent.extend(self.result.sent.iter().map(|&(to, fact)| AddressedFact { to, fact }));
-
-        step.violates_invariant = false;
-        step.outputs.clear();
-        step.observed.clear();
-        for &fact in &self.result.derived {
-            let uses = self.relation_uses[self.relation_of(fact)];
-            if uses.is_forbidden {
-                step.violates_invariant = true;
-            }
-            if uses.is_output {
-                step.outputs.push(fact);
-            }
-            if uses.is_observed {
-                step.observed.push(fact);
-            }
-        }
-        Ok(step)
-    }
-
-    /// Applies the rules, and leaves what they derive in `self.result`.
-    fn run_evaluator(
-        &mut self,
-        node: NodeId,
-        local: LocalId,
-        delivered: &[FactId],
     ) -> Result<(), TransitionError> {
-        if let Some(result) = self.ahead.take(node, local, delivered) {
-            self.result = result;
-        } else {
-            self.states[node].write_input(local, &mut self.input);
-            self.input.extend_from_slice(delivered);
-            self.evaluator.step_into(node, &self.input, &mut self.result)?;
-        }
-        self.work += self.rule_count + self.result.derived.len() + self.result.sent.len();
+        let table = &self.states[node];
+        self.arriving.clear();
+        self.arriving.extend_from_slice(delivered);
+        table.append_events(local, &mut self.arriving);
+        self.evaluator.step_on_sets(node, table.carried(local), &self.arriving)?;
+
+        let step = self.evaluator.latest(node);
+        self.work += self.rule_count + step.fact_count() + self.sent(step.sent().0).len();
         Ok(())
     }
 
-    /// Fails if the latest step, which `node` took, sets a timer at another node.
-    fn check_timers(&self, node: NodeId) -> Result<(), TransitionError> {
-        for message in self.latest_step.sent.iter().filter(|message| message.to != node) {
+    /// Fails if a step of `node` that sends these facts sets a timer at another node.
+    fn check_timers(&self, node: NodeId, sent: u32) -> Result<(), TransitionError> {
+        for message in self.sent(sent).iter().filter(|message| message.to != node) {
             let relation = self.relation_of(message.fact);
             for &(timer, rule) in &self.misplaced_timers {
                 if relation == timer {
@@ -335,30 +271,43 @@ impl LocalSteps {
 
     /// Returns a number for a set of sent facts, which must be sorted.
     pub(crate) fn intern_sent(&mut self, messages: &[AddressedFact]) -> u32 {
-        self.sent_sets.intern(messages)
+        self.evaluator.messages_mut().intern(messages).0
     }
 
     /// The set of sent facts with this number, sorted by addressee and then by fact.
     pub(crate) fn sent(&self, sent: u32) -> &[AddressedFact] {
-        self.sent_sets.get(sent)
+        self.evaluator.messages().get(SetId(sent))
     }
 
     /// A deterministic measure of the time spent: the number of rules and resulting facts, summed
-    /// over all evaluations.
+    /// over all evaluations. It does not depend on what the evaluator has memoized.
     pub(crate) fn work(&self) -> usize {
         self.work
+    }
+
+    /// Notes that a search takes `count` steps from a local state for the first time.
+    pub(crate) fn charge(&mut self, node: NodeId, local: LocalId, count: usize) {
+        let facts: usize = self.carried(node, local).iter().map(|&set| self.set(set).len()).sum();
+        self.charged_size += count * (self.rule_count + facts);
+    }
+
+    /// What the [charged](Self::charge) steps have cost, in transitions. Unlike [`Self::work`],
+    /// this does not depend on the caches, so it is the same after resuming from a checkpoint.
+    pub(crate) fn charged_work(&self) -> usize {
+        self.charged_size / SIZE_PER_TRANSITION
     }
 
     /// The number of bytes that the tables may allocate at their next growth.
     pub(crate) fn growth(&self) -> usize {
         let states: usize = self.states.iter().map(LocalStateTable::growth).sum();
-        states + self.output_tables.growth() + self.sent_sets.growth() + self.observed_sets.growth()
+        states + self.output_tables.growth() + self.evaluator.growth() + self.observed_sets.growth()
     }
 
     /// Frees the cached steps. They are evaluated again if they are needed.
     pub(crate) fn release_caches(&mut self) {
         self.transitions = DirectMappedCache::default();
         self.idle_snapshots = DirectMappedCache::default();
+        self.evaluator.release_memo();
     }
 
     /// Writes the tables to which states refer into a checkpoint.
@@ -369,10 +318,11 @@ impl LocalSteps {
             write_fact(writer, self.fact(id))?;
         }
 
+        writer.put(self.evaluator.sets())?;
         for table in &self.states {
             table.save(writer)?;
         }
-        writer.put(&self.observed_sets)
+        writer.put(&(&self.observed_sets, self.charged_size))
     }
 
     /// Restores what [`Self::save`] wrote. `self` must be new, and belong to the same program.
@@ -384,29 +334,14 @@ impl LocalSteps {
             self.intern_fact(&read_fact(reader)?);
         }
 
+        self.evaluator.replace_sets(reader.get()?);
+        self.release_caches();
         for table in &mut self.states {
             table.restore(reader)?;
         }
-        self.observed_sets = reader.get()?;
+        (self.observed_sets, self.charged_size) = reader.get()?;
         Ok(())
     }
-}
-
-fn relation_uses(program: &Program, observation: &ObservedRelations) -> Vec<RelationUses> {
-    let mut uses = vec![RelationUses::default(); program.relations.len()];
-    for &relation in &program.outputs {
-        uses[relation].is_output = true;
-    }
-    for (relation, is_observed) in observation.relations().into_iter().enumerate() {
-        uses[relation].is_observed = is_observed;
-    }
-    for relation in program.never_relations() {
-        uses[relation].is_forbidden = !program.relation(relation).observer;
-    }
-    for &relation in &program.durable {
-        uses[relation].is_durable = true;
-    }
-    uses
 }
 
 fn write_fact(writer: &mut CheckpointWriter, fact: &Fact) -> io::Result<()> {

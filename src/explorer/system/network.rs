@@ -24,11 +24,8 @@ pub(super) mod lanes;
 pub(crate) mod traffic;
 pub(crate) mod unordered;
 
-use crate::eval::store::FactId;
-use bytemuck::{Pod, Zeroable};
-use dedalus::program::NodeId;
+pub use crate::eval::store::AddressedFact;
 use search::system::BufferId;
-use serde::{Deserialize, Serialize};
 
 /// The maximum number of deliveries to list for one buffer. If a buffer allows more, the search
 /// ends with [`semantics::budget::Bound::Transitions`].
@@ -39,27 +36,3 @@ pub(crate) const EMPTY_BUFFER: BufferId = BufferId(0);
 
 /// The inbox of an idle step, on both kinds of network.
 pub(crate) const EMPTY_INBOX: u32 = 0;
-
-/// An interned fact with its addressee. Sorting a list of these groups it by addressee.
-#[derive(
-    Debug,
-    Clone,
-    Copy,
-    Default,
-    PartialEq,
-    Eq,
-    PartialOrd,
-    Ord,
-    Hash,
-    Pod,
-    Zeroable,
-    Serialize,
-    Deserialize,
-)]
-#[repr(C)]
-pub struct AddressedFact {
-    /// The node that gets the fact.
-    pub to: NodeId,
-    /// The payload.
-    pub fact: FactId,
-}

@@ -2,7 +2,7 @@
 
 use crate::stepping::{given, node};
 use dedalus::program::{Fact, NodeId, Program, Value};
-use explorer::eval::seminaive::SemiNaive;
+use explorer::eval::dataflow::Dataflow;
 use explorer::eval::store::FactId;
 use semantics::budget::{Bound, Budget};
 use semantics::eval::{EvalError, LocalStep};
@@ -54,7 +54,7 @@ fn transitive_closure_of_a_thousand_edges() {
         let edges = edges(900, 1000);
         let input: BTreeSet<Fact> = edges.iter().map(|&edge| pair(&program, "e", edge)).collect();
         let outcome =
-            SemiNaive::new(&program, Budget::default()).step(NodeId(0), &input).expect("no errors");
+            Dataflow::new(&program, Budget::default()).step(NodeId(0), &input).expect("no errors");
         let expected =
             reachable(&edges).into_iter().map(|connected| pair(&program, "p", connected));
         assert_eq!(outcome.derived, expected.chain(input).collect());
@@ -68,7 +68,7 @@ fn joins_and_negation_on_a_hundred_thousand_edges() {
          d(X, count<Y>)@next :- e(X, Y).",
     );
     let edges = edges(60_000, 100_000);
-    let mut evaluator = SemiNaive::new(&program, Budget::default());
+    let mut evaluator = Dataflow::new(&program, Budget::default());
     let input: Vec<FactId> = edges
         .iter()
         .map(|&edge| evaluator.facts_mut().intern(&pair(&program, "e", edge)))
@@ -103,7 +103,7 @@ fn a_step_stops_when_it_is_interrupted() {
     let node = node(&program, "n");
     let input = given(&program, node, 1);
     let stopped = EvalError::Stopped(Bound::Interrupt);
-    assert_eq!(SemiNaive::new(&program, budget).step(node, &input), Err(stopped));
+    assert_eq!(Dataflow::new(&program, budget).step(node, &input), Err(stopped));
 }
 
 /// The body describes a path of a thousand edges on a cycle of three nodes. Each start has only one
@@ -117,7 +117,7 @@ fn recursive_bodies_of_a_thousand_atoms_are_planned() {
     ));
     let input = given(&program, NodeId(0), 1);
     let outcome =
-        SemiNaive::new(&program, Budget::default()).step(NodeId(0), &input).expect("no errors");
+        Dataflow::new(&program, Budget::default()).step(NodeId(0), &input).expect("no errors");
     assert_eq!(outcome.derived.len(), 6);
 }
 
@@ -128,7 +128,7 @@ fn a_join_keeps_its_matches_when_its_index_grows() {
     for key in 1000..3000 {
         let rows = (100..110).flat_map(|row| [(row, 0), (row, key), (row + 100, 1)]);
         let input: BTreeSet<Fact> = rows.map(|row| pair(&program, "p", row)).collect();
-        let mut evaluator = SemiNaive::new(&program, Budget::default());
+        let mut evaluator = Dataflow::new(&program, Budget::default());
         let outcome = evaluator.step(NodeId(0), &input).expect("no errors");
         assert_eq!(outcome.derived.len(), 30 + 10 * 10, "with the key {key}");
     }

@@ -1,7 +1,7 @@
 //! Evaluates single steps of programs that are given as text, and returns the results as text.
 
 use dedalus::program::{Fact, NodeId, Program, When};
-use explorer::eval::seminaive::SemiNaive;
+use explorer::eval::dataflow::Dataflow;
 use semantics::budget::Budget;
 use semantics::eval::naive::Naive;
 use semantics::eval::{EvalError, LocalStep, StepResult};
@@ -31,7 +31,7 @@ pub(crate) fn step_on(program: &Program, node: NodeId) -> Result<StepResult, Eva
     let input = given(program, node, 1);
     let outcome = Naive::new(program, MAX_FACTS).step(node, &input);
     let budget = Budget { max_facts: MAX_FACTS, ..Budget::default() };
-    assert_eq!(SemiNaive::new(program, budget.clone()).step(node, &input), outcome);
+    assert_eq!(Dataflow::new(program, budget.clone()).step(node, &input), outcome);
     outcome
 }
 

@@ -22,7 +22,7 @@ use std::path::Path;
 use std::sync::OnceLock;
 
 /// The first bytes of a file. The last of them is the version of the format.
-const MAGIC: &[u8; 8] = b"wshedck\x02";
+const MAGIC: &[u8; 8] = b"wshedck\x03";
 
 const SEAL_BYTES: usize = 32;
 

@@ -33,6 +33,11 @@ impl<T: Pod, Id: Pod> ListInterner<T, Id> {
         cast_slice(self.slices.get(cast(id)))
     }
 
+    /// The approximate number of bytes that the table takes.
+    pub fn bytes(&self) -> usize {
+        self.slices.bytes()
+    }
+
     /// The number of bytes that the table may allocate at its next growth.
     pub fn growth(&self) -> usize {
         self.slices.growth()

@@ -3,7 +3,7 @@
 
 use super::incremental::Stepper;
 use dedalus::program::{Fact, NodeId, Program, Value};
-use explorer::eval::seminaive::SemiNaive;
+use explorer::eval::dataflow::Dataflow;
 use rand::rngs::ChaCha8Rng;
 use rand::seq::IndexedRandom as _;
 use rand::{RngExt as _, SeedableRng as _};
@@ -44,7 +44,7 @@ fn unread_values_cost_no_work_in_any_evaluator() {
         let derived = expected.derived.iter().filter(|fact| fact.relation == head);
         assert_eq!(derived.count(), expected_facts, "{rule}");
 
-        let fast = SemiNaive::new(&program, budget()).step(NODE, &input);
+        let fast = Dataflow::new(&program, budget()).step(NODE, &input);
         assert_eq!(fast.as_ref(), Ok(&expected), "{rule}");
         let incremental = Stepper::within(&program, NODE, budget()).step(&input);
         assert_eq!(incremental.as_ref(), Ok(&expected), "{rule}");
@@ -102,7 +102,7 @@ fn the_evaluators_agree_on_rules_with_many_unread_values() {
         let rule = format!("{head} :- {};", random_body(rng));
         let program = program(&format!("nodes n; e(#n, 0, 0)@1; q(X, X) :- e(X, 2); {rule}"));
 
-        let mut fast = SemiNaive::new(&program, Budget::default());
+        let mut fast = Dataflow::new(&program, Budget::default());
         let mut incremental = Stepper::within(&program, NODE, Budget::default());
         for _ in 0..4 {
             let count = rng.random_range(0..20);

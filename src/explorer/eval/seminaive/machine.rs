@@ -1,7 +1,7 @@
-//! The state of the step that is being evaluated, and the application of single rules to it.
+//! The facts that rules are being applied to, and the application of single rules.
 //!
-//! To apply a rule, this file picks a plan and consults the [memo](super::memo). On a miss,
-//! [`join`] enumerates the bindings of the body, and [`head`] turns them into facts.
+//! To apply a rule, this file picks a plan. Then [`join`] enumerates the bindings of the body, and
+//! [`head`] turns them into facts.
 //!
 //! A runtime error does not end the evaluation at once, because which error comes first depends on
 //! the join order. Instead, errors are *deferred* to the end of the stratum, where the smallest one
@@ -10,14 +10,12 @@
 mod head;
 mod join;
 
-use super::InternedStepResult;
 use super::cells::LatticeCells;
 use super::distinct::DistinctList;
 use super::groups::AggregateGroups;
-use super::memo::{JoinMemo, MAX_KEY_WORDS, MemoLookup};
 use crate::eval::plan::{JoinPlan, PlannedRule};
 use crate::eval::store::step::{ExtentCursor, StepFacts};
-use crate::eval::store::{FactId, FactTable};
+use crate::eval::store::{AddressedFact, FactId, FactTable, SetId, SetTable};
 use dedalus::program::{NodeId, Program, RelationId, RuleId, Value};
 use semantics::budget::Budget;
 use semantics::eval::{EvalError, RuntimeError};
@@ -29,25 +27,26 @@ const FALLBACK_RULE: RuleId = RuleId(0);
 /// We estimate that each known column divides the number of matching facts by 2³.
 const LOG2_SELECTIVITY: usize = 3;
 
-/// Everything that join plans read and write. Its memory is reused from step to step.
-#[derive(Debug, Clone)]
-pub(super) struct StepMachine {
+/// Everything that join plans read and write. Its memory is reused.
+#[derive(Debug)]
+pub(crate) struct StepMachine {
     // These fields last for all steps.
     pub table: FactTable,
     /// Indexed by node, and sorted.
     node_names: Vec<Value>,
-    memo: JoinMemo,
     budget: Budget,
     lookups_until_budget_check: usize,
-
-    // These describe the current step.
-    node: NodeId,
     facts: StepFacts,
+    /// For each relation, the set that `facts` has for it, if it is one that was loaded.
+    loaded: Vec<Option<SetId>>,
+
+    // These describe the evaluation of the current component.
+    node: NodeId,
     cells: LatticeCells,
     /// The facts that the node keeps for its next step.
     kept: DistinctList<FactId>,
-    sent: DistinctList<(NodeId, FactId)>,
-    /// The smallest error in the current stratum.
+    sent: DistinctList<AddressedFact>,
+    /// The smallest error so far. The caller takes it.
     pub deferred_error: Option<(RuleId, RuntimeError)>,
 
     // These describe the current application of a rule.
@@ -76,11 +75,11 @@ struct Delta {
 
 impl StepMachine {
     /// Creates a machine for plans whose indexes are declared in `facts`.
-    pub(super) fn new(program: &Program, facts: StepFacts, budget: Budget) -> Self {
+    pub(crate) fn new(program: &Program, facts: StepFacts, budget: Budget) -> Self {
         StepMachine {
             table: FactTable::new(),
             node_names: program.nodes.clone(),
-            memo: JoinMemo::default(),
+            loaded: vec![None; program.relations.len()],
             budget,
             lookups_until_budget_check: join::LOOKUPS_PER_BUDGET_CHECK,
             node: NodeId(0),
@@ -100,7 +99,7 @@ impl StepMachine {
     }
 
     /// Makes room for the registers and loops of a rule. Must be called before it is applied.
-    pub(super) fn reserve_for(&mut self, rule: &PlannedRule) {
+    pub(in crate::eval) fn reserve_for(&mut self, rule: &PlannedRule) {
         if self.registers.len() < rule.register_count {
             self.registers.resize(rule.register_count, Value::Int(0));
         }
@@ -114,28 +113,34 @@ impl StepMachine {
         }
     }
 
-    /// Forgets the previous step, and starts one in which `input` holds.
-    pub(super) fn begin_step<'a>(
-        &mut self,
-        node: NodeId,
-        input: impl Iterator<Item = &'a FactId>,
-    ) -> Result<(), EvalError> {
+    /// Starts to evaluate a component at a node. Its `heads` have no facts yet.
+    pub(crate) fn begin(&mut self, node: NodeId, heads: &[RelationId]) {
         self.node = node;
-        self.deferred_error = None;
         self.kept.clear();
         self.sent.clear();
-        self.facts.begin_step();
         self.cells.clear();
-        self.assume(input)
+        self.facts.begin(heads);
+        // Their facts will be in the order of derivation. Reusing them would make the order of a
+        // later join, and so the numbers of its facts, depend on the memo.
+        for &head in heads {
+            self.loaded[head] = None;
+        }
     }
 
-    /// The facts that a relation has so far.
-    pub(super) fn facts_of(&self, relation: RelationId) -> &[FactId] {
-        self.facts.extent(relation).ids()
+    /// Gives a relation the facts of a set. If it has them already, it keeps its indexes.
+    pub(crate) fn load(&mut self, relation: RelationId, set: SetId, sets: &SetTable) {
+        if self.loaded[relation].replace(set) != Some(set) {
+            self.facts.load(&self.table, relation, sets.get(set));
+        }
     }
 
-    /// Makes some facts hold in this step, without applying a rule.
-    pub(super) fn assume<'a>(
+    /// Must be called when the numbers of sets lose their meaning.
+    pub(crate) fn forget_loaded_sets(&mut self) {
+        self.loaded.fill(None);
+    }
+
+    /// Makes some facts of the heads hold, without applying a rule.
+    pub(crate) fn assume<'a>(
         &mut self,
         facts: impl Iterator<Item = &'a FactId>,
     ) -> Result<(), EvalError> {
@@ -148,26 +153,67 @@ impl StepMachine {
         self.check_fact_limit()
     }
 
-    /// Writes the result of the step, after all rules have been applied.
-    pub(super) fn finish_step(&mut self, result: &mut InternedStepResult) -> Result<(), EvalError> {
-        self.merge_kept_and_sent();
-        self.raise_deferred_error()?;
-
-        result.derived.clear();
-        result.derived.extend_from_slice(self.facts.all());
-        result.derived.sort_unstable();
-        result.next.clear();
-        result.next.extend_from_slice(self.kept.sorted());
-        result.sent.clear();
-        result.sent.extend_from_slice(self.sent.sorted());
-        Ok(())
+    /// The facts that the heads have, sorted.
+    pub(crate) fn derived(&mut self) -> &[FactId] {
+        self.facts.sorted()
     }
 
-    /// Applies a rule that is not recursive. In most steps, most rules lack some fact.
-    #[inline]
-    pub(super) fn apply_once(&mut self, rule: &PlannedRule) -> Result<(), EvalError> {
-        let has_facts = |&relation: &RelationId| self.facts.extent(relation).size() > 0;
-        if rule.positive.iter().all(has_facts) { self.apply_to_all_facts(rule) } else { Ok(()) }
+    /// The facts that `@next` rules have derived, sorted.
+    pub(crate) fn kept(&mut self) -> &[FactId] {
+        self.kept.sorted()
+    }
+
+    /// The facts that `@async` rules have derived, sorted.
+    pub(crate) fn sent(&mut self) -> &[AddressedFact] {
+        self.sent.sorted()
+    }
+
+    /// Returns the sorted union of some lists. With `merges`, each lattice cell has one value.
+    pub(crate) fn unite<'a>(
+        &mut self,
+        parts: impl Iterator<Item = &'a [FactId]>,
+        merges: bool,
+    ) -> &[FactId] {
+        self.kept.clear();
+        parts.for_each(|part| self.kept.extend(part));
+        if merges {
+            let facts = self.kept.sorted().to_vec();
+            let merged = self.merge(&facts);
+            self.kept.clear();
+            self.kept.extend(&merged);
+        }
+        self.kept.sorted()
+    }
+
+    /// Like [`Self::unite`]. Only the messages to the same node are merged.
+    pub(crate) fn unite_messages<'a>(
+        &mut self,
+        parts: impl Iterator<Item = &'a [AddressedFact]>,
+        merges: bool,
+    ) -> &[AddressedFact] {
+        self.sent.clear();
+        parts.for_each(|part| self.sent.extend(part));
+        if merges {
+            let messages = self.sent.sorted().to_vec();
+            self.sent.clear();
+            for to_one in messages.chunk_by(|left, right| left.to == right.to) {
+                let facts = Vec::from_iter(to_one.iter().map(|message| message.fact));
+                for fact in self.merge(&facts) {
+                    self.sent.push(AddressedFact { to: to_one[0].to, fact });
+                }
+            }
+        }
+        self.sent.sorted()
+    }
+
+    /// Returns `facts`, with those of each lattice cell joined into one.
+    fn merge(&mut self, facts: &[FactId]) -> Vec<FactId> {
+        let mut last_error = None;
+        let merged = self.cells.merge_all(&mut self.table, facts, &mut last_error);
+        if let Some(error) = last_error {
+            self.defer_error(FALLBACK_RULE, error);
+        }
+        merged
     }
 
     /// Applies a rule once to all facts that are derived so far.
@@ -178,12 +224,7 @@ impl StepMachine {
         if !self.may_fire(rule) {
             return Ok(());
         }
-
-        if rule.is_persistence {
-            self.kept.extend(self.facts.extent(rule.positive[0]).ids());
-            return Ok(());
-        }
-        self.join_memoized(rule, self.cheapest_full_plan(rule), None)
+        self.join(rule, self.cheapest_full_plan(rule))
     }
 
     /// Whether a recursive atom of a rule has more facts than `read_counts` says it has read.
@@ -214,7 +255,7 @@ impl StepMachine {
         for (plan, &atom) in rule.delta_plans.iter().zip(&rule.recursive_atoms) {
             let delta = self.deltas[atom];
             if delta.start < delta.end {
-                self.join_memoized(rule, plan, Some(atom))?;
+                self.join(rule, plan)?;
             }
         }
         Ok(())
@@ -247,55 +288,6 @@ impl StepMachine {
         &rule.full_plans[cheapest]
     }
 
-    /// Executes a plan, or repeats what it derived from the same facts in an earlier step.
-    /// `delta_atom` is the atom that reads only new facts, or `None` for a full plan.
-    fn join_memoized(
-        &mut self,
-        rule: &PlannedRule,
-        plan: &JoinPlan,
-        delta_atom: Option<usize>,
-    ) -> Result<(), EvalError> {
-        match self.look_up_join(rule, delta_atom) {
-            MemoLookup::Hit => {
-                for position in 0..self.memo.derived().len() {
-                    let (addressee, fact) = self.memo.derived()[position];
-                    self.emit(rule, addressee, fact)?;
-                }
-            }
-            MemoLookup::Miss { slot } => {
-                self.join(rule, plan)?;
-                // The memo stores no errors, so a join that may have raised one must run again.
-                if self.deferred_error.is_none() {
-                    self.memo.store(slot);
-                }
-            }
-            MemoLookup::KeyTooLong => self.join(rule, plan)?,
-        }
-        Ok(())
-    }
-
-    /// Looks up a join in the memo, under a key that has everything on which the join depends.
-    #[inline]
-    fn look_up_join(&mut self, rule: &PlannedRule, delta_atom: Option<usize>) -> MemoLookup {
-        let plan_tag = delta_atom.map_or(0, |atom| atom as u32 + 1);
-        let key = &mut self.memo.key;
-        key.clear();
-        key.extend([rule.id.0, self.node.0, plan_tag]);
-        if delta_atom.is_some() {
-            key.extend(self.deltas.iter().flat_map(|delta| [delta.start, delta.end]));
-        }
-
-        for &relation in rule.positive.iter().chain(&rule.negated) {
-            let facts = self.facts.extent(relation).ids();
-            if key.len() + facts.len() > MAX_KEY_WORDS {
-                return MemoLookup::KeyTooLong;
-            }
-            key.push(facts.len() as u32);
-            key.extend(facts.iter().map(|fact| fact.0));
-        }
-        self.memo.look_up()
-    }
-
     /// Makes a fact hold in this step. A lattice value is first joined with the value of its
     /// *cell*, which the relation and the other columns identify.
     fn insert(&mut self, fact: FactId) -> Result<(), RuntimeError> {
@@ -310,54 +302,20 @@ impl StepMachine {
         self.facts.remove(&self.cells.take_outdated());
     }
 
-    /// Leaves one value for each lattice cell among the kept facts, and likewise among the facts
-    /// that are sent to each addressee.
-    fn merge_kept_and_sent(&mut self) {
-        let has_lattice = |fact| self.cells.lattice(self.table.get(fact).relation).is_some();
-        let needs_merging = self.kept.sorted().iter().any(|&fact| has_lattice(fact))
-            || self.sent.sorted().iter().any(|&(_, fact)| has_lattice(fact));
-        if !needs_merging {
-            return;
-        }
-
-        let mut last_error = None;
-        let kept = self.cells.merge_all(&mut self.table, self.kept.sorted(), &mut last_error);
-        self.kept.clear();
-        self.kept.extend(&kept);
-
-        let sent = self.sent.sorted().to_vec();
-        self.sent.clear();
-        for messages in sent.chunk_by(|(a, _), (b, _)| a == b) {
-            let (addressee, _) = messages[0];
-            let facts: Vec<FactId> = messages.iter().map(|&(_, fact)| fact).collect();
-            for fact in self.cells.merge_all(&mut self.table, &facts, &mut last_error) {
-                self.sent.push((addressee, fact));
-            }
-        }
-
-        if let Some(error) = last_error {
-            self.defer_error(FALLBACK_RULE, error);
-        }
+    fn check_fact_limit(&self) -> Result<(), EvalError> {
+        self.check_fact_count(self.facts.count())
     }
 
-    fn check_fact_limit(&self) -> Result<(), EvalError> {
+    /// Fails if a step may not have this many facts.
+    #[inline]
+    pub(crate) fn check_fact_count(&self, count: usize) -> Result<(), EvalError> {
         let limit = self.budget.max_facts;
-        if self.facts.all().len() > limit {
-            return Err(EvalError::TooManyFacts { limit });
-        }
-        Ok(())
+        if count > limit { Err(EvalError::TooManyFacts { limit }) } else { Ok(()) }
     }
 
     fn defer_error(&mut self, rule: RuleId, error: RuntimeError) {
         if self.deferred_error.is_none_or(|smallest| (rule, error) < smallest) {
             self.deferred_error = Some((rule, error));
-        }
-    }
-
-    pub(super) fn raise_deferred_error(&self) -> Result<(), EvalError> {
-        match self.deferred_error {
-            Some((rule, error)) => Err(EvalError::RuntimeError { rule, error }),
-            None => Ok(()),
         }
     }
 }

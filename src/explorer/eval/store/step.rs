@@ -4,8 +4,8 @@
 //! grows while its fixpoint is computed, so a range of positions can serve as a semi-naive delta.
 //! Indexes are lazy: a lookup first adds the rows that its index has not seen yet.
 //!
-//! Memory is reused from step to step, and the cost of starting a step depends on the number of
-//! facts in the previous one, not on all facts ever seen.
+//! The relations that the rules only read are *loaded* as a whole, and stay until they are
+//! replaced. Those that the rules derive are the *heads*.
 
 use super::{FactId, FactTable, HASH_SEED, mix};
 use dedalus::program::{RelationId, Value};
@@ -18,18 +18,18 @@ const MAX_LINEAR_SCAN: u32 = 12;
 const END_OF_CHAIN: u32 = u32::MAX;
 
 /// The facts of the step that is being evaluated.
-#[derive(Debug, Clone)]
+#[derive(Debug)]
 pub(crate) struct StepFacts {
-    /// The number of the current step, from 1.
+    /// The number of calls of [`Self::begin`].
     epoch: u32,
     /// For each fact, the latest epoch in which it was inserted, or 0. This detects duplicates
-    /// without a set that would have to be cleared for each step.
+    /// without a set that would have to be cleared each time.
     inserted_in: Vec<u32>,
-    all: Vec<FactId>,
+    heads: Vec<RelationId>,
+    /// The facts of all heads.
+    derived: Vec<FactId>,
     /// Indexed by relation.
     extents: Vec<RelationExtent>,
-    /// The relations that got a fact in this step.
-    touched: Vec<RelationId>,
 }
 
 impl StepFacts {
@@ -38,9 +38,9 @@ impl StepFacts {
         StepFacts {
             epoch: 0,
             inserted_in: Vec::new(),
-            all: Vec::new(),
+            heads: Vec::new(),
+            derived: Vec::new(),
             extents: arities.into_iter().map(RelationExtent::new).collect(),
-            touched: Vec::new(),
         }
     }
 
@@ -55,12 +55,14 @@ impl StepFacts {
         indexes.len() - 1
     }
 
-    /// Removes all facts. Must be called before each step, including the first.
-    pub(crate) fn begin_step(&mut self) {
-        for relation in self.touched.drain(..) {
-            self.extents[relation].clear();
+    /// Makes some relations the heads, and removes their facts.
+    pub(crate) fn begin(&mut self, heads: &[RelationId]) {
+        self.heads.clear();
+        self.heads.extend_from_slice(heads);
+        for &head in heads {
+            self.extents[head].clear();
         }
-        self.all.clear();
+        self.derived.clear();
 
         if self.epoch == u32::MAX {
             self.inserted_in.fill(0);
@@ -69,7 +71,16 @@ impl StepFacts {
         self.epoch += 1;
     }
 
-    /// Adds a fact, unless it has been added in this step before.
+    /// Replaces the facts of a relation that is not a head.
+    pub(crate) fn load(&mut self, table: &FactTable, relation: RelationId, ids: &[FactId]) {
+        let extent = &mut self.extents[relation];
+        extent.clear();
+        for &id in ids {
+            extent.push(id, &table.get(id).values);
+        }
+    }
+
+    /// Adds a fact to a head, unless it has been added since [`Self::begin`].
     pub(crate) fn insert(&mut self, table: &FactTable, id: FactId) {
         if self.inserted_in.len() <= id.index() {
             self.inserted_in.resize(table.len(), 0);
@@ -78,35 +89,32 @@ impl StepFacts {
             return;
         }
         self.inserted_in[id] = self.epoch;
-        self.all.push(id);
+        self.derived.push(id);
 
-        // A fact with the wrong number of columns holds, but no atom can match it.
         let fact = table.get(id);
-        if let Some(extent) = self.extents.get_mut(fact.relation.index())
-            && extent.arity == fact.values.len()
-        {
-            if extent.ids.is_empty() {
-                self.touched.push(fact.relation);
-            }
-            extent.ids.push(id);
-            extent.rows.extend_from_slice(&fact.values);
-        }
+        self.extents[fact.relation].push(id, &fact.values);
     }
 
-    /// Removes facts for the rest of the step. This shifts the positions in their extents.
+    /// Removes facts of the heads for good. This shifts the positions in their extents.
     pub(crate) fn remove(&mut self, removed: &FxHashSet<FactId>) {
         if removed.is_empty() {
             return;
         }
-        self.all.retain(|id| !removed.contains(id));
-        for &relation in &self.touched {
-            self.extents[relation].remove(removed);
+        self.derived.retain(|id| !removed.contains(id));
+        for &head in &self.heads {
+            self.extents[head].remove(removed);
         }
     }
 
-    /// All facts, in the order in which they were added.
-    pub(crate) fn all(&self) -> &[FactId] {
-        &self.all
+    /// The number of facts of all heads.
+    pub(crate) fn count(&self) -> usize {
+        self.derived.len()
+    }
+
+    /// The facts of all heads, sorted.
+    pub(crate) fn sorted(&mut self) -> &[FactId] {
+        self.derived.sort_unstable();
+        &self.derived
     }
 
     pub(crate) fn extent(&self, relation: RelationId) -> &RelationExtent {
@@ -181,11 +189,6 @@ impl RelationExtent {
         self.ids.len() as u32
     }
 
-    /// The facts, in the order in which they were added.
-    pub(crate) fn ids(&self) -> &[FactId] {
-        &self.ids
-    }
-
     /// The values of the fact at a position.
     pub(crate) fn row(&self, position: u32) -> &[Value] {
         let start = position as usize * self.arity;
@@ -232,6 +235,15 @@ impl RelationExtent {
             }
         }
         None
+    }
+
+    /// Appends a fact. One with the wrong number of columns is left out, since no atom matches it.
+    #[inline]
+    fn push(&mut self, id: FactId, values: &[Value]) {
+        if values.len() == self.arity {
+            self.ids.push(id);
+            self.rows.extend_from_slice(values);
+        }
     }
 
     #[inline]

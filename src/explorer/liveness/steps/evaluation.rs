@@ -59,11 +59,11 @@ impl Steps<'_> {
         delivered.sort_unstable();
         delivered.dedup();
 
-        let result = self.system.steps.step_uncached(node, id, &delivered)?;
+        self.system.steps.charge(node, id, 1);
+        let (result, outputs) = self.system.steps.step_with_outputs(node, id, &delivered)?;
+        step.effect.outputs = List::from_word(self.table.lists.intern(cast_slice(outputs)));
         step.effect.to = self.intern_local(node, result.next);
         step.effect.snapshot = result.snapshot;
-        let outputs = self.system.steps.latest_outputs();
-        step.effect.outputs = List::from_word(self.table.lists.intern(cast_slice(outputs)));
 
         if self.system.may_record(node, result.recorded) {
             step.effect.recorded = Some(result.recorded);
@@ -121,19 +121,21 @@ impl Steps<'_> {
         let message = self.message(self.list(step.inbox)[0]);
         let staged = message.staged_as.expect("internal error: a message that cannot be staged");
 
-        let (clock, mut carried) = self.system.steps.clock_and_facts(node, id);
+        let relation = self.fact(staged).relation;
+        let mut carried = self.system.steps.carried_facts(node, id, relation).to_vec();
         let added = self.merge_with_carried(staged, &mut carried)?;
         if !carried.contains(&added) {
             carried.push(added);
         }
+        carried.sort_unstable();
 
-        let next = self.system.steps.intern_local(node, clock, &carried);
+        let next = self.system.steps.with_carried_facts(node, id, relation, &carried);
         step.effect.to = self.intern_local(node, next);
         Ok(())
     }
 
-    /// If the last column of `fact` is a lattice, and `carried` has a fact with the same key,
-    /// removes that fact and returns the join of the two. Otherwise returns `fact`.
+    /// If the last column of `fact` is a lattice, and one of the `carried` facts of its relation
+    /// has the same key, removes that one and returns the join of the two. Else returns `fact`.
     fn merge_with_carried(
         &mut self,
         fact: FactId,
@@ -142,10 +144,7 @@ impl Steps<'_> {
         let Fact { relation, values } = self.fact(fact);
         let Some(lattice) = &self.program.relation(*relation).lattice else { return Ok(fact) };
         let Some((&new_value, key)) = values.split_last() else { return Ok(fact) };
-        let has_same_key = |&old: &FactId| {
-            let old = self.fact(old);
-            old.relation == *relation && old.values.starts_with(key)
-        };
+        let has_same_key = |&old: &FactId| self.fact(old).values.starts_with(key);
         let Some(position) = carried.iter().position(has_same_key) else { return Ok(fact) };
 
         let old_fact = carried.swap_remove(position);

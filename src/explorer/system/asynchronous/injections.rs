@@ -56,7 +56,7 @@ struct InjectionKey {
 }
 
 /// What injections make of a step.
-#[derive(Debug, Clone, Copy)]
+#[derive(Debug, Clone, Copy, Default)]
 pub(super) struct InjectionEffects {
     /// The set of sent facts that are neither lost nor addressed to a crashed node.
     pub surviving: u32,
@@ -235,6 +235,9 @@ impl AsynchronousSystem<'_> {
     }
 
     fn injection_effects(&mut self, key: InjectionKey) -> InjectionEffects {
+        if !self.program.faults.allow_any() {
+            return InjectionEffects { surviving: key.sent, ..InjectionEffects::default() };
+        }
         if let Some(effects) = self.caches.injections.effects.get(key) {
             return effects;
         }

@@ -8,7 +8,8 @@
 
 use super::AsynchronousSystem;
 use super::layout::WORDS_PER_NODE;
-use crate::eval::store::FactId;
+use crate::Inline;
+use crate::eval::store::{FactId, SetId};
 use crate::system::local::{LocalId, LocalSteps, UNDEFINED_SNAPSHOT};
 use crate::system::network::AddressedFact;
 use crate::system::network::causal::CausalMessage;
@@ -72,8 +73,16 @@ pub(crate) trait Parts {
     /// Returns what each word of a state stands for.
     fn parts(&self) -> Vec<StatePart>;
 
-    /// Calls `visitor` with each item in `word`, which is a value of `part`.
+    /// Calls `visitor` with each item in `word`, which is a value of `part`, except for the facts
+    /// that a node carries.
     fn visit(&self, part: StatePart, word: u32, visitor: &mut dyn FnMut(StateItem<'_>));
+
+    /// Returns the sets of facts in the word of a [local state](StatePart::Local). Many local
+    /// states share a set, so what a symmetry does with it is worth remembering.
+    fn carried(&self, node: NodeId, word: u32) -> &[SetId];
+
+    /// Calls `visitor` with each fact in a set that a node carries.
+    fn visit_set(&self, node: NodeId, set: SetId, visitor: &mut dyn FnMut(StateItem<'_>));
 
     /// Returns the image of `word` under a symmetry, given the images of nodes and facts.
     fn renamed(
@@ -117,11 +126,8 @@ impl Parts for AsynchronousSystem<'_> {
         };
         match part {
             StatePart::Local(node) => {
-                let (clock, facts) = self.steps.clock_and_facts(node, LocalId(word));
+                let clock = self.steps.clock(node, LocalId(word));
                 visitor(StateItem { amount: clock, ..StateItem::at_node(node) });
-                for fact in facts {
-                    visitor(fact_item(node, fact));
-                }
             }
             StatePart::Buffer(node) => {
                 self.traffic.for_each_message(BufferId(word), node, |link, fact, copies| {
@@ -165,6 +171,16 @@ impl Parts for AsynchronousSystem<'_> {
         }
     }
 
+    fn carried(&self, node: NodeId, word: u32) -> &[SetId] {
+        self.steps.carried(node, LocalId(word))
+    }
+
+    fn visit_set(&self, node: NodeId, set: SetId, visitor: &mut dyn FnMut(StateItem<'_>)) {
+        for &fact in self.steps.set(set) {
+            visitor(StateItem { fact: Some(self.steps.fact(fact)), ..StateItem::at_node(node) });
+        }
+    }
+
     fn renamed(
         &mut self,
         part: StatePart,
@@ -180,11 +196,15 @@ impl Parts for AsynchronousSystem<'_> {
 
         match part {
             StatePart::Local(node) => {
-                let (clock, mut facts) = steps.clock_and_facts(node, LocalId(word));
-                for fact in &mut facts {
-                    *fact = rename(steps, *fact);
-                }
-                steps.intern_local(node_images[node], clock, &facts).0
+                let set_image = |steps: &mut LocalSteps, set| {
+                    let mut facts = Inline::from_slice(steps.set(set));
+                    for fact in &mut facts {
+                        *fact = rename(steps, *fact);
+                    }
+                    facts.sort_unstable();
+                    steps.intern_set(&facts)
+                };
+                steps.renamed_local([node, node_images[node]], LocalId(word), set_image).0
             }
             StatePart::Buffer(_) => {
                 self.traffic.renamed(BufferId(word), node_images, |fact| rename(steps, fact)).0

@@ -16,10 +16,11 @@
 //! the number of the set of facts plus 1. If properties read only tables and their views, the word
 //! is a function of the node's local state, so it adds no states.
 
-use super::{EvaluatedStep, LocalId, LocalSteps};
-use crate::eval::store::FactId;
+use super::{LocalId, LocalSteps};
+use crate::eval::store::{EMPTY_SET, FactId};
 use dedalus::lattice::Lattice;
 use dedalus::program::{Fact, NodeId, Program, RelationId, Rule, RuleKind, Visibility};
+use itertools::Itertools as _;
 use search::system::TransitionError;
 use semantics::budget::Bound;
 use std::collections::BTreeSet;
@@ -29,12 +30,7 @@ use std::collections::BTreeSet;
 pub(crate) const UNDEFINED_SNAPSHOT: u32 = 0;
 
 /// The snapshot word of a node that shows no facts.
-pub(crate) const EMPTY_SNAPSHOT: u32 = EMPTY_SET + 1;
-
-/// The number of the empty set in [`LocalSteps::observed_sets`].
-const EMPTY_SET: u32 = 0;
-
-const MAX_PREFETCHED_IDLE_STEPS: usize = 1 << 10;
+pub(crate) const EMPTY_SNAPSHOT: u32 = EMPTY_SET.0 + 1;
 
 /// The relations that global properties and history rules read. To evaluate those, it is enough to
 /// remember the facts of these relations from each step.
@@ -42,8 +38,10 @@ const MAX_PREFETCHED_IDLE_STEPS: usize = 1 << 10;
 pub struct ObservedRelations {
     /// For each relation, the moment at which snapshots read it, or `None` if they do not need it.
     visibility: Vec<Option<Visibility>>,
-    /// For each relation, whether history rules read it.
-    is_recorded: Vec<bool>,
+    /// The relations that snapshots read, sorted.
+    shown: Vec<RelationId>,
+    /// The relations that history rules read, sorted.
+    recorded: Vec<RelationId>,
     /// For each relation, the lattice of its last column.
     lattices: Vec<Option<Lattice>>,
     /// Whether a snapshot always equals *after*, so that it depends on the local state alone.
@@ -68,30 +66,30 @@ impl ObservedRelations {
                 shown.extend(rule.reads());
             }
         }
+        shown.sort_unstable();
+        shown.dedup();
 
         let moments = program.visibility();
         let mut visibility = vec![None; program.relations.len()];
-        for relation in shown {
+        for &relation in &shown {
             visibility[relation] = Some(moments[relation]);
         }
         let shows_only_state =
             visibility.iter().flatten().all(|&moment| moment == Visibility::After);
 
-        let mut is_recorded = vec![false; program.relations.len()];
-        for relation in program.history_rules().flat_map(Rule::reads) {
-            is_recorded[relation] = true;
-        }
-
+        let recorded = program.history_rules().flat_map(Rule::reads).sorted().dedup().collect();
         let lattices = program.relations.iter().map(|relation| relation.lattice.clone()).collect();
-        Some(Self { visibility, is_recorded, lattices, shows_only_state })
+        Some(Self { visibility, shown, recorded, lattices, shows_only_state })
     }
 
     /// Returns for each relation of the program whether a global property, an observer rule or a
     /// history rule reads it.
     pub fn relations(&self) -> Vec<bool> {
-        std::iter::zip(&self.visibility, &self.is_recorded)
-            .map(|(visibility, &is_recorded)| visibility.is_some() || is_recorded)
-            .collect()
+        let mut is_read = vec![false; self.visibility.len()];
+        for &relation in self.shown.iter().chain(&self.recorded) {
+            is_read[relation] = true;
+        }
+        is_read
     }
 
     /// Whether this is the default value, which observes nothing.
@@ -139,11 +137,9 @@ impl LocalSteps {
         }
 
         let nothing_delivered = &[];
-        let word = match self.evaluate(node, local, nothing_delivered, EvaluatedStep::default()) {
-            Ok(idle_step) => {
-                let mut shown = idle_step.observed.clone();
-                shown.retain(|&fact| self.visibility(fact).is_some());
-                self.keep_idle_step(node, local, idle_step);
+        let word = match self.evaluate(node, local, nothing_delivered) {
+            Ok(()) => {
+                let shown = self.latest_facts(node, &self.observation.shown);
                 self.intern_snapshot(&shown)
             }
             Err(TransitionError::RuntimeError { .. }) => UNDEFINED_SNAPSHOT,
@@ -155,30 +151,34 @@ impl LocalSteps {
         Ok(self.idle_snapshots.put((node, local), word))
     }
 
-    fn keep_idle_step(&mut self, node: NodeId, local: LocalId, step: EvaluatedStep) {
-        if self.prefetched_idle_steps.len() == MAX_PREFETCHED_IDLE_STEPS {
-            self.prefetched_idle_steps.clear();
-        }
-        self.prefetched_idle_steps.insert((node, local), step);
+    /// Returns the facts of some relations in the latest step of a node, sorted.
+    fn latest_facts(&self, node: NodeId, relations: &[RelationId]) -> Vec<FactId> {
+        let mut facts = Vec::new();
+        self.evaluator.latest(node).write_facts(relations, &mut facts);
+        facts
     }
 
-    /// Returns the number of the set of facts that history rules read in the latest step.
-    pub(super) fn intern_recorded_facts(&mut self) -> u32 {
-        let is_recorded = |&fact: &FactId| self.observation.is_recorded[self.relation_of(fact)];
-        let recorded: Vec<FactId> =
-            self.latest_step.observed.iter().copied().filter(is_recorded).collect();
-        if recorded.is_empty() { EMPTY_SET } else { self.observed_sets.intern(&recorded) }
+    /// Returns the number of the set of facts that history rules read in the latest step of a node.
+    pub(super) fn intern_recorded_facts(&mut self, node: NodeId) -> u32 {
+        let recorded = self.latest_facts(node, &self.observation.recorded);
+        if recorded.is_empty() { EMPTY_SET.0 } else { self.observed_sets.intern(&recorded) }
     }
 
-    /// Returns the snapshot word after the latest step, which `node` took from `local`. This is
-    /// [`semantics::snapshot::shown`] on interned facts.
+    /// Returns the snapshot word after the latest step of `node`, which leads from `local` to
+    /// `next`. This is [`semantics::snapshot::shown`] on interned facts.
     pub(super) fn snapshot_after_latest_step(
         &mut self,
         node: NodeId,
         local: LocalId,
+        next: LocalId,
     ) -> Result<u32, TransitionError> {
+        // The idle steps will replace the latest one.
+        let read_during: &[RelationId] =
+            if self.observation.shows_only_state { &[] } else { &self.observation.shown };
+        let during = self.latest_facts(node, read_during);
+
         let before = self.idle_snapshot(node, local)?;
-        let after = self.idle_snapshot(node, self.latest_step.next)?;
+        let after = self.idle_snapshot(node, next)?;
         if before == UNDEFINED_SNAPSHOT || after == UNDEFINED_SNAPSHOT {
             return Ok(UNDEFINED_SNAPSHOT);
         }
@@ -187,7 +187,6 @@ impl LocalSteps {
         }
 
         let before = self.snapshot_facts(before);
-        let during = &self.latest_step.observed;
         let after = self.snapshot_facts(after);
         let is_read_during = |fact: &FactId| match self.visibility(*fact) {
             Some(Visibility::During) => true,

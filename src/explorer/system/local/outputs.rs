@@ -5,11 +5,12 @@
 //! the meet in each *cell*, that is, for each relation and values of the other columns. If a node
 //! alternates between `seen({1, 2})` and `seen({1, 3})`, for example, the outcome has `seen({1})`.
 
-use super::{LocalId, LocalSteps};
+use super::{LocalId, LocalSteps, LocalTransition};
 use crate::eval::store::{FactId, FactTable};
 use bytemuck::cast_slice;
 use dedalus::lattice::Lattice;
 use dedalus::program::{Fact, NodeId, Program, RelationId, Value};
+use itertools::Itertools as _;
 use rustc_hash::FxHashMap;
 use search::system::{OutputBounds, OutputSet, TransitionError};
 use search::words::SetInterner;
@@ -27,6 +28,10 @@ pub(crate) struct FactBounds {
 /// Interns sets of output facts.
 #[derive(Debug)]
 pub(super) struct OutputTables {
+    /// The output relations.
+    relations: Vec<RelationId>,
+    /// The output facts of the latest step for which they were asked.
+    latest: Vec<FactId>,
     /// Indexed by node, because each node has its own numbering.
     sets: Vec<SetInterner>,
     /// For each relation, the lattice in which outcomes compare its values. Empty if the program
@@ -44,7 +49,8 @@ impl OutputTables {
             Vec::new()
         };
         let sets = program.nodes.iter().map(|_| SetInterner::default()).collect();
-        OutputTables { sets, lattices, scratch: Vec::new() }
+        let relations = program.outputs.iter().copied().unique().collect();
+        OutputTables { relations, latest: Vec::new(), sets, lattices, scratch: Vec::new() }
     }
 
     pub(super) fn growth(&self) -> usize {
@@ -96,20 +102,33 @@ impl LocalSteps {
         local: LocalId,
         delivered: &[FactId],
     ) -> Result<OutputSet, TransitionError> {
-        self.run_evaluator(node, local, delivered)?;
-
-        self.output_tables.scratch.clear();
-        for &fact in &self.result.derived {
-            if self.relation_uses[self.relation_of(fact)].is_output {
-                self.output_tables.scratch.push(fact.0);
-            }
-        }
-        Ok(self.output_tables.sets[node].intern(&self.output_tables.scratch))
+        self.evaluate_outputs(node, local, delivered)?;
+        let OutputTables { sets, latest, .. } = &mut self.output_tables;
+        Ok(sets[node].intern(cast_slice(latest)))
     }
 
-    /// The output facts of the step that [`Self::step_uncached`] has just taken, sorted.
-    pub(crate) fn latest_outputs(&self) -> &[FactId] {
-        &self.latest_step.outputs
+    /// Like [`Self::step_uncached`], and also returns the output facts of the step, sorted.
+    pub(crate) fn step_with_outputs(
+        &mut self,
+        node: NodeId,
+        local: LocalId,
+        delivered: &[FactId],
+    ) -> Result<(LocalTransition, &[FactId]), TransitionError> {
+        self.evaluate_outputs(node, local, delivered)?;
+        let transition = self.latest_transition(node, local)?;
+        Ok((transition, &self.output_tables.latest))
+    }
+
+    fn evaluate_outputs(
+        &mut self,
+        node: NodeId,
+        local: LocalId,
+        delivered: &[FactId],
+    ) -> Result<(), TransitionError> {
+        self.evaluate(node, local, delivered)?;
+        let OutputTables { relations, latest, .. } = &mut self.output_tables;
+        self.evaluator.latest(node).write_facts(relations, latest);
+        Ok(())
     }
 
     /// Overwrites `facts` with the members of a set of output facts, sorted.

@@ -1,7 +1,8 @@
 //! Interns the local states of each node.
 //!
 //! A *local state* consists of the facts that the node carries to its next step, and a *clock*.
-//! Static facts are the same in all local states, so they are stored separately.
+//! The facts are stored as one interned set for each relation, in the form that the evaluator reads
+//! and writes. Static facts are the same in all local states, so only the evaluator has them.
 //!
 //! The clock says which events, such as `start()@2`, are still to come. It is the number of the
 //! next step, but stops at one past the last event, so that it cannot make the state space
@@ -15,23 +16,24 @@
 //! mark, its clock is always 0.
 
 use super::{LocalId, LocalSteps};
-use crate::eval::store::{FactId, FactTable};
-use dedalus::program::{NodeId, Program, When};
-use rustc_hash::FxHashMap;
+use crate::Inline;
+use crate::eval::dataflow::Dataflow;
+use crate::eval::store::{EMPTY_SET, FactId, SetId};
+use bytemuck::cast_slice;
+use dedalus::program::{NodeId, Program, RelationId, When};
 use search::checkpoint::{CheckpointReader, CheckpointWriter};
 use search::system::TransitionError;
-use search::words::SetInterner;
+use search::words::{SliceInterner, equal};
 use semantics::budget::Bound;
 use std::collections::BTreeMap;
 use std::io;
 
-/// [`SetInterner`] has 31 bits for the mark in which the clock is stored.
+/// This leaves room in a word for the offset that marks a restart.
 const MAX_CLOCK: u64 = (1 << 31) - 1;
 
-/// The local states of one node, and the facts that the program gives to this node.
+/// The local states of one node, and the events that the program gives to this node.
 #[derive(Debug, Default)]
 pub(super) struct LocalStateTable {
-    static_facts: Vec<FactId>,
     /// By step number.
     events: BTreeMap<u64, Vec<FactId>>,
     /// The last step with an event, or 0 if the node needs no clock. With `marks_restarts` it needs
@@ -43,24 +45,24 @@ pub(super) struct LocalStateTable {
     marks_restarts: bool,
     is_serial: bool,
 
-    /// Each state is a set of *dense numbers*, marked with its clock. Dense numbers count only the
-    /// facts that this node has ever carried, because sets of small numbers take less space.
-    states: SetInterner,
-    dense_by_fact: FxHashMap<FactId, u32>,
-    fact_by_dense: Vec<FactId>,
-    /// Space for the dense numbers of one state.
+    /// Each state is its clock, followed by a set for each of the [carried
+    /// relations](Dataflow::carried_relations).
+    states: SliceInterner,
+    /// Space for one state.
     scratch: Vec<u32>,
 }
 
 impl LocalStateTable {
-    /// Returns a table for each node, and interns the facts of the program.
-    pub(super) fn for_all_nodes(program: &Program, facts: &mut FactTable) -> Vec<Self> {
+    /// Returns a table for each node, and hands the static facts of the program to the evaluator.
+    pub(super) fn for_all_nodes(program: &Program, evaluator: &mut Dataflow) -> Vec<Self> {
         let mut tables: Vec<Self> = program.nodes.iter().map(|_| Self::default()).collect();
+        let mut static_facts = vec![Vec::new(); tables.len()];
+        let facts = evaluator.facts_mut();
         for given in &program.facts {
             let fact = facts.intern(&given.fact);
             let table = &mut tables[given.node];
             match given.when {
-                When::Always => table.static_facts.push(fact),
+                When::Always => static_facts[given.node].push(fact),
                 When::Step(step) => {
                     table.events.entry(step).or_default().push(fact);
                     table.last_event = table.last_event.max(step);
@@ -80,6 +82,10 @@ impl LocalStateTable {
                 }
             }
         }
+
+        for (node, facts) in NodeId::enumerate(static_facts) {
+            evaluator.set_static_facts(node, facts);
+        }
         tables
     }
 
@@ -93,7 +99,13 @@ impl LocalStateTable {
     }
 
     fn clock(&self, local: LocalId) -> u32 {
-        self.states.mark(local.0)
+        self.states.get(local.0)[0]
+    }
+
+    /// The set of each carried relation in a local state.
+    #[inline]
+    pub(super) fn carried(&self, local: LocalId) -> &[SetId] {
+        cast_slice(&self.states.get(local.0)[1..])
     }
 
     /// Whether the clock has the mark of a restart, so that the next step gets the boot facts.
@@ -107,27 +119,21 @@ impl LocalStateTable {
         if self.is_booting(local) { clock - self.final_clock() } else { clock }
     }
 
-    /// Overwrites `input` with the facts from which an idle step starts.
-    pub(super) fn write_input(&mut self, local: LocalId, input: &mut Vec<FactId>) {
-        input.clear();
+    /// Appends the events and the boot facts of the next step from a local state.
+    pub(super) fn append_events(&self, local: LocalId, facts: &mut Vec<FactId>) {
         if self.is_booting(local) {
-            input.extend_from_slice(&self.boot_facts);
+            facts.extend_from_slice(&self.boot_facts);
         }
-        input.extend_from_slice(&self.static_facts);
         if let Some(events) = self.events.get(&self.step_number(local)) {
-            input.extend_from_slice(events);
+            facts.extend_from_slice(events);
         }
-
-        self.scratch.clear();
-        self.states.append_members(local.0, &mut self.scratch);
-        input.extend(self.scratch.iter().map(|&dense| self.fact_by_dense[dense as usize]));
     }
 
-    /// Returns the state after a step that starts in `local` and keeps the facts `carried`.
+    /// Returns the state after a step that starts in `local` and keeps the sets `carried`.
     pub(super) fn successor(
         &mut self,
         local: LocalId,
-        carried: &[FactId],
+        carried: impl Iterator<Item = SetId>,
     ) -> Result<LocalId, TransitionError> {
         let mut clock = self.step_number(local);
         if self.has_clock() && clock < self.final_clock() {
@@ -136,32 +142,37 @@ impl LocalStateTable {
         if clock > MAX_CLOCK {
             return Err(TransitionError::Bound(Bound::States));
         }
-        Ok(self.intern(clock as u32, carried))
+
+        // Many steps change nothing, and noticing that is cheaper than a lookup.
+        self.write_scratch(clock as u32, carried);
+        if equal(&self.scratch, self.states.get(local.0)) {
+            return Ok(local);
+        }
+        Ok(LocalId(self.states.intern(&self.scratch)))
     }
 
-    fn after_restart(&mut self, local: LocalId, is_durable: impl Fn(FactId) -> bool) -> LocalId {
-        self.scratch.clear();
-        self.states.append_members(local.0, &mut self.scratch);
-        self.scratch.retain(|&dense| is_durable(self.fact_by_dense[dense as usize]));
+    /// `is_durable` has an entry for each carried relation.
+    fn after_restart(&mut self, local: LocalId, is_durable: &[bool]) -> LocalId {
+        let surviving = |(&set, &is_durable)| if is_durable { set } else { EMPTY_SET };
+        let sets = Inline::from_iter(self.carried(local).iter().zip(is_durable).map(surviving));
 
         let mut clock = u64::from(self.clock(local));
         if self.marks_restarts && !self.is_booting(local) {
             clock += self.final_clock();
         }
-        LocalId(self.states.intern_marked(clock as u32, &self.scratch))
+        self.intern(clock as u32, &sets)
     }
 
-    fn intern(&mut self, clock: u32, carried: &[FactId]) -> LocalId {
+    fn intern(&mut self, clock: u32, carried: &[SetId]) -> LocalId {
+        self.write_scratch(clock, carried.iter().copied());
+        LocalId(self.states.intern(&self.scratch))
+    }
+
+    #[inline]
+    fn write_scratch(&mut self, clock: u32, carried: impl Iterator<Item = SetId>) {
         self.scratch.clear();
-        for &fact in carried {
-            let dense = *self.dense_by_fact.entry(fact).or_insert_with(|| {
-                self.fact_by_dense.push(fact);
-                self.fact_by_dense.len() as u32 - 1
-            });
-            self.scratch.push(dense);
-        }
-        self.scratch.sort_unstable();
-        LocalId(self.states.intern_marked(clock, &self.scratch))
+        self.scratch.push(clock);
+        self.scratch.extend(carried.map(|set| set.0));
     }
 
     pub(super) fn growth(&self) -> usize {
@@ -169,14 +180,11 @@ impl LocalStateTable {
     }
 
     pub(super) fn save(&self, writer: &mut CheckpointWriter) -> io::Result<()> {
-        writer.put(&self.states)?;
-        writer.put(&self.fact_by_dense)
+        writer.put(&self.states)
     }
 
     pub(super) fn restore(&mut self, reader: &mut CheckpointReader) -> io::Result<()> {
         self.states = reader.get()?;
-        self.fact_by_dense = reader.get()?;
-        self.dense_by_fact = self.fact_by_dense.iter().copied().zip(0..).collect();
         Ok(())
     }
 }
@@ -184,18 +192,15 @@ impl LocalStateTable {
 impl LocalSteps {
     /// Returns the local state before a node's first step, in which it carries no facts.
     pub(crate) fn initial(&mut self, node: NodeId) -> LocalId {
-        let table = &mut self.states[node];
-        let clock = if table.has_clock() { 1 } else { 0 };
-        let nothing_carried = &[];
-        table.intern(clock, nothing_carried)
+        let clock = if self.states[node].has_clock() { 1 } else { 0 };
+        let nothing_carried = Inline::from_elem(EMPTY_SET, self.is_durable.len());
+        self.states[node].intern(clock, &nothing_carried)
     }
 
     /// Returns what a restart makes of a local state (semantics §5): the node keeps only durable
     /// facts, and gets its boot facts in the next step.
     pub(crate) fn restarted(&mut self, node: NodeId, local: LocalId) -> LocalId {
-        let facts = self.evaluator.facts();
-        let is_durable = |fact| self.relation_uses[facts.get(fact).relation].is_durable;
-        self.states[node].after_restart(local, is_durable)
+        self.states[node].after_restart(local, &self.is_durable)
     }
 
     /// Returns whether a `serial` node has just restarted, so that it can only take its idle step.
@@ -212,16 +217,71 @@ impl LocalSteps {
         self.states[node].clock(local)
     }
 
+    /// The set of each [carried relation](Dataflow::carried_relations) in a local state.
+    pub(crate) fn carried(&self, node: NodeId, local: LocalId) -> &[SetId] {
+        self.states[node].carried(local)
+    }
+
+    /// The facts of a set, sorted.
+    pub(crate) fn set(&self, set: SetId) -> &[FactId] {
+        self.evaluator.sets().get(set)
+    }
+
     /// Returns the clock and the carried facts of a local state.
     pub(crate) fn clock_and_facts(&self, node: NodeId, local: LocalId) -> (u32, Vec<FactId>) {
         let table = &self.states[node];
-        let members = table.states.members(local.0).into_iter();
-        let facts = members.map(|dense| table.fact_by_dense[dense as usize]).collect();
+        let sets = table.carried(local).iter();
+        let facts = sets.flat_map(|&set| self.set(set)).copied().collect();
         (table.clock(local), facts)
     }
 
-    /// Returns the local state with this clock and these facts, which can have any order.
-    pub(crate) fn intern_local(&mut self, node: NodeId, clock: u32, facts: &[FactId]) -> LocalId {
-        self.states[node].intern(clock, facts)
+    /// The facts of one carried relation in a local state, sorted.
+    pub(crate) fn carried_facts(
+        &self,
+        node: NodeId,
+        local: LocalId,
+        relation: RelationId,
+    ) -> &[FactId] {
+        self.set(self.carried(node, local)[self.position_of(relation)])
+    }
+
+    /// Returns a local state like `local`, in which one carried relation has these sorted facts.
+    pub(crate) fn with_carried_facts(
+        &mut self,
+        node: NodeId,
+        local: LocalId,
+        relation: RelationId,
+        facts: &[FactId],
+    ) -> LocalId {
+        let mut sets = Inline::from_slice(self.carried(node, local));
+        sets[self.position_of(relation)] = self.intern_set(facts);
+        let table = &mut self.states[node];
+        table.intern(table.clock(local), &sets)
+    }
+
+    /// Returns the image of a local state of `node` as a state of the node `image`, given the image
+    /// of each of its sets.
+    pub(crate) fn renamed_local(
+        &mut self,
+        [node, image]: [NodeId; 2],
+        local: LocalId,
+        mut set_image: impl FnMut(&mut Self, SetId) -> SetId,
+    ) -> LocalId {
+        let mut sets = Inline::from_slice(self.carried(node, local));
+        for set in sets.iter_mut().filter(|set| **set != EMPTY_SET) {
+            *set = set_image(self, *set);
+        }
+        let clock = self.clock(node, local);
+        self.states[image].intern(clock, &sets)
+    }
+
+    /// Returns the number of the set with these sorted facts.
+    pub(crate) fn intern_set(&mut self, facts: &[FactId]) -> SetId {
+        self.evaluator.sets_mut().intern(facts)
+    }
+
+    fn position_of(&self, relation: RelationId) -> usize {
+        let position = self.evaluator.carried_relations().binary_search(&relation);
+        position.expect("internal error: a state with a relation that is not carried")
     }
 }

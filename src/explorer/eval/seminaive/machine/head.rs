@@ -5,7 +5,7 @@
 
 use super::StepMachine;
 use crate::eval::plan::PlannedRule;
-use crate::eval::store::FactId;
+use crate::eval::store::{AddressedFact, FactId};
 use dedalus::program::{Destination, Head, HeadTerm, NodeId, RuleKind, Value};
 use semantics::eval::{EvalError, RuntimeError};
 
@@ -91,14 +91,13 @@ impl StepMachine {
 
         let columns = &self.head_row[destination_len(head)..];
         let fact = self.table.intern_row(head.relation, columns);
-        self.memo.record(addressee, fact);
         self.emit(rule, addressee, fact)
     }
 
     /// Adds a fact to those that hold in this step, are kept, or are sent. Only an `@async` rule
     /// that is not a broadcast uses `addressee`.
     #[inline]
-    pub(super) fn emit(
+    fn emit(
         &mut self,
         rule: &PlannedRule,
         addressee: NodeId,
@@ -113,11 +112,11 @@ impl StepMachine {
             }
             RuleKind::Inductive => self.kept.push(fact),
             RuleKind::Async if matches!(rule.head.destination, Destination::Everywhere) => {
-                for node in NodeId::range(self.node_names.len()) {
-                    self.sent.push((node, fact));
+                for to in NodeId::range(self.node_names.len()) {
+                    self.sent.push(AddressedFact { to, fact });
                 }
             }
-            RuleKind::Async => self.sent.push((addressee, fact)),
+            RuleKind::Async => self.sent.push(AddressedFact { to: addressee, fact }),
         }
         Ok(())
     }
