@@ -14,8 +14,8 @@ use dedalus::function::Function;
 use dedalus::lattice::Lattice;
 use dedalus::program::rule::{AggregateBehavior, BinaryOperator};
 use dedalus::program::{
-    Condition, Destination, Expr, HeadTerm, NegatedTerm, Pattern, Program, RelationId, Rule, Term,
-    Value, VariableId,
+    Atom, Condition, Destination, Expr, HeadTerm, NegatedTerm, Pattern, Program, RelationId, Rule,
+    Term, Value, VariableId,
 };
 
 /// Maximum number of passes. If the fixpoint is not reached by then, the result is unknown.
@@ -139,6 +139,9 @@ fn creates_values(lattice: &Lattice) -> bool {
 struct Columns<'p> {
     program: &'p Program,
     contents: Vec<Vec<Content>>,
+    /// For each relation, whether its last column has nothing but sets, although it does not merge.
+    /// That is so for the view that holds the value of a comprehension.
+    ends_in_set: Vec<bool>,
 }
 
 impl<'p> Columns<'p> {
@@ -163,7 +166,31 @@ impl<'p> Columns<'p> {
                 *content = content.join(Content::of(value));
             }
         }
-        Columns { program, contents }
+        let ends_in_set = vec![false; contents.len()];
+        let mut columns = Columns { program, contents, ends_in_set };
+        columns.ends_in_set = columns.views_of_sets();
+        columns
+    }
+
+    /// Returns for each relation whether only rules give it facts, all of which end in a set.
+    #[expect(clippy::disallowed_fields, reason = "the answer is about this instance")]
+    fn views_of_sets(&self) -> Vec<bool> {
+        let program = self.program;
+        let mut ends_in_set = vec![false; program.relations.len()];
+        for rule in program.rules_and_observers() {
+            let head = rule.head.relation;
+            ends_in_set[head] = program.relation(head).lattice.is_none();
+        }
+
+        for rule in program.rules_and_observers() {
+            let last = rule.head.terms.last();
+            let is_set = matches!(last, Some(HeadTerm::Expr(expr)) if self.is_set(rule, expr));
+            ends_in_set[rule.head.relation] &= is_set;
+        }
+        for given in &program.facts {
+            ends_in_set[given.fact.relation] = false;
+        }
+        ends_in_set
     }
 
     /// Adds what each rule can derive to the columns of its head. Returns whether any has changed.
@@ -296,7 +323,12 @@ impl<'p> Columns<'p> {
         match expr {
             Expr::Constant(value) => value.elements().is_some(),
             Expr::Apply(function, _) => function.gives_set(),
-            _ => self.declared_lattice(rule, expr) == Some(&Lattice::Set),
+            Expr::Variable(variable) => {
+                let is_last = |atom: &&Atom| atom.terms.last() == Some(&Term::Variable(*variable));
+                rule.positive.iter().filter(is_last).any(|atom| self.ends_in_set[atom.relation])
+                    || self.declared_lattice(rule, expr) == Some(&Lattice::Set)
+            }
+            _ => false,
         }
     }
 
@@ -437,5 +469,27 @@ impl<'p> Columns<'p> {
                 arguments.iter().all(|argument| self.fits(rule, argument, expected))
             }
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn is_faultless_with(rules: &str) -> bool {
+        is_faultless(&support::load::program(&format!("nodes a; item(#a, x); {rules}")))
+    }
+
+    #[test]
+    fn a_comprehension_has_a_size() {
+        assert!(is_faultless_with("total(N) :- item(_), N == size({X for item(X)});"));
+    }
+
+    #[test]
+    fn a_view_has_a_size_only_if_all_its_values_are_sets() {
+        let rules = "group({X}) :- item(X); total(N) :- group(G), N == size(G);";
+        assert!(is_faultless_with(rules));
+        assert!(!is_faultless_with(&format!("{rules} group(X) :- item(X);")));
+        assert!(!is_faultless_with(&format!("{rules} group(#a, 7)@1;")));
     }
 }
