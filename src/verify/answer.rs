@@ -6,7 +6,7 @@
 mod replay;
 mod verdict;
 
-use crate::knowledge::{Evidence, HoldsBy, Knowledge, KnownStatus, StopReason};
+use crate::knowledge::{Evidence, HoldsBy, Knowledge, KnownStatus};
 use crate::problem::{Goal, Goals, InputDomain, Problem};
 use crate::restriction::{self, Restriction};
 use dedalus::diagnostic::{Diagnostic, codes};
@@ -14,9 +14,8 @@ use dedalus::schedule::Schedule;
 pub use replay::{ReplayedDivergence, ReplayedViolation, settle_history};
 pub(crate) use replay::{replay_divergence, replay_violation};
 use search::system::TransitionError;
-use semantics::budget::{Bound, Budget};
+use semantics::budget::Budget;
 use std::collections::BTreeSet;
-use tracing::info;
 pub use verdict::{Basis, Scope, Verdict};
 use verdict::{Judgment, judge};
 
@@ -110,13 +109,7 @@ impl ProblemAnswer {
         budget: &Budget,
     ) -> ProblemAnswer {
         let program = &*problem.program;
-        if program.broken_law().is_some() {
-            info!("discarding all evidence: a program that breaks a lattice law has no meaning");
-            known = Evidence {
-                stop_reason: Some(StopReason::Bound(Bound::Law)),
-                statistics: known.statistics,
-                ..Evidence::open(program)
-            };
+        if known.discard_if_law_is_broken(program) {
             witness = None;
             violations = Vec::new();
         }

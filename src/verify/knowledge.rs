@@ -47,8 +47,8 @@ impl Knowledge {
     }
 
     /// Adds confirmed evidence ([`Evidence::merge`]).
-    pub(crate) fn merge(&mut self, confirmed: Evidence) {
-        self.0.merge(confirmed);
+    pub(crate) fn merge(&mut self, confirmed: Evidence, program: &Program) {
+        self.0.merge(confirmed, program);
     }
 
     /// Records that another search takes over from one that was dismissed (ended early on purpose),
@@ -264,12 +264,38 @@ impl Evidence {
         }
     }
 
-    /// Adds a later result about the same problem.
+    /// Discards everything but the statistics, if a declared join or function of the program has
+    /// broken its laws. Such a program has no meaning. Returns whether that is so.
+    pub(crate) fn discard_if_law_is_broken(&mut self, program: &Program) -> bool {
+        if program.broken_law().is_none() {
+            return false;
+        }
+        tracing::info!("discarding all evidence, because the program breaks a lattice law");
+        let stop_reason = Some(StopReason::Bound(Bound::Law));
+        *self = Evidence { stop_reason, statistics: self.statistics, ..Evidence::open(program) };
+        true
+    }
+
+    /// Returns whether it says anything about a goal or about the outcomes.
+    fn makes_claims(&self) -> bool {
+        let knows_facts = self.certain.is_some() || !self.contested.is_empty();
+        let has_decided =
+            !self.outcome.is_open() || !self.properties.iter().all(KnownStatus::is_open);
+        knows_facts || has_decided || !self.models.is_empty()
+    }
+
+    /// Adds a later result about the same problem, which is about this program.
     ///
     /// # Panics
     /// Panics if the results contradict each other. That is an internal error, and better than a
     /// wrong verdict.
-    pub fn merge(&mut self, mut later: Evidence) {
+    pub fn merge(&mut self, mut later: Evidence, program: &Program) {
+        // With a broken law, results depend on the order of evaluation, and so may well disagree.
+        // The test is too slow for the many results that say nothing.
+        if later.makes_claims() && later.discard_if_law_is_broken(program) {
+            self.discard_if_law_is_broken(program);
+        }
+
         self.merge_facts(&mut later);
         self.merge_models(&mut later);
 

@@ -204,7 +204,7 @@ impl<'d> ReferenceSearches<'d> {
             evidence.stop_reason = None;
         }
 
-        best.merge(evidence);
+        best.merge(evidence, task.program);
         best.statistics = statistics;
     }
 
@@ -271,7 +271,7 @@ impl<'d> ReferenceSearches<'d> {
         best.stop_reason = None;
         best.statistics =
             SearchStatistics { searches: best.statistics.searches, ..SearchStatistics::default() };
-        best.merge(relaxed);
+        best.merge(relaxed, self.task.program);
         self.is_decided_by_relaxation = !best.has_open_property();
     }
 }
