@@ -43,7 +43,6 @@ mechanisms! {
     /// A search without the restrictions of the network.
     RelaxedSearch = "relaxed-search",
     /// A short proof of confluence during `check`.
-    ConfluenceProof = "confluence-proof",
     /// The first attempt of `prove`.
     ShortProof = "short-proof",
     /// The attempt of `prove --no-guess`.

@@ -41,7 +41,9 @@ pub(crate) struct ExhaustiveSearch<'d> {
     pub algorithms: Vec<Algorithm>,
     /// The size of the current algorithm's search after the latest step.
     pub progress: SearchProgress,
-    /// The transitions of all algorithms together.
+    /// The evaluation by the current algorithm that `work` includes.
+    charged_evaluation: usize,
+    /// The transitions of all algorithms together, and the evaluation of their local steps.
     pub work: usize,
     /// The part of `work` that came from a checkpoint.
     pub restored_work: usize,
@@ -73,6 +75,15 @@ impl Stage<'_> {
         }
     }
 
+    /// What a search on tables has spent on computing local steps, in transitions.
+    fn evaluation_work(&self) -> usize {
+        match self {
+            Stage::Safety(driver) => driver.search.evaluation_work(),
+            Stage::Liveness(driver) => driver.search.evaluation_work(),
+            _ => 0,
+        }
+    }
+
     fn progress(&self) -> SearchProgress {
         match self {
             Stage::Start(_) | Stage::Ended(_) => SearchProgress::default(),
@@ -96,6 +107,7 @@ impl<'d> ExhaustiveSearch<'d> {
             liveness_evidence: None,
             algorithms: Vec::new(),
             progress: SearchProgress::default(),
+            charged_evaluation: 0,
             work: 0,
             restored_work: 0,
         }
@@ -125,7 +137,9 @@ impl<'d> ExhaustiveSearch<'d> {
         self.record_progress(next_stage.progress());
         if is_starting {
             // Whatever a search has right after its start comes from a checkpoint.
-            self.restored_work += self.progress.transitions;
+            self.charged_evaluation = 0;
+            self.charge_evaluation(next_stage.evaluation_work());
+            self.restored_work += self.progress.transitions + self.charged_evaluation;
         }
 
         if let Stage::Ended(evidence) = next_stage {
@@ -145,17 +159,6 @@ impl<'d> ExhaustiveSearch<'d> {
         }
     }
 
-    /// The work that the current search on tables has spent on evaluating rules, in transitions.
-    pub(crate) fn evaluation_work(&self) -> usize {
-        /// Rules and facts of a local step that together take about as long as a transition.
-        const UNITS_PER_TRANSITION: usize = 64;
-        match &self.stage {
-            Stage::Safety(driver) => driver.search.evaluation_work() / UNITS_PER_TRANSITION,
-            Stage::Liveness(driver) => driver.search.evaluation_work() / UNITS_PER_TRANSITION,
-            _ => 0,
-        }
-    }
-
     /// Iterates over the facts that the current algorithm has seen.
     pub(crate) fn seen_facts(&self) -> impl Iterator<Item = &Fact> {
         let system = match &self.stage {
@@ -171,6 +174,11 @@ impl<'d> ExhaustiveSearch<'d> {
         // The count drops to 0 between two searches.
         self.work += progress.transitions.saturating_sub(self.progress.transitions);
         self.progress = progress;
+    }
+
+    fn charge_evaluation(&mut self, total: usize) {
+        self.work += total.saturating_sub(self.charged_evaluation);
+        self.charged_evaluation = total;
     }
 
     fn start(&mut self, algorithm: Algorithm, storage: &mut Storage<'_>) -> Stage<'d> {
@@ -201,6 +209,7 @@ impl<'d> ExhaustiveSearch<'d> {
         dismiss: bool,
     ) -> Stage<'d> {
         let end = if dismiss { Some(driver.dismiss(storage)) } else { driver.step(storage) };
+        self.charge_evaluation(driver.search.evaluation_work());
         let Some(end) = end else { return Stage::Safety(driver) };
         self.record_progress(driver.progress);
 
@@ -250,6 +259,7 @@ impl<'d> ExhaustiveSearch<'d> {
         dismiss: bool,
     ) -> Stage<'d> {
         let end = if dismiss { Some(driver.dismiss(storage)) } else { driver.step(storage) };
+        self.charge_evaluation(driver.search.evaluation_work());
         let Some(end) = end else { return Stage::Liveness(driver) };
         self.record_progress(driver.progress);
 
@@ -291,7 +301,8 @@ impl<'d> ExhaustiveSearch<'d> {
             ReferenceStep::Continues => Stage::Reference(reference),
             ReferenceStep::WantsRelaxation => self.try_relaxation(reference),
             ReferenceStep::Ended(mut evidence) => {
-                evidence.merge(self.liveness_evidence.take().unwrap_or_default());
+                evidence
+                    .merge(self.liveness_evidence.take().unwrap_or_default(), self.task.program);
                 evidence.limit_models(self.task.options.max_models);
                 Stage::Ended(evidence)
             }

@@ -21,9 +21,7 @@ use key_search::KEY_SEARCH;
 pub use key_search::parts::PartRequest;
 use lead_search::LEAD_SEARCH;
 use other_instances::{RANDOM_INSTANCES, TINY_INSTANCES};
-use proofs::{
-    CONFLUENCE_PROOF, PROOF_FOR_CERTIFICATE, PROOF_WITH_GUESSES, SHORT_PROOF, WRITTEN_PROOF,
-};
+use proofs::{PROOF_FOR_CERTIFICATE, PROOF_WITH_GUESSES, SHORT_PROOF, WRITTEN_PROOF};
 use relaxed_search::RELAXED_SEARCH;
 use repeating_search::REPEATING_SEARCH;
 use simulation::SIMULATION;
@@ -68,8 +66,8 @@ const CHECK: &[(JobKind, WorkShare)] = with_searches![
     // The first batches are paid for when the clock has about doubled again.
     (SIMULATION_BATCHES, Steady { from: 2 * M, to: usize::MAX, percent: 240 }),
     (SIMULATION, Last { percent: 0, at_least: 256 * K }),
-    (CONFLUENCE_PROOF, Retried { from: 128 * K, percent: 100 }),
-    (CONFLUENCE_PROOF, Last { percent: 100, at_least: 2 * M }),
+    (SHORT_PROOF, Retried { from: 128 * K, percent: 200 }),
+    (SHORT_PROOF, Last { percent: 100, at_least: 2 * M }),
     (PROOF_WITH_GUESSES, Retried { from: 1280 * K, percent: 30 }),
     (PROOF_WITH_GUESSES, Last { percent: 100, at_least: 400 * K }),
 ];
@@ -138,7 +136,7 @@ impl Plan {
     pub const RECHECK: Plan = Plan {
         shares: with_searches![
             (THEOREM, Once { at: 0, work: OWN_BUDGET }),
-            (CONFLUENCE_PROOF, Once { at: 0, work: M }),
+            (SHORT_PROOF, Once { at: 0, work: M }),
             (SIMULATION, Once { at: 8 * K, work: 256 * K }),
             (SIMULATION, Steady { from: 8 * K, to: usize::MAX, percent: 120 }),
         ],

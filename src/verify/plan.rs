@@ -6,8 +6,9 @@
 //! *racing searches*, which try to finish the same search sooner in another way.
 //!
 //! Work is counted instead of timed, so that the same problem always gets the same answer. Its unit
-//! is one transition of the lead search, whose work so far serves as the [`WorkClock`]. A job's
-//! [`WorkShare`] says when it is due by this clock, and how much it may do.
+//! is one transition of the lead search, whose work so far serves as the [`WorkClock`]. That
+//! includes the evaluation of rules, so that a search with costly steps does not starve the other
+//! jobs. A job's [`WorkShare`] says when it is due by this clock, and how much it may do.
 
 pub(crate) mod job;
 
@@ -127,7 +128,7 @@ impl Plan {
     }
 }
 
-/// The scheduler's measure of time: how many transitions the lead search has taken. It advances in
+/// The scheduler's measure of time: how much work the lead search has done. It advances in
 /// *ticks*, at which that search pauses.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct WorkClock {

@@ -14,7 +14,7 @@ use crate::other_instances::OtherInstances;
 use crate::plan::job::{Job, JobReport, JobRequest, JobResult, LeadStatus, Resources, WorkAhead};
 use crate::plan::{JobKind, JobMethod, Plan, WorkClock, WorkShare};
 use crate::problem::{Goal, Problem};
-use crate::task::{LARGE_SEARCH, ProgramArena, Task, TaskEnd};
+use crate::task::{ProgramArena, Task, TaskEnd};
 pub use explorer::driver::Storage;
 use search::explore::SearchProgress;
 use semantics::budget::{Bound, Budget};
@@ -181,8 +181,6 @@ struct Scheduler<'d, 'c> {
     lead_work_before_task: usize,
     /// The work of all searches that have raced the lead search.
     racing_work: usize,
-    /// The greatest [`LeadStatus::evaluation_work`] so far.
-    evaluation_work: usize,
     /// The states of the lead searches that other searches have replaced.
     abandoned_states: usize,
 
@@ -218,7 +216,6 @@ impl<'d, 'c: 'd> Scheduler<'d, 'c> {
             lead_work: 0,
             lead_work_before_task: 0,
             racing_work: 0,
-            evaluation_work: 0,
             abandoned_states: 0,
             known: Knowledge::new(Evidence::open(&problem.program)),
             replays: Some(Replays::default()),
@@ -247,7 +244,8 @@ impl<'d, 'c: 'd> Scheduler<'d, 'c> {
         // Callers take a search for complete unless a limit has ended it.
         if !self.plan.mechanisms().contains(Mechanism::Search) {
             let stop_reason = Some(StopReason::Bound(Bound::Transitions));
-            self.known.merge(Evidence { stop_reason, ..Evidence::open(&self.problem.program) });
+            let program = &self.problem.program;
+            self.known.merge(Evidence { stop_reason, ..Evidence::open(program) }, program);
         }
     }
 
@@ -336,13 +334,8 @@ impl<'d, 'c: 'd> Scheduler<'d, 'c> {
     /// catch up.
     ///
     /// For the proofs that are retried during a search, the work of racing searches counts too,
-    /// because it can take most of the time. So can the evaluation of rules, which counts for
-    /// random runs once the search is large. They would otherwise starve if steps are costly.
+    /// because it can take most of the time.
     fn clock_for(&self, row: Row) -> WorkClock {
-        if row.kind.method == JobMethod::Testing && matches!(row.share, WorkShare::Steady { .. }) {
-            let evaluation = self.evaluation_work.saturating_sub(LARGE_SEARCH / 2);
-            return WorkClock { work: self.clock.work + evaluation, ..self.clock };
-        }
         if row.kind.method == JobMethod::Proof && matches!(row.share, WorkShare::Retried { .. }) {
             return WorkClock { work: self.clock.work + self.racing_work, ..self.clock };
         }
@@ -424,7 +417,6 @@ impl<'d, 'c: 'd> Scheduler<'d, 'c> {
             JobResult::Nothing => {}
             JobResult::Paused(lead) => {
                 self.note_states(lead.progress.states);
-                self.evaluation_work = self.evaluation_work.max(lead.evaluation_work);
                 if let Some(counter) = lead.growing
                     && self.known.growing_counter.is_none()
                 {
@@ -496,7 +488,7 @@ impl<'d, 'c: 'd> Scheduler<'d, 'c> {
     /// Adds evidence about the problem. A run for a property counts only after its replay.
     fn replay_and_merge(&mut self, mut evidence: Evidence) {
         let Some(replays) = &mut self.replays else {
-            self.known.merge(evidence);
+            self.known.merge(evidence, &self.problem.program);
             return;
         };
 
@@ -505,7 +497,7 @@ impl<'d, 'c: 'd> Scheduler<'d, 'c> {
         if !evidence.findings.is_empty() {
             self.has_news = true;
         }
-        self.known.merge(evidence);
+        self.known.merge(evidence, &self.problem.program);
 
         // Other news waits until the next job starts. A violation is handed over at once, because
         // the process may not even survive the time that it takes to dismiss a search.

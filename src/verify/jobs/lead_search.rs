@@ -148,7 +148,6 @@ fn run_until_tick(
         algorithm: search.algorithms.last().copied(),
         progress: search.progress,
         restored_work: search.restored_work,
-        evaluation_work: search.evaluation_work(),
         growing: None,
     }))
 }

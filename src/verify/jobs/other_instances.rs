@@ -6,6 +6,7 @@
 
 mod suggest;
 
+use super::lead_search::LEAD_SEARCH;
 use crate::effort;
 use crate::family::Family;
 use crate::other_instances::RandomCounterexample;
@@ -240,7 +241,8 @@ impl<'s> RandomSearch<'s> {
 
         self.charge(SETUP_WORK);
         if let Some(answer) = &answer {
-            self.charge(answer.known.statistics.transitions);
+            let searches = answer.jobs.iter().filter(|job| job.name == LEAD_SEARCH.name);
+            self.charge(searches.map(|job| job.work).sum());
         }
         let search_gave_up = answer.as_ref().is_none_or(|answer| answer.known.bound().is_some());
         if search_gave_up && size == Size::Any {

@@ -1,10 +1,17 @@
 //! The jobs that call the [`prover`], which derives properties and confluence from axioms about
 //! whole runs.
 //!
-//! A proof covers the instances that satisfy its assumptions. The prover takes some of these from
-//! the program's own instance, such as its roles, so they never exclude that instance. A proof can
-//! therefore also answer for one instance whose search is too large.
+//! A proof covers the instances that satisfy its assumptions, so it can also answer for one
+//! instance whose search is too large. Three conditions make that sound:
+//!
+//! - **No rule can fail** in the instance, because a proof is only about runs without errors.
+//! - **The instance satisfies each assumption.** It is tested against those that the program
+//!   declares, and the keys of its inputs. The prover reads all others off the instance, such as
+//!   its roles or its serial nodes.
+//! - **The proof covers its faults and its network**, because the prover is given the program with
+//!   them, and each of its rules says which features it supports.
 
+use super::OWN_BUDGET;
 use super::theorem::apply_theorem;
 use crate::knowledge::{Evidence, HoldsBy, KnownStatus};
 use crate::plan::job::{Job, JobReport, JobRequest, JobResult, Resources};
@@ -21,7 +28,7 @@ use tracing::info;
 
 /// A short attempt with the lemmas that the user wrote.
 pub(super) const SHORT_PROOF: JobKind = JobKind {
-    name: "run axioms",
+    name: "proof",
     mechanism: Mechanism::ShortProof,
     method: JobMethod::Proof,
     supports: prover::supports,
@@ -44,79 +51,23 @@ pub(super) const PROOF_WITH_GUESSES: JobKind = JobKind {
     ..SHORT_PROOF
 };
 
-/// A short attempt to prove confluence during the search of one instance, or to extend the search's
-/// answer to all instances.
-pub(super) const CONFLUENCE_PROOF: JobKind = JobKind {
-    name: "proof",
-    mechanism: Mechanism::ConfluenceProof,
-    supports: analysis::theorem::supports,
-    create: |_| Box::new(ConfluenceProofJob),
-    ..SHORT_PROOF
-};
-
 /// An attempt to prove with queries what the theorem of temporal polarity says without any.
 pub(super) const PROOF_FOR_CERTIFICATE: JobKind = JobKind {
     name: "proof for a certificate",
+    supports: analysis::theorem::supports,
     create: |_| Box::new(CertificateProofJob),
-    ..CONFLUENCE_PROOF
+    ..SHORT_PROOF
 };
 
 /// The work for [`PROOF_FOR_CERTIFICATE`], which allows one quick pass of catch-up.
 const CERTIFICATE_PROOF_WORK: u64 = 1_500_000;
 
-/// The least work for [`CONFLUENCE_PROOF`], however small the search is.
-const MIN_CONFLUENCE_WORK: u64 = 100_000;
+/// The least work for an attempt, however small the search is.
+const MIN_WORK: u64 = 100_000;
 
-/// The least work that this job gives to the proof rule of commuting updates. It can be generous,
-/// because the rule notices quickly if updates do not commute, and so rarely wastes its work.
+/// The least work that a short attempt gives to the proof rule of commuting updates. It can be
+/// generous, because the rule notices quickly if updates do not commute.
 const MIN_COMMUTING_WORK: u64 = 4_000_000;
-
-struct ConfluenceProofJob;
-
-impl Job<'_> for ConfluenceProofJob {
-    fn is_ready(&mut self, request: &JobRequest<'_, '_>) -> bool {
-        let JobRequest { problem, known, .. } = request;
-        let may_be_confluent = request.open_goals().outcome && known.contested.is_empty();
-        let is_wanted = may_be_confluent || request.should_generalize();
-        is_wanted
-            && problem.program.choices.is_empty()
-            && problem.analysis.theorem.is_none()
-            && match problem.inputs {
-                InputDomain::Any => true,
-                InputDomain::Given => proofs_cover_instance(problem),
-                // This proof uses no assumptions, so it does not matter which values they allow.
-                InputDomain::Unknown => is_faultless(&problem.program),
-            }
-    }
-
-    fn advance(&mut self, request: &JobRequest<'_, '_>, _: &mut Resources<'_>) -> JobReport {
-        // If the search has already answered, a more general answer is worth as much work again.
-        let known = request.known;
-        let work = if known.outcome.holds() { known.statistics.transitions } else { request.work };
-        let work = (work as u64).clamp(MIN_CONFLUENCE_WORK, ProofLimits::FIRST.work);
-        let limits = ProofLimits {
-            work,
-            query: 2 * work,
-            commuting: work.max(MIN_COMMUTING_WORK),
-            quiescence: 0,
-            route: 0,
-            simulates: false,
-            assumes_nodes: false,
-            ..ProofLimits::FIRST
-        };
-        let confluence = Goals { outcome: true, properties: Vec::new() };
-        let mut evidence = call_prover(request, &confluence, limits);
-
-        // The answer would claim all instances, and has no place to list assumptions.
-        if !evidence.findings[0].is_unconditional() {
-            if evidence.outcome.holds() {
-                info!("discarding a proof of confluence, because it needs assumptions");
-            }
-            evidence = Evidence { statistics: evidence.statistics, ..Evidence::default() };
-        }
-        JobReport::new(JobResult::Evidence(evidence), 0)
-    }
-}
 
 /// Works before the theorem, which still answers if this job returns nothing.
 struct CertificateProofJob;
@@ -155,24 +106,62 @@ impl Job<'_> for CertificateProofJob {
     }
 }
 
-/// Returns whether a proof for all instances says something about the given one. It covers neither
-/// runs in which a rule fails, nor an instance that breaks a declared assumption.
-fn proofs_cover_instance(problem: &Problem<'_>) -> bool {
-    problem.inputs == InputDomain::Given
-        && is_faultless(&problem.program)
-        && !is_excluded(&problem.program)
+/// What an attempt is for, which decides what its proofs may assume.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Purpose {
+    /// An answer of `prove`, which lists the assumptions.
+    AllInstances,
+    /// To save the search of the given instance, which satisfies the assumptions.
+    GivenInstance,
+    /// An answer about other instances that has no place for assumptions: one for all values of
+    /// unknown inputs, for a claim of a certificate, or one that generalizes a finished search.
+    Unconditional,
+}
+
+impl Purpose {
+    fn of(request: &JobRequest<'_, '_>) -> Self {
+        match request.problem.inputs {
+            InputDomain::Any if request.work == OWN_BUDGET => Purpose::AllInstances,
+            InputDomain::Given if !request.should_generalize() => Purpose::GivenInstance,
+            _ => Purpose::Unconditional,
+        }
+    }
+
+    /// Returns the goals to attempt.
+    fn goals(self, request: &JobRequest<'_, '_>) -> Goals {
+        let mut goals = provable_goals(request);
+        if self == Purpose::Unconditional {
+            // The features without a theorem, such as `fifo`, would all be assumptions.
+            let program = &request.problem.program;
+            let is_plain = program.is_supported_by(analysis::theorem::supports);
+            let is_wanted = goals.outcome || request.should_generalize();
+            let outcome = is_wanted && is_plain && program.choices.is_empty();
+            goals = Goals { outcome, properties: Vec::new() };
+        }
+        goals
+    }
+}
+
+/// Returns whether a proof for all instances says something about the problem (see [above](self)).
+fn proofs_cover(problem: &Problem<'_>) -> bool {
+    match problem.inputs {
+        InputDomain::Any => true,
+        InputDomain::Given => is_faultless(&problem.program) && !is_excluded(&problem.program),
+        // Only a proof without assumptions counts, so it does not matter which values they allow.
+        InputDomain::Unknown => is_faultless(&problem.program),
+    }
 }
 
 /// Tries to prove all goals that still need it.
 struct ProofJob {
-    /// The limits for a problem about all instances.
+    /// The limits for [`Purpose::AllInstances`].
     full_limits: ProofLimits,
 }
 
 impl ProofJob {
-    fn limits(&self, request: &JobRequest<'_, '_>) -> ProofLimits {
-        if request.problem.inputs == InputDomain::Any {
-            let JobRequest { plan, known, .. } = request;
+    fn limits(&self, request: &JobRequest<'_, '_>, purpose: Purpose) -> ProofLimits {
+        let JobRequest { plan, known, .. } = request;
+        if purpose == Purpose::AllInstances {
             let on_route: u64 = known.findings.iter().map(|report| report.route_work).sum();
             let elsewhere = known.statistics.proof_work - on_route;
             let effort = plan.effort;
@@ -184,51 +173,68 @@ impl ProofJob {
             };
         }
 
-        // For one instance, the job keeps to the requested amount of work, and nobody asks for a
-        // certificate (a saved proof).
-        let work = self.full_limits.work.min(request.work as u64);
-        ProofLimits {
-            work,
-            query: self.full_limits.query.min(16 * work),
-            commuting: work,
-            quiescence: work,
-            route: 0,
-            guesses: self.full_limits.guesses,
-            certifies: false,
-            ..ProofLimits::FIRST
+        // If the search has already answered, a more general answer is worth as much work again.
+        let is_answered = request.should_generalize();
+        let work = if is_answered { known.statistics.transitions } else { request.work };
+        let work = (work as u64).clamp(MIN_WORK, self.full_limits.work);
+        let limits = ProofLimits { work, route: 0, ..ProofLimits::FIRST };
+        if self.full_limits.guesses {
+            // Nobody asks for a certificate (a saved proof).
+            ProofLimits {
+                query: self.full_limits.query.min(16 * work),
+                commuting: work,
+                quiescence: work,
+                guesses: true,
+                certifies: false,
+                ..limits
+            }
+        } else {
+            // The simulations alone would take longer than most of these proofs.
+            ProofLimits {
+                query: 2 * work,
+                commuting: work.max(MIN_COMMUTING_WORK),
+                quiescence: 0,
+                simulates: false,
+                assumes_nodes: false,
+                ..limits
+            }
         }
     }
 }
 
 impl Job<'_> for ProofJob {
     fn is_ready(&mut self, request: &JobRequest<'_, '_>) -> bool {
-        let JobRequest { problem, known, budget, .. } = request;
-        if problem.inputs == InputDomain::Any {
-            return !provable_goals(request).is_empty()
-                && !known.is_out_of_proof_work()
-                && budget.check().is_ok();
-        }
-
-        // For one instance, a proof is worth trying during a search, or if a sizable one has hit a
-        // limit.
-        let search_gave_up =
-            known.statistics.transitions >= LARGE_SEARCH / 4 && known.bound().is_some();
-        (search_gave_up || !request.clock.has_ended)
-            && !provable_goals(request).is_empty()
-            && proofs_cover_instance(problem)
+        let JobRequest { problem, known, budget, clock, .. } = request;
+        let purpose = Purpose::of(request);
+        let goals = purpose.goals(request);
+        let is_promising = match purpose {
+            Purpose::AllInstances => !known.is_out_of_proof_work() && budget.check().is_ok(),
+            // Without guesses, an invariant of a large search is hardly ever inductive.
+            _ if !self.full_limits.guesses => goals.outcome,
+            // Guessing is worth it during a search, or if a sizable one has hit a limit.
+            Purpose::GivenInstance => {
+                let is_sizable = known.statistics.transitions >= LARGE_SEARCH / 4;
+                !clock.has_ended || (is_sizable && known.bound().is_some())
+            }
+            Purpose::Unconditional => false,
+        };
+        is_promising && !goals.is_empty() && proofs_cover(problem)
     }
 
     fn advance(&mut self, request: &JobRequest<'_, '_>, _: &mut Resources<'_>) -> JobReport {
-        let goals = provable_goals(request);
-        let mut evidence = call_prover(request, &goals, self.limits(request));
+        let purpose = Purpose::of(request);
+        let limits = self.limits(request, purpose);
+        let mut evidence = call_prover(request, &purpose.goals(request), limits);
 
-        let interrupts_search =
-            request.problem.inputs == InputDomain::Given && !request.clock.has_ended;
-        if interrupts_search && !saves_a_search(&evidence, request) {
-            info!("discarding an attempt that has proved too little to start the search over");
+        let counts = match purpose {
+            Purpose::AllInstances => true,
+            Purpose::GivenInstance => request.clock.has_ended || saves_a_search(&evidence, request),
+            Purpose::Unconditional => evidence.findings[0].is_unconditional(),
+        };
+        if !counts {
+            info!("discarding an attempt that has proved too little, or assumed too much");
             evidence = Evidence { statistics: evidence.statistics, ..Evidence::default() };
         }
-
         JobReport::new(JobResult::Evidence(evidence), 0)
     }
 }

@@ -145,8 +145,6 @@ pub(crate) struct LeadStatus {
     pub progress: SearchProgress,
     /// The part of its work that came from a checkpoint.
     pub restored_work: usize,
-    /// What evaluating rules has cost its algorithm, beyond the transitions that `progress` counts.
-    pub evaluation_work: usize,
     /// A counter that it has just seen [growing](crate::growth).
     pub growing: Option<Counter>,
 }
