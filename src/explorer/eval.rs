@@ -1,5 +1,6 @@
 //! Fast evaluation of local steps. For every input, the result is that of the reference evaluator
-//! [`semantics::eval::naive`], including errors.
+//! [`semantics::eval::naive`], including errors. Only the limit on facts can come later, because
+//! the reference evaluator also counts the intermediate values of all lattice cells.
 //!
 //! A *local step* applies the rules at one node to a set of input facts (semantics §2). It yields
 //! the facts that hold in the step, those that the node keeps, and those that it sends. These
