@@ -95,6 +95,8 @@ pub struct Budget {
     pub deadline: Option<Instant>,
     /// Whether the computation must stop. A signal handler sets this flag.
     pub interrupted: Arc<AtomicBool>,
+    /// Another flag that stops the computation like an interrupt, because nobody needs its result.
+    pub cancelled: Option<Arc<AtomicBool>>,
     /// Returns the number of bytes in use. Returns 0 if the process does not count them.
     pub memory: fn() -> usize,
     /// The threads that the computation may use. The answer does not depend on their number.
@@ -114,6 +116,7 @@ impl Default for Budget {
             max_memory: usize::MAX,
             deadline: None,
             interrupted: Arc::new(AtomicBool::new(false)),
+            cancelled: None,
             memory: || 0,
             threads: Threads::default(),
             evaluation_work: None,
@@ -209,7 +212,8 @@ impl Budget {
     /// # Errors
     /// Returns the first limit that is reached.
     pub fn check_growth(&self, bytes: usize) -> Result<(), Bound> {
-        if self.interrupted.load(Ordering::Relaxed) {
+        let is_cancelled = self.cancelled.as_ref().is_some_and(|flag| flag.load(Ordering::Relaxed));
+        if is_cancelled || self.interrupted.load(Ordering::Relaxed) {
             return Err(Bound::Interrupt);
         }
         if self.deadline.is_some_and(|deadline| Instant::now() >= deadline) {

@@ -5,7 +5,7 @@
 //! the list is divided does. Callers must make sure that neither does.
 
 use std::num::NonZeroUsize;
-use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicIsize, Ordering};
 use std::sync::{Arc, LazyLock, Mutex, MutexGuard, OnceLock, PoisonError};
 
 /// The stack of a thread that we start. It is as large as that of a main thread, so that it does
@@ -33,13 +33,13 @@ pub struct Threads {
     /// All threads except the caller's. `None` if the operating system provides none: then the
     /// caller's thread does all the work.
     pool: Arc<OnceLock<Option<rayon::ThreadPool>>>,
-    /// The number of [`ThreadPermit`]s that exist.
-    permits: Arc<AtomicUsize>,
+    /// The number of [`ThreadPermit`]s that exist, less the threads that are [idle](Self::idle).
+    permits: Arc<AtomicIsize>,
 }
 
 /// The right to keep one more processor busy, until this is dropped.
 #[derive(Debug)]
-pub struct ThreadPermit(Arc<AtomicUsize>);
+pub struct ThreadPermit(Arc<AtomicIsize>);
 
 impl Drop for ThreadPermit {
     fn drop(&mut self) {
@@ -91,13 +91,21 @@ impl Threads {
     pub fn try_reserve(&self) -> Option<ThreadPermit> {
         let earlier = self.permits.fetch_add(1, Ordering::Relaxed);
         let permit = ThreadPermit(self.permits.clone());
-        if earlier + 1 < self.count() { Some(permit) } else { None }
+        if earlier + 1 < self.count() as isize { Some(permit) } else { None }
+    }
+
+    /// Calls `wait`, and leaves the caller's processor to other threads in the meantime.
+    pub fn idle<T>(&self, wait: impl FnOnce() -> T) -> T {
+        self.permits.fetch_sub(1, Ordering::Relaxed);
+        let result = wait();
+        self.permits.fetch_add(1, Ordering::Relaxed);
+        result
     }
 
     /// Whether some processor besides the caller's is not reserved.
     #[inline]
     fn has_spare(&self) -> bool {
-        self.permits.load(Ordering::Relaxed) + 1 < self.count()
+        self.permits.load(Ordering::Relaxed) + 1 < self.count() as isize
     }
 
     /// Calls `work` once on each thread that could be started, with the number of the thread. The

@@ -18,6 +18,8 @@ use semantics::budget::{Bound, Budget};
 use semantics::mechanism::Mechanism;
 use std::borrow::Cow;
 use std::ops::ControlFlow;
+use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
 use tracing::{debug, info};
 
 /// The sequence of tasks for one problem.
@@ -26,6 +28,8 @@ pub(crate) struct Agenda<'d> {
     plan: Plan,
     programs: &'d ProgramArena,
     budget: &'d Budget,
+    /// The flag that [cancels](Budget::cancelled) the searches of all tasks.
+    cancelled: Arc<AtomicBool>,
     /// The rules for which runtime errors must be ruled out before a goal can hold.
     required_error_free: ErrorFree,
 
@@ -79,6 +83,7 @@ impl<'d> Agenda<'d> {
             plan,
             programs,
             budget,
+            cancelled: Arc::default(),
             required_error_free: ErrorFree::required(&problem.program),
             task: None,
             purpose: None,
@@ -92,7 +97,8 @@ impl<'d> Agenda<'d> {
     }
 
     /// Makes this the only task, whose result is passed on as it is.
-    pub(crate) fn set_only_task(&mut self, task: Task<'d>) {
+    pub(crate) fn set_only_task(&mut self, mut task: Task<'d>) {
+        task.budget.cancelled = Some(self.cancelled.clone());
         self.task = Some(task);
         self.is_closed = true;
     }
@@ -251,7 +257,8 @@ impl<'d> Agenda<'d> {
         if self.plan.until == StopCondition::AllContested {
             options.detail = options.detail.max(OutcomeDetail::Facts);
         }
-        let budget = self.budget.after(known.statistics.states, known.statistics.transitions);
+        let mut budget = self.budget.after(known.statistics.states, known.statistics.transitions);
+        budget.cancelled = Some(self.cancelled.clone());
 
         let mut task = Task::new(program, options, budget);
         task.aim = TaskAim::Verdict { goal_count: purpose.wanted.count() };

@@ -159,6 +159,17 @@ impl<'d> ExhaustiveSearch<'d> {
         }
     }
 
+    /// Returns the statistics of the current algorithm.
+    pub(crate) fn statistics(&self) -> SearchStatistics {
+        match &self.stage {
+            Stage::Safety(driver) => safety::statistics(&driver.search),
+            Stage::Liveness(driver) => liveness::statistics(&driver.search),
+            Stage::Reference(reference) => reference.statistics(),
+            Stage::Relaxed { relaxed, .. } => relaxed.statistics(),
+            Stage::Start(_) | Stage::Ended(_) => SearchStatistics::default(),
+        }
+    }
+
     /// Iterates over the facts that the current algorithm has seen.
     pub(crate) fn seen_facts(&self) -> impl Iterator<Item = &Fact> {
         let system = match &self.stage {

@@ -4,26 +4,28 @@
 //! ([`crate::plan`] defines these terms). The lead search comes last, and works until the next tick
 //! of the clock. When the [`Agenda`] has no task left for it, the other jobs get one last round.
 //!
+//! With several threads, the searches of a round work [`ahead`] of their turn.
+//!
 //! `WATERSHED_LOG=info` shows each job's work, and why a search was dismissed or restarted.
+
+mod ahead;
 
 use crate::agenda::Agenda;
 use crate::answer::{JobSummary, ProblemAnswer, RuntimeFailure};
 use crate::confirm::{Replays, audit_proofs};
 use crate::knowledge::{Evidence, Knowledge, KnownStatus, StopReason};
 use crate::other_instances::OtherInstances;
-use crate::plan::job::{Job, JobReport, JobRequest, JobResult, LeadStatus, Resources, WorkAhead};
+use crate::plan::job::{Job, JobReport, JobRequest, JobResult, LeadStatus, Resources};
 use crate::plan::{JobKind, JobMethod, Plan, WorkClock, WorkShare};
 use crate::problem::{Goal, Problem};
 use crate::task::{ProgramArena, Task, TaskEnd};
+use ahead::{Turn, TurnsAhead};
 pub use explorer::driver::Storage;
 use search::explore::SearchProgress;
 use semantics::budget::{Bound, Budget};
 use semantics::mechanism::Mechanism;
-use semantics::threads::STACK_BYTES;
 use std::collections::BTreeMap;
-use std::sync::atomic::{AtomicBool, Ordering};
-use std::thread;
-use tracing::{debug, info, info_span};
+use tracing::{debug, info};
 
 /// The limits that can end the process in the middle of a job, so that only an [interim
 /// answer](SchedulerContext::on_interim) is left.
@@ -80,7 +82,7 @@ pub fn decide_in(
     plan: Plan,
     context: SchedulerContext<'_>,
 ) -> Result<(ProblemAnswer, OtherInstances), Box<RuntimeFailure>> {
-    let programs = ProgramArena::new();
+    let programs = ProgramArena::default();
     let mut scheduler = Scheduler::new(problem, plan, &programs, context);
     scheduler.run();
     scheduler.finish()
@@ -94,7 +96,7 @@ pub fn decide_by_rules(
     clock: WorkClock,
     budget: &Budget,
 ) -> Option<ProblemAnswer> {
-    let programs = ProgramArena::new();
+    let programs = ProgramArena::default();
     let watch = &mut |_| ();
     let mut scheduler =
         Scheduler::new(problem, plan, &programs, SchedulerContext::new(budget, watch));
@@ -114,7 +116,7 @@ pub(crate) fn search_without_replay(
     task: Option<Task<'_>>,
     context: SchedulerContext<'_>,
 ) -> Evidence {
-    let programs = ProgramArena::new();
+    let programs = ProgramArena::default();
     let mut scheduler = Scheduler::new(problem, plan.searches_only(), &programs, context);
     scheduler.replays = None;
     if let Some(task) = task {
@@ -159,6 +161,9 @@ fn enabled_rows(problem: &Problem<'_>, plan: Plan) -> Vec<Row> {
     rows
 }
 
+/// Jobs by their names.
+type Jobs<'d> = BTreeMap<&'static str, Box<dyn Job<'d> + 'd>>;
+
 struct Scheduler<'d, 'c> {
     problem: &'d Problem<'d>,
     plan: Plan,
@@ -168,8 +173,8 @@ struct Scheduler<'d, 'c> {
     on_interim: Option<&'c mut dyn FnMut(&ProblemAnswer)>,
 
     rows: Vec<Row>,
-    /// The jobs that have been due so far, by name.
-    jobs: BTreeMap<&'static str, Box<dyn Job<'d> + 'd>>,
+    /// The jobs that have been due so far, except during their turns.
+    jobs: Jobs<'d>,
     summaries: Vec<JobSummary>,
 
     agenda: Agenda<'d>,
@@ -251,21 +256,65 @@ impl<'d, 'c: 'd> Scheduler<'d, 'c> {
 
     /// Lets each job that is due do its share. Returns whether the lead search had a task.
     fn run_round(&mut self) -> bool {
+        if !self.should_work_ahead() {
+            return ahead::with_turns(Vec::new(), self.budget, |none| self.run_rows(none));
+        }
+
+        // The reports of this round change the originals.
+        let known = self.known.clone();
+        let task = self.agenda.task().expect("the lead search has begun").clone();
+
+        let mut turns = Vec::new();
+        for (index, row) in self.rows.iter().enumerate() {
+            let job = self.jobs.get(row.kind.name);
+            if job.is_some_and(|job| job.can_work_ahead(&self.resources))
+                && let Some(request) = self.due_request(index, &known, Some(&task))
+                && let Some(turn) = turn_if_ready(&mut self.jobs, row.kind, self.programs, request)
+            {
+                turns.push((index, turn));
+            }
+        }
+        ahead::with_turns(turns, &task.budget, |ahead| self.run_rows(ahead))
+    }
+
+    /// Returns whether searches may work ahead in this round, and whether that is worth a thread.
+    fn should_work_ahead(&self) -> bool {
+        let Budget { threads, memory, max_memory, .. } = self.budget;
+        let lead_share = self.clock.next_tick().saturating_sub(self.lead_work);
+        self.lead.has_begun()
+            && threads.for_work(lead_share).count() > 1
+            // The tables of a search can double in its turn, and earlier jobs must not lack memory.
+            && memory() <= max_memory / 4
+            // Otherwise functions record their arguments, which shows how far each search has got.
+            && self.problem.program.is_self_contained()
+    }
+
+    /// Goes through the table, and merges each report before the next job is asked for one.
+    fn run_rows(&mut self, ahead: &mut TurnsAhead<'_, '_, 'd>) -> bool {
         let mut has_task = false;
         for index in 0..self.rows.len() {
             let row = self.rows[index];
             if row.is_search() && !self.clock.has_ended {
                 has_task = self.update_task();
             }
-            if let Some(report) = self.run_job_if_due(index) {
+            // An earlier job of this round has ended the task on which these turns are working.
+            if !self.lead.has_begun() {
+                ahead.cancel();
+            }
+            if let Some(report) = self.run_job_if_due(index, ahead) {
                 self.process_report(row.kind.name, report);
             }
         }
         has_task
     }
 
-    /// Runs the job of the row with this index, if its share is due and it has something to do.
-    fn run_job_if_due(&mut self, index: usize) -> Option<JobReport> {
+    /// Returns the request for the job of the row with this index, if its share is due and wanted.
+    fn due_request<'r>(
+        &self,
+        index: usize,
+        known: &'r Knowledge,
+        task: Option<&'r Task<'d>>,
+    ) -> Option<JobRequest<'r, 'd>> {
         let row = self.rows[index];
         let clock = self.clock_for(row);
         let mut work = row.share.due_work(clock, row.last_used)?;
@@ -274,26 +323,28 @@ impl<'d, 'c: 'd> Scheduler<'d, 'c> {
             work = work.saturating_sub(self.lead_work);
         }
         // After a false lemma, work only goes on to find a better counterexample.
-        let is_refuted = self.plan.until.stops_at_violation() && self.known.has_violation();
+        let is_refuted = self.plan.until.stops_at_violation() && known.has_violation();
         if self.reason_to_stop().is_some() || (is_refuted && row.kind.method == JobMethod::Proof) {
             return None;
         }
 
-        let request = JobRequest {
-            problem: self.problem,
-            plan: self.plan,
-            known: &self.known,
-            task: self.agenda.task(),
-            lead: self.lead,
-            clock,
-            work,
-            budget: self.budget,
+        let Scheduler { problem, plan, lead, budget, .. } = *self;
+        Some(JobRequest { problem, plan, known, task, lead, clock, work, budget })
+    }
+
+    /// Runs the job of the row with this index, if its share is due and it has something to do.
+    fn run_job_if_due(
+        &mut self,
+        index: usize,
+        ahead: &mut TurnsAhead<'_, '_, 'd>,
+    ) -> Option<JobReport> {
+        let row = self.rows[index];
+        let request = self.due_request(index, &self.known, self.agenda.task())?;
+        let turn = if ahead.has(index) {
+            None
+        } else {
+            Some(turn_if_ready(&mut self.jobs, row.kind, self.programs, request)?)
         };
-        let JobKind { name, create, .. } = row.kind;
-        let job = self.jobs.entry(name).or_insert_with(|| create(self.programs));
-        if !job.is_ready(&request) {
-            return None;
-        }
 
         // The process may end while the job works, so first hand over what is known.
         if self.has_news
@@ -304,20 +355,13 @@ impl<'d, 'c: 'd> Scheduler<'d, 'c> {
             on_interim(&interim_answer(self.problem, &self.known, replays, self.budget));
         }
 
-        info!(job = name, clock = clock.work, share = work, "running a job");
-        let _span = info_span!("job", name).entered();
-        let mut job = self.jobs.remove(name).expect("the job was just created");
-        let ahead = self.jobs.values_mut().find_map(|other| other.work_ahead());
-        let mut advance = || job.advance(&request, &mut self.resources);
-        let report = match ahead {
-            Some(ahead) if row.kind.method != JobMethod::Testing => {
-                beside(ahead, self.budget, advance)
-            }
-            _ => advance(),
+        let (job, report) = match turn {
+            Some(turn) => turn.run(&mut self.resources),
+            None => ahead.finish(index, &mut self.resources),
         };
-        self.jobs.insert(name, job);
+        self.jobs.insert(row.kind.name, job);
 
-        self.rows[index].last_used = Some(clock.work);
+        self.rows[index].last_used = Some(request.clock.work);
         if row.is_lead() {
             self.lead_work += report.work;
         } else if row.is_search() {
@@ -365,16 +409,17 @@ impl<'d, 'c: 'd> Scheduler<'d, 'c> {
     /// goals is often much smaller. Returns whether there is a task.
     fn update_task(&mut self) -> bool {
         let Some(lead_row) = self.rows.iter().find(|row| row.is_lead()) else { return false };
-        let JobKind { name, create, .. } = lead_row.kind;
+        let name = lead_row.kind.name;
 
         // Processing the report of the dismissed search ends its task, and so this loop.
         while self.agenda.task().is_some()
             && let Some(reason) = self.reason_to_dismiss()
         {
             info!(reason, states = self.lead.progress.states, "dismissing the search");
-            let search = self.jobs.entry(name).or_insert_with(|| create(self.programs));
-            let report = search.dismiss(&mut self.resources);
-            self.process_report(name, report);
+            let search = self.jobs.get_mut(name);
+            let found = search.and_then(|search| search.dismiss(&mut self.resources));
+            let evidence = found.unwrap_or_else(|| self.lead.dismissal());
+            self.process_report(name, JobReport::new(JobResult::Dismissed(evidence), 0));
         }
 
         if self.agenda.task().is_none() && self.reason_to_stop().is_none() {
@@ -521,23 +566,18 @@ impl<'d, 'c: 'd> Scheduler<'d, 'c> {
     }
 }
 
-/// Calls `job`. If a processor is free, it works ahead in the meantime, and is left to the job
-/// once that is done.
-fn beside<T>(ahead: &mut dyn WorkAhead, budget: &Budget, job: impl FnOnce() -> T) -> T {
-    let Some(permit) = budget.threads.try_reserve() else { return job() };
-    let has_paused = AtomicBool::new(false);
-    thread::scope(|scope| {
-        // If the system has no thread left, the job does this work in its own turn.
-        let _ = thread::Builder::new().stack_size(STACK_BYTES).spawn_scoped(scope, || {
-            while !ahead.is_done() && !has_paused.load(Ordering::Relaxed) {
-                ahead.step();
-            }
-            drop(permit);
-        });
-        let result = job();
-        has_paused.store(true, Ordering::Relaxed);
-        result
-    })
+/// Takes a job out of `jobs` for a request, unless it has nothing to do. Creates it on first use.
+fn turn_if_ready<'r, 'd>(
+    jobs: &mut Jobs<'d>,
+    JobKind { name, create, .. }: JobKind,
+    programs: &'d ProgramArena,
+    request: JobRequest<'r, 'd>,
+) -> Option<Turn<'r, 'd>> {
+    let job = jobs.entry(name).or_insert_with(|| create(programs));
+    if !job.is_ready(&request) {
+        return None;
+    }
+    Some(Turn { name, job: jobs.remove(name)?, request })
 }
 
 /// Returns the answer as it would be if all work ended now.

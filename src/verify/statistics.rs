@@ -5,7 +5,7 @@
 
 use dedalus::program::NodeId;
 use explorer::reduction::Savings;
-use search::explore::{Exploration, SearchProgress};
+use search::explore::{ExplorationStatistics, SearchProgress};
 use serde::{Deserialize, Serialize};
 
 /// The statistics of one or several searches.
@@ -74,13 +74,16 @@ impl SearchStatistics {
     }
 
     /// Replaces the sizes by those of a reference search with this cap, and keeps the totals.
-    pub(crate) fn with_last_search(self, exploration: &Exploration, cap: u32) -> SearchStatistics {
-        let statistics = exploration.statistics;
+    pub(crate) fn with_last_search(
+        self,
+        search: ExplorationStatistics,
+        cap: u32,
+    ) -> SearchStatistics {
         SearchStatistics {
-            states: statistics.states,
-            frontier: statistics.states - statistics.expanded,
-            transitions: statistics.transitions,
-            duplicates: count_duplicates(statistics.states, statistics.transitions),
+            states: search.states,
+            frontier: search.states - search.expanded,
+            transitions: search.transitions,
+            duplicates: count_duplicates(search.states, search.transitions),
             cap,
             ..self
         }

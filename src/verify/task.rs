@@ -56,7 +56,14 @@ impl Default for ExhaustiveOptions {
 }
 
 /// Owns the programs that are derived from a problem, so that paused searches can borrow them.
-pub(crate) type ProgramArena = typed_arena::Arena<Program>;
+#[derive(Default)]
+pub(crate) struct ProgramArena(elsa::sync::FrozenVec<Box<Program>>);
+
+impl ProgramArena {
+    pub(crate) fn alloc(&self, program: Program) -> &Program {
+        self.0.push_get(Box::new(program))
+    }
+}
 
 /// A search with this many transitions is large enough that other jobs may be faster.
 pub(crate) const LARGE_SEARCH: usize = 1 << 18;

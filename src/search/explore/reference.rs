@@ -79,6 +79,11 @@ impl ReferenceSearch {
         SearchProgress { states, expanded, transitions, violates_invariant }
     }
 
+    /// Returns the statistics so far.
+    pub fn statistics(&self) -> ExplorationStatistics {
+        self.statistics
+    }
+
     fn can_continue(&self) -> bool {
         self.stopped.is_none() && self.statistics.expanded < self.statistics.states
     }

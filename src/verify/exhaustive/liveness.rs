@@ -35,14 +35,18 @@ pub(super) fn start<'d>(
     Some(Driver::new(search, &checkpoint_identity, storage))
 }
 
-/// Returns what a search has found.
-pub(super) fn evidence(program: &Program, search: FairSearch<'_>, end: SearchEnd) -> Evidence {
-    let mut statistics = SearchStatistics::of_tables(
+pub(super) fn statistics(search: &FairSearch<'_>) -> SearchStatistics {
+    SearchStatistics::of_tables(
         search.progress(),
         search.moves(),
         search.searches(),
         search.savings(),
-    );
+    )
+}
+
+/// Returns what a search has found.
+pub(super) fn evidence(program: &Program, search: FairSearch<'_>, end: SearchEnd) -> Evidence {
+    let mut statistics = statistics(&search);
     let FairFindings { violations, proved, comparison, is_final, loop_states, components } =
         search.findings;
     statistics.components = components;

@@ -29,7 +29,9 @@ use dedalus::program::Program;
 use explorer::driver::Storage;
 use explorer::system::asynchronous::{AsynchronousSystem, CopyCounting};
 use explorer::system::network::MAX_DELIVERIES;
-use search::explore::{Exploration, ExplorationStop, ReferenceSearch, SearchProgress};
+use search::explore::{
+    Exploration, ExplorationStatistics, ExplorationStop, ReferenceSearch, SearchProgress,
+};
 use search::system::{System as _, SystemTables as _};
 use semantics::budget::Bound;
 use tracing::info;
@@ -108,6 +110,26 @@ impl<'d> ReferenceSearches<'d> {
         progress
     }
 
+    /// Returns the statistics so far, including the running search.
+    pub(super) fn statistics(&self) -> SearchStatistics {
+        let Some((_, search)) = &self.running else { return self.statistics };
+        let sizes = search.statistics();
+        self.totals_with(sizes).with_last_search(sizes, self.reported_cap())
+    }
+
+    /// Returns the statistics with the totals that include one more search.
+    fn totals_with(&self, search: ExplorationStatistics) -> SearchStatistics {
+        SearchStatistics {
+            searches: self.statistics.searches + 1,
+            local_steps: self.statistics.local_steps + search.transitions as u64,
+            ..self.statistics
+        }
+    }
+
+    fn reported_cap(&self) -> u32 {
+        if self.counting.is_exact() { 0 } else { self.counting.cap }
+    }
+
     /// Starts a search, expands a state or judges a search.
     pub(super) fn step(&mut self, storage: &mut Storage<'_>, dismiss: bool) -> ReferenceStep {
         if self.is_decided_by_relaxation {
@@ -163,8 +185,7 @@ impl<'d> ReferenceSearches<'d> {
         system.limit_choices(None);
         let exploration = search.finish(&system);
         system.release_caches();
-        self.statistics.searches += 1;
-        self.statistics.local_steps += exploration.statistics.transitions as u64;
+        self.statistics = self.totals_with(exploration.statistics);
 
         match &exploration.stopped {
             Some(ExplorationStop::Pumped(messages)) => {
@@ -216,8 +237,8 @@ impl<'d> ReferenceSearches<'d> {
     ) -> ReferenceStep {
         let task = &self.task;
         let cap = self.counting.cap;
-        let reported_cap = if self.counting.is_exact() { 0 } else { cap };
-        let statistics = self.statistics.with_last_search(&exploration, reported_cap);
+        let statistics =
+            self.statistics.with_last_search(exploration.statistics, self.reported_cap());
         let budget = &task.budget.after_interrupt();
         let evidence = Judge::new(task, budget, system, exploration, statistics).evidence();
 

@@ -31,6 +31,15 @@ pub(super) fn has_expiring_facts(task: &Task<'_>, search: &SafetySearch<'_>) -> 
     !std::ptr::eq(task.program, search.program())
 }
 
+pub(super) fn statistics(search: &SafetySearch<'_>) -> SearchStatistics {
+    SearchStatistics::of_tables(
+        search.progress(),
+        search.moves(),
+        search.searches,
+        search.savings(),
+    )
+}
+
 /// A counterexample of the search does not replay.
 pub(super) struct SpuriousRun;
 
@@ -42,12 +51,7 @@ pub(super) fn evidence(
 ) -> Result<Evidence, SpuriousRun> {
     let program = task.program;
     let budget = &task.budget.with_grace_period();
-    let statistics = SearchStatistics::of_tables(
-        search.progress(),
-        search.moves(),
-        search.searches,
-        search.savings(),
-    );
+    let statistics = statistics(&search);
     let mut evidence =
         Evidence { statistics, stop_reason: StopReason::from_end(end), ..Evidence::open(program) };
 

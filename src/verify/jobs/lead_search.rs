@@ -11,10 +11,11 @@
 
 use crate::exhaustive::{ExhaustiveSearch, initial_state};
 use crate::growth::GrowthWatch;
-use crate::knowledge::{Evidence, StopReason};
+use crate::knowledge::Evidence;
 use crate::plan::job::{Job, JobReport, JobRequest, JobResult, LeadStatus, Resources};
 use crate::plan::{JobKind, JobMethod, StopCondition};
 use crate::task::{LARGE_SEARCH, OutcomeDetail, ProgramArena, Task, TaskAim};
+use explorer::driver::Storage;
 use search::explore::SearchProgress;
 use semantics::mechanism::Mechanism;
 use tracing::info;
@@ -102,12 +103,21 @@ impl<'d> Job<'d> for LeadSearch<'d> {
         JobReport { result, work, stages }
     }
 
-    fn dismiss(&mut self, resources: &mut Resources<'_>) -> JobReport {
-        let evidence = match &mut self.search {
-            Some(search) => search.dismiss(&mut resources.storage),
-            None => Evidence { stop_reason: Some(StopReason::Dismissed), ..Evidence::default() },
-        };
-        JobReport::new(JobResult::Dismissed(evidence), 0)
+    fn dismiss(&mut self, resources: &mut Resources<'_>) -> Option<Evidence> {
+        if !self.has_alarm() {
+            return None;
+        }
+        Some(self.search.as_mut()?.dismiss(&mut resources.storage))
+    }
+
+    fn can_work_ahead(&self, resources: &Resources<'_>) -> bool {
+        matches!(resources.storage, Storage::Memory) && !self.has_alarm()
+    }
+}
+
+impl LeadSearch<'_> {
+    fn has_alarm(&self) -> bool {
+        self.search.as_ref().is_some_and(|search| search.progress.violates_invariant)
     }
 }
 
@@ -147,6 +157,7 @@ fn run_until_tick(
     Ok(JobResult::Paused(LeadStatus {
         algorithm: search.algorithms.last().copied(),
         progress: search.progress,
+        statistics: search.statistics(),
         restored_work: search.restored_work,
         growing: None,
     }))

@@ -84,6 +84,10 @@ impl<'d> Job<'d> for RelaxedSearch<'d> {
         }
         JobReport::new(JobResult::Nothing, total_work)
     }
+
+    fn can_work_ahead(&self, _: &Resources<'_>) -> bool {
+        true
+    }
 }
 
 impl<'d> RelaxedSearch<'d> {

@@ -78,6 +78,10 @@ impl<'d> Job<'d> for RepeatingSearch<'d> {
         }
         JobReport::new(JobResult::Nothing, search.work - work_before)
     }
+
+    fn can_work_ahead(&self, _: &Resources<'_>) -> bool {
+        true
+    }
 }
 
 fn start<'d>(task: &Task<'d>, programs: &'d ProgramArena) -> Race<'d> {

@@ -9,7 +9,7 @@
 pub(super) mod batches;
 
 use crate::knowledge::{DivergentRuns, Evidence, KnownStatus, UltimateModel};
-use crate::plan::job::{Job, JobReport, JobRequest, JobResult, Resources, WorkAhead};
+use crate::plan::job::{Job, JobReport, JobRequest, JobResult, Resources};
 use crate::plan::{JobKind, JobMethod, StopCondition};
 use crate::problem::{Goal, Goals, InputDomain};
 use crate::simplify::choice::with_choices_as_outputs;
@@ -27,21 +27,13 @@ pub(crate) const SIMULATION: JobKind = JobKind {
     mechanism: Mechanism::RandomRuns,
     method: JobMethod::Testing,
     supports,
-    create: |programs| {
-        Box::new(SimulationJob { programs, runs: None, reported_work: 0, last_share: 0 })
-    },
+    create: |programs| Box::new(SimulationJob { programs, runs: None }),
 };
-
-/// Less work than this is not worth a thread.
-const MIN_WORK_AHEAD: usize = 1 << 15;
 
 struct SimulationJob<'d> {
     programs: &'d ProgramArena,
     /// `None` until the first request.
     runs: Option<RandomRuns<'d>>,
-    reported_work: usize,
-    /// The work of the latest request.
-    last_share: usize,
 }
 
 impl<'d> Job<'d> for SimulationJob<'d> {
@@ -54,23 +46,9 @@ impl<'d> Job<'d> for SimulationJob<'d> {
             let program = &request.problem.program;
             RandomRuns::new(program, request.open_goals(), request.budget, self.programs)
         });
+        let work_before = runs.sampler.work();
         let evidence = runs.advance(&wanted_goals(request), request.work, request.plan.until);
-        let work = runs.sampler.work() - self.reported_work;
-        self.reported_work += work;
-
-        // After two large requests, we count on a third. Unless the program is self-contained, its
-        // functions record their arguments, which would show how far the thread has got.
-        let expected = request.work.min(self.last_share);
-        self.last_share = request.work;
-        if expected >= MIN_WORK_AHEAD && runs.program.is_self_contained() {
-            runs.promised_work = runs.allowed_work + expected;
-        }
-        JobReport::new(JobResult::Evidence(evidence), work)
-    }
-
-    fn work_ahead(&mut self) -> Option<&mut dyn WorkAhead> {
-        let runs = self.runs.as_mut()?;
-        if runs.is_done() { None } else { Some(runs) }
+        JobReport::new(JobResult::Evidence(evidence), runs.sampler.work() - work_before)
     }
 }
 
@@ -97,22 +75,6 @@ struct RandomRuns<'d> {
     sampler: Sampler<'d>,
     /// The work of all requests so far.
     allowed_work: usize,
-    /// Up to this work, the next request continues with the goals of the latest one.
-    promised_work: usize,
-    /// What these runs have found, as [`Sampler::take_run`] returns it.
-    found_ahead: Vec<(usize, Schedule)>,
-}
-
-impl WorkAhead for RandomRuns<'_> {
-    fn is_done(&self) -> bool {
-        self.sampler.work() >= self.promised_work
-            || !self.found_ahead.is_empty()
-            || !self.sampler.can_go_on()
-    }
-
-    fn step(&mut self) {
-        self.found_ahead = self.sampler.take_run();
-    }
 }
 
 impl<'d> RandomRuns<'d> {
@@ -126,22 +88,11 @@ impl<'d> RandomRuns<'d> {
         let simulated =
             slice_for_invariants(&narrowed).unwrap_or_else(|| with_choices_as_outputs(&narrowed));
         let sampler = Sampler::new(programs.alloc(simulated), budget);
-        RandomRuns {
-            program,
-            goals,
-            sampler,
-            allowed_work: 0,
-            promised_work: 0,
-            found_ahead: Vec::new(),
-        }
+        RandomRuns { program, goals, sampler, allowed_work: 0 }
     }
 
     /// Does up to `work` more units of work, and returns what the runs show about the wanted goals.
     fn advance(&mut self, wanted: &Goals, work: usize, until: StopCondition) -> Evidence {
-        while !self.is_done() {
-            self.step();
-        }
-
         self.allowed_work += work;
         let properties = self.simulate(wanted, until);
         let about_outcome = if wanted.outcome {
@@ -155,19 +106,14 @@ impl<'d> RandomRuns<'d> {
     /// Takes runs until the work is used up or no more are needed. Returns the status of each
     /// property of [`Self::goals`]. The outcomes of the runs stay in the sampler.
     fn simulate(&mut self, wanted: &Goals, until: StopCondition) -> Vec<KnownStatus<Schedule>> {
-        let RandomRuns { program, goals, sampler, allowed_work, found_ahead, .. } = self;
+        let RandomRuns { program, goals, sampler, allowed_work } = self;
         sampler.seeks_violation =
             goals.properties.iter().map(|index| wanted.properties.contains(index)).collect();
         sampler.collects_outcomes = wanted.outcome;
-        found_ahead.retain(|&(position, _)| sampler.seeks_violation[position]);
 
         let mut statuses = vec![KnownStatus::Open; goals.properties.len()];
         while sampler.collects_outcomes || sampler.seeks_violation.contains(&true) {
-            let counterexamples = if found_ahead.is_empty() {
-                sampler.sample(*allowed_work)
-            } else {
-                std::mem::take(found_ahead)
-            };
+            let counterexamples = sampler.sample(*allowed_work);
             if counterexamples.is_empty() {
                 break;
             }

@@ -2,9 +2,10 @@
 //! and returns a [`JobReport`].
 
 use super::{JobMethod, Plan, WorkClock};
-use crate::knowledge::{Evidence, Knowledge, KnownStatus};
+use crate::knowledge::{Evidence, Knowledge, KnownStatus, StopReason};
 use crate::other_instances::OtherInstances;
 use crate::problem::{Goal, Goals, InputDomain, Problem};
+use crate::statistics::SearchStatistics;
 use crate::task::{Algorithm, ProgramArena, Task};
 use analysis::infinite::Counter;
 use dedalus::program::feature::SupportsFeature;
@@ -38,7 +39,7 @@ impl fmt::Debug for JobKind {
 /// One way to decide goals. A job owns its state, and knows nothing about other jobs.
 ///
 /// `'d` is the duration of one call of [`crate::decide`].
-pub(crate) trait Job<'d> {
+pub(crate) trait Job<'d>: Send {
     /// Returns whether the job has something to do. If not, its share waits for a later round.
     fn is_ready(&mut self, request: &JobRequest<'_, 'd>) -> bool;
 
@@ -46,24 +47,18 @@ pub(crate) trait Job<'d> {
     fn advance(&mut self, request: &JobRequest<'_, 'd>, resources: &mut Resources<'_>)
     -> JobReport;
 
-    /// Ends a paused search that is no longer needed, and returns what it has found for its task.
-    fn dismiss(&mut self, _: &mut Resources<'_>) -> JobReport {
-        JobReport::default()
-    }
-
-    /// Returns what a spare thread can do for the next request while another job works.
-    fn work_ahead(&mut self) -> Option<&mut dyn WorkAhead> {
+    /// Ends a paused search that is no longer needed, if it may hold a counterexample, and returns
+    /// what it has found. Such a search must not work ahead, since that could drop it unseen.
+    fn dismiss(&mut self, _: &mut Resources<'_>) -> Option<Evidence> {
         None
     }
-}
 
-/// Work with which a job's next request will begin, whatever it asks. The job's report therefore
-/// does not depend on how much of it was done earlier.
-pub(crate) trait WorkAhead: Send {
-    fn is_done(&self) -> bool;
-
-    /// Does a little of it.
-    fn step(&mut self);
+    /// Returns whether another thread can do [`Self::advance`] before it is the job's turn. That
+    /// must then depend on nothing in the request but its task, its work and the status of the lead
+    /// search, and on no resources. It must check the budget of the task, which can cancel it.
+    fn can_work_ahead(&self, _: &Resources<'_>) -> bool {
+        false
+    }
 }
 
 /// What a job is asked to do.
@@ -89,7 +84,7 @@ impl<'r, 'd> JobRequest<'r, 'd> {
     /// have begun, because it tests the initial state. And once it seems to have found a violation,
     /// a race would only delay it.
     pub(crate) fn task_to_race(&self) -> Option<&'r Task<'d>> {
-        let is_open = self.lead.algorithm.is_some() && !self.lead.progress.violates_invariant;
+        let is_open = self.lead.has_begun() && !self.lead.progress.violates_invariant;
         if is_open { self.task } else { None }
     }
 
@@ -143,10 +138,26 @@ pub(crate) struct LeadStatus {
     /// The algorithm that it is using, or `None` if it has not started.
     pub algorithm: Option<Algorithm>,
     pub progress: SearchProgress,
+    /// What an answer says about it if it is dismissed now.
+    pub statistics: SearchStatistics,
     /// The part of its work that came from a checkpoint.
     pub restored_work: usize,
     /// A counter that it has just seen [growing](crate::growth).
     pub growing: Option<Counter>,
+}
+
+impl LeadStatus {
+    /// Returns whether it has worked on the current task.
+    pub(crate) fn has_begun(&self) -> bool {
+        self.algorithm.is_some()
+    }
+
+    /// Returns its result if it is dismissed without an alarm. That ignores what it has done since
+    /// this status, on another thread.
+    pub(crate) fn dismissal(&self) -> Evidence {
+        let stop_reason = Some(StopReason::Dismissed);
+        Evidence { statistics: self.statistics, stop_reason, ..Evidence::default() }
+    }
 }
 
 /// What a job may change apart from its own state.

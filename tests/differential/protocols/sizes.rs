@@ -4,15 +4,20 @@ use dedalus::program::Program;
 use explorer::driver::{Driver, ResumableSearch as _, SearchEnd, Storage};
 use explorer::reduction::Reductions;
 use explorer::safety::SafetySearch;
+use model::FaultOptions;
 use search::checkpoint::Checkpoints;
 use semantics::budget::{Bound, Budget};
+use semantics::threads::Threads;
 use serde_json::Value;
+use std::num::NonZeroUsize;
 use std::path::PathBuf;
 use std::process::Command;
 use std::time::Duration;
 use support::load::Source;
 use support::repository::root;
 use support::seeds;
+use verify::plan::StopCondition;
+use verify::{Plan, Problem, decide};
 
 fn folder() -> PathBuf {
     root().join("benchmarks/search")
@@ -50,6 +55,28 @@ fn check(arguments: &str) -> (String, u64, u64) {
 fn threads_do_not_change_the_search_on_tables() {
     for name in ["../../examples/raft.ded", "termination.ded", "dynamo.ded --no-theorems"] {
         assert_eq!(check(&format!("{name} --threads 3")), check(&format!("{name} --threads 1")));
+    }
+}
+
+/// With the smallest grain, the searches work ahead in every round. Between them, these programs
+/// have their searches cancelled by random runs and by the relaxed search.
+#[test]
+fn threads_do_not_change_an_answer_or_the_work_of_a_job() {
+    for name in ["raft-lease.ded", "raft-lease-mutant-forgets-promise.ded"] {
+        let faults = FaultOptions { restarts: 1, ..FaultOptions::default() };
+        let (program, analysis) = Source::file(folder().join(name)).with_faults(faults).analyzed();
+        let problem = Problem::new(&program, &analysis);
+        let plan = Plan::CHECK.until(StopCondition::AllDecided);
+
+        let [alone, together] = [1, 3].map(|count| {
+            let count = NonZeroUsize::new(count).expect("not 0");
+            let threads = Threads::new(count).with_grain(NonZeroUsize::MIN);
+            let budget = Budget { threads, ..Budget::default() };
+            decide(&problem, plan, &budget, &mut |_| ()).expect("no rule fails")
+        });
+        let mut other_jobs = alone.jobs.iter().filter(|job| job.name != "search");
+        assert!(other_jobs.any(|job| !job.decided.is_empty()), "{name}: {:?}", alone.jobs);
+        assert_eq!(format!("{alone:?}"), format!("{together:?}"), "{name}");
     }
 }
 

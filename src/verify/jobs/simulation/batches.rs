@@ -104,7 +104,7 @@ impl Work for Batches {
 
     fn run(&self, &seed: &usize, budget: &Budget, _: &mut UnitWatcher) -> BatchResult {
         let Batches { program, goals, until, work } = self;
-        let programs = ProgramArena::new();
+        let programs = ProgramArena::default();
         let mut runs = RandomRuns::new(program, goals.clone(), budget, &programs);
         runs.sampler.set_seed(seed as u64);
 
