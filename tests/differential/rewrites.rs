@@ -55,7 +55,13 @@ impl Subject {
         if !self.can_be_rewritten() || !is_bounded {
             return None;
         }
-        let budget = Budget { max_states: 500, max_transitions: 2_000, ..Budget::default() };
+        let budget = Budget {
+            max_states: 500,
+            max_transitions: 2_000,
+            // Some programs derive facts without end in a single step.
+            max_facts: 1_000,
+            ..Budget::default()
+        };
         let problem = Problem::new(&self.program, &self.analysis);
         let answer = decide(&problem, Plan::CHECK.without_proofs(), &budget, &mut |_| ()).ok()?;
         (answer.verdict != Verdict::Inconclusive).then_some(answer.verdict)
