@@ -8,13 +8,10 @@ SEED := $(strip $(shell od -An -N4 -tu4 /dev/urandom))
 RANDOMIZED = WATERSHED_FULL=1 WATERSHED_SEED=$(SEED) PROPTEST_RNG_SEED=$(SEED) WATERSHED_RANDOM=$(RANDOM_PROGRAMS)
 # What `.ci/setup` found out: without the Z3 library, cargo builds without Z3.
 OPTIONS = --locked $$(cat .z3/options)
-# Whole test runs use the profile for a first build. With `PROFILE=dev`, they build incrementally.
-PROFILE ?= demo
-TESTING = $(OPTIONS) --profile $(PROFILE)
 # The longest campaigns. `make test` checks one sample of each, and `make slow` another.
 CAMPAIGNS = what_is_proved_of random_programs::the_explorer_agrees mixed::tools:: declarations::each_plan \
 	keyed::random unknowns::random::all_valuations no_answer_of_a_random_program
-FUZZ = $(CARGO) run $(TESTING) --example fuzz --
+FUZZ = $(CARGO) run $(OPTIONS) --example fuzz --
 SURVEY = python3 benchmarks/survey/survey.py
 PEERS = benchmarks/peers/target/release
 
@@ -45,11 +42,10 @@ help:
 setup:
 	@.ci/setup --answer-sets
 
-# The demo does not search on several machines, so it saves the time to compile `timely`.
 demo:
 	@.ci/setup
 	@echo "building …"
-	@$(CARGO) build --locked --quiet --profile demo --config .cargo/demo.toml --no-default-features $$([ -s .z3/options ] || echo --features z3)
+	@$(CARGO) build $(OPTIONS) --quiet
 	@docs/demo.sh
 
 build:
@@ -69,8 +65,8 @@ dist:
 	@.ci/setup
 	python3 -m venv target/packaging
 	target/packaging/bin/pip install --quiet --disable-pip-version-check --requirement tools/packaging/requirements.txt
-	WATERSHED_DIST=1 $(CARGO) build --locked --profile dist --target-dir target
-	PATH="$(CURDIR)/target/packaging/bin:$$PATH" python3 tools/packaging/dist.py target/dist/watershed
+	WATERSHED_DIST=1 $(CARGO) build --locked --release --target-dir target
+	PATH="$(CURDIR)/target/packaging/bin:$$PATH" python3 tools/packaging/dist.py target/release/watershed
 
 lint:
 	@.ci/setup
@@ -81,7 +77,7 @@ lint:
 
 test:
 	@.ci/setup
-	$(CARGO) test $(TESTING) --workspace --no-fail-fast
+	$(CARGO) test $(OPTIONS) --workspace --no-fail-fast
 
 quick:
 	@.ci/setup
@@ -96,14 +92,14 @@ survey-needs: build
 
 survey-quick:
 	@.ci/setup
-	$(CARGO) test $(TESTING) --workspace --test golden --no-run
-	$(SURVEY) target/$(PROFILE:dev=debug)/watershed --quick --recheck
+	$(CARGO) build $(OPTIONS)
+	$(SURVEY) target/debug/watershed --quick --recheck
 
 slow:
 	@.ci/setup
-	$(CARGO) test $(TESTING) --workspace --no-fail-fast --test golden --test system --test differential -- --ignored
-	$(CARGO) test $(TESTING) --workspace --lib
-	WATERSHED_SEED=1000 $(CARGO) test $(TESTING) --workspace --test differential -- $(CAMPAIGNS)
+	$(CARGO) test $(OPTIONS) --workspace --no-fail-fast --test golden --test system --test differential -- --ignored
+	$(CARGO) test $(OPTIONS) --workspace --lib
+	WATERSHED_SEED=1000 $(CARGO) test $(OPTIONS) --workspace --test differential -- $(CAMPAIGNS)
 
 browser:
 	@.ci/setup --browser
@@ -122,16 +118,16 @@ fuzz:
 
 examples:
 	@.ci/setup
-	$(CARGO) test $(TESTING) --workspace --test golden --no-run
+	$(CARGO) build $(OPTIONS)
 	for example in examples/drive/*/run; do \
-		PATH="$(CURDIR)/target/$(PROFILE:dev=debug):$$PATH" $$example || exit; \
+		PATH="$(CURDIR)/target/debug:$$PATH" $$example || exit; \
 	done
 
 test-all: lint
 	@.ci/setup --answer-sets --browser --editors
 	@echo "seed: $(SEED)"
-	$(RANDOMIZED) $(CARGO) test $(TESTING) --workspace --no-fail-fast -- --include-ignored
-	$(CARGO) test $(TESTING) --workspace --lib
+	$(RANDOMIZED) $(CARGO) test $(OPTIONS) --workspace --no-fail-fast -- --include-ignored
+	$(CARGO) test $(OPTIONS) --workspace --lib
 	$(FUZZ) classify --inputs $$(($(RANDOM_PROGRAMS) * 5)) --seed $(SEED)
 	$(FUZZ) check --inputs $$(($(RANDOM_PROGRAMS) / 2)) --seed $(SEED)
 	$(FUZZ) replay --inputs $$(($(RANDOM_PROGRAMS) / 2)) --seed $(SEED)

@@ -4,7 +4,7 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-binary=${WATERSHED:-${CARGO_TARGET_DIR:-target}/demo/watershed}
+binary=${WATERSHED:-${CARGO_TARGET_DIR:-target}/debug/watershed}
 directory=$(mktemp -d)
 trap 'rm -rf "$directory"' EXIT
 program=examples/cart.ded

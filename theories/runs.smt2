@@ -1,6 +1,6 @@
 ; What is true in every run of a Dedalus program, on any network (docs/semantics.md). The prover reads this file.
 ;
-; Each assertion is a schema. It is instantiated for one run and one relation, and src/prover/axioms/schemas.rs says for which.
+; Each assertion is a schema. It is instantiated for one run and one relation, and src/engines/prover/axioms/schemas.rs says for which.
 ; The patterns and weights say which instances to try first, and have no effect on the meaning (README.md).
 ;
 ; Every node takes the steps 1, 2, 3, and so on. A finite run is the beginning of such a run, in which the remaining steps
@@ -177,7 +177,7 @@
 (assert (! (forall ((x Row) (t Time) (u Time)) (! (=> (and (r x t) (r x u)) (= t u))
   :pattern ((r x t) (r x u)))) :named events-happen-once))
 
-; ---- The snapshot at the position `now`. src/prover/axioms/snapshots.rs explains why these axioms describe it.
+; ---- The snapshot at the position `now`. src/engines/prover/axioms/snapshots.rs explains why these axioms describe it.
 
 (declare-fun now () Int)
 (declare-fun next (Node Int) Int)           ; The first step of a node after a position.

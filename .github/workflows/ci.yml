@@ -30,7 +30,7 @@ jobs:
         run: .ci/setup && test -e .z3/pinned
       - run: .ci/run
       - name: Put the new binary on the path
-        run: echo "$PWD/target/demo" >> "$GITHUB_PATH"
+        run: echo "$PWD/target/debug" >> "$GITHUB_PATH"
       - name: Test the Action
         uses: ./tools/action
         with:

@@ -1,7 +1,7 @@
 //! Reads and analyzes a program text, and measures each stage. It measures processor time, which
 //! does not depend on other programs of the machine.
 
-use analysis::{Analysis, analyze};
+use classifier::{Analysis, analyze};
 use cpu_time::ThreadTime;
 use dedalus::program::Program;
 use std::time::Duration;

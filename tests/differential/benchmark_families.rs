@@ -1,7 +1,7 @@
 //! Checks the generated programs. The smallest instances have the same numbers of states as
 //! programs of the corpus. Larger ones have known numbers or known verdicts.
 
-use analysis::analyze;
+use classifier::analyze;
 use dedalus::diagnostic::render::render;
 use dedalus::program::Program;
 use explorer::reduction::Reductions;

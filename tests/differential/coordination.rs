@@ -4,13 +4,13 @@
 //!
 //! `WATERSHED_BLESS=1 cargo test --test differential coordination::` writes this table.
 
-use analysis::{Analysis, Class};
 use blazes::coordinate::answer::plan_name;
 use blazes::coordinate::rewrite::{ChannelGraph, CoordinationPlan, SealMethod, rewrite};
 use blazes::coordinate::{
     Aim, CoordinateAnswer, Coordinated, MeasuredRun, PlanCriteria, PlanFailure, PlanResult, Prices,
     check_full_rewrite, find_rewrite, seal_everything,
 };
+use classifier::{Analysis, Class};
 use dedalus::program::Program;
 use rayon::prelude::*;
 use semantics::budget::Budget;

@@ -1,7 +1,7 @@
 //! Searches every Dedalus⁺ program of the corpus. It must have a single ultimate model, which is
 //! the Datalog model of Corollary 1 and Lemma 4.
 
-use analysis::Class;
+use classifier::Class;
 use semantics::budget::Budget;
 use support::load::Source;
 use support::repository::corpus_files;
@@ -15,7 +15,7 @@ fn the_explored_model_is_the_datalog_model() {
         let Some(program) = Source::file(&file).resolve().program else {
             continue;
         };
-        if analysis::analyze(&program).classification.class != Class::DedalusPlus {
+        if classifier::analyze(&program).classification.class != Class::DedalusPlus {
             continue;
         }
         let budget = Budget { max_states: 200_000, ..Budget::default() };

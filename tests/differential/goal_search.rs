@@ -3,7 +3,7 @@
 use dedalus::program::{Program, Property, PropertyKind, RelationId};
 use dedalus::schedule::Schedule;
 use dedalus::schedule::parse::parse;
-use runs::{SchedulingPolicy, run};
+use machine::{SchedulingPolicy, run};
 use semantics::Simulation;
 use semantics::budget::Budget;
 use semantics::violation::check_violation;
@@ -122,7 +122,7 @@ fn the_corpus_agrees_with_check_and_with_random_runs() {
                         ..program.clone()
                     };
                     let answer = decide(
-                        &Problem::new(&asked, &analysis::analyze(&asked)),
+                        &Problem::new(&asked, &classifier::analyze(&asked)),
                         Plan::CHECK.without_proofs(),
                         &limited(200_000),
                         &mut |_| {},

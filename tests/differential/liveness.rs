@@ -30,8 +30,13 @@ fn answer(
     let plan =
         Plan::CHECK.searches_only().until(StopCondition::AllDecided).with_search_options(options);
     let budget = Budget { max_transitions, ..Budget::default() };
-    verify::decide(&Problem::new(program, &analysis::analyze(program)), plan, &budget, &mut |_| ())
-        .ok()
+    verify::decide(
+        &Problem::new(program, &classifier::analyze(program)),
+        plan,
+        &budget,
+        &mut |_| (),
+    )
+    .ok()
 }
 
 fn reference(program: &Program) -> Option<ProblemAnswer> {
@@ -220,8 +225,8 @@ const BUGS: [ReductionBug; 50] = {
 
 #[test]
 fn every_deliberate_bug_of_the_search_is_listed() {
-    let mut files = files_below(&root().join("src/explorer/liveness"), "rs");
-    files.push(root().join("src/verify/simplify/expiry.rs"));
+    let mut files = files_below(&root().join("src/engines/explorer/liveness"), "rs");
+    files.push(root().join("src/verifier/verify/simplify/expiry.rs"));
     let code: String =
         files.iter().map(|file| std::fs::read_to_string(file).expect("a readable file")).collect();
     let names = code

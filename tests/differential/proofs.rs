@@ -14,7 +14,7 @@ mod suggestions;
 mod values;
 mod withdrawal;
 
-use analysis::{Analysis, analyze};
+use classifier::{Analysis, analyze};
 use dedalus::program::{FaultLimits, Program, RelationId};
 use itertools::Itertools as _;
 use model::FaultOptions;
@@ -127,7 +127,7 @@ fn compare(
     let goals =
         findings.properties.iter().map(|(index, finding)| (Goal::Property(*index), finding));
     let has_theorem = sample.analysis.theorem.is_some()
-        && sample.program.is_supported_by(analysis::theorem::supports);
+        && sample.program.is_supported_by(classifier::theorem::supports);
     let by_theorem = ProofStatus::Proved(ProofBasis::default());
     let outcome = if has_theorem && sample.program.asks_for_confluence() {
         Some(&by_theorem)

@@ -25,8 +25,8 @@ mod spelling;
 #[cfg(feature = "z3")]
 mod unknowns;
 
-use analysis::polarity::PolarityBug;
-use analysis::{Class, Dependencies, classify};
+use classifier::polarity::PolarityBug;
+use classifier::{Class, Dependencies, classify};
 use dedalus::program::{DeliveryOrder, LocatedFact, Program};
 use explorer::reduction;
 use rayon::prelude::*;
@@ -343,7 +343,7 @@ fn witnesses_replay(model: &Model, tally: &mut Tally) -> Result<(), String> {
                 .map_err(|e| format!("{e:?}\n{}", schedule.show(&program)))?;
         }
     }
-    let analysis = analysis::analyze(&program);
+    let analysis = classifier::analyze(&program);
     let plan = verify::Plan::CHECK
         .without_theorems()
         .until(verify::plan::StopCondition::AllContested)

@@ -4,8 +4,8 @@
 use dedalus::program::Program;
 use questions::check::{CheckCase, CheckCommand, view};
 use questions::json::Statistics;
-use report::style::Style;
-use report::{page, terminal};
+use render::style::Style;
+use render::{page, terminal};
 use support::load::Source;
 use verify::ProblemAnswer;
 
@@ -23,6 +23,6 @@ pub(crate) fn render(case: &CheckCase<'_>) {
 /// Like [`render`], for a program that was read from this text.
 pub(crate) fn render_answer(text: &str, program: &Program, answer: &ProblemAnswer) {
     let sources = Source::text(text).parse().sources;
-    let analysis = analysis::analyze(program);
+    let analysis = classifier::analyze(program);
     render(&CheckCase::new(CheckCommand::Check, &[], &[], &sources, program, &analysis, answer));
 }

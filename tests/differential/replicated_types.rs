@@ -5,8 +5,8 @@
 //! `tests/corpus/replicated-types.md`.
 
 #[cfg(feature = "z3")]
-use analysis::Class;
-use analysis::{Analysis, analyze};
+use classifier::Class;
+use classifier::{Analysis, analyze};
 use dedalus::program::{Fact, InitialFact, Program, RelationId, RelationKind, Value, When};
 use questions::prove::question::{ProveResult, prove};
 use rand::rngs::ChaCha8Rng;

@@ -1,9 +1,9 @@
 //! Prints every program of the project as `expand`, `coordinate` and `reclaim` do, and reads the
 //! result again.
 
-use analysis::{Analysis, Class};
 use blazes::coordinate::rewrite::{ChannelGraph, CoordinationPlan, SealMethod, rewrite};
 use blazes::coordinate::seal_everything;
+use classifier::{Analysis, Class};
 use dedalus::diagnostic::render::render;
 use dedalus::program::{HelperKind, Program};
 use model::{Model, ResolveOptions};

@@ -1,8 +1,8 @@
 //! Tests single runs that decide programs that are too large for a complete search.
 
 use dedalus::program::DeliveryOrder;
+use machine::{SchedulingPolicy, run};
 use model::ResolveOptions;
-use runs::{SchedulingPolicy, run};
 use semantics::budget::{Bound, Budget};
 use semantics::violation::check_violation;
 use support::generators::general::{self, Fragment};
@@ -203,7 +203,7 @@ fn the_fast_simulator_takes_the_same_runs() {
         let read = Source::text(&text).read();
         let Some((program, _)) = read.program else { continue };
         compared += 1;
-        let fast = runs::run_with(
+        let fast = machine::run_with(
             &explorer::eval::fast_simulator(),
             &program,
             SchedulingPolicy::Seeded(seed),
@@ -228,7 +228,7 @@ fn the_fast_simulator_neither_copies_facts_nor_repeats_steps() {
     let program =
         support::load::program("nodes a; n(#a, 0)@1; n(N + 1)@next :- n(N), N < 5; keep n;");
     let simulator = explorer::eval::fast_simulator();
-    let run = |budget| runs::run_with(&simulator, &program, SchedulingPolicy::Fifo, &budget);
+    let run = |budget| machine::run_with(&simulator, &program, SchedulingPolicy::Fifo, &budget);
 
     let first = run(Budget::default());
     assert!(share_a_fact(&first.records[0], &first.records[5]));

@@ -2,7 +2,7 @@
 //! test corpus.
 
 use crate::home;
-use analysis::analyze;
+use classifier::analyze;
 use fuzzing::target::{DIVIDER, Limits, Target, witness_file};
 use semantics::budget::Budget;
 use std::fs;

@@ -1,15 +1,15 @@
 //! Runs one input through a part of Watershed. A target panics if it finds a bug, and otherwise
 //! returns what the input reached.
 
-use analysis::{Analysis, analyze, dot};
-use dedalus::diagnostic::{Diagnostic, any_error, render};
+use classifier::{Analysis, analyze, dot};
+use dedalus::diagnostic::{Diagnostic, any_error};
 use dedalus::program::Program;
 use dedalus::schedule;
 use dedalus::source::{FileId, SourceMap};
 use model::{Lowered, ResolveOptions, compile};
 use questions::check::{CheckCase, CheckCommand, view};
 use questions::json::Statistics;
-use report::page;
+use render::page;
 use semantics::budget::Budget;
 use semantics::replay;
 use semantics::violation::check_violation;
@@ -91,7 +91,7 @@ impl Target {
 }
 
 fn codes(sources: &SourceMap, diagnostics: &[Diagnostic], trail: &mut Trail) {
-    let drawn = render::render(sources, diagnostics, false);
+    let drawn = dedalus::diagnostic::render::render(sources, diagnostics, false);
     assert_eq!(drawn.is_empty(), diagnostics.is_empty());
     trail.extend(diagnostics.iter().map(|diagnostic| ("code", diagnostic.code.0)));
 }

@@ -1,7 +1,7 @@
 //! What a run of a program costs, by running it: in rounds, each node with all that is in flight to
 //! it.
 
-use runs::{SchedulingPolicy, SimulationEnd, run};
+use machine::{SchedulingPolicy, SimulationEnd, run};
 use semantics::budget::Budget;
 
 /// What a run took until it fell quiet.

@@ -124,7 +124,7 @@ impl Source {
     }
 
     #[track_caller]
-    pub fn analyzed(&self) -> (Program, analysis::Analysis) {
+    pub fn analyzed(&self) -> (Program, classifier::Analysis) {
         let read = self.read();
         let Some(analyzed) = read.program else { fail(&read.sources, &read.diagnostics) };
         analyzed

@@ -149,7 +149,7 @@ fn blocks_are_of_kinds_that_are_tested() {
                 }
                 "rust" => {
                     let tests = [
-                        include_str!("../../src/watershed/tests/election.rs"),
+                        include_str!("../../src/verifier/watershed/tests/election.rs"),
                         include_str!("../../examples/drive/yrs/drive.rs"),
                     ];
                     assert!(
@@ -301,7 +301,7 @@ fn every_chapter_is_in_the_summary() {
 fn broken_pages_would_be_noticed() {
     let directory = directory_with_programs();
     let page = directory.path().join("page.md");
-    let text = "# One, two\n\n[a](page.md#one-two) [b](#one) [c](none.md) [d](https://example.org/#x) `src/none.rs` `src/cli/lib.rs`\n\n```text\n[e](none.md)\n```\n";
+    let text = "# One, two\n\n[a](page.md#one-two) [b](#one) [c](none.md) [d](https://example.org/#x) `src/none.rs` `src/apps/cli/lib.rs`\n\n```text\n[e](none.md)\n```\n";
     fs::write(&page, text).expect("a page");
     let mistakes = links::mistakes(&page, root());
     assert_eq!(mistakes.len(), 3, "{mistakes:?}");

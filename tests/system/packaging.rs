@@ -72,7 +72,7 @@ fn an_installed_binary_looks_for_libraries_only_beside_itself() {
         assert_eq!(exit, 0, "{command}: {printed}");
         printed
     };
-    run(&format!("rustc --edition 2024 -o '{at}/script' src/cli/build.rs"));
+    run(&format!("rustc --edition 2024 -o '{at}/script' src/apps/cli/build.rs"));
     run(&format!("touch '{at}/libz3.so'"));
     let library_paths = |command: &str| -> Vec<String> {
         let variables =

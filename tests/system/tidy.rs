@@ -116,7 +116,7 @@ const ABSENCES: &[Absence] = &[
     Absence {
         of: &["questions/", "conform/", "papers/"],
         except: VIEWS,
-        absent: &["report::"],
+        absent: &["render::"],
         reason: "an answer does not depend on how it is shown",
     },
     Absence {
@@ -333,7 +333,9 @@ fn the_modules_of_verify_form_no_cycle() {
         text.chars().take_while(|&c| c.is_alphanumeric() || c == '_').collect::<String>()
     };
     for source in sources() {
-        let Some(user) = source.file.strip_prefix("src/verify/").map(word) else { continue };
+        let Some(user) = source.file.strip_prefix("src/verifier/verify/").map(word) else {
+            continue;
+        };
         for used in
             code_of(&source.text).split("crate::").skip(1).map(word).filter(|used| *used != user)
         {

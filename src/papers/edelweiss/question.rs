@@ -17,7 +17,7 @@ use crate::select::{ReclaimPlan, select_logs};
 use crate::storage::{StorageUse, measure_storage};
 use crate::uses::ReclaimMutation;
 use crate::write::LogRewriter;
-use analysis::Analysis;
+use classifier::Analysis;
 use dedalus::plant_bug;
 use dedalus::program::{Program, Promise, Property, PropertyKind, RelationId};
 use dedalus::source::SourceMap;
@@ -370,7 +370,7 @@ impl<'p> Side<'p> {
 
         program.outputs =
             self.compared.iter().filter_map(|name| program.relation_named(name)).collect();
-        let analysis = analysis::analyze(&program);
+        let analysis = classifier::analyze(&program);
         (AnalyzedProgram { sources: read.sources, program, analysis }, relations)
     }
 }
@@ -494,7 +494,7 @@ fn reproduce_failure(
     let model = || AnalyzedProgram {
         sources: SourceMap::new(),
         program: program.clone(),
-        analysis: analysis::analyze(program),
+        analysis: classifier::analyze(program),
     };
     let result =
         equiv::compare(&[model(), model()], EquivRequirement::Same, budget, options, watch);
@@ -581,7 +581,7 @@ fn changed_property(
     let holds = |program: &Program, key: &(PropertyKind, String)| {
         let index =
             program.properties.iter().position(|property| key_of(program, property) == *key)?;
-        let analysis = analysis::analyze(program);
+        let analysis = classifier::analyze(program);
         let goals = Goals { outcome: false, properties: vec![index] };
         let problem = verify::Problem { goals, ..verify::Problem::new(program, &analysis) };
         let answer =

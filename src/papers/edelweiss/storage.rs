@@ -5,7 +5,7 @@
 use crate::relations::RelationTable;
 use dedalus::program::{NodeId, Program, RelationId};
 use explorer::system::asynchronous::{AsynchronousSystem, CopyCounting};
-use runs::{SchedulingPolicy, SimulationEnd, run};
+use machine::{SchedulingPolicy, SimulationEnd, run};
 use search::explore::{ExplorationStop, explore};
 use search::system::SystemOutcomes as _;
 use search::ultimate::fairness::GraphRegion;

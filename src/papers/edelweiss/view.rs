@@ -6,18 +6,18 @@ use crate::keywords::{KeptReason, ReclaimVerdict};
 use crate::question::{OutputCheck, ReclaimAnswer, ReclaimChecks};
 use crate::storage::StorageUse;
 use crate::uses::RetentionReason;
-use analysis::Dependencies;
-use analysis::idempotence::can_be_kept;
+use classifier::Dependencies;
+use classifier::idempotence::can_be_kept;
 use dedalus::program::{Program, RelationId, RuleKind, Spelling};
 use dedalus::source::{SourceMap, Span};
 use itertools::Itertools;
 use questions::equiv::question::OutcomeComparison;
 use questions::view;
 use questions::view::advice;
-use report::document::{Block, Document, DocumentPart, Headline, LabeledRow, PartVisibility};
-use report::style::{Style, Tone};
-use report::terminal;
-use report::words::{counted, listed};
+use render::document::{Block, Document, DocumentPart, Headline, LabeledRow, PartVisibility};
+use render::style::{Style, Tone};
+use render::terminal;
+use render::words::{counted, listed};
 use std::fmt::Write as _;
 
 /// An answer of `reclaim`, with the program that it is about.

@@ -14,10 +14,10 @@ use dedalus::source::SourceMap;
 use questions::view;
 use questions::view::advice;
 use reasons::explanation_tree;
-use report::document::{Block, Document, DocumentPart, Headline, LabeledRow, PartVisibility, Text};
-use report::rounds::RecordedRounds;
-use report::style::Tone;
-use report::words::{counted, listed};
+use render::document::{Block, Document, DocumentPart, Headline, LabeledRow, PartVisibility, Text};
+use render::rounds::RecordedRounds;
+use render::style::Tone;
+use render::words::{counted, listed};
 use semantics::rounds::specification::RoundFault;
 use std::borrow::Cow;
 

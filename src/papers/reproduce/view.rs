@@ -8,9 +8,9 @@ pub use web::page;
 use crate::reproduced::{ArtifactResults, TableRemark, one_line, remarks};
 use crate::tally::{RowGroup, Totals, group_rows};
 use crate::{Artifact, ArtifactRow, ArtifactVerdict, ClaimStatus, RowResult, VERSION};
-use report::document::{Block, Document, DocumentPart, Headline};
-use report::style::Tone;
-use report::wrap::shorten;
+use render::document::{Block, Document, DocumentPart, Headline};
+use render::style::Tone;
+use render::wrap::shorten;
 
 /// In a terminal, table cells are shortened to this width.
 const MAX_CELL_WIDTH: usize = 44;

@@ -3,10 +3,10 @@
 
 use conform::incremental::{EvaluatedRules, FactSetStore, IncrementalEvaluator};
 use dedalus::program::{Fact, LocatedFact, NodeId, Program, When};
+use machine::{SchedulingPolicy, run};
 use rand::rngs::ChaCha8Rng;
 use rand::seq::IndexedRandom;
 use rand::{RngExt, SeedableRng};
-use runs::{SchedulingPolicy, run};
 use semantics::budget::Budget;
 use semantics::eval::naive::Naive;
 use semantics::eval::{EvalError, LocalStep, StepResult};

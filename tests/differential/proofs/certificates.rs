@@ -2,7 +2,7 @@
 //! check of that certificate makes of them.
 
 use super::{limits, parallel_seeds, task};
-use analysis::proof_rule::ProofRule;
+use classifier::proof_rule::ProofRule;
 use prover::theory::RUNS;
 use prover::{ProofLimits, certificate, prove};
 use rayon::prelude::*;

@@ -3,7 +3,7 @@
 //! the way in which proofs vary a size.
 
 use super::{PROOF_WORK, is_refuted, limits};
-use analysis::{Analysis, analyze};
+use classifier::{Analysis, analyze};
 use dedalus::program::Program;
 use prover::audit::{ProofOrigin, audit_proof};
 use prover::instances::InstanceGenerator;
@@ -37,7 +37,7 @@ fn proved_goals(program: &Program, analysis: &Analysis) -> Goals {
     let task = problem.proof_task(&problem.goals);
     let report = prover::prove(task, limits(PROOF_WORK), &Budget::default());
     let has_theorem =
-        analysis.theorem.is_some() && program.is_supported_by(analysis::theorem::supports);
+        analysis.theorem.is_some() && program.is_supported_by(classifier::theorem::supports);
 
     let mut proved = problem.goals.clone();
     proved.retain(|goal| {

@@ -1,7 +1,7 @@
 //! Checks that the audit rejects unsound proofs and accepts sound ones.
 
 use super::task;
-use analysis::{Analysis, analyze};
+use classifier::{Analysis, analyze};
 use dedalus::program::Program;
 use prover::audit::{ProofOrigin, audit_proof};
 use prover::theory::RUNS;

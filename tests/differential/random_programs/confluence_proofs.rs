@@ -1,7 +1,7 @@
 //! Compares proofs of confluence with searches: no program that is proved may be diffluent.
 
 use super::answers;
-use analysis::{Analysis, analyze};
+use classifier::{Analysis, analyze};
 use dedalus::program::Program;
 use prover::{ProofBasis, ProofLimits, ProofTask, prove};
 use semantics::budget::Budget;

@@ -3,10 +3,10 @@
 //! other code evaluates ([`support::oracles::datalog`]).
 
 use super::answers;
-use analysis::{Class, analyze};
 use blazes::coordinate::{
     PlanCriteria, PlanFailure, PlanResult, Prices, check_full_rewrite, find_rewrite,
 };
+use classifier::{Class, analyze};
 use semantics::budget::Budget;
 use std::collections::BTreeSet;
 use support::campaign::{Tally, campaign};

@@ -39,7 +39,7 @@ fn side(model: &Model) -> Option<verify::read::AnalyzedProgram> {
     let program = try_program(&model.text()).ok()?;
     Some(verify::read::AnalyzedProgram {
         sources: Default::default(),
-        analysis: analysis::analyze(&program),
+        analysis: classifier::analyze(&program),
         program,
     })
 }

@@ -1,11 +1,11 @@
 //! Checks graphs that are derived from rules by exploration. A stream that is labeled `Async`
 //! without a seal must carry the same facts in every run.
 
-use analysis::analyze;
 use blazes::flow::contents::{ContentsQuery, StreamDeterminism, contents};
 use blazes::flow::graph::PathGate;
 use blazes::flow::read::program::{ComponentRules, ProgramDescription};
 use blazes::flow::{Coordination, DerivedGraph, StreamLabel, derive, infer};
+use classifier::analyze;
 use dedalus::program::{Program, RelationId};
 use dedalus::source::{FileId, Span};
 use explorer::reduction::Reductions;

@@ -26,7 +26,7 @@ pub(super) fn what_is_proved_holds_in_small_instances(
     let plan = Plan::CHECK.searches_only().until(StopCondition::AllContested);
     let mut verdicts = Vec::new();
     for instance in (0..TRIED).filter_map(|seed| generator.tiny(seed)) {
-        let analysis = analysis::analyze(&instance.program);
+        let analysis = classifier::analyze(&instance.program);
         let problem = Problem::new(&instance.program, &analysis).with_single_outcome();
         let Ok(answer) = decide(&problem, plan, &answers::budget(), &mut |_| ()) else { continue };
         if is_proved && !answer.known.contested.is_empty() {

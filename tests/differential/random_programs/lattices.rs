@@ -2,7 +2,7 @@
 //! columns that merge.
 
 use super::{answers, polarity, reductions};
-use analysis::polarity::PolarityBug as Weakened;
+use classifier::polarity::PolarityBug as Weakened;
 use dedalus::program::{DeliveryOrder, LocatedFact, Program};
 use explorer::reduction::ReductionBug;
 use rayon::iter::{IntoParallelIterator, ParallelIterator};

@@ -1,9 +1,9 @@
 //! Compares temporal polarity with searches: no program that the theorem accepts may be diffluent.
 
 use super::answers;
-use analysis::polarity::{Polarity, PolarityBug, Settling};
-use analysis::recurrence::Recurrence;
-use analysis::{Class, Dependencies, analyze};
+use classifier::polarity::{Polarity, PolarityBug, Settling};
+use classifier::recurrence::Recurrence;
+use classifier::{Class, Dependencies, analyze};
 use dedalus::program::Program;
 use support::campaign::Tally;
 use support::generators::model::Model;

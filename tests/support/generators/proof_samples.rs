@@ -3,7 +3,7 @@
 use super::general::{self, Fragment};
 use crate::load::Source;
 use crate::repository::root;
-use analysis::Analysis;
+use classifier::Analysis;
 use dedalus::program::Program;
 use model::FaultOptions;
 use rand::rngs::ChaCha8Rng;

@@ -90,7 +90,7 @@ fn call_sites() -> BTreeSet<String> {
     let mut open = vec![Path::new("src").to_path_buf()];
     while let Some(path) = open.pop() {
         // `tests/system/lsp.rs` tests the calls of the language server.
-        if path.ends_with("src/lsp") {
+        if path.ends_with("src/apps/lsp") {
             continue;
         }
         if path.is_dir() {

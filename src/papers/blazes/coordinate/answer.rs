@@ -9,11 +9,11 @@ use crate::coordinate::{
     PlanResult, PlanRobustness, Price, Prices, PrintedModel,
 };
 use crate::keywords::CoordinateVerdict;
-use analysis::Class;
+use classifier::Class;
 use dedalus::program::{Program, RuleId};
 use dedalus::source::SourceMap;
 use itertools::Itertools;
-use report::words::{counted, listed};
+use render::words::{counted, listed};
 use std::collections::BTreeSet;
 use verify::Verdict;
 

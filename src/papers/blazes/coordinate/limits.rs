@@ -128,7 +128,7 @@ fn check_with_one_omission(
         outputs_declared: program.asks_for_confluence(),
         ..program.clone()
     };
-    let analysis = analysis::analyze(&program);
+    let analysis = classifier::analyze(&program);
     let problem = Problem::new(&program, &analysis)
         .with_properties(|property| property.kind != PropertyKind::Reachable);
     let plan = Plan::CHECK

@@ -10,7 +10,7 @@ use crate::coordinate::rewrite::{
     ChannelGraph, CoordinationPlan, QueueSite, RuleChannel, SealMethod, Sealing,
 };
 use dedalus::program::{FaultLimits, LocatedFact, NodeId, Program, RelationId};
-use runs::{SchedulingPolicy, SimulationEnd, run};
+use machine::{SchedulingPolicy, SimulationEnd, run};
 use semantics::StepRecord;
 use semantics::budget::Budget;
 use serde::Deserialize;

@@ -11,8 +11,8 @@ use super::{
     check_full_rewrite, check_robustness, check_without_plan, find_rewrite,
 };
 use crate::keywords::CoordinateVerdict;
-use analysis::Class;
-use analysis::safety::Instability;
+use classifier::Class;
+use classifier::safety::Instability;
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::program::Feature;
 use dedalus::schedule::parse::parse_fact;

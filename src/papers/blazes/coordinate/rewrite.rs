@@ -29,7 +29,7 @@ mod writer;
 pub use channels::{ChannelGraph, ChannelGroup, RuleChannel, WaitPoint};
 pub use plan::{CoordinationPlan, QueueSite, QueuedCopies, SealMethod, Sealing};
 
-use analysis::persistence;
+use classifier::persistence;
 use context::RewriteContext;
 use dedalus::program::{Program, RelationId, RuleKind};
 use editor::RuleEditor;

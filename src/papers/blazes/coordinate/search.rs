@@ -59,7 +59,7 @@ use crate::coordinate::seal_selection::SealSelection;
 use crate::coordinate::trial::{
     CoordinationProblem, PlanCheck, PlanFailure, changed_property, check_plan,
 };
-use analysis::Analysis;
+use classifier::Analysis;
 use dedalus::program::Program;
 use model::Model;
 use search::explore::SearchProgress;
@@ -194,7 +194,8 @@ fn missed_model(
     options: ExhaustiveOptions,
 ) -> Option<PrintedModel> {
     const MAX_TRANSITIONS: usize = 1 << 15;
-    if analysis.classification.class != analysis::Class::DedalusS || !program.asks_for_confluence()
+    if analysis.classification.class != classifier::Class::DedalusS
+        || !program.asks_for_confluence()
     {
         return None;
     }
@@ -298,7 +299,7 @@ impl PlanSearch<'_, '_> {
         if !program.asks_for_confluence() {
             return (self.find_for_properties(analysis, stratified_model), Aim::Any);
         }
-        if analysis.classification.class <= analysis::Class::DedalusS
+        if analysis.classification.class <= classifier::Class::DedalusS
             && let Some(model) = stratified_model
         {
             let aim = Aim::Stratified(model);
@@ -334,7 +335,7 @@ impl PlanSearch<'_, '_> {
     ) -> Option<Coordinated> {
         let program = self.problem.program;
         let can_seal = stratified_model.is_some_and(|model| {
-            analysis.classification.class <= analysis::Class::DedalusS
+            analysis.classification.class <= classifier::Class::DedalusS
                 || ultimate_models(program, self.before, self.budget, self.options, self.watch)
                     .may_contain(&model)
         });
@@ -532,9 +533,9 @@ impl PlanSearch<'_, '_> {
         let mut racing: BTreeSet<usize> =
             channels.points.iter().flat_map(|point| point.awaits().channels).collect();
 
-        let dependencies = analysis::Dependencies::of(program);
+        let dependencies = classifier::Dependencies::of(program);
         let channel_of_rule = channels.by_rule(0..channels.channels.len());
-        for meeting in analysis::order::meetings(program, &dependencies) {
+        for meeting in classifier::order::meetings(program, &dependencies) {
             racing
                 .extend(meeting.channels.rules.iter().filter_map(|rule| channel_of_rule.get(rule)));
         }

@@ -4,7 +4,7 @@ use crate::coordinate::aim::{Aim, PrintedModel, has_all, print_model};
 use crate::coordinate::price::{MeasuredRun, measure, silenced};
 use crate::coordinate::rewrite::specification::is_weakened_by_permanence;
 use crate::coordinate::rewrite::{ChannelGraph, CoordinationPlan, Rewritten, rewrite};
-use analysis::{Analysis, Class};
+use classifier::{Analysis, Class};
 use dedalus::graph::reachable;
 use dedalus::program::{Program, Property, RelationId, Rule, RuleKind};
 use model::Model;
@@ -267,7 +267,7 @@ fn transient_sources(
     roots: Vec<RelationId>,
     follows: fn(&Rule) -> bool,
 ) -> BTreeSet<RelationId> {
-    let is_persisted = analysis::persistence::guarded(program);
+    let is_persisted = classifier::persistence::guarded(program);
     let is_transient = |relation: &RelationId| !is_persisted[*relation];
     reachable(roots.into_iter().filter(is_transient), |relation| {
         let rules = program.rules_deriving(relation).filter(|rule| follows(rule));

@@ -6,9 +6,9 @@ mod rewrites;
 use super::Coordination;
 use crate::keywords::CoordinateVerdict;
 use questions::rewrite::new_lines;
-use report::document::{Block, Document, DocumentPart, PartVisibility};
-use report::style::Style;
-use report::terminal;
+use render::document::{Block, Document, DocumentPart, PartVisibility};
+use render::style::Style;
+use render::terminal;
 use std::fmt::Write as _;
 
 /// Returns the program that the answer recommends, with the answer as comments above it.

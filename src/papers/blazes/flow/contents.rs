@@ -33,7 +33,7 @@ mod replicas;
 
 pub use replicas::{ReplicaMismatch, compare_replicas};
 
-use analysis::analyze;
+use classifier::analyze;
 use dedalus::program::RuleOrigin;
 use dedalus::program::{
     Atom, Destination, Expr, Fact, Head, HeadTerm, LocatedFact, Program, Relation, RelationId,

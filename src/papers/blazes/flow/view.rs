@@ -13,9 +13,9 @@ use dedalus::source::SourceMap;
 use questions::json::SpanObject;
 use questions::view;
 use questions::view::advice;
-use report::document::{Block, Document, DocumentPart, Headline, Text};
-use report::style::Tone;
-use report::words::{counted, listed};
+use render::document::{Block, Document, DocumentPart, Headline, Text};
+use render::style::Tone;
+use render::words::{counted, listed};
 
 /// The maximum number of streams in a sentence.
 const MAX_STREAMS: usize = 4;

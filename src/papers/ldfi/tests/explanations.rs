@@ -8,7 +8,7 @@ use ldfi::view::reasons::explanation_tree;
 use ldfi::why::{LineageCause, LineageClaim, RoundsExplanation, RunPoint, why};
 use ldfi::{Crash, CrashMode, FaultSet, Omission, Specification, SynchronousRun};
 use proptest::prelude::*;
-use report::reasons::tree;
+use render::reasons::tree;
 use semantics::budget::Budget;
 use semantics::rounds::global::RoundProgram;
 use semantics::rounds::specification::RoundFault;

@@ -5,8 +5,8 @@ use crate::why::{
 };
 use dedalus::program::{Fact, Program};
 use dedalus::source::{SourceMap, Span};
-use report::document::{LinkTarget, Text, TextPiece};
-use report::reasons::{ExplanationGraph, nothing_derives, show_pattern};
+use render::document::{LinkTarget, Text, TextPiece};
+use render::reasons::{ExplanationGraph, nothing_derives, show_pattern};
 
 /// Returns all claims of an explanation. `run_index` is the number of the run on the page, counted
 /// from 0.
@@ -145,7 +145,7 @@ impl Phrases<'_> {
         let name = format!("round {round}");
         let index = usize::try_from(round).ok().and_then(|round| round.checked_sub(1));
         if let Some(index) = index
-            && index * self.program.nodes.len() < report::trace::MAX_STEPS
+            && index * self.program.nodes.len() < render::trace::MAX_STEPS
         {
             Text(vec![TextPiece::Link(name, LinkTarget::Round(self.run_index, index))])
         } else {

@@ -6,8 +6,8 @@ use crate::reproduced::{ArtifactResults, command_line, one_line, remarks};
 use crate::tally::{Totals, group_rows};
 use crate::{Artifact, ArtifactRow, Evidence, ProgramFile};
 use itertools::Itertools;
-use report::document::{Block, Document, DocumentPart, Text};
-use report::style::Tone;
+use render::document::{Block, Document, DocumentPart, Text};
+use render::style::Tone;
 
 const ABOUT_PAPERS: &str = "A figure, example or theorem counts once, with the worst status of \
     its checks (↳). Theorems are tested on instances, not proved. A statement or listing that \

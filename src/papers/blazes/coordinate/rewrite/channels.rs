@@ -16,7 +16,7 @@
 //! with `exact`, if the relation is not complete from the first step on.
 
 use super::specification::Specification;
-use analysis::{Dependencies, Sign};
+use classifier::{Dependencies, Sign};
 use dedalus::program::{InitialFact, Program, RelationId, RelationKind, RuleId, RuleKind, When};
 use std::collections::{BTreeMap, BTreeSet};
 

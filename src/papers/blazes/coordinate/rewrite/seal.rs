@@ -53,7 +53,7 @@ use crate::coordinate::rewrite::once::OnceRules;
 use crate::coordinate::rewrite::plan::{SealMethod, Sealing};
 use crate::coordinate::rewrite::writer::{CoordinationWriter, column_variables};
 use crate::coordinate::rewrite::{order, vote};
-use analysis::persistence;
+use classifier::persistence;
 use dedalus::program::{
     Expr, HeadTerm, NegatedTerm, Program, Relation, RelationId, Rule, RuleId, RuleKind, Term,
     VariableId,

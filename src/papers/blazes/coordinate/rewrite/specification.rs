@@ -10,7 +10,7 @@
 use super::channels::ChannelGraph;
 use super::plan::Sealing;
 use super::seal::transient_inputs;
-use analysis::persistence;
+use classifier::persistence;
 use dedalus::program::{Program, Property, PropertyKind, Rule, RuleKind};
 use itertools::Itertools as _;
 use std::collections::BTreeSet;

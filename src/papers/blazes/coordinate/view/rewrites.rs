@@ -11,9 +11,9 @@ use dedalus::schedule::Schedule;
 use itertools::Itertools;
 use questions::view;
 use questions::view::{advice, runs};
-use report::document::{Block, Document, DocumentPart, Headline, LabeledRow, PartVisibility, Text};
-use report::style::Tone;
-use report::words::show_facts;
+use render::document::{Block, Document, DocumentPart, Headline, LabeledRow, PartVisibility, Text};
+use render::style::Tone;
+use render::words::show_facts;
 
 /// Returns the first line of the answer.
 fn headline(case: &CoordinateCase<'_>) -> Headline {

@@ -16,7 +16,7 @@
 use crate::flow::read::program::ProgramDescription;
 use crate::flow::read::shape::suggestion_or;
 use crate::flow::yaml::clipped;
-use analysis::Analysis;
+use classifier::Analysis;
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::program::{Program, RelationId, RuleId, RuleKind};
 use dedalus::source::Span;

@@ -2,7 +2,7 @@
 //! which races it passes.
 //!
 //! This is a taint analysis of our own, closest to the white-box analysis of Bloom programs in
-//! Blazes (<https://arxiv.org/abs/1309.3324>). It uses two terms of [`analysis::polarity`]: a
+//! Blazes (<https://arxiv.org/abs/1309.3324>). It uses two terms of [`classifier::polarity`]: a
 //! relation or rule *occurs* if it yields the same facts in every fair run, and a relation is *up*
 //! if it also never loses a fact.
 //!
@@ -55,7 +55,7 @@
 //!    forgotten before o. The same argument applies to streams that are read in the component that
 //!    derives them.
 //!
-//! So the greatest solution, which [`analysis::polarity`] computes, has these flags, too. By the
+//! So the greatest solution, which [`classifier::polarity`] computes, has these flags, too. By the
 //! lemma there, o occurs in all instances: its contents are the same in every fair run.
 //! [`super::check_against_polarity`] compares each answer with this result.
 

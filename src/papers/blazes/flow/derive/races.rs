@@ -3,7 +3,7 @@
 //!
 //! Assume that the inputs of all components are the same in every run, and also all relations that
 //! are kept forever ([`RaceAnalysis::is_assumed_deterministic`]). Under this assumption, the type
-//! system of [`analysis::polarity`] finds the rules that *occur*. Such a rule derives the same
+//! system of [`classifier::polarity`] finds the rules that *occur*. Such a rule derives the same
 //! facts in every fair run, although not always at the same step. These rules have no race. In any
 //! other rule, some literals *race*.
 //!
@@ -36,9 +36,9 @@
 //! that is compared with `>=` does not.
 
 use crate::flow::derive::owners::{Ownership, StreamRelation};
-use analysis::polarity::Granted;
-use analysis::recurrence::Recurrence;
-use analysis::{Analysis, Polarity, PolarityFlags};
+use classifier::polarity::Granted;
+use classifier::recurrence::Recurrence;
+use classifier::{Analysis, Polarity, PolarityFlags};
 use dedalus::program::{
     Expr, HeadTerm, NegatedTerm, Program, RelationId, Rule, RuleId, RuleKind, Term, VariableId,
     When,

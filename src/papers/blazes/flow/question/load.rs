@@ -3,7 +3,7 @@
 use crate::flow::derive::races::strict_polarity;
 use crate::flow::read::program::{ProgramDescription, read_description};
 use crate::flow::{self, DerivedGraph, FlowGraph, ParsedDescription, derive};
-use analysis::Analysis;
+use classifier::Analysis;
 use dedalus::diagnostic::{Diagnostic, any_error, codes};
 use dedalus::program::{Program, unsupported};
 use dedalus::source::{SourceMap, Span};
@@ -179,7 +179,7 @@ fn derive_graph(
 
     // Hidden rules belong to properties, which no component owns and `flow` does not check.
     program.rules = program.visible_rules().cloned().collect();
-    let mut analysis = analysis::analyze(&program);
+    let mut analysis = classifier::analyze(&program);
     analysis.polarity = strict_polarity(&program, &analysis);
 
     let (derived, graph_diagnostics) = derive(&program, &analysis, description);

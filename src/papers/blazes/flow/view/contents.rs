@@ -11,7 +11,7 @@ use dedalus::source::SourceMap;
 use itertools::Itertools;
 use questions::view;
 use questions::view::advice;
-use report::document::{DocumentPart, LabeledRow};
+use render::document::{DocumentPart, LabeledRow};
 use semantics::budget::Bound;
 use std::path::PathBuf;
 use verify::Basis;

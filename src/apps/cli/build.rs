@@ -1,0 +1,68 @@
+//! Embeds the artifacts of `reproduce`, and links the binaries with the Z3 library if the feature
+//! `z3` is enabled.
+#![expect(clippy::disallowed_methods, reason = "a build script is not part of the tool")]
+
+use std::path::{Path, PathBuf};
+
+fn main() {
+    println!("cargo::rerun-if-changed=src/apps/cli/build.rs");
+    embed_artifacts().expect("the artifacts can be read");
+    if std::env::var_os("CARGO_FEATURE_Z3").is_some() {
+        link_z3();
+    }
+}
+
+/// Tells the binaries where to find the Z3 library at run time.
+fn link_z3() {
+    println!("cargo::rerun-if-env-changed=Z3_LIBRARY_PATH_OVERRIDE");
+    // Without this variable, `z3-sys` and the linker use the library of the system.
+    let Ok(folder) = std::env::var("Z3_LIBRARY_PATH_OVERRIDE") else { return };
+    println!("cargo::rerun-if-changed={folder}");
+    let has_library = ["so", "a", "dylib"]
+        .iter()
+        .any(|suffix| Path::new(&folder).join(format!("libz3.{suffix}")).exists());
+    if !has_library {
+        println!(
+            "cargo::error=there is no libz3 in {folder}: run `make setup`, or build without Z3: \
+             `--no-default-features --features timely`"
+        );
+        return;
+    }
+
+    // An installed binary finds the library where `make install` puts it, so it works without the
+    // repository.
+    let is_macos = std::env::var("CARGO_CFG_TARGET_OS").is_ok_and(|os| os == "macos");
+    let binary_folder = if is_macos { "@loader_path" } else { "$ORIGIN" };
+    println!("cargo::rustc-link-arg=-Wl,-rpath,{binary_folder}/../lib/watershed");
+
+    // An installed or published binary must not load libraries from the build folder. Once that is
+    // deleted, or on another machine, anyone may own this path.
+    println!("cargo::rerun-if-env-changed=WATERSHED_DIST");
+    if std::env::var_os("WATERSHED_DIST").is_none() {
+        println!("cargo::rustc-link-arg=-Wl,-rpath,{folder}");
+    }
+}
+
+/// Generates `artifacts.rs`, a slice with the path and contents of each file that `reproduce`
+/// needs.
+fn embed_artifacts() -> std::io::Result<()> {
+    let mut pending = vec![PathBuf::from("paper-artifacts"), PathBuf::from("tests/corpus")];
+    for directory in &pending {
+        println!("cargo::rerun-if-changed={}", directory.display());
+    }
+
+    let mut entries = Vec::new();
+    while let Some(path) = pending.pop() {
+        if path.is_dir() {
+            for entry in path.read_dir()? {
+                pending.push(entry?.path());
+            }
+        } else {
+            entries.push(format!("({path:?}, include_bytes!({:?})),\n", path.canonicalize()?));
+        }
+    }
+    entries.sort_unstable();
+
+    let out = std::env::var_os("OUT_DIR").expect("cargo sets `OUT_DIR`");
+    std::fs::write(Path::new(&out).join("artifacts.rs"), format!("&[{}]", entries.concat()))
+}

@@ -1,0 +1,236 @@
+//! Prints the answer of `check` and `explore`, with the explanations that the options request.
+
+use super::CheckRequest;
+use crate::commands::Exit;
+use crate::commands::serve::answer::verdict_response;
+use crate::session::Session;
+use crate::session::answer::CommandAnswer;
+use crate::session::console::Verbosity;
+use crate::session::format::Format;
+use crate::session::options::ProgramOptions;
+use dedalus::diagnostic::{Diagnostic, codes};
+use dedalus::source::SourceMap;
+use questions::check::environment::needs_timely;
+use questions::check::vacuous::{examine, possibly_vacuous, small_share, unreached};
+use questions::check::warnings::warnings;
+use questions::check::{CheckCase, view};
+use questions::decide::DecidedInstance;
+use questions::json::{CheckObject, DiagnosticObject, Statistics};
+use questions::view::runs;
+use questions::{Error, json, sarif};
+use render::document::{Document, Headline};
+use render::formats::DrawableRuns;
+use serde::Serialize;
+use verify::probe::SMALL_SEARCH;
+use verify::scheduler::SUDDEN_LIMITS;
+use verify::statistics::SearchStatistics;
+use verify::{Basis, Verdict, valuations};
+use witness::file::WitnessFile;
+
+/// Returns the options that name the instance of the answer.
+fn instance_options(decided: &DecidedInstance<'_>, program: &ProgramOptions) -> ProgramOptions {
+    let mut options = program.clone();
+    if let Some(searched) = &decided.valuations {
+        options.reading.valuation = searched.valuation().map(str::to_string);
+    }
+    options
+}
+
+/// Adds the explanations to an answer, and prints it. Finding the explanations counts toward the
+/// same time limit as the check.
+pub(crate) fn show(
+    request: &CheckRequest<'_>,
+    decided: DecidedInstance<'_>,
+    session: &mut Session,
+) -> Result<Exit, Error> {
+    let CheckRequest { command, question, ref budget, .. } = *request;
+    let files = request.program.names();
+    let shell_words = instance_options(&decided, &request.program).shell_words();
+    let case = decided.case(command, &files, &shell_words);
+    let answer = case.answer;
+    let sizes = request.sizes.as_ref();
+    session.keep_plain_answer(&CheckCase { sizes, ..case });
+    if matches!(answer.verdict, Verdict::Diffluent | Verdict::Violated) {
+        // The verdict stands, even if a limit ends the command while it explains the runs.
+        session.set_verdict(&CheckCase { sizes, ..case }, Exit::No);
+    }
+
+    // The vacuity check can take long, so we first hand the answer to the watchdog, the thread that
+    // prints it if the command overruns a limit. After a small search without a deadline, rendering
+    // that answer would cost more than the check itself.
+    let is_verbose = session.verbosity == Verbosity::Verbose;
+    let checks_vacuity = needs_vacuity_check(&case, is_verbose);
+    let is_worth_a_fallback =
+        budget.deadline.is_some() || answer.known.statistics.transitions > SMALL_SEARCH;
+    if checks_vacuity && is_worth_a_fallback {
+        set_fallback(request, &case, session);
+    }
+
+    let shows_prose = matches!(question.page.format, Format::Text | Format::Html)
+        && session.verbosity > Verbosity::Quiet;
+    let vacuity = if checks_vacuity {
+        let is_thorough = is_verbose || !session.request.denied.is_empty();
+        let budget = if is_thorough { budget } else { &small_share(answer, budget) };
+        Some(examine(&case, request.settings.limits.reductions, is_verbose, budget))
+    } else {
+        None
+    };
+
+    let explained = CheckCase {
+        in_depth: question.why,
+        sizes,
+        suggests_saving: question.witness.is_none(),
+        vacuity: vacuity.as_ref(),
+        needs_timely: shows_prose && needs_timely(&case, budget),
+        ..case
+    };
+    conclude(request, &explained, session)
+}
+
+/// Returns whether to look for rules that never fire. Such a rule may be the reason why a
+/// `reachable` property fails, or why another property holds vacuously.
+fn needs_vacuity_check(case: &CheckCase<'_>, is_verbose: bool) -> bool {
+    if !unreached(case.program, case.answer).is_empty() {
+        return true;
+    }
+    let may_hold_vacuously = !possibly_vacuous(case.program, case.answer).is_empty();
+    is_verbose || may_hold_vacuously
+}
+
+/// Hands an answer to the watchdog, which prints it if it has to end the command.
+pub(crate) fn set_fallback(request: &CheckRequest<'_>, case: &CheckCase<'_>, session: &Session) {
+    let case = &CheckCase { sizes: request.sizes.as_ref(), ..*case };
+    if case.answer.verdict != Verdict::Inconclusive {
+        session.set_fallback(case);
+        return;
+    }
+
+    // An inconclusive answer names its limit, and we cannot know yet which one will be reached.
+    let mut answer = case.answer.clone();
+    for bound in SUDDEN_LIMITS {
+        answer.basis = Basis::Bound(bound);
+        session.set_partial_fallback(&CheckCase { answer: &answer, ..*case }, bound);
+    }
+}
+
+/// Prints the answer and writes the witness.
+fn conclude(
+    request: &CheckRequest<'_>,
+    case: &CheckCase<'_>,
+    session: &mut Session,
+) -> Result<Exit, Error> {
+    report_warnings(request, case, session);
+
+    let mut exit = case.exit();
+    if let Some(path) = &request.question.witness
+        && let Some(file) = witness_file(case)
+    {
+        let is_written = session.write_file(path, &file.to_json());
+        if !is_written {
+            exit = Exit::Invalid;
+        }
+    }
+    session.set_verdict(case, exit);
+
+    if request.question.is_served {
+        let statistics = session.statistics(&case.search_statistics());
+        let page = session.render(case)?;
+        let response = verdict_response(case, &statistics, &page, session);
+        return Ok(session.print_verbatim(&response, exit));
+    }
+
+    let prints_picture =
+        matches!(session.request.format, Format::Runs(_)) && session.request.output_file.is_none();
+    if case.sizes.is_some() && prints_picture && !runs::case_traces(case).is_empty() {
+        // A picture does not say which size it shows.
+        session.print_note(&session.render_headline(case));
+    }
+    Ok(session.print_answer(case))
+}
+
+fn report_warnings(request: &CheckRequest<'_>, case: &CheckCase<'_>, session: &mut Session) {
+    // `warnings` leaves out warnings about vacuity if a code in `reported` may already name their
+    // cause. The list stays empty with `--deny`, which must see every warning, and with a range in
+    // `--const`, where the earlier codes may be about other values.
+    let mut reported = Vec::new();
+    if session.request.denied.is_empty() && case.sizes.is_none() {
+        reported.extend(session.diagnostics().iter().map(|earlier| codes::Code(earlier.code)));
+    }
+    request.warn(case.sources, warnings(case, &reported), session);
+
+    if request.question.why || request.question.witness.is_some() {
+        session.report_without_span(missing_run_warning(case).as_slice());
+    }
+}
+
+impl CommandAnswer for CheckCase<'_> {
+    fn exit(&self) -> Exit {
+        match (self.answer.verdict, self.answer.basis) {
+            (Verdict::Confluent | Verdict::Holds, _) => Exit::Yes,
+            (Verdict::Diffluent | Verdict::Violated, _) => Exit::No,
+            (Verdict::Inconclusive, Basis::Bound(bound)) => Exit::at_limit(bound),
+            (Verdict::Inconclusive, _) => Exit::Inconclusive,
+        }
+    }
+
+    fn document(&self, statistics: &Statistics) -> Document<'_> {
+        view::document(self, statistics)
+    }
+
+    fn object(&self, diagnostics: Vec<DiagnosticObject>, statistics: Statistics) -> impl Serialize {
+        CheckObject::new(self, diagnostics, statistics)
+    }
+
+    fn headline(&self) -> Headline {
+        view::headline(self)
+    }
+
+    fn search_statistics(&self) -> SearchStatistics {
+        self.answer.known.statistics
+    }
+
+    fn findings(&self) -> Vec<sarif::SarifFinding> {
+        sarif::check_findings(self)
+    }
+
+    fn runs(&self) -> Option<DrawableRuns<'_>> {
+        Some(DrawableRuns::Runs(runs::case_traces(self)))
+    }
+
+    fn sources(&self) -> Option<&SourceMap> {
+        Some(self.sources)
+    }
+}
+
+/// Returns the file with the runs of an answer, or `None` if it has none.
+pub(crate) fn witness_file(case: &CheckCase<'_>) -> Option<WitnessFile> {
+    if case.answer.witness.is_none() && case.answer.property_runs().is_empty() {
+        return None;
+    }
+    Some(WitnessFile {
+        instance: case.instance.map(str::to_string),
+        valuation: case
+            .valuations
+            .and_then(valuations::SearchedCases::valuation)
+            .map(str::to_string),
+        ..WitnessFile::new(
+            case.program,
+            case.command.name(),
+            json::witness(case),
+            json::invariants(case),
+        )
+    })
+}
+
+/// Returns the warning for `--why` and `--witness` if there is no counterexample, because only
+/// `reachable` properties are violated.
+pub(crate) fn missing_run_warning(case: &CheckCase<'_>) -> Option<Diagnostic> {
+    let answer = case.answer;
+    let has_counterexample = answer.witness.is_some() || !answer.violations.is_empty();
+    if answer.verdict != Verdict::Violated || has_counterexample {
+        return None;
+    }
+    let message = "there is no run to explain or save: no run satisfies the `reachable` property";
+    let help = "`check --property` selects other properties";
+    Some(Diagnostic::new(codes::NO_RUN, message).help(help))
+}

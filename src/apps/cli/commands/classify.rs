@@ -1,0 +1,93 @@
+//! `watershed classify`: the smallest sublanguage that contains a program, with the reasons why it
+//! is not smaller.
+
+use crate::commands::Exit;
+use crate::session::Session;
+use crate::session::answer::CommandAnswer;
+use crate::session::console::Verbosity;
+use crate::session::format::Format;
+use crate::session::limits::ResourceOptions;
+use crate::session::options::ProgramOptions;
+use classifier::dot::to_dot;
+use dedalus::source::SourceMap;
+use questions::Error;
+use questions::json::{ClassificationObject, DiagnosticObject, Statistics};
+use questions::view::classification;
+use render::document::Document;
+use serde::Serialize;
+use std::path::PathBuf;
+use verify::read::AnalyzedProgram;
+
+/// The arguments of `watershed classify`.
+#[derive(Debug, clap::Args)]
+pub struct ClassifyArguments {
+    #[command(flatten)]
+    program: ProgramOptions,
+    /// Output format
+    #[arg(long, default_value = "text")]
+    #[arg(value_parser = Format::parser([Format::Html, Format::Graph]))]
+    format: Format,
+    /// Write the answer to this file, such as `page.html`
+    #[arg(short, long, value_name = "FILE")]
+    output_file: Option<PathBuf>,
+    #[command(flatten)]
+    resources: ResourceOptions,
+}
+
+/// Runs `watershed classify`.
+pub(super) fn run(arguments: &ClassifyArguments, session: &mut Session) -> Result<Exit, Error> {
+    arguments.resources.enforce(session)?;
+
+    // The class does not depend on the values of unknown inputs.
+    let subject = session.settings(&arguments.program).load()?;
+    let model = session.accept(subject)?.model;
+
+    // These warnings can fill several screens, so the summary only counts them.
+    let is_summary = arguments.format == Format::Text && session.verbosity == Verbosity::Normal;
+    let mut warnings = model.analysis.warnings(&model.program);
+    warnings.retain(|warning| !is_summary || session.request.denies(warning.code));
+    session.report(&model.sources, &warnings);
+
+    let is_verbose = session.verbosity == Verbosity::Verbose;
+    Ok(session.print_answer(&ClassifyAnswer {
+        files: arguments.program.names(),
+        model,
+        is_verbose,
+    }))
+}
+
+struct ClassifyAnswer {
+    files: Vec<String>,
+    model: AnalyzedProgram,
+    is_verbose: bool,
+}
+
+impl CommandAnswer for ClassifyAnswer {
+    fn exit(&self) -> Exit {
+        Exit::Yes
+    }
+
+    fn document(&self, _: &Statistics) -> Document<'_> {
+        classification::document(&self.model, self.is_verbose)
+    }
+
+    fn object(&self, diagnostics: Vec<DiagnosticObject>, statistics: Statistics) -> impl Serialize {
+        let AnalyzedProgram { sources, program, analysis } = &self.model;
+        ClassificationObject::new(
+            self.files.clone(),
+            program,
+            sources,
+            analysis,
+            diagnostics,
+            statistics,
+        )
+    }
+
+    fn sources(&self) -> Option<&SourceMap> {
+        Some(&self.model.sources)
+    }
+
+    fn graph(&self) -> Option<String> {
+        Some(to_dot(&self.model.program, &self.model.analysis.dependencies))
+    }
+}

@@ -1,0 +1,367 @@
+//! Changes a run as the user asks, replays it with the reference evaluator, and shows it.
+
+use crate::offers::{faults, offers, step_receiving};
+use crate::reach::{ReachTarget, Reachability, reach};
+use crate::state::{self, MAX_LISTED};
+use dedalus::diagnostic::{Diagnostic, codes};
+use dedalus::escape::line as visible;
+use dedalus::program::{NodeId, Program, RelationId};
+use dedalus::schedule::parse::{parse, parse_prefix};
+use dedalus::schedule::{Schedule, ScheduledStep, show_input, show_message};
+use dedalus::source::SourceMap;
+use machine::{ScriptedChooser, SimulationEnd, run_with_chooser};
+use maud::{Markup, html};
+use render::trace::{MAX_STEPS, page};
+use render::words::{counted, describe_facts, listed};
+use semantics::budget::Budget;
+use semantics::eval::EvalError;
+use semantics::replay::ImpossibleStep;
+use semantics::{Simulation, StepRecord, check_lasso};
+use serde::{Deserialize, Serialize};
+use witness::trace::{RecordedRun, ShownSteps, TraceSubject};
+
+/// The maximum number of errors that the page shows.
+const MAX_ERRORS: usize = 8;
+
+/// The maximum number of facts that are listed for an outcome.
+const MAX_OUTCOME_FACTS: usize = 40;
+
+/// A number of steps that stands for the whole run.
+const ALL_STEPS: usize = usize::MAX;
+
+/// A state of a run, and what to do there.
+#[derive(Debug, Deserialize)]
+pub struct WalkRequest {
+    /// The run, as a schedule in text. It may be empty.
+    pub schedule: String,
+    /// The number of steps before the state. `None` stands for the end of the run.
+    pub at: Option<usize>,
+    /// What to do. `None` only shows the state.
+    pub action: Option<WalkAction>,
+}
+
+/// Something that the user does in a state. New steps replace the rest of the run.
+#[derive(Debug, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum WalkAction {
+    /// Takes a step.
+    Step {
+        /// The index of the node.
+        node: u32,
+        /// The indexes of the messages to deliver, among those that the state lists for the node.
+        messages: Vec<usize>,
+        /// The index of a fault, among those that the state lists for the node.
+        fault: Option<usize>,
+    },
+    /// Delivers all messages in rounds, until the run repeats itself.
+    Finish,
+    /// Adds steps that make this fact true, or any fact of the relation with this name.
+    Reach(String),
+}
+
+/// A run and one of its states, for the page. All names from the program are escaped in its HTML.
+#[derive(Debug, Serialize)]
+pub struct WalkView {
+    /// The run, as a schedule in text.
+    pub schedule: String,
+    /// The number of steps before the state.
+    pub at: usize,
+    /// The number of steps of the schedule that are possible.
+    pub steps: usize,
+    /// HTML with the result of the action, the outcome of the run, and mistakes.
+    pub notes: String,
+    /// HTML with the picture of the run.
+    pub picture: String,
+    /// HTML with the state.
+    pub state: String,
+    /// The names of the relations that the user can ask about.
+    pub relations: Vec<String>,
+}
+
+/// Returns the run after the action. If a step of the schedule is impossible, the view has the
+/// steps before it.
+pub fn walk(
+    program: &Program,
+    sources: &SourceMap,
+    request: &WalkRequest,
+    budget: &Budget,
+) -> WalkView {
+    let simulation = Simulation::memoizing(program, budget);
+    let mut walker = Walker { program, budget, simulation, records: Vec::new(), notes: Vec::new() };
+    let mut text = request.schedule.clone();
+    let mut position = request.at.unwrap_or(ALL_STEPS);
+    let (mut schedule, mut errors) = parse_leniently(program, &text);
+
+    if let Some(action) = &request.action {
+        // If a step is impossible, the action applies to the state before it.
+        let _ = walker.replay(&schedule, position);
+        match walker.act(action) {
+            Ok(Some(changed)) => {
+                text = changed.show(program);
+                schedule = changed;
+                position = ALL_STEPS;
+                errors.clear();
+            }
+            Ok(None) => {}
+            Err(action_errors) => errors.extend(action_errors),
+        }
+    }
+
+    // The picture shows the whole run.
+    let run_error =
+        walker.replay(&schedule, ALL_STEPS).and_then(|()| walker.note_outcome(&schedule)).err();
+    let steps = walker.records.len();
+    // After an error, no loop is drawn: all steps count as the stem, the part before the loop.
+    let stem = if run_error.is_some() { steps } else { schedule.stem.len() };
+    let trace = TraceSubject::new(program, sources, [RecordedRun::new(&walker.records, stem)])
+        .trace(ShownSteps::All);
+    let picture = html! { (page::pictures(&trace)) (page::steps(&trace, 0)) }.into_string();
+
+    // Go back to the selected state.
+    let prefix_error = walker.replay(&schedule, position).err();
+    errors.extend(run_error.or(prefix_error).map(|error| *error));
+    let notes = html! {
+        @for error in errors.iter().take(MAX_ERRORS) {
+            p .bad { "error " (error.code.0) ": " (visible(&error.message)) }
+            @for help in &error.help { p .note { "help: " (visible(help)) } }
+        }
+        @for note in &walker.notes { (note) }
+    };
+    WalkView {
+        schedule: text,
+        at: walker.records.len(),
+        steps,
+        notes: notes.into_string(),
+        picture,
+        state: state::show(&mut walker.simulation, sources, &walker.records).into_string(),
+        relations: derived_relations(program),
+    }
+}
+
+/// Returns as much of a schedule as can be parsed, and the errors in the rest.
+fn parse_leniently(program: &Program, text: &str) -> (Schedule, Vec<Diagnostic>) {
+    if text.trim().is_empty() {
+        return (Schedule::default(), Vec::new());
+    }
+    match parse(program, "schedule", text) {
+        Ok(schedule) => (schedule, Vec::new()),
+        Err((_, errors)) => (parse_prefix(program, text), errors),
+    }
+}
+
+/// Returns the names of the visible relations that rules derive.
+fn derived_relations(program: &Program) -> Vec<String> {
+    let relations = RelationId::enumerate(&program.relations);
+    relations
+        .filter(|(id, relation)| !program.is_helper(*id) && !relation.is_edb())
+        .map(|(_, relation)| relation.name.clone())
+        .collect()
+}
+
+/// A simulation that records its steps, and collects notes for the user.
+struct Walker<'p> {
+    program: &'p Program,
+    budget: &'p Budget,
+    simulation: Simulation<'p>,
+    /// The steps that the simulation has taken.
+    records: Vec<StepRecord>,
+    notes: Vec<Markup>,
+}
+
+impl Walker<'_> {
+    /// Takes the first `count` steps of a schedule from the start. Stops at an impossible step.
+    fn replay(&mut self, schedule: &Schedule, count: usize) -> Result<(), Box<Diagnostic>> {
+        self.simulation.reset();
+        self.records.clear();
+        for step in schedule.steps().take(count) {
+            self.take_step(step)?;
+        }
+        Ok(())
+    }
+
+    fn take_step(&mut self, step: &ScheduledStep) -> Result<(), Box<Diagnostic>> {
+        let index = self.records.len();
+        if index == MAX_STEPS {
+            let message = format!("the page shows at most {MAX_STEPS} steps");
+            return Err(Box::new(Diagnostic::new(codes::BAD_REQUEST, message)));
+        }
+        match self.simulation.deliver(step) {
+            Ok(record) => {
+                self.records.push(record);
+                Ok(())
+            }
+            Err(why) => {
+                let node = step.node;
+                let step = self.simulation.steps_taken(node) + 1;
+                Err(Box::new(ImpossibleStep { index, node, step, why }.diagnostic(self.program)))
+            }
+        }
+    }
+
+    /// Notes the outcome of a schedule with a loop. Fails if it is not a fair run.
+    fn note_outcome(&mut self, schedule: &Schedule) -> Result<(), Box<Diagnostic>> {
+        if schedule.cycle.is_empty() {
+            return Ok(());
+        }
+        let facts = match check_lasso(self.program, schedule, self.budget) {
+            Ok(run) => listed(
+                &describe_facts(self.program, &run.ultimate_model(self.program)),
+                MAX_OUTCOME_FACTS,
+            ),
+            Err(error) => return Err(Box::new(error.diagnostic(self.program))),
+        };
+        self.notes.push(html! {
+            p .outcome {
+                "This fair run repeats forever from step " (schedule.stem.len() + 1)
+                ". Permanently true: " code { (visible(&facts)) }
+            }
+        });
+        Ok(())
+    }
+
+    /// Returns the schedule after an action in the current state, or `None` if the run stays as it
+    /// is.
+    fn act(&mut self, action: &WalkAction) -> Result<Option<Schedule>, Vec<Diagnostic>> {
+        let mut stem: Vec<ScheduledStep> = self.records.iter().map(StepRecord::scheduled).collect();
+        match action {
+            WalkAction::Step { node, messages, fault } => {
+                let unknown =
+                    || vec![Diagnostic::new(codes::BAD_REQUEST, "this state has no such step")];
+                let step =
+                    self.selected_step(NodeId(*node), messages, *fault).ok_or_else(unknown)?;
+                self.take_step(&step).map_err(|error| vec![*error])?;
+                stem.push(step);
+            }
+            WalkAction::Finish => return Ok(Some(self.finish(stem))),
+            WalkAction::Reach(text) => {
+                let steps = self.reach(text.trim())?;
+                if steps.is_empty() {
+                    return Ok(None);
+                }
+                stem.extend(steps);
+            }
+        }
+        Ok(Some(Schedule { stem, cycle: Vec::new() }))
+    }
+
+    /// Returns the step that these indexes select, if they are valid.
+    fn selected_step(
+        &mut self,
+        node: NodeId,
+        messages: &[usize],
+        fault: Option<usize>,
+    ) -> Option<ScheduledStep> {
+        if node.index() >= self.program.nodes.len() {
+            return None;
+        }
+        let offers = offers(&mut self.simulation, node);
+        if messages.iter().any(|&index| index >= offers.len()) {
+            return None;
+        }
+
+        let mut selected_faults = Vec::new();
+        if let Some(index) = fault {
+            selected_faults.push(faults(self.program, &self.records, node).get(index)?.clone());
+        }
+        Some(step_receiving(node, &offers, messages).with_faults(selected_faults))
+    }
+
+    /// Continues a run by delivering all messages in rounds, until it repeats itself or reaches a
+    /// limit.
+    fn finish(&mut self, stem: Vec<ScheduledStep>) -> Schedule {
+        let budget = Budget { max_transitions: MAX_STEPS, ..self.budget.with_half_the_time() };
+        let mut run =
+            run_with_chooser(self.program, &mut ScriptedChooser(stem.into_iter()), &budget);
+        match run.end {
+            SimulationEnd::Closed(_) => {}
+            // The replay of this step reports the error.
+            SimulationEnd::RuntimeError(step, _) => run.schedule.stem.push(step),
+            SimulationEnd::Stopped(bound) if run.records.len() < MAX_STEPS => {
+                self.notes.push(html! {
+                    p .open { "The run reached a limit (" (bound) ") before it repeated itself." }
+                })
+            }
+            SimulationEnd::Stopped(_) | SimulationEnd::Left => self.notes.push(html! {
+                p .open {
+                    "The run does not repeat itself within "
+                    (counted(run.records.len() as u64, "step")) "."
+                }
+            }),
+        }
+        run.schedule
+    }
+
+    /// Notes whether a fact can become true, and returns the steps that lead to it.
+    fn reach(&mut self, text: &str) -> Result<Vec<ScheduledStep>, Vec<Diagnostic>> {
+        let program = self.program;
+        let budget = self.budget.search_share();
+        let goal = ReachTarget::parse(program, text)?;
+        // This simulation stops early enough to show the answer.
+        let mut simulation = Simulation::memoizing(program, &budget);
+        simulation.rewind(self.simulation.save());
+        let result = reach(&mut simulation, &goal, &budget);
+        if let Some(broken) = program.broken_law() {
+            return Err(vec![broken]);
+        }
+
+        self.notes.push(self.reach_note(text, &result));
+        match result {
+            Ok(Reachability::Possible { steps, .. }) => Ok(steps),
+            Ok(Reachability::Impossible { .. }) | Err(_) => Ok(Vec::new()),
+        }
+    }
+
+    /// Describes the result of the search for the fact `text`.
+    fn reach_note(&self, text: &str, result: &Result<Reachability, EvalError>) -> Markup {
+        let fact = html! { code { (visible(text)) } };
+        match result {
+            Ok(Reachability::Possible { steps, .. }) if steps.is_empty() => html! {
+                p { (fact) " already holds in this state." }
+            },
+            Ok(Reachability::Possible { steps, is_shortest }) => html! {
+                p {
+                    b .good { "possible: " }
+                    (fact) " holds after these steps, which are now part of the run. "
+                    @if *is_shortest { "No shorter trace exists." }
+                    @else { "A shorter trace may exist." }
+                }
+                ol start=(self.records.len() + 1) {
+                    @for step in steps { li { (describe_step(self.program, step)) } }
+                }
+            },
+            Ok(Reachability::Impossible { states }) => html! {
+                p {
+                    b .bad { "impossible: " }
+                    "no order of messages makes " (fact) " true from this state, without further "
+                    "faults. The complete search has " (counted(*states as u64, "state")) "."
+                }
+            },
+            Err(error) => html! {
+                p {
+                    b .open { "inconclusive: " } (fact) " may or may not be reachable. "
+                    @if let EvalError::Stopped(bound) = error {
+                        "The search reached its limit (" (bound) ")."
+                    } @else {
+                        "A step of the search fails: " (state::describe_error(*error)) "."
+                    }
+                }
+            },
+        }
+    }
+}
+
+/// Returns in words what arrives in a step.
+fn describe_step(program: &Program, step: &ScheduledStep) -> Markup {
+    let messages: Vec<String> =
+        step.deliver.iter().map(|message| show_message(program, step.node, message)).collect();
+    html! {
+        (visible(&program.show_node(step.node)))
+        @if let Some(input) = &step.input {
+            " takes the input " code { (visible(&show_input(program, step.node, input))) }
+        } @else if messages.is_empty() {
+            " takes a step"
+        } @else {
+            " gets " code { (visible(&listed(&messages, MAX_LISTED))) }
+        }
+    }
+}

@@ -1,0 +1,220 @@
+//! Dedalus rules as formulas: proofs for all instances of a program.
+//!
+//! A search explores one *instance*, which is one network with its input facts. This crate reasons
+//! about many at once:
+//!
+//! - [`prove`] shows properties and confluence for every network and every input that the
+//!   assumptions of a program allow.
+//! - [`lattice_laws`] proves that a declared join is associative, commutative and idempotent.
+//!
+//! Only [`smt`] calls a solver. No proof rests on a search or on a simulated run, so proofs and
+//! searches can check each other. Nor may a proof rest on the network and the facts that the file
+//! happens to have, which `clippy.toml` enforces.
+//!
+//! # How a proof works
+//!
+//! Axioms state what is true of a whole run: each fact has a cause, each true body has its head,
+//! and each message was sent before it arrived (`theories/runs.smt2`). Every real run is a model of
+//! them, so if they contradict a violation, then no run has one. Only such a *refutation* counts as
+//! a result, which is why leaving out axioms is always sound.
+//!
+//! | Module | What it does |
+//! |---|---|
+//! | [`obstacle`] | Says which goals and rules the prover cannot handle. |
+//! | [`translate`] | Turns the program into predicates with sorts, and clauses. |
+//! | [`theory`], [`axioms`] | State the axioms about one run of these clauses. |
+//! | [`claims`] | Tracks what is proved so far, and builds the queries for the rest. |
+//! | [`schedule`] | Says in which order the following rules work, and how much each may spend. |
+//! | [`axioms::safety`] | Proves properties and lemmas, by induction on the position in the run. |
+//! | [`axioms::guess`] | Guesses lemmas, which must then be proved. |
+//! | [`induction`] | Finds inductive invariants of the program as a transition system. |
+//! | [`confluence`] | Divides confluence into claims about single relations. |
+//! | [`catch_up`] | Proves that each fair run derives what any other does. |
+//! | [`commutativity`] | Proves convergence and confluence from updates that commute. |
+//! | [`quiescence`] | Proves liveness and confluence by showing that the state settles. |
+//! | [`instances`] | Generates and simulates small instances, whose runs discard false guesses. |
+//! | [`smt`] | Represents formulas, instantiates quantifiers, and calls Z3 or cvc5. |
+//! | [`support`] | Works out the assumptions and the proof rules that a proof uses. |
+//! | [`report`], [`counterexample`] | Explain a proof, or why it failed. |
+//! | [`certificate`] | Writes the queries of a proof, and checks that they are about a program. |
+//! | [`audit`] | Tests what a finished proof took for granted against real runs. |
+//!
+//! # Faults
+//!
+//! The axioms for `never` do not say that messages arrive or that nodes go on, so such a proof
+//! covers lost messages and crashes. It covers duplications unless it uses the axiom that each copy
+//! of a message arrives once. It covers restarts only if the program declares them. The axioms
+//! about fair runs and [`catch_up`] allow no faults, whereas [`commutativity`] and [`quiescence`]
+//! say which faults they cover. `drift` and `timely` only remove runs, and are not used. Only the
+//! transition system of [`induction`] uses `--faulty`, only it and [`catch_up`] use `fifo`, and
+//! only [`commutativity`] uses `causal`.
+//!
+//! # Example
+//!
+//! On any network, a node gets answers only from those that it has asked:
+//!
+//! ```
+//! use prover::obstacle::{ProofObstacle, obstacle};
+//! use prover::{ProofLimits, ProofStatus, ProofTask, prove};
+//! use semantics::budget::Budget;
+//!
+//! let text = "
+//!     nodes a, b; never unasked; keep asked;
+//!     start(#a, b)@1;
+//!     asked(#N, P) :- start(#N, P);
+//!     ping(#P, N)@async :- start(#N, P);
+//!     pong(#N, P)@async :- ping(#P, N);
+//!     unasked(P) :- pong(P), notin asked(P);";
+//! let program = model::program(text).expect("the program is valid");
+//! let analysis = classifier::analyze(&program);
+//!
+//! let task = ProofTask {
+//!     program: &program,
+//!     analysis: &analysis,
+//!     properties: &[0],
+//!     outcome: false,
+//!     theory: prover::theory::RUNS,
+//! };
+//! let report = prove(task, ProofLimits::FIRST, &Budget::default());
+//! let is_proved = matches!(report.properties[..], [(0, ProofStatus::Proved(_))]);
+//!
+//! // Without the feature `z3`, nothing is proved.
+//! let has_solver = obstacle(task, Some(0)) != Some(ProofObstacle::NoSolver);
+//! assert_eq!(is_proved, has_solver);
+//! ```
+
+pub mod audit;
+mod axioms;
+mod catch_up;
+pub mod certificate;
+mod claims;
+mod commutativity;
+mod confluence;
+mod counterexample;
+mod induction;
+pub mod instances;
+pub mod lattice_laws;
+pub mod obstacle;
+mod quiescence;
+mod report;
+mod schedule;
+mod support;
+pub mod theory;
+mod translate;
+
+pub use counterexample::{CandidateCounterexample, CounterexampleLine, Remark, Remedy};
+pub use induction::HintStatus;
+pub use instances::samples::SimulatedViolation;
+pub use report::{FaultCoverage, ProofBasis, ProofStatus, ProverReport};
+pub use schedule::{ProofLimits, takes_route, work_so_far};
+pub use translate::roles;
+pub use translate::rules::ProofAssumption;
+
+use claims::{ClaimId, Prover};
+use classifier::Analysis;
+use dedalus::program::{Feature, Program};
+use semantics::budget::Budget;
+use smt::ground::{IS_AVAILABLE, with_fresh_context};
+use smt::terms::Theory;
+
+/// Whether this build includes Z3.
+pub const HAS_SOLVER: bool = IS_AVAILABLE;
+
+/// The work for [`explain`], which only adds detail to an answer that is already known.
+const EXPLANATION_WORK: u64 = 3_000_000;
+
+/// Returns whether some goals of a program with this feature can be proved.
+pub fn supports(feature: Feature) -> bool {
+    use Feature::*;
+    match feature {
+        // These only remove runs.
+        SortedSends | Causal | Durations => true,
+        Serial | Fifo | Drift | Timers | Inputs | History | Lattices => true,
+        Outcome | Choice | LocalNever | GlobalNever | Finally | Reachable => true,
+        // With these, the axioms about fair runs do not apply ([`covers_fair_runs`]).
+        Omissions | Crashes | SeenCrashes | Restarts | Duplications | Timely | Must => true,
+    }
+}
+
+/// Returns whether the axioms about fair runs are true of a program, and say something about it.
+pub(crate) fn covers_fair_runs(program: &Program) -> bool {
+    // This also excludes `must` rules, which have no limit.
+    let inputs_end = program.environment.inputs.iter().all(|rule| rule.limit.is_some());
+    // With infinitely many states, `timely` can remove all fair runs.
+    inputs_end && !program.faults.allow_any() && !program.environment.timely
+}
+
+/// What to prove.
+#[derive(Debug, Clone, Copy)]
+pub struct ProofTask<'t> {
+    /// The program. Its instance must satisfy its assumptions.
+    pub program: &'t Program,
+    /// The analysis of its rules.
+    pub analysis: &'t Analysis,
+    /// The properties to prove, as indices into [`Program::properties`]. Other properties and
+    /// lemmas may be proved along the way.
+    pub properties: &'t [usize],
+    /// Whether to prove confluence.
+    pub outcome: bool,
+    /// The text of the axioms: [`crate::theory::RUNS`], or for tests a text with a mistake.
+    pub theory: &'t str,
+}
+
+/// Returns whether the axioms describe the runs of a program, and its assumptions are known to have
+/// a model.
+fn is_provable(task: ProofTask<'_>, limits: ProofLimits) -> bool {
+    obstacle::program_obstacle(task, limits.skipped_obligation).is_none()
+}
+
+/// Returns all that a proof about a program may assume. Each proof lists the part that it uses.
+pub fn available_assumptions(program: &Program) -> Vec<ProofAssumption> {
+    let assumptions = translate::translate(program).assumptions;
+    assumptions.into_iter().map(|(assumption, _)| assumption).collect()
+}
+
+/// Tries to prove the goals of a task, for all instances in which no rule fails with a runtime
+/// error.
+///
+/// The result is empty if this build has no solver, or if the program as a whole has an
+/// [obstacle](obstacle::ProofObstacle).
+pub fn prove(task: ProofTask<'_>, limits: ProofLimits, budget: &Budget) -> ProverReport {
+    if !IS_AVAILABLE || !is_provable(task, limits) {
+        return ProverReport::default();
+    }
+    with_fresh_context(|| {
+        let theory = Theory::read(task.theory);
+        let mut prover = Prover::new(task, &theory, limits, budget);
+        let agreement = prover.follow_schedule();
+        prover.into_report(agreement)
+    })
+}
+
+/// Explains why confluence or convergence fails, by a state and some updates that do not commute.
+///
+/// Returns `None` unless a simulated run reaches this state, because the first proof obligation to
+/// fail need not be the real reason.
+pub fn explain(task: ProofTask<'_>, budget: &Budget) -> Option<CandidateCounterexample> {
+    let has_goals = task.outcome || !task.properties.is_empty();
+    if !IS_AVAILABLE || !has_goals || !is_provable(task, ProofLimits::FIRST) {
+        return None;
+    }
+    with_fresh_context(|| {
+        let theory = Theory::read(task.theory);
+        let limits = ProofLimits { work: EXPLANATION_WORK, ..ProofLimits::FIRST };
+        let mut prover = Prover::new(task, &theory, limits, budget);
+
+        let mut claims: Vec<ClaimId> = prover.property_claims().collect();
+        if task.outcome {
+            claims.extend(prover.output_claims());
+        }
+        let claim = claims.into_iter().find(|&claim| {
+            prover.is_about_fair_runs(claim) && prover.depends_on_mutable_state(claim)
+        })?;
+
+        prover.prove_commuting(claim, ProofLimits::FIRST.query);
+        prover.entries[claim]
+            .counterexample
+            .take()
+            .filter(|candidate| candidate.is_reached == Some(true))
+    })
+}

@@ -1,0 +1,299 @@
+//! The answer of `conform` as a document: the verdict, the lines that it is about, and what to try
+//! next. [`near_miss`] describes what the program could have done instead of a refused line.
+
+pub mod near_miss;
+
+use crate::keywords::ConformVerdict;
+use crate::question::{ConformAnswer, Conformance, ExplainingRun, LogViolation};
+use dedalus::program::{Program, PropertyKind};
+use dedalus::source::SourceMap;
+use itertools::Itertools;
+use questions::json::Statistics;
+use questions::view;
+use questions::view::advice;
+use render::document::{Document, DocumentPart, Headline, LabeledRow, Text};
+use render::style::Tone;
+use render::words::counted;
+use semantics::StepError;
+use semantics::log::{LogGuarantees, LoggedStep};
+use std::collections::BTreeMap;
+
+/// A run is printed as a command only if its schedule and instance have at most this many bytes.
+const MAX_COMMAND_BYTES: usize = 4000;
+
+/// An answer of `conform`, with the program and the log.
+#[derive(Debug)]
+pub struct ConformCase<'a> {
+    /// The names of the program's files, as given by the user.
+    pub files: &'a [String],
+    /// The name of the log.
+    pub log: &'a str,
+    /// The text of the log.
+    pub sources: &'a SourceMap,
+    /// The arguments with which `replay` would load the program and the inputs of
+    /// [`ConformAnswer::run`], quoted for a shell. `None` if no arguments can express them.
+    pub shell_words: Option<&'a [String]>,
+    /// The program as the user wrote it.
+    pub program: &'a Program,
+    /// Which runs can explain the log.
+    pub options: LogGuarantees,
+    /// The steps that the log describes.
+    pub steps: &'a [LoggedStep],
+    /// What [`crate::question::conform`] returned.
+    pub answer: &'a ConformAnswer,
+}
+
+impl ConformCase<'_> {
+    /// Returns the lines of a logged step with their numbers, without surrounding space.
+    pub fn lines(&self, step_index: usize) -> impl Iterator<Item = (usize, &str)> {
+        let lines = self.steps.get(step_index).into_iter().flat_map(|step| &step.lines);
+        lines.map(|&(number, span)| (number, self.sources.text(span).trim()))
+    }
+
+    /// Returns the number of the last line of a logged step, or 0 if the log is empty.
+    pub(crate) fn line_number(&self, step_index: usize) -> usize {
+        self.steps.get(step_index).map_or(0, |step| step.last_line())
+    }
+
+    fn quote_lines(&self, step_index: usize) -> impl Iterator<Item = LabeledRow> {
+        self.lines(step_index).map(|(number, text)| LabeledRow::new(format!("line {number}"), text))
+    }
+}
+
+/// Returns the first line of the answer.
+pub fn headline(case: &ConformCase<'_>) -> Headline {
+    let log = case.log;
+    match &case.answer.result {
+        Conformance::Accepted(_) => {
+            let steps = counted(case.steps.len() as u64, "logged step");
+            let text = format!("a run of the program explains {steps}");
+            Headline::new(ConformVerdict::Accepted, Tone::Good, text)
+        }
+        Conformance::Violated { logged, violation } => {
+            let extent = if case.steps.is_empty() {
+                String::new()
+            } else {
+                format!(" up to line {}", case.line_number(*logged))
+            };
+            // With several invariants, different runs may violate different ones.
+            let invariant = match case.program.never_relations().count() {
+                1 => format!("`{}`", case.program.show_property(&violation.property)),
+                _ => "an invariant".to_string(),
+            };
+            let text = format!("every run that explains {log}{extent} violates {invariant}");
+            Headline::new(ConformVerdict::Violated, Tone::Bad, text)
+        }
+        Conformance::Refused { logged, limit, .. } => {
+            let line = case.steps[*logged].last_line();
+            let extent = if limit.is_some() { "lines 1 to" } else { "line" };
+            let text = format!("no run of the program explains {extent} {line} of {log}");
+            Headline::new(ConformVerdict::Refused, Tone::Bad, text)
+        }
+        Conformance::Open { bound, .. } => {
+            let text = advice::no_answer(*bound, advice::meaning(*bound));
+            Headline::new(ConformVerdict::Open, Tone::Open, text)
+        }
+    }
+}
+
+/// Returns the whole answer.
+pub fn document<'a>(case: &'a ConformCase<'a>, statistics: &Statistics) -> Document<'a> {
+    let mut rows = evidence_rows(case);
+    rows.extend(caveat_rows(case));
+    rows.extend(view::network(case.program));
+    Document {
+        headline: headline(case),
+        parts: vec![view::rows("answer", rows), next_steps(case)],
+        statistics: view::statistics(statistics, Some(&case.answer.search)),
+        ..Document::default()
+    }
+}
+
+fn evidence_rows(case: &ConformCase<'_>) -> Vec<LabeledRow> {
+    let mut rows = Vec::new();
+    match &case.answer.result {
+        Conformance::Accepted(run) => {
+            rows.push(run_row(run));
+            rows.extend(invariants_row(case.program));
+            rows.extend(faults_row(run));
+        }
+        Conformance::Violated { logged, violation } => {
+            rows.extend(case.quote_lines(*logged));
+            rows.push(violation_row(case, violation));
+        }
+        Conformance::Refused { logged, attempts, .. }
+        | Conformance::Open { logged: Some(logged), attempts, .. } => {
+            rows.extend(case.quote_lines(*logged));
+            for (index, attempt) in attempts.iter().enumerate() {
+                let label = if index == 0 { "nearest" } else { "or" };
+                rows.extend(near_miss::rows(case.program, label, &case.steps[*logged], attempt));
+            }
+        }
+        Conformance::Open { logged: None, .. } => {}
+    }
+    rows
+}
+
+fn run_row(run: &ExplainingRun) -> LabeledRow {
+    let steps = counted(run.logged.len() as u64, "step");
+    let text = match run.logged.iter().filter(|logged| logged.is_none()).count() {
+        0 => format!("{steps}, all of them in the log"),
+        unlogged => format!("{steps}, {unlogged} of them not in the log"),
+    };
+    LabeledRow::new("run", text)
+}
+
+fn invariants_row(program: &Program) -> Option<LabeledRow> {
+    let nevers = program.properties.iter().filter(|property| property.kind == PropertyKind::Never);
+    let names: Vec<String> = nevers.map(|property| program.show_property(property)).collect();
+    if names.is_empty() {
+        return None;
+    }
+    Some(LabeledRow::new("satisfies", names.join(", ")))
+}
+
+fn faults_row(run: &ExplainingRun) -> Option<LabeledRow> {
+    let mut counts: BTreeMap<&str, u64> = BTreeMap::new();
+    for fault in run.schedule.stem.iter().flat_map(|step| &step.faults) {
+        *counts.entry(fault.kind().name()).or_default() += 1;
+    }
+    if counts.is_empty() {
+        return None;
+    }
+    let text = counts.into_iter().map(|(name, count)| counted(count, name)).join(", ");
+    Some(LabeledRow::new("faults", text))
+}
+
+fn violation_row(case: &ConformCase<'_>, violation: &LogViolation) -> LabeledRow {
+    let LogViolation { property, facts, run } = violation;
+    // The facts of a generated helper relation would mean nothing to the user.
+    let what = if case.program.is_helper(property.relation) {
+        "it fails".into()
+    } else {
+        facts_or_nothing(facts.clone()).and(" holds")
+    };
+    let when = match run.logged.iter().flatten().next_back() {
+        Some(&last) => format!(" after line {}", case.steps[last].last_line()),
+        None => " before any line".to_string(),
+    };
+    let name = case.program.show_property(property);
+    LabeledRow::new(
+        "violated",
+        Text::from(format!("{name}: in one such run, ")).and(what).and(when),
+    )
+}
+
+/// Returns the rows about what the answer leaves open, such as which line is really to blame.
+fn caveat_rows(case: &ConformCase<'_>) -> Vec<LabeledRow> {
+    let mut rows = Vec::new();
+    if let Conformance::Open { is_explained: true, .. } = case.answer.result {
+        let text =
+            "a run explains the log but violates an invariant; it is not known whether all do";
+        rows.push(LabeledRow::new("run", text));
+    }
+    if let Some(bound) = case.answer.limit() {
+        let reason = advice::meaning(bound);
+        rows.push(LabeledRow::new(
+            "",
+            format!("the first wrong line may be an earlier one: {reason}"),
+        ));
+    }
+    for &suspect in case.answer.suspects() {
+        rows.extend(case.quote_lines(suspect));
+        let text = "no run explains this line either, which may be why the message is missing";
+        rows.push(LabeledRow::new("", text));
+    }
+    rows
+}
+
+/// Returns the command that replays the run, and what to try next.
+fn next_steps<'a>(case: &ConformCase<'_>) -> DocumentPart<'a> {
+    let mut hints = Vec::new();
+    hints.extend(fault_hint(case));
+    hints.extend(log_option_hints(case));
+
+    let mut commands = Vec::new();
+    if let Some(run) = case.answer.run()
+        && !run.schedule.stem.is_empty()
+    {
+        let schedule = run.schedule.show(case.program);
+        let bytes = schedule.len() + run.instance.as_ref().map_or(0, String::len);
+        if bytes <= MAX_COMMAND_BYTES
+            && let Some(words) = case.shell_words
+        {
+            commands = view::replay_commands(words, None, &[schedule]);
+        } else {
+            hints.push("`--format json` prints the run".to_string());
+        }
+        hints.extend(input_limit_hints(case.program, run));
+    }
+
+    if matches!(case.answer.result, Conformance::Refused { .. } | Conformance::Open { .. }) {
+        for (label, _) in &mut commands {
+            *label = "Replay the lines before it".to_string();
+        }
+    }
+    view::next(commands, &hints)
+}
+
+/// Suggests a fault that would allow the refused step.
+fn fault_hint(case: &ConformCase<'_>) -> Option<String> {
+    let Conformance::Refused { attempts, .. } = &case.answer.result else { return None };
+    let attempt = attempts.first()?;
+    if let Err(StepError::OutOfOrder { .. }) = attempt.step {
+        let omissions = case.program.faults.omissions + 1;
+        return Some(format!(
+            "add `--omissions {omissions}` or more if messages can be lost, \
+             or `--network any` if they can be reordered"
+        ));
+    }
+
+    let mut earlier = attempt.before.schedule.stem.iter().flat_map(|step| &step.deliver);
+    let has_arrived_before = earlier.any(|delivered| {
+        !case.program.is_timer(delivered.fact.relation) && attempt.absent.contains(&delivered.fact)
+    });
+    if !has_arrived_before {
+        return None;
+    }
+    let duplications = case.program.faults.duplications + 1;
+    Some(format!("add `--duplications {duplications}` or more if a message can arrive twice"))
+}
+
+/// Suggests options that promise more about the log, and so narrow the search.
+fn log_option_hints(case: &ConformCase<'_>) -> Vec<String> {
+    let is_refused = matches!(case.answer.result, Conformance::Refused { .. });
+    let is_open = matches!(case.answer.result, Conformance::Open { .. });
+    let mut hints = Vec::new();
+    if (is_refused || is_open) && !case.options.complete {
+        let effect = if is_refused { ", which may reveal an earlier mistake" } else { "" };
+        hints.push(format!("add `--complete` if the log has every message that arrived{effect}"));
+    }
+    if is_open && !case.options.has_timers && !case.program.environment.timers.is_empty() {
+        hints.push("add `--logged timers` if the log has every timer that fired".into());
+    }
+    if is_open && !case.options.ordered {
+        hints.push("add `--ordered` if the lines of all nodes are in chronological order".into());
+    }
+    hints
+}
+
+/// Names the `may` rules whose limits a run exceeds. A log with inputs may do so, but `replay`
+/// enforces the limits.
+fn input_limit_hints(program: &Program, run: &ExplainingRun) -> Vec<String> {
+    let mut hints = Vec::new();
+    for rule in &program.environment.inputs {
+        let offers = run.schedule.steps().flat_map(|step| &step.input);
+        let taken = offers.filter(|offer| offer.relation == rule.offer).count();
+        if rule.limit.is_some_and(|limit| taken > limit as usize) {
+            let name = &program.relation(rule.relation).name;
+            hints.push(format!(
+                "to replay the run, first raise the limit of `{name}` to `may {taken}`"
+            ));
+        }
+    }
+    hints
+}
+
+fn facts_or_nothing(facts: Vec<String>) -> Text {
+    if facts.is_empty() { "nothing".into() } else { Text::facts(facts) }
+}

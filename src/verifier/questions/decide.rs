@@ -1,0 +1,279 @@
+//! Selects the goals that [`Settings`] name, and has `verify` decide them.
+//!
+//! The public methods and the commands all come through here, so they agree on verdicts and on
+//! which programs they reject.
+
+use crate::check::{CheckCase, CheckCommand};
+use crate::error::{no_nodes, no_solver};
+use crate::load::LoadedProgram;
+use crate::prove::question::{ProveResult, prove};
+use crate::{Error, Settings};
+use classifier::Analysis;
+use dedalus::diagnostic::{Diagnostic, codes};
+use dedalus::program::Program;
+use dedalus::source::SourceMap;
+use itertools::Itertools;
+use search::explore::SearchProgress;
+use semantics::budget::{Bound, Budget};
+use std::borrow::Cow;
+use verify::effort::Effort;
+use verify::family::{CaseWatcher, expect_program};
+use verify::plan::{StopCondition, WorkClock};
+use verify::problem::Goals;
+use verify::read::open::OpenProgram;
+use verify::read::{AnalyzedProgram, ReadResult};
+use verify::scheduler::decide_by_rules;
+use verify::valuations::ValuationsError;
+use verify::{Basis, Plan, Problem, ProblemAnswer, valuations};
+
+/// `prove --no-guess` should answer within seconds, so its search is this many times shorter.
+const DISCOUNT_WITHOUT_GUESSES: usize = 8;
+
+/// The caller of a check, which watches it and may provide storage for its searches.
+pub trait Host: CaseWatcher {
+    /// Decides a problem about a single instance, by default in the memory of this process.
+    fn search(
+        &mut self,
+        model: &AnalyzedProgram,
+        problem: &Problem<'_>,
+        plan: Plan,
+        budget: &Budget,
+    ) -> Result<ProblemAnswer, Error> {
+        let answer = verify::decide(problem, plan, budget, &mut |progress| self.progress(progress));
+        answer.map_err(|failure| Error::with_failing_run(model, &failure))
+    }
+}
+
+impl<F: FnMut(SearchProgress)> Host for F {}
+
+/// An answer, and the instance that it is about.
+pub struct DecidedInstance<'m> {
+    /// The model. If the runs of the answer belong to a valuation, it has these values.
+    pub model: Cow<'m, AnalyzedProgram>,
+    /// The verdict with its evidence.
+    pub answer: ProblemAnswer,
+    /// The cases into which the search has split the unknown inputs, if the program has any.
+    pub valuations: Option<valuations::SearchedCases>,
+    /// The program with its unknown inputs, if it has any.
+    pub open: Option<&'m OpenProgram>,
+}
+
+impl<'m> DecidedInstance<'m> {
+    /// Pairs an answer with the instance of its runs: `counterexample` if the search has chosen its
+    /// own inputs, and otherwise `model`.
+    ///
+    /// # Errors
+    /// Fails if the search has met values that break a law of a declared type, because the program
+    /// then has no meaning.
+    fn new(
+        model: &'m AnalyzedProgram,
+        counterexample: Option<ReadResult>,
+        answer: ProblemAnswer,
+    ) -> Result<Self, Error> {
+        let model = match counterexample.and_then(ReadResult::into_analyzed) {
+            Some(instance) => Cow::Owned(instance),
+            None => Cow::Borrowed(model),
+        };
+        if answer.basis == Basis::Bound(Bound::Law) {
+            return Err(Error::new(&model.sources, model.program.broken_law().as_slice()));
+        }
+        Ok(DecidedInstance { model, answer, valuations: None, open: None })
+    }
+
+    /// Returns the answer in the form that views take, with the given [`CheckCase::files`] and
+    /// [`CheckCase::shell_words`].
+    pub fn case<'a>(
+        &'a self,
+        command: CheckCommand,
+        files: &'a [String],
+        shell_words: &'a [String],
+    ) -> CheckCase<'a> {
+        let AnalyzedProgram { sources, program, analysis } = &*self.model;
+        CheckCase {
+            valuations: self.valuations.as_ref(),
+            open: self.open,
+            ..CheckCase::new(command, files, shell_words, sources, program, analysis, &self.answer)
+        }
+    }
+}
+
+// The commands call these stages one by one, but they are not part of the API.
+impl Settings {
+    /// Applies the settings to the plan of a command.
+    pub fn plan(&self, plan: Plan) -> Plan {
+        let plan = if self.theorems { plan } else { plan.without_theorems() };
+        let until =
+            if self.keep_going { plan.until.max(StopCondition::AllDecided) } else { plan.until };
+        plan.until(until).with_search_options(self.limits.search_options())
+    }
+
+    /// Returns what is asked about a model, or an error if it lacks a selected property.
+    pub fn problem<'m>(&self, model: &'m AnalyzedProgram) -> Result<Problem<'m>, Error> {
+        self.select_goals(&model.program, &model.analysis)
+    }
+
+    /// Returns what `prove` is asked about a program, or an error if a selected property is missing
+    /// or is an assumption.
+    pub fn proof_problem<'m>(
+        &self,
+        program: &'m Program,
+        analysis: &'m Analysis,
+    ) -> Result<Problem<'m>, Error> {
+        let problem = self.select_goals(program, analysis)?.for_any_inputs();
+        if problem.goals.count() == 0 {
+            let message = "`--property` selects only the key of an input, which `prove` assumes";
+            return Err(Diagnostic::new(codes::NO_SUCH_PROPERTY, message)
+                .help("`watershed check` tests it")
+                .into());
+        }
+        Ok(problem)
+    }
+
+    /// Returns the problem with only the selected properties, or with all goals if none is
+    /// selected.
+    fn select_goals<'m>(
+        &self,
+        program: &'m Program,
+        analysis: &'m Analysis,
+    ) -> Result<Problem<'m>, Error> {
+        self.check_property_names(program)?;
+        let problem = Problem::new(program, analysis);
+        if self.properties.is_empty() {
+            return Ok(problem);
+        }
+        let is_selected =
+            |property: &_| self.properties.iter().any(|name| program.is_named(property, name));
+        Ok(problem.without_outcome().with_properties(is_selected))
+    }
+
+    /// Fails if a selected property is not declared, so that a misspelled name cannot pass a check.
+    pub fn check_property_names(&self, program: &Program) -> Result<(), Error> {
+        for name in &self.properties {
+            if !program.properties.iter().any(|property| program.is_named(property, name)) {
+                return Err(no_such_property(program, name).into());
+            }
+        }
+        Ok(())
+    }
+
+    /// Decides the goals for the program's own instance, or for all values of its unknown inputs.
+    ///
+    /// # Errors
+    /// Fails as `check` does after it has read the program.
+    pub fn decide<'m>(
+        &self,
+        subject: &'m LoadedProgram,
+        plan: Plan,
+        budget: &Budget,
+        host: &mut impl Host,
+    ) -> Result<DecidedInstance<'m>, Error> {
+        let goals = self.problem(&subject.model)?.goals;
+        self.decide_goals(subject, goals, plan, budget, host)
+    }
+
+    /// Like [`Self::decide`], but for these goals instead of the selected ones.
+    pub fn decide_goals<'m>(
+        &self,
+        subject: &'m LoadedProgram,
+        goals: Goals,
+        plan: Plan,
+        budget: &Budget,
+        host: &mut impl Host,
+    ) -> Result<DecidedInstance<'m>, Error> {
+        let model = &subject.model;
+        let problem = Problem { goals, ..Problem::new(&model.program, &model.analysis) };
+        let plan = self.plan(plan);
+
+        if let Some(open) = &subject.open {
+            check_unknowns(open)?;
+            tracing::info!("the program has unknown inputs, so they are searched case by case");
+            let result = valuations::search(open, |_| true, problem.goals, plan, budget, host)
+                .map_err(|why| valuation_error(why, &model.sources))?;
+            let decided = DecidedInstance::new(model, result.refuting, result.answer)?;
+            return Ok(DecidedInstance {
+                valuations: Some(result.searched),
+                open: Some(open),
+                ..decided
+            });
+        }
+
+        let answer = if model.program.nodes.is_empty() {
+            tracing::info!("there are no nodes to run, so only the rules can decide the goals");
+            match decide_by_rules(&problem, plan, WorkClock::default(), budget) {
+                Some(answer) if !model.program.rules.is_empty() => answer,
+                _ => return Err(no_nodes().into()),
+            }
+        } else {
+            host.search(model, &problem, plan, budget)?
+        };
+        DecidedInstance::new(model, None, answer)
+    }
+
+    /// Looks for a proof for every network and every input, and for a counterexample. See [`prove`]
+    /// for `on_interim`.
+    ///
+    /// # Errors
+    /// Fails if the selection of properties is invalid, a rule fails in a reachable step, or a
+    /// declared type breaks its laws.
+    pub fn find_proof(
+        &self,
+        subject: &LoadedProgram,
+        budget: &Budget,
+        watch: &mut dyn FnMut(SearchProgress),
+        on_interim: &mut dyn FnMut(&ProveResult),
+    ) -> Result<ProveResult, Error> {
+        let LoadedProgram { model, bare, .. } = subject;
+        let problem =
+            Problem { bare: bare.as_ref(), ..self.proof_problem(&model.program, &model.analysis)? };
+        let plan = if self.guesses { Plan::PROVE } else { Plan::PROVE_WRITTEN };
+        let plan =
+            Plan { effort: Effort(self.effort), wants_certificate: self.wants_certificate, ..plan };
+        let plan = plan.with_search_options(self.limits.search_options());
+        let mut budget = budget.clone();
+        if !self.guesses {
+            let usual = plan.effort.search_budget(&Budget::default()).max_transitions;
+            budget.max_transitions = budget.max_transitions.min(usual / DISCOUNT_WITHOUT_GUESSES);
+        }
+        let result = prove(&problem, plan, &budget, watch, on_interim)
+            .map_err(|failure| Error::with_failing_run(model, &failure))?;
+        if let Some(broken_law) = model.program.broken_law() {
+            return Err(Error::new(&model.sources, [broken_law]));
+        }
+        Ok(result)
+    }
+}
+
+fn no_such_property(program: &Program, name: &str) -> Diagnostic {
+    let help = if program.properties.is_empty() {
+        "the program has none; declare one with `never` or `finally`".to_string()
+    } else {
+        let quote = |property| format!("`{}`", program.show_property(property));
+        format!("the program has {}", program.properties.iter().map(quote).join(", "))
+    };
+    let message = format!("expected a property after `--property`, found `{name}`");
+    Diagnostic::new(codes::NO_SUCH_PROPERTY, message).help(help)
+}
+
+/// Refuses a program whose unknown inputs cannot be searched.
+fn check_unknowns(open: &OpenProgram) -> Result<(), Error> {
+    if !cfg!(feature = "z3") && !open.unknowns.constants.is_empty() {
+        return Err(no_solver().into());
+    }
+    if open.program.nodes.is_empty() {
+        return Err(no_nodes().into());
+    }
+    Ok(())
+}
+
+/// Explains why a search of unknown inputs has no answer.
+fn valuation_error(why: ValuationsError, sources: &SourceMap) -> Error {
+    match why {
+        ValuationsError::Contradictory(error) | ValuationsError::Invalid(error) => {
+            Error::new(sources, [*error])
+        }
+        ValuationsError::RuntimeError(failure, read, valuation) => {
+            let (program, _) = expect_program(&read, &valuation);
+            Error::failing_rule(&read.sources, program, &failure)
+        }
+    }
+}

@@ -1,0 +1,213 @@
+//! Decides the goals of a program for all instances.
+//!
+//! Cheap things come first: theorems, the program's own instance, tiny instances and short proofs.
+//! Then lemmas are guessed, and further instances are searched.
+
+use dedalus::diagnostic::{Diagnostic, codes};
+use prover::CandidateCounterexample;
+use search::explore::SearchProgress;
+use semantics::assumptions::is_excluded;
+use semantics::budget::{Bound, Budget};
+use verify::knowledge::{HoldsBy, KnownStatus};
+use verify::other_instances::OtherInstances;
+use verify::problem::Goals;
+use verify::read::ReadResult;
+use verify::read::open::OpenProgram;
+use verify::scheduler::{SUDDEN_LIMITS, SchedulerContext, decide_in};
+use verify::unprovable::unprovable_goals;
+use verify::valuations::{self, ValuationsAnswer, ValuationsError};
+use verify::{Goal, GoalStatus, Plan, Problem, ProblemAnswer, RuntimeFailure, Verdict, family};
+
+/// The maximum number of transitions for each case of unknown inputs.
+const MAX_TRANSITIONS_PER_CASE: usize = 1 << 17;
+
+/// The maximum number of cases of unknown constants in which a counterexample is sought.
+const MAX_CASES: usize = 200;
+
+/// The result of `prove`.
+#[derive(Debug)]
+pub struct ProveResult {
+    /// The answer from theorems, proofs and the program's own instance.
+    pub own_answer: ProblemAnswer,
+    /// For a refuted goal: a state and some updates that do not commute, if a run reaches them.
+    pub cause: Option<CandidateCounterexample>,
+    /// What was found in other instances.
+    pub other_instances: OtherInstances,
+    /// The limit on time or memory, or the interrupt, that ended the work early.
+    pub cut: Option<Bound>,
+    /// The value of `--effort`, if the prover has used it up and there is no verdict.
+    pub exhausted_effort: Option<f64>,
+    /// The goals that fail without a restriction which proofs ignore ([`Problem::unprovable`]).
+    pub unprovable: Vec<(Goal, &'static str)>,
+}
+
+impl ProveResult {
+    /// Returns the theorem that makes every instance confluent in which no rule fails with a
+    /// runtime error.
+    pub fn theorem(&self) -> Option<classifier::Theorem> {
+        if let KnownStatus::Holds(HoldsBy::Theorem(theorem)) = self.own_answer.known.outcome {
+            Some(theorem)
+        } else {
+            None
+        }
+    }
+
+    /// Returns the other instance that refutes a goal, with its answer.
+    pub fn refuting(&self) -> Option<(&family::RefutingCase, &ProblemAnswer)> {
+        self.other_instances.refuting()
+    }
+
+    /// Returns the answer with the counterexample if another instance has one, and otherwise
+    /// [`Self::own_answer`].
+    pub fn answer(&self) -> &ProblemAnswer {
+        self.refuting().map_or(&self.own_answer, |(_, answer)| answer)
+    }
+}
+
+/// Tries to prove the goals of a problem [for all instances](Problem::for_any_inputs), and searches
+/// for a counterexample.
+///
+/// `on_interim` gets the result so far whenever more is known. An inconclusive result names the
+/// limit that ended the work, which is not known yet, so `on_interim` gets one version for each
+/// limit that could end the process.
+///
+/// # Errors
+/// Returns an error if a rule fails with a runtime error in a reachable step of the program's own
+/// instance.
+///
+/// # Panics
+/// Panics if a run does not replay with the reference evaluator. This is an internal error.
+pub fn prove(
+    problem: &Problem<'_>,
+    plan: Plan,
+    budget: &Budget,
+    watch: &mut dyn FnMut(SearchProgress),
+    on_interim: &mut dyn FnMut(&ProveResult),
+) -> Result<ProveResult, Box<RuntimeFailure>> {
+    let problem =
+        &Problem { unprovable: unprovable_goals(problem, plan, budget), ..problem.clone() };
+    let pass_on = &mut |answer: &ProblemAnswer| report_interim(problem, answer, on_interim);
+    let limited = plan.effort.search_budget(budget);
+    let context =
+        SchedulerContext { on_interim: Some(pass_on), ..SchedulerContext::new(&limited, watch) };
+    let (own, others) = decide_in(problem, plan, context)?;
+
+    let mut result = ProveResult {
+        own_answer: own,
+        other_instances: others,
+        cause: None,
+        cut: None,
+        exhausted_effort: None,
+        unprovable: problem.unprovable.clone(),
+    };
+    if result.answer().verdict == Verdict::Inconclusive {
+        // A search stops somewhat before these limits, so the budget may not show them.
+        let of_search = result.own_answer.known.bound().filter(|it| SUDDEN_LIMITS.contains(it));
+        result.cut = budget.check().err().or(of_search);
+        if result.own_answer.known.is_out_of_proof_work() {
+            result.exhausted_effort = Some(plan.effort.0);
+        }
+        return Ok(result);
+    }
+    on_interim(&result);
+
+    // Looking for a cause takes time, which is why the verdict was reported first.
+    let fails = |goal| result.answer().goal_status(goal) == GoalStatus::Fails;
+    let properties =
+        problem.goals.properties.iter().copied().filter(|&index| fails(Goal::Property(index)));
+    let refuted = Goals { outcome: fails(Goal::Outcome), properties: properties.collect() };
+    result.cause = prover::explain(problem.proof_task(&refuted), budget);
+    Ok(result)
+}
+
+/// Passes on an interim answer of the scheduler, as [`prove`] describes.
+fn report_interim(
+    problem: &Problem<'_>,
+    answer: &ProblemAnswer,
+    on_interim: &mut dyn FnMut(&ProveResult),
+) {
+    let mut result = ProveResult {
+        own_answer: answer.clone(),
+        other_instances: OtherInstances::default(),
+        cause: None,
+        cut: None,
+        exhausted_effort: None,
+        unprovable: problem.unprovable.clone(),
+    };
+    if answer.verdict == Verdict::Inconclusive {
+        for bound in SUDDEN_LIMITS {
+            result.cut = Some(bound);
+            on_interim(&result);
+        }
+    } else {
+        on_interim(&result);
+    }
+}
+
+/// Gives unknown inputs values that satisfy the assumptions: if possible, values that refute a
+/// goal. Returns them as a text for `--valuation`, and the program with them. A proof for all
+/// instances covers all other values too.
+///
+/// # Errors
+/// Returns an error if a fact of a derived relation is unknown, or if no such values were found.
+pub fn choose_values(
+    open: &OpenProgram,
+    goals: Goals,
+    budget: &Budget,
+) -> Result<(String, ReadResult), Box<Diagnostic>> {
+    let refusal = |message: &str| {
+        Diagnostic::new(codes::VALUES_NEEDED, message).help("choose values with `--valuation`")
+    };
+    if let Some(relation) = open.derived_relation_with_unknowns() {
+        let message = format!(
+            "`prove` needs values for the facts of `{relation}`, because rules derive it too"
+        );
+        let help = "or give the unknown facts to an input, and derive them from it";
+        return Err(Box::new(refusal(&message).help(help)));
+    }
+
+    if let Some(text) = search_valuation(open, goals, budget)?
+        && let Ok(valuation) = open.parse_valuation(&text)
+    {
+        return Ok((text, open.with_valuation(&valuation)));
+    }
+    let message = "no values for the unknown inputs were found that satisfy the assumptions";
+    Err(Box::new(refusal(message)))
+}
+
+/// Searches briefly for values that refute a goal or make a rule fail, and otherwise takes any that
+/// satisfy the assumptions.
+///
+/// Only the values are used, never the verdict of this search, so skipping a case cannot lead to a
+/// false proof.
+fn search_valuation(
+    open: &OpenProgram,
+    goals: Goals,
+    budget: &Budget,
+) -> Result<Option<String>, Box<Diagnostic>> {
+    let brief = Budget {
+        max_transitions: budget.max_transitions.min(MAX_TRANSITIONS_PER_CASE),
+        max_cases: Some(MAX_CASES),
+        ..budget.with_half_the_time()
+    };
+    let plan = Plan::PROVE.without_theorems();
+    let admits = |program: &_| !is_excluded(program);
+    let searched = match valuations::search(open, admits, goals, plan, &brief, &mut |_| ()) {
+        Ok(ValuationsAnswer { searched, .. }) => searched,
+        Err(ValuationsError::RuntimeError(_, _, valuation)) => return Ok(Some(valuation)),
+        Err(ValuationsError::Invalid(error)) => return Err(error),
+        Err(ValuationsError::Contradictory(_)) => {
+            // That is no error of the assumptions if only the key of an input excludes all values.
+            return match valuations::first_allowed(open, |_| true, budget) {
+                Err(ValuationsError::Contradictory(error)) => Err(error),
+                _ => Ok(None),
+            };
+        }
+    };
+
+    if let Some(case) = searched.answered().or(searched.cases.first()) {
+        return Ok(Some(case.valuation.clone()));
+    }
+    tracing::info!("sampling the unknown inputs, because their search ended without a case");
+    Ok(valuations::first_allowed(open, admits, &budget.with_grace_period()).unwrap_or(None))
+}
