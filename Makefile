@@ -13,7 +13,6 @@ CAMPAIGNS = what_is_proved_of random_programs::the_explorer_agrees mixed::tools:
 	keyed::random unknowns::random::all_valuations no_answer_of_a_random_program
 FUZZ = $(CARGO) run $(OPTIONS) --example fuzz --
 SURVEY = python3 benchmarks/survey/survey.py
-PEERS = benchmarks/peers/target/release
 
 # The tests start hundreds of adapters, and the wrapper of pyenv is slower than they are.
 ifneq ($(findstring pyenv/shims,$(shell command -v python3)),)
@@ -35,7 +34,7 @@ help:
 	@echo "make examples  install four published libraries, and drive them (needs Node.js)"
 	@echo "make test-all  run all tests with a new seed and $(RANDOM_PROGRAMS) random programs, and fuzz for a long time (hours)"
 	@echo "make lint      check the formatting and the lints"
-	@echo "make bench     compare watershed with other model checkers, and update benchmarks/README.md (40 minutes)"
+	@echo "make bench     compare watershed with other model checkers, and update benchmarks/README.md (needs SPIN)"
 	@echo "make dist      build an archive and a Python wheel for this platform in dist/, and test them"
 	@echo "make setup     install Z3, clingo and cvc5, and list the tools that are missing"
 
@@ -134,12 +133,4 @@ test-all: lint
 
 bench: build
 	$(CARGO) build --locked --release --manifest-path benchmarks/peers/Cargo.toml
-	$(PEERS)/section one-thread $(PEERS)/compare -k 3 --threads 1 -- --threads 1
-	$(PEERS)/section scaling $(PEERS)/scaling $(if $(BASELINE),--baseline $(BASELINE))
-	$(PEERS)/section garbage $(PEERS)/garbage
-	$(PEERS)/section serial $(PEERS)/serial
-	$(PEERS)/families
-	$(PEERS)/quote
-	$(PEERS)/section coordination $(CARGO) run $(OPTIONS) --example coordination_cost
-	$(PEERS)/section classify $(CARGO) bench $(OPTIONS) --bench classify-scaling
-	$(PEERS)/section lsp $(CARGO) bench $(OPTIONS) --bench lsp
+	python3 benchmarks/peers/bench.py $(TABLES)

@@ -267,7 +267,7 @@ def measure(command, folder, limit):
 
 
 def fail(message):
-    print(f"tlc.py: {message}", file=sys.stderr)
+    print(f"{Path(sys.argv[0]).name}: {message}", file=sys.stderr)
     sys.exit(2)
 
 
@@ -350,11 +350,12 @@ def notes(arguments):
     return short, textwrap.fill(f"{short} Measured with TLC {tlc} on {java}, and {watershed}.", 120)
 
 
-def rewrite(page, section):
-    begin, end = "<!-- tlc: begin -->\n", "<!-- tlc: end -->"
+def rewrite(page, name, section):
+    """Replaces the section of a page that is marked with a name."""
+    begin, end = f"<!-- {name}: begin -->\n", f"<!-- {name}: end -->"
     before, _, rest = (ROOT / page).read_text(encoding="utf-8").partition(begin)
     if end not in rest:
-        fail(f"{page} has no section that is marked `tlc`")
+        fail(f"{page} has no section that is marked `{name}`")
     (ROOT / page).write_text(f"{before}{begin}\n{section}\n\n{rest[rest.index(end):]}", encoding="utf-8")
 
 
@@ -393,9 +394,9 @@ def main():
         results.append(compare(row, tlc_runs[row.model], arguments))
         print(line(results[-1]), flush=True)
     if arguments.write:
-        rewrite("benchmarks/README.md", f"{table(results, len(HEADINGS))}\n\n{note}")
-        rewrite("docs/comparison.md", f"{table(results, 6)}\n\n{note}")
-        rewrite("README.md", f"{table([results[ROWS.index(row)] for row in SHORT], 4)}\n\n{short_note}")
+        rewrite("benchmarks/README.md", "tlc", f"{table(results, len(HEADINGS))}\n\n{note}")
+        rewrite("docs/comparison.md", "tlc", f"{table(results, 6)}\n\n{note}")
+        rewrite("README.md", "tlc", f"{table([results[ROWS.index(row)] for row in SHORT], 4)}\n\n{short_note}")
 
 
 if __name__ == "__main__":

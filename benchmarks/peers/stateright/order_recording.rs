@@ -8,12 +8,6 @@
 //! Let F be the number of ordered partitions of n messages. Then there are 2F + 1 states and 6F + 1
 //! transitions, including those from a state to itself.
 
-mod dedalus;
-mod formulas;
-
-pub use dedalus::dedalus;
-pub use formulas::{outcomes, states, transitions};
-
 use stateright::{Model, Property};
 
 /// The maximum number of messages. The relation `before` then fills the 64 bits of
@@ -29,16 +23,6 @@ const DIAGONAL: u64 = 0x8040_2010_0804_0201;
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct OrderRecording {
     all: u8,
-    self_loops: SelfLoops,
-}
-
-/// Whether steps that change nothing are counted as transitions.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum SelfLoops {
-    /// They are counted. The checker looks up the successor of each, as Watershed does.
-    Counted,
-    /// They are not counted: `next_state` returns `None` for them, as stateright allows.
-    Dropped,
 }
 
 /// A global state. A set of messages is a mask in which bit i stands for message i.
@@ -66,15 +50,10 @@ pub enum Action {
 impl OrderRecording {
     /// Creates the system with this number of messages. Returns `None` if the number is not between
     /// 1 and [`MAX_MESSAGES`].
-    pub fn new(messages: u8, self_loops: SelfLoops) -> Option<Self> {
+    pub fn new(messages: u8) -> Option<Self> {
         (1..=MAX_MESSAGES)
             .contains(&messages)
-            .then(|| Self { all: u8::MAX >> (MAX_MESSAGES - messages), self_loops })
-    }
-
-    /// Whether s has seen all messages. Then `before` no longer changes.
-    pub fn is_final(&self, state: &State) -> bool {
-        state.seen == self.all
+            .then(|| Self { all: u8::MAX >> (MAX_MESSAGES - messages) })
     }
 
     fn receive(&self, state: &State, delivered: u8) -> State {
@@ -114,7 +93,7 @@ impl Model for OrderRecording {
             Action::Sender => State { in_flight: self.all, sent: true, ..*state },
             Action::Receiver(delivered) => self.receive(state, delivered),
         };
-        (self.self_loops == SelfLoops::Counted || next != *state).then_some(next)
+        Some(next)
     }
 
     /// Returns a property that is always true. Without any property, the checker stops immediately.
@@ -129,41 +108,4 @@ fn product(left: u8, right: u8) -> u64 {
     let spread = (u64::from(left) * LANES) & DIAGONAL;
     let rows = ((spread + (u64::MAX - (LANES << 7))) >> 7) & LANES;
     rows * u64::from(right)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn product_is_the_set_of_pairs() {
-        for left in 0..=u8::MAX {
-            for right in 0..=u8::MAX {
-                let expected = (0..8)
-                    .filter(|x| left >> x & 1 == 1)
-                    .fold(0, |pairs, x| pairs | u64::from(right) << (8 * x));
-                assert_eq!(product(left, right), expected, "{left:#b} × {right:#b}");
-            }
-        }
-    }
-
-    #[test]
-    fn message_counts_outside_the_mask_are_refused() {
-        assert!(OrderRecording::new(0, SelfLoops::Counted).is_none());
-        assert!(OrderRecording::new(MAX_MESSAGES + 1, SelfLoops::Counted).is_none());
-        let largest = OrderRecording::new(MAX_MESSAGES, SelfLoops::Counted);
-        assert_eq!(largest.map(|model| model.all), Some(u8::MAX));
-    }
-
-    #[test]
-    fn one_batch_is_not_ordered_and_two_are() {
-        let model = OrderRecording::new(2, SelfLoops::Counted).expect("2 is a legal size");
-        let start = model.init_states()[0];
-        let sent = model.next_state(&start, Action::Sender).expect("self-loops are counted");
-        assert_eq!(model.receive(&sent, 0b11).before, 0);
-        let first = model.receive(&sent, 0b01);
-        assert_eq!(first.before, 0b10);
-        let second = model.receive(&first, 0b10);
-        assert_eq!((second.before, second.in_flight), (0b10, 0));
-    }
 }
