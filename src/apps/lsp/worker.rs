@@ -11,6 +11,7 @@ use std::collections::BTreeMap;
 use std::io::{self, Write as _};
 use std::path::PathBuf;
 use std::process::{Command, Stdio};
+use std::time::Duration;
 use syntax::load::SourceInput;
 use verify::read::read_model;
 
@@ -25,10 +26,10 @@ const INCONCLUSIVE: i32 = 3;
 pub struct AnalysisWorker {
     /// The `watershed` command.
     pub executable: PathBuf,
-    /// The maximum time, as written after `--timeout`.
-    pub timeout: String,
-    /// The maximum memory, as written after `--max-memory`.
-    pub max_memory: String,
+    /// The maximum time.
+    pub timeout: Duration,
+    /// The maximum memory in bytes.
+    pub max_memory: usize,
 }
 
 /// A program to analyze.
@@ -57,10 +58,10 @@ impl AnalysisWorker {
     /// # Errors
     /// Returns a diagnostic if the process ends without a result.
     pub fn analyze(&self, request: &AnalysisRequest) -> Result<AnalysisSummary, Box<Diagnostic>> {
-        let AnalysisWorker { timeout, max_memory, .. } = self;
+        let (seconds, mebibytes) = (self.timeout.as_secs_f64(), self.max_memory >> 20);
         let (why, help) = match self.run(request) {
             Ok(output) if output.status.code() == Some(INCONCLUSIVE) => (
-                format!("it needs more than {timeout} s of time or {max_memory} of memory"),
+                format!("it needs more than {seconds} s of time or {mebibytes} MiB of memory"),
                 "make the program smaller, or start `watershed lsp` with a larger `--timeout` or \
                  `--max-memory`",
             ),
@@ -87,8 +88,8 @@ impl AnalysisWorker {
         let text = serde_json::to_vec(request)?;
         let mut child = Command::new(&self.executable)
             .args(["lsp", "--analyze"])
-            .args(["--timeout", &self.timeout])
-            .args(["--max-memory", &self.max_memory])
+            .args(["--timeout", &self.timeout.as_secs_f64().to_string()])
+            .args(["--max-memory", &self.max_memory.to_string()])
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())
             .stderr(Stdio::null())

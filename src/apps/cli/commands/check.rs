@@ -23,7 +23,6 @@ use dedalus::source::SourceMap;
 use questions::check::sizes::SizeSweep;
 use questions::check::{CheckCase, CheckCommand};
 use questions::decide::Host;
-use questions::error::both;
 use questions::load::LoadedProgram;
 use questions::{Error, Settings};
 use search::explore::SearchProgress;
@@ -139,7 +138,8 @@ impl<'a> CheckRequest<'a> {
         session: &mut Session,
     ) -> Result<Self, Error> {
         let program = question.faults.apply(program)?;
-        let (limits, topology) = both(question.limits.limits(), question.cluster.topology())?;
+        let limits = question.limits.limits();
+        let topology = question.cluster.topology()?;
         if topology.as_ref().is_some_and(|topology| topology.process > 0) {
             // Process 0 prints the warnings and the answer.
             session.verbosity = Verbosity::Quiet;

@@ -36,7 +36,7 @@ pub struct ClassifyArguments {
 
 /// Runs `watershed classify`.
 pub(super) fn run(arguments: &ClassifyArguments, session: &mut Session) -> Result<Exit, Error> {
-    arguments.resources.enforce(session)?;
+    arguments.resources.enforce(session);
 
     // The class does not depend on the values of unknown inputs.
     let subject = session.settings(&arguments.program).load()?;

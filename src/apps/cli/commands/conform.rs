@@ -5,7 +5,7 @@ use crate::session::Session;
 use crate::session::answer::CommandAnswer;
 use crate::session::format::FormatOptions;
 use crate::session::limits::RunLimitOptions;
-use crate::session::options::{FaultArguments, ProgramOptions, SourceOptions, collect_errors};
+use crate::session::options::{FaultArguments, ProgramOptions, SourceOptions};
 use conform::json::ConformObject;
 use conform::log::ParsedLog;
 use conform::question::{ConformFailure, Conformance, conform, violation_in_order};
@@ -79,10 +79,9 @@ pub(super) fn run(arguments: &ConformArguments, session: &mut Session) -> Result
     }
 
     // Report the mistakes in the options and in the log together.
-    let limits = collect_errors(|errors| arguments.limits.parse(errors));
-    let settings = both(limits, arguments.faults.apply(&options));
-    let (settings, (log_name, log)) = both(settings, read_log(&arguments.log, session))?;
-    let (limits, mut options) = settings;
+    let (mut options, (log_name, log)) =
+        both(arguments.faults.apply(&options), read_log(&arguments.log, session))?;
+    let limits = arguments.limits.limits();
     let budget = session.budget(&limits);
 
     options.reading.symbols = log.symbols();

@@ -7,7 +7,7 @@ use crate::session::answer::CommandAnswer;
 use crate::session::console::Verbosity;
 use crate::session::format::Format;
 use crate::session::limits::CaseLimitOptions;
-use crate::session::options::{FaultArguments, ProgramOptions, collect_errors};
+use crate::session::options::{FaultArguments, ProgramOptions};
 use blazes::coordinate::json::CoordinateObject;
 use blazes::coordinate::{
     CoordinateOptions, Coordination, PlanKind, Prices, coordinate_loaded, view,
@@ -15,7 +15,6 @@ use blazes::coordinate::{
 use blazes::keywords::CoordinateVerdict;
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::source::SourceMap;
-use questions::error::both;
 use questions::json::{DiagnosticObject, Statistics};
 use questions::series::SeriesUpdate;
 use questions::{Error, Settings};
@@ -75,9 +74,11 @@ enum OnlyOption {
 
 /// Runs `watershed coordinate`.
 pub(super) fn run(arguments: &CoordinateArguments, session: &mut Session) -> Result<Exit, Error> {
-    let common = both(arguments.limits.limits(), arguments.faults.apply(&arguments.program));
-    let own = collect_errors(|errors| parse_options(arguments, errors));
-    let ((limits, program), options) = both(common, own)?;
+    let limits = arguments.limits.limits();
+    let program = arguments.faults.apply(&arguments.program)?;
+    let mut errors = Vec::new();
+    let options = parse_options(arguments, &mut errors);
+    Error::if_any(errors)?;
 
     let budget = session.budget(&limits);
     let settings = Settings { limits, ..session.settings(&program) };

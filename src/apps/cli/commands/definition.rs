@@ -67,6 +67,12 @@ pub(crate) fn command_for(arguments: &[OsString]) -> clap::Command {
 
 /// Hides the options that a subcommand should not advertise, and adds `--deny`.
 fn complete_subcommand(mut command: clap::Command) -> clap::Command {
+    // This lets the parser of an option say why it takes no negative number.
+    command = command.mut_args(|option| {
+        let takes_values = option.get_action().takes_values();
+        option.allow_negative_numbers(takes_values)
+    });
+
     // These commands inherit options from `ReadingOptions` that they reject with an error.
     let rejected_options: &[&str] = match command.get_name() {
         "coordinate" | "reclaim" => &["instance", "valuation"],

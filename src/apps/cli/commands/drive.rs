@@ -14,9 +14,8 @@ use crate::session::console::Verbosity;
 use crate::session::format::PageOptions;
 use crate::session::given_runs::{self, GivenRuns, GivenText};
 use crate::session::limits::StepLimitOptions;
-use crate::session::options::{
-    FaultArguments, ProgramOptions, malformed, parse_count, parse_seconds,
-};
+use crate::session::options::{FaultArguments, ProgramOptions};
+use crate::session::quantity;
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::escape;
 use dedalus::source::SourceMap;
@@ -32,6 +31,7 @@ use render::document::{Document, Headline};
 use render::formats::DrawableRuns;
 use serde::Serialize;
 use std::ffi::OsString;
+use std::num::NonZeroUsize;
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -68,11 +68,11 @@ pub struct DriveArguments {
     )]
     schedule: Option<OsString>,
     /// Execute this many random runs [default: 100]
-    #[arg(long, help_heading = None, value_name = "N", allow_negative_numbers = true)]
-    runs: Option<String>,
+    #[arg(long, help_heading = None, value_name = "N", value_parser = quantity::positive)]
+    runs: Option<NonZeroUsize>,
     /// Select other random runs. With `--schedule`, pass this seed to the adapter [default: 0]
-    #[arg(long, help_heading = None, value_name = "N", allow_negative_numbers = true)]
-    seed: Option<String>,
+    #[arg(long, help_heading = None, value_name = "N", value_parser = quantity::count)]
+    seed: Option<usize>,
     /// Require the model's protocol rules to take the same steps, with the same messages and state
     #[arg(long, help_heading = None)]
     follow: bool,
@@ -86,12 +86,12 @@ pub struct DriveArguments {
     #[arg(long, help_heading = None, value_name = "FILE")]
     save_log: Option<PathBuf>,
     /// Maximum number of rounds for which a run waits for the system to settle [default: 100]
-    #[arg(long, help_heading = "Limits", value_name = "N", allow_negative_numbers = true)]
-    max_rounds: Option<String>,
+    #[arg(long, help_heading = "Limits", value_name = "N", value_parser = quantity::positive)]
+    max_rounds: Option<NonZeroUsize>,
     /// Maximum time for one reply. The first reply of a process gets six times as long [default:
     /// 10]
-    #[arg(long, help_heading = "Limits", value_name = "SECONDS", allow_negative_numbers = true)]
-    step_timeout: Option<String>,
+    #[arg(long, help_heading = "Limits", value_name = "SECONDS", value_parser = quantity::time)]
+    step_timeout: Option<Duration>,
     /// The command that starts the adapter, with its arguments
     #[arg(last = true, required = true, help_heading = None, value_name = "ADAPTER")]
     adapter: Vec<OsString>,
@@ -99,18 +99,11 @@ pub struct DriveArguments {
 
 /// Runs `watershed drive`.
 pub(crate) fn run(arguments: &DriveArguments, session: &mut Session) -> Result<Exit, Error> {
-    let mut errors = usage_errors(arguments);
-    let limits = arguments.limits.parse(&mut errors);
-    let count = parse_count("--runs", &arguments.runs, &mut errors).unwrap_or(DEFAULT_RUNS);
-    let seed = parse_count("--seed", &arguments.seed, &mut errors);
-    let step_timeout = parse_seconds("--step-timeout", &arguments.step_timeout, &mut errors);
-    let max_rounds = parse_count("--max-rounds", &arguments.max_rounds, &mut errors);
-    for (option, value) in [("--runs", Some(count)), ("--max-rounds", max_rounds)] {
-        if value == Some(0) {
-            errors.push(malformed(option, "0", "at least 1"));
-        }
-    }
-    Error::if_any(errors)?;
+    Error::if_any(usage_errors(arguments))?;
+    let DriveArguments { seed, step_timeout, .. } = *arguments;
+    let limits = arguments.limits.limits();
+    let count = arguments.runs.map_or(DEFAULT_RUNS, NonZeroUsize::get);
+    let max_rounds = arguments.max_rounds.map(NonZeroUsize::get);
 
     let budget = session.budget(&limits);
     let given = arguments.schedule.as_ref().map(GivenText::read).transpose()?;

@@ -56,7 +56,7 @@ pub(super) fn run(arguments: &EquivArguments, session: &mut Session) -> Result<E
         compare: arguments.compare.clone(),
         reading: arguments.reading.clone(),
     });
-    let limits = arguments.limits.limits()?;
+    let limits = arguments.limits.limits();
     let budget = session.budget(&limits);
 
     let settings = programs

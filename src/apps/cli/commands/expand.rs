@@ -32,7 +32,7 @@ pub struct ExpandArguments {
 
 /// Runs `watershed expand`. All files become one program without includes.
 pub(super) fn run(arguments: &ExpandArguments, session: &mut Session) -> Result<Exit, Error> {
-    arguments.resources.enforce(session)?;
+    arguments.resources.enforce(session);
 
     let ExpandArguments { files, nodes, constants, include, .. } = arguments.clone();
     let reading = ReadingOptions { nodes, constants, include, ..ReadingOptions::default() };

@@ -72,7 +72,7 @@ fn describe(option: clap::Arg, faults: &str) -> clap::Arg {
 
 /// Runs `watershed faults`.
 pub(super) fn run(arguments: &FaultsArguments, session: &mut Session) -> Result<Exit, Error> {
-    let limits = arguments.limits.limits()?;
+    let limits = arguments.limits.limits();
     let budget = session.budget(&limits);
     let mut settings = Settings { limits, ..session.settings(&arguments.program) };
     if arguments.rounds != RoundOptions::default() {

@@ -46,7 +46,7 @@ const DEFAULT_MAX_TRANSITIONS: usize = 1 << 21;
 /// Runs `watershed flow`.
 pub(super) fn run(arguments: &FlowArguments, session: &mut Session) -> Result<Exit, Error> {
     let input = SourceInput::from_argument(&arguments.file);
-    let mut limits = arguments.limits.limits()?;
+    let mut limits = arguments.limits.limits();
     limits.max_transitions.get_or_insert(DEFAULT_MAX_TRANSITIONS);
     let budget = session.budget(&limits);
 

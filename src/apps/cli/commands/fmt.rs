@@ -31,7 +31,7 @@ pub struct FmtArguments {
 /// Runs `watershed fmt`. A file with syntax errors is reported and not changed. The other files are
 /// still formatted.
 pub(super) fn run(arguments: &FmtArguments, session: &mut Session) -> Result<Exit, Error> {
-    arguments.resources.enforce(session)?;
+    arguments.resources.enforce(session);
 
     let mut output = String::new();
     let mut has_unformatted = false;

@@ -2,7 +2,7 @@
 
 use crate::commands::Exit;
 use crate::session::Session;
-use crate::session::limits::ResourceOptions;
+use crate::session::limits::WorkerLimitOptions;
 use clap::Args;
 use dedalus::diagnostic::{Diagnostic, codes};
 use lsp::worker;
@@ -16,39 +16,19 @@ pub struct LspArguments {
     /// Use standard input and output. This is the only mode, but some editors pass the flag
     #[arg(long, hide = true)]
     stdio: bool,
-    /// Maximum memory for the analysis of a program, such as `3GiB` or `500M`
-    #[arg(
-        long,
-        value_name = "BYTES",
-        default_value = "1GiB",
-        allow_hyphen_values = true,
-        help_heading = "Limits"
-    )]
-    max_memory: String,
-    /// Maximum time in seconds for the analysis of a program
-    #[arg(
-        long,
-        value_name = "SECONDS",
-        default_value = "20",
-        allow_hyphen_values = true,
-        help_heading = "Limits"
-    )]
-    timeout: String,
     /// Analyze one program from standard input. The server starts such a process for each analysis
     #[arg(long, hide = true)]
     pub(super) analyze: bool,
+    #[command(flatten)]
+    limits: WorkerLimitOptions,
 }
 
 /// Runs `watershed lsp` until the editor ends the session.
 #[expect(clippy::disallowed_methods, reason = "the editor reads standard output")]
 pub(super) fn run(arguments: &LspArguments, session: &mut Session) -> Result<Exit, Error> {
-    let LspArguments { max_memory, timeout, analyze, .. } = arguments.clone();
-    let resources =
-        ResourceOptions { max_memory: Some(max_memory.clone()), timeout: Some(timeout.clone()) };
-    // Without `--analyze`, no watchdog runs, so this only validates the limits.
-    resources.enforce(session)?;
-
-    if analyze {
+    if arguments.analyze {
+        // This tells the watchdog the limits.
+        session.budget(&arguments.limits.limits());
         let Ok(analysis) = worker::answer(&mut std::io::stdin()) else {
             return Ok(Exit::Invalid);
         };
@@ -63,6 +43,7 @@ pub(super) fn run(arguments: &LspArguments, session: &mut Session) -> Result<Exi
     let io_error =
         |error| Diagnostic::new(codes::CANNOT_WRITE, format!("cannot answer the editor: {error}"));
     let executable = std::env::current_exe().map_err(io_error)?;
+    let WorkerLimitOptions { max_memory, timeout } = arguments.limits;
     let worker = AnalysisWorker { executable, timeout, max_memory };
     let input = Box::new(BufReader::new(std::io::stdin()));
     let ended_cleanly =

@@ -93,7 +93,7 @@ fn parse_effort(text: &str) -> Result<f64, &'static str> {
 /// Runs `watershed prove`.
 pub(super) fn run(arguments: &ProveArguments, session: &mut Session) -> Result<Exit, Error> {
     let names = arguments.program.names();
-    let limits = arguments.limits.limits()?;
+    let limits = arguments.limits.limits();
     let mut options = arguments.faults.apply(&arguments.program)?;
     let budget = session.budget(&limits);
 

@@ -6,7 +6,8 @@ use crate::session::Session;
 use crate::session::answer::CommandAnswer;
 use crate::session::format::Format;
 use crate::session::limits::LimitOptions;
-use crate::session::options::{ProgramOptions, parse_count};
+use crate::session::options::ProgramOptions;
+use crate::session::quantity;
 use dedalus::source::SourceMap;
 use edelweiss::json::ReclaimObject;
 use edelweiss::keywords::ReclaimVerdict;
@@ -37,12 +38,12 @@ pub struct ReclaimArguments {
     limits: LimitOptions,
     /// Maximum number of omissions in the check with faults. An omission loses some of the messages
     /// that one node sends another in one step [default: 1]
-    #[arg(long, help_heading = None, value_name = "N", allow_hyphen_values = true)]
-    omissions: Option<String>,
+    #[arg(long, help_heading = None, value_name = "N", value_parser = quantity::count)]
+    omissions: Option<usize>,
     /// Maximum number of duplications in the check with faults. A duplication doubles some of the
     /// messages that one node sends another in one step [default: 1]
-    #[arg(long, help_heading = None, value_name = "N", allow_hyphen_values = true)]
-    duplications: Option<String>,
+    #[arg(long, help_heading = None, value_name = "N", value_parser = quantity::count)]
+    duplications: Option<usize>,
     /// Also write the new program to this file. With `--format html`, write the web page to it
     #[arg(short, long, help_heading = None, value_name = "FILE")]
     pub output_file: Option<PathBuf>,
@@ -52,14 +53,11 @@ pub struct ReclaimArguments {
 pub(super) fn run(arguments: &ReclaimArguments, session: &mut Session) -> Result<Exit, Error> {
     let names = arguments.program.names();
     let mut errors = Vec::new();
-    let limits = arguments.limits.parse(&mut errors);
-    let mut limit = |option, text| {
-        let number = parse_count(option, text, &mut errors).unwrap_or(1);
-        u32::try_from(number).unwrap_or(u32::MAX)
-    };
+    let limits = arguments.limits.limits();
+    let limit = |given: Option<usize>| u32::try_from(given.unwrap_or(1)).unwrap_or(u32::MAX);
     let faults = MessageFaults {
-        omissions: limit("--omissions", &arguments.omissions),
-        duplications: limit("--duplications", &arguments.duplications),
+        omissions: limit(arguments.omissions),
+        duplications: limit(arguments.duplications),
     };
     arguments.program.reading.reject_replaced_facts("reclaim", &mut errors);
     Error::if_any(errors)?;

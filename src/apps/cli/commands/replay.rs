@@ -10,7 +10,7 @@ use crate::session::answer::CommandAnswer;
 use crate::session::format::PageOptions;
 use crate::session::given_runs::{self, GivenRuns, GivenText};
 use crate::session::limits::StepLimitOptions;
-use crate::session::options::{ProgramOptions, collect_errors};
+use crate::session::options::ProgramOptions;
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::program::{LocatedFact, Program, Property, PropertyKind};
 use dedalus::schedule::Schedule;
@@ -57,7 +57,7 @@ pub struct ReplayArguments {
 /// Runs `watershed replay`.
 pub(super) fn run(arguments: &ReplayArguments, session: &mut Session) -> Result<Exit, Error> {
     let names = arguments.program.names();
-    let limits = collect_errors(|errors| arguments.limits.parse(errors))?;
+    let limits = arguments.limits.limits();
     let budget = session.budget(&limits);
 
     let given = GivenText::read(&arguments.schedule)?;

@@ -4,10 +4,11 @@
 //! the result that the command should give.
 
 use crate::commands::Exit;
+use crate::session::Session;
 use crate::session::answer::CommandAnswer;
 use crate::session::console::Verbosity;
 use crate::session::format::Format;
-use crate::session::{Session, options};
+use crate::session::quantity;
 use clap::Args;
 use dedalus::diagnostic::typos::nearest;
 use dedalus::diagnostic::{Diagnostic, codes};
@@ -25,6 +26,7 @@ use reproduce::{
 };
 use serde::Serialize;
 use std::io::{self, Write as _};
+use std::num::NonZeroUsize;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::Ordering;
 use std::time::Duration;
@@ -54,11 +56,11 @@ pub struct ReproduceArguments {
     #[arg(long, conflicts_with_all = ["list", "programs"])]
     write: bool,
     /// Maximum time in seconds for one row [default: 120]
-    #[arg(long, value_name = "SECONDS")]
-    timeout: Option<String>,
+    #[arg(long, value_name = "SECONDS", value_parser = quantity::time)]
+    timeout: Option<Duration>,
     /// Number of rows to run at the same time [default: 2]
-    #[arg(long, value_name = "N")]
-    threads: Option<String>,
+    #[arg(long, value_name = "N", value_parser = quantity::positive)]
+    threads: Option<NonZeroUsize>,
     /// Output format; `html` plots the published curves beside ours
     #[arg(long, default_value = "text", value_parser = Format::parser([Format::Html]))]
     format: Format,
@@ -79,8 +81,7 @@ const DEFAULT_THREADS: usize = 2;
 /// Runs `watershed reproduce`.
 pub fn run(arguments: &ReproduceArguments, session: &mut Session) -> Result<Exit, Error> {
     let mut errors = Vec::new();
-    let timeout = options::parse_seconds("--timeout", &arguments.timeout, &mut errors);
-    let threads = options::parse_count("--threads", &arguments.threads, &mut errors);
+    let timeout = arguments.timeout;
     if arguments.list && arguments.format == Format::Html {
         let error = Diagnostic::new(codes::USAGE, "`--list` has no web page");
         errors.push(error.help("remove `--list` or `--format html`"));
@@ -112,7 +113,7 @@ pub fn run(arguments: &ReproduceArguments, session: &mut Session) -> Result<Exit
         file: &file,
         threaded_commands: &commands_with_option(&tool, "threads"),
         timeout: timeout.unwrap_or(DEFAULT_TIMEOUT),
-        parallelism: threads.unwrap_or(DEFAULT_THREADS),
+        parallelism: arguments.threads.map_or(DEFAULT_THREADS, NonZeroUsize::get),
         collects_evidence: session.request.format == Format::Html,
         interrupted: &interrupted,
     };

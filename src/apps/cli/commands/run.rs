@@ -9,7 +9,8 @@ use crate::session::Session;
 use crate::session::answer::CommandAnswer;
 use crate::session::format::PageOptions;
 use crate::session::limits::RunLimitOptions;
-use crate::session::options::{FaultArguments, ProgramOptions, parse_count};
+use crate::session::options::{FaultArguments, ProgramOptions};
+use crate::session::quantity;
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::program::{Program, Property, PropertyKind};
 use dedalus::source::SourceMap;
@@ -57,10 +58,8 @@ pub struct RunArguments {
         long,
         help_heading = None,
         value_name = "N",
-        allow_hyphen_values = true,
-        conflicts_with = "fifo"
-    )]
-    seed: Option<String>,
+        conflicts_with = "fifo", value_parser = quantity::count)]
+    seed: Option<usize>,
     /// Schedule round-robin: each node in turn receives all messages in flight to it. This is the
     /// default
     #[arg(long, help_heading = None)]
@@ -99,8 +98,8 @@ impl Semantics {
 /// Runs `watershed run`.
 pub(super) fn run(arguments: &RunArguments, session: &mut Session) -> Result<Exit, Error> {
     let mut errors = Vec::new();
-    let seed = parse_count("--seed", &arguments.seed, &mut errors);
-    let limits = arguments.limits.parse(&mut errors);
+    let seed = arguments.seed;
+    let limits = arguments.limits.limits();
     let is_stratified = arguments.semantics == Semantics::Stratified;
     if is_stratified {
         stratified::reject_schedule_options(arguments, session.request.format, &mut errors);

@@ -7,9 +7,9 @@
 pub(super) mod answer;
 
 use crate::commands::Exit;
-use crate::session::limits::ResourceOptions;
+use crate::session::Session;
+use crate::session::limits::WorkerLimitOptions;
 use crate::session::options::{FaultArguments, ProgramOptions, ReadingOptions};
-use crate::session::{Session, quantity};
 use clap::Args;
 use dedalus::diagnostic::{Diagnostic, codes};
 use questions::Error;
@@ -40,38 +40,20 @@ pub struct ServeArguments {
     /// Print the address, but do not open a browser
     #[arg(long)]
     no_open: bool,
-    /// Maximum memory for each request, such as `3GiB` or `500M`
-    #[arg(
-        long,
-        value_name = "BYTES",
-        default_value = "1GiB",
-        allow_hyphen_values = true,
-        help_heading = "Limits"
-    )]
-    max_memory: String,
-    /// Maximum time in seconds for each request
-    #[arg(
-        long,
-        value_name = "SECONDS",
-        default_value = "20",
-        allow_hyphen_values = true,
-        help_heading = "Limits"
-    )]
-    timeout: String,
     /// Answer one request from standard input. The server starts such a process for each request
     #[arg(long, hide = true)]
     pub(super) answer: bool,
+    #[command(flatten)]
+    limits: WorkerLimitOptions,
     #[command(flatten)]
     faults: FaultArguments,
 }
 
 /// Runs `watershed serve` until a signal ends it.
 pub(super) fn run(arguments: &ServeArguments, session: &mut Session) -> Result<Exit, Error> {
-    let ServeArguments { max_memory, timeout, port, .. } = arguments;
-    let resources =
-        ResourceOptions { max_memory: Some(max_memory.clone()), timeout: Some(timeout.clone()) };
-    let budget = resources.budget(session)?;
-    let limit_options = [format!("--max-memory={max_memory}"), format!("--timeout={timeout}")];
+    let ServeArguments { port, limits, .. } = arguments;
+    let budget = session.budget(&limits.limits());
+    let limit_options = limits.arguments();
     if arguments.answer {
         return Ok(answer::run(&limit_options, &budget, session));
     }
@@ -144,7 +126,7 @@ fn serve(
         start,
         executable: std::env::current_exe()?,
         arguments: worker_arguments.map(OsString::from).collect(),
-        timeout: quantity::seconds(&arguments.timeout).unwrap_or_default(),
+        timeout: arguments.limits.timeout,
     };
     let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, arguments.port))?;
     let address = format!("http://{}/", listener.local_addr()?);

@@ -47,7 +47,7 @@ pub struct TestArguments {
 
 /// Runs `watershed test`.
 pub fn run(arguments: &TestArguments, session: &mut Session) -> Result<Exit, Error> {
-    let limits = arguments.limits.limits()?;
+    let limits = arguments.limits.limits();
     let files = find_programs(&arguments.files)?;
     let directories = arguments.files.iter().map(PathBuf::from).filter(|path| path.is_dir());
     let includes: Vec<SourceInput> = directories.map(SourceInput::Includes).collect();

@@ -251,8 +251,7 @@ fn nothing_to_draw() -> Box<Diagnostic> {
 
 /// Converts the value of `--run`, which counts from 1, into an index below `count`.
 fn parse_run_index(text: &str, count: usize) -> Result<usize, Box<Diagnostic>> {
-    if let Some(number) = quantity::number(text)
-        && let Ok(number) = usize::try_from(number)
+    if let Ok(number) = quantity::count(text)
         && (1..=count).contains(&number)
     {
         return Ok(number - 1);

@@ -1,6 +1,6 @@
 //! `--checkpoint`: saves a search, so that the same command can resume it after an interruption.
 
-use crate::session::options::{collect_errors, parse_seconds};
+use crate::session::quantity;
 use dedalus::diagnostic::{Diagnostic, codes};
 use questions::Error;
 use search::checkpoint::Checkpoints;
@@ -20,8 +20,8 @@ pub(crate) struct CheckpointOptions {
     checkpoint: Option<PathBuf>,
     /// Seconds between checkpoints, or longer if saving takes more than a tenth of the time
     /// [default: 30]
-    #[arg(long, value_name = "SECONDS", allow_hyphen_values = true, requires = "checkpoint")]
-    checkpoint_every: Option<String>,
+    #[arg(long, value_name = "SECONDS", requires = "checkpoint", value_parser = quantity::time)]
+    checkpoint_every: Option<Duration>,
 }
 
 /// The default time between two checkpoints.
@@ -45,9 +45,7 @@ impl CheckpointOptions {
         model: &AnalyzedProgram,
         is_distributed: bool,
     ) -> Result<Option<Checkpoints>, Error> {
-        let interval = collect_errors(|errors| {
-            parse_seconds("--checkpoint-every", &self.checkpoint_every, errors)
-        })?;
+        let interval = self.checkpoint_every;
         let Some(path) = &self.checkpoint else { return Ok(None) };
         if is_distributed {
             let message = "a search that is shared among workers or processes cannot be saved";

@@ -12,7 +12,8 @@ mod join;
 pub(crate) use join::join;
 
 use crate::commands::Exit;
-use crate::session::options::{parse_count, read_file_argument};
+use crate::session::options::read_file_argument;
+use crate::session::quantity;
 use dedalus::diagnostic::{Diagnostic, codes};
 use questions::Error;
 use search::checkpoint::Checkpoints;
@@ -24,15 +25,15 @@ use verify::scheduler::Storage;
 #[command(next_help_heading = "Distributed search")]
 pub(crate) struct ClusterOptions {
     /// Number of workers in each process [default: 1]
-    #[arg(long, value_name = "N", allow_hyphen_values = true)]
-    workers: Option<String>,
+    #[arg(long, value_name = "N", value_parser = quantity::count)]
+    workers: Option<usize>,
     /// Number of processes, which add memory, and share sizes, cases, keys and random runs. Start
     /// each with the same program and options [default: 1]
-    #[arg(long, value_name = "N", allow_hyphen_values = true)]
-    processes: Option<String>,
+    #[arg(long, value_name = "N", value_parser = quantity::count)]
+    processes: Option<usize>,
     /// Zero-based index of this process. Process 0 prints the answer [default: 0]
-    #[arg(long, value_name = "N", allow_hyphen_values = true)]
-    rank: Option<String>,
+    #[arg(long, value_name = "N", value_parser = quantity::count)]
+    rank: Option<usize>,
     /// Read the addresses of the processes from this file, one `machine:port` on each line
     /// [default: localhost:2101, localhost:2102, …]
     #[arg(long, value_name = "FILE", requires = "processes")]
@@ -73,12 +74,12 @@ impl ClusterOptions {
             return Ok(None);
         }
 
-        let mut errors = Vec::new();
-        let workers = parse_count("--workers", &self.workers, &mut errors).unwrap_or(1);
-        let processes = parse_count("--processes", &self.processes, &mut errors).unwrap_or(1);
-        let process = parse_count("--rank", &self.rank, &mut errors).unwrap_or(0);
-        errors.extend(range_error(workers, processes, process));
-        Error::if_any(errors)?;
+        let workers = self.workers.unwrap_or(1);
+        let processes = self.processes.unwrap_or(1);
+        let process = self.rank.unwrap_or(0);
+        if let Some(error) = range_error(workers, processes, process) {
+            return Err(error.into());
+        }
 
         let addresses = match &self.hostfile {
             Some(file) => read_hostfile(file, processes)?,

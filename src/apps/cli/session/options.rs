@@ -1,8 +1,4 @@
-//! Options that several commands share (docs/interface.md, *Commands*), and parsers for their
-//! values.
-//!
-//! Most numbers are strings to clap. We parse them ourselves, so that all invalid values are
-//! reported together, as ordinary diagnostics.
+//! Options that several commands share (docs/interface.md, *Commands*).
 
 use crate::session::{list, quantity};
 use clap::Args;
@@ -12,10 +8,10 @@ use dedalus::escape;
 use dedalus::program::DeliveryOrder;
 use model::FaultOptions;
 use model::ResolveOptions;
+use questions::Error;
 use questions::limits::{MAX_FAULTS, faulty_without_faults};
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
-use std::time::Duration;
 use syntax::load::{SourceInput, read_text};
 
 /// Options that name a program and change how it is read.
@@ -116,21 +112,21 @@ pub(crate) struct FaultArguments {
     /// Maximum number of omissions, which lose messages [default: 0]
     ///
     /// An omission loses some of the messages that one node sends another in one step
-    #[arg(long, value_name = "N", allow_hyphen_values = true)]
-    pub omissions: Option<String>,
+    #[arg(long, value_name = "N", value_parser = quantity::count)]
+    pub omissions: Option<usize>,
     /// Maximum number of crashes, which stop a node [default: 0]
-    #[arg(long, value_name = "N", allow_hyphen_values = true)]
-    pub crashes: Option<String>,
+    #[arg(long, value_name = "N", value_parser = quantity::count)]
+    pub crashes: Option<usize>,
     /// Maximum number of restarts, which lose state [default: 0]
     ///
     /// A node that restarts keeps only the facts and timers that are `durable`
-    #[arg(long, value_name = "N", allow_hyphen_values = true)]
-    pub restarts: Option<String>,
+    #[arg(long, value_name = "N", value_parser = quantity::count)]
+    pub restarts: Option<usize>,
     /// Maximum number of duplications, which repeat messages [default: 0]
     ///
     /// A duplication doubles some of the messages that one node sends another in one step
-    #[arg(long, value_name = "N", allow_hyphen_values = true)]
-    pub duplications: Option<String>,
+    #[arg(long, value_name = "N", value_parser = quantity::count)]
+    pub duplications: Option<usize>,
     /// Nodes or roles that can fail, such as `a,b` [default: all nodes]
     #[arg(long, value_name = "NODES")]
     pub faulty: Option<String>,
@@ -139,19 +135,15 @@ pub(crate) struct FaultArguments {
 impl FaultArguments {
     /// Returns whether the command line has any of these options.
     pub(crate) fn are_given(&self) -> bool {
-        [&self.omissions, &self.crashes, &self.restarts, &self.duplications, &self.faulty]
-            .into_iter()
-            .any(Option::is_some)
+        let counts = [self.omissions, self.crashes, self.restarts, self.duplications];
+        counts.iter().any(Option::is_some) || self.faulty.is_some()
     }
 
     /// Returns the program with these limits on faults.
     ///
     /// # Errors
-    /// Returns a diagnostic for each invalid number.
-    pub(crate) fn apply(
-        &self,
-        program: &ProgramOptions,
-    ) -> Result<ProgramOptions, Vec<Diagnostic>> {
+    /// Fails if `--faulty` names nodes, but no faults are allowed.
+    pub(crate) fn apply(&self, program: &ProgramOptions) -> Result<ProgramOptions, Error> {
         let reading = ReadingOptions { faults: self.limits()?, ..program.reading.clone() };
         Ok(ProgramOptions { reading, ..program.clone() })
     }
@@ -159,28 +151,25 @@ impl FaultArguments {
     /// Returns the limits on faults.
     ///
     /// # Errors
-    /// Returns a diagnostic for each invalid number.
-    pub(crate) fn limits(&self) -> Result<FaultOptions, Vec<Diagnostic>> {
+    /// Fails if `--faulty` names nodes, but no faults are allowed.
+    pub(crate) fn limits(&self) -> Result<FaultOptions, Error> {
         self.limits_or(0)
     }
 
     /// Like [`Self::limits`], with this number for each kind of fault that no option names.
-    pub(crate) fn limits_or(&self, default: usize) -> Result<FaultOptions, Vec<Diagnostic>> {
-        let mut errors = Vec::new();
-        let mut limit = |option, text| {
-            let number = parse_count(option, text, &mut errors).unwrap_or(default);
-            u32::try_from(number).unwrap_or(u32::MAX).min(MAX_FAULTS)
-        };
+    pub(crate) fn limits_or(&self, default: usize) -> Result<FaultOptions, Error> {
+        let limit = |given: Option<usize>| given.unwrap_or(default).min(MAX_FAULTS as usize) as u32;
         let faults = FaultOptions {
-            omissions: limit("--omissions", &self.omissions),
-            crashes: limit("--crashes", &self.crashes),
-            restarts: limit("--restarts", &self.restarts),
-            duplications: limit("--duplications", &self.duplications),
+            omissions: limit(self.omissions),
+            crashes: limit(self.crashes),
+            restarts: limit(self.restarts),
+            duplications: limit(self.duplications),
             nodes: self.faulty.as_deref().map(list::items),
         };
-
-        errors.extend(faulty_without_faults(&faults));
-        if errors.is_empty() { Ok(faults) } else { Err(errors) }
+        match faulty_without_faults(&faults) {
+            Some(error) => Err(error.into()),
+            None => Ok(faults),
+        }
     }
 }
 
@@ -268,69 +257,6 @@ impl ProgramOptions {
             gap: None,
         }
     }
-}
-
-/// Calls `parse` with an empty list of errors. Returns its value if the list stays empty.
-pub(crate) fn collect_errors<T>(
-    parse: impl FnOnce(&mut Vec<Diagnostic>) -> T,
-) -> Result<T, Vec<Diagnostic>> {
-    let mut errors = Vec::new();
-    let value = parse(&mut errors);
-    if errors.is_empty() { Ok(value) } else { Err(errors) }
-}
-
-/// Parses the whole number after `option`. If it is invalid, adds a diagnostic to `errors`.
-pub(crate) fn parse_count(
-    option: &str,
-    text: &Option<String>,
-    errors: &mut Vec<Diagnostic>,
-) -> Option<usize> {
-    let parse =
-        |text: &str| quantity::number(text).map(|n| usize::try_from(n).unwrap_or(usize::MAX));
-    parse_value(option, text, "a whole number", parse, errors)
-}
-
-/// Parses the number of seconds after `option`. If it is invalid, adds a diagnostic to `errors`.
-pub(crate) fn parse_seconds(
-    option: &str,
-    text: &Option<String>,
-    errors: &mut Vec<Diagnostic>,
-) -> Option<Duration> {
-    let expected = "a number of seconds, such as `90` or `0.5`";
-    parse_value(option, text, expected, quantity::seconds, errors)
-}
-
-/// Parses the number of bytes after `option`. If it is invalid, adds a diagnostic to `errors`.
-pub(crate) fn parse_size(
-    option: &str,
-    text: &Option<String>,
-    errors: &mut Vec<Diagnostic>,
-) -> Option<usize> {
-    let expected = "a size, such as `3GiB`, `500M` or a number of bytes";
-    parse_value(option, text, expected, quantity::bytes, errors)
-}
-
-fn parse_value<T>(
-    option: &str,
-    text: &Option<String>,
-    expected: &str,
-    parse: impl Fn(&str) -> Option<T>,
-    errors: &mut Vec<Diagnostic>,
-) -> Option<T> {
-    let text = text.as_ref()?;
-    let value = parse(text);
-    if value.is_none() {
-        errors.push(malformed(option, text, expected));
-    }
-    value
-}
-
-/// Returns the error for the invalid value `text` of an option.
-pub(crate) fn malformed(option: &str, text: &str, expected: &str) -> Diagnostic {
-    Diagnostic::new(
-        codes::MALFORMED_LIMIT,
-        format!("expected {expected} after `{option}`, found `{text}`"),
-    )
 }
 
 /// Reads the file of an option, and returns its name and its text.

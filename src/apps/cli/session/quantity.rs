@@ -1,10 +1,76 @@
-//! Parses numbers, sizes and times in options.
+//! Parses numbers, sizes and times in options. The public functions are value parsers for clap.
 
+use crate::session::memory::MIN_LIMIT;
+use dedalus::diagnostic::{Diagnostic, codes};
+use std::fmt;
+use std::num::NonZeroUsize;
 use std::time::Duration;
+
+/// What an option takes instead of the value that it got.
+#[derive(Debug)]
+pub(crate) struct Expected {
+    what: String,
+    help: Option<String>,
+}
+
+impl Expected {
+    pub(crate) fn new(what: impl Into<String>) -> Self {
+        Expected { what: what.into(), help: None }
+    }
+
+    /// Returns the error for the invalid `value` of an option.
+    pub(crate) fn diagnostic(&self, option: &str, value: &str) -> Diagnostic {
+        let message = format!("{self} after `{option}`, found `{value}`");
+        let mut diagnostic = Diagnostic::new(codes::MALFORMED_LIMIT, message);
+        diagnostic.help.extend(self.help.clone());
+        diagnostic
+    }
+}
+
+impl fmt::Display for Expected {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "expected {}", self.what)
+    }
+}
+
+impl std::error::Error for Expected {}
+
+/// Parses a whole number. One that is too large for a limit becomes [`usize::MAX`].
+pub(crate) fn count(text: &str) -> Result<usize, Expected> {
+    let count = number(text).ok_or_else(|| Expected::new("a whole number"))?;
+    Ok(usize::try_from(count).unwrap_or(usize::MAX))
+}
+
+/// Parses a [`count`] other than 0.
+pub(crate) fn positive(text: &str) -> Result<NonZeroUsize, Expected> {
+    NonZeroUsize::new(count(text)?).ok_or_else(|| Expected::new("at least 1"))
+}
+
+/// Parses a time, as [`seconds`] does.
+pub(crate) fn time(text: &str) -> Result<Duration, Expected> {
+    seconds(text).ok_or_else(|| Expected::new("a number of seconds, such as `90` or `0.5`"))
+}
+
+/// Parses a limit on memory in bytes, which must leave room for the process itself.
+pub(crate) fn memory(text: &str) -> Result<usize, Expected> {
+    let Some(limit) = bytes(text) else {
+        return Err(Expected::new("a size, such as `3GiB`, `500M` or a number of bytes"));
+    };
+    if limit >= MIN_LIMIT {
+        return Ok(limit);
+    }
+
+    let least = format!("{}MiB", MIN_LIMIT >> 20);
+    let help = format!(
+        "the process itself can need that much, so write `--max-memory {least}`, or keep a \
+         search small with `--max-states`"
+    );
+    Err(Expected { what: format!("at least `{least}`"), help: Some(help) })
+}
 
 /// Parses a whole number in decimal digits, such as `1000` or `1_000`. A number beyond 64 bits
 /// becomes [`u64::MAX`].
-pub(crate) fn number(text: &str) -> Option<u64> {
+fn number(text: &str) -> Option<u64> {
     let digits: String = text.trim().chars().filter(|&c| c != '_').collect();
     if digits.is_empty() || !digits.bytes().all(|b| b.is_ascii_digit()) {
         return None;
@@ -15,7 +81,7 @@ pub(crate) fn number(text: &str) -> Option<u64> {
 
 /// Parses a size in bytes, such as `500`, `3GiB`, `500M` or `1.5 GB`. The case of the unit does not
 /// matter.
-pub(crate) fn bytes(text: &str) -> Option<usize> {
+fn bytes(text: &str) -> Option<usize> {
     let text = text.trim();
     let end =
         text.find(|c: char| !c.is_ascii_digit() && c != '.' && c != '_').unwrap_or(text.len());
@@ -48,7 +114,7 @@ pub(crate) fn bytes(text: &str) -> Option<usize> {
 
 /// Parses a time in seconds, such as `90`, `0.5` or `90s`, or in minutes or hours, such as `5m` or
 /// `1h`.
-pub(crate) fn seconds(text: &str) -> Option<Duration> {
+fn seconds(text: &str) -> Option<Duration> {
     let text = text.trim();
     let (amount, seconds_per_unit) = if let Some(hours) = text.strip_suffix('h') {
         (hours, 3600.0)

@@ -4,11 +4,13 @@ use crate::commands::{Exit, MemoryMeter};
 use crate::session::Session;
 use crate::session::console::{Color, Verbosity, write_stderr, write_stdout};
 use crate::session::format::{Format, OutputRequest};
+use crate::session::quantity::Expected;
 use clap::error::{ContextKind, ContextValue, ErrorKind};
-use dedalus::diagnostic::{Diagnostic, codes};
+use dedalus::diagnostic::{self, Diagnostic, codes};
 use dedalus::escape;
 use dedalus::source::SourceMap;
 use questions::json::DiagnosticObject;
+use std::error::Error as _;
 use std::ffi::OsString;
 use std::path::Path;
 
@@ -22,12 +24,22 @@ pub(crate) fn print(error: &clap::Error, arguments: &[OsString], meter: MemoryMe
         return if write_stdout(&text).is_ok() { Exit::Yes } else { Exit::Invalid };
     }
 
-    write_stderr(&error_text(error, arguments));
-    let Some(format) = machine_readable_format(arguments) else { return Exit::Invalid };
+    let diagnostic = match invalid_quantity(error) {
+        Some(diagnostic) => {
+            let use_color = Color::Auto.on_stderr();
+            let diagnostics = std::slice::from_ref(&diagnostic);
+            write_stderr(&diagnostic::render::render(&SourceMap::new(), diagnostics, use_color));
+            diagnostic
+        }
+        None => {
+            write_stderr(&error_text(error, arguments));
+            let plain = error.render().to_string();
+            let message = plain.lines().next().unwrap_or_default().trim_start_matches("error: ");
+            Diagnostic::new(codes::USAGE, message)
+        }
+    };
 
-    let plain = error.render().to_string();
-    let message = plain.lines().next().unwrap_or_default().trim_start_matches("error: ");
-    let diagnostic = Diagnostic::new(codes::USAGE, message);
+    let Some(format) = machine_readable_format(arguments) else { return Exit::Invalid };
     let command =
         arguments.get(1).map(|word| word.to_string_lossy().into_owned()).unwrap_or_default();
 
@@ -35,6 +47,15 @@ pub(crate) fn print(error: &clap::Error, arguments: &[OsString], meter: MemoryMe
     session.output().diagnostics.push(DiagnosticObject::new(&SourceMap::new(), &diagnostic));
     session.request = OutputRequest { command, format, ..OutputRequest::default() };
     session.refuse(None)
+}
+
+/// Returns our own diagnostic if one of the parsers in [`super::quantity`] has failed.
+fn invalid_quantity(error: &clap::Error) -> Option<Diagnostic> {
+    let expected: &Expected = error.source()?.downcast_ref()?;
+    // Clap writes the option with its placeholder, as in `--threads <N>`.
+    let option = error.get(ContextKind::InvalidArg)?.to_string();
+    let value = error.get(ContextKind::InvalidValue)?.to_string();
+    Some(expected.diagnostic(option.split(' ').next()?, &value))
 }
 
 fn render(error: &clap::Error, use_color: bool) -> String {

@@ -8,7 +8,7 @@ use crate::commands::Exit;
 use crate::session::Session;
 use crate::session::answer::CommandAnswer;
 use crate::session::format::Format;
-use crate::session::options::parse_count;
+use crate::session::quantity;
 use clap::ValueEnum;
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::program::{Fact, Program, Spelling};
@@ -44,12 +44,12 @@ const DEFAULT_SWEEP_EOT: u64 = 10;
 pub(super) struct RoundOptions {
     /// Number of rounds (EOT, end of time). The specification is checked in the last round
     /// [default: 3; 10 with `--sweep`]
-    #[arg(long, alias = "EOT", value_name = "N", allow_hyphen_values = true)]
-    eot: Option<String>,
+    #[arg(long, alias = "EOT", value_name = "N", value_parser = quantity::count)]
+    eot: Option<usize>,
     /// Lose only messages that are sent before this round (EFF, end of finite failures) [default:
     /// 2; EOT - 1 with `--sweep`]
-    #[arg(long, alias = "EFF", value_name = "N", allow_hyphen_values = true)]
-    eff: Option<String>,
+    #[arg(long, alias = "EFF", value_name = "N", value_parser = quantity::count)]
+    eff: Option<usize>,
     /// Choose what a crashed node stops doing [default: sends]
     #[arg(long = "crash-effect", value_enum, value_name = "EFFECT")]
     crash: Option<CrashEffect>,
@@ -194,12 +194,10 @@ fn load(mut settings: Settings, session: &mut Session) -> Result<AnalyzedProgram
 /// Parses the options that say which faults may occur, and adds each mistake to `errors`.
 fn parse_specification(arguments: &FaultsArguments, errors: &mut Vec<Diagnostic>) -> Specification {
     let default_eot = if arguments.rounds.sweep { DEFAULT_SWEEP_EOT } else { DEFAULT_EOT };
-    let eot =
-        parse_count("--eot", &arguments.rounds.eot, errors).map_or(default_eot, |eot| eot as u64);
+    let eot = arguments.rounds.eot.map_or(default_eot, |eot| eot as u64);
     let default_eff = if arguments.rounds.sweep { eot } else { eot.min(DEFAULT_EFF) };
-    let eff =
-        parse_count("--eff", &arguments.rounds.eff, errors).map_or(default_eff, |eff| eff as u64);
-    let crashes = parse_count("--crashes", &arguments.faults.crashes, errors).unwrap_or(0);
+    let eff = arguments.rounds.eff.map_or(default_eff, |eff| eff as u64);
+    let crashes = arguments.faults.crashes.unwrap_or(0);
 
     let help =
         "use at least one round, and an EFF that is at most EOT: `--eot 6 --eff 4 --crashes 1`";
