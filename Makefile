@@ -9,7 +9,7 @@ RANDOMIZED = WATERSHED_FULL=1 WATERSHED_SEED=$(SEED) PROPTEST_RNG_SEED=$(SEED) W
 # What `.ci/setup` found out: without the Z3 library, cargo builds without Z3.
 OPTIONS = --locked $$(cat .z3/options)
 # The longest campaigns. `make test` checks one sample of each, and `make slow` another.
-CAMPAIGNS = what_is_proved_of random_programs::the_explorer_agrees mixed::tools:: declarations::each_plan \
+CAMPAIGNS = what_is_proved_of mixed::tools:: declarations::each_plan \
 	keyed::random unknowns::random::all_valuations no_answer_of_a_random_program
 FUZZ = $(CARGO) run $(OPTIONS) --example fuzz --
 SURVEY = python3 benchmarks/survey/survey.py

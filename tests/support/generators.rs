@@ -21,7 +21,6 @@ pub mod outcomes;
 pub mod overwriting;
 pub mod proof_samples;
 pub mod protocols;
-pub mod relays;
 pub mod replicas;
 pub mod retries;
 pub mod role_sizes;
@@ -31,7 +30,6 @@ pub mod services;
 pub mod short_forms;
 pub mod shrink;
 pub mod stores;
-pub mod symmetric;
 pub mod unknowns;
 
 /// A ring that scrambles numbers, with more states than fit into memory. `bad` never holds, and

@@ -5,7 +5,6 @@
 
 pub mod asp;
 pub mod bounded_runs;
-pub mod brute_force;
 pub mod clingo;
 pub mod datalog;
 #[cfg(feature = "ldfi")]

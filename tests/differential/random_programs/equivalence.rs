@@ -1,5 +1,5 @@
 //! Compares random programs with variants that lack a rule or a literal. `equiv` must call them the
-//! same exactly if brute force finds the same ultimate models for both.
+//! same exactly if the reference search finds the same ultimate models for both.
 
 use super::answers::Named;
 use super::{Facts, answers, random};
@@ -13,7 +13,6 @@ use std::hash::BuildHasher;
 use support::campaign::{Tally, campaign};
 use support::generators::model::Model;
 use support::load::try_program;
-use support::oracles::brute_force::{self, Excess, Limits};
 use support::seeds;
 use verify::ultimate_models::ExhaustiveOptions;
 
@@ -49,13 +48,9 @@ fn named(program: &Program, facts: &Facts) -> BTreeSet<Named> {
     facts.iter().map(|fact| answers::name(program, fact)).collect()
 }
 
-/// Returns the ultimate models that brute force finds, or `None` if the program is too large or a
-/// rule fails.
+/// Returns the ultimate models that the reference search finds, if it finds all of them.
 fn models(program: &Program) -> Option<BTreeSet<BTreeSet<Named>>> {
-    let limits = Limits { copies: 3, excess: Excess::StopReason, transitions: 1_500 };
-    let explored =
-        brute_force::explore(program, limits).ok().filter(|explored| !explored.exceeded)?;
-    Some(explored.models(300)?.iter().map(|model| named(program, model)).collect())
+    answers::answer(program, &answers::explore(program))?.models
 }
 
 fn check(model: &Model, tally: &mut Tally) -> Result<(), String> {

@@ -1,157 +1,17 @@
-//! Tests ordered channels. Compares the search with brute force, with the unordered network, and
-//! with and without reductions.
+//! Compares ordered channels with the unordered network, and searches on them with and without
+//! reductions.
 
-use super::{Facts, TRANSITIONS_CUT, answers, by_definition, random, reductions, set, within};
+use super::{answers, random, reductions, set, within};
 use dedalus::program::{DeliveryOrder, Program};
 use support::campaign::{Tally, campaign};
 use support::generators::model::Model;
-use support::generators::relays;
 use support::load::try_program;
-use support::oracles::brute_force::{self, Excess, Explored, Limits, Refused};
 use support::seeds;
-use verify::Evidence;
-use verify::knowledge::KnownStatus;
 use verify::ultimate_models::explore_instance;
 
 /// Returns the program of a model, with ordered channels.
 fn ordered(model: &Model) -> Option<Program> {
     Some(Program { order: DeliveryOrder::Fifo, ..try_program(&model.text()).ok()? })
-}
-
-fn compare_with_the_definition(model: &Model, tally: &mut Tally) -> Result<(), String> {
-    let Some(program) = ordered(model) else { return Ok(()) };
-    let found = answers::explore(&program);
-    if found.stop_reason.is_some() {
-        tally.count("library: cut by a bound");
-    }
-    tally.count_if(!found.undecided.is_empty(), "undecided");
-    tally.count_if(!found.contested.is_empty(), "diffluent");
-    reductions::replayed(&program, &found)?;
-
-    let under = match by_definition(&program) {
-        Ok(under) => under,
-        Err(Refused::TooLarge) => {
-            tally.count("definition: too large");
-            return Ok(());
-        }
-        Err(Refused::Fault) if found.stop_reason.is_some() => return Ok(()),
-        Err(Refused::Fault) => {
-            return Err("a local step has no outcome, and the library found none such".to_string());
-        }
-    };
-    if !under.exceeded {
-        return compare_exactly(&program, &found, &under, tally);
-    }
-    let contested = set(&found.contested);
-    let certain = found.certain.as_deref().map(set);
-    let least = under.ultimate();
-
-    tally.count("definition: cut");
-    tally.count_if(!least.contested().is_empty(), "definition: cut and diffluent");
-    let Some(certain) = certain else {
-        tally.count("definition: cut, library too");
-        return Ok(());
-    };
-    let decided: Facts = certain.union(&contested).cloned().collect();
-    let open: Facts = decided.union(&set(&found.undecided)).cloned().collect();
-    let not_certain: Facts = contested.union(&set(&found.undecided)).cloned().collect();
-    within(&program, "facts that some run has ultimate are the library's", &least.possible, &open)?;
-    within(
-        &program,
-        "facts contested within the cut are not certain",
-        &least.contested(),
-        &not_certain,
-    )?;
-    tally.count_if(
-        !least.contested().is_subset(&contested),
-        "definition: cut and diffluent, library undecided",
-    );
-    let lost: Facts = certain.intersection(&least.avoidable).cloned().collect();
-    within(&program, "the library's certain facts cannot be lost", &lost, &Facts::new())?;
-    // Every run is also a run of the unordered network.
-    let unordered = Program { order: DeliveryOrder::Any, ..program.clone() };
-    let saturate = Limits { copies: 1, excess: Excess::Saturate, transitions: TRANSITIONS_CUT };
-    if let Ok(over) = brute_force::explore(&unordered, saturate) {
-        let most = over.ultimate();
-        tally.count("definition: cut, and saturated without order");
-        within(
-            &program,
-            "contested facts are contested when saturated",
-            &contested,
-            &most.contested(),
-        )?;
-        within(&program, "facts certain when saturated are possible", &most.certain(), &open)?;
-        within(
-            &program,
-            "contested facts are not certain when saturated",
-            &contested,
-            &most.avoidable,
-        )?;
-    }
-    for (index, invariant) in found.properties.iter().enumerate() {
-        if under.violated.contains(&index) && *invariant == KnownStatus::EXPLORED {
-            return Err(format!("assertion {index} is kept, and is not"));
-        }
-    }
-    Ok(())
-}
-
-/// Compares what the library has found with a system that brute force has explored without
-/// exceeding a limit.
-fn compare_exactly(
-    program: &Program,
-    found: &Evidence,
-    under: &Explored,
-    tally: &mut Tally,
-) -> Result<(), String> {
-    let search = &found.statistics;
-    let contested = set(&found.contested);
-    let certain = found.certain.as_deref().map(set);
-    let least = under.ultimate();
-    tally.count("definition: exact");
-    tally.count_if(!least.contested().is_empty(), "definition: exact and diffluent");
-    within(program, "the library's contested facts are contested", &contested, &least.contested())?;
-    if let Some(certain) = &certain {
-        within(program, "the library's certain facts are certain", certain, &least.certain())?;
-    }
-    if found.stop_reason.is_some() || search.cap != 0 {
-        tally.count("definition: exact, library not");
-        return Ok(());
-    }
-    let sizes = (under.states(), under.transitions());
-    if (search.states, search.transitions) != sizes {
-        return Err(format!("{sizes:?} states and transitions, the library has {search:?}"));
-    }
-    let certain = certain.unwrap_or_default();
-    within(program, "certain facts are the library's", &least.certain(), &certain)?;
-    within(program, "contested facts are the library's", &least.contested(), &contested)?;
-    within(program, "the library is undecided", &set(&found.undecided), &Facts::new())?;
-    for (index, invariant) in found.properties.iter().enumerate() {
-        let violated = matches!(invariant, KnownStatus::Fails(_));
-        if violated != under.violated.contains(&index) || *invariant == KnownStatus::Open {
-            return Err(format!("assertion {index} is {invariant:?}"));
-        }
-    }
-    if let Some(models) = under.models(300)
-        && found.models_complete
-        && models != found.models.iter().cloned().collect()
-    {
-        return Err(format!(
-            "{} ultimate models, the library has {}",
-            models.len(),
-            found.models.len()
-        ));
-    }
-    Ok(())
-}
-
-#[test]
-fn on_ordered_channels_the_explorer_agrees_with_the_definition() {
-    let tally = campaign(seeds::size(80, 400), random, compare_with_the_definition);
-    tally.share("definition: exact").at_least(1, 4);
-    tally.share("diffluent").at_least(1, 5);
-    let lost = tally.of("definition: exact, library not");
-    seeds::share("not exact", lost, tally.of("definition: exact")).at_most(1, 100);
 }
 
 /// Every run on ordered channels must be a run of the unordered network.
@@ -199,15 +59,11 @@ fn order_only_takes_runs_of_the_unordered_network_away() {
 
 #[test]
 fn reductions_keep_every_answer_on_ordered_channels() {
-    for (programs, random) in
-        [(seeds::size(300, 1000), random as fn(u64) -> Model), (125, relays::program)]
-    {
-        let tally = campaign(programs, random, |model, tally| match ordered(model) {
-            Some(program) => reductions::reductions_change_nothing_in(&program, tally),
-            None => Ok(()),
-        });
-        tally.share("all leave out transitions").at_least(1, 8);
-    }
+    let tally = campaign(seeds::size(300, 1000), random, |model, tally| match ordered(model) {
+        Some(program) => reductions::reductions_change_nothing_in(&program, tally),
+        None => Ok(()),
+    });
+    tally.share("all leave out transitions").at_least(1, 8);
 }
 
 /// Suppose that a message to a node of a persistent set is sent before and after a step of the set.

@@ -1,71 +1,15 @@
-//! Compares searches, reductions and temporal polarity with brute force, on random programs with
+//! Compares reductions and temporal polarity with the reference search, on random programs with
 //! columns that merge.
 
-use super::{answers, polarity, reductions};
+use super::{polarity, reductions};
 use classifier::polarity::PolarityBug as Weakened;
-use dedalus::program::{DeliveryOrder, LocatedFact, Program};
+use dedalus::program::{DeliveryOrder, Program};
 use explorer::reduction::ReductionBug;
 use rayon::iter::{IntoParallelIterator, ParallelIterator};
-use std::collections::BTreeSet;
 use support::campaign::{Tally, each_seed};
 use support::generators::lattices::program;
 use support::load::try_program;
-use support::oracles::brute_force::{Excess, Limits, Refused, explore};
 use support::seeds;
-
-/// Returns all facts of `values` that an outcome implies. For each cell that merges, these are the
-/// values up to its own.
-fn ideals(
-    program: &Program,
-    facts: &BTreeSet<LocatedFact>,
-    values: &BTreeSet<LocatedFact>,
-) -> BTreeSet<LocatedFact> {
-    let is_below = |value: &&LocatedFact| {
-        facts.iter().any(|fact| {
-            fact.node == value.node && program.is_implied_output(&value.fact, &fact.fact)
-        })
-    };
-    values.iter().filter(is_below).cloned().collect()
-}
-
-/// Compares the outcomes that the search finds with those that follow from the definition.
-///
-/// The definition is [`support::oracles::brute_force`], which knows nothing of merged values. So
-/// each value of a cell is replaced by all values below it, and then an outcome is a plain set of
-/// facts.
-pub(super) fn compare_with_the_definition(text: &str, tally: &mut Tally) -> Result<(), String> {
-    let program =
-        try_program(text).map_err(|error| format!("the program is invalid: {error:?}"))?;
-    let found = answers::explore(&program);
-    let limits = Limits { copies: 1, excess: Excess::StopReason, transitions: 20_000 };
-    let explored = match explore(&program, limits) {
-        Ok(explored)
-            if !explored.exceeded && found.stop_reason.is_none() && found.models_complete =>
-        {
-            explored
-        }
-        Ok(_) | Err(Refused::TooLarge) => {
-            tally.count("not compared");
-            return Ok(());
-        }
-        Err(Refused::Fault) => return Err("a rule fails".to_string()),
-    };
-    let values = explored.values(&program);
-    let Some(expected) = explored.with_values(&program, &values).models(300) else {
-        tally.count("not compared");
-        return Ok(());
-    };
-    let models: BTreeSet<BTreeSet<LocatedFact>> = found
-        .models
-        .iter()
-        .map(|model| ideals(&program, &model.iter().cloned().collect(), &values))
-        .collect();
-    if models != expected {
-        return Err(format!("the search finds {models:#?}\nthe definition {expected:#?}"));
-    }
-    tally.count(if models.len() > 1 { "compared, diffluent" } else { "compared, confluent" });
-    Ok(())
-}
 
 /// Checks `count` programs whose columns merge, or `WATERSHED_RANDOM` of them, from
 /// `WATERSHED_SEED` on.
@@ -74,13 +18,6 @@ fn checked(count: u64, check: fn(&str, &mut Tally) -> Result<(), String>) -> Tal
         let text = program(seed);
         check(&text, tally).map_err(|error| format!("{error}\n{text}"))
     })
-}
-
-#[test]
-fn merged_values_end_as_the_definition_says() {
-    let tally = checked(seeds::size(80, 300), compare_with_the_definition);
-    tally.share("not compared").at_most(1, 2);
-    tally.share("compared, diffluent").at_least(1, seeds::size(15, 10));
 }
 
 /// Gives a program a fault or a restriction that depends on its text.

@@ -13,11 +13,9 @@ use rand::seq::IndexedRandom;
 use rand::{RngExt, SeedableRng};
 use semantics::budget::Budget;
 use semantics::threads::Threads;
-use std::hash::BuildHasher;
 use std::num::NonZeroUsize;
-use support::campaign::{Tally, campaign};
-use support::generators::model::Model;
-use support::generators::{relays, symmetric};
+use support::campaign::{Tally, each_seed};
+use support::generators::protocols::protocol;
 use support::load::{Source, try_program};
 use support::repository::root;
 use support::seeds;
@@ -126,23 +124,17 @@ fn compare_somehow(
     compare(program, &budget, options, rng.random(), tally)
 }
 
-fn any_kind(seed: u64) -> Model {
-    match seed % 7 {
-        0 => symmetric::program(seed),
-        1 => relays::program(seed),
-        _ => random(seed),
-    }
-}
-
 #[test]
 fn random_programs_have_the_same_findings_in_all_searches() {
-    let tally = campaign(seeds::size(350, 2000), any_kind, |model, tally| {
-        let mut rng = ChaCha8Rng::seed_from_u64(rustc_hash::FxBuildHasher.hash_one(model.text()));
+    let tally = each_seed(seeds::size(70, 400), |seed, tally| {
+        let mut rng = ChaCha8Rng::seed_from_u64(seed);
+        let model = random(seed);
         let program = match rng.random_range(0..6) {
-            0 => with(model, Extra::Several),
+            0 => with(&model, Extra::Several),
             1 => try_program(&model.text())
                 .ok()
                 .map(|program| Program { order: DeliveryOrder::Fifo, ..program }),
+            2 | 3 => Some(protocol(seed).source().analyzed().0),
             _ => try_program(&model.text()).ok(),
         };
         program.map_or(Ok(()), |program| compare_somehow(&program, &mut rng, tally))

@@ -133,11 +133,6 @@ pub(super) fn replayed(program: &Program, found: &Evidence) -> Result<(), String
 
 /// Whether a mutation of the reductions is found. It is found if the answer is wrong, if a run does
 /// not replay, or if the search panics.
-pub(super) fn is_caught(model: &Model, mutation: ReductionBug) -> bool {
-    try_program(&model.text()).is_ok_and(|program| is_caught_in(&program, mutation))
-}
-
-/// Like [`is_caught`], for a program.
 pub(super) fn is_caught_in(program: &Program, mutation: ReductionBug) -> bool {
     let whole = explore(program, Reductions::NONE);
     let mutated = std::panic::catch_unwind(|| {

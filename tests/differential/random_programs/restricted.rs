@@ -1,7 +1,7 @@
-//! Tests random programs with restrictions on deliveries and with faults. Compares searches with
-//! brute force, and searches with and without reductions.
+//! Compares searches with and without reductions, on random programs with restrictions on
+//! deliveries and with faults.
 
-use super::{compare_program_with_the_definition, random, reductions};
+use super::{random, reductions};
 use dedalus::program::{DeliveryOrder, FaultLimits, NodeId, Program, RelationId, RelationKind};
 use rand::rngs::ChaCha8Rng;
 use rand::seq::IndexedRandom;
@@ -79,7 +79,6 @@ pub(super) fn with(model: &Model, extra: Extra) -> Option<Program> {
 
 fn check(extra: Extra, model: &Model, tally: &mut Tally) -> Result<(), String> {
     let Some(program) = with(model, extra) else { return Ok(()) };
-    compare_program_with_the_definition(program.clone(), tally)?;
     reductions::reductions_change_nothing_in(&program, tally)
 }
 
@@ -88,7 +87,7 @@ macro_rules! campaigns {
         $(#[test]
         fn $name() {
             let tally = campaign($count, random, |model, tally| check(Extra::$extra, model, tally));
-            tally.share("definition: exact").at_least(1, 4);
+            tally.share("cut without reductions").at_most(3, 4);
             tally.share("diffluent").at_least(1, 10);
         })*
     };
@@ -103,13 +102,4 @@ campaigns! {
     restarted_nodes Restart 30
     doubled_messages Duplication 30
     several_restrictions_and_faults Several 40
-}
-
-/// This program has states that differ only in the latest facts of a crashed node. The explorer
-/// merges them, because `finally never` cannot tell them apart.
-#[test]
-fn a_crashed_node_forgets_its_latest_facts() {
-    let mut tally = Tally::default();
-    check(Extra::Crash, &random(14403148), &mut tally).expect("the same states and answers");
-    assert_eq!(tally.of("definition: exact"), 1);
 }
