@@ -15,7 +15,7 @@ fn compare(text: &str, tally: &mut Tally) {
     let lines = Vec::from_iter(text.lines().filter(|line| !line.starts_with("output ")));
     let rules = lines.join("\n");
     let Ok(classification) = Checker::from_text(&rules).classify() else { return };
-    let outputs = classification.confluent_outputs;
+    let outputs = classification.details.confluent_outputs;
     if outputs.is_empty() {
         return;
     }
@@ -23,7 +23,7 @@ fn compare(text: &str, tally: &mut Tally) {
     let text = format!("{rules}\noutput {};", outputs.join(", "));
     let checker = Checker::from_text(&text).theorems(false).keep_going(true).threads(1);
     let Ok(answer) = checker.max_states(2_000).max_transitions(8_000).check() else { return };
-    assert!(answer.divergence.is_none(), "{text}\n{answer}");
+    assert!(answer.witness.is_none(), "{text}\n{answer}");
     tally.count_if(answer.verdict != Verdict::Inconclusive, "decided");
     tally.count_by(outputs.len() as u64, "outputs");
 }
@@ -54,7 +54,7 @@ fn only_what_happens_in_all_compared_runs_is_confluent() {
         ("timer happens; happens()@async :- start(); delete happens()@next :- stop();", false),
     ] {
         let checker = Checker::from_text(format!("{common} {rules}")).theorems(false);
-        let outputs = checker.classify().expect("a valid program").confluent_outputs;
+        let outputs = checker.classify().expect("a valid program").details.confluent_outputs;
         assert_eq!(outputs == ["seen"], is_confluent, "{rules}");
         let verdict = checker.check().expect("a valid program").verdict;
         assert_eq!(verdict == Verdict::Confluent, is_confluent, "{rules}");

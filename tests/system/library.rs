@@ -1,6 +1,7 @@
 //! Checks that the library and the command line give the same answers.
 
-use watershed::Checker;
+use serde_json::json;
+use watershed::{Checker, Report};
 
 const REGISTER: &str = "nodes c1, c2, reg; output value;
     client(#c1, red)@1; client(#c2, blue)@1;
@@ -22,9 +23,13 @@ fn verdicts_and_refusals_are_those_of_the_command_line() {
     ] {
         std::fs::write(&file, text).expect("a writable file");
         let checker = Checker::from_files([file.path()]);
-        for (name, result) in
-            [("check", checker.check()), ("explore", checker.explore()), ("prove", checker.prove())]
-        {
+        let to_json = |report: Report<_>| json!(report);
+        let results = [
+            ("check", checker.check().map(to_json)),
+            ("explore", checker.explore().map(to_json)),
+            ("prove", checker.prove().map(|report| json!(report))),
+        ];
+        for (name, result) in results {
             let mut command = std::process::Command::new(env!("CARGO_BIN_EXE_watershed"));
             let output = command
                 .args([name, "--format=json"])
@@ -34,9 +39,10 @@ fn verdicts_and_refusals_are_those_of_the_command_line() {
             let json: serde_json::Value =
                 serde_json::from_slice(&output.stdout).expect("an object");
             match result {
-                Ok(answer) => {
-                    assert_eq!(json["verdict"], answer.verdict.name(), "{name} {text}");
-                    assert_eq!(json["basis"], answer.basis.to_string(), "{name} {text}");
+                Ok(report) => {
+                    for field in ["command", "verdict", "basis", "witness", "invariants"] {
+                        assert_eq!(json[field], report[field], "{name} {text}");
+                    }
                 }
                 Err(error) => {
                     assert_eq!(output.status.code(), Some(2), "{name} {text}");

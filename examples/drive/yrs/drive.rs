@@ -69,11 +69,11 @@ fn entries(document: &Doc) -> Result<Vec<(String, i64)>, AdapterError> {
 fn replicas_converge_if_updates_arrive_in_causal_order() -> Result<(), Error> {
     let checker =
         Checker::from_files(["../map.ded"]).network(DeliveryOrder::Causal).duplications(1);
-    checker.drive(&mut Replicas::default(), &Runs::random(200))?.assert_agrees();
+    checker.drive(&mut Replicas::default(), &Runs::random(200))?.assert_holds();
     Ok(())
 }
 
-/// In a test of your own code, you would call `assert_agrees` here too.
+/// In a test of your own code, you would call `assert_holds` here too.
 #[test]
 fn replicas_can_diverge_if_updates_overtake_each_other() -> Result<(), Error> {
     let checker = Checker::from_files(["../map.ded"]);

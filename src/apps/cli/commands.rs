@@ -2,7 +2,7 @@
 //!
 //! Only this crate prints and exits. A command reads its program through a [`Session`], which
 //! collects the diagnostics, and hands it a
-//! [`CommandAnswer`](crate::session::answer::CommandAnswer). If it returns an [`Error`] instead,
+//! [`Answer`](crate::session::answer::Answer). If it returns an [`Error`] instead,
 //! [`main`] reports that.
 //!
 //! To add a command, write a file with a clap struct for its arguments and a function `run`. Then
@@ -34,13 +34,14 @@ pub mod test;
 
 pub use definition::command;
 
+pub use questions::report::Exit;
+
 use crate::session::console::{Color, Verbosity};
 use crate::session::format::OutputRequest;
 pub use crate::session::memory::used as used_memory;
 use crate::session::{Session, checkpoint, logging, outputs, usage};
 use clap::{ArgMatches, FromArgMatches as _, Parser, Subcommand};
 use questions::Error;
-use semantics::budget::Bound;
 use std::ffi::OsString;
 
 /// Model-check and prove distributed programs written in Dedalus
@@ -172,51 +173,6 @@ impl Command {
             Command::Explain(arguments) => explain::run(arguments, session),
             Command::Completions(arguments) => Ok(completions::run(arguments, session)),
             Command::Man(arguments) => man::run(arguments, session),
-        }
-    }
-}
-
-/// How a command ended (docs/interface.md, *Exit codes*).
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Exit {
-    /// The command succeeded, or the check passed.
-    Yes,
-    /// The check failed. The output has a counterexample.
-    No,
-    /// The program, a file, a schedule or the usage is invalid.
-    Invalid,
-    /// A limit was reached before there was an answer.
-    Inconclusive,
-    /// A signal interrupted the command.
-    Interrupted,
-}
-
-impl Exit {
-    /// Returns how a command ends that reached a limit before it had an answer.
-    pub(crate) fn at_limit(bound: Bound) -> Exit {
-        if bound == Bound::Interrupt { Exit::Interrupted } else { Exit::Inconclusive }
-    }
-
-    /// Returns the exit code of the process.
-    pub fn code(self) -> u8 {
-        match self {
-            Exit::Yes => 0,
-            Exit::No => 1,
-            Exit::Invalid => 2,
-            Exit::Inconclusive => 3,
-            Exit::Interrupted => 130,
-        }
-    }
-
-    /// Returns the exit that has this code, or [`Exit::Invalid`] if none has it.
-    #[cfg(feature = "timely")]
-    pub(crate) fn from_code(code: u8) -> Exit {
-        match code {
-            0 => Exit::Yes,
-            1 => Exit::No,
-            3 => Exit::Inconclusive,
-            130 => Exit::Interrupted,
-            _ => Exit::Invalid,
         }
     }
 }

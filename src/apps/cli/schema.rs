@@ -12,9 +12,10 @@ use drive::json::DriveObject;
 use edelweiss::json::ReclaimObject;
 use ldfi::json::FaultsObject;
 use questions::json::{
-    CheckObject, ClassificationObject, Envelope, EquivObject, ExplanationObject, ProofObject,
-    RecheckObject, Refusal, ReplayObject, RunObject, TestObject, ToleranceObject,
+    CheckObject, ClassificationObject, EquivObject, ExplanationObject, ProofObject, RecheckObject,
+    Refusal, ReplayObject, RunObject, TestObject, ToleranceObject,
 };
+use questions::report::Report;
 use reproduce::json::ReproduceObject;
 use schemars::generate::SchemaSettings;
 use schemars::{JsonSchema, Schema, SchemaGenerator};
@@ -24,9 +25,9 @@ use witness::file::WitnessFile;
 /// command, possibly with an option, such as `prove --recheck`.
 fn output_of<T: JsonSchema>(generator: &mut SchemaGenerator, invocations: &[&str]) -> Schema {
     let commands = invocations.iter().filter_map(|invocation| invocation.split(' ').next());
-    let mut answer = Envelope::<T>::json_schema(generator).to_value();
+    let mut answer = Report::<T>::json_schema(generator).to_value();
     answer["properties"]["command"]["enum"] = commands.collect();
-    let refusal = generator.subschema_for::<Envelope<Refusal>>();
+    let refusal = generator.subschema_for::<Report<Refusal>>();
 
     let description =
         format!("The output of `{}` with `--format json`.", invocations.join("` and `"));

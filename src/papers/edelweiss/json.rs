@@ -7,7 +7,7 @@ use crate::select::Auxiliary;
 use crate::storage::StorageUse;
 use crate::view::{KeptRelation, ReclaimCase};
 use dedalus::program::{Program, Property, RuleKind};
-use questions::json::{DiagnosticObject, SpanObject, Statistics, instance_assumptions, nodes};
+use questions::json::{SpanObject, instance_assumptions, nodes};
 use schemars::JsonSchema;
 use serde::Serialize;
 use std::collections::BTreeMap;
@@ -28,10 +28,6 @@ pub struct ReclaimObject {
     pub outputs: Vec<String>,
     /// The restrictions on the runs that were considered, such as `drift 2`.
     pub assumptions: Vec<String>,
-    /// Warnings.
-    pub diagnostics: Vec<DiagnosticObject>,
-    /// The costs of the answer.
-    pub statistics: Statistics,
     /// The new program. `null` if there is none.
     pub text: Option<String>,
     /// The numbers of rules.
@@ -148,11 +144,7 @@ pub struct ReclaimCheckObject {
 
 impl ReclaimObject {
     /// Creates the object for an answer of `reclaim`.
-    pub fn new(
-        case: &ReclaimCase<'_>,
-        diagnostics: Vec<DiagnosticObject>,
-        statistics: Statistics,
-    ) -> Self {
+    pub fn new(case: &ReclaimCase<'_>) -> Self {
         let answer = case.answer;
         let written = &answer.written;
         let promises = case
@@ -167,8 +159,6 @@ impl ReclaimObject {
             nodes: nodes(case.program),
             outputs: compared_relations(case.program, &written.relations),
             assumptions: instance_assumptions(case.program, case.sources),
-            diagnostics,
-            statistics,
             text: answer.text(),
             rules: RuleCountsObject { before: written.rules_before, after: written.rules_after },
             freed: freed_objects(written),

@@ -81,6 +81,7 @@
 //! instance ([`question`]). A difference is an internal error. Restarts are not covered, but
 //! `durable` relations keep their facts, because a node may need them to rebuild the others.
 
+mod answer;
 pub(crate) mod clause;
 mod items;
 pub mod json;

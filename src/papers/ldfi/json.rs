@@ -7,7 +7,6 @@ use crate::judge::Tuple;
 use crate::keywords::{BadRun, CrashKind, FaultsVerdict, StageVerdict};
 use crate::{FaultCounterexample, FaultsAnswer, FaultsQuestion, Sweep};
 use dedalus::program::{Fact, Program, RelationId};
-use questions::json::{DiagnosticObject, Statistics};
 use schemars::JsonSchema;
 use serde::Serialize;
 use std::collections::BTreeSet;
@@ -30,10 +29,6 @@ pub struct FaultsObject {
     pub runs: u64,
     /// The first minimal counterexample. `null` if there is none.
     pub counterexample: Option<CounterexampleObject>,
-    /// Warnings.
-    pub diagnostics: Vec<DiagnosticObject>,
-    /// The costs of the answer.
-    pub statistics: Statistics,
     /// The minimal counterexamples, including the first one. With `--all`, all that were found.
     pub counterexamples: Vec<CounterexampleObject>,
     /// Whether `counterexamples` is complete.
@@ -125,8 +120,6 @@ impl FaultsObject {
         files: Vec<String>,
         question: &FaultsQuestion,
         answer: &FaultsAnswer,
-        diagnostics: Vec<DiagnosticObject>,
-        statistics: Statistics,
     ) -> Self {
         let specification = &question.specification;
         let counterexamples: Vec<CounterexampleObject> = answer
@@ -152,8 +145,6 @@ impl FaultsObject {
             },
             runs: answer.statistics.runs,
             counterexample: counterexamples.first().cloned(),
-            diagnostics,
-            statistics: Statistics { solver_calls: answer.statistics.solver_calls, ..statistics },
             counterexamples,
             complete: answer.complete,
             pre: show_tuples(program, answer.criteria.pre, answer.criteria.failure_free_pre()),

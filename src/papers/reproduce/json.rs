@@ -5,7 +5,6 @@ use crate::reproduced::ArtifactResults;
 use crate::tally::{Tally, Totals};
 use crate::view::verdict;
 use crate::{Artifact, ArtifactRow, ClaimStatus, ExpectedResult, Origin, RowResult, VERSION};
-use questions::json::{DiagnosticObject, Statistics};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -23,10 +22,6 @@ pub struct ReproduceObject {
     /// The artifacts of which rows were run, sorted by name. After an interrupt, only those that
     /// were finished.
     pub artifacts: Vec<ArtifactObject>,
-    /// Warnings, and figures that could not be created.
-    pub diagnostics: Vec<DiagnosticObject>,
-    /// The costs of this process. Only `wall_seconds` includes the commands of the rows.
-    pub statistics: Statistics,
 }
 
 /// The number of results with each status, among those that have one origin.
@@ -105,12 +100,7 @@ pub struct RowObject {
 
 impl ReproduceObject {
     /// Creates the object for these results. After an interrupt, they are incomplete.
-    pub fn new(
-        all: &[ArtifactResults],
-        is_interrupted: bool,
-        diagnostics: Vec<DiagnosticObject>,
-        statistics: Statistics,
-    ) -> Self {
+    pub fn new(all: &[ArtifactResults], is_interrupted: bool) -> Self {
         let verdict =
             Some(if is_interrupted { ReproduceVerdict::Inconclusive } else { verdict(all).into() });
         let object = |reproduced: &ArtifactResults| {
@@ -119,49 +109,24 @@ impl ReproduceObject {
             let verdict = Some(reproduced.verdict().into());
             ArtifactObject::new(&reproduced.artifact, verdict, tallies([reproduced]), rows)
         };
-        Self::from_parts(
-            verdict,
-            tallies(all),
-            all.iter().map(object).collect(),
-            diagnostics,
-            statistics,
-        )
+        Self::from_parts(verdict, tallies(all), all.iter().map(object).collect())
     }
 
     /// Creates the object for `--list`, which runs nothing.
-    pub fn listed(
-        artifacts: &[Artifact],
-        diagnostics: Vec<DiagnosticObject>,
-        statistics: Statistics,
-    ) -> Self {
+    pub fn listed(artifacts: &[Artifact]) -> Self {
         let object = |artifact: &Artifact| {
             let rows = artifact.rows.iter().map(|row| RowObject::new(row, None)).collect();
             ArtifactObject::new(artifact, None, Vec::new(), rows)
         };
-        Self::from_parts(
-            None,
-            Vec::new(),
-            artifacts.iter().map(object).collect(),
-            diagnostics,
-            statistics,
-        )
+        Self::from_parts(None, Vec::new(), artifacts.iter().map(object).collect())
     }
 
     fn from_parts(
         verdict: Option<ReproduceVerdict>,
         totals: Vec<TallyObject>,
         artifacts: Vec<ArtifactObject>,
-        diagnostics: Vec<DiagnosticObject>,
-        statistics: Statistics,
     ) -> Self {
-        ReproduceObject {
-            verdict,
-            version: VERSION.to_string(),
-            totals,
-            artifacts,
-            diagnostics,
-            statistics,
-        }
+        ReproduceObject { verdict, version: VERSION.to_string(), totals, artifacts }
     }
 }
 

@@ -4,7 +4,7 @@ use crate::keywords::ConformVerdict;
 use crate::question::{Conformance, ExplainingRun, NearMiss};
 use crate::view::ConformCase;
 use dedalus::program::{Fact, LocatedFact};
-use questions::json::{DiagnosticObject, Statistics, nodes};
+use questions::json::nodes;
 use schemars::JsonSchema;
 use semantics::log::LoggedStep;
 use serde::Serialize;
@@ -25,10 +25,6 @@ pub struct ConformObject {
     pub basis: String,
     /// The nodes of the network.
     pub nodes: Vec<String>,
-    /// Warnings.
-    pub diagnostics: Vec<DiagnosticObject>,
-    /// The costs of the answer.
-    pub statistics: Statistics,
     /// The number of steps that the log describes.
     pub logged: usize,
     /// A run that explains the log. `null` if none was found.
@@ -110,11 +106,7 @@ pub struct AttemptObject {
 
 impl ConformObject {
     /// Creates the object for an answer of `conform`.
-    pub fn new(
-        case: &ConformCase<'_>,
-        diagnostics: Vec<DiagnosticObject>,
-        statistics: Statistics,
-    ) -> Self {
+    pub fn new(case: &ConformCase<'_>) -> Self {
         let result = &case.answer.result;
         ConformObject {
             program: case.files.to_vec(),
@@ -125,8 +117,6 @@ impl ConformObject {
                 _ => "explored".to_string(),
             },
             nodes: nodes(case.program),
-            diagnostics,
-            statistics,
             logged: case.steps.len(),
             run: match result {
                 Conformance::Accepted(explanation) => {

@@ -19,6 +19,7 @@
 //! | [`maps`] | Persistent maps, through which states share their sets of facts. |
 //! | [`view`], [`json`], [`keywords`] | The answer as a document and as JSON. |
 
+mod answer;
 mod best_first;
 pub mod incremental;
 pub mod json;

@@ -7,7 +7,7 @@ use crate::view::{DriveCase, checked, headline, not_seen, not_taken, traces, wit
 use dedalus::program::Program;
 use itertools::Itertools;
 use questions::Settings;
-use questions::json::{DiagnosticObject, Statistics, nodes};
+use questions::json::nodes;
 use schemars::JsonSchema;
 use serde::Serialize;
 use std::collections::BTreeMap;
@@ -27,10 +27,6 @@ pub struct DriveObject {
     pub basis: String,
     /// The nodes of the network.
     pub nodes: Vec<String>,
-    /// Warnings.
-    pub diagnostics: Vec<DiagnosticObject>,
-    /// The time and the memory of Watershed itself.
-    pub statistics: Statistics,
     /// What the verdict means, in words.
     pub reason: String,
     /// The property that the real system violates, or `null`.
@@ -56,6 +52,12 @@ pub struct DriveObject {
     pub shown: Vec<RealRunObject>,
     /// The last lines that the adapter wrote to standard error in the failing run.
     pub log: Vec<String>,
+    /// In the library, the text of a witness file for a random run that fails.
+    #[serde(skip)]
+    pub witness: Option<String>,
+    /// In the library, the failing run, or else the last one, as a log for `watershed conform`.
+    #[serde(skip)]
+    pub conform_log: Option<String>,
 }
 
 /// A run of a real system.
@@ -105,11 +107,7 @@ fn shown_runs(result: &DriveResult) -> Vec<RealRunObject> {
 
 impl DriveObject {
     /// Creates the object for a result.
-    pub fn new(
-        case: &DriveCase<'_>,
-        diagnostics: Vec<DiagnosticObject>,
-        statistics: Statistics,
-    ) -> Self {
+    pub fn new(case: &DriveCase<'_>) -> Self {
         let result = case.result;
         let DriveResult { model, findings, .. } = result;
         DriveObject {
@@ -117,8 +115,6 @@ impl DriveObject {
             verdict: result.verdict(),
             basis: result.bound().map_or("tested".to_string(), |bound| format!("bound:{bound}")),
             nodes: nodes(&model.program),
-            diagnostics,
-            statistics,
             reason: headline(result).meaning,
             property: match findings.failure().map(|failure| failure.kind) {
                 Some(FailureKind::Violation(property)) => {
@@ -134,6 +130,8 @@ impl DriveObject {
             not_taken: not_taken(result),
             no_rows: without_rows(result),
             shrunk_from: findings.original_length,
+            witness: None,
+            conform_log: None,
             shown: shown_runs(result),
             log: findings.log.clone(),
         }

@@ -19,6 +19,7 @@
 //   trace, view, json   the answer
 
 mod adapter;
+mod answer;
 mod contract;
 mod execution;
 mod failure;

@@ -4,6 +4,7 @@
 //! [`warnings`] chooses what to warn about, and [`view`] puts the answer into words. A
 //! [`CheckCase`] bundles what they need.
 
+mod answer;
 pub mod environment;
 mod replicas;
 pub mod sizes;

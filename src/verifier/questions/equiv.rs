@@ -1,5 +1,6 @@
 //! Decides whether two programs have the same outcomes for the same inputs (`watershed equiv`).
 
+mod answer;
 mod behaviors;
 pub mod question;
 pub mod signature;

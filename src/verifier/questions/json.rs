@@ -1,9 +1,9 @@
 //! The objects that commands print with `--format json` (`docs/interface.md`, *JSON*).
 //!
-//! An object starts with the fields that the interface defines, in the same order. All of them are
-//! always present, and unknown ones are `null`. Additional fields follow after `statistics`. Facts
-//! are sorted by their text. If a command runs twice with the same input, only `wall_seconds` and
-//! `peak_bytes` differ.
+//! Each is the part of a [`Report`](crate::report::Report) that belongs to one command. It starts
+//! with the fields that the interface defines, which are always present, and `null` if they are
+//! unknown. Facts are sorted by their text. If a command runs twice with the same input, only
+//! `wall_seconds` and `peak_bytes` differ.
 //!
 //! The names and doc comments of these types are output too, because `docs/schema.json` is
 //! generated from them.
@@ -53,29 +53,6 @@ use verify::statistics::SearchStatistics;
 use verify::{Basis, Goal, GoalStatus, Scope, Verdict};
 use witness::file::restrictions::FaultLimitsObject;
 use witness::file::{DecisionObject, InvariantObject, WitnessObject};
-
-/// The version of the format of all objects.
-const SCHEMA: u32 = 1;
-
-/// The object of a command, after the fields with which all objects start.
-#[derive(Debug, Serialize, JsonSchema)]
-#[schemars(rename = "{T}")]
-pub struct Envelope<T> {
-    /// The version of the format, 1.
-    #[schemars(extend("const" = SCHEMA))]
-    schema: u32,
-    /// The name of the command.
-    command: String,
-    #[serde(flatten)]
-    answer: T,
-}
-
-impl<T> Envelope<T> {
-    /// Wraps the object of a command.
-    pub fn new(command: &str, answer: T) -> Self {
-        Envelope { schema: SCHEMA, command: command.to_string(), answer }
-    }
-}
 
 /// The costs of an answer.
 #[derive(Debug, Clone, Copy, Default, Serialize, JsonSchema)]
@@ -149,10 +126,6 @@ pub struct CheckObject {
     pub witness: Option<WitnessObject>,
     /// The answer for each property, in the order of the declarations.
     pub invariants: Vec<InvariantObject>,
-    /// Warnings.
-    pub diagnostics: Vec<DiagnosticObject>,
-    /// The costs of the answer.
-    pub statistics: Statistics,
 
     /// The answer to the question of confluence alone. `null` if it is open, or if it was not
     /// asked.
@@ -270,12 +243,14 @@ impl TheoremObject {
 }
 
 impl CheckObject {
+    /// Returns the result for a property, as [`InvariantObject::find`] does.
+    #[track_caller]
+    pub fn property(&self, name: &str) -> &InvariantObject {
+        InvariantObject::find(&self.invariants, name)
+    }
+
     /// Creates the object for the answer of `check` or `explore`.
-    pub fn new(
-        case: &CheckCase<'_>,
-        diagnostics: Vec<DiagnosticObject>,
-        statistics: Statistics,
-    ) -> Self {
+    pub fn new(case: &CheckCase<'_>) -> Self {
         let CheckCase { program, analysis, answer, sources, .. } = *case;
         let known = &answer.known;
         let search = &known.statistics;
@@ -307,8 +282,6 @@ impl CheckObject {
             models_complete: known.models_complete,
             witness: witness(case),
             invariants: invariants(case),
-            diagnostics,
-            statistics,
             confluent: answer.goal_status(Goal::Outcome).holds(),
             network: program.order.into(),
             serial: view::serial_nodes(program),
@@ -452,10 +425,6 @@ pub struct Refusal {
     /// Always empty.
     #[schemars(length(max = 0))]
     pub invariants: Vec<InvariantObject>,
-    /// The errors and warnings.
-    pub diagnostics: Vec<DiagnosticObject>,
-    /// The costs of the command.
-    pub statistics: Statistics,
     /// The run that leads to a runtime error, as a schedule. Only if a rule fails with a runtime
     /// error.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -467,26 +436,17 @@ pub struct Refusal {
 
 impl Refusal {
     /// Creates the object of a command that a limit ended before it had an answer.
-    pub fn inconclusive(
-        bound: Bound,
-        files: Vec<String>,
-        diagnostics: Vec<DiagnosticObject>,
-        statistics: Statistics,
-    ) -> Self {
+    pub fn inconclusive(bound: Bound, files: Vec<String>) -> Self {
         Refusal {
             verdict: Some(RefusalVerdict::Inconclusive),
             scope: Some(RefusalScope::Bounded),
             basis: Some(format!("bound:{bound}")),
-            ..Refusal::new(files, diagnostics, statistics)
+            ..Refusal::new(files)
         }
     }
 
     /// Creates an object that only contains diagnostics.
-    pub fn new(
-        files: Vec<String>,
-        diagnostics: Vec<DiagnosticObject>,
-        statistics: Statistics,
-    ) -> Self {
+    pub fn new(files: Vec<String>) -> Self {
         Refusal {
             program: files,
             class: None,
@@ -502,8 +462,6 @@ impl Refusal {
             models_complete: false,
             witness: None,
             invariants: Vec::new(),
-            diagnostics,
-            statistics,
             schedule: None,
             sizes: None,
         }

@@ -9,6 +9,7 @@
 //   limits     turns the limits among these settings into a `Budget`
 //   load       reads the program, with its instance or the values of its unknown inputs
 //   decide     selects the goals, and passes them to the scheduler in `verify`
+//   report     `Report`, in which every question ends
 //   error      `Error`, which the commands return too
 //
 // The questions. A *view* turns a result into a `render::document::Document`, for people.
@@ -25,9 +26,10 @@
 //   keywords   the fixed words in these objects, such as verdicts
 //   sarif      `--format sarif`
 //   rewrite    writes a transformed program back as source text
-//   machine    measures memory
+//   memory     measures memory
 
 pub mod check;
+pub mod classify;
 pub mod decide;
 pub mod equiv;
 pub mod error;
@@ -38,6 +40,7 @@ pub mod load;
 pub mod memory;
 pub mod prove;
 pub mod replay;
+pub mod report;
 pub mod rewrite;
 pub mod sarif;
 pub mod series;

@@ -8,6 +8,7 @@
 //! prover's account of a failed proof, such as a counterexample to induction, and need not be a
 //! real run.
 
+mod answer;
 mod certificate;
 mod divisions;
 pub mod proof;

@@ -1,5 +1,9 @@
 //! Replays a schedule with the reference evaluator.
 
+mod answer;
+
+pub use answer::{MAX_LISTED, ReplayAnswer};
+
 use crate::Error;
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::program::{LocatedFact, Program, Property, PropertyKind};

@@ -5,6 +5,7 @@
 //! without faults, and each other one a check with faults of one kind. A large column must not keep
 //! the others from being filled, so we go over the table in several [passes](Pass).
 
+mod answer;
 mod table;
 pub mod view;
 

@@ -1,25 +1,15 @@
-//! [`Checker`], the entry point of the library.
+//! [`Checker`], the entry point of the library, and its settings.
 
-use crate::{Answer, Error, Replay, Verdict};
-use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::program::DeliveryOrder;
 use explorer::reduction::Reductions;
 use model::ResolveOptions;
 use questions::Settings;
-use questions::check::warnings::warnings;
-use questions::check::{CheckCommand, vacuous};
 use questions::limits::MAX_FAULTS;
-use questions::load::LoadedProgram;
-use questions::prove::proof::ProveCase;
-use questions::prove::view::obstacles;
-use questions::replay::ReplayStop;
 use std::fmt::Display;
 use std::num::NonZeroUsize;
 use std::path::PathBuf;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 use syntax::load::SourceInput;
-use verify::Plan;
-use verify::read::AnalyzedProgram;
 
 /// A program together with the constants, faults and limits under which to check it.
 ///
@@ -220,105 +210,5 @@ impl Checker {
     pub fn threads(mut self, count: usize) -> Self {
         self.settings.limits.threads = NonZeroUsize::new(count);
         self
-    }
-
-    /// Checks the properties, and whether the outcome depends on when messages arrive, like
-    /// `watershed check`.
-    ///
-    /// # Errors
-    /// Returns an error if the program or a setting is invalid, if there are no nodes to run, if a
-    /// rule fails in a reachable step, or if a declared type breaks its laws.
-    pub fn check(&self) -> Result<Answer, Error> {
-        self.answer_for_instance(CheckCommand::Check, Plan::CHECK)
-    }
-
-    /// Finds all outcomes by exhaustive search, like `watershed explore`.
-    ///
-    /// # Errors
-    /// Returns the same errors as [`Self::check`].
-    pub fn explore(&self) -> Result<Answer, Error> {
-        self.answer_for_instance(CheckCommand::Explore, Plan::EXPLORE)
-    }
-
-    /// Looks for a proof for every network and every input, and for a counterexample, like
-    /// `watershed prove`. Only `reachable` is about the program's own instance.
-    ///
-    /// # Errors
-    /// Returns an error if the program or a setting is invalid, or if a rule fails in a reachable
-    /// step. [`Self::keep_going`] and [`Self::theorems`] do not apply to proofs, so changing them
-    /// is an error too. Without the feature `z3`, a question that stays open is the error E1204,
-    /// because a solver might have answered it.
-    pub fn prove(&self) -> Result<Answer, Error> {
-        if self.settings.keep_going || !self.settings.theorems {
-            let message = "`prove` does not accept the settings `keep_going` and `theorems`";
-            return Err(Diagnostic::new(codes::USAGE, message).into());
-        }
-
-        let start = Instant::now();
-        let budget = self.settings.limits.budget_from(start);
-        let mut settings = self.settings.clone();
-        let subject = settings.load_for_proof(&budget)?;
-        let found = settings.find_proof(&subject, &budget, &mut |_| (), &mut |_| ())?;
-        if !prover::HAS_SOLVER && found.answer().verdict == Verdict::Inconclusive {
-            let message =
-                "a proof of this program needs a solver, and this build of watershed has none";
-            return Err(Diagnostic::new(codes::NO_SOLVER, message)
-                .help("enable the feature `z3`")
-                .into());
-        }
-
-        let AnalyzedProgram { sources, program, analysis } = &subject.model;
-        let proof = ProveCase {
-            files: &[],
-            shell_words: &[],
-            valuation: settings.valuation.as_deref(),
-            sources,
-            program,
-            analysis,
-            found: &found,
-            suggests_saving: false,
-        };
-        let obstacles = obstacles::warnings(&settings.proof_problem(program, analysis)?);
-        let warnings = [subject.warnings, obstacles, proof.warnings(&budget)].concat();
-        Ok(Answer::from_proof(&proof, &warnings, start))
-    }
-
-    /// Runs one schedule, such as `n1 ; s{m(#s, a)} loop: n1 ; s`, with the reference evaluator,
-    /// like `watershed replay`. The schedule names its own faults, and all properties are evaluated
-    /// on it.
-    ///
-    /// # Errors
-    /// Returns an error if the program, a setting or the schedule is invalid, or if a step is
-    /// impossible.
-    pub fn replay(&self, schedule: &str) -> Result<Replay, Error> {
-        let budget = self.settings.limits.budget_from(Instant::now());
-        let subject = LoadedProgram::closed(self.settings.read()?)?;
-        let warnings = subject.warnings.clone();
-        let model = subject.into_runnable_model()?;
-        self.settings.check_property_names(&model.program)?;
-
-        let schedule = questions::replay::read_schedule(&model.program, "<schedule>", schedule)?;
-        match questions::replay::replay_without_claim(&model.program, &schedule, &budget) {
-            Ok(replayed) => Ok(Replay::new(&model, replayed, &warnings)),
-            Err(ReplayStop::Bound(bound)) => Ok(Replay::Inconclusive(bound)),
-            Err(ReplayStop::Wrong(error)) => Err(Error::new(&model.sources, [*error])),
-        }
-    }
-
-    /// Answers `check` or `explore`, which differ only in their plan.
-    fn answer_for_instance(&self, command: CheckCommand, plan: Plan) -> Result<Answer, Error> {
-        let start = Instant::now();
-        let budget = self.settings.limits.budget_from(start);
-        let subject = self.settings.load()?;
-        let decided = self.settings.decide(&subject, plan, &budget, &mut |_| ())?;
-        let mut case = decided.case(command, &[], &[]);
-
-        let is_verbose = false;
-        let vacuity = vacuous::examine(&case, self.settings.limits.reductions, is_verbose, &budget);
-        case.vacuity = Some(&vacuity);
-
-        let no_reported_codes = &[];
-        let warnings = [subject.warnings.clone(), warnings(&case, no_reported_codes)].concat();
-        Ok(Answer::from_case(&case, &warnings, start))
     }
 }

@@ -18,34 +18,36 @@
 //!      value(V)@next :- write(V);
 //!      value(V)@next :- value(V), notin overwritten();",
 //! );
-//! let answer = checker.check()?;
-//! assert_eq!(answer.verdict, Verdict::Diffluent);
-//! assert_eq!(answer.contested, ["value(#reg, blue)", "value(#reg, red)"]);
-//! assert!(answer.warnings.is_empty());
-//! println!("{answer}"); // two runs with different outcomes
+//! let report = checker.check()?;
+//! assert_eq!(report.verdict, Verdict::Diffluent);
+//! assert!(report.witness.as_ref().is_some_and(|runs| runs.fact.starts_with("value(#reg")));
+//! assert!(report.diagnostics.is_empty());
+//! println!("{report}"); // two runs with different outcomes
 //! # Ok::<(), watershed::Error>(())
 //! ```
 //!
-//! Start with [`Checker`], which also sets constants, faults and limits. The book has a longer
+//! Start with [`Checker`], which also sets constants, faults and limits. Each of its questions
+//! returns a [`Report`], with the fields that the command prints as JSON. The book has a longer
 //! example, under *In your Rust tests*.
 
-mod answer;
+mod ask;
 mod checker;
 pub mod drive;
+mod reporter;
 
-pub use answer::classification::{ClassObstacle, Classification};
-pub use answer::comparison::{Comparison, Difference};
-pub use answer::tolerance::{FaultResult, FaultTolerance};
-pub use answer::{Answer, Divergence, PropertyResult, Replay, Run, Warning};
+/// The details of each kind of [`Report`].
+pub mod json {
+    pub use questions::json::*;
+    pub use witness::file::{
+        ChainStepObject, DecisionObject, InvariantObject, LassoObject, QuotedRule, StepObject,
+        WitnessObject,
+    };
+}
+
 pub use checker::Checker;
-pub use classifier::Class;
-pub use dedalus::program::{DeliveryOrder, FaultKind};
+pub use dedalus::program::DeliveryOrder;
 pub use questions::Error;
-pub use questions::json::Statistics;
-pub use questions::keywords::{EquivVerdict, Survival, ToleranceVerdict};
-pub use semantics::budget::Bound;
-pub use verify::{Basis, Scope, Verdict};
+pub use questions::keywords::{ClassName, EquivVerdict, ReplayVerdict, Survival, ToleranceVerdict};
+pub use questions::report::{Exit, Report};
+pub use verify::{Scope, Verdict};
 pub use witness::decision::DecisionKind;
-pub use witness::file::{
-    ChainStepObject as ChainStep, DecisionObject as Decision, QuotedRule, StepObject as Step,
-};

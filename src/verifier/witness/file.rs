@@ -18,7 +18,7 @@ pub use reader::read;
 use crate::decision::DecisionKind;
 use crate::trace::{ChainStep, RuleQuote, TraceDecision, TraceSubject};
 use dedalus::program::{DeliveryOrder, Fact, LocatedFact, Program, Property, PropertyKind};
-use dedalus::schedule::{common_prefix_length, show_input, show_steps};
+use dedalus::schedule::{Schedule, common_prefix_length, show_input, show_steps};
 use restrictions::FaultLimitsObject;
 use schemars::JsonSchema;
 use semantics::replay::LassoRun;
@@ -184,6 +184,9 @@ pub struct LassoObject {
     /// The steps that repeat forever.
     #[serde(rename = "loop")]
     pub cycle: Vec<StepObject>,
+    /// The run as a text for `replay --schedule`.
+    #[serde(skip)]
+    pub notation: String,
 }
 
 /// A property, and a run that violates it if there is one.
@@ -217,6 +220,9 @@ pub struct InvariantObject {
     // The runs of an answer all share one instance and valuation, so `schedule` omits this one.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub case: Option<String>,
+    /// The run as a text for `replay --schedule`, if there is one.
+    #[serde(skip)]
+    pub notation: Option<String>,
 }
 
 /// One step of a run.
@@ -318,12 +324,18 @@ fn step_objects(program: &Program, records: &[StepRecord]) -> Vec<StepObject> {
     records.iter().map(|record| StepObject::new(program, record)).collect()
 }
 
+fn notation(program: &Program, stem: &[StepRecord], cycle: &[StepRecord]) -> String {
+    let steps = |records: &[StepRecord]| records.iter().map(StepRecord::scheduled).collect();
+    Schedule { stem: steps(stem), cycle: steps(cycle) }.show(program)
+}
+
 impl LassoObject {
     /// Converts a checked run. `fact` is the contested fact.
     pub fn new(program: &Program, run: &LassoRun, fact: &LocatedFact) -> Self {
         let (stem, cycle) = run.records.split_at(run.stem);
         LassoObject {
             holds: run.holds(fact),
+            notation: notation(program, stem, cycle),
             stem: step_objects(program, stem),
             cycle: step_objects(program, cycle),
         }
@@ -343,6 +355,28 @@ impl WitnessObject {
 }
 
 impl InvariantObject {
+    /// Returns the result for a property, such as `two` or `never two`. If several have this name,
+    /// it returns a violated one before an undecided one, so the result holds only if all of them
+    /// do.
+    ///
+    /// # Panics
+    /// Panics if there is no such property, so that a misspelled name cannot pass a test.
+    #[track_caller]
+    pub fn find<'a>(all: &'a [InvariantObject], name: &str) -> &'a InvariantObject {
+        let with_name = all
+            .iter()
+            .filter(|one| one.name == name || format!("{} {}", one.kind, one.name) == name);
+        let worst = with_name.min_by_key(|one| match one.holds {
+            Some(false) => 0,
+            None => 1,
+            Some(true) => 2,
+        });
+        worst.unwrap_or_else(|| {
+            let names = Vec::from_iter(all.iter().map(|one| &one.name));
+            panic!("the program has no property `{name}`, only {names:?}")
+        })
+    }
+
     /// Describes a property without a violation. `holds` is `None` if no answer was found.
     pub fn new(program: &Program, property: &Property, holds: Option<bool>) -> Self {
         let name_of = |relation| program.relation(relation).name.clone();
@@ -364,6 +398,7 @@ impl InvariantObject {
             schedule: Vec::new(),
             cycle: Vec::new(),
             case: None,
+            notation: None,
         }
     }
 
@@ -375,6 +410,7 @@ impl InvariantObject {
         InvariantObject {
             schedule: step_objects(program, stem),
             cycle: step_objects(program, cycle),
+            notation: Some(notation(program, stem, cycle)),
             difference: violation.difference.clone().map(BTreeMap::from),
             ..InvariantObject::new(program, property, Some(holds))
         }

@@ -3,20 +3,14 @@
 
 use crate::commands::Exit;
 use crate::session::Session;
-use crate::session::answer::CommandAnswer;
 use crate::session::console::Verbosity;
 use crate::session::format::Format;
 use crate::session::limits::ResourceOptions;
 use crate::session::options::ProgramOptions;
-use classifier::dot::to_dot;
-use dedalus::source::SourceMap;
 use questions::Error;
-use questions::json::{ClassificationObject, DiagnosticObject, Statistics};
-use questions::view::classification;
-use render::document::Document;
-use serde::Serialize;
+use questions::classify::ClassifyAnswer;
+use questions::report::Answer;
 use std::path::PathBuf;
-use verify::read::AnalyzedProgram;
 
 /// The arguments of `watershed classify`.
 #[derive(Debug, clap::Args)]
@@ -54,40 +48,4 @@ pub(super) fn run(arguments: &ClassifyArguments, session: &mut Session) -> Resul
         model,
         is_verbose,
     }))
-}
-
-struct ClassifyAnswer {
-    files: Vec<String>,
-    model: AnalyzedProgram,
-    is_verbose: bool,
-}
-
-impl CommandAnswer for ClassifyAnswer {
-    fn exit(&self) -> Exit {
-        Exit::Yes
-    }
-
-    fn document(&self, _: &Statistics) -> Document<'_> {
-        classification::document(&self.model, self.is_verbose)
-    }
-
-    fn object(&self, diagnostics: Vec<DiagnosticObject>, statistics: Statistics) -> impl Serialize {
-        let AnalyzedProgram { sources, program, analysis } = &self.model;
-        ClassificationObject::new(
-            self.files.clone(),
-            program,
-            sources,
-            analysis,
-            diagnostics,
-            statistics,
-        )
-    }
-
-    fn sources(&self) -> Option<&SourceMap> {
-        Some(&self.model.sources)
-    }
-
-    fn graph(&self) -> Option<String> {
-        Some(to_dot(&self.model.program, &self.model.analysis.dependencies))
-    }
 }

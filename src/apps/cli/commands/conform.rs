@@ -2,28 +2,23 @@
 
 use crate::commands::Exit;
 use crate::session::Session;
-use crate::session::answer::CommandAnswer;
 use crate::session::format::FormatOptions;
 use crate::session::limits::RunLimitOptions;
 use crate::session::options::{FaultArguments, ProgramOptions, SourceOptions};
-use conform::json::ConformObject;
 use conform::log::ParsedLog;
 use conform::question::{ConformFailure, Conformance, conform, violation_in_order};
-use conform::view::{ConformCase, document};
+use conform::view::ConformCase;
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::escape;
 use dedalus::program::{Program, Property};
 use questions::Error;
 use questions::error::both;
-use questions::json::{DiagnosticObject, Statistics};
 use questions::load::LoadedProgram;
-use render::document::Document;
+use questions::report::Answer;
 use semantics::log::{LogGuarantees, LoggedStep};
-use serde::Serialize;
 use std::ffi::OsString;
 use syntax::load::{SourceInput, read_text};
 use verify::read::AnalyzedProgram;
-use verify::statistics::SearchStatistics;
 
 /// The arguments of `watershed conform`.
 #[derive(Debug, clap::Args)]
@@ -162,28 +157,6 @@ fn replay_arguments(
         return None;
     }
     Some(options.shell_words())
-}
-
-impl CommandAnswer for ConformCase<'_> {
-    fn exit(&self) -> Exit {
-        match self.answer.result {
-            Conformance::Accepted(_) => Exit::Yes,
-            Conformance::Violated { .. } | Conformance::Refused { .. } => Exit::No,
-            Conformance::Open { bound, .. } => Exit::at_limit(bound),
-        }
-    }
-
-    fn document(&self, statistics: &Statistics) -> Document<'_> {
-        document(self, statistics)
-    }
-
-    fn object(&self, diagnostics: Vec<DiagnosticObject>, statistics: Statistics) -> impl Serialize {
-        ConformObject::new(self, diagnostics, statistics)
-    }
-
-    fn search_statistics(&self) -> SearchStatistics {
-        self.answer.search
-    }
 }
 
 /// Returns the diagnostic for a rule that fails, with what `replay` needs to repeat the error.

@@ -3,8 +3,6 @@
 
 use crate::commands::Exit;
 use crate::session::Session;
-use crate::session::answer::CommandAnswer;
-use crate::session::console::Verbosity;
 use crate::session::format::Format;
 use crate::session::limits::CaseLimitOptions;
 use crate::session::options::{FaultArguments, ProgramOptions};
@@ -15,11 +13,12 @@ use blazes::coordinate::{
 use blazes::keywords::CoordinateVerdict;
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::source::SourceMap;
-use questions::json::{DiagnosticObject, Statistics};
+use questions::json::Statistics;
+use questions::report::Answer;
 use questions::series::SeriesUpdate;
 use questions::{Error, Settings};
 use render::document::Document;
-use serde::Serialize;
+use render::style::Style;
 use std::path::{Path, PathBuf};
 use syntax::load::{SourceInput, read_text};
 use verify::scheduler::SUDDEN_LIMITS;
@@ -149,7 +148,9 @@ struct CoordinateReport<'a> {
     answer: &'a Coordination,
 }
 
-impl CommandAnswer for CoordinateReport<'_> {
+impl Answer for CoordinateReport<'_> {
+    type Details = CoordinateObject;
+
     fn exit(&self) -> Exit {
         match self.answer.verdict() {
             CoordinateVerdict::Found | CoordinateVerdict::Unneeded => Exit::Yes,
@@ -164,12 +165,12 @@ impl CommandAnswer for CoordinateReport<'_> {
         view::document(self.answer, self.shell_words)
     }
 
-    fn object(&self, diagnostics: Vec<DiagnosticObject>, statistics: Statistics) -> impl Serialize {
-        CoordinateObject::new(self.files, self.answer, diagnostics, statistics)
+    fn details(&self) -> CoordinateObject {
+        CoordinateObject::new(self.files, self.answer)
     }
 
-    fn text(&self, session: &Session) -> Option<String> {
-        Some(view::program(self.answer, self.shell_words, session.verbosity == Verbosity::Verbose))
+    fn text(&self, _: Style, is_verbose: bool) -> Option<String> {
+        Some(view::program(self.answer, self.shell_words, is_verbose))
     }
 
     fn search_statistics(&self) -> SearchStatistics {

@@ -9,7 +9,6 @@ pub(crate) mod protocol;
 
 use crate::commands::Exit;
 use crate::session::Session;
-use crate::session::answer::CommandAnswer;
 use crate::session::console::Verbosity;
 use crate::session::format::PageOptions;
 use crate::session::given_runs::{self, GivenRuns, GivenText};
@@ -18,18 +17,13 @@ use crate::session::options::{FaultArguments, ProgramOptions};
 use crate::session::quantity;
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::escape;
-use dedalus::source::SourceMap;
-use drive::DriveVerdict;
-use drive::json::{DriveObject, witness_file};
+use drive::json::witness_file;
 use drive::question::{DriveQuestion, RunSource, drive, load};
-use drive::view::{self, DriveCase};
+use drive::view::DriveCase;
 use itertools::Itertools as _;
 use protocol::ProcessAdapter;
-use questions::json::{DiagnosticObject, Statistics};
+use questions::report::Answer;
 use questions::{Error, Settings};
-use render::document::{Document, Headline};
-use render::formats::DrawableRuns;
-use serde::Serialize;
 use std::ffi::OsString;
 use std::num::NonZeroUsize;
 use std::path::PathBuf;
@@ -195,35 +189,4 @@ fn usage_errors(arguments: &DriveArguments) -> Vec<Diagnostic> {
         refuse("an adapter gets one message at a time", "remove `--delivery any`");
     }
     errors
-}
-
-impl CommandAnswer for DriveCase<'_> {
-    fn exit(&self) -> Exit {
-        match self.result.verdict() {
-            DriveVerdict::Differs | DriveVerdict::Violated | DriveVerdict::Diffluent => Exit::No,
-            DriveVerdict::Agrees | DriveVerdict::Inconclusive => {
-                self.result.bound().map_or(Exit::Yes, Exit::at_limit)
-            }
-        }
-    }
-
-    fn document(&self, statistics: &Statistics) -> Document<'_> {
-        view::document(self, statistics)
-    }
-
-    fn object(&self, diagnostics: Vec<DiagnosticObject>, statistics: Statistics) -> impl Serialize {
-        DriveObject::new(self, diagnostics, statistics)
-    }
-
-    fn headline(&self) -> Headline {
-        view::headline(self.result)
-    }
-
-    fn runs(&self) -> Option<DrawableRuns<'_>> {
-        Some(DrawableRuns::Observed(view::traces(self.result)))
-    }
-
-    fn sources(&self) -> Option<&SourceMap> {
-        Some(&self.result.model.sources)
-    }
 }

@@ -2,21 +2,16 @@
 
 use crate::commands::Exit;
 use crate::session::Session;
-use crate::session::answer::CommandAnswer;
 use crate::session::format::PageOptions;
 use crate::session::limits::LimitOptions;
 use crate::session::options::{ProgramOptions, ReadingOptions};
 use dedalus::diagnostic::{Diagnostic, codes};
-use questions::equiv::question::{EquivRequirement, OutcomeComparison, unlimited_inputs};
-use questions::equiv::{self, EquivCase, view};
-use questions::json::{DiagnosticObject, EquivObject, Statistics};
+use questions::equiv::question::{EquivRequirement, unlimited_inputs};
+use questions::equiv::{self, EquivCase};
+use questions::report::Answer;
 use questions::{Error, Settings};
-use render::document::Document;
-use render::formats::DrawableRuns;
-use serde::Serialize;
 use std::ffi::{OsStr, OsString};
 use std::path::Path;
-use verify::statistics::SearchStatistics;
 
 /// The arguments of `watershed equiv`.
 #[derive(Debug, clap::Args)]
@@ -93,33 +88,4 @@ fn misplaced_option(word: &OsStr) -> Option<Diagnostic> {
         format!("expected a file of the second program after `--`, found the option `{text}`");
     let help = "write options before `--`: `watershed equiv --compare r old.ded -- new.ded`";
     Some(Diagnostic::new(codes::USAGE, message).help(help))
-}
-
-impl CommandAnswer for EquivCase {
-    fn exit(&self) -> Exit {
-        match self.compared.comparison {
-            OutcomeComparison::Same => Exit::Yes,
-            OutcomeComparison::Different(_) => Exit::No,
-            OutcomeComparison::Open(bound) => Exit::at_limit(bound),
-        }
-    }
-
-    fn document(&self, statistics: &Statistics) -> Document<'_> {
-        view::document(self, statistics)
-    }
-
-    fn object(&self, diagnostics: Vec<DiagnosticObject>, statistics: Statistics) -> impl Serialize {
-        EquivObject::new(self, diagnostics, statistics)
-    }
-
-    fn search_statistics(&self) -> SearchStatistics {
-        self.compared.search
-    }
-
-    fn runs(&self) -> Option<DrawableRuns<'_>> {
-        let OutcomeComparison::Different(difference) = &self.compared.comparison else {
-            return None;
-        };
-        Some(DrawableRuns::Runs(vec![view::trace(self, difference)]))
-    }
 }

@@ -9,6 +9,7 @@ use dedalus::diagnostic::Diagnostic;
 use dedalus::diagnostic::codes::{Code, TABLE, UNKNOWN_CODE, lookup};
 use questions::Error;
 use questions::json::{CodeObject, ExplanationObject};
+use verify::statistics::SearchStatistics;
 
 /// The arguments of `watershed explain`.
 #[derive(Debug, Clone, Args)]
@@ -31,7 +32,8 @@ pub(super) fn run(arguments: &ExplainArguments, session: &mut Session) -> Result
     if arguments.format == Format::Json {
         let codes = codes.into_iter().map(object).collect();
         let object = ExplanationObject { codes };
-        return Ok(session.print_verbatim(&session.request.json(object), Exit::Yes));
+        return Ok(session
+            .print_json(&session.new_report(object, &SearchStatistics::default()), Exit::Yes));
     }
 
     let text: String = match codes.as_slice() {

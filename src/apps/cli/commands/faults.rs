@@ -8,30 +8,24 @@ mod rounds;
 
 use crate::commands::Exit;
 use crate::session::Session;
-use crate::session::answer::CommandAnswer;
 use crate::session::console::Verbosity;
 use crate::session::format::PageOptions;
 use crate::session::limits::CaseLimitOptions;
 use crate::session::options::{FaultArguments, ProgramOptions};
-use dedalus::source::SourceMap;
 use model::Model;
-use questions::json::{DiagnosticObject, Statistics, ToleranceObject};
 use questions::keywords::ToleranceVerdict;
+use questions::report::Answer;
 use questions::series::SeriesUpdate;
 use questions::tolerance::tabulate;
-use questions::tolerance::view::{self, ToleranceCase};
+use questions::tolerance::view::ToleranceCase;
 use questions::{Error, Settings};
-use render::document::{Document, Headline};
-use render::formats::DrawableRuns;
 use rounds::RoundOptions;
 use semantics::budget::Budget;
-use serde::Serialize;
 use syntax::ast::Shorthand;
 use syntax::ast::all_items;
 use syntax::ast::{Declaration, ItemKind};
 use syntax::load::{load, pin_sources};
 use verify::scheduler::SUDDEN_LIMITS;
-use verify::statistics::SearchStatistics;
 
 /// The arguments of `watershed faults`.
 #[derive(Debug, clap::Args)]
@@ -146,42 +140,5 @@ fn set_fallback(case: &ToleranceCase<'_>, session: &Session) {
     for bound in SUDDEN_LIMITS {
         let table = &case.table.stopped_at(Some(bound));
         session.set_partial_fallback(&ToleranceCase { table, ..*case }, bound);
-    }
-}
-
-impl CommandAnswer for ToleranceCase<'_> {
-    fn exit(&self) -> Exit {
-        match self.table.verdict() {
-            ToleranceVerdict::Certified => Exit::Yes,
-            ToleranceVerdict::Counterexample => Exit::No,
-            ToleranceVerdict::Inconclusive => {
-                self.table.bound().map_or(Exit::Inconclusive, Exit::at_limit)
-            }
-        }
-    }
-
-    fn document(&self, statistics: &Statistics) -> Document<'_> {
-        view::document(self, statistics)
-    }
-
-    fn object(&self, diagnostics: Vec<DiagnosticObject>, statistics: Statistics) -> impl Serialize {
-        ToleranceObject::new(self, diagnostics, statistics)
-    }
-
-    fn headline(&self) -> Headline {
-        view::headline(self.table)
-    }
-
-    fn search_statistics(&self) -> SearchStatistics {
-        self.table.statistics
-    }
-
-    fn runs(&self) -> Option<DrawableRuns<'_>> {
-        let failures = view::failures(self.table).into_iter();
-        Some(DrawableRuns::Runs(failures.map(|(_, failure)| failure.trace()).collect()))
-    }
-
-    fn sources(&self) -> Option<&SourceMap> {
-        Some(&self.table.model.sources)
     }
 }

@@ -3,7 +3,6 @@
 
 use crate::commands::Exit;
 use crate::session::Session;
-use crate::session::answer::CommandAnswer;
 use crate::session::console::Verbosity;
 use crate::session::format::GraphOptions;
 use crate::session::limits::LimitOptions;
@@ -15,9 +14,9 @@ use blazes::flow::question::{
 use blazes::flow::view;
 use dedalus::source::SourceMap;
 use questions::Error;
-use questions::json::{DiagnosticObject, Statistics};
+use questions::json::Statistics;
+use questions::report::Answer;
 use render::document::Document;
-use serde::Serialize;
 use std::ffi::OsString;
 use std::path::PathBuf;
 use syntax::load::SourceInput;
@@ -81,7 +80,9 @@ struct FlowReport {
     is_verbose: bool,
 }
 
-impl CommandAnswer for FlowReport {
+impl Answer for FlowReport {
+    type Details = FlowObject;
+
     fn exit(&self) -> Exit {
         match self.examined.verdict() {
             AnomalyVerdict::NoAnomaly => Exit::Yes,
@@ -94,15 +95,8 @@ impl CommandAnswer for FlowReport {
         view::document(&self.described, &self.sources, &self.examined, self.is_verbose)
     }
 
-    fn object(&self, diagnostics: Vec<DiagnosticObject>, statistics: Statistics) -> impl Serialize {
-        FlowObject::new(
-            &self.described,
-            &self.examined,
-            &self.sources,
-            self.files.clone(),
-            diagnostics,
-            statistics,
-        )
+    fn details(&self) -> FlowObject {
+        FlowObject::new(&self.described, &self.examined, &self.sources, self.files.clone())
     }
 
     fn search_statistics(&self) -> SearchStatistics {

@@ -3,29 +3,24 @@
 
 use crate::commands::Exit;
 use crate::commands::check::show::{missing_run_warning, witness_file};
-use crate::session::answer::CommandAnswer;
 use crate::session::format::PageOptions;
 use crate::session::limits::LimitOptions;
 use crate::session::options::{FaultArguments, ProgramOptions, read_file_argument};
 use crate::session::{Session, progress};
-use dedalus::source::SourceMap;
-use questions::json::{DiagnosticObject, ProofObject, RecheckObject, Statistics};
+use questions::json::{RecheckObject, Statistics};
 use questions::prove::proof::ProveCase;
 use questions::prove::question::ProveResult;
 use questions::prove::recheck::{CertificateObjection, recheck};
 use questions::prove::view;
 use questions::prove::view::obstacles;
-use questions::view::runs;
+use questions::report::Answer;
 use questions::{Error, Settings};
 use render::document::Document;
-use render::formats::DrawableRuns;
-use semantics::budget::{Bound, Budget};
-use serde::Serialize;
+use semantics::budget::Budget;
 use std::path::{Path, PathBuf};
+use verify::Problem;
 use verify::effort::Effort;
 use verify::read::AnalyzedProgram;
-use verify::statistics::SearchStatistics;
-use verify::{Problem, Verdict};
 
 /// The arguments of `watershed prove`.
 #[derive(Debug, clap::Args)]
@@ -237,7 +232,9 @@ struct RecheckAnswer {
     exit: Exit,
 }
 
-impl CommandAnswer for RecheckAnswer {
+impl Answer for RecheckAnswer {
+    type Details = RecheckObject;
+
     fn exit(&self) -> Exit {
         self.exit
     }
@@ -246,42 +243,7 @@ impl CommandAnswer for RecheckAnswer {
         self.object.document(statistics)
     }
 
-    fn object(&self, diagnostics: Vec<DiagnosticObject>, statistics: Statistics) -> impl Serialize {
-        RecheckObject { diagnostics, statistics, ..self.object.clone() }
-    }
-}
-
-impl CommandAnswer for ProveCase<'_> {
-    fn exit(&self) -> Exit {
-        let found = self.found;
-        let reached_limits = [found.cut, found.own_answer.known.bound()];
-        match self.verdict() {
-            Verdict::Confluent | Verdict::Holds => Exit::Yes,
-            Verdict::Diffluent | Verdict::Violated => Exit::No,
-            Verdict::Inconclusive if reached_limits.contains(&Some(Bound::Interrupt)) => {
-                Exit::Interrupted
-            }
-            Verdict::Inconclusive => Exit::Inconclusive,
-        }
-    }
-
-    fn document(&self, statistics: &Statistics) -> Document<'_> {
-        view::document(self, statistics)
-    }
-
-    fn object(&self, diagnostics: Vec<DiagnosticObject>, statistics: Statistics) -> impl Serialize {
-        ProofObject::new(self, diagnostics, statistics)
-    }
-
-    fn runs(&self) -> Option<DrawableRuns<'_>> {
-        Some(DrawableRuns::Runs(runs::case_traces(&self.case())))
-    }
-
-    fn sources(&self) -> Option<&SourceMap> {
-        Some(self.sources)
-    }
-
-    fn search_statistics(&self) -> SearchStatistics {
-        ProveCase::search_statistics(self)
+    fn details(&self) -> RecheckObject {
+        self.object.clone()
     }
 }

@@ -3,23 +3,17 @@
 
 use crate::commands::Exit;
 use crate::session::Session;
-use crate::session::answer::CommandAnswer;
 use crate::session::format::Format;
 use crate::session::limits::LimitOptions;
 use crate::session::options::ProgramOptions;
 use crate::session::quantity;
-use dedalus::source::SourceMap;
-use edelweiss::json::ReclaimObject;
 use edelweiss::keywords::ReclaimVerdict;
 use edelweiss::question::{MessageFaults, ReclaimAnswer, ReclaimOptions, reclaim};
-use edelweiss::view;
 use edelweiss::view::ReclaimCase;
 use model::ResolveOptions;
 use questions::Error;
-use questions::json::{DiagnosticObject, Statistics};
 use questions::load::LoadedProgram;
-use render::document::{Document, Headline};
-use serde::Serialize;
+use questions::report::Answer;
 use std::path::PathBuf;
 use verify::read::{AnalyzedProgram, compound_node_error, read_model};
 
@@ -107,36 +101,4 @@ pub(super) fn run(arguments: &ReclaimArguments, session: &mut Session) -> Result
         session.write_file(path, &text);
     }
     Ok(session.print_answer(&case))
-}
-
-impl CommandAnswer for ReclaimCase<'_> {
-    fn exit(&self) -> Exit {
-        match self.answer.verdict() {
-            ReclaimVerdict::Derived => Exit::Yes,
-            ReclaimVerdict::Inconclusive => {
-                self.answer.bound.map_or(Exit::Inconclusive, Exit::at_limit)
-            }
-            _ => Exit::No,
-        }
-    }
-
-    fn document(&self, _: &Statistics) -> Document<'_> {
-        view::document(self)
-    }
-
-    fn object(&self, diagnostics: Vec<DiagnosticObject>, statistics: Statistics) -> impl Serialize {
-        ReclaimObject::new(self, diagnostics, statistics)
-    }
-
-    fn headline(&self) -> Headline {
-        view::headline(self)
-    }
-
-    fn sources(&self) -> Option<&SourceMap> {
-        Some(self.sources)
-    }
-
-    fn text(&self, _: &Session) -> Option<String> {
-        Some(view::program(self))
-    }
 }

@@ -6,39 +6,24 @@
 
 use crate::commands::Exit;
 use crate::session::Session;
-use crate::session::answer::CommandAnswer;
 use crate::session::format::PageOptions;
 use crate::session::given_runs::{self, GivenRuns, GivenText};
 use crate::session::limits::StepLimitOptions;
 use crate::session::options::ProgramOptions;
 use dedalus::diagnostic::{Diagnostic, codes};
-use dedalus::program::{LocatedFact, Program, Property, PropertyKind};
+use dedalus::program::{Program, Property, PropertyKind};
 use dedalus::schedule::Schedule;
-use dedalus::source::SourceMap;
 use itertools::Itertools;
-use questions::json::{DiagnosticObject, ReplayObject, ReplayedRun, Statistics, nodes, outputs};
-use questions::keywords::ReplayVerdict;
+use questions::Error;
+use questions::replay::{MAX_LISTED, ReplayAnswer};
 use questions::replay::{ReplayStop, ReplayedSchedule, replay_without_claim, stop_reason};
-use questions::view::advice;
-use questions::view::runs::{RequestedRuns, document};
-use questions::{Error, view};
-use render::document::{Document, Headline, LabeledRow, Text};
-use render::formats::DrawableRuns;
-use render::style::Tone;
-use render::words::{conjoined, describe_facts, listed, show_facts};
-use semantics::budget::{Bound, Budget};
+use questions::report::Answer;
+use render::words::{conjoined, describe_facts};
+use semantics::budget::Budget;
 use semantics::divergence::check_faults;
 use semantics::replay::{ClaimError, LassoRun, check_claim};
-use serde::Serialize;
 use std::ffi::OsString;
-use verify::read::AnalyzedProgram;
-use witness::decision::Decision;
-use witness::file::StepObject;
 use witness::file::{ClaimedWitness, WitnessClaims, check_claimed_violation};
-use witness::trace::{RecordedRun, TraceSubject};
-
-/// The maximum number of claims that the headline lists.
-const MAX_LISTED: usize = 4;
 
 /// The arguments of `watershed replay`.
 #[derive(Debug, clap::Args)]
@@ -206,214 +191,5 @@ fn false_claim(program: &Program, error: &ClaimError) -> Result<Diagnostic, Repl
     match error.impossible() {
         Some(step) => Err(stop_reason(program, step)),
         None => Ok(error.diagnostic(program)),
-    }
-}
-
-/// The runs with their claims, or the limit that ended the replay.
-struct ReplayAnswer {
-    files: Vec<String>,
-    model: AnalyzedProgram,
-    runs: Vec<ReplayedSchedule>,
-    /// See [`ClaimedWitness::choices`].
-    choices: Option<[String; 2]>,
-    bound: Option<Bound>,
-}
-
-impl ReplayAnswer {
-    fn all_claims_hold(&self) -> bool {
-        self.runs.iter().all(|run| run.failure.is_none())
-    }
-
-    fn verdict(&self) -> ReplayVerdict {
-        match self.bound {
-            Some(_) => ReplayVerdict::Inconclusive,
-            None if self.all_claims_hold() => ReplayVerdict::Reproduced,
-            None => ReplayVerdict::NotReproduced,
-        }
-    }
-
-    /// Returns the contested fact, if the runs begin with two that really disagree on it.
-    fn contested(&self) -> Option<&LocatedFact> {
-        let [a, b, others @ ..] = &self.runs[..] else { return None };
-        let is_pair = a.fact == b.fact && others.iter().all(|run| run.fact.is_none());
-        let diverges = is_pair && self.all_claims_hold() && has_fact(a) != has_fact(b);
-        if diverges { a.fact.as_ref() } else { None }
-    }
-
-    /// Returns what a row calls a run.
-    fn name_of<'r>(&self, run: &'r ReplayedSchedule) -> &'r str {
-        if self.runs.len() == 1 {
-            "this run"
-        } else if run.fact.is_none() || self.contested().is_none() {
-            &run.claim
-        } else if has_fact(run) {
-            "run A"
-        } else {
-            "run B"
-        }
-    }
-
-    /// Returns what each run shows, followed by the claims that failed.
-    fn rows(&self) -> Vec<LabeledRow> {
-        let program = &self.model.program;
-        let mut rows = Vec::new();
-        for run in &self.runs {
-            let is_in_trace = run.property.is_some_and(|(property, _)| run.violated == [property]);
-            if !run.violations.is_empty() && !is_in_trace {
-                rows.push(LabeledRow::new("violated", Text::facts(run.violations.clone())));
-            }
-            if !run.reached.is_empty() && self.runs.len() == 1 {
-                let facts = view::facts(run.reached.clone(), "shows a `reachable` property");
-                rows.push(LabeledRow::new("reached", facts));
-            }
-            if let Some(lasso) = &run.lasso {
-                let outcome = describe_facts(program, &lasso.ultimate_model(program));
-                let name = self.name_of(run);
-                let facts = view::facts(outcome, &format!("permanently true at the end of {name}"));
-                rows.push(LabeledRow::new("outcome", facts));
-            }
-        }
-
-        for failure in self.runs.iter().filter_map(|run| run.failure.as_ref()) {
-            rows.push(LabeledRow::new("failed", failure.message.as_str()));
-        }
-        rows.extend(view::network(program));
-        rows
-    }
-
-    /// Returns the runs to show. Two runs about the same fact are compared in one trace.
-    fn subjects(&self) -> Vec<TraceSubject<'_>> {
-        let have_same_fact =
-            |a: &ReplayedSchedule, b: &ReplayedSchedule| a.fact.is_some() && a.fact == b.fact;
-        let mut subjects = Vec::new();
-        for group in self.runs.chunk_by(have_same_fact) {
-            for pair in group.chunks(2) {
-                subjects.push(self.subject(pair));
-            }
-        }
-        subjects
-    }
-
-    /// Returns the trace of one run or two. Two are a divergence if only one has the fact.
-    fn subject<'a>(&'a self, runs: &'a [ReplayedSchedule]) -> TraceSubject<'a> {
-        let AnalyzedProgram { program, sources, .. } = &self.model;
-
-        let runs = Vec::from_iter(runs.iter().sorted_by_key(|run| !has_fact(run)));
-        let mut subject = TraceSubject::new(
-            program,
-            sources,
-            Vec::from_iter(runs.iter().map(|run| self.recorded(run))),
-        );
-
-        if let [a, b] = runs[..]
-            && let Some(fact) = self.contested()
-        {
-            for recorded in &mut subject.runs {
-                recorded.fact = Some(fact);
-            }
-            // In an edited file, the runs may first differ in something that does not matter.
-            subject.decision = Decision::between(&a.schedule, &b.schedule);
-            if subject.describe_decision().map(|decision| decision.choices) != self.choices {
-                subject.decision = None;
-            }
-        }
-        subject
-    }
-
-    fn recorded<'a>(&self, run: &'a ReplayedSchedule) -> RecordedRun<'a> {
-        let stem_length = run.lasso.as_ref().map_or(run.records.len(), |lasso| lasso.stem);
-        RecordedRun {
-            title: if self.runs.len() > 1 { run.claim.clone() } else { String::new() },
-            property: run.property,
-            ..RecordedRun::new(&run.records, stem_length)
-        }
-    }
-}
-
-impl CommandAnswer for ReplayAnswer {
-    fn exit(&self) -> Exit {
-        match self.bound {
-            Some(bound) => Exit::at_limit(bound),
-            None if self.all_claims_hold() => Exit::Yes,
-            None => Exit::No,
-        }
-    }
-
-    fn document(&self, _: &Statistics) -> Document<'_> {
-        document(&RequestedRuns {
-            rows: self.rows(),
-            headline: self.headline(),
-            runs: self.subjects(),
-            commands: Vec::new(),
-            sources: &self.model.sources,
-            analysis: &self.model.analysis,
-        })
-    }
-
-    fn object(&self, diagnostics: Vec<DiagnosticObject>, statistics: Statistics) -> impl Serialize {
-        let program = &self.model.program;
-        ReplayObject {
-            program: self.files.clone(),
-            class: self.model.analysis.classification.class.into(),
-            verdict: self.verdict(),
-            basis: match self.bound {
-                Some(bound) => format!("bound:{bound}"),
-                None => "explored".to_string(),
-            },
-            nodes: nodes(program),
-            outputs: outputs(program),
-            diagnostics,
-            statistics,
-            network: program.order.into(),
-            runs: self.runs.iter().map(|run| run_object(program, run)).collect(),
-        }
-    }
-
-    fn headline(&self) -> Headline {
-        if let Some(bound) = self.bound {
-            let meaning = format!("the replay did not finish, because {}", advice::meaning(bound));
-            return Headline::new(self.verdict(), Tone::Open, meaning);
-        }
-
-        let describe = |run: &ReplayedSchedule| match run.failure {
-            Some(_) => format!("not {}", run.claim),
-            None => run.claim.clone(),
-        };
-        let mut results: Vec<String> = self.runs.iter().map(describe).collect();
-        if let Some(fact) = self.contested() {
-            let fact = describe_facts(&self.model.program, [fact]).concat();
-            results.splice(..2, [format!("two fair runs that disagree on {fact}")]);
-        }
-        let tone = if self.all_claims_hold() { Tone::Good } else { Tone::Bad };
-        Headline::new(self.verdict(), tone, listed(&results, MAX_LISTED))
-    }
-
-    fn runs(&self) -> Option<DrawableRuns<'_>> {
-        Some(DrawableRuns::Runs(self.subjects()))
-    }
-
-    fn sources(&self) -> Option<&SourceMap> {
-        Some(&self.model.sources)
-    }
-}
-
-/// Whether a run ends with the fact that its claim is about.
-fn has_fact(run: &ReplayedSchedule) -> bool {
-    run.lasso.as_ref().zip(run.fact.as_ref()).is_some_and(|(lasso, fact)| lasso.holds(fact))
-}
-
-fn run_object(program: &Program, run: &ReplayedSchedule) -> ReplayedRun {
-    let mut stem = Vec::from_iter(run.records.iter().map(|step| StepObject::new(program, step)));
-    let cycle = stem.split_off(run.schedule.stem.len());
-    ReplayedRun {
-        claim: run.claim.clone(),
-        reproduced: run.failure.is_none(),
-        stem,
-        cycle,
-        ultimate_model: run
-            .lasso
-            .as_ref()
-            .map(|lasso| show_facts(program, &lasso.ultimate_model(program))),
-        violations: run.violations.clone(),
     }
 }

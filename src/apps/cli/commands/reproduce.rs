@@ -5,7 +5,6 @@
 
 use crate::commands::Exit;
 use crate::session::Session;
-use crate::session::answer::CommandAnswer;
 use crate::session::console::Verbosity;
 use crate::session::format::Format;
 use crate::session::quantity;
@@ -16,6 +15,7 @@ use dedalus::files;
 use dedalus::source::SourceMap;
 use questions::Error;
 use questions::json::{DiagnosticObject, Statistics};
+use questions::report::Answer;
 use render::document::Document;
 use render::terminal;
 use reproduce::json::ReproduceObject;
@@ -24,7 +24,6 @@ use reproduce::{
     Artifact, ArtifactVerdict, Executable, artifact_file_name, find_artifacts, read_artifact,
     run_figure, run_rows, view,
 };
-use serde::Serialize;
 use std::io::{self, Write as _};
 use std::num::NonZeroUsize;
 use std::path::{Path, PathBuf};
@@ -200,7 +199,9 @@ struct ReproduceAnswer {
     is_verbose: bool,
 }
 
-impl CommandAnswer for ReproduceAnswer {
+impl Answer for ReproduceAnswer {
+    type Details = ReproduceObject;
+
     fn exit(&self) -> Exit {
         self.exit
     }
@@ -218,8 +219,8 @@ impl CommandAnswer for ReproduceAnswer {
         document
     }
 
-    fn object(&self, diagnostics: Vec<DiagnosticObject>, statistics: Statistics) -> impl Serialize {
-        ReproduceObject::new(&self.results, self.exit == Exit::Interrupted, diagnostics, statistics)
+    fn details(&self) -> ReproduceObject {
+        ReproduceObject::new(&self.results, self.exit == Exit::Interrupted)
     }
 }
 
@@ -325,9 +326,9 @@ fn load(
 
 fn print_list(artifacts: &[Artifact], format: Format, session: &mut Session) -> Exit {
     if format == Format::Json {
-        let statistics = session.statistics(&SearchStatistics::default());
-        let object = ReproduceObject::listed(artifacts, session.diagnostics(), statistics);
-        return session.print_verbatim(&session.request.json(object), Exit::Yes);
+        let object = ReproduceObject::listed(artifacts);
+        return session
+            .print_json(&session.new_report(object, &SearchStatistics::default()), Exit::Yes);
     }
 
     let width = artifacts.iter().map(|artifact| artifact.name.len()).max().unwrap_or(0);

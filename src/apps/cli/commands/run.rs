@@ -6,7 +6,6 @@ mod stratified;
 
 use crate::commands::Exit;
 use crate::session::Session;
-use crate::session::answer::CommandAnswer;
 use crate::session::format::PageOptions;
 use crate::session::limits::RunLimitOptions;
 use crate::session::options::{FaultArguments, ProgramOptions};
@@ -16,8 +15,9 @@ use dedalus::program::{Program, Property, PropertyKind};
 use dedalus::source::SourceMap;
 use explorer::eval::fast_simulator;
 use machine::{SchedulingPolicy, SimulatedRun, SimulationEnd, run_with};
-use questions::json::{CostObject, DiagnosticObject, RunObject, Statistics, nodes, outputs};
+use questions::json::{CostObject, RunObject, Statistics, nodes, outputs};
 use questions::keywords::{RunSemantics, RunVerdict};
+use questions::report::Answer;
 use questions::view::advice;
 use questions::view::runs::{RequestedRuns, document};
 use questions::{Error, view};
@@ -31,7 +31,6 @@ use semantics::eval::EvalError;
 use semantics::replay::ImpossibleStep;
 use semantics::simulate::{Simulator, StepRecord};
 use semantics::violation::{check_violation, may_violate, violating_part_in};
-use serde::Serialize;
 use verify::RuntimeFailure;
 use verify::answer::ReplayedViolation;
 use verify::read::AnalyzedProgram;
@@ -243,8 +242,6 @@ fn base_object(
     model: &AnalyzedProgram,
     verdict: RunVerdict,
     basis: String,
-    diagnostics: Vec<DiagnosticObject>,
-    statistics: Statistics,
 ) -> RunObject {
     RunObject {
         program: arguments.program.names(),
@@ -254,8 +251,6 @@ fn base_object(
         basis,
         nodes: nodes(&model.program),
         outputs: outputs(&model.program),
-        diagnostics,
-        statistics,
         network: model.program.order.into(),
         schedule: None,
         stem: Vec::new(),
@@ -385,7 +380,9 @@ impl RunAnswer<'_> {
     }
 }
 
-impl CommandAnswer for RunAnswer<'_> {
+impl Answer for RunAnswer<'_> {
+    type Details = RunObject;
+
     fn exit(&self) -> Exit {
         if self.violations.is_empty() {
             self.bound.map_or(Exit::Yes, Exit::at_limit)
@@ -417,7 +414,7 @@ impl CommandAnswer for RunAnswer<'_> {
         })
     }
 
-    fn object(&self, diagnostics: Vec<DiagnosticObject>, statistics: Statistics) -> impl Serialize {
+    fn details(&self) -> RunObject {
         let RunAnswer { arguments, model, run, violations, .. } = self;
         let program = &model.program;
         let (stem, cycle) = run.records.split_at(self.stem_length());
@@ -436,7 +433,7 @@ impl CommandAnswer for RunAnswer<'_> {
             ultimate_model: self.outcome(),
             invariants: invariants.collect(),
             cost: Some(cost(model, run, stem.len())),
-            ..base_object(arguments, model, self.verdict(), basis, diagnostics, statistics)
+            ..base_object(arguments, model, self.verdict(), basis)
         }
     }
 

@@ -1,79 +1,30 @@
 //! Prints the answer of any command in any format.
 //!
-//! A command describes its answer with [`CommandAnswer`], and passes it to
-//! [`Session::print_answer`]. It can also prepare *fallback* answers for the *watchdog*, the thread
-//! that ends a command which overruns its limits.
+//! A command passes its [`Answer`] to [`Session::print_answer`]. Before that, it can hand interim
+//! reports to the *watchdog*, the thread that ends a command which overruns its limits.
 
 use crate::commands::Exit;
 use crate::session::console::Verbosity;
 use crate::session::format::Format;
-use crate::session::watchdog::{KnownVerdict, PartialAnswer};
 use crate::session::{Session, json_text, plain_answer, quantity};
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::source::SourceMap;
 use dedalus::{escape, plant_bug};
 use questions::json::{DiagnosticObject, Refusal, SizesObject, SpanObject, Statistics};
+use questions::report::{Answer, Report};
 use questions::sarif;
-use questions::sarif::SarifFinding;
 use render::document::{
-    Block, Document, DocumentPart, Headline, LinkTarget, PartVisibility, Text, TextPiece,
+    Block, Document, DocumentPart, LinkTarget, PartVisibility, Text, TextPiece,
 };
-use render::formats::{DrawableRuns, FORMATS, RunWriter};
+use render::formats::{FORMATS, RunWriter};
 use render::{page, terminal};
 use semantics::budget::Bound;
-use serde::Serialize;
+use serde_json::Value;
 use verify::statistics::SearchStatistics;
-
-/// The answer of a command, in the forms that the formats are made from.
-pub trait CommandAnswer {
-    /// Returns the exit code.
-    fn exit(&self) -> Exit;
-
-    /// Returns the answer for people.
-    fn document(&self, statistics: &Statistics) -> Document<'_>;
-
-    /// Returns the JSON object (docs/interface.md, *JSON*).
-    fn object(&self, diagnostics: Vec<DiagnosticObject>, statistics: Statistics) -> impl Serialize;
-
-    /// Returns the first line. Override this if the whole document is costly to build.
-    fn headline(&self) -> Headline {
-        self.document(&Statistics::default()).headline
-    }
-
-    /// Returns a text that replaces the document in a terminal, such as a rewritten program.
-    fn text(&self, _session: &Session) -> Option<String> {
-        None
-    }
-
-    /// Returns the size of the searches.
-    fn search_statistics(&self) -> SearchStatistics {
-        SearchStatistics::default()
-    }
-
-    /// Returns the results for SARIF, apart from diagnostics.
-    fn findings(&self) -> Vec<SarifFinding> {
-        Vec::new()
-    }
-
-    /// Returns the runs to draw.
-    fn runs(&self) -> Option<DrawableRuns<'_>> {
-        None
-    }
-
-    /// Returns the graph for Graphviz, if the answer is about one.
-    fn graph(&self) -> Option<String> {
-        None
-    }
-
-    /// Returns the files that a web page shows, so that diagnostics can link to their lines.
-    fn sources(&self) -> Option<&SourceMap> {
-        None
-    }
-}
 
 impl Session {
     /// Prints an answer. With `-o`, writes it to the file, and prints the headline.
-    pub(crate) fn print_answer(&mut self, answer: &impl CommandAnswer) -> Exit {
+    pub(crate) fn print_answer(&mut self, answer: &impl Answer) -> Exit {
         let exit = if self.failed_to_write { Exit::Invalid } else { answer.exit() };
         self.keep_plain_answer(answer);
         let rendered = self.render(answer);
@@ -102,57 +53,64 @@ impl Session {
         }
     }
 
+    /// Creates a report with the diagnostics so far.
+    pub(crate) fn new_report<D>(&self, details: D, search: &SearchStatistics) -> Report<D> {
+        Report::new(&self.request.command, details, self.diagnostics(), self.statistics(search))
+    }
+
     /// Hands only the headline and the exit code to the watchdog, which is cheaper than
     /// [`Self::set_fallback`].
-    pub(crate) fn set_verdict(&self, answer: &impl CommandAnswer, exit: Exit) {
-        let headline = self.render_headline(answer);
-        self.output().verdict = Some(KnownVerdict { headline, exit });
+    pub(crate) fn set_verdict(&self, answer: &impl Answer, exit: Exit) {
+        let headline = answer.headline();
+        let empty = self.new_report(Value::Null, &answer.search_statistics());
+
+        let mut output = self.output();
+        let latest = output.latest.get_or_insert(empty);
+        latest.headline = headline;
+        latest.exit = exit;
     }
 
     /// Hands an answer with a verdict to the watchdog, which prints it if it has to end the
     /// command.
-    pub(crate) fn set_fallback(&self, answer: &impl CommandAnswer) {
+    pub(crate) fn set_fallback(&self, answer: &impl Answer) {
         self.keep_plain_answer(answer);
-        let fallback = match self.request.format {
-            // The watchdog writes neither files nor pictures.
-            _ if self.request.output_file.is_some() => None,
-            Format::Html | Format::Graph | Format::Runs(_) => None,
-            Format::Text => {
-                self.render(answer).ok().map(|text| escape::terminal(&text).to_string())
-            }
-            Format::Json | Format::Sarif => self.render(answer).ok(),
-        };
-        let headline = self.render_headline(answer);
+        // The watchdog writes neither files nor pictures.
+        let is_printable = matches!(self.request.format, Format::Text | Format::Sarif)
+            && self.request.output_file.is_none();
+        let text = if is_printable { self.render(answer).ok() } else { None };
+        let report = self.interim_report(answer, text.unwrap_or_default());
 
         let mut output = self.output();
-        output.verdict = Some(KnownVerdict { headline, exit: answer.exit() });
-        output.fallback = fallback;
-        output.partial_fallbacks.clear();
+        output.latest = Some(report);
+        output.undecided.clear();
     }
 
     /// Hands the goals that are decided so far to the watchdog, which prints them if it has to end
     /// the command at `bound`.
-    pub(crate) fn set_partial_fallback(&self, answer: &impl CommandAnswer, bound: Bound) {
-        let statistics = self.statistics(&answer.search_statistics());
+    pub(crate) fn set_partial_fallback(&self, answer: &impl Answer, bound: Bound) {
         let text = if self.verbosity == Verbosity::Quiet {
             self.render_headline(answer)
         } else {
             // The watchdog appends the statistics as they are when it ends the command.
+            let statistics = self.statistics(&answer.search_statistics());
             let document = Document { statistics: String::new(), ..answer.document(&statistics) };
             terminal::print(&document, self.style(), self.verbosity == Verbosity::Verbose)
         };
-        let object = if self.request.format == Format::Json {
-            serde_json::to_value(answer.object(self.diagnostics(), statistics)).ok()
-        } else {
-            None
-        };
+        let report = self.interim_report(answer, text);
+        self.output().undecided.insert(bound, report);
+    }
 
-        let partial = PartialAnswer { text: escape::terminal(&text).to_string(), object };
-        self.output().partial_fallbacks.insert(bound, partial);
+    /// Returns a report for the watchdog, whose details are `null` unless it will print JSON.
+    fn interim_report(&self, answer: &impl Answer, text: String) -> Report<Value> {
+        let details = match self.request.format {
+            Format::Json => serde_json::json!(answer.details()),
+            _ => Value::Null,
+        };
+        self.new_report(details, &answer.search_statistics()).with_answer(answer, text)
     }
 
     /// Returns the first line of an answer, for a terminal.
-    pub(crate) fn render_headline(&self, answer: &impl CommandAnswer) -> String {
+    pub(crate) fn render_headline(&self, answer: &impl Answer) -> String {
         terminal::headline(&answer.headline(), self.style())
     }
 
@@ -161,7 +119,7 @@ impl Session {
     /// # Errors
     /// Returns a warning if there is nothing to draw, and an error if `--run` selects a run that
     /// does not exist.
-    pub fn render(&self, answer: &impl CommandAnswer) -> Result<String, Box<Diagnostic>> {
+    pub fn render(&self, answer: &impl Answer) -> Result<String, Box<Diagnostic>> {
         plant_bug!(
             std::env::var("WATERSHED_BUG").ok().as_deref(),
             "explanation",
@@ -170,7 +128,9 @@ impl Session {
         let statistics = self.statistics(&answer.search_statistics());
         match self.request.format {
             Format::Text => Ok(self.render_text(answer, &statistics)),
-            Format::Json => Ok(self.request.json(answer.object(self.diagnostics(), statistics))),
+            Format::Json => {
+                Ok(json_text(&self.new_report(answer.details(), &answer.search_statistics())))
+            }
             Format::Sarif => Ok(json_text(&sarif::log(&self.diagnostics(), answer.findings()))),
             Format::Html => Ok(self.render_page(answer, &statistics)),
             Format::Graph => answer.graph().ok_or_else(nothing_to_draw),
@@ -178,18 +138,18 @@ impl Session {
         }
     }
 
-    fn render_text(&self, answer: &impl CommandAnswer, statistics: &Statistics) -> String {
+    fn render_text(&self, answer: &impl Answer, statistics: &Statistics) -> String {
         if self.verbosity == Verbosity::Quiet {
             return self.render_headline(answer);
         }
-        if let Some(text) = answer.text(self) {
+        let is_verbose = self.verbosity == Verbosity::Verbose;
+        if let Some(text) = answer.text(self.style(), is_verbose) {
             return text;
         }
-        let is_verbose = self.verbosity == Verbosity::Verbose;
         terminal::print(&answer.document(statistics), self.style(), is_verbose)
     }
 
-    fn render_page(&self, answer: &impl CommandAnswer, statistics: &Statistics) -> String {
+    fn render_page(&self, answer: &impl Answer, statistics: &Statistics) -> String {
         let mut document = answer.document(statistics);
         let diagnostics = self.diagnostics();
         if !diagnostics.is_empty() {
@@ -209,7 +169,7 @@ impl Session {
 
     fn render_runs(
         &self,
-        answer: &impl CommandAnswer,
+        answer: &impl Answer,
         writer: &RunWriter,
     ) -> Result<String, Box<Diagnostic>> {
         let runs = answer.runs().filter(|runs| runs.count() > 0).ok_or_else(nothing_to_draw)?;
@@ -228,12 +188,11 @@ impl Session {
     pub fn refuse(&mut self, schedule: Option<String>) -> Exit {
         match self.request.format {
             Format::Json => {
-                let statistics = self.statistics(&SearchStatistics::default());
-                let refusal =
-                    Refusal::new(self.request.files.clone(), self.diagnostics(), statistics);
                 let sizes = self.output().sizes.as_ref().map(SizesObject::stopped);
-                let text = self.request.json(Refusal { schedule, sizes, ..refusal });
-                self.print_verbatim(&text, Exit::Invalid)
+                let refusal =
+                    Refusal { schedule, sizes, ..Refusal::new(self.request.files.clone()) };
+                let report = self.new_report(refusal, &SearchStatistics::default());
+                self.print_json(&report, Exit::Invalid)
             }
             Format::Sarif => {
                 self.print_json(&sarif::log(&self.diagnostics(), Vec::new()), Exit::Invalid)

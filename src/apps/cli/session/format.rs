@@ -4,7 +4,6 @@ use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
 use clap::{ArgMatches, Args};
 use dedalus::diagnostic::{Code, Severity};
 use itertools::Itertools as _;
-use questions::json::Envelope;
 use render::formats::{FORMATS, RunWriter};
 use std::ffi::OsString;
 use std::path::PathBuf;
@@ -177,11 +176,6 @@ impl OutputRequest {
             is_follower: raw_values(matches, "rank").iter().any(|rank| rank.parse() != Ok(0u64)),
             denied: raw_values(matches, "deny"),
         }
-    }
-
-    /// Returns the JSON text for an object of this command.
-    pub fn json(&self, object: impl serde::Serialize) -> String {
-        super::json_text(&Envelope::new(&self.command, object))
     }
 
     /// Returns whether `--deny` turns a diagnostic with this code into a failure.

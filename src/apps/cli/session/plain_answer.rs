@@ -3,11 +3,11 @@
 //! The text is global because the panic hook prints it, which has no session.
 
 use crate::session::Session;
-use crate::session::answer::CommandAnswer;
 use crate::session::console::{write_stderr, write_stdout};
 use crate::session::format::Format;
 use dedalus::escape;
 use dedalus::schedule::Schedule;
+use questions::report::Answer;
 use render::formats::DrawableRuns;
 use semantics::StepRecord;
 use std::sync::{Mutex, PoisonError};
@@ -27,7 +27,7 @@ fn replace_pending(answer: Option<PlainAnswer>) -> Option<PlainAnswer> {
 
 impl Session {
     /// Notes the headline of an answer and the steps of its runs, before they are explained.
-    pub(crate) fn keep_plain_answer(&self, answer: &impl CommandAnswer) {
+    pub(crate) fn keep_plain_answer(&self, answer: &impl Answer) {
         let mut text = self.render_headline(answer);
         if let Some(DrawableRuns::Runs(subjects)) = answer.runs() {
             for subject in &subjects {

@@ -14,8 +14,10 @@ use crate::session::console::Verbosity;
 use crate::session::format::{Format, OutputRequest};
 use crate::session::{console, json_text, memory, progress};
 use dedalus::diagnostic::codes;
+use dedalus::escape;
 use questions::check::sizes::SizeSweep;
 use questions::json::{DiagnosticObject, Refusal, SizesObject, Statistics};
+use questions::report::Report;
 use questions::view::advice;
 use questions::{sarif, view};
 use render::document::Headline;
@@ -23,6 +25,7 @@ use render::style::{Style, Tone};
 use render::terminal;
 use search::checkpoint::Checkpoints;
 use semantics::budget::Bound;
+use serde_json::Value;
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -51,13 +54,12 @@ pub struct OutputState {
     pub checkpoints: Option<Checkpoints>,
     /// The diagnostics that are already reported.
     pub diagnostics: Vec<DiagnosticObject>,
-    /// The verdict, as soon as it is known. Writing the details may still take a long time.
-    pub verdict: Option<KnownVerdict>,
-    /// The whole answer in the requested format, once its verdict is known and other work goes on.
-    pub fallback: Option<String>,
-    /// The goals that are decided so far, while there is no verdict. An answer names the limit that
-    /// ended the command, so one is prepared for each limit.
-    pub partial_fallbacks: BTreeMap<Bound, PartialAnswer>,
+    /// The latest report with a verdict. At first it has only its headline, because the details may
+    /// take a long time.
+    pub latest: Option<Report<Value>>,
+    /// The goals that are decided so far, while there is no verdict. A report names the limit that
+    /// ended the command, so one is prepared for each limit. Their texts lack the statistics.
+    pub undecided: BTreeMap<Bound, Report<Value>>,
     /// The goals that are being decided, as the progress names them.
     pub open_goals: Option<String>,
     /// The lines with which the progress of `prove` shows where its first attempt has failed.
@@ -68,23 +70,6 @@ pub struct OutputState {
     pub sizes: Option<SizeSweep>,
     /// The exit code of the answer, once the answer is printed.
     pub printed_exit: Option<Exit>,
-}
-
-/// The first line of an answer, and its exit code.
-#[derive(Debug)]
-pub struct KnownVerdict {
-    pub headline: String,
-    pub exit: Exit,
-}
-
-/// An inconclusive answer, to which the watchdog adds the statistics at the time when it ends the
-/// command.
-#[derive(Debug)]
-pub struct PartialAnswer {
-    /// The text for a terminal, without the last line, which has the statistics.
-    pub text: String,
-    /// The JSON object, if the command line asks for one.
-    pub object: Option<serde_json::Value>,
 }
 
 impl OutputState {
@@ -192,15 +177,9 @@ impl Watchdog {
         exit_now(if is_interrupted { Exit::Interrupted } else { output.unless_denied(answer_exit) })
     }
 
-    /// Prints the best answer that the command has prepared, and returns its exit code.
+    /// Prints the best report that the command has prepared, and returns its exit code.
     fn print_answer(&self, bound: Bound, output: &OutputState) -> Exit {
         console::erase_progress();
-        if let Some(text) = &output.fallback
-            && let Some(verdict) = &output.verdict
-        {
-            let _ = console::write_stdout(text);
-            return verdict.exit;
-        }
 
         // If standard output is reserved for a picture or a program, the verdict must not go there.
         let OutputRequest { command, format, output_file, is_follower, .. } = &self.request;
@@ -208,7 +187,11 @@ impl Watchdog {
             command == "fmt" || !matches!(format, Format::Text | Format::Json | Format::Sarif);
         let format =
             if is_stdout_reserved || output_file.is_some() { Format::Text } else { *format };
-        let text = self.render(format, bound, output);
+        let (text, exit) = match format {
+            Format::Json => self.render_json(bound, output),
+            Format::Sarif => render_sarif(bound, output),
+            _ => self.render_text(bound, output),
+        };
 
         if *is_follower {
             let why = advice::meaning(bound);
@@ -220,70 +203,69 @@ impl Watchdog {
         } else {
             let _ = console::write_stdout(&text);
         }
-
-        // Only text can show a verdict without its details.
-        match &output.verdict {
-            Some(verdict) if format == Format::Text => verdict.exit,
-            _ => Exit::Inconclusive,
-        }
+        exit
     }
 
-    /// Renders the answer of a command that has no complete [`OutputState::fallback`].
-    fn render(&self, format: Format, bound: Bound, output: &OutputState) -> String {
-        let search = progress::latest_statistics();
-        let statistics = questions::memory::statistics(&search, self.started, self.meter.peak);
-        match format {
-            Format::Json => self.render_json(bound, output, statistics),
-            Format::Sarif => {
-                let result = sarif::limit_finding(bound).at_size(output.sizes.as_ref());
-                json_text(&sarif::log(&output.diagnostics, vec![result]))
+    fn statistics(&self) -> Statistics {
+        questions::memory::statistics(&progress::latest_statistics(), self.started, self.meter.peak)
+    }
+
+    fn render_json(&self, bound: Bound, output: &OutputState) -> (String, Exit) {
+        if let Some(latest) = output.latest.as_ref().filter(|latest| !latest.details.is_null()) {
+            return (json_text(latest), latest.exit);
+        }
+
+        let details = match output.undecided.get(&bound) {
+            Some(undecided) => undecided.details.clone(),
+            None => {
+                let sizes = output.sizes.as_ref().map(SizesObject::stopped);
+                let refusal = Refusal::inconclusive(bound, self.request.files.clone());
+                serde_json::json!(Refusal { sizes, ..refusal })
             }
-            _ => {
-                let text = self.render_text(bound, output);
-                if self.verbosity == Verbosity::Quiet {
-                    text
-                } else {
-                    format!("{text}{}\n", view::statistics(&statistics, Some(&search)))
-                }
-            }
-        }
+        };
+        let diagnostics = output.diagnostics.clone();
+        let report = Report::new(&self.request.command, details, diagnostics, self.statistics());
+        (json_text(&report), report.exit)
     }
 
-    fn render_json(&self, bound: Bound, output: &OutputState, statistics: Statistics) -> String {
-        if let Some(partial) = output.partial_fallbacks.get(&bound)
-            && let Some(mut object) = partial.object.clone()
-        {
-            object["statistics"] = serde_json::json!(statistics);
-            return self.request.json(object);
-        }
-
-        let files = self.request.files.clone();
-        let refusal = Refusal::inconclusive(bound, files, output.diagnostics.clone(), statistics);
-        let sizes = output.sizes.as_ref().map(SizesObject::stopped);
-        self.request.json(Refusal { sizes, ..refusal })
-    }
-
-    /// Returns the text of the answer, without the statistics.
-    fn render_text(&self, bound: Bound, output: &OutputState) -> String {
-        let is_undecided = output
-            .verdict
-            .as_ref()
-            .is_none_or(|verdict| matches!(verdict.exit, Exit::Inconclusive | Exit::Interrupted));
-        if is_undecided && let Some(partial) = output.partial_fallbacks.get(&bound) {
-            return partial.text.clone();
-        }
-
+    /// Unlike the other formats, text can show a verdict without its details.
+    fn render_text(&self, bound: Bound, output: &OutputState) -> (String, Exit) {
+        let exit = output.latest.as_ref().map_or(Exit::Inconclusive, |latest| latest.exit);
+        let is_undecided = matches!(exit, Exit::Inconclusive | Exit::Interrupted);
         let why = advice::meaning(bound);
-        if let Some(KnownVerdict { headline, .. }) = &output.verdict {
-            return format!("{headline}  The details are missing, because {why}.\n");
-        }
 
-        let mut headline = Headline::new("inconclusive", Tone::Open, advice::no_answer(bound, why));
-        if let Some(sizes) = &output.sizes {
-            headline.meaning = sizes.qualify(&headline.meaning);
+        let mut text = match (&output.latest, output.undecided.get(&bound)) {
+            (Some(latest), _) if !latest.text.is_empty() => {
+                return (escape::terminal(&latest.text).to_string(), exit);
+            }
+            (_, Some(undecided)) if is_undecided => escape::terminal(&undecided.text).to_string(),
+            (Some(latest), _) => {
+                let headline = terminal::headline(&latest.headline, self.style);
+                format!("{headline}  The details are missing, because {why}.\n")
+            }
+            (None, _) => {
+                let mut meaning = advice::no_answer(bound, why);
+                if let Some(sizes) = &output.sizes {
+                    meaning = sizes.qualify(&meaning);
+                }
+                terminal::headline(&Headline::new("inconclusive", Tone::Open, meaning), self.style)
+            }
+        };
+
+        if self.verbosity > Verbosity::Quiet {
+            text += &view::statistics(&self.statistics(), Some(&progress::latest_statistics()));
+            text.push('\n');
         }
-        terminal::headline(&headline, self.style)
+        (text, exit)
     }
+}
+
+fn render_sarif(bound: Bound, output: &OutputState) -> (String, Exit) {
+    if let Some(latest) = output.latest.as_ref().filter(|latest| !latest.text.is_empty()) {
+        return (latest.text.clone(), latest.exit);
+    }
+    let finding = sarif::limit_finding(bound).at_size(output.sizes.as_ref());
+    (json_text(&sarif::log(&output.diagnostics, vec![finding])), Exit::Inconclusive)
 }
 
 /// Ends the process if a write has waited for [`WRITE_TIMEOUT`] since the command became overdue.

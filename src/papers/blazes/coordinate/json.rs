@@ -9,9 +9,7 @@ use crate::coordinate::answer::{CoordinateCase, loss_warning, plan_name};
 use crate::coordinate::{Aim, Coordinated, MeasuredRun, PlanAttempt, Price};
 use crate::keywords::CoordinateVerdict;
 use itertools::Itertools;
-use questions::json::{
-    DiagnosticObject, SpanObject, Statistics, instance_assumptions, nodes, outputs,
-};
+use questions::json::{SpanObject, instance_assumptions, nodes, outputs};
 use questions::series::view::RefutationObject;
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -36,10 +34,6 @@ pub struct CoordinateObject {
     /// The restrictions on the runs that were considered, such as `drift 2`, and what the proof of
     /// the plan takes for granted.
     pub assumptions: Vec<String>,
-    /// Warnings.
-    pub diagnostics: Vec<DiagnosticObject>,
-    /// The costs of checking the program, with and without declarations.
-    pub statistics: Statistics,
     /// The verdict on the original program.
     pub before: &'static str,
     /// The number of messages and rounds in a run of the original program. `null` if the run does
@@ -156,12 +150,7 @@ pub struct DeclarationObject {
 
 impl CoordinateObject {
     /// Creates the object for the answer of `coordinate`.
-    pub fn new(
-        files: &[String],
-        answer: &Coordination,
-        diagnostics: Vec<DiagnosticObject>,
-        statistics: Statistics,
-    ) -> Self {
+    pub fn new(files: &[String], answer: &Coordination) -> Self {
         let AnalyzedProgram { program, sources, .. } = &*answer.model;
         let basis = match (answer.verdict(), answer.bound) {
             (CoordinateVerdict::Inconclusive, Some(bound)) => Basis::Bound(bound),
@@ -174,8 +163,6 @@ impl CoordinateObject {
             nodes: nodes(program),
             outputs: outputs(program),
             assumptions: instance_assumptions(program, sources),
-            diagnostics,
-            statistics,
             before: Verdict::Inconclusive.name(),
             before_run: None,
             aim: None,

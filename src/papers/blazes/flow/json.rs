@@ -9,7 +9,7 @@ use crate::flow::strategy::{RaceMeasure, RaceStrategy};
 use crate::flow::{FlowAnalysis, FlowGraph, PathId, StreamLabel};
 use crate::keywords::{FlowVerdict, MeasureKind};
 use dedalus::source::SourceMap;
-use questions::json::{DiagnosticObject, SpanObject, Statistics};
+use questions::json::SpanObject;
 use schemars::JsonSchema;
 use serde::Serialize;
 use std::collections::BTreeMap;
@@ -28,10 +28,6 @@ pub struct FlowObject {
     pub labels: BTreeMap<String, &'static str>,
     /// Ways to remove the anomalies. The first measure of each strategy is the best one.
     pub strategies: Vec<StrategyObject>,
-    /// Warnings.
-    pub diagnostics: Vec<DiagnosticObject>,
-    /// The costs of the answer.
-    pub statistics: Statistics,
     /// The key of each stream with the label `Seal`.
     pub seals: BTreeMap<String, Vec<String>>,
     /// The streams that no component reads.
@@ -128,8 +124,6 @@ impl FlowObject {
         examined: &FlowAnswer,
         sources: &SourceMap,
         files: Vec<String>,
-        diagnostics: Vec<DiagnosticObject>,
-        statistics: Statistics,
     ) -> Self {
         let graph = described.graph();
         let FlowAnalysis { labelling, plan } = &examined.analysis;
@@ -145,8 +139,6 @@ impl FlowObject {
             verdict: examined.verdict().into(),
             labels: labels_by_stream(graph, &labelling.labels),
             strategies: strategies.collect(),
-            diagnostics,
-            statistics,
             seals: seals_by_stream(graph, &labelling.labels),
             sinks: sinks.map(|stream| stream.name.clone()).collect(),
             labels_after: labels_by_stream(graph, &plan.after.labels),

@@ -1,7 +1,7 @@
 //! The JSON object of `classify`, and the parts of it that other objects share.
 
 use crate::json::polarity::{PolarityObject, polarity};
-use crate::json::{DiagnosticObject, SpanObject, Statistics, TheoremObject, nodes, outputs};
+use crate::json::{SpanObject, TheoremObject, nodes, outputs};
 use crate::keywords::{ClassName, ClassReason, EdbKind, LiteralSign, MeetingCause};
 use classifier::channels::FeedingRules;
 use classifier::outputs::confluent_outputs;
@@ -27,10 +27,6 @@ pub struct ClassificationObject {
     /// The outputs that are confluent by their form alone: on any network, all fair runs with the
     /// same inputs and without faults agree on them.
     pub confluent_outputs: Vec<String>,
-    /// Warnings.
-    pub diagnostics: Vec<DiagnosticObject>,
-    /// The costs of the command.
-    pub statistics: Statistics,
     /// The reasons why the program is not in a smaller class, in the order of the source.
     pub reasons: Vec<ReasonObject>,
     /// The theorem that makes every instance confluent, if one applies.
@@ -171,8 +167,6 @@ impl ClassificationObject {
         program: &Program,
         sources: &SourceMap,
         analysis: &Analysis,
-        diagnostics: Vec<DiagnosticObject>,
-        statistics: Statistics,
     ) -> Self {
         let class = analysis.classification.class.into();
         let strata_of_all_rules = strata::of_all_rules(&analysis.dependencies)
@@ -185,8 +179,6 @@ impl ClassificationObject {
             nodes: nodes(program),
             outputs: outputs(program),
             confluent_outputs: names(program, &confluent_outputs(program, analysis)),
-            diagnostics,
-            statistics,
             reasons: reasons(program, sources, analysis),
             theorem: analysis.theorem.map(TheoremObject::new),
             edb: edb(program),

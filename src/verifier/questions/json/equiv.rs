@@ -2,7 +2,7 @@
 
 use crate::equiv::EquivCase;
 use crate::equiv::question::{DistinguishingRun, OutcomeComparison};
-use crate::json::{DiagnosticObject, Statistics, instance_assumptions, nodes, outputs};
+use crate::json::{instance_assumptions, nodes, outputs};
 use crate::keywords::{EquivSide, EquivVerdict};
 use render::words::show_facts;
 use schemars::JsonSchema;
@@ -30,10 +30,6 @@ pub struct EquivObject {
     pub outputs: Vec<String>,
     /// For each program, the restrictions on the runs that were considered, such as `drift 2`.
     pub assumptions: [Vec<String>; 2],
-    /// Warnings.
-    pub diagnostics: Vec<DiagnosticObject>,
-    /// The costs for both programs together.
-    pub statistics: Statistics,
     /// The number of behaviors that were found for each program. A behavior is an ultimate model
     /// together with the inputs from `may` rules.
     pub models: [usize; 2],
@@ -82,11 +78,7 @@ impl DifferenceObject {
 
 impl EquivObject {
     /// Creates the object for the answer of `equiv`.
-    pub fn new(
-        case: &EquivCase,
-        diagnostics: Vec<DiagnosticObject>,
-        statistics: Statistics,
-    ) -> Self {
+    pub fn new(case: &EquivCase) -> Self {
         let [program, other] = case.files.clone();
         let comparison = &case.compared.comparison;
         let basis = match comparison {
@@ -116,8 +108,6 @@ impl EquivObject {
                 .sides
                 .each_ref()
                 .map(|side| instance_assumptions(&side.program, &side.sources)),
-            diagnostics,
-            statistics,
             models: case.compared.models,
             unaccepted: case.compared.unaccepted.iter().take(100).cloned().collect(),
             agrees_up_to: case.compared.agrees_up_to,

@@ -1,8 +1,8 @@
 //! The JSON object of `prove`.
 
 use crate::json::{
-    DiagnosticObject, EdbObject, PolarityObject, Statistics, TheoremObject, classification,
-    invariants, nodes, outputs, polarity, witness,
+    EdbObject, PolarityObject, TheoremObject, classification, invariants, nodes, outputs, polarity,
+    witness,
 };
 use crate::keywords::ClassName;
 use crate::prove::proof::{ProveCase, covered_faults};
@@ -54,10 +54,6 @@ pub struct ProofObject {
     pub hint_assumptions: Vec<String>,
     /// Whether all instances are confluent. `null` if this is open, or if the program does not ask.
     pub confluent: Option<bool>,
-    /// Warnings.
-    pub diagnostics: Vec<DiagnosticObject>,
-    /// The costs of the answer.
-    pub statistics: Statistics,
     /// The theorem that proves the program, if there is one.
     pub theorem: Option<TheoremObject>,
     /// What the axioms about runs have shown, for each goal for which they were tried.
@@ -177,12 +173,14 @@ impl GoalObject {
 }
 
 impl ProofObject {
+    /// Returns the result for a property, as [`InvariantObject::find`] does.
+    #[track_caller]
+    pub fn property(&self, name: &str) -> &InvariantObject {
+        InvariantObject::find(&self.invariants, name)
+    }
+
     /// Creates the object for the answer of `prove`.
-    pub fn new(
-        proof: &ProveCase<'_>,
-        diagnostics: Vec<DiagnosticObject>,
-        statistics: Statistics,
-    ) -> Self {
+    pub fn new(proof: &ProveCase<'_>) -> Self {
         let ProveCase { program, analysis, sources, found, .. } = *proof;
         let case = proof.case();
         let others = &found.other_instances;
@@ -220,8 +218,6 @@ impl ProofObject {
                 .map(|(span, status)| HintObject::new(proof.sources.file_and_line(span), status))
                 .collect(),
             confluent: proof.goal_status(Goal::Outcome).holds(),
-            diagnostics,
-            statistics,
             theorem: found.theorem().map(TheoremObject::new),
             goals: found
                 .own_answer

@@ -1,7 +1,7 @@
 //! The JSON object of `prove --recheck`, and its document.
 
+use crate::json::Statistics;
 use crate::json::proof::HypothesesObject;
-use crate::json::{DiagnosticObject, Statistics};
 use crate::keywords::RecheckVerdict;
 use crate::prove::recheck::{AcceptedCertificate, CertificateObjection};
 use crate::view::hypotheses::Hypotheses;
@@ -50,14 +50,10 @@ pub struct RecheckObject {
     /// The goals that an accepted certificate was not asked to prove, because `--property` does not
     /// select them.
     pub skipped: Vec<String>,
-    /// Warnings.
-    pub diagnostics: Vec<DiagnosticObject>,
-    /// The costs of the answer.
-    pub statistics: Statistics,
 }
 
 impl RecheckObject {
-    /// Creates the object, without diagnostics and statistics. `files` are the names of the
+    /// Creates the object. `files` are the names of the
     /// program's files.
     pub fn new(
         files: Vec<String>,
@@ -79,8 +75,6 @@ impl RecheckObject {
             unexamined: Vec::new(),
             audit_cut_short: false,
             skipped: Vec::new(),
-            diagnostics: Vec::new(),
-            statistics: Statistics::default(),
         };
 
         match result {

@@ -1,6 +1,5 @@
 //! The JSON objects of `run` and `replay`.
 
-use crate::json::{DiagnosticObject, Statistics};
 use crate::keywords::{ClassName, Network, ReplayVerdict, RunSemantics, RunVerdict};
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -27,10 +26,6 @@ pub struct RunObject {
     pub nodes: Vec<String>,
     /// The output relations.
     pub outputs: Vec<String>,
-    /// Warnings.
-    pub diagnostics: Vec<DiagnosticObject>,
-    /// The costs of the command.
-    pub statistics: Statistics,
     /// The order in which the network delivers messages: `any`, `fifo` or `causal`.
     pub network: Network,
     /// The schedule of the run as text. `null` if there is no run.
@@ -76,10 +71,6 @@ pub struct ReplayObject {
     pub nodes: Vec<String>,
     /// The output relations.
     pub outputs: Vec<String>,
-    /// Warnings, and the reasons why a claim was not reproduced.
-    pub diagnostics: Vec<DiagnosticObject>,
-    /// The costs of the command.
-    pub statistics: Statistics,
     /// The order in which the network delivers messages: `any`, `fifo` or `causal`.
     pub network: Network,
     /// The runs that were replayed. Empty if a limit was reached.
@@ -102,4 +93,7 @@ pub struct ReplayedRun {
     pub ultimate_model: Option<Vec<String>>,
     /// For each property that the run violates, the facts with which it first does.
     pub violations: Vec<String>,
+    /// The facts that show `reachable` properties in this run.
+    #[serde(skip)]
+    pub reached: Vec<String>,
 }

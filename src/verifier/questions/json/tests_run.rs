@@ -1,6 +1,6 @@
 //! The JSON object of `test`.
 
-use crate::json::{DiagnosticObject, SpanObject, Statistics};
+use crate::json::SpanObject;
 use crate::keywords::{ProgramVerdict, TestResult, TestVerdict};
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -12,10 +12,6 @@ pub struct TestObject {
     pub program: Vec<String>,
     /// `met` or `not-met`.
     pub verdict: TestVerdict,
-    /// Problems with the expectations themselves.
-    pub diagnostics: Vec<DiagnosticObject>,
-    /// The costs of all tests together.
-    pub statistics: Statistics,
     /// The result for each program.
     pub programs: Vec<TestedProgram>,
 }

@@ -1,6 +1,6 @@
 //! The JSON object of `faults` for a program without `pre` and `post`.
 
-use super::{DiagnosticObject, Statistics, nodes};
+use super::nodes;
 use crate::keywords::{Survival, ToleranceVerdict};
 use crate::series::Counterexample;
 use crate::series::view::RefutationObject;
@@ -26,10 +26,6 @@ pub struct ToleranceObject {
     pub faulty: Vec<String>,
     /// What the searches behind a `yes` take for granted.
     pub assumptions: Vec<String>,
-    /// Warnings.
-    pub diagnostics: Vec<DiagnosticObject>,
-    /// The costs of all checks together.
-    pub statistics: Statistics,
     /// The cells of the table, goal by goal. They include the keys of tables.
     pub cells: Vec<FaultCellObject>,
 }
@@ -51,11 +47,7 @@ pub struct FaultCellObject {
 
 impl ToleranceObject {
     /// Creates the object for a table.
-    pub fn new(
-        case: &ToleranceCase<'_>,
-        diagnostics: Vec<DiagnosticObject>,
-        statistics: Statistics,
-    ) -> Self {
+    pub fn new(case: &ToleranceCase<'_>) -> Self {
         let table = case.table;
         let program = &table.model.program;
         let mut cells = Vec::new();
@@ -77,8 +69,6 @@ impl ToleranceObject {
             nodes: nodes(program),
             faulty: faulty.map(|node| program.show_node(node)).collect(),
             assumptions: scope::sentences(program, &table.model.sources, &table.restrictions),
-            diagnostics,
-            statistics,
             cells,
         }
     }

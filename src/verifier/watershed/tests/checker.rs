@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 use support::repository::root;
-use watershed::{Basis, Bound, Checker, Replay, Scope, Verdict};
+use watershed::{Checker, ReplayVerdict, Scope};
 
 const REGISTER: &str = "nodes c1, c2, reg; output value;
     client(#c1, red)@1; client(#c2, blue)@1;
@@ -21,7 +21,7 @@ fn warnings(text: &str) -> Vec<&'static str> {
     Checker::from_text(text)
         .check()
         .expect("a valid program")
-        .warnings
+        .diagnostics
         .iter()
         .map(|warning| warning.code)
         .collect()
@@ -46,21 +46,21 @@ fn an_answer_has_the_warnings_that_the_program_does_not_allow() {
 fn the_runs_of_a_divergence_replay_to_outcomes_that_explore_lists() {
     let checker = Checker::from_text(REGISTER);
     let explored = checker.explore().expect("an answer");
-    assert!(explored.has_all_outcomes);
-    assert_eq!(explored.outcomes.len(), 3);
-    for answer in [checker.check(), checker.prove()] {
-        let divergence = answer.expect("an answer").divergence.expect("two runs");
-        for (run, has_fact) in [(divergence.with, true), (divergence.without, false)] {
-            let Ok(Replay::Reproduced { outcome: Some(outcome), .. }) =
-                checker.replay(&run.schedule)
-            else {
-                panic!("not a fair run: {}", run.schedule);
-            };
+    assert!(explored.models_complete);
+    assert_eq!(explored.ultimate_models.len(), 3);
+
+    let checked = checker.check().expect("an answer").details.witness;
+    let proved = checker.prove().expect("an answer").details.witness;
+    for divergence in [checked, proved].map(|witness| witness.expect("two runs")) {
+        for (run, has_fact) in divergence.schedules.iter().zip([true, false]) {
+            let replayed = checker.replay(&run.notation).expect("a possible run");
+            let outcome = replayed.runs[0].ultimate_model.as_ref().expect("a fair run");
             assert_eq!(outcome.contains(&divergence.fact), has_fact);
-            assert!(explored.outcomes.contains(&outcome));
+            assert!(explored.ultimate_models.contains(outcome));
         }
     }
-    assert!(matches!(checker.replay("c1 loop: c1"), Ok(Replay::NotReproduced(_))));
+    let unfair = checker.replay("c1 loop: c1").expect("a possible run");
+    assert_eq!(unfair.verdict, ReplayVerdict::NotReproduced);
     assert!(checker.replay("reg{write(#reg, red)}").is_err());
 }
 
@@ -68,13 +68,13 @@ fn the_runs_of_a_divergence_replay_to_outcomes_that_explore_lists() {
 fn each_property_has_its_own_verdict_and_run() {
     let checker = Checker::from_text(PING).omissions(1).keep_going(true);
     let answer = checker.check().expect("an answer");
-    assert_eq!(answer.property("got").verdict, Verdict::Violated);
-    assert!(!answer.property("got").run.as_ref().expect("a counterexample").cycle.is_empty());
-    assert_eq!(answer.property("reachable ping").verdict, Verdict::Holds);
+    assert_eq!(answer.property("got").holds, Some(false));
+    assert!(!answer.property("got").cycle.is_empty());
+    assert_eq!(answer.property("reachable ping").holds, Some(true));
     let selected = checker.property("ping").check().expect("an answer");
     selected.assert_holds();
-    assert!(selected.property("ping").run.is_some());
-    assert_eq!(selected.property("got").verdict, Verdict::Inconclusive);
+    assert!(selected.property("ping").notation.is_some());
+    assert_eq!(selected.property("got").holds, None);
 }
 
 #[test]
@@ -83,9 +83,6 @@ fn a_proof_covers_all_instances() {
     let answer = Checker::from_text(text).prove().expect("an answer");
     answer.assert_holds();
     assert_eq!(answer.scope, Scope::AllInstances);
-    // Other instances lack `got(#b)`.
-    assert_eq!(answer.certain, None);
-    assert!(answer.outcomes.is_empty() && !answer.has_all_outcomes);
 }
 
 #[test]
@@ -93,13 +90,13 @@ fn each_limit_is_enforced() {
     let checker =
         || Checker::from_files([root().join("examples/raft.ded")]).theorems(false).threads(1);
     for (limited, bound) in [
-        (checker().max_states(5), Bound::States),
-        (checker().max_transitions(5), Bound::Transitions),
-        (checker().max_facts(1), Bound::Facts),
-        (checker().timeout(Duration::ZERO), Bound::Time),
-        (checker().max_memory(1, || 2), Bound::Memory),
+        (checker().max_states(5), "bound:states"),
+        (checker().max_transitions(5), "bound:transitions"),
+        (checker().max_facts(1), "bound:facts"),
+        (checker().timeout(Duration::ZERO), "bound:time"),
+        (checker().max_memory(1, || 2), "bound:memory"),
     ] {
-        assert_eq!(limited.check().expect("an answer").basis, Basis::Bound(bound));
+        assert_eq!(limited.check().expect("an answer").basis, bound);
     }
 }
 
@@ -138,7 +135,7 @@ fn a_replay_does_not_pass_over_a_property_that_it_cannot_evaluate() {
         Checker::from_text(format!("nodes a, b; never bad; {facts} {rule}"))
     };
     let large = with_rule("bad(X, Y, Z) :- p(#a, X), p(#b, Y), p(#b, Z);");
-    assert!(matches!(large.max_facts(10).replay("a ; b"), Ok(Replay::Inconclusive(Bound::Facts))));
+    assert_eq!(large.max_facts(10).replay("a ; b").expect("a report").basis, "bound:facts");
     let failing = with_rule("bad(Z) :- p(#a, X), p(#b, Y), Z = Y / X;");
     assert_eq!(failing.replay("a ; b").expect_err("a division by zero").codes(), ["E0707"]);
 }
@@ -155,11 +152,9 @@ fn an_answer_says_why_some_values_reach_nothing() {
 #[test]
 fn a_replay_reports_what_it_reached_and_warns_about_a_typo() {
     let checker = Checker::from_text(format!("{PING} got() :- pnig();"));
-    let Ok(Replay::Reproduced { reached, warnings, .. }) = checker.replay("a ; b{ping(#b)}") else {
-        panic!("a possible run")
-    };
-    assert_eq!(reached, ["ping(#b)"]);
-    assert_eq!(warnings[0].code, "W0201");
+    let replayed = checker.replay("a ; b{ping(#b)}").expect("a possible run");
+    assert_eq!(replayed.runs[0].reached, ["ping(#b)"]);
+    assert_eq!(replayed.diagnostics[0].code, "W0201");
 }
 
 #[test]
@@ -172,7 +167,7 @@ fn a_refinement_without_inputs_gets_a_warning() {
     };
     let is_warned = |guard| {
         let answer = store(guard).refines(&store("X > 0")).expect("valid programs");
-        answer.warnings.iter().any(|warning| warning.code == "W0712")
+        answer.diagnostics.iter().any(|warning| warning.code == "W0712")
     };
     assert!(is_warned("X > 1") && !is_warned("X < 2"));
 }

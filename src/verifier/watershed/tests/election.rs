@@ -2,7 +2,7 @@
 //! this code.
 
 use std::time::Duration;
-use watershed::{Checker, Error, Replay, Verdict};
+use watershed::{Checker, Error};
 
 const ELECTION: &str = "
     const n = 2;
@@ -26,22 +26,21 @@ fn election() -> Checker {
 
 #[test]
 fn at_most_one_candidate_wins() -> Result<(), Error> {
-    let answer = election().constant("n", 3).check()?;
-    answer.assert_holds();
-    assert_eq!(answer.warnings, []);
+    let report = election().constant("n", 3).check()?;
+    report.assert_holds();
+    assert!(report.diagnostics.is_empty(), "{:?}", report.diagnostics);
     Ok(())
 }
 
 #[test]
 fn a_voter_that_restarts_votes_twice() -> Result<(), Error> {
     let checker = election().restarts(1).faulty(["voter"]);
-    let answer = checker.check()?;
-    let property = answer.property("never two_leaders");
-    assert_eq!(property.verdict, Verdict::Violated);
+    let report = checker.check()?;
+    let property = report.property("never two_leaders");
+    assert_eq!(property.holds, Some(false));
 
-    let run = property.run.as_ref().expect("a counterexample");
     let mut story = Vec::new();
-    for step in run.steps().filter(|step| step.node == "voter") {
+    for step in property.schedule.iter().filter(|step| step.node == "voter") {
         if step.sent.iter().any(|message| message.starts_with("grant(")) {
             story.push("vote");
         }
@@ -49,7 +48,7 @@ fn a_voter_that_restarts_votes_twice() -> Result<(), Error> {
     }
     assert_eq!(story, ["vote", "restart", "vote"]);
 
-    let replay = checker.replay(&run.schedule)?;
-    assert!(matches!(replay, Replay::Reproduced { violations, .. } if !violations.is_empty()));
+    let replay = checker.replay(property.notation.as_ref().expect("a counterexample"))?;
+    assert!(!replay.runs[0].violations.is_empty());
     Ok(())
 }

@@ -1,15 +1,16 @@
 //! Tests the decision that a diffluent answer names.
 
 use support::repository::root;
-use watershed::{Checker, Decision, DecisionKind};
+use watershed::json::DecisionObject;
+use watershed::{Checker, DecisionKind};
 
-fn decision(checker: Checker) -> Decision {
-    let divergence = checker.check().expect("a valid program").divergence.expect("two runs");
+fn decision(checker: Checker) -> DecisionObject {
+    let divergence = checker.check().expect("a valid program").details.witness.expect("two runs");
     divergence.decision.expect("a decision")
 }
 
 /// Returns the rules of the chain, in its order.
-fn quoted(decision: &Decision) -> Vec<&str> {
+fn quoted(decision: &DecisionObject) -> Vec<&str> {
     decision.chain.iter().flat_map(|step| &step.rules).map(|rule| rule.text.as_str()).collect()
 }
 

@@ -4,26 +4,20 @@ use super::CheckRequest;
 use crate::commands::Exit;
 use crate::commands::serve::answer::verdict_response;
 use crate::session::Session;
-use crate::session::answer::CommandAnswer;
 use crate::session::console::Verbosity;
 use crate::session::format::Format;
 use crate::session::options::ProgramOptions;
 use dedalus::diagnostic::{Diagnostic, codes};
-use dedalus::source::SourceMap;
+use questions::check::CheckCase;
 use questions::check::environment::needs_timely;
 use questions::check::vacuous::{examine, possibly_vacuous, small_share, unreached};
 use questions::check::warnings::warnings;
-use questions::check::{CheckCase, view};
 use questions::decide::DecidedInstance;
-use questions::json::{CheckObject, DiagnosticObject, Statistics};
+use questions::report::Answer;
 use questions::view::runs;
-use questions::{Error, json, sarif};
-use render::document::{Document, Headline};
-use render::formats::DrawableRuns;
-use serde::Serialize;
+use questions::{Error, json};
 use verify::probe::SMALL_SEARCH;
 use verify::scheduler::SUDDEN_LIMITS;
-use verify::statistics::SearchStatistics;
 use verify::{Basis, Verdict, valuations};
 use witness::file::WitnessFile;
 
@@ -160,45 +154,6 @@ fn report_warnings(request: &CheckRequest<'_>, case: &CheckCase<'_>, session: &m
 
     if request.question.why || request.question.witness.is_some() {
         session.report_without_span(missing_run_warning(case).as_slice());
-    }
-}
-
-impl CommandAnswer for CheckCase<'_> {
-    fn exit(&self) -> Exit {
-        match (self.answer.verdict, self.answer.basis) {
-            (Verdict::Confluent | Verdict::Holds, _) => Exit::Yes,
-            (Verdict::Diffluent | Verdict::Violated, _) => Exit::No,
-            (Verdict::Inconclusive, Basis::Bound(bound)) => Exit::at_limit(bound),
-            (Verdict::Inconclusive, _) => Exit::Inconclusive,
-        }
-    }
-
-    fn document(&self, statistics: &Statistics) -> Document<'_> {
-        view::document(self, statistics)
-    }
-
-    fn object(&self, diagnostics: Vec<DiagnosticObject>, statistics: Statistics) -> impl Serialize {
-        CheckObject::new(self, diagnostics, statistics)
-    }
-
-    fn headline(&self) -> Headline {
-        view::headline(self)
-    }
-
-    fn search_statistics(&self) -> SearchStatistics {
-        self.answer.known.statistics
-    }
-
-    fn findings(&self) -> Vec<sarif::SarifFinding> {
-        sarif::check_findings(self)
-    }
-
-    fn runs(&self) -> Option<DrawableRuns<'_>> {
-        Some(DrawableRuns::Runs(runs::case_traces(self)))
-    }
-
-    fn sources(&self) -> Option<&SourceMap> {
-        Some(self.sources)
     }
 }
 

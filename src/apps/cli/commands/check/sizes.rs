@@ -157,7 +157,7 @@ impl SweepCommand<'_> {
         session.output().sizes = Some(sizes.clone());
         // The inconclusive answers that were prepared for a sudden limit are about the previous
         // size.
-        session.output().partial_fallbacks.clear();
+        session.output().undecided.clear();
 
         let mut subject =
             request.settings.load().map_err(|error| mention_size(error, sizes, session))?;

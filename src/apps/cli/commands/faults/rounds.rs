@@ -6,7 +6,6 @@
 use super::{FaultsArguments, diagnostics};
 use crate::commands::Exit;
 use crate::session::Session;
-use crate::session::answer::CommandAnswer;
 use crate::session::format::Format;
 use crate::session::quantity;
 use clap::ValueEnum;
@@ -25,14 +24,15 @@ use ldfi::{
     Specification, Sweep, VerdictRule, investigate, sweep, view,
 };
 use questions::error::no_nodes;
-use questions::json::{DiagnosticObject, Statistics};
+use questions::json::Statistics;
 use questions::load::LoadedProgram;
+use questions::report::Answer;
 use questions::{Error, Settings};
 use render::document::Document;
 use render::formats::DrawableRuns;
 use semantics::budget::Budget;
-use serde::Serialize;
 use verify::read::AnalyzedProgram;
+use verify::statistics::SearchStatistics;
 
 const DEFAULT_EOT: u64 = 3;
 const DEFAULT_EFF: u64 = 2;
@@ -277,7 +277,9 @@ fn first_lost_fact(answer: &FaultsAnswer) -> Option<Fact> {
     Some(Fact { relation: answer.criteria.post?, values })
 }
 
-impl CommandAnswer for FaultsReport {
+impl Answer for FaultsReport {
+    type Details = FaultsObject;
+
     fn exit(&self) -> Exit {
         match self.answer.verdict {
             LdfiVerdict::Certified => Exit::Yes,
@@ -299,14 +301,18 @@ impl CommandAnswer for FaultsReport {
         })
     }
 
-    fn object(&self, diagnostics: Vec<DiagnosticObject>, statistics: Statistics) -> impl Serialize {
+    fn details(&self) -> FaultsObject {
         let FaultsReport { files, sources, program, question, answer, sweep, why } = self;
-        let object =
-            FaultsObject::new(program, files.clone(), question, answer, diagnostics, statistics);
+        let object = FaultsObject::new(program, files.clone(), question, answer);
         let why = why.as_ref().map(|FactExplanation { fact, run, why }| {
             WhyObject::new(program, sources, fact.clone(), *run, why)
         });
         FaultsObject { why, ..object.with_sweep(sweep.as_ref()) }
+    }
+
+    fn search_statistics(&self) -> SearchStatistics {
+        let solver_calls = self.answer.statistics.solver_calls;
+        SearchStatistics { solver_calls, ..SearchStatistics::default() }
     }
 
     fn runs(&self) -> Option<DrawableRuns<'_>> {

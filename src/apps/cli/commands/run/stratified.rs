@@ -6,15 +6,15 @@
 use crate::commands::Exit;
 use crate::commands::run::RunArguments;
 use crate::session::Session;
-use crate::session::answer::CommandAnswer;
 use crate::session::format::Format;
 use classifier::{Class, Exclusion, ExclusionKind};
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::program::unsupported;
 use dedalus::source::SourceMap;
 use questions::error::rule_failure;
-use questions::json::{DiagnosticObject, RunObject, Statistics};
+use questions::json::{RunObject, Statistics};
 use questions::keywords::RunVerdict;
+use questions::report::Answer;
 use questions::view::advice;
 use questions::view::runs::{RequestedRuns, document};
 use questions::{Error, view};
@@ -23,7 +23,6 @@ use render::style::Tone;
 use render::words::show_facts;
 use semantics::budget::{Bound, Budget};
 use semantics::eval::EvalError;
-use serde::Serialize;
 use verify::datalog_model::stratified_model;
 use verify::read::AnalyzedProgram;
 
@@ -101,7 +100,9 @@ struct StratifiedAnswer<'a> {
     outcome: Result<Vec<String>, Bound>,
 }
 
-impl CommandAnswer for StratifiedAnswer<'_> {
+impl Answer for StratifiedAnswer<'_> {
+    type Details = RunObject;
+
     fn exit(&self) -> Exit {
         match self.outcome {
             Ok(_) => Exit::Yes,
@@ -143,7 +144,7 @@ impl CommandAnswer for StratifiedAnswer<'_> {
         })
     }
 
-    fn object(&self, diagnostics: Vec<DiagnosticObject>, statistics: Statistics) -> impl Serialize {
+    fn details(&self) -> RunObject {
         let (verdict, basis) = match self.outcome {
             Ok(_) => (RunVerdict::Ended, "evaluated".to_string()),
             Err(bound) => (RunVerdict::Inconclusive, format!("bound:{bound}")),
@@ -151,14 +152,7 @@ impl CommandAnswer for StratifiedAnswer<'_> {
         let ultimate_model = self.outcome.clone().ok();
         RunObject {
             ultimate_model,
-            ..super::base_object(
-                self.arguments,
-                self.model,
-                verdict,
-                basis,
-                diagnostics,
-                statistics,
-            )
+            ..super::base_object(self.arguments, self.model, verdict, basis)
         }
     }
 

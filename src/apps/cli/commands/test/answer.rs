@@ -2,17 +2,14 @@
 
 use crate::commands::Exit;
 use crate::commands::test::examine::{TestFailure, TestReport};
-use crate::session::Session;
-use crate::session::answer::CommandAnswer;
 use dedalus::escape;
-use questions::json::{
-    DiagnosticObject, FailureObject, SpanObject, Statistics, TestObject, TestedProgram,
-};
+use questions::json::{FailureObject, SpanObject, Statistics, TestObject, TestedProgram};
 use questions::keywords::{ProgramVerdict, TestResult, TestVerdict};
+use questions::report::Answer;
 use questions::sarif;
 use render::document::{Document, Headline};
 use render::style::{Style, Tone};
-use serde::Serialize;
+use render::terminal;
 use std::fmt::Write as _;
 use verify::statistics::SearchStatistics;
 
@@ -53,7 +50,9 @@ impl TestAnswer {
     }
 }
 
-impl CommandAnswer for TestAnswer {
+impl Answer for TestAnswer {
+    type Details = TestObject;
+
     fn exit(&self) -> Exit {
         match self.overriding_exit {
             Some(exit) => exit,
@@ -82,19 +81,17 @@ impl CommandAnswer for TestAnswer {
         Document { headline: Headline::new(self.verdict(), tone, meaning), ..Document::default() }
     }
 
-    fn object(&self, diagnostics: Vec<DiagnosticObject>, statistics: Statistics) -> impl Serialize {
+    fn details(&self) -> TestObject {
         TestObject {
             program: self.names.clone(),
             verdict: self.verdict(),
-            diagnostics,
-            statistics,
             programs: self.programs.clone(),
         }
     }
 
-    fn text(&self, session: &Session) -> Option<String> {
-        let table = render_table(&self.programs, session.style());
-        Some(format!("{table}\n{}", session.render_headline(self)))
+    fn text(&self, style: Style, _: bool) -> Option<String> {
+        let table = render_table(&self.programs, style);
+        Some(format!("{table}\n{}", terminal::headline(&self.headline(), style)))
     }
 
     fn search_statistics(&self) -> SearchStatistics {

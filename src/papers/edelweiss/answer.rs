@@ -1,0 +1,44 @@
+//! The answer of `reclaim`, in each of its forms.
+
+use crate::json::ReclaimObject;
+use crate::keywords::ReclaimVerdict;
+use crate::view::{self, ReclaimCase};
+use dedalus::source::SourceMap;
+use questions::json::Statistics;
+use questions::report::{Answer, Exit};
+use render::document::{Document, Headline};
+use render::style::Style;
+
+impl Answer for ReclaimCase<'_> {
+    type Details = ReclaimObject;
+
+    fn exit(&self) -> Exit {
+        match self.answer.verdict() {
+            ReclaimVerdict::Derived => Exit::Yes,
+            ReclaimVerdict::Inconclusive => {
+                self.answer.bound.map_or(Exit::Inconclusive, Exit::at_limit)
+            }
+            _ => Exit::No,
+        }
+    }
+
+    fn document(&self, _: &Statistics) -> Document<'_> {
+        view::document(self)
+    }
+
+    fn details(&self) -> ReclaimObject {
+        ReclaimObject::new(self)
+    }
+
+    fn headline(&self) -> Headline {
+        view::headline(self)
+    }
+
+    fn sources(&self) -> Option<&SourceMap> {
+        Some(self.sources)
+    }
+
+    fn text(&self, _: Style, _: bool) -> Option<String> {
+        Some(view::program(self))
+    }
+}

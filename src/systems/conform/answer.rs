@@ -1,0 +1,33 @@
+//! The answer of `conform`, in each of its forms.
+
+use crate::json::ConformObject;
+use crate::question::Conformance;
+use crate::view::{ConformCase, document};
+use questions::json::Statistics;
+use questions::report::{Answer, Exit};
+use render::document::Document;
+use verify::statistics::SearchStatistics;
+
+impl Answer for ConformCase<'_> {
+    type Details = ConformObject;
+
+    fn exit(&self) -> Exit {
+        match self.answer.result {
+            Conformance::Accepted(_) => Exit::Yes,
+            Conformance::Violated { .. } | Conformance::Refused { .. } => Exit::No,
+            Conformance::Open { bound, .. } => Exit::at_limit(bound),
+        }
+    }
+
+    fn document(&self, statistics: &Statistics) -> Document<'_> {
+        document(self, statistics)
+    }
+
+    fn details(&self) -> ConformObject {
+        ConformObject::new(self)
+    }
+
+    fn search_statistics(&self) -> SearchStatistics {
+        self.answer.search
+    }
+}
