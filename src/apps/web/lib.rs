@@ -2,13 +2,12 @@
 //!
 //! The [`server`] keeps no state. Each request of the [`page`] contains the whole program and
 //! schedule, and a new process answers it. [`walk`] changes and replays the schedule with the
-//! reference evaluator, and [`reach`] finds steps that make a fact true.
+//! reference evaluator.
 
 mod connections;
 mod http;
 pub mod offers;
 pub mod page;
-pub mod reach;
 pub mod server;
 mod state;
 pub mod walk;

@@ -2,7 +2,7 @@
 //! follow.
 
 use crate::offers::{StepOffer, faults, offers, step_receiving};
-use crate::reach::current_facts;
+use semantics::snapshot::located;
 use dedalus::escape::line as visible;
 use dedalus::program::{Fault, NodeId, Program, Property, PropertyKind};
 use dedalus::schedule::ScheduledStep;
@@ -208,4 +208,25 @@ fn preview(
             }
         }
     }
+}
+
+/// Returns the facts of a relation that hold in the latest steps, each with its location as first
+/// value.
+fn current_facts(
+    simulation: &mut Simulation<'_>,
+    relation: RelationId,
+) -> Result<Vec<Fact>, EvalError> {
+    let program = simulation.program();
+    if program.relation(relation).observer {
+        return Ok(simulation.snapshot(relation, VisibleNodes::All)?.unwrap_or_default());
+    }
+    let mut facts = Vec::new();
+    for node in program.node_ids() {
+        for fact in simulation.latest(node).into_iter().flatten() {
+            if fact.relation == relation {
+                facts.push(located(program, node, fact));
+            }
+        }
+    }
+    Ok(facts)
 }

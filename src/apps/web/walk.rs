@@ -1,7 +1,6 @@
 //! Changes a run as the user asks, replays it with the reference evaluator, and shows it.
 
 use crate::offers::{faults, offers, step_receiving};
-use crate::reach::{ReachTarget, Reachability, reach};
 use crate::state::{self, MAX_LISTED};
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::escape::line as visible;
@@ -9,7 +8,7 @@ use dedalus::program::{NodeId, Program, RelationId};
 use dedalus::schedule::parse::{parse, parse_prefix};
 use dedalus::schedule::{Schedule, ScheduledStep, show_input, show_message};
 use dedalus::source::SourceMap;
-use machine::{ScriptedChooser, SimulationEnd, run_with_chooser};
+use machine::SimulationEnd;
 use maud::{Markup, html};
 use render::trace::{MAX_STEPS, page};
 use render::words::{counted, describe_facts, listed};
@@ -55,8 +54,6 @@ pub enum WalkAction {
     },
     /// Delivers all messages in rounds, until the run repeats itself.
     Finish,
-    /// Adds steps that make this fact true, or any fact of the relation with this name.
-    Reach(String),
 }
 
 /// A run and one of its states, for the page. All names from the program are escaped in its HTML.
@@ -74,8 +71,6 @@ pub struct WalkView {
     pub picture: String,
     /// HTML with the state.
     pub state: String,
-    /// The names of the relations that the user can ask about.
-    pub relations: Vec<String>,
 }
 
 /// Returns the run after the action. If a step of the schedule is impossible, the view has the
@@ -134,7 +129,6 @@ pub fn walk(
         notes: notes.into_string(),
         picture,
         state: state::show(&mut walker.simulation, sources, &walker.records).into_string(),
-        relations: derived_relations(program),
     }
 }
 
@@ -147,15 +141,6 @@ fn parse_leniently(program: &Program, text: &str) -> (Schedule, Vec<Diagnostic>)
         Ok(schedule) => (schedule, Vec::new()),
         Err((_, errors)) => (parse_prefix(program, text), errors),
     }
-}
-
-/// Returns the names of the visible relations that rules derive.
-fn derived_relations(program: &Program) -> Vec<String> {
-    let relations = RelationId::enumerate(&program.relations);
-    relations
-        .filter(|(id, relation)| !program.is_helper(*id) && !relation.is_edb())
-        .map(|(_, relation)| relation.name.clone())
-        .collect()
 }
 
 /// A simulation that records its steps, and collects notes for the user.
@@ -233,13 +218,6 @@ impl Walker<'_> {
                 stem.push(step);
             }
             WalkAction::Finish => return Ok(Some(self.finish(stem))),
-            WalkAction::Reach(text) => {
-                let steps = self.reach(text.trim())?;
-                if steps.is_empty() {
-                    return Ok(None);
-                }
-                stem.extend(steps);
-            }
         }
         Ok(Some(Schedule { stem, cycle: Vec::new() }))
     }
@@ -271,7 +249,7 @@ impl Walker<'_> {
     fn finish(&mut self, stem: Vec<ScheduledStep>) -> Schedule {
         let budget = Budget { max_transitions: MAX_STEPS, ..self.budget.with_half_the_time() };
         let mut run =
-            run_with_chooser(self.program, &mut ScriptedChooser(stem.into_iter()), &budget);
+            machine::finish(self.program, &stem, &budget);
         match run.end {
             SimulationEnd::Closed(_) => {}
             // The replay of this step reports the error.
@@ -291,77 +269,5 @@ impl Walker<'_> {
         run.schedule
     }
 
-    /// Notes whether a fact can become true, and returns the steps that lead to it.
-    fn reach(&mut self, text: &str) -> Result<Vec<ScheduledStep>, Vec<Diagnostic>> {
-        let program = self.program;
-        let budget = self.budget.search_share();
-        let goal = ReachTarget::parse(program, text)?;
-        // This simulation stops early enough to show the answer.
-        let mut simulation = Simulation::memoizing(program, &budget);
-        simulation.rewind(self.simulation.save());
-        let result = reach(&mut simulation, &goal, &budget);
-        if let Some(broken) = program.broken_law() {
-            return Err(vec![broken]);
-        }
-
-        self.notes.push(self.reach_note(text, &result));
-        match result {
-            Ok(Reachability::Possible { steps, .. }) => Ok(steps),
-            Ok(Reachability::Impossible { .. }) | Err(_) => Ok(Vec::new()),
-        }
-    }
-
-    /// Describes the result of the search for the fact `text`.
-    fn reach_note(&self, text: &str, result: &Result<Reachability, EvalError>) -> Markup {
-        let fact = html! { code { (visible(text)) } };
-        match result {
-            Ok(Reachability::Possible { steps, .. }) if steps.is_empty() => html! {
-                p { (fact) " already holds in this state." }
-            },
-            Ok(Reachability::Possible { steps, is_shortest }) => html! {
-                p {
-                    b .good { "possible: " }
-                    (fact) " holds after these steps, which are now part of the run. "
-                    @if *is_shortest { "No shorter trace exists." }
-                    @else { "A shorter trace may exist." }
-                }
-                ol start=(self.records.len() + 1) {
-                    @for step in steps { li { (describe_step(self.program, step)) } }
-                }
-            },
-            Ok(Reachability::Impossible { states }) => html! {
-                p {
-                    b .bad { "impossible: " }
-                    "no order of messages makes " (fact) " true from this state, without further "
-                    "faults. The complete search has " (counted(*states as u64, "state")) "."
-                }
-            },
-            Err(error) => html! {
-                p {
-                    b .open { "inconclusive: " } (fact) " may or may not be reachable. "
-                    @if let EvalError::Stopped(bound) = error {
-                        "The search reached its limit (" (bound) ")."
-                    } @else {
-                        "A step of the search fails: " (state::describe_error(*error)) "."
-                    }
-                }
-            },
-        }
-    }
 }
 
-/// Returns in words what arrives in a step.
-fn describe_step(program: &Program, step: &ScheduledStep) -> Markup {
-    let messages: Vec<String> =
-        step.deliver.iter().map(|message| show_message(program, step.node, message)).collect();
-    html! {
-        (visible(&program.show_node(step.node)))
-        @if let Some(input) = &step.input {
-            " takes the input " code { (visible(&show_input(program, step.node, input))) }
-        } @else if messages.is_empty() {
-            " takes a step"
-        } @else {
-            " gets " code { (visible(&listed(&messages, MAX_LISTED))) }
-        }
-    }
-}

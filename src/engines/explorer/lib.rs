@@ -14,10 +14,10 @@
 //! | [`liveness`] | searches all fair runs, which also decides confluence and `finally` |
 //! | [`reduction`] | lists all reductions, such as partial-order and symmetry reduction |
 //! | [`driver`] | advances a search, with pauses and checkpoints |
-//! | [`simulation`] | takes random runs, to find bugs that are too deep for a search |
 //!
 //! The graph algorithms, which know nothing about Dedalus, are in the crate [`search`]. The crate
-//! `verify` chooses among the searches, replays their counterexamples and decides the verdict.
+//! `machine` takes single runs of the same system, and `verify` chooses among the searches, replays
+//! their counterexamples and decides the verdict.
 //!
 //! # Example
 //!
@@ -52,7 +52,6 @@ pub mod eval;
 pub mod liveness;
 pub mod reduction;
 pub mod safety;
-pub mod simulation;
 pub mod system;
 
 /// A list that does not allocate while it is short. Hot loops use it because threads that allocate

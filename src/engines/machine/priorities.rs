@@ -3,12 +3,12 @@
 //! Moving one step can delay the messages of later steps, change them, or prevent them. So the
 //! steps are read as *priorities*: the run always takes the first remaining step that is possible.
 
-use super::{NodeChoices, Runner, SimulationEnd, round_robin};
+use crate::{RoundDelivery, RunPlan, SimulationEnd, execute};
 use dedalus::program::Program;
 use dedalus::schedule::{Delivered, Schedule, ScheduledStep};
 use semantics::budget::Budget;
 use semantics::replay::{LassoRun, check_lasso_in};
-use semantics::simulate::Simulator;
+use semantics::simulate::{Simulation, Simulator, StepError};
 
 /// How often a given loop is tried, since its first iterations may still change the state.
 const MAX_ITERATIONS: usize = 3;
@@ -33,22 +33,33 @@ pub fn run_by_priority(
     continuation: Continuation<'_>,
     budget: &Budget,
 ) -> Option<LassoRun> {
-    let mut runner = Runner::new(simulator, program, budget);
-    runner.take_by_priority(steps).ok()?;
+    let simulation = simulator.start(program, budget);
+    let mut prefix = Prefix { simulation, steps: Vec::new(), max_steps: budget.max_transitions };
+    prefix.take_by_priority(steps)?;
 
-    let plan_turn = match continuation {
-        Continuation::OneByOne => NodeChoices::deliver_separately,
-        Continuation::InBatches => NodeChoices::deliver_together,
-        Continuation::Repeating(cycle) => return runner.close_with(cycle),
+    let rounds = match continuation {
+        Continuation::OneByOne => RoundDelivery::OneByOne,
+        Continuation::InBatches => RoundDelivery::Batched,
+        Continuation::Repeating(cycle) => {
+            return prefix.close_with(cycle, &mut simulator.start(program, budget));
+        }
     };
-    match round_robin::finish(runner, plan_turn).end {
+    let plan = RunPlan { given: &prefix.steps, random: None, rounds };
+    match execute(&mut prefix.simulation, &plan, budget, &mut |_, _, _| true).end {
         SimulationEnd::Closed(run) => Some(run),
         _ => None,
     }
 }
 
-impl Runner<'_> {
-    fn take_by_priority(&mut self, steps: &[ScheduledStep]) -> Result<(), SimulationEnd> {
+/// The steps that were possible so far. Its methods return `None` at a limit or a runtime error.
+struct Prefix<'p> {
+    simulation: Simulation<'p>,
+    steps: Vec<ScheduledStep>,
+    max_steps: usize,
+}
+
+impl Prefix<'_> {
+    fn take_by_priority(&mut self, steps: &[ScheduledStep]) -> Option<()> {
         let mut remaining = Vec::from_iter(steps);
         let mut next = 0;
         while next < remaining.len() {
@@ -61,7 +72,21 @@ impl Runner<'_> {
                 next += 1;
             }
         }
-        Ok(())
+        Some(())
+    }
+
+    /// Takes a step if it is possible, and returns whether it was.
+    fn try_step(&mut self, step: &ScheduledStep) -> Option<bool> {
+        if self.steps.len() >= self.max_steps {
+            return None;
+        }
+        match self.simulation.deliver(step) {
+            // `timely` only restricts the steps that repeat, so the stem needs no waiting loops.
+            Ok(record) => self.steps.push(record.scheduled().with_waiting_loops(Vec::new())),
+            Err(StepError::Eval(_) | StepError::Observe(_)) => return None,
+            Err(_) => return Some(false),
+        }
+        Some(true)
     }
 
     /// Restricts a step to the copies that are in flight. If there are none, its message may now
@@ -92,14 +117,13 @@ impl Runner<'_> {
         Some(ScheduledStep { deliver, ..step.clone() })
     }
 
-    fn close_with(mut self, cycle: &[ScheduledStep]) -> Option<LassoRun> {
-        let mut replay = self.simulator.start(self.simulation.program(), &self.budget);
+    fn close_with(mut self, cycle: &[ScheduledStep], replay: &mut Simulation<'_>) -> Option<LassoRun> {
         for _ in 0..MAX_ITERATIONS {
-            let lasso = Schedule { cycle: cycle.to_vec(), ..self.schedule(self.records.len()) };
-            if let Ok(run) = check_lasso_in(&mut replay, &lasso) {
+            let lasso = Schedule { stem: self.steps.clone(), cycle: cycle.to_vec() };
+            if let Ok(run) = check_lasso_in(replay, &lasso) {
                 return Some(run);
             }
-            self.take_by_priority(cycle).ok()?;
+            self.take_by_priority(cycle)?;
         }
         None
     }

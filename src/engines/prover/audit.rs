@@ -92,9 +92,6 @@ const THEOREM_EVALUATION_WORK: usize = 1 << 20;
 const PROOF_EVALUATION_WORK: usize = 1 << 24;
 
 // The probability that a message arrives in a given step, in the two runs of each instance.
-const FAST_DELIVERY: f64 = 0.9;
-const SLOW_DELIVERY: f64 = 0.2;
-
 /// Integers count as small if their magnitude is below this.
 const SMALL_INTEGER_BOUND: u64 = 10;
 
@@ -302,8 +299,7 @@ impl Auditor<'_> {
         Ok(())
     }
 
-    /// Returns a run in which messages are fast and one in which they are slow, unless a rule
-    /// fails or a limit is reached.
+    /// Returns two random runs, unless a rule fails or a limit is reached.
     fn simulate(&mut self, instance: &Program, seed: u64) -> Option<[RandomRun; 2]> {
         // A run tests that a relation is finite by waiting until it stops growing. With large
         // integers, even a bounded counter may need more rounds than we wait.
@@ -311,21 +307,11 @@ impl Auditor<'_> {
         let is_watched =
             |relation| may_wait && self.conditions.contains(&(relation, SideCondition::Finite));
 
-        let random = &mut ChaCha8Rng::seed_from_u64(seed);
-        let mut run = |delivery| {
-            RandomRun::simulate(
-                instance,
-                delivery,
-                MAX_RUN_WORK,
-                &is_watched,
-                random,
-                self.run_budget,
-            )
-        };
-        let fast = run(FAST_DELIVERY)?;
-        let slow = run(SLOW_DELIVERY)?;
-        self.work += fast.work + slow.work;
-        Some([fast, slow])
+        let run = |index| RandomRun::simulate(instance, 2 * seed + index, MAX_RUN_WORK, &is_watched, self.run_budget);
+        let first = run(0)?;
+        let second = run(1)?;
+        self.work += first.work + second.work;
+        Some([first, second])
     }
 
     /// Describes the first assumption or conclusion of the proof that these runs contradict.

@@ -14,7 +14,7 @@
 //! | [`build`] | turns nodes and inputs into a program, and checks it |
 //! | [`simplify`] | smaller and more natural versions of an instance that fails |
 //! | [`suggestions`] | the assumptions that could rule out such an instance |
-//! | [`machine::sampling`], [`trace`] | random runs of an instance |
+//! | [`trace`] | random runs of an instance |
 //! | [`samples`] | what such runs tell the prover |
 #![expect(
     clippy::disallowed_fields,

@@ -11,7 +11,7 @@ use crate::contract::Contract;
 use crate::failure::{Abort, FailureKind, Stop};
 use crate::host::{self, Host, Report, SentMessage};
 use crate::monitor::{Monitor, Outcome};
-use crate::network::Network;
+use crate::network::RealNetwork;
 use crate::run::{RealStep, Run, RunEnd};
 use crate::values::{RealFact, excerpt, node_name, node_named};
 use crate::{log, trace};
@@ -66,7 +66,7 @@ impl Driver<'_> {
             max_rounds,
             host: self.host,
             monitor: Monitor::new(contract, &contract.properties, budget),
-            network: Network::new(program),
+            network: RealNetwork::new(program),
             steps: Vec::new(),
             latest_steps: vec![None; program.nodes.len()],
             inputs_taken: vec![0; program.environment.inputs.len()],
@@ -104,7 +104,7 @@ pub(crate) struct Execution<'e> {
     max_rounds: usize,
     host: &'e mut dyn Host,
     monitor: Monitor<'e>,
-    pub network: Network<'e>,
+    pub network: RealNetwork<'e>,
     pub steps: Vec<RealStep>,
     /// The index of each node's latest step.
     latest_steps: Vec<Option<usize>>,
@@ -153,14 +153,13 @@ impl Execution<'_> {
             }
             DrivenTrigger::Timer(fact) => unless(
                 self.network
-                    .due_timers()
-                    .any(|timer| timer.node == node && timer.fact.to_json(self.program) == *fact),
+                    .timers.deliverable()
+                    .any(|timer| timer.to == node && timer.message.to_json(self.program) == *fact),
                 "that timer is not due",
             ),
             DrivenTrigger::Message { .. } => unless(
                 self.network
-                    .deliverable()
-                    .any(|copy| copy.to == node && copy.trigger() == *trigger),
+.messages.deliverable().any(|copy| copy.to == node && copy.message.trigger() == *trigger),
                 "no such message can arrive",
             ),
         }
@@ -197,7 +196,7 @@ impl Execution<'_> {
         let step = &mut self.steps[index];
         let events = events(self.contract, step);
         let change = self.monitor.add_step(node, &step.report.state, &events, step.faults.crash)?;
-        self.network.add_step(index, step, &self.monitor.crashed);
+        self.network.add_step(index, step);
         let has_changed = change.is_some();
         if let Some(recorded) = change {
             step.recorded = recorded;

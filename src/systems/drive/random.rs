@@ -210,15 +210,16 @@ impl<'p> Walk<'p> {
 
     fn candidates(&mut self, execution: &Execution<'_>) -> Vec<Candidate> {
         let mut candidates = Vec::new();
-        for copy in execution.network.deliverable() {
+        for copy in execution.network.messages.deliverable() {
             let speed = self.speed(Source::Link { from: copy.from, to: copy.to })
                 * self.speed(Source::Relation(copy.relation))
                 * self.speed(Source::Message {
-                    sent_in: copy.sent_in,
+                    sent_in: copy.message.sent_in,
                     to: copy.to,
-                    position: copy.position,
+                    position: copy.message.position,
                 });
-            candidates.push(Candidate { node: copy.to, trigger: copy.trigger(), speed });
+            let speed = speed * f64::from(copy.copies);
+            candidates.push(Candidate { node: copy.to, trigger: copy.message.trigger(), speed });
         }
 
         for node in execution.running_nodes() {
@@ -244,10 +245,10 @@ impl<'p> Walk<'p> {
             triggers.push((None, DrivenTrigger::Idle));
         }
 
-        for timer in execution.network.due_timers().filter(|timer| timer.node == node) {
+        for timer in execution.network.timers.deliverable().filter(|timer| timer.to == node) {
             triggers.push((
-                Some(timer.fact.relation),
-                DrivenTrigger::Timer(timer.fact.to_json(program)),
+                Some(timer.message.relation),
+                DrivenTrigger::Timer(timer.message.to_json(program)),
             ));
         }
 

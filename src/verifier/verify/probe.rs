@@ -24,7 +24,7 @@ use dedalus::program::{
 };
 use dedalus::schedule::Schedule;
 use explorer::reduction::Reductions;
-use explorer::simulation::Sampler;
+use machine::Sampler;
 use itertools::Itertools;
 use semantics::budget::{Bound, Budget};
 use semantics::replay::replay;

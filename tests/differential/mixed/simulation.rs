@@ -4,7 +4,7 @@
 use super::{MAX_TRANSITIONS, has_undefined_rows, holds, is_confluent};
 use crate::simulation::runs_only;
 use dedalus::program::{DeliveryOrder, Program};
-use explorer::simulation::Sampler;
+use machine::Sampler;
 use model::FaultOptions;
 use model::ResolveOptions;
 use rayon::prelude::*;

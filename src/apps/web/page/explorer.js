@@ -133,7 +133,6 @@ const showRun = (view) => {
   for (const part of ["notes", "state", "picture"]) $(part).innerHTML = view[part];
   for (const box of $("picture").querySelectorAll(".columns input")) box.checked = columns.get(box.parentNode.textContent) ?? box.checked;
   if (hadFocus) $("state").querySelector(`[data-node="${hadFocus}"] button`)?.focus({ preventScroll: true });
-  $("relations").replaceChildren(...view.relations.map((name) => new Option(name)));
   $("schedule").value = view.schedule;
   Object.assign($("position"), { max: view.steps, value: view.at });
   $("where").value = `step ${view.at} of ${view.steps}`;
@@ -267,7 +266,6 @@ $("redo").onclick = () => restore(later, earlier);
 $("reset").onclick = () => change({ schedule: "" });
 $("finish").onclick = () => change({ action: "finish" });
 $("stop").onclick = () => change({});
-$("reach").onsubmit = () => change({ action: { reach: $("goal").value } });
 $("replay").onsubmit = () => change({ schedule: $("schedule").value, at: null });
 $("state").onchange = ({ target: { form } }) => {
   form.querySelector("[value=selected]")?.toggleAttribute("disabled", !form.querySelector("input:checked"));

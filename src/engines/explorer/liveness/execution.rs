@@ -22,28 +22,12 @@ use super::plan::{PlanError, PlannedStep};
 use super::steps::{StepAction, Steps};
 use super::tables::FairTables;
 use dedalus::program::{AffectedMessages, Fault, LocatedFact, NodeId};
+use network::{Envelope, Network, Outgoing};
 use dedalus::schedule::{Delivered, Schedule, ScheduledStep};
-use std::iter::repeat;
 
 /// Beyond this many steps, clearing a channel checks the limits. A shorter run is finished even
 /// after a timeout, because it may be the answer.
 const LONG_RUN: usize = 1 << 9;
-
-/// A copy of a message on the network, or a timer that is set.
-#[derive(Clone, Copy)]
-struct InFlight {
-    message: MessageId,
-    sent_at: SendTime,
-}
-
-/// Orders the copies on a channel. The duplicates of a step come after all its messages.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-struct SendTime {
-    step: usize,
-    is_duplicate: bool,
-    /// With `fifo … by`, how many messages of the step are ahead. Otherwise, they are unordered.
-    ahead: u32,
-}
 
 /// A run that is being built. Its methods fail with [`PlanError::Infeasible`] if a step needs a
 /// copy that is not in flight.
@@ -51,8 +35,7 @@ pub(super) struct PlanExecution<'t, 'p> {
     tables: &'t mut FairTables<'p>,
     /// The real local state of each node, without staged facts.
     locals: Vec<LocalRef>,
-    /// Oldest first.
-    in_flight: Vec<InFlight>,
+    network: Network<'p, MessageId>,
     /// The messages that the plan has staged, which arrive with the next step of their node.
     /// Absorbed ones stay in this list, so that their later copies do too.
     staged: Vec<MessageId>,
@@ -76,9 +59,9 @@ impl<'t, 'p> PlanExecution<'t, 'p> {
         let nodes = NodeId::range(tables.node_count);
         let locals = nodes.map(|node| tables.steps.initial_local(node)).collect();
         let mut execution = PlanExecution {
-            tables,
-            locals,
-            in_flight: Vec::new(),
+            network: Network::new(tables.steps.program),
+ tables,
+ locals,
             staged: Vec::new(),
             schedule: Vec::new(),
         };
@@ -120,26 +103,23 @@ impl<'t, 'p> PlanExecution<'t, 'p> {
         *self.tables.steps.message(message)
     }
 
-    fn count_in_flight(&self, message: MessageId) -> usize {
-        self.in_flight.iter().filter(|copy| copy.message == message).count()
+    /// Iterates over the copies in flight and the timers, oldest first.
+    fn in_flight(&self) -> impl Iterator<Item = MessageId> {
+        let copies = |it: &Envelope<MessageId>| std::iter::repeat_n(it.message, it.copies as usize);
+        self.network.envelopes().iter().flat_map(copies)
     }
 
-    /// Returns the copies that are ahead of the oldest copy of a message on its ordered channel.
+    fn count_in_flight(&self, message: MessageId) -> usize {
+        self.in_flight().filter(|&copy| copy == message).count()
+    }
+
+    /// Returns the copies that must arrive before the oldest copy of a message.
     fn copies_ahead_of(&self, message: MessageId) -> Vec<MessageId> {
-        let MessageInfo { to, channel, .. } = self.message(message);
-        if channel.is_none() {
-            return Vec::new();
-        }
-        let Some(oldest) = self.in_flight.iter().find(|copy| copy.message == message) else {
+        let envelopes = self.network.envelopes();
+        let Some(oldest) = envelopes.iter().find(|it| it.message == message) else {
             return Vec::new();
         };
-
-        self.in_flight
-            .iter()
-            .take_while(|copy| copy.sent_at < oldest.sent_at)
-            .map(|copy| copy.message)
-            .filter(|&older| self.message(older).to == to && self.message(older).channel == channel)
-            .collect()
+        envelopes.iter().filter(|it| it.is_ahead_of(oldest)).map(|it| it.message).collect()
     }
 
     /// Takes a step that receives these messages, with whatever has to arrive before them or
@@ -182,6 +162,7 @@ impl<'t, 'p> PlanExecution<'t, 'p> {
     }
 
     fn take_staged_arrivals(&mut self, node: NodeId) -> Result<StagedArrivals, PlanError> {
+        let in_flight = Vec::from_iter(self.in_flight());
         let steps = &mut self.tables.steps;
 
         // Of a message that is not absorbed, one copy arrives for each time that it was staged.
@@ -191,7 +172,7 @@ impl<'t, 'p> PlanExecution<'t, 'p> {
         let mut has_new_facts = !messages.is_empty();
 
         // Of an absorbed message, all copies arrive once the search assumes that the node has it.
-        for &InFlight { message, .. } in &self.in_flight {
+        for message in in_flight {
             let MessageInfo { to, is_absorbed, is_early, .. } = *steps.message(message);
             if to != node || !is_absorbed {
                 continue;
@@ -230,8 +211,8 @@ impl<'t, 'p> PlanExecution<'t, 'p> {
                 input = Some(fact);
                 continue;
             }
-            let oldest = self.in_flight.iter().position(|copy| copy.message == id);
-            self.in_flight.remove(oldest.ok_or(PlanError::Infeasible)?);
+            let oldest = self.network.envelopes().iter().position(|it| it.message == id);
+            self.network.receive(oldest.ok_or(PlanError::Infeasible)?, 1, self.schedule.len() as u32);
             let from = message.channel.map(|channel| channel.sender);
             delivered.push(Delivered { fact, from, copies: 1 });
         }
@@ -246,28 +227,24 @@ impl<'t, 'p> PlanExecution<'t, 'p> {
     /// Sends the messages of a step, and updates the timers.
     fn put_in_flight(&mut self, step: StepId, variant: FaultVariant) {
         let steps = &self.tables.steps;
-        // A timer has at most one copy, so setting it again replaces the old one.
-        self.in_flight.retain(|copy| {
-            !steps.cancels(&steps[step], copy.message)
-                && !steps.contains(steps[step].effect.timers, copy.message)
-        });
+        let node = steps.node(step);
+        self.network.cancel_timers(node, |timer| steps.cancels(&steps[step], timer.message));
 
-        let first_new = self.in_flight.len();
-        let sent = Vec::from_iter(steps.sent_and_timers(step));
-        let originals = sent.iter().filter(|&&message| !steps.contains(variant.lost, message));
-        let duplicates = steps.list(variant.duplicated).iter();
-        let copies = originals.zip(repeat(false)).chain(duplicates.zip(repeat(true)));
-        for (&message, is_duplicate) in copies {
-            let ahead = steps.count_queued_before(message, &sent);
-            let sent_at = SendTime { step: self.schedule.len(), is_duplicate, ahead };
-            self.in_flight.push(InFlight { message, sent_at });
+        let describe = |id: MessageId| {
+            let MessageInfo { to, fact, .. } = *steps.message(id);
+            let fact = steps.fact(fact);
+            let originals = u32::from(!steps.contains(variant.lost, id));
+            Outgoing {
+                copies: originals + u32::from(steps.contains(variant.duplicated, id)),
+                key: steps.program.send_key(fact),
+                ..Outgoing::new(to, Some(fact.relation), id)
+            }
+        };
+        let outgoing = Vec::from_iter(steps.sent_and_timers(step).map(describe));
+        self.network.send(node, self.schedule.len() as u32, &outgoing);
+        if variant.crashes() {
+            self.network.crash(node);
         }
-        self.in_flight[first_new..].sort_by_key(|copy| copy.sent_at);
-
-        self.in_flight.retain(|copy| {
-            let addressee = steps.message(copy.message).to;
-            !steps.has_crashed(self.locals[addressee])
-        });
     }
 
     /// Lets a node restart at the end of its latest step, which must exist.
@@ -275,9 +252,7 @@ impl<'t, 'p> PlanExecution<'t, 'p> {
         let steps = &mut self.tables.steps;
         let restart = steps.step(self.locals[node], StepAction::Restart, List::EMPTY)?;
         self.locals[node] = steps[restart].effect.to;
-        self.in_flight.retain(|copy| {
-            steps.message(copy.message).to != node || !steps.cancels(&steps[restart], copy.message)
-        });
+        self.network.restart(node);
 
         let latest = self
             .schedule

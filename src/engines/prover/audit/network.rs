@@ -21,7 +21,7 @@ use rand::{RngExt as _, SeedableRng as _};
 use semantics::budget::Budget;
 use std::collections::BTreeSet;
 
-const RUNS: usize = 4;
+const RUNS: u64 = 4;
 const STEPS_PER_RUN: usize = 16;
 
 /// The probability that a rule is triggered in a given step of a node.
@@ -44,9 +44,8 @@ pub(super) fn compare(program: &Program, translated: &Program, budget: &Budget) 
     let structure = PredicateStructure::new(&rules);
     let transitions = TransitionChecker::new(translated, &rules);
 
-    let random = &mut ChaCha8Rng::seed_from_u64(0);
     let mut traces = (0..RUNS)
-        .filter_map(|_| RandomRun::with_many_restarts(program, STEPS_PER_RUN, random, budget));
+        .filter_map(|seed| RandomRun::with_many_restarts(program, STEPS_PER_RUN, seed, budget));
     traces.find_map(|trace| {
         clauses::find_mistranslation(program, &rules, &structure, &trace)
             .or_else(|| transitions.find_mistranslation(program, &trace, STEPS_PER_RUN))

@@ -28,9 +28,6 @@ use std::collections::{BTreeMap, BTreeSet};
 /// A run with more facts is not checked.
 const MAX_FACTS: usize = 600;
 
-/// The probability that a message arrives in a given step.
-const DELIVERY_PROBABILITY: f64 = 0.6;
-
 /// The costs of axioms are divided by this, so that even expensive ones stay within [`MAX_COST`].
 const COST_DIVISOR: u8 = 4;
 const MAX_COST: u32 = 16;
@@ -106,10 +103,10 @@ fn simulate(program: &Program, random: &mut ChaCha8Rng, budget: &Budget) -> Opti
     // No relation is watched for endless growth, which would prolong the run.
     let mut trace = RandomRun::simulate(
         program,
-        DELIVERY_PROBABILITY,
+        random.random(),
         MAX_RUN_WORK,
         &|_| false,
-        random,
+        
         budget,
     )?;
 
@@ -124,7 +121,7 @@ fn simulate(program: &Program, random: &mut ChaCha8Rng, budget: &Budget) -> Opti
     }
 
     // Only the last snapshot is checked, so some runs must end early.
-    let max_length = RANDOM_STEPS * program.nodes.len();
+    let max_length = RANDOM_STEPS as usize * program.nodes.len();
     let ends_early = random.random_bool(0.25);
     let length = if ends_early { random.random_range(..=max_length) } else { max_length };
     trace.steps.truncate(length);

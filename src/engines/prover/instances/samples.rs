@@ -18,11 +18,15 @@ use crate::induction::cubes::NumericFacts;
 use crate::translate::rules::{ClausalProgram, PredicateId, predicate_of};
 use dedalus::program::cube::Aspect;
 use dedalus::program::{Fact, NodeId, Program, PropertyKind};
-use machine::sampling::{STEPS_PER_NODE, Scheduler};
+use super::trace::random_steps;
+use dedalus::schedule::ScheduledStep;
 use semantics::Simulation;
 use semantics::budget::Budget;
 use semantics::snapshot::VisibleNodes;
 use std::collections::BTreeSet;
+
+/// The number of steps of an ordinary run, for each node.
+const STEPS_PER_NODE: u32 = 14;
 
 const INSTANCES: u64 = 64;
 const RUNS_PER_INSTANCE: u64 = 4;
@@ -76,18 +80,18 @@ impl SampledRuns {
                 }
                 let unique_seed = 256 * seed + run;
                 simulation.reset();
-                samples.add_run(&mut simulation, rules, unique_seed);
+                let random = random_steps(&instance.program, STEPS_PER_NODE, unique_seed);
+ samples.add_run(&mut simulation, rules, &random.schedule(&instance.program, &budget));
             }
         }
         tracing::debug!(runs = samples.runs.len(), work = samples.work, "sampled runs");
         samples
     }
 
-    fn add_run(&mut self, simulation: &mut Simulation<'_>, rules: &ClausalProgram, seed: u64) {
+    fn add_run(&mut self, simulation: &mut Simulation<'_>, rules: &ClausalProgram, steps: &[ScheduledStep]) {
         let program = simulation.program();
         let mut facts = NumericFacts::default();
-        let mut scheduler = Scheduler::new(program, STEPS_PER_NODE, seed);
-        while let Some(record) = scheduler.take_step(simulation) {
+        for record in steps.iter().map_while(|step| simulation.deliver(step).ok()) {
             self.work += WORK_PER_FACT * record.derived.len() as u64;
             for fact in &record.derived {
                 let (predicate, values) = encode_fact(program, rules, Some(record.node), fact);

@@ -1,22 +1,20 @@
 //! Random runs that end in a fair cycle, so that their outcome is known.
 //!
-//! After a random prefix, the nodes take turns in *rounds*, in which each receives all its
-//! messages. If two rounds start in the same state, the run is a lasso: the steps between them can
-//! repeat forever, and doing so is fair.
+//! The [`machine`] schedules a random prefix and then *rounds*, until the run is a lasso. The facts
+//! of its steps come from the reference evaluator.
 
-use dedalus::program::{Fact, Fault, Feature, NodeId, Program, RelationId, Value};
+use dedalus::program::{Fact, FaultLimits, NodeId, Program, RelationId, Value};
 use dedalus::schedule::{Delivered, ScheduledStep};
 use itertools::Itertools as _;
-use machine::sampling::{deliverable, random_node, random_step};
-use rand::rngs::ChaCha8Rng;
-use semantics::budget::Budget;
+use machine::{RandomSteps, RunPlan, SimulationEnd};
+use semantics::budget::{Bound, Budget};
 use semantics::facts::SortedFacts as _;
 use semantics::snapshot::VisibleNodes;
 use semantics::{Simulation, StepRecord};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The length of the random prefix, in steps for each node.
-pub(crate) const RANDOM_STEPS: usize = 4;
+pub(crate) const RANDOM_STEPS: u32 = 4;
 
 /// A relation that still gets new values after this many rounds counts as infinite.
 pub(crate) const MAX_ROUNDS: usize = 200;
@@ -29,6 +27,24 @@ const QUIET_ROUNDS: usize = 6;
 const MAX_WORK_WHILE_GROWING: usize = 1 << 17;
 
 const MAX_FACTS_PER_STEP: usize = 800;
+
+/// Each fault that is possible in a step happens once in this many times.
+const FAULT_ODDS: u32 = 16;
+
+/// Returns random steps of the runs that proofs cover. These have any number of the faults that the
+/// program allows at all, but crashes only shorten a run.
+pub(crate) fn random_steps(program: &Program, steps_per_node: u32, seed: u64) -> RandomSteps {
+    let limits = &program.faults;
+    let unlimited = |count| if count > 0 { steps_per_node * program.nodes.len() as u32 } else { 0 };
+    let faults = FaultLimits {
+        omissions: unlimited(limits.omissions),
+        duplications: unlimited(limits.duplications),
+        restarts: unlimited(limits.restarts),
+        crashes: 0,
+        ..limits.clone()
+    };
+    RandomSteps { seed, steps_per_node, faults, fault_odds: FAULT_ODDS, takes_no_ops: true }
+}
 
 /// Facts with their nodes.
 pub(crate) type FactsAtNodes<'t> = BTreeSet<(NodeId, &'t Fact)>;
@@ -47,12 +63,6 @@ pub(crate) struct RandomRun {
     pub work: usize,
 }
 
-#[derive(PartialEq, Eq)]
-enum RoundEnd {
-    Complete,
-    OutOfWork,
-}
-
 /// Watches whether some relations keep getting new values. If they do not, they are finite, because
 /// finitely many values make finitely many facts.
 #[derive(Default)]
@@ -66,8 +76,9 @@ impl Growth {
     fn record(&mut self, round: usize, fact: &Fact) {
         for &value in &fact.values {
             let is_new = self.values.insert(value);
-            // The first round meets the values of the instance, which are no sign of growth.
-            if is_new && round > 0 {
+            // Until the end of the first round, the run meets the values of the instance, which are
+            // no sign of growth.
+            if is_new && round > 1 {
                 self.latest = Some((round, fact.relation));
             }
         }
@@ -81,101 +92,72 @@ impl Growth {
 }
 
 impl RandomRun {
-    /// Takes random steps, in which a message arrives with the probability `delivery_rate`, and
-    /// then rounds, until the run repeats itself or has evaluated `max_work` rules and facts. It
-    /// may go on for longer while a relation that `is_watched` grows. Returns `None` if a rule
-    /// fails or a limit of the budget is reached.
+    /// Takes random steps and then rounds, until the run repeats itself or has evaluated `max_work`
+    /// rules and facts. It may go on for longer while a relation that `is_watched` grows. Returns
+    /// `None` if a rule fails or a limit of the budget is reached.
     pub(crate) fn simulate(
         program: &Program,
-        delivery_rate: f64,
+        seed: u64,
         max_work: usize,
         is_watched: &dyn Fn(RelationId) -> bool,
-        random: &mut ChaCha8Rng,
         budget: &Budget,
     ) -> Option<RandomRun> {
-        let budget = Budget { max_facts: MAX_FACTS_PER_STEP, ..budget.clone() };
-        let mut simulation = Simulation::memoizing(program, &budget);
+        let budget = Budget { max_facts: MAX_FACTS_PER_STEP, max_states: usize::MAX, max_transitions: usize::MAX, ..budget.clone() };
+        let simulation = &mut Simulation::memoizing(program, &budget);
         let mut trace = RandomRun::default();
-        trace.record_snapshot(&mut simulation)?;
+        trace.record_snapshot(simulation)?;
 
-        while trace.steps.len() < RANDOM_STEPS * program.nodes.len() && trace.work < max_work / 2 {
-            let node = random_node(program, random);
-            let step = random_step(&mut simulation, node, delivery_rate, random);
-            trace.take_step(&mut simulation, &step)?;
-        }
-        trace.continue_fairly(&mut simulation, max_work, is_watched)
-    }
-
-    /// Takes rounds until two start in the same state, or the work or the rounds run out.
-    fn continue_fairly(
-        mut self,
-        simulation: &mut Simulation<'_>,
-        max_work: usize,
-        is_watched: &dyn Fn(RelationId) -> bool,
-    ) -> Option<RandomRun> {
-        let mut round_starts = BTreeMap::new();
         let mut growth = Growth::default();
-        for round in 0..MAX_ROUNDS {
-            let start = self.steps.len();
-            if let Some(state) = simulation.settled() {
-                if let Some(&earlier_start) = round_starts.get(&state) {
-                    self.cycle_start = Some(earlier_start);
-                    return Some(self);
-                }
-                round_starts.insert(state, start);
-            }
-
-            let is_growing = growth.growing_relation(round).is_some();
-            let max_work = if is_growing { MAX_WORK_WHILE_GROWING } else { max_work };
-            if self.work > max_work {
-                return Some(self);
-            }
-            if self.take_round(simulation, max_work)? == RoundEnd::OutOfWork {
-                return Some(self);
-            }
-
-            let facts = self.steps[start..].iter().flat_map(|record| &record.derived);
-            for fact in facts.filter(|fact| is_watched(fact.relation)) {
+        let mut has_failed = false;
+        let watcher = &mut |simulation: &mut Simulation<'_>, record: &StepRecord, round| {
+            has_failed = trace.record_step(simulation, record.clone()).is_none();
+            for fact in record.derived.iter().filter(|fact| is_watched(fact.relation)) {
                 growth.record(round, fact);
             }
-        }
-        self.growing = growth.growing_relation(MAX_ROUNDS);
-        Some(self)
-    }
 
-    /// Takes this many random steps. Messages are slow but never lost or duplicated, and if the
-    /// program has restarts, every fifth step ends with one. Returns `None` if a rule fails or a
-    /// limit is reached.
-    pub(crate) fn with_many_restarts(
-        program: &Program,
-        steps: usize,
-        random: &mut ChaCha8Rng,
-        budget: &Budget,
-    ) -> Option<RandomRun> {
-        const DELIVERY_RATE: f64 = 0.4;
-        let mut simulation = Simulation::new(program, budget);
-        let mut trace = RandomRun::default();
-        trace.record_snapshot(&mut simulation)?;
-
-        for index in 1..=steps {
-            let node = random_node(program, random);
-            let mut step = random_step(&mut simulation, node, DELIVERY_RATE, random);
-            step.faults.clear();
-            if program.has(Feature::Restarts)
-                && program.faults.allow_at(node)
-                && index.is_multiple_of(5)
-            {
-                step.faults.push(Fault::Restart);
+            let growing = growth.growing_relation(round);
+            if round > MAX_ROUNDS {
+                trace.growing = growing;
+                return false;
             }
-            trace.take_step(&mut simulation, &step)?;
+            let max_work = if growing.is_some() { MAX_WORK_WHILE_GROWING } else { max_work };
+            !has_failed && trace.work <= max_work
+        };
+
+        let random = Some(random_steps(program, RANDOM_STEPS, seed));
+        let plan = RunPlan { random, ..RunPlan::default() };
+        match machine::execute(simulation, &plan, &budget, watcher).end {
+            SimulationEnd::Closed(lasso) => trace.cycle_start = Some(lasso.stem),
+            SimulationEnd::Left | SimulationEnd::Stopped(Bound::Timely) if !has_failed => {}
+            _ => return None,
         }
         Some(trace)
     }
 
-    fn take_step(&mut self, simulation: &mut Simulation<'_>, step: &ScheduledStep) -> Option<()> {
-        let program = simulation.program();
-        let record = simulation.deliver(step).ok()?;
-        self.work += program.rules.len() + record.derived.len();
+    /// Takes up to this many random steps. Messages are never lost or duplicated, and if the program
+    /// has restarts, many steps end with one. Returns `None` if a rule fails or a limit is reached.
+    pub(crate) fn with_many_restarts(
+        program: &Program,
+        steps: usize,
+        seed: u64,
+        budget: &Budget,
+    ) -> Option<RandomRun> {
+        let steps_per_node = steps.div_ceil(program.nodes.len().max(1)) as u32;
+        let mut random = RandomSteps { fault_odds: 5, ..random_steps(program, steps_per_node, seed) };
+        (random.faults.omissions, random.faults.duplications) = (0, 0);
+
+        let simulation = &mut Simulation::new(program, budget);
+        let mut trace = RandomRun::default();
+        trace.record_snapshot(simulation)?;
+        for step in random.schedule(program, budget) {
+            let record = simulation.deliver(&step).ok()?;
+            trace.record_step(simulation, record)?;
+        }
+        Some(trace)
+    }
+
+    fn record_step(&mut self, simulation: &mut Simulation<'_>, record: StepRecord) -> Option<()> {
+        self.work += simulation.program().rules.len() + record.derived.len();
         self.steps.push(record);
         self.record_snapshot(simulation)
     }
@@ -189,44 +171,6 @@ impl RandomRun {
                 return None;
             };
             self.snapshots.push(Some(snapshot));
-        }
-        Some(())
-    }
-
-    /// Lets each node take its `must` steps and receive all messages that are in flight to it, one
-    /// at a time if it is serial. Returns `None` if a step fails.
-    fn take_round(&mut self, simulation: &mut Simulation<'_>, max_work: usize) -> Option<RoundEnd> {
-        for node in simulation.program().node_ids() {
-            if simulation.is_recovering(node) {
-                self.take_step(simulation, &ScheduledStep::new(node, []))?;
-            }
-            self.take_must_steps(simulation, node)?;
-
-            let waiting = simulation.receivable(node);
-            if waiting.is_empty() || !simulation.program().is_serial(node) {
-                self.take_step(simulation, &ScheduledStep::new(node, waiting))?;
-                continue;
-            }
-            for message in &waiting {
-                for _ in 0..message.copies {
-                    if self.work > max_work {
-                        return Some(RoundEnd::OutOfWork);
-                    }
-                    let batch = Vec::from_iter(next_in_place_of(simulation, node, message));
-                    self.take_step(simulation, &ScheduledStep::new(node, batch))?;
-                }
-            }
-        }
-        Some(RoundEnd::Complete)
-    }
-
-    fn take_must_steps(&mut self, simulation: &mut Simulation<'_>, node: NodeId) -> Option<()> {
-        for offer in simulation.obligations(node).ok()? {
-            // An earlier `must` step may have disabled this one.
-            if simulation.obligations(node).ok()?.contains(&offer) {
-                let step = ScheduledStep { input: Some(offer), ..ScheduledStep::new(node, []) };
-                self.take_step(simulation, &step)?;
-            }
         }
         Some(())
     }
@@ -269,21 +213,6 @@ impl RandomRun {
         };
         Some(located(repeated, relation).filter(stays).collect())
     }
-}
-
-/// Returns one copy of the message to deliver next. That is `message` itself, unless it is ordered,
-/// in which case it is the oldest ordered message. Returns `None` if `message` is a timer that an
-/// earlier step of the round has cancelled.
-fn next_in_place_of(
-    simulation: &Simulation<'_>,
-    node: NodeId,
-    message: &Delivered,
-) -> Option<Delivered> {
-    if message.from.is_some() {
-        return simulation.queue(node).first().map(|oldest| oldest.delivery());
-    }
-    let next = deliverable(simulation, node).into_iter().find(|next| next.fact == message.fact)?;
-    Some(Delivered { copies: 1, ..next })
 }
 
 /// Whether all fair runs among `traces` have the same `summary` of a relation, which is

@@ -10,10 +10,11 @@
 use super::Execution;
 use crate::failure::{Failure, FailureKind, Stop};
 use crate::monitor::Outcome;
-use crate::network::Envelope;
+use crate::network::MessageName;
 use crate::run::RunEnd;
 use dedalus::program::NodeId;
 use itertools::Itertools as _;
+use network::Envelope;
 use render::words::counted;
 use std::rc::Rc;
 use witness::file::driven::DrivenTrigger;
@@ -54,7 +55,7 @@ impl Execution<'_> {
                 )
             }
         };
-        let has_messages = !self.network.messages.is_empty();
+        let has_messages = !self.network.messages.envelopes().is_empty();
         let observation =
             Observation { unmet, outcome, obligations: self.obligations(), has_messages };
         self.observations.insert(self.steps.len(), observation);
@@ -141,11 +142,15 @@ impl Execution<'_> {
     }
 
     fn pending_tasks(&self) -> usize {
-        self.network.timers.len() + self.obligations().len()
+        self.network.timers.envelopes().len() + self.obligations().len()
+    }
+
+    fn copies_in_flight(&self) -> usize {
+        self.network.messages.envelopes().iter().map(|it| it.copies as usize).sum()
     }
 
     fn is_at_rest(&self) -> bool {
-        self.network.messages.is_empty()
+        self.network.messages.envelopes().is_empty()
             && self.pending_tasks() == 0
             && self.running_nodes().into_iter().all(|node| self.monitor.is_settled(node))
     }
@@ -163,11 +168,11 @@ impl Execution<'_> {
             if self.program.environment.timely {
                 self.work_off_obligations(max_tasks)?;
             }
-            let Some(timer) = self.network.due_timers().find(|timer| timer.started_in < start)
+            let Some(timer) = self.network.timers.deliverable().find(|timer| (timer.step() as usize) < start)
             else {
                 return Ok(());
             };
-            self.take(timer.node, DrivenTrigger::Timer(timer.fact.to_json(self.program)))?;
+            self.take(timer.to, DrivenTrigger::Timer(timer.message.to_json(self.program)))?;
             self.deliver_all()?;
         }
     }
@@ -213,16 +218,16 @@ impl Execution<'_> {
         let mut allowed = self
             .max_rounds
             .saturating_mul(MESSAGES_PER_ROUND)
-            .saturating_add(self.network.messages.len());
-        while !self.network.messages.is_empty() {
-            let count = self.network.messages.len();
+            .saturating_add(self.copies_in_flight());
+        while !self.network.messages.envelopes().is_empty() {
+            let count = self.copies_in_flight();
             if boundaries.len() > self.max_rounds || count > allowed {
                 return self.judge_restless(&boundaries);
             }
             allowed -= count;
             for _ in 0..count {
-                let oldest = &self.network.messages[0];
-                self.take(oldest.to, oldest.trigger())?;
+                let oldest = &self.network.messages.envelopes()[0];
+                self.take(oldest.to, oldest.message.trigger())?;
             }
             self.take_idle_steps()?;
             boundaries.push(self.steps.len());
@@ -316,14 +321,14 @@ impl Execution<'_> {
                     .iter()
                     .any(|step| step.node == *node && step.trigger == *trigger)
         };
-        let is_served = |copy: &Envelope| {
-            let message = self.steps[copy.sent_in].report.message(copy.to, copy.position);
+        let is_served = |copy: &Envelope<MessageName>| {
+            let message = self.steps[copy.message.sent_in].report.message(copy.to, copy.message.position);
             let mut arrivals = self.steps[start..].iter().filter_map(|step| step.received.as_ref());
-            copy.sent_in >= start
+            copy.message.sent_in >= start
                 || arrivals.any(|(from, it)| *from == copy.from && Some(it) == message)
         };
-        self.network.messages.iter().all(is_served)
-            && self.network.timers.iter().all(|timer| timer.started_in >= start)
+        self.network.messages.envelopes().iter().all(is_served)
+            && self.network.timers.envelopes().iter().all(|timer| timer.step() as usize >= start)
             && !self.obligations().iter().any(is_ignored)
     }
 

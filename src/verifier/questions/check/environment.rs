@@ -13,7 +13,6 @@ use dedalus::program::When;
 use dedalus::program::environment::InputRule;
 use dedalus::program::placement::possible_locations;
 use dedalus::program::{NegatedTerm, Program, RelationId, Rule, RuleKind, Term};
-use machine::{ScriptedChooser, run_with_chooser};
 use semantics::budget::Budget;
 use semantics::violation::check_violation;
 use std::collections::BTreeSet;
@@ -207,7 +206,7 @@ fn survives_timely(timely: &Program, run: &ReplayedViolation, budget: &Budget) -
     let stem = &run.schedule.stem;
     let short_budget = Budget { max_transitions: stem.len() + MAX_ENDING_STEPS, ..budget.clone() };
     let with_new_ending =
-        run_with_chooser(timely, &mut ScriptedChooser(stem.clone().into_iter()), &short_budget);
+        machine::finish(timely, &stem, &short_budget);
     let violates = |schedule| check_violation(timely, schedule, &run.property, budget).is_ok();
     violates(&run.schedule) || violates(&with_new_ending.schedule)
 }

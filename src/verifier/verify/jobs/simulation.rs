@@ -1,4 +1,4 @@
-//! Takes random runs ([`explorer::simulation`]), because one of them may violate a property, or two
+//! Takes random runs ([`machine::sampler`]), because one of them may violate a property, or two
 //! may have different outcomes.
 //!
 //! A large search may never end, although one or two runs are enough to refute a goal. For example,
@@ -17,7 +17,7 @@ use crate::simplify::slice::slice_for_invariants;
 use crate::task::{LARGE_SEARCH, ProgramArena};
 use dedalus::program::{LocatedFact, Program};
 use dedalus::schedule::Schedule;
-use explorer::simulation::{SampledOutcome, Sampler, supports};
+use machine::sampler::{SampledOutcome, Sampler, supports};
 use semantics::budget::Budget;
 use semantics::mechanism::Mechanism;
 use std::collections::{BTreeMap, BTreeSet};

@@ -70,7 +70,7 @@ use dedalus::program::{
     Comparator, Condition, Expr, Fact, Feature, LocatedFact, Program, RelationId, Value,
 };
 use explorer::reduction::{ReductionBug, Reductions, symmetry};
-use explorer::simulation::Sampler;
+use machine::Sampler;
 use semantics::budget::Budget;
 use semantics::mechanism::Mechanism;
 use std::collections::BTreeSet;

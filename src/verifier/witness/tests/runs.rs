@@ -2,10 +2,7 @@
 
 use crate::{MARRIAGE, ORDER, budget, schedule};
 use dedalus::program::Program;
-use machine::{
-    Chooser, NodeChoices, SchedulingChoice, SchedulingPolicy, SimulatedRun, SimulationEnd, run,
-    run_with_chooser,
-};
+use machine::{SchedulingPolicy, SimulatedRun, SimulationEnd, finish, run};
 use semantics::budget::{Bound, Budget};
 use semantics::check_lasso;
 use std::collections::BTreeSet;
@@ -76,51 +73,13 @@ fn a_fault_ends_the_run_with_its_step() {
     assert_eq!(faulty.records.len(), 1);
 }
 
-/// Selects steps from a list of inputs, and counts the refused ones.
-struct Script<'p> {
-    program: &'p Program,
-    lines: Vec<&'static str>,
-    refused: usize,
-    offered: Vec<usize>,
-}
-
-impl Chooser for Script<'_> {
-    fn choose(&mut self, _: &Program, choices: &[NodeChoices]) -> SchedulingChoice {
-        self.offered.push(choices.iter().map(|node| node.in_flight.len()).sum());
-        match self.lines.pop() {
-            None => SchedulingChoice::Leave,
-            Some("finish") => SchedulingChoice::Finish,
-            Some(step) => SchedulingChoice::Step(schedule(self.program, step).stem.remove(0)),
-        }
-    }
-
-    fn refused(&mut self) {
-        self.refused += 1;
-    }
-}
-
-fn play(program: &Program, lines: &[&'static str]) -> (SimulatedRun, usize, Vec<usize>) {
-    let lines = lines.iter().rev().copied().collect();
-    let mut script = Script { program, lines, refused: 0, offered: Vec::new() };
-    let run = run_with_chooser(program, &mut script, &budget());
-    (run, script.refused, script.offered)
-}
-
 #[test]
-fn a_chooser_is_asked_again_after_an_impossible_step() {
+fn given_steps_that_are_impossible_are_skipped() {
     let p = program(MARRIAGE);
-    let lines = ["n1", "n1{i_do(bride)}", "n1{i_do(bride)}", "n1{i_do(groom)}", "finish"];
-    let (run, refused, offered) = play(&p, &lines);
+    let text = "n1 ; n1{i_do(bride)} ; n1{i_do(bride)} ; n1{i_do(groom)}";
+    let given = dedalus::schedule::parse::parse(&p, "given", text).expect("a schedule");
+    let run = finish(&p, &given.stem, &budget());
     assert_eq!(run.schedule.show(&p), "n1 ; n1{i_do(#n1, bride)} ; n1{i_do(#n1, groom)} loop: n1");
     assert_eq!(model(&p, &run), ["i_do(#n1, bride)", "i_do(#n1, groom)", "runaway(#n1)"]);
-    assert_eq!(refused, 1);
-    assert_eq!(offered, [0, 2, 1, 1, 0]);
 }
 
-#[test]
-fn a_chooser_can_leave_or_finish_in_rounds() {
-    let p = program(MARRIAGE);
-    assert_eq!(play(&p, &["n1"]).0.end, SimulationEnd::Left);
-    let (finished, _, _) = play(&p, &["n1", "n1{i_do(bride)}", "finish"]);
-    assert!(model(&p, &finished).contains(&"runaway(#n1)".to_string()));
-}

@@ -74,7 +74,7 @@ impl PlanExecution<'_, '_> {
     }
 
     fn sorted_in_flight(&self) -> Vec<MessageId> {
-        let mut messages: Vec<MessageId> = self.in_flight.iter().map(|copy| copy.message).collect();
+        let mut messages = Vec::from_iter(self.in_flight());
         messages.sort_unstable();
         messages
     }

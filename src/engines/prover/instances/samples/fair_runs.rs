@@ -15,8 +15,7 @@ use std::collections::BTreeSet;
 
 const INSTANCES: u64 = 16;
 
-/// Each instance gets a run with each of these probabilities that a message arrives in a step.
-const DELIVERY_RATES: [f64; 4] = [0.9, 0.2, 0.5, 0.5];
+const RUNS_PER_INSTANCE: u64 = 4;
 
 /// No further instance starts after this much work.
 const MAX_WORK: u64 = 1 << 17;
@@ -54,12 +53,12 @@ impl RefutedClaims {
             let Some(instance) = generator.instance(seed) else { continue };
             let instance = &instance.program;
 
-            let random = &mut ChaCha8Rng::seed_from_u64(seed);
             let is_watched = &|_| false;
-            let simulate = |rate| {
-                RandomRun::simulate(instance, rate, MAX_RUN_WORK, is_watched, random, budget)
+            let simulate = |run| {
+ let seed = RUNS_PER_INSTANCE * seed + run;
+                RandomRun::simulate(instance, seed, MAX_RUN_WORK, is_watched, budget)
             };
-            let runs: Vec<RandomRun> = DELIVERY_RATES.into_iter().map_while(simulate).collect();
+            let runs: Vec<RandomRun> = (0..RUNS_PER_INSTANCE).map_while(simulate).collect();
             refuted.work += WORK_PER_FACT * runs.iter().map(|run| run.work as u64).sum::<u64>();
             refuted.compare(instance, &runs);
         }

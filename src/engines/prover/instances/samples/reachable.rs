@@ -2,7 +2,8 @@
 //! system](crate::induction::system). A guessed invariant that one of these states violates is
 //! discarded.
 
-use super::MAX_WORK;
+use super::{MAX_WORK, STEPS_PER_NODE};
+use crate::instances::trace::random_steps;
 use super::recorder::Recorder;
 use crate::induction::cubes::{self, CubeMatcher, NumericFacts};
 use crate::instances::generate::ORIGINAL_SEED;
@@ -11,7 +12,6 @@ use crate::translate::rules::ClausalProgram;
 use dedalus::program::Program;
 use dedalus::program::cube::{Aspect, Cube, RelationAspect};
 use dedalus::schedule::{Schedule, ScheduledStep};
-use machine::sampling::{STEPS_PER_NODE, Scheduler};
 use rand::SeedableRng as _;
 use rand::rngs::ChaCha8Rng;
 use rand::seq::SliceRandom as _;
@@ -70,9 +70,9 @@ pub(crate) fn sample_states(
         else {
             continue;
         };
-        let scheduler = scheduler_for_run(&instance, set, seed);
+        let schedule = steps_of_run(&instance, set, seed, &budget);
         let simulation = Simulation::memoizing(&instance, &budget);
-        if let Some(recorder) = Recorder::new(simulation, scheduler, rules) {
+        if let Some(recorder) = Recorder::new(simulation, schedule, rules) {
             work += add_states_of_run(&mut states, recorder);
         }
     }
@@ -104,13 +104,14 @@ fn instance_for_run(
     Some(instance)
 }
 
-fn scheduler_for_run(instance: &Program, set: SampleSet, seed: u64) -> Scheduler {
-    let extra_steps = 4 * (seed as usize % 7);
+fn steps_of_run(instance: &Program, set: SampleSet, seed: u64, budget: &Budget) -> Vec<ScheduledStep> {
+    let extra_steps = 4 * (seed as u32 % 7);
     let steps_per_node = STEPS_PER_NODE + extra_steps;
-    match set {
-        SampleSet::Training => Scheduler::new(instance, steps_per_node, seed),
-        SampleSet::HeldOut => Scheduler::new(instance, 2 * steps_per_node, MAX_RUNS + seed),
-    }
+    let random = match set {
+        SampleSet::Training => random_steps(instance, steps_per_node, seed),
+        SampleSet::HeldOut => random_steps(instance, 2 * steps_per_node, MAX_RUNS + seed),
+    };
+    random.schedule(instance, budget)
 }
 
 /// Adds the first state of a run and the one after each step. Returns the work that this took.
@@ -162,9 +163,9 @@ pub(crate) fn sample_steps(
             rule.limit = original.limit.map(|_| 1 + seed as u32 % 3);
         }
 
-        let scheduler = scheduler_for_run(&instance, SampleSet::Training, seed);
+        let schedule = steps_of_run(&instance, SampleSet::Training, seed, &budget);
         let simulation = Simulation::memoizing(&instance, &budget);
-        let Some(mut recorder) = Recorder::new(simulation, scheduler, rules) else { continue };
+        let Some(mut recorder) = Recorder::new(simulation, schedule, rules) else { continue };
         let mut before = Rc::new(recorder.current_state());
         while before.row_count() < MAX_ROWS
             && let Some(record) = recorder.take_step()
@@ -230,10 +231,10 @@ pub(crate) fn find_violation(
     instances.sort_by_key(|(_, _, text)| text.is_some());
     instances.into_iter().find_map(|(seed, program, instance)| {
         let simulation = || Simulation::memoizing(&program, &budget);
-        let scheduler = scheduler_for_run(&program, SampleSet::Training, seed);
-        let records = run_until_match(Recorder::new(simulation(), scheduler, rules)?, cube)?;
+        let schedule = steps_of_run(&program, SampleSet::Training, seed, &budget);
+        let records = run_until_match(Recorder::new(simulation(), schedule, rules)?, cube)?;
         let records = shortened(records, |steps| {
-            run_until_match(Recorder::replaying(simulation(), steps, rules)?, cube)
+            run_until_match(Recorder::new(simulation(), steps, rules)?, cube)
         });
         Some(SimulatedViolation { program, instance, records })
     })

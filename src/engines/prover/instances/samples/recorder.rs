@@ -9,19 +9,12 @@ use crate::translate::rules::{
 use dedalus::program::cube::Aspect;
 use dedalus::program::{Fact, NodeId, Program, RelationId, When};
 use dedalus::schedule::ScheduledStep;
-use machine::sampling::Scheduler;
 use semantics::snapshot::VisibleNodes;
 use semantics::{Simulation, StepRecord};
 
-/// Where the steps of a run come from.
-enum Steps {
-    Random(Box<Scheduler>),
-    Given(std::vec::IntoIter<ScheduledStep>),
-}
-
 pub(super) struct Recorder<'r> {
     simulation: Simulation<'r>,
-    steps: Steps,
+    steps: std::vec::IntoIter<ScheduledStep>,
     encoder: Encoder<'r>,
     /// The tables that are built up step by step: `ever`, history, and messages with their
     /// *stamps*, which say who sent them and when.
@@ -33,24 +26,8 @@ pub(super) struct Recorder<'r> {
 impl<'r> Recorder<'r> {
     /// Returns `None` if the program has static views, and they cannot be evaluated.
     pub(super) fn new(
-        simulation: Simulation<'r>,
-        scheduler: Scheduler,
-        rules: &'r ClausalProgram,
-    ) -> Option<Self> {
-        Self::start(simulation, Steps::Random(Box::new(scheduler)), rules)
-    }
-
-    pub(super) fn replaying(
-        simulation: Simulation<'r>,
-        steps: Vec<ScheduledStep>,
-        rules: &'r ClausalProgram,
-    ) -> Option<Self> {
-        Self::start(simulation, Steps::Given(steps.into_iter()), rules)
-    }
-
-    fn start(
         mut simulation: Simulation<'r>,
-        steps: Steps,
+        steps: Vec<ScheduledStep>,
         rules: &'r ClausalProgram,
     ) -> Option<Self> {
         let program = simulation.program();
@@ -74,15 +51,12 @@ impl<'r> Recorder<'r> {
             past.add((Aspect::Plain, predicate), values);
             add_values(&mut past, &fact);
         }
-        Some(Recorder { simulation, steps, encoder, past, position: 0 })
+        Some(Recorder { simulation, steps: steps.into_iter(), encoder, past, position: 0 })
     }
 
     /// Returns `None` at the end of the run, or if the step fails.
     pub(super) fn take_step(&mut self) -> Option<StepRecord> {
-        let record = match &mut self.steps {
-            Steps::Random(scheduler) => scheduler.take_step(&mut self.simulation)?,
-            Steps::Given(steps) => self.simulation.deliver(&steps.next()?).ok()?,
-        };
+        let record = self.simulation.deliver(&self.steps.next()?).ok()?;
         self.position += 1;
 
         let Encoder { program, rules, ref is_stored } = self.encoder;

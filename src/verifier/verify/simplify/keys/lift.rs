@@ -7,7 +7,7 @@
 use crate::knowledge::{DivergentRuns, Evidence, KnownStatus, StopReason};
 use dedalus::program::{Program, Property};
 use dedalus::schedule::Schedule;
-use machine::{ScriptedChooser, SimulationEnd, run_with_chooser};
+use machine::SimulationEnd;
 use semantics::budget::Budget;
 use semantics::divergence::check_divergence;
 use semantics::replay::LassoRun;
@@ -76,7 +76,7 @@ fn divergence(program: &Program, runs: &DivergentRuns, budget: &Budget) -> Optio
 /// Follows the stem of a run, and then continues in rounds until there is a fair loop.
 fn fair_run(program: &Program, run: &Schedule, budget: &Budget) -> Option<(Schedule, LassoRun)> {
     let stem = deliver_blocking_messages(program, run.clone(), budget).ok()?.stem;
-    let run = run_with_chooser(program, &mut ScriptedChooser(stem.into_iter()), budget);
+    let run = machine::finish(program, &stem, budget);
     match run.end {
         SimulationEnd::Closed(lasso) => Some((run.schedule, lasso)),
         _ => None,

@@ -8,25 +8,25 @@
 //! A replay skips what has become impossible. So removing the step in which `a` sends a ping also
 //! removes the step in which `b` receives it, and the one in which `a` receives the answer.
 
-use super::log::Event;
-use super::rounds::{FairLoop, RoundDelivery};
-use super::run::RandomRun;
+use crate::log::Event;
+use crate::rounds::{FairLoop, RoundDelivery};
+use crate::steps::Machine;
 use dedalus::schedule::Schedule;
 use itertools::Itertools;
-use machine::shrink::remove_chunks;
+use crate::shrink::remove_chunks;
 use std::ops::Range;
 
 /// The maximum work for shortening one run.
 const MAX_WORK: usize = 1 << 22;
 
-/// Performs a run that begins with the given events, and leaves it in the log of the [`RandomRun`].
+/// Performs a run that begins with the given events, and leaves it in the log of the [`Machine`].
 /// If the run still has the wanted violation or outcome, returns the number of events in its stem,
 /// which is the whole log of a finite run.
-type Reproduce<'f, 'p> = &'f mut dyn FnMut(&mut RandomRun<'p>, &[Event]) -> Option<usize>;
+type Reproduce<'f, 'p> = &'f mut dyn FnMut(&mut Machine<'p>, &[Event]) -> Option<usize>;
 
-impl<'p> RandomRun<'p> {
+impl<'p> Machine<'p> {
     /// Returns a short schedule for a log whose loop begins after `stem_len` events.
-    pub(super) fn shorten(
+    pub(crate) fn shorten(
         &mut self,
         log: Vec<Event>,
         stem_len: usize,
@@ -69,7 +69,7 @@ impl<'p> RandomRun<'p> {
 }
 
 struct Shortener<'s, 'p> {
-    run: &'s mut RandomRun<'p>,
+    run: &'s mut Machine<'p>,
     reproduce: Reproduce<'s, 'p>,
     /// The shortest log so far.
     log: Vec<Event>,

@@ -5,42 +5,33 @@
 //! 1. It usually replays an earlier run up to a rare situation ([`archive`], [`cells`]).
 //! 2. It takes random steps with faults ([`walk`]), from a distribution of its own ([`bias`]).
 //! 3. For `finally` and for outcomes, it continues in rounds until they form a fair loop
-//!    ([`rounds`]).
+//!    ([`crate::rounds`]).
 //! 4. If it is a counterexample, it is shortened ([`shorten`]).
 //!
-//! [`run`] executes the steps, [`envelopes`] keeps the messages in flight, [`precedence`] holds
-//! back those that must wait, and [`log`] records what has happened. The runs count all copies
-//! exactly and use no reduction, so whatever they find is real. If they find nothing, that proves
-//! nothing.
+//! The runs count all copies exactly and use no reduction, so whatever they find is real. If they
+//! find nothing, that proves nothing.
 //!
 //! *Work* is counted instead of timed, so the same program always gets the same runs. Ten units
 //! take about as long as a transition of a large search, and the amounts that these modules add
 //! are estimates of their running time.
 
 mod archive;
-mod bias;
 mod cells;
-mod envelopes;
-mod log;
 mod outcomes;
-mod precedence;
-mod random;
-mod rounds;
-mod run;
 mod shorten;
-mod walk;
 
 pub use outcomes::SampledOutcome;
 
+use crate::walk;
 use archive::Archive;
-use bias::{Bias, Focus};
+use crate::bias::{self, Bias, Focus};
 use dedalus::program::{DeliveryOrder, Fact, Feature, Program};
 use dedalus::schedule::Schedule;
-use log::Event;
+use crate::log::Event;
 use outcomes::SampledOutcomes;
-use random::SplitMix64;
-use rounds::{FairLoop, NO_FAIR_LOOP, RoundDelivery};
-use run::{RUN_TOO_LARGE, RandomRun};
+use crate::random::SplitMix64;
+use crate::rounds::{FairLoop, NO_FAIR_LOOP, RoundDelivery};
+use crate::steps::{MAX_STEPS, Machine, RUN_TOO_LARGE};
 use search::system::TransitionError;
 use semantics::budget::{Bound, Budget};
 
@@ -85,7 +76,7 @@ enum Purpose {
 /// Takes random runs of a program, and collects their violations and outcomes.
 ///
 /// ```
-/// use explorer::simulation::Sampler;
+/// use machine::Sampler;
 /// use semantics::budget::Budget;
 ///
 /// let text = "
@@ -112,7 +103,7 @@ pub struct Sampler<'p> {
     /// The latest runtime error or limit that has ended a run, other than the limits on its length.
     pub error: Option<TransitionError>,
 
-    run: RandomRun<'p>,
+    run: Machine<'p>,
     random: SplitMix64,
     archive: Archive,
     outcomes: SampledOutcomes,
@@ -139,7 +130,7 @@ impl<'p> Sampler<'p> {
             seeks_violation: vec![false; program.properties.len()],
             collects_outcomes: false,
             error: None,
-            run: RandomRun::new(program, &budget),
+            run: Machine::new(program, &budget),
             random: SplitMix64::new(0),
             archive: Archive::new(program),
             outcomes: SampledOutcomes::default(),
@@ -260,7 +251,7 @@ impl<'p> Sampler<'p> {
         );
         self.earlier_work = self.work();
         let total_steps = self.run.total_steps;
-        self.run = RandomRun::new(self.run.system.program, &self.run.budget);
+        self.run = Machine::new(self.run.system.program, &self.run.budget);
         self.run.total_steps = total_steps;
 
         self.focuses.clear();
@@ -369,7 +360,7 @@ impl<'p> Sampler<'p> {
         let starts_fresh = bias.focus.is_some() || (is_long && self.random.one_in(2));
         let prefix = if starts_fresh { &[] } else { self.archive.pick(&mut self.random) };
         self.run.replay(prefix)?;
-        self.run.max_clock = steps_left.min(run::MAX_STEPS as usize) as u32;
+        self.run.max_clock = steps_left.min(MAX_STEPS as usize) as u32;
 
         if !is_long && !prefix.is_empty() {
             bias.restrict_to_episode(&mut self.random, self.run.node_count());
@@ -382,8 +373,8 @@ impl<'p> Sampler<'p> {
 
         // Even a walk that ends with an error may have entered new cells.
         self.archive.begin_walk(&self.run);
-        let result =
-            walk::take_random_steps(&mut self.run, &mut self.archive, &mut self.random, bias);
+        let visit = &mut |run: &mut Machine<'_>, node| self.archive.visit(run, node);
+        let result = walk::take_random_steps(&mut self.run, visit, &mut self.random, bias);
         self.archive.end_walk(&self.run.log);
         self.run_count += 1;
         self.last_walk_length = self.run.clock;

@@ -1,22 +1,22 @@
-//! The log of a random run, which can be replayed or converted to a [`Schedule`].
+//! The log of a run, which can be replayed or converted to a [`Schedule`].
 //!
 //! A log is a flat list of events. Each step adds what it receives, then its faults, and finally an
 //! [`Event::Step`]. If the run ends in a loop, the events before the loop are its *stem*.
 
-use super::run::RandomRun;
-use crate::eval::store::FactId;
-use crate::system::local::StepKey;
-use crate::system::network::AddressedFact;
+use crate::steps::Machine;
+use explorer::eval::store::FactId;
+use explorer::system::local::{NOTHING_SENT, StepKey};
+use explorer::system::network::AddressedFact;
 use dedalus::program::{AffectedMessages, Fault, LocatedFact, NodeId};
 use dedalus::schedule::{Delivered, Schedule, ScheduledStep};
 use search::system::TransitionError;
 
 /// Selects some of the facts that a step sends. Bit i stands for those whose index is i modulo 32.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) struct SentMask(pub u32);
+pub(crate) struct SentMask(pub u32);
 
 impl SentMask {
-    pub(super) const ALL: SentMask = SentMask(u32::MAX);
+    pub(crate) const ALL: SentMask = SentMask(u32::MAX);
 
     fn contains(self, index: usize) -> bool {
         self.0 & (1 << (index % 32)) != 0
@@ -25,7 +25,7 @@ impl SentMask {
 
 /// An entry in the log of a run.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Event {
+pub(crate) enum Event {
     /// A message arrives, or a timer fires. The sender is recorded only on ordered channels.
     Receive { fact: FactId, from: Option<NodeId>, copies: u32 },
     /// The step takes an input that a `may` or `must` rule offers.
@@ -41,20 +41,20 @@ pub(super) enum Event {
     Restart,
     /// The node crashes after the step, and the selected messages are lost.
     Crash { mask: SentMask },
-    /// The step itself. [`RandomRun::sent`] resolves `sent` to the facts that it sends.
+    /// The step itself. [`Machine::sent`] resolves `sent` to the facts that it sends.
     Step { key: StepKey, sent: u32 },
 }
 
 impl Event {
-    pub(super) fn is_step(&self) -> bool {
+    pub(crate) fn is_step(&self) -> bool {
         matches!(self, Event::Step { .. })
     }
 
-    pub(super) fn is_crash(&self) -> bool {
+    pub(crate) fn is_crash(&self) -> bool {
         matches!(self, Event::Crash { .. })
     }
 
-    pub(super) fn is_fault(&self) -> bool {
+    pub(crate) fn is_fault(&self) -> bool {
         matches!(
             self,
             Event::Omission { .. }
@@ -65,7 +65,7 @@ impl Event {
     }
 
     /// Whether this fault affects the sent fact with this index and addressee.
-    pub(super) fn affects(&self, index: usize, addressee: NodeId) -> bool {
+    pub(crate) fn affects(&self, index: usize, addressee: NodeId) -> bool {
         match *self {
             Event::Omission { to, mask } | Event::Duplication { to, mask } => {
                 to == addressee && mask.contains(index)
@@ -78,25 +78,25 @@ impl Event {
 
 /// The part of a log that belongs to one step.
 #[derive(Clone, Copy)]
-pub(super) struct StepEvents<'l> {
+pub(crate) struct StepEvents<'l> {
     pub node: NodeId,
-    /// The number by which [`RandomRun::sent`] finds the facts that the step sends.
+    /// The number by which [`Machine::sent`] finds the facts that the step sends.
     sent: u32,
     /// All events of the step, up to and including its [`Event::Step`].
     pub events: &'l [Event],
 }
 
 /// Splits a log into its steps. An unfinished step at the end is left out.
-pub(super) fn logged_steps(log: &[Event]) -> impl Iterator<Item = StepEvents<'_>> {
+pub(crate) fn logged_steps(log: &[Event]) -> impl Iterator<Item = StepEvents<'_>> {
     log.split_inclusive(Event::is_step).filter_map(|events| match events.last() {
         Some(&Event::Step { key, sent }) => Some(StepEvents { node: key.node, sent, events }),
         _ => None,
     })
 }
 
-impl RandomRun<'_> {
+impl Machine<'_> {
     /// Returns to the initial state, and takes those steps of a log that are possible.
-    pub(super) fn replay(&mut self, log: &[Event]) -> Result<(), TransitionError> {
+    pub(crate) fn replay(&mut self, log: &[Event]) -> Result<(), TransitionError> {
         self.reset();
         for step in logged_steps(log) {
             self.replay_step(step)?;
@@ -156,7 +156,7 @@ impl RandomRun<'_> {
     }
 
     /// Converts a log to a schedule, whose loop begins after `stem_len` events.
-    pub(super) fn schedule(&self, log: &[Event], stem_len: usize) -> Schedule {
+    pub(crate) fn schedule(&self, log: &[Event], stem_len: usize) -> Schedule {
         let stem_steps = logged_steps(&log[..stem_len]).count();
         let mut steps: Vec<ScheduledStep> = Vec::new();
         for step in logged_steps(log) {
@@ -174,7 +174,14 @@ impl RandomRun<'_> {
         Schedule { stem: steps, cycle }
     }
 
-    fn scheduled_step(&self, step: StepEvents<'_>) -> ScheduledStep {
+    /// Returns the step whose evaluation has failed.
+    pub(crate) fn unfinished_step(&self) -> ScheduledStep {
+        let start = self.log.iter().rposition(Event::is_step).map_or(0, |last| last + 1);
+        let events = &self.log[start..];
+        self.scheduled_step(StepEvents { node: self.last_evaluated, sent: NOTHING_SENT, events })
+    }
+
+    pub(crate) fn scheduled_step(&self, step: StepEvents<'_>) -> ScheduledStep {
         let mut deliveries = Vec::new();
         let mut input = None;
         let mut faults = Vec::new();

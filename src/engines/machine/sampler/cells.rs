@@ -6,10 +6,10 @@
 //! has `log(1, 2)` and `b` has `log(1, 3)`, the cell says "different nodes have entries with the
 //! same index and different terms". A cell is only a hash, since a collision merely loses a prefix.
 
-use super::run::RandomRun;
-use crate::system::asynchronous::local;
-use crate::system::cache::DirectMappedCache;
-use crate::system::local::LocalId;
+use crate::steps::Machine;
+use explorer::system::asynchronous::local;
+use explorer::system::cache::DirectMappedCache;
+use explorer::system::local::LocalId;
 use dedalus::function::Function;
 use dedalus::program::rule::AggregateBehavior;
 use dedalus::program::{
@@ -35,7 +35,7 @@ const MAX_CHANGES: usize = 16;
 const CELLS_PER_WORK: usize = 8;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
-pub(super) enum CellFamily {
+pub(crate) enum CellFamily {
     /// Two facts that properties read.
     ObservedPair,
     /// Two stored facts.
@@ -46,7 +46,7 @@ pub(super) enum CellFamily {
 
 /// Combines two hashes.
 #[inline]
-pub(super) fn mix(left: u64, right: u64) -> u64 {
+pub(crate) fn mix(left: u64, right: u64) -> u64 {
     let product =
         u128::from(left ^ 0x243F_6A88_85A3_08D3) * u128::from(right ^ 0x9E37_79B9_7F4A_7C15);
     (product >> u64::BITS) as u64 ^ product as u64
@@ -54,14 +54,14 @@ pub(super) fn mix(left: u64, right: u64) -> u64 {
 
 /// Follows the states of a walk, and finds the cells that each step enters.
 #[derive(Debug)]
-pub(super) struct CellFinder {
+pub(crate) struct CellFinder {
     facts: AbstractFacts,
     views: [StateView; 2],
     entered: Vec<(CellFamily, u64)>,
 }
 
 impl CellFinder {
-    pub(super) fn new(program: &Program) -> Self {
+    pub(crate) fn new(program: &Program) -> Self {
         CellFinder {
             facts: AbstractFacts { sorts: column_sorts(program), ..AbstractFacts::default() },
             views: [CellFamily::ObservedPair, CellFamily::StoredPair].map(StateView::new),
@@ -70,7 +70,7 @@ impl CellFinder {
     }
 
     /// Moves to the current state of a run.
-    pub(super) fn start_at(&mut self, run: &RandomRun<'_>) {
+    pub(crate) fn start_at(&mut self, run: &Machine<'_>) {
         for view in &mut self.views {
             for holder in (0..HISTORY.min(run.node_count() as usize)).chain([HISTORY]) {
                 view.update(run, holder, &mut self.facts);
@@ -80,9 +80,9 @@ impl CellFinder {
     }
 
     /// Returns the cells of the facts whose holders have changed in a step of `node`.
-    pub(super) fn entered_cells(
+    pub(crate) fn entered_cells(
         &mut self,
-        run: &mut RandomRun<'_>,
+        run: &mut Machine<'_>,
         node: NodeId,
     ) -> &[(CellFamily, u64)] {
         self.entered.clear();
@@ -135,7 +135,7 @@ impl StateView {
     }
 
     /// Brings the facts of one holder up to date.
-    fn update(&mut self, run: &RandomRun<'_>, holder: usize, facts: &mut AbstractFacts) {
+    fn update(&mut self, run: &Machine<'_>, holder: usize, facts: &mut AbstractFacts) {
         let Some(word) = self.word(run, holder) else { return };
         let family = self.family;
         let new = self.decoded.entry((holder, word));
@@ -159,7 +159,7 @@ impl StateView {
     }
 
     /// Returns the word of the state that stands for the facts of a holder, if there is one.
-    fn word(&self, run: &RandomRun<'_>, holder: usize) -> Option<u32> {
+    fn word(&self, run: &Machine<'_>, holder: usize) -> Option<u32> {
         if self.family == CellFamily::ObservedPair && !run.system.has_snapshots {
             None
         } else if holder == HISTORY {
@@ -198,7 +198,7 @@ impl AbstractFacts {
     /// Returns the sorted facts that a word of the state stands for.
     fn decode(
         &mut self,
-        run: &RandomRun<'_>,
+        run: &Machine<'_>,
         family: CellFamily,
         holder: usize,
         word: u32,

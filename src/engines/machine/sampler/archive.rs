@@ -9,9 +9,9 @@
 //! has spent, and the cells of each cost have a queue of their own.
 
 use super::cells::{CellFamily, CellFinder, mix};
-use super::log::Event;
-use super::random::SplitMix64;
-use super::run::RandomRun;
+use crate::log::Event;
+use crate::random::SplitMix64;
+use crate::steps::Machine;
 use dedalus::program::{FaultKind, NodeId, Program};
 use rustc_hash::FxHashMap;
 use std::cmp::Reverse;
@@ -39,7 +39,7 @@ struct Spending {
 }
 
 impl Spending {
-    fn catch_up(&mut self, run: &RandomRun<'_>) {
+    fn catch_up(&mut self, run: &Machine<'_>) {
         let inputs = &run.system.program.environment.inputs;
         let of_fault = |kind: FaultKind| inputs.len() + kind as usize;
         for event in &run.log[self.events..] {
@@ -78,7 +78,7 @@ struct QueuedCell {
 }
 
 #[derive(Debug)]
-pub(super) struct Archive {
+pub(crate) struct Archive {
     finder: CellFinder,
     cells: FxHashMap<u64, Cell>,
     queues: Vec<BinaryHeap<Reverse<QueuedCell>>>,
@@ -95,7 +95,7 @@ pub(super) struct Archive {
 }
 
 impl Archive {
-    pub(super) fn new(program: &Program) -> Self {
+    pub(crate) fn new(program: &Program) -> Self {
         Archive {
             finder: CellFinder::new(program),
             cells: FxHashMap::default(),
@@ -109,7 +109,7 @@ impl Archive {
     }
 
     /// Returns the run to a rare cell, or no events if the archive is empty.
-    pub(super) fn pick(&mut self, random: &mut SplitMix64) -> &[Event] {
+    pub(crate) fn pick(&mut self, random: &mut SplitMix64) -> &[Event] {
         if self.queues.is_empty() {
             return &[];
         }
@@ -138,13 +138,13 @@ impl Archive {
     }
 
     /// Takes note of the state from which a walk starts.
-    pub(super) fn begin_walk(&mut self, run: &RandomRun<'_>) {
+    pub(crate) fn begin_walk(&mut self, run: &Machine<'_>) {
         self.spending = Spending::default();
         self.finder.start_at(run);
     }
 
     /// Visits the cells that the latest step, which `node` took, has entered.
-    pub(super) fn visit(&mut self, run: &mut RandomRun<'_>, node: NodeId) {
+    pub(crate) fn visit(&mut self, run: &mut Machine<'_>, node: NodeId) {
         let len = run.log.len();
         if len > MAX_EVENTS {
             return;
@@ -171,7 +171,7 @@ impl Archive {
     }
 
     /// Stores the log of a walk, if a cell needs it.
-    pub(super) fn end_walk(&mut self, log: &[Event]) {
+    pub(crate) fn end_walk(&mut self, log: &[Event]) {
         let Some(last) = self.improved.last() else { return };
         let log: Arc<[Event]> = log[..self.cells[last].len].into();
         for key in self.improved.drain(..) {

@@ -2,23 +2,23 @@
 //!
 //! An *action* is an idle step, an input or the delivery of a message. It is chosen with a
 //! probability that is proportional to its *weight*, which halves with each unit of delay that the
-//! [bias](super::bias) of the run gives it.
+//! [bias](crate::bias) of the run gives it.
 //!
 //! Two heuristics keep the walk from wasting its steps. It *defers* actions without effect, such as
 //! a timer that only sets itself again, until their node changes. And while it only repeats local
 //! steps, as heartbeats do, whatever these steps send gets an additional delay, so that the slow
 //! messages get their turn.
 
-use super::archive::Archive;
-use super::bias::{Bias, DelaySource};
-use super::envelopes::{ALL_COPIES, Envelope, UNDRAWN_WEIGHT};
-use super::log::{Event, SentMask};
-use super::random::SplitMix64;
-use super::run::{EvaluatedStep, RandomRun};
-use crate::system::asynchronous::local;
-use crate::system::local::LocalTransition;
-use crate::system::network::AddressedFact;
+use crate::bias::{Bias, DelaySource};
+use crate::messages::{Envelope, addressed};
+use crate::log::{Event, SentMask};
+use crate::random::SplitMix64;
+use crate::steps::{EvaluatedStep, Machine};
+use explorer::system::asynchronous::local;
+use explorer::system::local::LocalTransition;
+use explorer::system::network::AddressedFact;
 use dedalus::program::NodeId;
+use network::ALL_COPIES;
 use search::system::TransitionError;
 
 /// The binary logarithm of the weight of an action without delay.
@@ -38,9 +38,10 @@ const STRAGGLER_DELAY: u32 = 12;
 const MAX_REPEATS_PER_NODE: u32 = 4;
 
 /// Takes random steps until nothing new happens, or the run has the length that its bias allows.
-pub(super) fn take_random_steps(
-    run: &mut RandomRun<'_>,
-    archive: &mut Archive,
+/// Calls `visit` after each step, with its node.
+pub(crate) fn take_random_steps(
+    run: &mut Machine<'_>,
+    visit: &mut dyn FnMut(&mut Machine<'_>, NodeId),
     random: &mut SplitMix64,
     bias: Bias,
 ) -> Result<(), TransitionError> {
@@ -48,7 +49,7 @@ pub(super) fn take_random_steps(
     let max_repeats = MAX_REPEATS_PER_NODE * run.node_count();
     let mut walk = RandomWalk {
         run,
-        archive,
+        visit,
         random,
         bias,
         nodes,
@@ -72,7 +73,7 @@ pub(super) fn take_random_steps(
 
 /// What it does to deliver a single message in some local state.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct DeliveryEffect {
+pub(crate) struct DeliveryEffect {
     /// Whether the step has the same result as the idle step, apart from sending this message.
     is_no_op: bool,
     /// Whether the step sends the message again, as a periodic timer does.
@@ -111,8 +112,8 @@ struct NodeActions {
 }
 
 struct RandomWalk<'w, 'p> {
-    run: &'w mut RandomRun<'p>,
-    archive: &'w mut Archive,
+    run: &'w mut Machine<'p>,
+    visit: &'w mut dyn FnMut(&mut Machine<'_>, NodeId),
     random: &'w mut SplitMix64,
     bias: Bias,
     nodes: Vec<NodeActions>,
@@ -139,7 +140,7 @@ impl RandomWalk<'_, '_> {
         }
 
         let first_delivery = self.cumulative_weights.len();
-        for index in 0..self.run.envelopes.len() {
+        for index in 0..self.run.envelopes().len() {
             total += self.delivery_weight(index);
             self.cumulative_weights.push(total);
         }
@@ -177,33 +178,35 @@ impl RandomWalk<'_, '_> {
 
     /// Returns the weight of an envelope, or 0 if it cannot arrive now or is deferred.
     fn delivery_weight(&mut self, index: usize) -> u64 {
-        let Envelope { to, fact, is_blocked, deferred_in, .. } = self.run.envelopes[index];
+        let envelope = &self.run.envelopes()[index];
+        let Envelope { to, message, note, .. } = *envelope;
         let local = local(&self.run.state, to);
-        if is_blocked || deferred_in == Some(local) || !self.may_step(to) {
+        if envelope.is_blocked() || note.deferred_in == Some(local) || !self.may_step(to) {
             return 0;
         }
 
-        if let Some(effect) = self.run.delivery_effects.get((to, local, fact))
+        if let Some(effect) = self.run.delivery_effects.get((to, local, message))
             && self.should_defer(index, effect)
         {
-            self.run.envelopes[index].deferred_in = Some(local);
+            self.run.network.note_mut(index).deferred_in = Some(local);
             return 0;
         }
 
-        if self.run.envelopes[index].weight == UNDRAWN_WEIGHT {
-            self.run.envelopes[index].weight = self.draw_weight(self.run.envelopes[index]);
-        }
-        self.run.envelopes[index].weight
+        let weight = note.weight.unwrap_or_else(|| self.draw_weight(index));
+        self.run.network.note_mut(index).weight = Some(weight);
+        weight
     }
 
     /// Draws the weight that an envelope keeps for as long as it is in flight.
-    fn draw_weight(&mut self, envelope: Envelope) -> u64 {
+    fn draw_weight(&mut self, index: usize) -> u64 {
+        let envelope = &self.run.envelopes()[index];
         if let Some(focus) = self.bias.focus {
-            let is_held_back = focus.holds_back(envelope.message());
+            let is_held_back = focus.holds_back(addressed(envelope));
             return if is_held_back { HELD_BACK_WEIGHT } else { self.weight(0) };
         }
 
-        let Envelope { from, to, relation, .. } = envelope;
+        let Envelope { from, to, message, .. } = *envelope;
+ let relation = self.run.fact(message).relation;
         let mut delay = self.bias.delay(DelaySource::Relation(relation));
         if from == to {
             delay += self.bias.timer_delay;
@@ -224,7 +227,8 @@ impl RandomWalk<'_, '_> {
         // With `drift`, even a step that changes nothing lets the other nodes advance.
         let has_drift = self.run.system.program.delivery.drift.is_some();
 
-        if !is_observable && !has_drift && self.run.idles_in_place(node)? {
+        let is_wanted = is_observable || has_drift || self.bias.idles_in_place;
+ if !is_wanted && self.run.idles_in_place(node)? {
             self.nodes[node].idle_weight = 0;
             return Ok(());
         }
@@ -258,7 +262,7 @@ impl RandomWalk<'_, '_> {
     /// If the addressee has yet to recover from a restart, it takes that step instead. Otherwise a
     /// bias against its idle steps would hold up all its messages.
     fn try_delivery(&mut self, index: usize) -> Result<(), TransitionError> {
-        let message = self.run.envelopes[index].message();
+        let message = addressed(&self.run.envelopes()[index]);
         let node = message.to;
         if self.run.is_recovering(node) {
             return self.take_step(node);
@@ -278,7 +282,7 @@ impl RandomWalk<'_, '_> {
             && let Some(effect) = self.learn_effect(message)?
             && self.should_defer(index, effect)
         {
-            self.run.envelopes[index].deferred_in = Some(local(&self.run.state, node));
+            self.run.network.note_mut(index).deferred_in = Some(local(&self.run.state, node));
             return Ok(());
         }
         self.run.receive(index, 1);
@@ -287,12 +291,12 @@ impl RandomWalk<'_, '_> {
 
     /// Adds further messages to the inbox of a node: all, about half, or a few of them.
     fn extend_batch(&mut self, node: NodeId) {
-        let odds_for_few = 1 + self.run.envelopes.len() as u32 / 2;
+        let odds_for_few = 1 + self.run.envelopes().len() as u32 / 2;
         let odds = self.random.pick(&[1, 2, odds_for_few]);
 
         let mut index = 0;
-        while let Some(envelope) = self.run.envelopes.get(index) {
-            let is_deliverable = envelope.to == node && !envelope.is_blocked;
+        while let Some(envelope) = self.run.envelopes().get(index) {
+            let is_deliverable = envelope.to == node && !envelope.is_blocked();
             if is_deliverable && self.random.one_in(odds) {
                 // This removes the envelope, so `index` then refers to the next one.
                 self.run.receive(index, ALL_COPIES);
@@ -309,14 +313,14 @@ impl RandomWalk<'_, '_> {
 
     /// Evaluates and caches what it does to deliver a chosen message now.
     ///
-    /// Returns `None` if that causes a new violation, which must not be deferred.
+    /// Returns `None` if that fails or causes a new violation, so that it must not be deferred.
     fn learn_effect(
         &mut self,
         message: AddressedFact,
     ) -> Result<Option<DeliveryEffect>, TransitionError> {
         let AddressedFact { to, fact } = message;
         let key = (to, local(&self.run.state, to), fact);
-        let delivery = self.run.preview(to, Some(fact))?;
+        let Ok(delivery) = self.run.preview(to, Some(fact)) else { return Ok(None) };
         let idle = self.run.preview_idle(to)?;
         if self.is_new_violation(delivery) {
             return Ok(None);
@@ -337,16 +341,17 @@ impl RandomWalk<'_, '_> {
 
     /// Whether an envelope should stay in flight until the local state of its addressee changes.
     fn should_defer(&self, index: usize, effect: DeliveryEffect) -> bool {
-        if !effect.is_no_op || self.run.has_precedence(&self.run.envelopes[index]) {
+        let envelope = &self.run.envelopes()[index];
+        let relation = self.run.fact(envelope.message).relation;
+        if !effect.is_no_op || self.run.system.program.has_precedence(relation) {
             return false;
         }
-        let Some(channel) = self.run.envelopes[index].channel() else {
+        if envelope.ordered_sender().is_none() {
             return effect.is_resent || self.bias.defers_no_ops;
-        };
+        }
 
         // On an ordered channel, we defer a message only if no other waits behind it.
-        let is_held_up = |queued: &Envelope| queued.is_blocked && queued.channel() == Some(channel);
-        effect.is_resent && !self.run.envelopes.iter().any(is_held_up)
+        effect.is_resent && !self.run.envelopes().iter().any(|other| envelope.is_ahead_of(other))
     }
 
     /// Takes a step of a node with what is in the inbox, and with random faults.
@@ -362,7 +367,7 @@ impl RandomWalk<'_, '_> {
         self.nodes[node].last_observable = Some(Observable::from(step.result));
         self.reset_weights(node);
         self.run.commit(step, &faults)?;
-        self.archive.visit(self.run, node);
+        (self.visit)(self.run, node);
         Ok(())
     }
 
@@ -387,7 +392,7 @@ impl RandomWalk<'_, '_> {
 
         for messages in self.run.sent(sent).chunk_by(|left, right| left.to == right.to) {
             let to = messages[0].to;
-            if to == node || self.run.crashed[to] {
+            if to == node || self.run.network.has_crashed(to) {
                 continue;
             }
             // A random mask would miss a single message half of the time, and waste the fault.

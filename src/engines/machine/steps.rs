@@ -1,39 +1,43 @@
-//! Executes the steps of a random run, on memoized local steps.
+//! The [`Machine`], which executes the steps of a run on memoized local steps.
+//!
+//! A node that [may step](Machine::may_step) can idle, take one of its [offers](Machine::offers),
+//! or receive [envelopes](Machine::envelopes) that are not blocked.
 //!
 //! A step has three phases, so that the caller can choose its faults after seeing what it sends:
 //!
-//! 1. [`RandomRun::receive`] or [`RandomRun::accept`] fills the inbox. An *idle* step skips this.
-//! 2. [`RandomRun::evaluate`] applies the rules.
-//! 3. [`RandomRun::commit`] updates the state and sends the messages.
+//! 1. [`Machine::receive`] or [`Machine::accept`] fills the inbox. An *idle* step skips this.
+//! 2. [`Machine::evaluate`] applies the rules.
+//! 3. [`Machine::commit`] updates the state and sends the messages.
 //!
 //! The state is that of [`AsynchronousSystem`], with local states, snapshots, history, inputs,
-//! crashes and drift. Its buffers stay empty, because the messages are kept in
-//! [`super::envelopes`].
+//! crashes and drift. Its buffers stay empty, because the messages are kept in a
+//! [`Network`].
 
-use super::envelopes::{Envelope, SentKind};
-use super::log::Event;
-use super::walk::DeliveryEffect;
-use crate::eval::store::FactId;
-use crate::system::asynchronous::adversary::{Adversary, InjectedInput, Injections, NO_INJECTIONS};
-use crate::system::asynchronous::precedence::Precedence;
-use crate::system::asynchronous::{AsynchronousSystem, CopyCounting, local};
-use crate::system::cache::DirectMappedCache;
-use crate::system::local::{LocalId, LocalTransition, NOTHING_SENT, StepKey};
-use crate::system::network::{AddressedFact, EMPTY_BUFFER, EMPTY_INBOX};
+use crate::messages::{SentKind, WalkNote};
+use crate::log::Event;
+use crate::walk::DeliveryEffect;
+use explorer::eval::store::FactId;
+use explorer::system::asynchronous::adversary::{Adversary, InjectedInput, Injections, NO_INJECTIONS};
+use explorer::system::asynchronous::{AsynchronousSystem, CopyCounting, local};
+use explorer::system::cache::DirectMappedCache;
+use explorer::system::local::{LocalId, LocalTransition, NOTHING_SENT, StepKey};
+use explorer::system::network::{AddressedFact, EMPTY_BUFFER, EMPTY_INBOX};
 use dedalus::program::{Fact, NodeId, Program, RelationId};
+use network::{Network, Outgoing};
 use rustc_hash::FxHashMap;
 use search::system::{System as _, TransitionChoice, TransitionError};
 use search::words::ListInterner;
 use semantics::budget::{Bound, Budget};
 
-/// The maximum number of steps of a run.
-pub(super) const MAX_STEPS: u32 = 1 << 12;
+/// The maximum number of steps of a sampled run.
+pub(crate) const MAX_STEPS: u32 = 1 << 12;
 
-/// The maximum number of envelopes, that is, of entries for messages in flight and timers.
+/// The maximum number of envelopes, that is, of entries for messages in flight and timers, in a
+/// sampled run.
 const MAX_ENVELOPES: usize = 1 << 11;
 
 /// Ends a run that has too many steps or envelopes.
-pub(super) const RUN_TOO_LARGE: TransitionError = TransitionError::Bound(Bound::Transitions);
+pub(crate) const RUN_TOO_LARGE: TransitionError = TransitionError::Bound(Bound::Transitions);
 
 /// The number of steps between two checks of the budget.
 const STEPS_BETWEEN_CHECKS: usize = 64;
@@ -44,7 +48,7 @@ const STEPS_BETWEEN_CHECKS: usize = 64;
 enum InboxKey {
     Empty,
     Single(FactId),
-    /// A number in [`RandomRun::batches`], which is never 0.
+    /// A number in [`Machine::batches`], which is never 0.
     Batch(u32),
 }
 
@@ -70,14 +74,14 @@ impl InboxKey {
 
 /// A local step whose result is known, but which the run has not taken yet.
 #[derive(Clone, Copy)]
-pub(super) struct EvaluatedStep {
+pub(crate) struct EvaluatedStep {
     pub key: StepKey,
     pub result: LocalTransition,
 }
 
 /// The current run, and the tables that all runs share.
 #[derive(Debug)]
-pub(super) struct RandomRun<'p> {
+pub(crate) struct Machine<'p> {
     pub system: AsynchronousSystem<'p>,
     pub budget: Budget,
     /// For each relation, what it means to send one of its facts.
@@ -87,17 +91,18 @@ pub(super) struct RandomRun<'p> {
     pub state: Vec<u32>,
     /// Working memory for the successor of `state`.
     next_state: Vec<u32>,
-    pub envelopes: Vec<Envelope>,
-    /// `None` if the program has neither causal messages nor ordered timers.
-    pub precedence: Option<Precedence>,
+    pub network: Network<'p, FactId, WalkNote>,
+    /// Working memory for [`Self::send`].
+    pub outgoing: Vec<Outgoing<FactId>>,
+    /// The node whose step was evaluated last.
+    pub last_evaluated: NodeId,
     /// The facts that the next step receives.
     pub inbox: Vec<FactId>,
     pub log: Vec<Event>,
     /// The number of steps so far, of all nodes together.
     pub clock: u32,
     pub max_clock: u32,
-    /// For each node, whether it has crashed.
-    pub crashed: Vec<bool>,
+    max_envelopes: usize,
     /// For each property, whether it is a `never` property that the run has violated.
     pub violated: Vec<bool>,
 
@@ -123,24 +128,25 @@ pub(super) struct RandomRun<'p> {
     batches: ListInterner<FactId>,
 }
 
-impl<'p> RandomRun<'p> {
+impl<'p> Machine<'p> {
     /// Creates empty tables. [`Self::reset`] starts the first run.
-    pub(super) fn new(program: &'p Program, budget: &Budget) -> Self {
+    pub(crate) fn new(program: &'p Program, budget: &Budget) -> Self {
         let relations = RelationId::range(program.relations.len());
-        RandomRun {
+        Machine {
             system: AsynchronousSystem::new(program, budget, &CopyCounting::default()),
             budget: budget.clone(),
             sent_kinds: relations.map(|relation| SentKind::new(program, relation)).collect(),
 
             state: Vec::new(),
             next_state: Vec::new(),
-            envelopes: Vec::new(),
-            precedence: None,
+            network: Network::new(program),
+ outgoing: Vec::new(),
+ last_evaluated: NodeId(0),
             inbox: Vec::new(),
             log: Vec::new(),
             clock: 0,
             max_clock: MAX_STEPS,
-            crashed: vec![false; program.nodes.len()],
+            max_envelopes: MAX_ENVELOPES,
             violated: vec![false; program.properties.len()],
 
             violating_steps: FxHashMap::default(),
@@ -155,16 +161,23 @@ impl<'p> RandomRun<'p> {
         }
     }
 
+    /// Starts a run whose size only the budget limits.
+    pub(crate) fn for_one_run(program: &'p Program, budget: &Budget) -> Self {
+        let mut machine = Machine::new(program, budget);
+        machine.reset();
+        machine.max_clock = u32::try_from(budget.max_transitions).unwrap_or(u32::MAX);
+        machine.max_envelopes = usize::MAX;
+        machine
+    }
+
     /// Starts a new run in the initial state.
-    pub(super) fn reset(&mut self) {
+    pub(crate) fn reset(&mut self) {
         self.system.initial(&mut self.state);
-        self.envelopes.clear();
-        self.precedence = Precedence::initial(self.system.program);
+        self.network.clear();
         self.inbox.clear();
         self.log.clear();
         self.clock = 0;
         self.max_clock = MAX_STEPS;
-        self.crashed.fill(false);
         self.violated.fill(false);
 
         self.total_steps += 1;
@@ -172,40 +185,44 @@ impl<'p> RandomRun<'p> {
     }
 
     /// Identifies the current run, by the total number of steps before it.
-    pub(super) fn id(&self) -> usize {
+    pub(crate) fn id(&self) -> usize {
         self.total_steps - self.clock as usize
     }
 
     /// The work of all runs on evaluating rules. Observer rules weigh more, because their work
     /// does not count the facts that they derive.
-    pub(super) fn evaluation_work(&self) -> usize {
+    pub(crate) fn evaluation_work(&self) -> usize {
         self.system.steps.work() / 2 + 4 * self.system.observer_work
     }
 
-    pub(super) fn total_work(&self) -> usize {
+    pub(crate) fn total_work(&self) -> usize {
         self.scheduling_work + self.evaluation_work()
     }
 
-    pub(super) fn node_count(&self) -> u32 {
-        self.crashed.len() as u32
+    pub(crate) fn node_count(&self) -> u32 {
+        self.system.program.nodes.len() as u32
     }
 
-    pub(super) fn node_ids(&self) -> impl Iterator<Item = NodeId> + use<> {
+    pub(crate) fn node_ids(&self) -> impl Iterator<Item = NodeId> + use<> {
         self.system.program.node_ids()
     }
 
-    pub(super) fn fact(&self, fact: FactId) -> &Fact {
+    pub(crate) fn running_nodes(&self) -> impl Iterator<Item = NodeId> {
+        self.node_ids().filter(|&node| !self.network.has_crashed(node))
+    }
+
+    pub(crate) fn fact(&self, fact: FactId) -> &Fact {
         self.system.steps.fact(fact)
     }
 
     /// Resolves the number of a set of sent facts. Those to the same addressee are adjacent.
-    pub(super) fn sent(&self, sent: u32) -> &[AddressedFact] {
+    pub(crate) fn sent(&self, sent: u32) -> &[AddressedFact] {
         self.system.steps.sent(sent)
     }
 
     /// Iterates over the sent facts that leave their node, and that faults can therefore affect.
     /// Each comes with its index in [`Self::sent`].
-    pub(super) fn sent_to_others(
+    pub(crate) fn sent_to_others(
         &self,
         sender: NodeId,
         sent: u32,
@@ -220,17 +237,17 @@ impl<'p> RandomRun<'p> {
     }
 
     /// Whether a node has not crashed, and is not further ahead of another than `drift` allows.
-    pub(super) fn may_step(&self, node: NodeId) -> bool {
+    pub(crate) fn may_step(&self, node: NodeId) -> bool {
         if self.system.program.delivery.drift.is_some()
             && let Some((adversary, word)) = self.adversary()
         {
             return adversary.may_step(word, node);
         }
-        !self.crashed[node]
+        !self.network.has_crashed(node)
     }
 
     /// Whether a `serial` node has just restarted, so that its next step must be idle.
-    pub(super) fn is_recovering(&self, node: NodeId) -> bool {
+    pub(crate) fn is_recovering(&self, node: NodeId) -> bool {
         self.system.is_recovering(&self.state, node)
     }
 
@@ -239,24 +256,25 @@ impl<'p> RandomRun<'p> {
     }
 
     /// Evaluates the step that a node would take if it received only this fact, or nothing.
-    pub(super) fn preview(
+    pub(crate) fn preview(
         &mut self,
         node: NodeId,
         fact: Option<FactId>,
     ) -> Result<EvaluatedStep, TransitionError> {
+        self.last_evaluated = node;
         let key = self.step_key(node, fact.map_or(InboxKey::Empty, InboxKey::Single));
         let result = self.system.steps.step(node, key.local, key.inbox, fact.as_slice())?;
         Ok(EvaluatedStep { key, result })
     }
 
     /// Evaluates the step that a node would take if it received nothing.
-    pub(super) fn preview_idle(&mut self, node: NodeId) -> Result<EvaluatedStep, TransitionError> {
+    pub(crate) fn preview_idle(&mut self, node: NodeId) -> Result<EvaluatedStep, TransitionError> {
         self.preview(node, None)
     }
 
     /// Whether the idle step of a node sends no message, and changes neither its local state nor
     /// its timers.
-    pub(super) fn idles_in_place(&mut self, node: NodeId) -> Result<bool, TransitionError> {
+    pub(crate) fn idles_in_place(&mut self, node: NodeId) -> Result<bool, TransitionError> {
         let idle = self.preview_idle(node)?;
         if idle.result.next != idle.key.local {
             return Ok(false);
@@ -264,21 +282,18 @@ impl<'p> RandomRun<'p> {
 
         let sent = idle.result.sent;
         let has_effect = |&AddressedFact { fact, .. }: &AddressedFact| match self.sent_kind(fact) {
-            SentKind::Message { .. } => true,
+            SentKind::Message => true,
             SentKind::Timer => {
                 !self.is_in_flight(AddressedFact { to: node, fact }) && !self.cancels(sent, fact)
             }
-            SentKind::Cancellation => self
-                .envelopes
-                .iter()
-                .any(|timer| timer.to == node && self.cancels(sent, timer.fact)),
+            SentKind::Cancellation => self.envelopes().iter().any(|timer| timer.to == node && self.cancels(sent, timer.message)),
             SentKind::Offer { .. } => false,
         };
         Ok(!self.sent(sent).iter().any(has_effect))
     }
 
     /// Returns the number of the set of output facts that hold in a local step.
-    pub(super) fn output_set(&mut self, key: StepKey) -> Result<u32, TransitionError> {
+    pub(crate) fn output_set(&mut self, key: StepKey) -> Result<u32, TransitionError> {
         if let Some(set) = self.output_sets.get(key) {
             return Ok(set);
         }
@@ -293,7 +308,7 @@ impl<'p> RandomRun<'p> {
     }
 
     /// Returns the inputs that `may` and `must` rules offer to a node for its next step.
-    pub(super) fn offers(&mut self, node: NodeId) -> Result<Vec<FactId>, TransitionError> {
+    pub(crate) fn offers(&mut self, node: NodeId) -> Result<Vec<FactId>, TransitionError> {
         if self.is_recovering(node) {
             return Ok(Vec::new());
         }
@@ -313,12 +328,12 @@ impl<'p> RandomRun<'p> {
     }
 
     /// Whether an offer comes from a `must` rule.
-    pub(super) fn is_obligation(&self, offer: FactId) -> bool {
+    pub(crate) fn is_obligation(&self, offer: FactId) -> bool {
         self.system.program.is_obligation(self.fact(offer).relation)
     }
 
     /// Returns the index of the `may` rule from which an offer comes, if that rule has a limit.
-    pub(super) fn limited_rule(&self, offer: FactId) -> Option<usize> {
+    pub(crate) fn limited_rule(&self, offer: FactId) -> Option<usize> {
         let SentKind::Offer { rule } = self.sent_kind(offer) else { return None };
         if self.system.program.environment.inputs[rule].limit.is_some() { Some(rule) } else { None }
     }
@@ -331,19 +346,20 @@ impl<'p> RandomRun<'p> {
 
     /// Puts one of [`Self::offers`] into the inbox of the next step, which must receive nothing
     /// else.
-    pub(super) fn accept(&mut self, offer: FactId) {
+    pub(crate) fn accept(&mut self, offer: FactId) {
         self.inbox.push(offer);
         self.log.push(Event::Input { offer });
     }
 
     /// Evaluates the next step of a node on the inbox. [`Self::commit`] must follow.
-    pub(super) fn evaluate(&mut self, node: NodeId) -> Result<EvaluatedStep, TransitionError> {
+    pub(crate) fn evaluate(&mut self, node: NodeId) -> Result<EvaluatedStep, TransitionError> {
         self.inbox.sort_unstable();
         self.inbox.dedup();
         if self.inbox.len() < 2 {
             return self.preview(node, self.inbox.first().copied());
         }
 
+        self.last_evaluated = node;
         let batch = self.batches.intern(&self.inbox);
         let key = self.step_key(node, InboxKey::Batch(batch));
         let result = self.system.steps.step(node, key.local, key.inbox, &self.inbox)?;
@@ -355,33 +371,69 @@ impl<'p> RandomRun<'p> {
     /// # Errors
     /// Returns [`RUN_TOO_LARGE`] if the run has too many steps or messages, and another error
     /// if a rule fails or the budget is exhausted.
-    pub(super) fn commit(
+    pub(crate) fn commit(
         &mut self,
         step: EvaluatedStep,
         faults: &[Event],
     ) -> Result<(), TransitionError> {
-        let node = step.key.node;
-        let sent = step.result.sent;
-        let has_too_many_messages = self.envelopes.len() + self.sent(sent).len() > MAX_ENVELOPES;
-        if self.clock >= self.max_clock || has_too_many_messages {
+        let copies = |index, to| match faults.iter().find(|fault| fault.affects(index, to)) {
+            None => 1,
+            Some(Event::Duplication { .. }) => 2,
+            // An omission or a crash loses the message.
+            Some(_) => 0,
+        };
+        let restarts = faults.contains(&Event::Restart);
+        let crashes = faults.iter().any(Event::is_crash);
+
+        self.check_limits(step)?;
+        let input = self.accepted_input();
+        self.log_step(step, faults);
+        self.update(step, &copies, Injections { input, restarts, crashes, ..Injections::default() })
+    }
+
+    /// Like [`Self::commit`], but without logging the step. For `copies`, see [`Self::send`].
+    pub(crate) fn commit_with(
+        &mut self,
+        step: EvaluatedStep,
+        copies: &dyn Fn(usize, NodeId) -> u32,
+        restarts: bool,
+        crashes: bool,
+    ) -> Result<(), TransitionError> {
+        let input = self.accepted_input();
+        self.update(step, copies, Injections { input, restarts, crashes, ..Injections::default() })
+    }
+
+    fn check_limits(&self, step: EvaluatedStep) -> Result<(), TransitionError> {
+        let envelope_count = self.envelopes().len() + self.sent(step.result.sent).len();
+        if self.clock >= self.max_clock || envelope_count > self.max_envelopes {
             return Err(RUN_TOO_LARGE);
         }
         if self.total_steps.is_multiple_of(STEPS_BETWEEN_CHECKS) {
             self.budget.check()?;
         }
+        Ok(())
+    }
 
-        let injections = self.intern_injections(faults);
-        self.log_step(step, faults);
-        self.send(node, sent, faults);
-        if faults.iter().any(Event::is_crash) {
-            self.crashed[node] = true;
-            self.envelopes.retain(|envelope| envelope.to != node);
-        } else if faults.contains(&Event::Restart) {
-            self.discard_envelopes(node, |run, envelope| {
-                run.is_timer(envelope) && !run.system.program.is_durable(envelope.relation)
-            });
+    /// Applies a step to the network and the state.
+    fn update(
+        &mut self,
+        step: EvaluatedStep,
+        copies: &dyn Fn(usize, NodeId) -> u32,
+        injections: Injections,
+    ) -> Result<(), TransitionError> {
+        let node = step.key.node;
+        self.send(node, step.result.sent, copies);
+        if injections.crashes {
+            self.network.crash(node);
+        } else if injections.restarts {
+            self.network.restart(node);
         }
-        self.step_in_order(node);
+
+        let is_plain = injections.input.is_none() && !injections.restarts && !injections.crashes;
+        let injections = match &mut self.system.adversary {
+            Some(adversary) if !is_plain => adversary.intern_injections(&injections),
+            _ => NO_INJECTIONS,
+        };
         self.update_state(step, injections)?;
 
         self.inbox.clear();
@@ -391,26 +443,11 @@ impl<'p> RandomRun<'p> {
         Ok(())
     }
 
-    /// Returns the number under which the adversary knows the input, restart and crash of the next
-    /// step. The faults of the step must not be in the log yet.
-    fn intern_injections(&mut self, faults: &[Event]) -> u32 {
-        let mut input = None;
-        if let Some(&Event::Input { offer }) = self.log.last()
-            && let SentKind::Offer { rule } = self.sent_kind(offer)
-        {
-            input = Some(InjectedInput { rule: rule as u32, offer, fact: self.input_fact(offer) });
-        }
-        if input.is_none() && faults.is_empty() {
-            return NO_INJECTIONS;
-        }
-
-        let Some(adversary) = &mut self.system.adversary else { return NO_INJECTIONS };
-        adversary.intern_injections(&Injections {
-            input,
-            restarts: faults.contains(&Event::Restart),
-            crashes: faults.iter().any(Event::is_crash),
-            ..Injections::default()
-        })
+    /// Returns the input of the next step, which must not be in the log yet.
+    fn accepted_input(&mut self) -> Option<InjectedInput> {
+        let &Event::Input { offer } = self.log.last()? else { return None };
+        let SentKind::Offer { rule } = self.sent_kind(offer) else { return None };
+        Some(InjectedInput { rule: rule as u32, offer, fact: self.input_fact(offer) })
     }
 
     /// Logs a step with its faults, except for omissions and duplications that affect no message.

@@ -8,9 +8,9 @@
 //! A *delay* is an exponent: a step with the delay d is chosen 2ᵈ times less often than one
 //! without. *Odds* of n mean a probability of 1/n, except that 0 means never.
 
-use super::log::{Event, logged_steps};
-use super::random::SplitMix64;
-use crate::system::network::AddressedFact;
+use crate::log::{Event, logged_steps};
+use crate::random::SplitMix64;
+use explorer::system::network::AddressedFact;
 use dedalus::program::{FaultLimits, NodeId, RelationId};
 
 /// The maximum number of messages that get runs with a [`Focus`].
@@ -18,7 +18,7 @@ const MAX_FOCUSED_MESSAGES: usize = 1 << 7;
 
 /// The parameters of a run. With the default, it takes no random step at all.
 #[derive(Debug, Clone, Default)]
-pub(super) struct Bias {
+pub(crate) struct Bias {
     /// The number of steps at which the random part of the run ends.
     pub max_steps: u32,
     pub faults_left: FaultLimits,
@@ -27,6 +27,8 @@ pub(super) struct Bias {
     pub focus: Option<Focus>,
     /// Whether unordered messages stay in flight for as long as they would have no effect.
     pub defers_no_ops: bool,
+    /// Whether the walk takes idle steps that have no effect.
+    pub idles_in_place: bool,
     /// The delay of inputs, timers and other messages of a node to itself.
     pub timer_delay: u32,
     /// The odds that a single message is much slower than others of its kind.
@@ -47,7 +49,7 @@ pub(super) struct Bias {
 }
 
 /// Something that has its own delay in each run.
-pub(super) enum DelaySource {
+pub(crate) enum DelaySource {
     IdleSteps(NodeId),
     Inputs(NodeId),
     Relation(RelationId),
@@ -72,7 +74,7 @@ impl DelaySource {
 
 impl Bias {
     /// Draws the timing of a run. The caller sets its length and its faults.
-    pub(super) fn draw(random: &mut SplitMix64) -> Self {
+    pub(crate) fn draw(random: &mut SplitMix64) -> Self {
         Bias {
             seed: random.next_u64(),
             relation_spread: random.pick(&[1, 4, 8]),
@@ -85,9 +87,17 @@ impl Bias {
         }
     }
 
+    /// Makes the walk take steps without an effect, and more batches, so that it shows all kinds of
+    /// steps instead of getting far.
+    pub(crate) fn take_no_ops(&mut self, random: &mut SplitMix64) {
+        self.defers_no_ops = false;
+        self.idles_in_place = true;
+        self.batch_odds = random.pick(&[4, 2, 1]);
+    }
+
     /// Turns the walk into an *episode*: a few steps, which usually have at most one limited input
     /// and involve only some nodes. An election that a minority misses is a typical one.
-    pub(super) fn restrict_to_episode(&mut self, random: &mut SplitMix64, node_count: u32) {
+    pub(crate) fn restrict_to_episode(&mut self, random: &mut SplitMix64, node_count: u32) {
         self.max_steps = node_count.max(3) * random.pick(&[3, 6, 12]);
         self.inputs_left = random.pick(&[Some(1), Some(1), None]);
         if self.fault_odds > 0 {
@@ -100,7 +110,7 @@ impl Bias {
 
     /// Adapts the limits to a run that starts with a prefix. The faults of the prefix are taken
     /// from `faults_left`, whereas its steps come on top of `max_steps`.
-    pub(super) fn account_for_prefix(&mut self, prefix: &[Event], prefix_steps: u32) {
+    pub(crate) fn account_for_prefix(&mut self, prefix: &[Event], prefix_steps: u32) {
         self.max_steps += prefix_steps;
         for event in prefix {
             let remaining = match event {
@@ -114,13 +124,13 @@ impl Bias {
         }
     }
 
-    pub(super) fn is_paused(&self, node: NodeId) -> bool {
+    pub(crate) fn is_paused(&self, node: NodeId) -> bool {
         self.paused_nodes.rotate_right(node.0) & 1 == 1
     }
 
     /// Returns the delay of a source. It is a hash of the seed, so it stays the same during the run
     /// without being stored.
-    pub(super) fn delay(&self, source: DelaySource) -> u32 {
+    pub(crate) fn delay(&self, source: DelaySource) -> u32 {
         let spread = match source {
             DelaySource::Link { .. } => self.link_spread,
             _ => self.relation_spread,
@@ -131,7 +141,7 @@ impl Bias {
 
 /// A single message that a run delivers as early or as late as it can, which exposes most races.
 #[derive(Debug, Clone, Copy)]
-pub(super) enum Focus {
+pub(crate) enum Focus {
     /// The message arrives before all others to its addressee.
     First(AddressedFact),
     /// The message arrives after all others.
@@ -140,7 +150,7 @@ pub(super) enum Focus {
 
 impl Focus {
     /// Whether a message should wait for as long as anything else can happen.
-    pub(super) fn holds_back(self, message: AddressedFact) -> bool {
+    pub(crate) fn holds_back(self, message: AddressedFact) -> bool {
         match self {
             Focus::First(focused) => message.to == focused.to && message.fact != focused.fact,
             Focus::Last(focused) => message == focused,
@@ -150,7 +160,7 @@ impl Focus {
 
 /// Returns both focuses for each of the first messages that a run delivers. The list is meant to be
 /// popped, so the earliest message comes last.
-pub(super) fn focuses(log: &[Event]) -> Vec<Focus> {
+pub(crate) fn focuses(log: &[Event]) -> Vec<Focus> {
     let mut messages = Vec::new();
     for step in logged_steps(log) {
         for event in step.events {

@@ -3,11 +3,11 @@
 //! The *outcome* of a fair run is the set of output facts that become permanently true (semantics
 //! §3). In a lasso, these are the facts that hold in every step that their node takes in the loop.
 
-use super::log::{Event, logged_steps};
-use super::rounds::{FairLoop, RoundDelivery};
-use super::run::RandomRun;
-use crate::eval::store::FactId;
-use crate::system::network::AddressedFact;
+use crate::log::{Event, logged_steps};
+use crate::rounds::{FairLoop, RoundDelivery};
+use crate::steps::Machine;
+use explorer::eval::store::FactId;
+use explorer::system::network::AddressedFact;
 use dedalus::program::{LocatedFact, NodeId};
 use dedalus::schedule::Schedule;
 use itertools::Itertools;
@@ -39,7 +39,7 @@ impl SampledOutcome {
         (self.has_faults, self.crashed.len(), self.witness.log.len())
     }
 
-    pub(super) fn schedule(&self, run: &RandomRun<'_>) -> Schedule {
+    pub(crate) fn schedule(&self, run: &Machine<'_>) -> Schedule {
         run.schedule(&self.witness.log, self.witness.stem_len)
     }
 }
@@ -53,7 +53,7 @@ struct Lasso {
 }
 
 impl Lasso {
-    fn new(run: &RandomRun<'_>, fair_loop: &FairLoop) -> Self {
+    fn new(run: &Machine<'_>, fair_loop: &FairLoop) -> Self {
         Lasso { log: run.log.clone(), stem_len: fair_loop.stem_len, delivery: fair_loop.delivery }
     }
 }
@@ -67,14 +67,14 @@ struct OutcomeKey {
 }
 
 impl OutcomeKey {
-    fn new(run: &mut RandomRun<'_>, fair_loop: &FairLoop) -> Result<Self, TransitionError> {
+    fn new(run: &mut Machine<'_>, fair_loop: &FairLoop) -> Result<Self, TransitionError> {
         let inputs = optional_inputs(run);
         let output_sets = ultimate_output_sets(run, fair_loop)?;
         Ok(OutcomeKey { output_sets, inputs })
     }
 
     /// Looks up the facts behind the numbers.
-    fn to_outcome(&self, run: &RandomRun<'_>, witness: Lasso) -> SampledOutcome {
+    fn to_outcome(&self, run: &Machine<'_>, witness: Lasso) -> SampledOutcome {
         let locate = |node, fact: FactId| LocatedFact { node, fact: run.fact(fact).clone() };
         let mut model = BTreeSet::new();
         let mut crashed = BTreeSet::new();
@@ -96,7 +96,7 @@ impl OutcomeKey {
 
 /// The distinct outcomes so far, in the order in which they were found.
 #[derive(Debug, Default)]
-pub(super) struct SampledOutcomes {
+pub(crate) struct SampledOutcomes {
     outcomes: Vec<SampledOutcome>,
     indices: FxHashMap<OutcomeKey, usize>,
     /// Whether [`Self::forget_undisputed`] has stopped making much room.
@@ -104,14 +104,14 @@ pub(super) struct SampledOutcomes {
 }
 
 impl SampledOutcomes {
-    pub(super) fn as_slice(&self) -> &[SampledOutcome] {
+    pub(crate) fn as_slice(&self) -> &[SampledOutcome] {
         &self.outcomes
     }
 
     /// Records the outcome of the current run, which ends in this loop.
-    pub(super) fn record(
+    pub(crate) fn record(
         &mut self,
-        run: &mut RandomRun<'_>,
+        run: &mut Machine<'_>,
         fair_loop: &FairLoop,
     ) -> Result<(), TransitionError> {
         if self.outcomes.len() == MAX_OUTCOMES && !self.is_full {
@@ -155,8 +155,8 @@ impl SampledOutcomes {
     }
 
     /// Returns a shortened run with the outcome that has this index.
-    pub(super) fn short_schedule(&self, run: &mut RandomRun<'_>, index: usize) -> Schedule {
-        let has_same_outcome = |run: &mut RandomRun<'_>, fair_loop: &FairLoop| {
+    pub(crate) fn short_schedule(&self, run: &mut Machine<'_>, index: usize) -> Schedule {
+        let has_same_outcome = |run: &mut Machine<'_>, fair_loop: &FairLoop| {
             OutcomeKey::new(run, fair_loop).is_ok_and(|key| self.indices.get(&key) == Some(&index))
         };
         let witness = &self.outcomes[index].witness;
@@ -167,7 +167,7 @@ impl SampledOutcomes {
 }
 
 /// Returns the inputs that the run has taken from `may` rules, sorted by node and then by time.
-fn optional_inputs(run: &mut RandomRun<'_>) -> Vec<AddressedFact> {
+fn optional_inputs(run: &mut Machine<'_>) -> Vec<AddressedFact> {
     let mut inputs = Vec::new();
     for step in logged_steps(&run.log) {
         if let Event::Input { offer } = step.events[0]
@@ -185,7 +185,7 @@ fn optional_inputs(run: &mut RandomRun<'_>) -> Vec<AddressedFact> {
 /// Returns for each node the number of the set of output facts that hold in all its steps in the
 /// loop, or `None` if it takes no step there.
 fn ultimate_output_sets(
-    run: &mut RandomRun<'_>,
+    run: &mut Machine<'_>,
     fair_loop: &FairLoop,
 ) -> Result<Vec<Option<u32>>, TransitionError> {
     let mut sets_by_node = vec![Vec::new(); run.node_count() as usize];
