@@ -1,5 +1,5 @@
 //! Compares the reference search with the shortcuts for stores and quorums: independent keys,
-//! lasting messages, projected invariants, staging under views, and unread history.
+//! lasting messages, staging under views, and unread history.
 //!
 //! The searches that race each other get a plan each, so that none can hide the mistake of another.
 
@@ -196,29 +196,6 @@ fn each_condition_for_independent_keys_is_needed() {
             KeysUnseen,
             "never bad; bad(K) :- got(K), K > 2; step(#b, 0)@1;
             step(N + 1)@next :- step(N), N < 600; n(#a, 3)@async :- step(600);",
-        ),
-    ];
-    assert_detected(common, &cases);
-}
-
-#[test]
-fn each_condition_for_projections_is_needed() {
-    use ReductionBug::*;
-    let common = "nodes a, r[3]; serial; never bad; go(#a)@1; keep got;
-        m(#R)@async :- go(), r(R); got()@next :- m();";
-    let cases = [
-        (NarrowHelpers, "h(N) :- got(#N); bad() :- h(N), h(M), N != M;"),
-        (NarrowAggregates, "h(count<N>) :- got(#N); bad() :- h(3);"),
-        (NarrowNegation, "h() :- r(N), notin got(#N); bad() :- got(#_), notin h();"),
-        (
-            NarrowErrors,
-            "v(#N, 0) :- got(#N); bad() :- v(#_, 1), notin v(#_, 0);
-            pre(X) :- v(#N, V), v(#M, W), N != M, X == 1 / (V + W);",
-        ),
-        (
-            FirmNegation,
-            "waits(#N) :- r(#N, N), notin got(#N);
-            one(#a, 1); bad() :- got(#_), one(#a, X), X + X > 0, notin waits(#_);",
         ),
     ];
     assert_detected(common, &cases);

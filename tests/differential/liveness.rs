@@ -127,10 +127,10 @@ fn compare_programs(
         crate::rendering::render_answer(&text, &program, &right);
         let mut checked = check(&program, Some(&right), options);
         if options.is_large && program.outputs_declared {
-            // With so few models, even a small search takes a sample of its loops.
-            let sampling =
+            // With so few models, even a small search leaves out symmetric images.
+            let few =
                 ExhaustiveOptions { max_models: 0, detail: OutcomeDetail::Facts, ..options };
-            checked = check(&program, Some(&right), sampling).and(checked);
+            checked = check(&program, Some(&right), few).and(checked);
         }
         if checked == Ok("open on the tables only") {
             println!("seed {seed} is open on the tables only\n{text}");
@@ -167,7 +167,7 @@ fn check_snapshots(program: &Program, options: ExhaustiveOptions) -> Result<(), 
 }
 
 /// The deliberate bugs of this search, and of expiring facts.
-const BUGS: [ReductionBug; 50] = {
+const BUGS: [ReductionBug; 48] = {
     use ReductionBug::*;
     [
         NeverLasting,
@@ -198,8 +198,6 @@ const BUGS: [ReductionBug; 50] = {
         EagerForever,
         Steady,
         OutcomeImages,
-        SampleHasAllFacts,
-        SampleProves,
         Unreplayed,
         Unconfirmed,
         DeadUnseen,
@@ -244,7 +242,6 @@ fn every_deliberate_bug_of_the_search_is_listed() {
 /// - `// faults: restarts 1` allows faults.
 /// - `// without: staging` switches a reduction off, because it would hide a mistake.
 /// - `// search: large` starts with the random runs and the symmetry of a large search.
-/// - `// models: 1` sets `--max-models`, on which the size of a sample of loops depends.
 /// - `// level: 3` allows the reference search to take over, which would otherwise hide that the
 ///   tables have lost an answer.
 struct Case {
@@ -286,11 +283,6 @@ impl Case {
                 OutcomeDetail::Verdict
             },
             is_large: header("// search: ").any(|size| size == "large"),
-            max_models: header("// models: ")
-                .next()
-                .map_or(ExhaustiveOptions::DEFAULT.max_models, |count| {
-                    count.parse().expect("a number of models")
-                }),
             ..ExhaustiveOptions::DEFAULT
         };
         let bug = |name| {

@@ -266,8 +266,7 @@ fn with_images(
 }
 
 /// The only property is never violated, so both searches are complete. Its rule adds, so it may
-/// fail as far as the search knows, and no snapshot stands for another one. It is also recursive,
-/// so the search tests whole snapshots instead of projections.
+/// fail as far as the search knows, and no snapshot stands for another one.
 #[test]
 fn the_search_on_tables_reaches_the_same_snapshots() {
     let count = seeds::count(seeds::size(40, 300));
@@ -275,7 +274,6 @@ fn the_search_on_tables_reaches_the_same_snapshots() {
         let mut protocol = protocol(seed);
         protocol.text +=
             "never unseen; unit(1); unseen(#A) :- unit(#A, X), unit(#B, Y), X + Y == 0;\n";
-        protocol.text += "unseen(#A) :- unseen(#B), unit(#A, X), X + X == 0;\n";
         let (mut program, _) = protocol.source().analyzed();
         let unseen = program.relation_named("unseen");
         program.properties.retain(|property| Some(property.relation) == unseen);

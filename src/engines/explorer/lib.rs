@@ -49,6 +49,7 @@
 
 pub mod driver;
 pub mod eval;
+mod invariants;
 pub mod liveness;
 pub mod reduction;
 pub mod safety;

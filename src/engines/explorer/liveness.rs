@@ -33,7 +33,6 @@
 //! | [`dead`] | *dead* messages, which their addressee will always ignore |
 //! | [`monotonicity`] | batches of messages that a node stores, and delays of *early* facts |
 //! | [`symmetry`] | states that differ only in names |
-//! | [`sampling`] | combinations of independent endings, beyond those that are listed |
 //!
 //! # Why no fair run is missed
 //!
@@ -89,7 +88,6 @@ mod pumping;
 mod repetition;
 mod rest;
 mod restart;
-mod sampling;
 mod states;
 mod stems;
 mod steps;
@@ -208,8 +206,8 @@ pub struct FairSearchOptions {
     pub choices: Option<Vec<RelationId>>,
     /// A run to look for instead of comparing outcomes.
     pub wanted: Option<RunEnding>,
-    /// Whether to use the warm-up, symmetry, orbits and samples from the start. They only pay off
-    /// in large searches, so tests set this to exercise them on small programs.
+    /// Whether to use the warm-up and symmetry from the start. They only pay off in large
+    /// searches, so tests set this to exercise them on small programs.
     pub is_large: bool,
     /// Whether to let messages arrive any number of times where that seems harmless
     /// (`liveness/repetition.rs`). This suits a search for invariants only.
@@ -235,7 +233,6 @@ struct Control {
     needs_warm_up: bool,
     is_warmed_up: bool,
     uses_symmetry: bool,
-    has_considered_orbits: bool,
     /// Whether judging the loops has paused, so that there is work left although no state waits.
     has_paused_judging: bool,
     /// The number of states at which [`FairSearch::review`] is next called.
@@ -660,8 +657,6 @@ impl ResumableSearch for FairSearch<'_> {
     }
 
     fn advance(&mut self, store: &mut dyn StateStore) -> Result<Option<SearchEnd>, SearchStop> {
-        self.consider_orbits();
-
         // Moves and work on the tables share the limit on transitions.
         let tables = &mut self.stems.tables;
         tables.max_work =

@@ -31,16 +31,13 @@
 //! | staging† | batches of stored messages | `liveness/monotonicity/staging.rs` |
 //! | early facts† | harmless delays | `liveness/monotonicity/early.rs` |
 //! | symmetry reduction | states that differ only in names | `liveness/symmetry.rs` |
-//! | samples of loops† | outcomes beyond `--max-models` | `liveness/sampling.rs` |
 //!
-//! `liveness/monotonicity/additivity.rs` extends dead messages to nodes that receive batches, and
-//! `liveness/symmetry/orbits.rs` refines symmetry reduction.
+//! `liveness/monotonicity/additivity.rs` extends dead messages to nodes that receive batches.
 //!
 //! † The name is our own. Eager steps are closest to singleton ample sets, lasting messages to
 //! counter abstraction, and dead messages to dead-variable reduction.
 //!
-//! Both searches get their symmetries from [`symmetry`], which infers them from the program, and
-//! both test an invariant only on as many nodes at a time as it reads (`reduction/projection.rs`).
+//! Both searches get their symmetries from [`symmetry`], which infers them from the program.
 //! Simplifications that change the program before a search are in `src/verifier/verify/simplify/`.
 
 mod colors;
@@ -48,7 +45,6 @@ pub(crate) mod dead;
 mod mutation;
 pub mod names;
 pub(crate) mod observed;
-pub(crate) mod projection;
 pub(crate) mod renaming;
 pub mod symmetry;
 
@@ -91,7 +87,7 @@ pub struct Reductions {
 }
 
 /// The searches on tables and their reductions, each with the features that it supports.
-pub const SUPPORT: [(&str, SupportsFeature); 9] = [
+pub const SUPPORT: [(&str, SupportsFeature); 8] = [
     ("safety on tables", crate::safety::supports),
     ("fair runs on tables", crate::liveness::supports),
     ("partial order", crate::liveness::partial_order::supports),
@@ -100,7 +96,6 @@ pub const SUPPORT: [(&str, SupportsFeature); 9] = [
     ("staging", crate::liveness::monotonicity::staging_supports),
     ("dead messages in batches", crate::liveness::monotonicity::additivity_supports),
     ("early facts", crate::liveness::monotonicity::early_facts_support),
-    ("orbits", crate::liveness::symmetry::orbits_support),
 ];
 
 impl Reductions {

@@ -42,7 +42,6 @@ mechanisms! {
     LastingMessages = "lasting-messages",
     /// A search without the restrictions of the network.
     RelaxedSearch = "relaxed-search",
-    /// A short proof of confluence during `check`.
     /// The first attempt of `prove`.
     ShortProof = "short-proof",
     /// The attempt of `prove --no-guess`.
@@ -77,16 +76,12 @@ mechanisms! {
     Acceleration = "acceleration",
     /// Skips a snapshot if another shows every violation that it does.
     Subsumption = "subsumption",
-    /// Tests an invariant on only as many nodes at a time as it reads.
-    Projection = "projection",
     /// Drops messages without any future effect.
     DeadMessages = "dead-messages",
     /// Keeps an old heartbeat from arriving after a newer one on an ordered channel.
     SupersededMessages = "superseded-messages",
     /// Identifies states that differ only in names.
     Symmetry = "symmetry",
-    /// Does the same for local states. It builds on symmetry.
-    Orbits = "orbits",
     /// Partial-order reduction among nodes.
     PersistentSets = "persistent-sets",
     /// Partial-order reduction among the deliveries to one node.
@@ -95,8 +90,6 @@ mechanisms! {
     Staging = "staging",
     /// Delivers monotonic messages at once. It builds on staging.
     EarlyFacts = "early-facts",
-    /// Judges a sample of the loops if independent nodes multiply them.
-    LoopSamples = "loop-samples",
 
     // The proof rules and the templates for their lemmas, in `prover::schedule`.
     /// Follows causes back through a whole run.

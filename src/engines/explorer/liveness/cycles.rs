@@ -111,38 +111,25 @@ pub(super) fn repeatable_steps(steps: &Steps<'_>) -> Vec<StepId> {
     steps.table.known.iter().copied().filter(is_repeatable).collect()
 }
 
-/// Maps local states or messages to numbered classes, whose members are treated as equal.
-type ClassOf<'a, T> = &'a dyn Fn(T) -> u32;
-
 /// The greatest subset of some steps that meets the last two conditions for cyclic steps.
 pub(super) struct CyclicSteps {
     pub steps: Vec<StepId>,
     /// For each local state, the number of its strongly connected component.
     component: Vec<u32>,
-    /// For each class of messages, whether one of the steps sends a member.
+    /// For each message, whether one of the steps sends it.
     recurs: Vec<bool>,
 }
 
 impl CyclicSteps {
-    fn among(steps: &Steps<'_>, candidates: Vec<StepId>) -> Self {
-        Self::in_quotient(steps, candidates, &|local| local.0, &|message| message.0)
-    }
-
-    /// Removes candidates until both conditions hold up to the given classes. The class of a
-    /// message must be its own number or that of its relation.
-    pub(super) fn in_quotient(
-        steps: &Steps<'_>,
-        mut candidates: Vec<StepId>,
-        local_class: ClassOf<'_, LocalRef>,
-        message_class: ClassOf<'_, MessageId>,
-    ) -> Self {
+    /// Removes candidates until both conditions hold.
+    fn among(steps: &Steps<'_>, mut candidates: Vec<StepId>) -> Self {
         loop {
-            let component = local_components(steps, &candidates, local_class);
+            let component = local_components(steps, &candidates);
             candidates.retain(|&id| component[steps[id].from] == component[steps[id].effect.to]);
 
             // Removing a step can break a cycle, so any removal calls for another pass.
             let on_cycles = candidates.len();
-            let recurs = remove_unsupplied_steps(steps, &mut candidates, message_class);
+            let recurs = remove_unsupplied_steps(steps, &mut candidates);
             if candidates.len() == on_cycles {
                 return CyclicSteps { steps: candidates, component, recurs };
             }
@@ -162,17 +149,14 @@ impl CyclicSteps {
 }
 
 /// Makes one pass that removes the candidates which receive something that no candidate sends.
-/// Returns for each class of messages whether a remaining candidate sends it.
+/// Returns for each message whether a remaining candidate sends it.
 fn remove_unsupplied_steps(
     steps: &Steps<'_>,
     candidates: &mut Vec<StepId>,
-    message_class: ClassOf<'_, MessageId>,
 ) -> Vec<bool> {
-    let class = |message| message_class(message) as usize;
-    let class_count = steps.table.messages.len().max(steps.program.relations.len());
-    let mut sender_counts = vec![0usize; class_count];
+    let mut sender_counts = vec![0usize; steps.table.messages.len()];
     for message in candidates.iter().flat_map(|&step| steps.sent_and_timers(step)) {
-        sender_counts[class(message)] += 1;
+        sender_counts[message] += 1;
     }
 
     // A step usually became known after its cause. So by updating the counts as we go, one pass
@@ -181,29 +165,27 @@ fn remove_unsupplied_steps(
         let is_supplied = steps.inbox(step).iter().all(|&message| {
             let needs_no_sender = steps.message(message).is_offer();
             plant_bug!(steps.mutation, ReductionBug::CyclicInputs, needs_no_sender = false);
-            needs_no_sender || sender_counts[class(message)] > 0
+            needs_no_sender || sender_counts[message] > 0
         });
         if is_supplied {
             candidates.push(step);
         } else {
             for message in steps.sent_and_timers(step) {
-                sender_counts[class(message)] -= 1;
+                sender_counts[message] -= 1;
             }
         }
     }
     sender_counts.iter().map(|&count| count > 0).collect()
 }
 
-/// Returns for each local state the strongly connected component of its class, in the graph that
-/// has these steps as its edges.
-fn local_components(steps: &Steps<'_>, edges: &[StepId], class: ClassOf<'_, LocalRef>) -> Vec<u32> {
+/// Returns for each local state its strongly connected component, in the graph that has these
+/// steps as its edges.
+fn local_components(steps: &Steps<'_>, edges: &[StepId]) -> Vec<u32> {
     let edges: Vec<VertexPair> = edges
         .iter()
-        .map(|&step| VertexPair { from: class(steps[step].from), to: class(steps[step].effect.to) })
+        .map(|&step| VertexPair { from: steps[step].from.0, to: steps[step].effect.to.0 })
         .collect();
-    let local_count = steps.table.locals.len();
-    let component_by_class = component_numbers(local_count, &edges);
-    LocalRef::range(local_count).map(|local| component_by_class[class(local) as usize]).collect()
+    component_numbers(steps.table.locals.len(), &edges)
 }
 
 /// Returns whether the system may stay busy forever without firing a timer. In the terms of
@@ -225,7 +207,7 @@ impl Steps<'_> {
         forward.retain(|&step| {
             self[step].action != StepAction::Restart && self[step].changes_local_state()
         });
-        let component = local_components(self, &forward, &|local| local.0);
+        let component = local_components(self, &forward);
 
         let mut edges: Vec<VertexPair> = forward
             .iter()

@@ -99,8 +99,7 @@ impl FairTables<'_> {
 
         let may_guess = self.reductions.uses(Mechanism::DeadMessages)
             && !self.steps.is_causal(message)
-            && !self.is_warming_up
-            && !self.learned.uses_orbits;
+            && !self.is_warming_up;
         let is_testable_alone = may_guess && self.steps.acts_alone(local, message);
         let may_be_dead = is_testable_alone || self.steps.message(message).is_absorbed;
         if !may_be_dead {

@@ -102,7 +102,7 @@ impl TableAccess<'_, '_> {
 
                 saturated.clone_from(&state.nodes);
                 self.saturate(&mut next, &mut saturated)?;
-                self.canonicalize(&mut next, step)?;
+                self.canonicalize(&mut next)?;
                 let last_move = StemMove { transition, variant_index };
                 self.pack(&next, last_move, &mut expansion.successors)?;
             }
@@ -133,7 +133,6 @@ impl TableAccess<'_, '_> {
         expansion: &mut Expansion,
     ) -> Result<Inline<TransitionId>, SearchStop> {
         let may_reorder = self.may_reorder
-            && !self.learned.uses_orbits
             && !self.learned.orders_lasting
             && !self.learned.takes_all_moves;
         let may_be_eager = self.may_be_eager;

@@ -13,7 +13,6 @@ use super::contradictions::LoopContradiction;
 use super::ids::GoalIndex;
 use super::loops::{LoopEdge, LoopGraph, WantedLoops};
 use super::outcomes::{OutcomeReplayer, OutcomeTable};
-use super::sampling::sample_size;
 use super::stems::StoredStems;
 use super::tables::FairTables;
 use super::witness::{confirm_violation, lasso_run};
@@ -35,6 +34,9 @@ const MIN_OUTCOMES: usize = 2;
 /// Outcomes that are grouped by choices or inputs can only be shown to agree if all are known, so
 /// we then enumerate up to this many.
 const MIN_GROUPED_OUTCOMES: usize = 1 << 16;
+
+/// This many symmetric images of outcomes take only a moment, so we never settle for fewer.
+const MIN_IMAGES: usize = 1 << 10;
 
 /// How far the search for stems has come.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -82,26 +84,12 @@ impl FairFindings {
         coverage: StemCoverage,
     ) -> Result<JudgingResult, SearchStop> {
         let graph = if !tables.steps.program.outputs.is_empty() {
-            LoopGraph::build(tables, &mut stems, WantedLoops::UpTo(sample_size(options)))?
+            LoopGraph::build(tables, &mut stems, WantedLoops::All)?
         } else if has_loop_properties(tables) {
             LoopGraph::build(tables, &mut stems, WantedLoops::ForProperties)?
         } else {
             LoopGraph::default()
         };
-        let result = self.judge_graph(tables, stems.reborrow(), &graph, options, coverage)?;
-        if graph.sampled_from.is_none() || result == JudgingResult::FoundNewSteps {
-            return Ok(result);
-        }
-
-        let wanted = if !self.comparison.is_sufficient {
-            WantedLoops::UpTo(usize::MAX)
-        } else if has_loop_properties(tables) {
-            WantedLoops::ForProperties
-        } else {
-            return Ok(result);
-        };
-        tracing::info!("building another graph of loops, because a sample leaves something open");
-        let graph = LoopGraph::build(tables, &mut stems, wanted)?;
         self.judge_graph(tables, stems, &graph, options, coverage)
     }
 
@@ -114,7 +102,7 @@ impl FairFindings {
         coverage: StemCoverage,
     ) -> Result<JudgingResult, SearchStop> {
         let program = tables.steps.program;
-        let shows_outcomes = graph.wanted != WantedLoops::ForProperties;
+        let shows_outcomes = graph.wanted == WantedLoops::All;
         let has_loop_properties = has_loop_properties(tables);
         if coverage == StemCoverage::Complete && tables.has_new_steps() {
             tracing::debug!("the graph of loops has new steps, so all guesses are tested again");
@@ -148,9 +136,7 @@ impl FairFindings {
         if contradicted.contains_key(&FAILURE) {
             return Err(SearchStop::NeedsFallback("an observer rule fails in a loop"));
         }
-        let may_lack_bad_loops = has_loop_properties && graph.sampled_from.is_some();
-        plant_bug!(tables.steps.mutation, ReductionBug::SampleProves, may_lack_bad_loops = false);
-        if coverage == StemCoverage::Complete && !may_lack_bad_loops {
+        if coverage == StemCoverage::Complete {
             for goal in 0..number(program.properties.len()) {
                 let fails_in_loop = contradicted.contains_key(&goal);
                 let fails_in_stem = stems.cover.violations.contains_key(&goal);
@@ -161,35 +147,15 @@ impl FairFindings {
         }
 
         if shows_outcomes {
-            outcomes.add_images(tables, image_limit(program, graph, options))?;
-            let replayer = OutcomeReplayer::new(tables, stems.reborrow(), graph, outcomes);
-            self.compare_outcomes(replayer, graph, options, coverage)?;
+            outcomes.add_images(tables, image_limit(program, options))?;
+            let mut replayer = OutcomeReplayer::new(tables, stems.reborrow(), graph, outcomes);
+            let comparison = replayer.judge_outcomes(options, coverage)?;
+ self.keep_better_comparison(comparison, coverage == StemCoverage::Complete);
         } else if program.outputs.is_empty() {
             let comparison = ComparedOutcomes::without_outputs(options, coverage);
             self.keep_better_comparison(comparison, coverage == StemCoverage::Complete);
         }
         Ok(JudgingResult::Judged)
-    }
-
-    fn compare_outcomes(
-        &mut self,
-        mut replayer: OutcomeReplayer<'_, '_>,
-        graph: &LoopGraph,
-        options: &FairSearchOptions,
-        coverage: StemCoverage,
-    ) -> Result<(), SearchStop> {
-        let has_all_stems = coverage == StemCoverage::Complete;
-        let Some(starts) = &graph.sampled_from else {
-            self.keep_better_comparison(replayer.judge_outcomes(options, coverage)?, has_all_stems);
-            return Ok(());
-        };
-
-        // A sample lacks runs, just as a partial search does.
-        let mut sample = replayer.judge_outcomes(options, StemCoverage::Partial)?;
-        let has_all_facts = has_all_stems && starts.confirms_facts(replayer.tables, &sample);
-        sample.is_sufficient = starts.accepts(&sample, has_all_facts, options);
-        self.keep_better_comparison(sample, has_all_facts);
-        Ok(())
     }
 
     /// Counts the goals that a fair component contradicts, and looks for runs that violate them.
@@ -240,11 +206,16 @@ fn outcome_limit(options: &FairSearchOptions) -> usize {
     options.max_models.max(needed)
 }
 
-/// Returns the number of outcomes from which on we add only a sample of their symmetric images.
-fn image_limit(program: &Program, graph: &LoopGraph, options: &FairSearchOptions) -> usize {
+/// Returns the number of outcomes from which on we add only those symmetric images that show a new
+/// fact.
+fn image_limit(program: &Program, options: &FairSearchOptions) -> usize {
     // If many outcomes can share a model, a limit might cut a list of models that fits.
     let may_share_models = program.has(Feature::Crashes) || program.compares_inputs();
-    if may_share_models && graph.sampled_from.is_none() { usize::MAX } else { sample_size(options) }
+    if may_share_models || options.choices.is_some() || options.wanted.is_some() {
+        return usize::MAX;
+    }
+    let at_least = if options.is_large { 1 } else { MIN_IMAGES };
+    options.max_models.saturating_mul(2).max(at_least)
 }
 
 /// Returns whether some property is decided in the graph of loops.

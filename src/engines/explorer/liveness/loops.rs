@@ -21,7 +21,6 @@ mod starts;
 
 use super::configurations::SendMode;
 use super::ids::{ConfigurationId, List, LoopStateId, StemStateId, StepId, TransitionId};
-use super::sampling::StartSummary;
 use super::states::GlobalState;
 use super::stems::StoredStems;
 use super::tables::{FairTables, TableAccess};
@@ -62,8 +61,8 @@ pub(super) enum WantedLoops {
     /// Those that may contradict a property.
     #[default]
     ForProperties,
-    /// All, or a [sample](super::sampling) if some stem has more than this many starts.
-    UpTo(usize),
+    /// All of them, for their outcomes.
+    All,
 }
 
 /// The states and transitions that fair runs may pass infinitely often.
@@ -76,8 +75,6 @@ pub(super) struct LoopGraph {
     pub origins: Vec<LoopOrigin>,
     /// The edges, sorted by their sources.
     pub edges: Vec<LoopEdge>,
-    /// Set if the graph has only a [sample](super::sampling) of the starts.
-    pub sampled_from: Option<StartSummary>,
     /// Memoizes [`FairTables::is_at_rest`].
     is_at_rest: FxHashMap<ConfigurationId, bool>,
 }

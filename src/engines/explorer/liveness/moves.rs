@@ -215,7 +215,8 @@ impl FairTables<'_> {
                     let transition = self.transition(id);
                     let target = transition.to;
                     let has_room = depth < max_depth && members.len() < MAX_CLOSURE_SIZE;
-                    if self.is_merged(transition) && !self.was_visited(target) && has_room {
+                    let is_silent = transition.kind == TransitionKind::Silent;
+ if is_silent && !self.was_visited(target) && has_room {
                         self.mark_visited(target);
                         members.push(ClosureMember { configuration: target, reached_by: Some(id) });
                     }
@@ -233,13 +234,6 @@ impl FairTables<'_> {
             self.steps.budget.check()?;
         }
         Ok(members)
-    }
-
-    /// Returns whether silent paths include a transition. With [orbits](super::symmetry::orbits),
-    /// each reception is a move of its own.
-    fn is_merged(&self, transition: Transition) -> bool {
-        transition.kind == TransitionKind::Silent
-            && (transition.received.is_empty() || !self.learned.uses_orbits)
     }
 
     /// Makes all configurations unvisited.

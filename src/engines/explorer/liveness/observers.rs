@@ -9,7 +9,7 @@ use super::moves::ClosureSummary;
 use super::states::{GlobalState, error_to_stop};
 use super::steps::FAILURE;
 use super::tables::{FairTables, TableAccess, TableQuery};
-use crate::reduction::projection::SnapshotViolations;
+use crate::invariants::{SnapshotViolations, test_combinations};
 use crate::system::asynchronous::parts::{Parts as _, StatePart};
 use search::system::SearchStop;
 use search::system::TransitionError;
@@ -118,9 +118,7 @@ impl FairTables<'_> {
         let words = self.reference_state(&no_snapshots, state.history, state.adversary);
 
         let steps = &mut self.steps;
-        let violations = self
-            .invariants
-            .test(&mut steps.system, words, snapshots_by_node, &steps.budget)
+        let violations = test_combinations(&mut steps.system, words, snapshots_by_node, &steps.budget)
             .map_err(|stop| match stop {
                 SearchStop::Limit(bound) => error_to_stop(bound.into()),
                 SearchStop::NeedsFallback(_) => stop,

@@ -31,7 +31,6 @@
 //! takes, as their files show. They leave the end of the stem and the inputs of each node as they
 //! are, and with them the loop, its fairness and its outcome. The global snapshots along the stem
 //! do change, so both are off if these matter ([`super::monotonicity::needs_every_snapshot`]).
-//! They are also off once the search merges symmetric states into orbits.
 //!
 //! # Why the known steps are enough
 //!

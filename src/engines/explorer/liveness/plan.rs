@@ -148,7 +148,7 @@ impl<'t, 'p> RunPlanner<'t, 'p> {
         )?;
         self.plan.extend(plan_saturation(self.tables, &mut next, self.state.nodes.clone())?);
 
-        let permutation = TableAccess::Write(self.tables).canonicalize(&mut next, step)?;
+        let permutation = TableAccess::Write(self.tables).canonicalize(&mut next)?;
         if self.plan.len() >= LONG_PLAN {
             self.tables.steps.budget.check()?;
         }

@@ -12,7 +12,6 @@
 use super::configurations::Precision;
 use super::ids::RelationSubset;
 use super::stems::StemMove;
-use super::symmetry::orbits::{may_communicate_forever, orbits_support};
 use super::tables::{ConfigurationCache, TableAccess};
 use super::{FairSearch, OutcomeDetail};
 use crate::driver::SearchEnd;
@@ -36,13 +35,6 @@ const MIN_STATES_FOR_LOOPS: usize = 1 << 10;
 /// warm-up, in which random runs fill the table of steps.
 const MAX_COLD_STARTS: usize = 2;
 
-/// The search considers orbits once it knows this many local steps. Orbits are a mode of symmetry
-/// reduction that also keeps the table of steps small.
-const MIN_STEPS_FOR_ORBITS: usize = 1 << 14;
-
-/// With fewer symmetric values, orbits are not worth the reductions that they switch off.
-const MIN_VALUES_FOR_ORBITS: usize = 8;
-
 /// Why the search discards its states. The log has the text of the `Display` implementation.
 #[derive(Debug, Clone, Copy)]
 enum RestartReason<'p> {
@@ -58,10 +50,6 @@ enum RestartReason<'p> {
     WarmUpNeeded,
     /// See [`super::symmetry`].
     SymmetryEnabled,
-    /// See [`super::symmetry::orbits`].
-    OrbitsEnabled,
-    /// See [`may_communicate_forever`].
-    OrbitsRefuted,
     /// See [`Precision`].
     PrecisionRaised,
     /// See [`super::superseded`].
@@ -97,14 +85,6 @@ impl fmt::Display for RestartReason<'_> {
             Self::SymmetryEnabled => {
                 f.write_str("it has grown enough for symmetry reduction to pay off")
             }
-            Self::OrbitsEnabled => f.write_str(
-                "nodes seem to have many symmetric local states, so it switches to orbits, \
-                 without partial-order reduction",
-            ),
-            Self::OrbitsRefuted => f.write_str(
-                "orbits assume that nodes eventually stop communicating, but the known steps may \
-                 send or receive forever",
-            ),
             Self::LastingOrdered => f.write_str(
                 "a possible violation or outcome could not be confirmed, so it keeps old resent \
                  messages from arriving after newer ones",
@@ -218,21 +198,11 @@ impl FairSearch<'_> {
         Ok(())
     }
 
-    /// Returns whether the guesses about orbits and messages hold for all known steps, and
+    /// Returns whether the guesses about messages hold for all known steps, and
     /// requests a restart if they do not.
     pub(super) fn confirm_guesses(&mut self) -> Result<bool, SearchStop> {
         let tables = &mut self.stems.tables;
         tables.analyze_known_steps()?;
-
-        if tables.learned.uses_orbits
-            && may_communicate_forever(&tables.steps, tables.symmetric_values())
-        {
-            tables.learned.uses_orbits = false;
-            // Back to the initial setting. A later review can switch symmetry on again.
-            self.control.uses_symmetry = self.options.is_large;
-            self.request_restart(RestartReason::OrbitsRefuted);
-            return Ok(false);
-        }
 
         if tables.has_new_followers()? {
             self.request_restart(RestartReason::NotSuperseded);
@@ -262,33 +232,6 @@ impl FairSearch<'_> {
             && tables.find_symmetries().is_some()
     }
 
-    /// Switches to orbits if the number of local states seems to be exponential in the number of
-    /// symmetric values. This is decided only once.
-    pub(super) fn consider_orbits(&mut self) {
-        let tables = &self.stems.tables;
-        let is_forced = self.options.is_large;
-        let is_time = is_forced || tables.steps.table.known.len() >= MIN_STEPS_FOR_ORBITS;
-        if self.control.has_considered_orbits || !is_time {
-            return;
-        }
-        self.control.has_considered_orbits = true;
-
-        let Some(renaming) = tables.find_symmetries() else { return };
-        let is_enabled = tables.reductions.uses(Mechanism::Symmetry)
-            && tables.reductions.uses(Mechanism::Orbits);
-        if !is_enabled || !self.program().is_supported_by(orbits_support) {
-            return;
-        }
-
-        let values = renaming.values();
-        let has_many_values = values.len() >= MIN_VALUES_FOR_ORBITS;
-        if is_forced || (has_many_values && !may_communicate_forever(&tables.steps, values)) {
-            self.stems.tables.learned.uses_orbits = true;
-            self.control.uses_symmetry = true;
-            self.request_restart(RestartReason::OrbitsEnabled);
-        }
-    }
-
     /// Reacts to a violation or an outcome that could not be confirmed. Requests a restart with
     /// more precision if that can help, and otherwise returns the end of the search.
     pub(super) fn refine_or_give_up(&mut self) -> Option<SearchEnd> {
@@ -308,8 +251,6 @@ impl FairSearch<'_> {
         if tables.learned.precision == Precision::Separate && tables.could_order_lasting() {
             tables.learned.orders_lasting = true;
             tables.learned.takes_all_moves = true;
-            tables.learned.uses_orbits = false;
-            self.control.has_considered_orbits = true;
             self.request_restart(RestartReason::LastingOrdered);
             return None;
         }

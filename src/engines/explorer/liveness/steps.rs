@@ -30,7 +30,7 @@ use serde::{Deserialize, Serialize};
 
 /// Takes the place of the index of a violated property if a step fails, because it has a runtime
 /// error or exceeds a limit such as `--max-facts`.
-pub const FAILURE: GoalIndex = crate::reduction::projection::RUNTIME_ERROR;
+pub const FAILURE: GoalIndex = crate::invariants::RUNTIME_ERROR;
 
 /// Takes the place of the evaluator's local state for a node that has crashed.
 const CRASHED: LocalId = LocalId(u32::MAX);

@@ -26,8 +26,7 @@
 //! joined at this precision. So the sender adds nothing that a delayed reception would discard.
 //!
 //! Partial-order reduction is off, since it lets a due copy arrive before the lasting ones ahead of
-//! it, which would now discard them. Orbits leave out images of the known steps, so they are off
-//! too. Saturation discards nothing, which only adds runs.
+//! it, which would now discard them. Saturation discards nothing, which only adds runs.
 
 use super::configurations::MessageCopy;
 use super::ids::{ConfigurationId, List, MessageId};

@@ -18,11 +18,7 @@
 //! state. Renaming within a loop would obscure whether every node takes steps, so the graph of
 //! loops never renames. The search thus finds some image of each step and of each outcome, and we
 //! close both under the swaps: the steps because other reductions guess from them, and the outcomes
-//! to compare them. If the images of all steps are too many, [`orbits`] does without them.
-
-pub(super) mod orbits;
-
-pub(crate) use orbits::orbits_support;
+//! to compare them.
 
 use super::configurations::{BufferDraft, Configuration};
 use super::ids::{ConfigurationId, List, LocalRef, MessageId, StepId};
@@ -215,11 +211,6 @@ impl FairTables<'_> {
         self.renaming.as_ref().map_or(0..0, Renaming::swaps)
     }
 
-    /// The nodes and other values that are renamed, if symmetry is on.
-    pub(super) fn symmetric_values(&self) -> &[Value] {
-        self.renaming.as_ref().map_or(&[], Renaming::values)
-    }
-
     pub(crate) fn renamed_node(&self, permutation: u32, node: NodeId) -> NodeId {
         self.renaming.as_ref().map_or(node, |renaming| renaming.nodes(permutation)[node])
     }
@@ -280,10 +271,10 @@ impl FairTables<'_> {
         self.steps.step(from, action, inbox)
     }
 
-    /// Makes all images of the known steps known, unless the search uses orbits. A step is *known*
-    /// once the search has found it possible.
+    /// Makes all images of the known steps known. A step is *known* once the search
+    /// has found it possible.
     pub(crate) fn learn_images(&mut self) -> Result<(), SearchStop> {
-        if self.renaming.is_none() || self.learned.uses_orbits {
+        if self.renaming.is_none() {
             return Ok(());
         }
         plant_bug!(self.steps.mutation, ReductionBug::DeadImages, return Ok(()));
@@ -315,15 +306,7 @@ impl TableAccess<'_, '_> {
     pub(super) fn canonicalize(
         &mut self,
         state: &mut GlobalState,
-        last_step: StepId,
     ) -> Result<u32, SearchStop> {
-        // With orbits, we do not rename after a step that neither receives nor sends. That step may
-        // lie on a cycle, and since orbits compute no images of steps, a renaming along the way
-        // could hide the cycle.
-        if self.learned.uses_orbits && !self.steps[last_step].communicates() {
-            return Ok(IDENTITY);
-        }
-
         // The renaming only uses memoized results. If one is missing, we compute it and try again.
         loop {
             let Some(renaming) = &self.renaming else { return Ok(IDENTITY) };

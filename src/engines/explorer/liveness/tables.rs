@@ -22,7 +22,6 @@ use super::repetition::unordered_messages;
 use super::steps::Steps;
 use super::transitions::Transition;
 use crate::reduction::Reductions;
-use crate::reduction::projection::InvariantTester;
 use crate::reduction::renaming::Renaming;
 use bytemuck::{Pod, cast};
 use dedalus::program::{Feature, NodeId, Program, RelationId};
@@ -149,8 +148,6 @@ pub(super) struct SearchMemory {
     pub precision: Precision,
     /// See [`super::superseded`].
     pub orders_lasting: bool,
-    /// See [`super::symmetry::orbits`].
-    pub uses_orbits: bool,
     /// Whether partial-order reduction is off, usually because it has saved too few states.
     pub takes_all_moves: bool,
     /// The symmetric images of the first this many known steps are known too.
@@ -194,7 +191,6 @@ pub(super) struct FairTables<'p> {
     /// Whether the snapshots of stems are tested, and not only those of loops. See
     /// [`needs_every_snapshot`].
     pub tests_every_snapshot: bool,
-    pub invariants: InvariantTester,
     /// Whether the random runs of [`super::warm_up`] are under way. They guess no dead messages,
     /// and take no batches.
     pub is_warming_up: bool,
@@ -238,7 +234,6 @@ impl<'p> FairTables<'p> {
             has_pasts: program.has(Feature::Causal),
             node_count,
             tests_every_snapshot,
-            invariants: InvariantTester::new(program, options.reductions),
             is_warming_up: false,
             max_work: usize::MAX,
         }

@@ -30,16 +30,6 @@ pub enum ReductionBug {
     SilentHistory,
     /// A snapshot subsumes those with fewer facts, even if observers negate them.
     ShowsMore,
-    /// Projections leave out the nodes that an invariant reads through a helper.
-    NarrowHelpers,
-    /// Projections treat an aggregate like any other head.
-    NarrowAggregates,
-    /// Projections assume that blank nodes add no fact to a negated helper.
-    NarrowNegation,
-    /// Projections leave out the nodes that only a runtime error needs.
-    NarrowErrors,
-    /// One combination dismisses an alarm, although the invariant negates facts of all nodes.
-    FirmNegation,
     /// A move is left out although no other move leads to its snapshot.
     MoveUnseen,
     /// A state covers another one whatever their snapshots are.
@@ -116,10 +106,6 @@ pub enum ReductionBug {
     Steady,
     /// Under symmetry reduction, the renamed images of the outcomes are not added.
     OutcomeImages,
-    /// A sample of the loops is assumed to show all contested facts.
-    SampleHasAllFacts,
-    /// A property holds although only a sample of the loops was tested.
-    SampleProves,
     /// Outcomes count as real without a replay although messages are lasting.
     Unreplayed,
     /// Facts expire although a view of them can fail.

@@ -49,7 +49,6 @@
 
 use super::node_states::{NO_SNAPSHOT, NodeState, NodeStateId, NodeStates, NodeStep, NodeStepKind};
 use crate::reduction::observed::ObserverPolarities;
-use crate::reduction::projection::InvariantTester;
 use crate::reduction::{ReductionBug, Reductions};
 use dedalus::plant_bug;
 use dedalus::program::Program;
@@ -117,11 +116,10 @@ pub(super) struct MoveTable {
 impl MoveTable {
     pub(super) fn new(
         program: &Program,
-        invariants: &InvariantTester,
         reductions: Reductions,
     ) -> Self {
         let needs_few_tests = |&snapshots_per_node: &usize| {
-            invariants.max_tests(program.nodes.len(), snapshots_per_node) <= MAX_SNAPSHOT_TESTS
+            snapshots_per_node.saturating_pow(program.nodes.len() as u32) <= MAX_SNAPSHOT_TESTS
         };
         let max_walked_snapshots = (MIN_SNAPSHOT_LIMIT..=MAX_SNAPSHOT_LIMIT)
             .take_while(needs_few_tests)

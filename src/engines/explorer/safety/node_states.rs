@@ -8,8 +8,7 @@
 
 use super::moves::{MoveSummary, MoveTable};
 use crate::reduction::dead::{DeadMessages, LocalEdge};
-use crate::reduction::projection::InvariantTester;
-pub(super) use crate::reduction::projection::RUNTIME_ERROR;
+pub(super) use crate::invariants::RUNTIME_ERROR;
 use crate::reduction::renaming::Renaming;
 use crate::reduction::{ReductionBug, Reductions};
 use crate::system::asynchronous::adversary::NO_INJECTIONS;
@@ -158,7 +157,6 @@ pub(super) struct NodeStates<'p> {
     /// The steps of all node states, each of which owns a range.
     pub steps: Vec<NodeStep>,
     pub moves: MoveTable,
-    pub invariants: InvariantTester,
 }
 
 impl<'p> NodeStates<'p> {
@@ -184,10 +182,8 @@ impl<'p> NodeStates<'p> {
         };
 
         let lists = SliceInterner::starting_with(&[]);
-        let invariants = InvariantTester::new(system.program(), reductions);
         NodeStates {
-            moves: MoveTable::new(system.program(), &invariants, reductions),
-            invariants,
+            moves: MoveTable::new(system.program(), reductions),
             system,
             layout,
             dead: None,

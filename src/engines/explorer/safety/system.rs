@@ -13,7 +13,7 @@
 
 use super::moves::MoveSummary;
 use super::node_states::{NodeState, NodeStates, NodeStep, OutgoingMessages};
-use crate::reduction::projection::SnapshotViolations;
+use crate::invariants::{SnapshotViolations, test_combinations};
 use crate::reduction::renaming::{IDENTITY, RenamingMiss, RenamingScratch};
 use crate::system::asynchronous::{buffer, local, set_buffer};
 use crate::system::local::LocalId;
@@ -285,7 +285,7 @@ impl<'p> MoveSystem<'p> {
         let mut state = vec![0; self.snapshot_words().start];
         state.extend_from_slice(&view[self.node_count..]);
 
-        let NodeStates { invariants, system, budget, .. } = &mut self.node_states;
-        invariants.test(system, state, candidates, budget)
+        let NodeStates { system, budget, .. } = &mut self.node_states;
+        test_combinations(system, state, candidates, budget)
     }
 }

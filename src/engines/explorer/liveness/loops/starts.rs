@@ -16,7 +16,6 @@ use crate::liveness::ids::{ConfigurationId, List, LocalRef, SliceSet, SnapshotWo
 use crate::liveness::messages::MessagesTo;
 use crate::liveness::observers::cartesian_product;
 use crate::liveness::rest::RestPoint;
-use crate::liveness::sampling::StartSummary;
 use crate::liveness::states::GlobalState;
 use crate::liveness::stems::{FETCHED_AT_ONCE, StoredStems, UncoveredState};
 use crate::liveness::tables::{FairTables, TableAccess, TableQuery};
@@ -43,9 +42,6 @@ pub(super) fn graph_of_starts(
             finder.add_starts(&Stem { id: chunk[index], state })?;
         }
     }
-    if finder.is_sampling {
-        finder.graph.sampled_from = Some(finder.summary);
-    }
     Ok(finder.graph)
 }
 
@@ -67,12 +63,6 @@ struct StartFinder<'t, 'p> {
     graph: LoopGraph,
     /// Whether only the starts with a bad snapshot are needed.
     needs_bad_snapshot: bool,
-    sample_size: usize,
-    /// Whether some stem has had more than `sample_size` starts.
-    is_sampling: bool,
-    summary: StartSummary,
-    /// The rest points that occur in the starts so far.
-    used_rest_points: FxHashSet<ConfigurationId>,
     /// The rest points of each stem so far, as a [`state_key`]. Many stems have the same.
     seen_rest_points: SliceSet,
     /// Memoizes [`Self::possible_snapshots`].
@@ -83,10 +73,6 @@ struct StartFinder<'t, 'p> {
 
 impl<'t, 'p> StartFinder<'t, 'p> {
     fn new(tables: &'t mut FairTables<'p>, wanted: WantedLoops) -> Self {
-        let sample_size = match wanted {
-            WantedLoops::ForProperties => usize::MAX,
-            WantedLoops::UpTo(size) => size,
-        };
         // If timers wait for a quiet state, loops are made to start in one. We then cannot also
         // require a bad snapshot at the start, since it may occur elsewhere in the loop.
         let needs_bad_snapshot =
@@ -95,10 +81,6 @@ impl<'t, 'p> StartFinder<'t, 'p> {
             tables,
             graph: LoopGraph { wanted, ..LoopGraph::default() },
             needs_bad_snapshot,
-            sample_size,
-            is_sampling: false,
-            summary: StartSummary::default(),
-            used_rest_points: FxHashSet::default(),
             seen_rest_points: SliceSet::default(),
             snapshots_by_local: FxHashMap::default(),
             may_be_bad: FxHashMap::default(),
@@ -125,50 +107,8 @@ impl<'t, 'p> StartFinder<'t, 'p> {
         if self.needs_bad_snapshot {
             self.add_combinations_by_snapshots(stem, &rest_points)
         } else {
-            self.add_all_or_sample(stem, &rest_points)
+            self.add_combinations(stem, &rest_points)
         }
-    }
-
-    fn add_all_or_sample(
-        &mut self,
-        stem: &Stem,
-        rest_points: &[List<RestPoint>],
-    ) -> Result<(), SearchStop> {
-        let mut combinations: usize = 1;
-        for &of_node in rest_points {
-            let points = self.tables.steps.list(of_node);
-            self.summary.rest_points.extend(points.iter().map(|point| point.configuration));
-            combinations = combinations.saturating_mul(points.len());
-        }
-
-        if !self.is_sampling {
-            let count =
-                self.add_combinations(stem, rest_points, self.sample_size.saturating_add(1))?;
-            if count <= self.sample_size {
-                return Ok(());
-            }
-            self.is_sampling = true;
-            self.summary.combinations = combinations;
-        }
-        self.add_unused_rest_points(stem, rest_points)
-    }
-
-    /// Tries one combination for each rest point that no start has yet.
-    fn add_unused_rest_points(
-        &mut self,
-        stem: &Stem,
-        rest_points: &[List<RestPoint>],
-    ) -> Result<(), SearchStop> {
-        for (node, &of_node) in rest_points.iter().enumerate() {
-            for point in self.tables.steps.list(of_node).to_vec() {
-                if !self.used_rest_points.contains(&point.configuration) {
-                    let mut narrowed = rest_points.to_vec();
-                    narrowed[node] = self.tables.steps.intern(&[point]);
-                    self.add_combinations(stem, &narrowed, 1)?;
-                }
-            }
-        }
-        Ok(())
     }
 
     /// Adds the same starts as [`Self::add_combinations`]. If many rest points look alike to
@@ -188,7 +128,7 @@ impl<'t, 'p> StartFinder<'t, 'p> {
         let combinations = cartesian_product(&groups_by_node);
         let grouping_pays = combinations.len() <= MAX_SNAPSHOT_TESTS.min(ungrouped_count / 2);
         if !grouping_pays {
-            self.add_combinations(stem, rest_points, usize::MAX)?;
+            self.add_combinations(stem, rest_points)?;
             return Ok(());
         }
 
@@ -196,7 +136,7 @@ impl<'t, 'p> StartFinder<'t, 'p> {
             let snapshots: Vec<_> = groups.iter().map(|group| group.snapshots).collect();
             if self.may_be_bad(&snapshots, &stem.state)? {
                 let rest_points: Vec<_> = groups.iter().map(|group| group.rest_points).collect();
-                self.add_combinations(stem, &rest_points, usize::MAX)?;
+                self.add_combinations(stem, &rest_points)?;
             }
         }
         Ok(())
@@ -218,20 +158,17 @@ impl<'t, 'p> StartFinder<'t, 'p> {
             .collect()
     }
 
-    /// Tries up to `limit` compatible choices of one rest point for each node, by backtracking.
-    /// Returns their number.
+    /// Tries all compatible choices of one rest point for each node, by backtracking.
     fn add_combinations(
         &mut self,
         stem: &Stem,
         rest_points: &[List<RestPoint>],
-        limit: usize,
-    ) -> Result<usize, SearchStop> {
-        let mut count = 0;
+    ) -> Result<(), SearchStop> {
         // The rest points of the first nodes.
         let mut chosen: Vec<RestPoint> = Vec::new();
         // For each node up to the one that chooses next, the index of its next rest point to try.
         let mut cursors = vec![0];
-        while !cursors.is_empty() && count < limit {
+        while !cursors.is_empty() {
             let node = cursors.len() - 1;
             let options = self.tables.steps.list(rest_points[node]);
             let Some(&rest_point) = options.get(cursors[node]) else {
@@ -251,10 +188,9 @@ impl<'t, 'p> StartFinder<'t, 'p> {
                 cursors.push(0);
             } else {
                 self.add_start(stem, &chosen)?;
-                count += 1;
             }
         }
-        Ok(count)
+        Ok(())
     }
 
     /// Returns whether the chosen nodes can consume what they are certain to send each other. Only
@@ -304,7 +240,6 @@ impl<'t, 'p> StartFinder<'t, 'p> {
         let rest_points = self.tables.steps.intern(&nodes);
         let origin = LoopOrigin::Stem { state: stem.id, rest_points };
         self.graph.intern_state(self.tables, &start, origin)?;
-        self.used_rest_points.extend(nodes);
         Ok(())
     }
 
