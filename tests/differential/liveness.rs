@@ -128,8 +128,7 @@ fn compare_programs(
         let mut checked = check(&program, Some(&right), options);
         if options.is_large && program.outputs_declared {
             // With so few models, even a small search leaves out symmetric images.
-            let few =
-                ExhaustiveOptions { max_models: 0, detail: OutcomeDetail::Facts, ..options };
+            let few = ExhaustiveOptions { max_models: 0, detail: OutcomeDetail::Facts, ..options };
             checked = check(&program, Some(&right), few).and(checked);
         }
         if checked == Ok("open on the tables only") {

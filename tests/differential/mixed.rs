@@ -6,6 +6,7 @@
 //! `WATERSHED_FOCUS` names a feature that all programs have, such as `timers` or `crashes`. Without
 //! it, programs mix the features freely.
 
+mod network;
 mod outcomes;
 mod simulation;
 mod tools;

@@ -212,11 +212,9 @@ fn limits_end_a_request_but_not_the_server() {
         (["--timeout=600", "--max-memory=64MiB"], "memory"),
     ] {
         let served = Served::new(&limits);
-        for walk in [Value::Null, json!({ "schedule": "", "action": { "reach": "bad" } })] {
-            let (_, body) = served.send(&post("/ask", request(ENDLESS, walk)));
-            let (_, reason) = body.split_once("inconclusive: ").unwrap_or_else(|| panic!("{body}"));
-            assert!(reason.lines().next().is_some_and(|line| line.contains(word)), "{body}");
-        }
+        let (_, body) = served.send(&post("/ask", request(ENDLESS, Value::Null)));
+        let (_, reason) = body.split_once("inconclusive: ").unwrap_or_else(|| panic!("{body}"));
+        assert!(reason.lines().next().is_some_and(|line| line.contains(word)), "{body}");
     }
 }
 
@@ -224,8 +222,7 @@ fn limits_end_a_request_but_not_the_server() {
 fn abandoned_requests_make_room() {
     let served = Served::new(&["--timeout=240"]);
     let started = std::time::Instant::now();
-    let endless =
-        post("/ask", request(ENDLESS, json!({ "schedule": "", "action": { "reach": "bad" } })));
+    let endless = post("/ask", request(ENDLESS, Value::Null));
     let abandoned = [(); 6].map(|()| served.connect(&endless));
     std::thread::sleep(std::time::Duration::from_millis(300));
     drop(abandoned);
@@ -252,12 +249,10 @@ fn a_serial_node_recovers_before_it_receives() {
     let recovered = view(json!({ "schedule": "a ; b restart ; b" }))["state"].to_string();
     assert!(!recovered.contains(">Recover<") && recovered.contains("Deliver"), "{recovered}");
 
-    for action in [json!("finish"), json!({ "reach": "got(#b)" })] {
-        let continued = view(json!({ "schedule": "a ; b restart", "action": action }));
-        let schedule = continued["schedule"].to_string();
-        assert!(schedule.contains("b{m(#b)}"), "{schedule}");
-        assert!(!continued["notes"].to_string().contains("error"), "{continued}");
-    }
+    let continued = view(json!({ "schedule": "a ; b restart", "action": "finish" }));
+    let schedule = continued["schedule"].to_string();
+    assert!(schedule.contains("b{m(#b)}"), "{schedule}");
+    assert!(!continued["notes"].to_string().contains("error"), "{continued}");
 }
 
 #[test]
@@ -273,7 +268,6 @@ fn mistakes_have_codes() {
         json!({ "schedule": "loop: a" }),
         json!({ "schedule": (["a"; 900].join(";")) }),
         json!({ "schedule": "", "action": "finish" }),
-        json!({ "schedule": "", "action": { "reach": "q(#b, X" } }),
         step(json!({ "node": 2, "messages": [] })),
         step(json!({ "node": 1, "messages": [0] })),
         step(json!({ "node": 1, "messages": [1] })),
@@ -282,9 +276,6 @@ fn mistakes_have_codes() {
         let answer = served.ask(&request(text, walk.clone()));
         assert!(answer["view"]["notes"].to_string().contains("error E"), "{walk}: {answer}");
     }
-    let wrong_type = json!({ "schedule": "", "action": { "reach": "s(#a, 3)" } });
-    let answer = served.ask(&request("lattice s(X: set); p(#a, 1); s({X}) :- p(X);", wrong_type));
-    assert!(answer["view"]["notes"].to_string().contains("expected a set"), "{answer}");
     for body in ["", "{", "[]", r#"{"files": [], "options": {}}"#, &"[".repeat(100_000)] {
         assert!(served.send(&post("/ask", body)).1.contains("E2002"));
     }

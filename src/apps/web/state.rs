@@ -2,11 +2,12 @@
 //! follow.
 
 use crate::offers::{StepOffer, faults, offers, step_receiving};
-use semantics::snapshot::located;
 use dedalus::escape::line as visible;
+use dedalus::program::{Fact, RelationId};
 use dedalus::program::{Fault, NodeId, Program, Property, PropertyKind};
 use dedalus::schedule::ScheduledStep;
 use dedalus::source::SourceMap;
+use semantics::snapshot::{VisibleNodes, located};
 
 use maud::{Markup, html};
 use render::trace::page::effects;

@@ -1,19 +1,18 @@
 //! Changes a run as the user asks, replays it with the reference evaluator, and shows it.
 
 use crate::offers::{faults, offers, step_receiving};
-use crate::state::{self, MAX_LISTED};
+use crate::state::{self};
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::escape::line as visible;
-use dedalus::program::{NodeId, Program, RelationId};
+use dedalus::program::{NodeId, Program};
 use dedalus::schedule::parse::{parse, parse_prefix};
-use dedalus::schedule::{Schedule, ScheduledStep, show_input, show_message};
+use dedalus::schedule::{Schedule, ScheduledStep};
 use dedalus::source::SourceMap;
 use machine::SimulationEnd;
 use maud::{Markup, html};
 use render::trace::{MAX_STEPS, page};
 use render::words::{counted, describe_facts, listed};
 use semantics::budget::Budget;
-use semantics::eval::EvalError;
 use semantics::replay::ImpossibleStep;
 use semantics::{Simulation, StepRecord, check_lasso};
 use serde::{Deserialize, Serialize};
@@ -248,8 +247,7 @@ impl Walker<'_> {
     /// limit.
     fn finish(&mut self, stem: Vec<ScheduledStep>) -> Schedule {
         let budget = Budget { max_transitions: MAX_STEPS, ..self.budget.with_half_the_time() };
-        let mut run =
-            machine::finish(self.program, &stem, &budget);
+        let mut run = machine::finish(self.program, &stem, &budget);
         match run.end {
             SimulationEnd::Closed(_) => {}
             // The replay of this step reports the error.
@@ -268,6 +266,4 @@ impl Walker<'_> {
         }
         run.schedule
     }
-
 }
-

@@ -10,6 +10,6 @@
 //! words, as with SPIN's collapse compression, and most transitions need only cache lookups.
 
 pub mod asynchronous;
-pub(crate) mod cache;
+pub mod cache;
 pub mod local;
 pub mod network;

@@ -33,7 +33,7 @@ mod walk;
 pub use priorities::{Continuation, run_by_priority};
 pub use rounds::RoundDelivery;
 pub use runs::{
-    RandomSteps, RunPlan, SchedulingPolicy, SimulatedRun, SimulationEnd, Watcher, execute, finish, run,
-    run_with,
+    RandomSteps, RunPlan, SchedulingPolicy, SimulatedRun, SimulationEnd, Watcher, execute, finish,
+    run, run_with,
 };
 pub use sampler::Sampler;

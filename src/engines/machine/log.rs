@@ -4,11 +4,11 @@
 //! [`Event::Step`]. If the run ends in a loop, the events before the loop are its *stem*.
 
 use crate::steps::Machine;
+use dedalus::program::{AffectedMessages, Fault, LocatedFact, NodeId};
+use dedalus::schedule::{Delivered, Schedule, ScheduledStep};
 use explorer::eval::store::FactId;
 use explorer::system::local::{NOTHING_SENT, StepKey};
 use explorer::system::network::AddressedFact;
-use dedalus::program::{AffectedMessages, Fault, LocatedFact, NodeId};
-use dedalus::schedule::{Delivered, Schedule, ScheduledStep};
 use search::system::TransitionError;
 
 /// Selects some of the facts that a step sends. Bit i stands for those whose index is i modulo 32.

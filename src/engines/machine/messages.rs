@@ -15,7 +15,9 @@ pub(crate) enum SentKind {
     /// The step sets a timer.
     Timer,
     /// The `may` or `must` rule with this index offers an input.
-    Offer { rule: usize },
+    Offer {
+        rule: usize,
+    },
     /// The step cancels the timers that match the fact.
     Cancellation,
 }

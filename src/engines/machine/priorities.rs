@@ -117,7 +117,11 @@ impl Prefix<'_> {
         Some(ScheduledStep { deliver, ..step.clone() })
     }
 
-    fn close_with(mut self, cycle: &[ScheduledStep], replay: &mut Simulation<'_>) -> Option<LassoRun> {
+    fn close_with(
+        mut self,
+        cycle: &[ScheduledStep],
+        replay: &mut Simulation<'_>,
+    ) -> Option<LassoRun> {
         for _ in 0..MAX_ITERATIONS {
             let lasso = Schedule { stem: self.steps.clone(), cycle: cycle.to_vec() };
             if let Ok(run) = check_lasso_in(replay, &lasso) {

@@ -22,16 +22,16 @@ mod shorten;
 
 pub use outcomes::SampledOutcome;
 
-use crate::walk;
-use archive::Archive;
 use crate::bias::{self, Bias, Focus};
-use dedalus::program::{DeliveryOrder, Fact, Feature, Program};
-use dedalus::schedule::Schedule;
 use crate::log::Event;
-use outcomes::SampledOutcomes;
 use crate::random::SplitMix64;
 use crate::rounds::{FairLoop, NO_FAIR_LOOP, RoundDelivery};
 use crate::steps::{MAX_STEPS, Machine, RUN_TOO_LARGE};
+use crate::walk;
+use archive::Archive;
+use dedalus::program::{DeliveryOrder, Fact, Feature, Program};
+use dedalus::schedule::Schedule;
+use outcomes::SampledOutcomes;
 use search::system::TransitionError;
 use semantics::budget::{Bound, Budget};
 

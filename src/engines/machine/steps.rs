@@ -13,16 +13,18 @@
 //! crashes and drift. Its buffers stay empty, because the messages are kept in a
 //! [`Network`].
 
-use crate::messages::{SentKind, WalkNote};
 use crate::log::Event;
+use crate::messages::{SentKind, WalkNote};
 use crate::walk::DeliveryEffect;
+use dedalus::program::{Fact, NodeId, Program, RelationId};
 use explorer::eval::store::FactId;
-use explorer::system::asynchronous::adversary::{Adversary, InjectedInput, Injections, NO_INJECTIONS};
+use explorer::system::asynchronous::adversary::{
+    Adversary, InjectedInput, Injections, NO_INJECTIONS,
+};
 use explorer::system::asynchronous::{AsynchronousSystem, CopyCounting, local};
 use explorer::system::cache::DirectMappedCache;
 use explorer::system::local::{LocalId, LocalTransition, NOTHING_SENT, StepKey};
 use explorer::system::network::{AddressedFact, EMPTY_BUFFER, EMPTY_INBOX};
-use dedalus::program::{Fact, NodeId, Program, RelationId};
 use network::{Network, Outgoing};
 use rustc_hash::FxHashMap;
 use search::system::{System as _, TransitionChoice, TransitionError};
@@ -140,8 +142,8 @@ impl<'p> Machine<'p> {
             state: Vec::new(),
             next_state: Vec::new(),
             network: Network::new(program),
- outgoing: Vec::new(),
- last_evaluated: NodeId(0),
+            outgoing: Vec::new(),
+            last_evaluated: NodeId(0),
             inbox: Vec::new(),
             log: Vec::new(),
             clock: 0,
@@ -286,7 +288,10 @@ impl<'p> Machine<'p> {
             SentKind::Timer => {
                 !self.is_in_flight(AddressedFact { to: node, fact }) && !self.cancels(sent, fact)
             }
-            SentKind::Cancellation => self.envelopes().iter().any(|timer| timer.to == node && self.cancels(sent, timer.message)),
+            SentKind::Cancellation => self
+                .envelopes()
+                .iter()
+                .any(|timer| timer.to == node && self.cancels(sent, timer.message)),
             SentKind::Offer { .. } => false,
         };
         Ok(!self.sent(sent).iter().any(has_effect))

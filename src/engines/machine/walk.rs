@@ -10,14 +10,14 @@
 //! messages get their turn.
 
 use crate::bias::{Bias, DelaySource};
-use crate::messages::{Envelope, addressed};
 use crate::log::{Event, SentMask};
+use crate::messages::{Envelope, addressed};
 use crate::random::SplitMix64;
 use crate::steps::{EvaluatedStep, Machine};
+use dedalus::program::NodeId;
 use explorer::system::asynchronous::local;
 use explorer::system::local::LocalTransition;
 use explorer::system::network::AddressedFact;
-use dedalus::program::NodeId;
 use network::ALL_COPIES;
 use search::system::TransitionError;
 
@@ -47,15 +47,8 @@ pub(crate) fn take_random_steps(
 ) -> Result<(), TransitionError> {
     let nodes = vec![NodeActions::default(); run.node_count() as usize];
     let max_repeats = MAX_REPEATS_PER_NODE * run.node_count();
-    let mut walk = RandomWalk {
-        run,
-        visit,
-        random,
-        bias,
-        nodes,
-        repeats: 0,
-        cumulative_weights: Vec::new(),
-    };
+    let mut walk =
+        RandomWalk { run, visit, random, bias, nodes, repeats: 0, cumulative_weights: Vec::new() };
     for node in walk.run.node_ids() {
         walk.reset_weights(node);
     }
@@ -206,7 +199,7 @@ impl RandomWalk<'_, '_> {
         }
 
         let Envelope { from, to, message, .. } = *envelope;
- let relation = self.run.fact(message).relation;
+        let relation = self.run.fact(message).relation;
         let mut delay = self.bias.delay(DelaySource::Relation(relation));
         if from == to {
             delay += self.bias.timer_delay;
@@ -228,7 +221,7 @@ impl RandomWalk<'_, '_> {
         let has_drift = self.run.system.program.delivery.drift.is_some();
 
         let is_wanted = is_observable || has_drift || self.bias.idles_in_place;
- if !is_wanted && self.run.idles_in_place(node)? {
+        if !is_wanted && self.run.idles_in_place(node)? {
             self.nodes[node].idle_weight = 0;
             return Ok(());
         }

@@ -249,7 +249,11 @@ impl<'p, M: Clone + Eq + Hash, N: Default> Network<'p, M, N> {
     }
 
     /// Cancels the selected timers of a node.
-    pub fn cancel_timers(&mut self, node: NodeId, mut is_selected: impl FnMut(&Envelope<M, N>) -> bool) {
+    pub fn cancel_timers(
+        &mut self,
+        node: NodeId,
+        mut is_selected: impl FnMut(&Envelope<M, N>) -> bool,
+    ) {
         self.envelopes.retain(|it| !(it.to == node && it.is_timer() && is_selected(it)));
         self.update_timers();
     }

@@ -56,8 +56,6 @@ use dedalus::program::{
 use dedalus::source::Span;
 use evaluate::ClauseEvaluator;
 use itertools::Itertools as _;
-use rand::SeedableRng as _;
-use rand::rngs::ChaCha8Rng;
 use semantics::budget::Budget;
 use semantics::snapshot::contradicts;
 use side_conditions::SideCondition;
@@ -307,7 +305,15 @@ impl Auditor<'_> {
         let is_watched =
             |relation| may_wait && self.conditions.contains(&(relation, SideCondition::Finite));
 
-        let run = |index| RandomRun::simulate(instance, 2 * seed + index, MAX_RUN_WORK, &is_watched, self.run_budget);
+        let run = |index| {
+            RandomRun::simulate(
+                instance,
+                2 * seed + index,
+                MAX_RUN_WORK,
+                &is_watched,
+                self.run_budget,
+            )
+        };
         let first = run(0)?;
         let second = run(1)?;
         self.work += first.work + second.work;

@@ -19,7 +19,7 @@ pub enum CompoundShape {
 
 /// A value that does not depend on the numbering of symbols, so that it can be compared across
 /// programs. The derived order is the order of the language.
-#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Constant {
     /// A 64-bit integer.
     Int(i64),

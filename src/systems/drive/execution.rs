@@ -153,13 +153,16 @@ impl Execution<'_> {
             }
             DrivenTrigger::Timer(fact) => unless(
                 self.network
-                    .timers.deliverable()
+                    .timers
+                    .deliverable()
                     .any(|timer| timer.to == node && timer.message.to_json(self.program) == *fact),
                 "that timer is not due",
             ),
             DrivenTrigger::Message { .. } => unless(
                 self.network
-.messages.deliverable().any(|copy| copy.to == node && copy.message.trigger() == *trigger),
+                    .messages
+                    .deliverable()
+                    .any(|copy| copy.to == node && copy.message.trigger() == *trigger),
                 "no such message can arrive",
             ),
         }

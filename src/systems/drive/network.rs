@@ -37,7 +37,8 @@ impl<'p> RealNetwork<'p> {
     /// Applies the step with this index.
     pub(crate) fn add_step(&mut self, index: usize, step: &RealStep) {
         let mut envelopes = self.messages.envelopes().iter();
-        let received = envelopes.position(|it| it.to == step.node && it.message.trigger() == step.trigger);
+        let received =
+            envelopes.position(|it| it.to == step.node && it.message.trigger() == step.trigger);
         if let Some(received) = received {
             self.messages.receive(received, 1, index as u32);
         }
@@ -69,7 +70,8 @@ impl<'p> RealNetwork<'p> {
             fires && step.inputs.contains(&timer.message) || !listed.contains(&timer.message)
         });
 
-        let describe = |timer: &RealFact| Outgoing::new(step.node, Some(timer.relation), timer.clone());
+        let describe =
+            |timer: &RealFact| Outgoing::new(step.node, Some(timer.relation), timer.clone());
         self.timers.send(step.node, index as u32, &Vec::from_iter(listed.iter().map(describe)));
     }
 }

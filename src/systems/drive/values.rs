@@ -32,7 +32,7 @@ pub(crate) fn node_named(program: &Program, name: &str) -> Option<NodeId> {
 }
 
 /// A fact whose values mean the same in all runs.
-#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(crate) struct RealFact {
     pub relation: RelationId,
     pub values: Vec<Constant>,

@@ -296,7 +296,9 @@ impl Guide<'_> {
         }
         let mut copies = Vec::new();
         for envelope in execution.network.messages.envelopes().iter().filter(|it| it.to == to) {
-            let real = execution.steps[envelope.message.sent_in].report.message(to, envelope.message.position);
+            let real = execution.steps[envelope.message.sent_in]
+                .report
+                .message(to, envelope.message.position);
             let of_model = self.messages_of(envelope.message.sent_in);
             if real.is_some_and(|real| fact.has_label(self.program, &real.label))
                 && of_model.iter().any(|it| it.to == to && it.fact == *fact)

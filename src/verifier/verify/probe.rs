@@ -24,8 +24,8 @@ use dedalus::program::{
 };
 use dedalus::schedule::Schedule;
 use explorer::reduction::Reductions;
-use machine::Sampler;
 use itertools::Itertools;
+use machine::Sampler;
 use semantics::budget::{Bound, Budget};
 use semantics::replay::replay;
 use semantics::simulate::Simulation;

@@ -18,7 +18,7 @@ use support::seeds;
 use verify::Problem;
 
 /// Returns what the options of a command line mean.
-fn options(arguments: &[String]) -> ResolveOptions {
+pub(super) fn options(arguments: &[String]) -> ResolveOptions {
     let value =
         |name: &str| arguments.iter().find_map(|one| one.strip_prefix(&format!("--{name}=")));
     let number = |name| value(name).map(|number| number.parse().expect("a number"));

@@ -38,10 +38,6 @@ class Explorer(pages.Page):
         self.page.fill(selector, text)
         self.wait()
 
-    def reach(self, goal):
-        self.fill("#goal", goal)
-        self.click("Find out")
-
     def shows(self, selector, text):
         found = " ".join(self.page.locator(selector).all_text_contents())
         assert text in found, f"{selector} has {found!r}, without {text!r}"
@@ -125,9 +121,6 @@ def step_undo_and_jump(browser):
     page.shows("#where", "step 2 of 2")
     page.fill("#text", text)
     page.shows("#where", "step 3 of 3")
-    for goal, advice in [("valeu", "did you mean `value`?"), ("value(red)", "`value(#node, constant)`"), ("value(#reg, _)", "for any fact")]:
-        page.reach(goal)
-        page.shows("#notes", advice)
     page.settled()
 
 
@@ -137,13 +130,6 @@ def runs_of_a_verdict_and_what_must_arrive(browser):
     page.click("Load run A")
     page.shows(".outcome", "runaway at n1")
     page.click("Load run B")
-    page.reach("runaway(#n1)")
-    page.shows("#notes", "impossible: ")
-    page.click("Start over")
-    page.reach("runaway(#n1)")
-    page.shows("#notes li", "n1 gets i_do(#n1, bride)")
-    page.shows(".fact", "runaway")
-    page.shot("serve-reach")
     page.settled()
 
 
@@ -242,9 +228,6 @@ def programs_and_links_inject_nothing(browser):
         is_text_in(selector)
     page.shot("serve-scripted")
     assert page.report().locator("img, [onload]").count() == 0
-    page.click("Start over")
-    page.reach("runaway(#\"</title><script>alert(2)</script>\", \"<script>document.title='taken'</script>\")")
-    is_text_in("#notes li")
     page.fill("#text", 'include "<img onerror=alert(1)>";')
     is_text_in("#diagnostics")
     assert not page.trouble, page.trouble

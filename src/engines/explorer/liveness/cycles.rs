@@ -150,10 +150,7 @@ impl CyclicSteps {
 
 /// Makes one pass that removes the candidates which receive something that no candidate sends.
 /// Returns for each message whether a remaining candidate sends it.
-fn remove_unsupplied_steps(
-    steps: &Steps<'_>,
-    candidates: &mut Vec<StepId>,
-) -> Vec<bool> {
+fn remove_unsupplied_steps(steps: &Steps<'_>, candidates: &mut Vec<StepId>) -> Vec<bool> {
     let mut sender_counts = vec![0usize; steps.table.messages.len()];
     for message in candidates.iter().flat_map(|&step| steps.sent_and_timers(step)) {
         sender_counts[message] += 1;

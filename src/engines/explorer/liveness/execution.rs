@@ -22,8 +22,8 @@ use super::plan::{PlanError, PlannedStep};
 use super::steps::{StepAction, Steps};
 use super::tables::FairTables;
 use dedalus::program::{AffectedMessages, Fault, LocatedFact, NodeId};
-use network::{Envelope, Network, Outgoing};
 use dedalus::schedule::{Delivered, Schedule, ScheduledStep};
+use network::{Envelope, Network, Outgoing};
 
 /// Beyond this many steps, clearing a channel checks the limits. A shorter run is finished even
 /// after a timeout, because it may be the answer.
@@ -60,8 +60,8 @@ impl<'t, 'p> PlanExecution<'t, 'p> {
         let locals = nodes.map(|node| tables.steps.initial_local(node)).collect();
         let mut execution = PlanExecution {
             network: Network::new(tables.steps.program),
- tables,
- locals,
+            tables,
+            locals,
             staged: Vec::new(),
             schedule: Vec::new(),
         };
@@ -212,7 +212,11 @@ impl<'t, 'p> PlanExecution<'t, 'p> {
                 continue;
             }
             let oldest = self.network.envelopes().iter().position(|it| it.message == id);
-            self.network.receive(oldest.ok_or(PlanError::Infeasible)?, 1, self.schedule.len() as u32);
+            self.network.receive(
+                oldest.ok_or(PlanError::Infeasible)?,
+                1,
+                self.schedule.len() as u32,
+            );
             let from = message.channel.map(|channel| channel.sender);
             delivered.push(Delivered { fact, from, copies: 1 });
         }

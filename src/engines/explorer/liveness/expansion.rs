@@ -132,9 +132,8 @@ impl TableAccess<'_, '_> {
         state: &GlobalState,
         expansion: &mut Expansion,
     ) -> Result<Inline<TransitionId>, SearchStop> {
-        let may_reorder = self.may_reorder
-            && !self.learned.orders_lasting
-            && !self.learned.takes_all_moves;
+        let may_reorder =
+            self.may_reorder && !self.learned.orders_lasting && !self.learned.takes_all_moves;
         let may_be_eager = self.may_be_eager;
         plant_bug!(self.steps.mutation, ReductionBug::EagerStamps, may_be_eager = true);
         if may_reorder

@@ -17,8 +17,6 @@ use super::stems::StoredStems;
 use super::tables::FairTables;
 use super::witness::{confirm_violation, lasso_run};
 use super::{FAILURE, FairSearchOptions};
-use crate::reduction::ReductionBug;
-use dedalus::plant_bug;
 use dedalus::program::{Feature, Program};
 use dedalus::schedule::Schedule;
 use search::system::SearchStop;
@@ -150,7 +148,7 @@ impl FairFindings {
             outcomes.add_images(tables, image_limit(program, options))?;
             let mut replayer = OutcomeReplayer::new(tables, stems.reborrow(), graph, outcomes);
             let comparison = replayer.judge_outcomes(options, coverage)?;
- self.keep_better_comparison(comparison, coverage == StemCoverage::Complete);
+            self.keep_better_comparison(comparison, coverage == StemCoverage::Complete);
         } else if program.outputs.is_empty() {
             let comparison = ComparedOutcomes::without_outputs(options, coverage);
             self.keep_better_comparison(comparison, coverage == StemCoverage::Complete);

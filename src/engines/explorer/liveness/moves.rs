@@ -216,7 +216,7 @@ impl FairTables<'_> {
                     let target = transition.to;
                     let has_room = depth < max_depth && members.len() < MAX_CLOSURE_SIZE;
                     let is_silent = transition.kind == TransitionKind::Silent;
- if is_silent && !self.was_visited(target) && has_room {
+                    if is_silent && !self.was_visited(target) && has_room {
                         self.mark_visited(target);
                         members.push(ClosureMember { configuration: target, reached_by: Some(id) });
                     }

@@ -118,11 +118,13 @@ impl FairTables<'_> {
         let words = self.reference_state(&no_snapshots, state.history, state.adversary);
 
         let steps = &mut self.steps;
-        let violations = test_combinations(&mut steps.system, words, snapshots_by_node, &steps.budget)
-            .map_err(|stop| match stop {
-                SearchStop::Limit(bound) => error_to_stop(bound.into()),
-                SearchStop::NeedsFallback(_) => stop,
-            })?;
+        let violations =
+            test_combinations(&mut steps.system, words, snapshots_by_node, &steps.budget).map_err(
+                |stop| match stop {
+                    SearchStop::Limit(bound) => error_to_stop(bound.into()),
+                    SearchStop::NeedsFallback(_) => stop,
+                },
+            )?;
         self.learned.work += violations.work;
         Ok(violations)
     }

@@ -34,7 +34,8 @@ use crate::system::asynchronous::parts::{Parts, StateItem, StatePart};
 use crate::system::local::LocalId;
 use bytemuck::Pod;
 use dedalus::plant_bug;
-use dedalus::program::{Fact, NodeId, Program, Value};
+use dedalus::program::Value;
+use dedalus::program::{Fact, NodeId, Program};
 use search::system::SearchStop;
 use search::words::number;
 
@@ -206,6 +207,11 @@ impl FairTables<'_> {
         result
     }
 
+    /// The nodes and other values that are renamed, if symmetry is on.
+    pub(super) fn symmetric_values(&self) -> &[Value] {
+        self.renaming.as_ref().map_or(&[], Renaming::values)
+    }
+
     /// Returns the numbers of the permutations that generate all others, if symmetry is on.
     pub(super) fn swaps(&self) -> std::ops::Range<u32> {
         self.renaming.as_ref().map_or(0..0, Renaming::swaps)
@@ -303,10 +309,7 @@ impl FairTables<'_> {
 impl TableAccess<'_, '_> {
     /// Replaces the state after `last_step` by the image that the search stores, and returns the
     /// number of the permutation.
-    pub(super) fn canonicalize(
-        &mut self,
-        state: &mut GlobalState,
-    ) -> Result<u32, SearchStop> {
+    pub(super) fn canonicalize(&mut self, state: &mut GlobalState) -> Result<u32, SearchStop> {
         // The renaming only uses memoized results. If one is missing, we compute it and try again.
         loop {
             let Some(renaming) = &self.renaming else { return Ok(IDENTITY) };

@@ -114,10 +114,7 @@ pub(super) struct MoveTable {
 }
 
 impl MoveTable {
-    pub(super) fn new(
-        program: &Program,
-        reductions: Reductions,
-    ) -> Self {
+    pub(super) fn new(program: &Program, reductions: Reductions) -> Self {
         let needs_few_tests = |&snapshots_per_node: &usize| {
             snapshots_per_node.saturating_pow(program.nodes.len() as u32) <= MAX_SNAPSHOT_TESTS
         };

@@ -7,8 +7,8 @@
 //! merges them into the transitions of the search.
 
 use super::moves::{MoveSummary, MoveTable};
-use crate::reduction::dead::{DeadMessages, LocalEdge};
 pub(super) use crate::invariants::RUNTIME_ERROR;
+use crate::reduction::dead::{DeadMessages, LocalEdge};
 use crate::reduction::renaming::Renaming;
 use crate::reduction::{ReductionBug, Reductions};
 use crate::system::asynchronous::adversary::NO_INJECTIONS;

@@ -19,7 +19,7 @@
 //! | [`describe`] | turning a choice into facts and faults, for a counterexample |
 //! | [`profile`] | explaining why a state space is large |
 
-pub(crate) mod adversary;
+pub mod adversary;
 mod describe;
 mod history;
 mod injections;
@@ -34,7 +34,8 @@ mod snapshots;
 mod timers;
 mod transitions;
 
-pub(crate) use layout::{buffer, local, set_buffer, set_local};
+pub use layout::local;
+pub(crate) use layout::{buffer, set_buffer, set_local};
 pub use pumping::CopyCounting;
 
 use super::local::{LocalSteps, UNDEFINED_SNAPSHOT};
@@ -89,8 +90,10 @@ use transitions::{NodeChoices, TransitionCaches};
 /// ```
 #[derive(Debug)]
 pub struct AsynchronousSystem<'p> {
-    pub(crate) program: &'p Program,
-    pub(crate) steps: LocalSteps,
+    /// The program that runs.
+    pub program: &'p Program,
+    /// The memoized steps of its nodes.
+    pub steps: LocalSteps,
     traffic: Traffic,
     /// The messages whose copies pile up, and are therefore counted only up to a cap.
     pumped: FxHashSet<MessageKey>,
@@ -98,7 +101,7 @@ pub struct AsynchronousSystem<'p> {
     /// `None` if the program has neither causal messages nor ordered timers.
     precedences: Option<PrecedenceTable>,
     /// `None` if the program has no faults, `may` or `must` rules, or `drift`.
-    pub(crate) adversary: Option<Adversary>,
+    pub adversary: Option<Adversary>,
     caches: TransitionCaches,
 
     message_numbers: PairNumbering<Link>,
@@ -107,7 +110,7 @@ pub struct AsynchronousSystem<'p> {
     output_scratch: Vec<FactId>,
 
     /// Whether the program has a global property, so that states contain snapshots.
-    pub(crate) has_snapshots: bool,
+    pub has_snapshots: bool,
     /// Whether every reachable snapshot matters, and not only those that recur in a fair run.
     tests_every_snapshot: bool,
     /// `None` unless the program has both history and a global property.
@@ -119,7 +122,7 @@ pub struct AsynchronousSystem<'p> {
     budget: Budget,
     /// A deterministic measure of the time spent on those rules: the number of rules and input
     /// facts, summed over all evaluations.
-    pub(crate) observer_work: usize,
+    pub observer_work: usize,
 }
 
 impl<'p> AsynchronousSystem<'p> {

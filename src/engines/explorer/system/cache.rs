@@ -8,7 +8,7 @@ const MAX_SLOTS: usize = 1 << 18;
 /// A direct-mapped cache for keys of a few words: each key has one possible slot, from which it
 /// evicts any other key. The cache doubles while evictions are frequent, up to a fixed size.
 #[derive(Debug, Clone)]
-pub(crate) struct DirectMappedCache<K, V> {
+pub struct DirectMappedCache<K, V> {
     /// The length is a power of two.
     slots: Vec<Option<(K, V)>>,
     /// How many entries were overwritten since the cache last grew.
@@ -28,7 +28,7 @@ impl<K: Copy + Eq + Hash, V: Copy> DirectMappedCache<K, V> {
 
     /// Returns the value for a key, unless it was never stored or has been evicted.
     #[inline]
-    pub(crate) fn get(&self, key: K) -> Option<V> {
+    pub fn get(&self, key: K) -> Option<V> {
         match &self.slots[self.slot_of(key)] {
             Some((stored_key, value)) if *stored_key == key => Some(*value),
             _ => None,
@@ -37,7 +37,7 @@ impl<K: Copy + Eq + Hash, V: Copy> DirectMappedCache<K, V> {
 
     /// Stores the value for a key, and returns that value.
     #[inline(never)]
-    pub(crate) fn put(&mut self, key: K, value: V) -> V {
+    pub fn put(&mut self, key: K, value: V) -> V {
         let is_crowded = self.evictions > self.slots.len() / 2;
         if is_crowded && self.slots.len() < MAX_SLOTS {
             self.grow();

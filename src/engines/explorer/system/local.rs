@@ -37,15 +37,17 @@ dedalus::define_id! {
 }
 
 /// The value of [`LocalTransition::sent`] for a step that sends nothing.
-pub(crate) const NOTHING_SENT: u32 = EMPTY_SET.0;
+pub const NOTHING_SENT: u32 = EMPTY_SET.0;
 
 /// Evaluating a step with this many rules and carried facts takes about as long as a transition.
 const SIZE_PER_TRANSITION: usize = 128;
 
 /// What determines a local step.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
-pub(crate) struct StepKey {
+pub struct StepKey {
+    /// The node that steps.
     pub node: NodeId,
+    /// Its state before the step.
     pub local: LocalId,
     /// Identifies the set of delivered facts.
     pub inbox: u32,
@@ -53,7 +55,7 @@ pub(crate) struct StepKey {
 
 /// The effects of a local step on the rest of the system.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub(crate) struct LocalTransition {
+pub struct LocalTransition {
     /// The node's next local state.
     pub next: LocalId,
     /// The sent facts, as a number for [`LocalSteps::sent`].
@@ -68,7 +70,7 @@ pub(crate) struct LocalTransition {
 
 /// The local steps of one program, which are evaluated on demand.
 #[derive(Debug)]
-pub(crate) struct LocalSteps {
+pub struct LocalSteps {
     evaluator: Dataflow,
     rule_count: usize,
     /// The relations with a `never` property that is checked in the steps of single nodes.
@@ -142,7 +144,7 @@ impl LocalSteps {
     /// # Errors
     /// Fails if a rule raises a runtime error, or at a limit.
     #[inline(always)]
-    pub(crate) fn step(
+    pub fn step(
         &mut self,
         node: NodeId,
         local: LocalId,
@@ -251,16 +253,18 @@ impl LocalSteps {
         Ok(())
     }
 
-    pub(crate) fn intern_fact(&mut self, fact: &Fact) -> FactId {
+    /// Returns the identifier of a fact.
+    pub fn intern_fact(&mut self, fact: &Fact) -> FactId {
         self.evaluator.facts_mut().intern(fact)
     }
 
-    pub(crate) fn fact(&self, id: FactId) -> &Fact {
+    /// Returns the fact with an identifier.
+    pub fn fact(&self, id: FactId) -> &Fact {
         self.evaluator.facts().get(id)
     }
 
     /// Iterates over all facts that have been interned.
-    pub(crate) fn all_facts(&self) -> impl Iterator<Item = &Fact> {
+    pub fn all_facts(&self) -> impl Iterator<Item = &Fact> {
         self.evaluator.facts().iter()
     }
 
@@ -275,13 +279,13 @@ impl LocalSteps {
     }
 
     /// The set of sent facts with this number, sorted by addressee and then by fact.
-    pub(crate) fn sent(&self, sent: u32) -> &[AddressedFact] {
+    pub fn sent(&self, sent: u32) -> &[AddressedFact] {
         self.evaluator.messages().get(SetId(sent))
     }
 
     /// A deterministic measure of the time spent: the number of rules and resulting facts, summed
     /// over all evaluations. It does not depend on what the evaluator has memoized.
-    pub(crate) fn work(&self) -> usize {
+    pub fn work(&self) -> usize {
         self.work
     }
 

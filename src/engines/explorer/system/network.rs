@@ -32,7 +32,7 @@ use search::system::BufferId;
 pub const MAX_DELIVERIES: u64 = 1 << 20;
 
 /// The buffer without messages, on both kinds of network.
-pub(crate) const EMPTY_BUFFER: BufferId = BufferId(0);
+pub const EMPTY_BUFFER: BufferId = BufferId(0);
 
 /// The inbox of an idle step, on both kinds of network.
-pub(crate) const EMPTY_INBOX: u32 = 0;
+pub const EMPTY_INBOX: u32 = 0;

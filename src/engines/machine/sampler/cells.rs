@@ -7,9 +7,6 @@
 //! same index and different terms". A cell is only a hash, since a collision merely loses a prefix.
 
 use crate::steps::Machine;
-use explorer::system::asynchronous::local;
-use explorer::system::cache::DirectMappedCache;
-use explorer::system::local::LocalId;
 use dedalus::function::Function;
 use dedalus::program::rule::AggregateBehavior;
 use dedalus::program::{
@@ -17,6 +14,9 @@ use dedalus::program::{
     VariableId,
 };
 use dedalus::sorts::Unifier;
+use explorer::system::asynchronous::local;
+use explorer::system::cache::DirectMappedCache;
+use explorer::system::local::LocalId;
 use rustc_hash::FxHashMap;
 use std::sync::Arc;
 

@@ -6,10 +6,10 @@
 use crate::log::{Event, logged_steps};
 use crate::rounds::{FairLoop, RoundDelivery};
 use crate::steps::Machine;
-use explorer::eval::store::FactId;
-use explorer::system::network::AddressedFact;
 use dedalus::program::{LocatedFact, NodeId};
 use dedalus::schedule::Schedule;
+use explorer::eval::store::FactId;
+use explorer::system::network::AddressedFact;
 use itertools::Itertools;
 use rustc_hash::FxHashMap;
 use search::system::TransitionError;

@@ -10,10 +10,10 @@
 
 use crate::log::Event;
 use crate::rounds::{FairLoop, RoundDelivery};
+use crate::shrink::remove_chunks;
 use crate::steps::Machine;
 use dedalus::schedule::Schedule;
 use itertools::Itertools;
-use crate::shrink::remove_chunks;
 use std::ops::Range;
 
 /// The maximum work for shortening one run.

@@ -101,14 +101,8 @@ fn axioms_with_trace(prover: &Prover<'_>, trace: &RandomRun) -> Vec<Axiom> {
 /// fair runs apply, then half of the time it returns the whole fair run instead.
 fn simulate(program: &Program, random: &mut ChaCha8Rng, budget: &Budget) -> Option<RandomRun> {
     // No relation is watched for endless growth, which would prolong the run.
-    let mut trace = RandomRun::simulate(
-        program,
-        random.random(),
-        MAX_RUN_WORK,
-        &|_| false,
-        
-        budget,
-    )?;
+    let mut trace =
+        RandomRun::simulate(program, random.random(), MAX_RUN_WORK, &|_| false, budget)?;
 
     let is_idle = |record: &StepRecord| record.delivered.is_empty() && record.sent.is_empty();
     let is_quiescent = trace

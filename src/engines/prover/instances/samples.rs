@@ -14,11 +14,11 @@ pub(crate) use reachable::{SampleSet, SampledStep, find_violation, sample_states
 
 use super::InstanceGenerator;
 use super::generate::ORIGINAL_SEED;
+use super::trace::random_steps;
 use crate::induction::cubes::NumericFacts;
 use crate::translate::rules::{ClausalProgram, PredicateId, predicate_of};
 use dedalus::program::cube::Aspect;
 use dedalus::program::{Fact, NodeId, Program, PropertyKind};
-use super::trace::random_steps;
 use dedalus::schedule::ScheduledStep;
 use semantics::Simulation;
 use semantics::budget::Budget;
@@ -81,14 +81,23 @@ impl SampledRuns {
                 let unique_seed = 256 * seed + run;
                 simulation.reset();
                 let random = random_steps(&instance.program, STEPS_PER_NODE, unique_seed);
- samples.add_run(&mut simulation, rules, &random.schedule(&instance.program, &budget));
+                samples.add_run(
+                    &mut simulation,
+                    rules,
+                    &random.schedule(&instance.program, &budget),
+                );
             }
         }
         tracing::debug!(runs = samples.runs.len(), work = samples.work, "sampled runs");
         samples
     }
 
-    fn add_run(&mut self, simulation: &mut Simulation<'_>, rules: &ClausalProgram, steps: &[ScheduledStep]) {
+    fn add_run(
+        &mut self,
+        simulation: &mut Simulation<'_>,
+        rules: &ClausalProgram,
+        steps: &[ScheduledStep],
+    ) {
         let program = simulation.program();
         let mut facts = NumericFacts::default();
         for record in steps.iter().map_while(|step| simulation.deliver(step).ok()) {

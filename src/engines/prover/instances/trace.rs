@@ -4,14 +4,13 @@
 //! of its steps come from the reference evaluator.
 
 use dedalus::program::{Fact, FaultLimits, NodeId, Program, RelationId, Value};
-use dedalus::schedule::{Delivered, ScheduledStep};
 use itertools::Itertools as _;
 use machine::{RandomSteps, RunPlan, SimulationEnd};
 use semantics::budget::{Bound, Budget};
 use semantics::facts::SortedFacts as _;
 use semantics::snapshot::VisibleNodes;
 use semantics::{Simulation, StepRecord};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 /// The length of the random prefix, in steps for each node.
 pub(crate) const RANDOM_STEPS: u32 = 4;
@@ -102,7 +101,12 @@ impl RandomRun {
         is_watched: &dyn Fn(RelationId) -> bool,
         budget: &Budget,
     ) -> Option<RandomRun> {
-        let budget = Budget { max_facts: MAX_FACTS_PER_STEP, max_states: usize::MAX, max_transitions: usize::MAX, ..budget.clone() };
+        let budget = Budget {
+            max_facts: MAX_FACTS_PER_STEP,
+            max_states: usize::MAX,
+            max_transitions: usize::MAX,
+            ..budget.clone()
+        };
         let simulation = &mut Simulation::memoizing(program, &budget);
         let mut trace = RandomRun::default();
         trace.record_snapshot(simulation)?;
@@ -143,7 +147,8 @@ impl RandomRun {
         budget: &Budget,
     ) -> Option<RandomRun> {
         let steps_per_node = steps.div_ceil(program.nodes.len().max(1)) as u32;
-        let mut random = RandomSteps { fault_odds: 5, ..random_steps(program, steps_per_node, seed) };
+        let mut random =
+            RandomSteps { fault_odds: 5, ..random_steps(program, steps_per_node, seed) };
         (random.faults.omissions, random.faults.duplications) = (0, 0);
 
         let simulation = &mut Simulation::new(program, budget);

@@ -168,7 +168,8 @@ impl Execution<'_> {
             if self.program.environment.timely {
                 self.work_off_obligations(max_tasks)?;
             }
-            let Some(timer) = self.network.timers.deliverable().find(|timer| (timer.step() as usize) < start)
+            let Some(timer) =
+                self.network.timers.deliverable().find(|timer| (timer.step() as usize) < start)
             else {
                 return Ok(());
             };
@@ -322,7 +323,8 @@ impl Execution<'_> {
                     .any(|step| step.node == *node && step.trigger == *trigger)
         };
         let is_served = |copy: &Envelope<MessageName>| {
-            let message = self.steps[copy.message.sent_in].report.message(copy.to, copy.message.position);
+            let message =
+                self.steps[copy.message.sent_in].report.message(copy.to, copy.message.position);
             let mut arrivals = self.steps[start..].iter().filter_map(|step| step.received.as_ref());
             copy.message.sent_in >= start
                 || arrivals.any(|(from, it)| *from == copy.from && Some(it) == message)

@@ -1,6 +1,6 @@
 //! Simulates single runs.
 
-use crate::{MARRIAGE, ORDER, budget, schedule};
+use crate::{MARRIAGE, ORDER, budget};
 use dedalus::program::Program;
 use machine::{SchedulingPolicy, SimulatedRun, SimulationEnd, finish, run};
 use semantics::budget::{Bound, Budget};
@@ -82,4 +82,3 @@ fn given_steps_that_are_impossible_are_skipped() {
     assert_eq!(run.schedule.show(&p), "n1 ; n1{i_do(#n1, bride)} ; n1{i_do(#n1, groom)} loop: n1");
     assert_eq!(model(&p, &run), ["i_do(#n1, bride)", "i_do(#n1, groom)", "runaway(#n1)"]);
 }
-

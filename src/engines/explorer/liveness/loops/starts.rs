@@ -20,7 +20,7 @@ use crate::liveness::states::GlobalState;
 use crate::liveness::stems::{FETCHED_AT_ONCE, StoredStems, UncoveredState};
 use crate::liveness::tables::{FairTables, TableAccess, TableQuery};
 use crate::system::local::EMPTY_SNAPSHOT;
-use rustc_hash::{FxHashMap, FxHashSet};
+use rustc_hash::FxHashMap;
 use search::system::SearchStop;
 use search::words::number;
 use std::collections::BTreeMap;

@@ -26,7 +26,7 @@ use std::ops::Range;
 pub(crate) const INITIAL_ADVERSARY_STATE: u32 = 0;
 
 /// The number of the default [`Injections`], which have neither an input nor a fault.
-pub(crate) const NO_INJECTIONS: u32 = 0;
+pub const NO_INJECTIONS: u32 = 0;
 
 /// The number of applications that are left for a rule without a limit.
 const UNLIMITED: u32 = u32::MAX;
@@ -66,7 +66,7 @@ impl NodeStatus {
 /// An application of a `may` or `must` rule.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Pod, Zeroable)]
 #[repr(C)]
-pub(crate) struct InjectedInput {
+pub struct InjectedInput {
     /// The index of the rule among the `may` and `must` rules.
     pub rule: u32,
     /// The [offer](super::injections) that is delivered to the node.
@@ -77,7 +77,8 @@ pub(crate) struct InjectedInput {
 
 /// What the adversary does in one step: at most one input, and any faults.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub(crate) struct Injections {
+pub struct Injections {
+    /// The input that the step takes.
     pub input: Option<InjectedInput>,
     /// The messages that are lost, sorted. If the node crashes, they count as no omission.
     pub lost: Vec<AddressedFact>,
@@ -131,7 +132,7 @@ pub(super) fn by_addressee(messages: &[AddressedFact]) -> impl Iterator<Item = &
 
 /// Interns the adversary's states and injections, and computes its transitions.
 #[derive(Debug, Clone)]
-pub(crate) struct Adversary {
+pub struct Adversary {
     /// The states, and also the lists of [`Self::intern_input_log`].
     pub(super) states: SliceInterner,
     injections: SliceInterner,
@@ -213,7 +214,7 @@ impl Adversary {
     }
 
     /// Whether a node can take a step: it has not crashed, and is not too far ahead of another.
-    pub(crate) fn may_step(&self, state: u32, node: NodeId) -> bool {
+    pub fn may_step(&self, state: u32, node: NodeId) -> bool {
         let status = self.status(state, node);
         status.is_running() && self.drift.is_none_or(|max_lead| status.lead < max_lead)
     }
@@ -225,7 +226,7 @@ impl Adversary {
     }
 
     /// Whether the `may` or `must` rule with this index can still be applied.
-    pub(crate) fn allows_input(&self, state: u32, rule: usize) -> bool {
+    pub fn allows_input(&self, state: u32, rule: usize) -> bool {
         self.inputs_left(state)[rule] > 0
     }
 
@@ -257,7 +258,8 @@ impl Adversary {
         cast_slice(self.states.get(number))
     }
 
-    pub(crate) fn intern_injections(&mut self, injections: &Injections) -> u32 {
+    /// Returns the number by which a transition refers to its injections.
+    pub fn intern_injections(&mut self, injections: &Injections) -> u32 {
         self.injections.intern(&injections.encode())
     }
 

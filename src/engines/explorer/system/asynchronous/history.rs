@@ -77,12 +77,12 @@ pub(super) struct HistoryKey {
 
 impl AsynchronousSystem<'_> {
     /// Reads the number of the history from a global state, if states have one.
-    pub(crate) fn history(&self, state: &[u32]) -> Option<u32> {
+    pub fn history(&self, state: &[u32]) -> Option<u32> {
         if self.histories.is_some() { Some(state[self.history_index()]) } else { None }
     }
 
     /// Returns the facts of the history with this number.
-    pub(crate) fn history_facts(&self, history: u32) -> BTreeSet<Fact> {
+    pub fn history_facts(&self, history: u32) -> BTreeSet<Fact> {
         self.histories.as_ref().map(|table| table.facts(history)).unwrap_or_default()
     }
 

@@ -78,7 +78,7 @@ impl AsynchronousSystem<'_> {
     }
 
     /// Whether a `serial` node has just restarted, so that it can only take its idle step.
-    pub(crate) fn is_recovering(&self, state: &[u32], node: NodeId) -> bool {
+    pub fn is_recovering(&self, state: &[u32], node: NodeId) -> bool {
         self.steps.is_recovering(node, local(state, node))
     }
 

@@ -22,7 +22,7 @@ pub(super) const WORDS_PER_NODE: usize = 2;
 
 /// Reads the local state of a node from a global state.
 #[inline]
-pub(crate) fn local(state: &[u32], node: NodeId) -> LocalId {
+pub fn local(state: &[u32], node: NodeId) -> LocalId {
     LocalId(state[WORDS_PER_NODE * node.index()])
 }
 
@@ -74,7 +74,7 @@ impl AsynchronousSystem<'_> {
 
     /// The positions of the snapshot words. The range is empty if states have none.
     #[inline]
-    pub(crate) fn snapshot_range(&self) -> Range<usize> {
+    pub fn snapshot_range(&self) -> Range<usize> {
         let start = self.end_of_buffers();
         if self.has_snapshots { start..start + self.program.nodes.len() } else { start..start }
     }

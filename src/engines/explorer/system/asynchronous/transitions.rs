@@ -118,7 +118,7 @@ impl AsynchronousSystem<'_> {
     /// Overwrites `next` with the state after `choice`, whose local step is `transition`. Returns
     /// whether this step or the new snapshot violates an invariant.
     #[inline(always)]
-    pub(crate) fn write_successor(
+    pub fn write_successor(
         &mut self,
         state: &[u32],
         choice: TransitionChoice,
@@ -200,7 +200,7 @@ impl AsynchronousSystem<'_> {
 
     /// Returns the `never` properties of single nodes that a local step violates, as sorted indices
     /// into the program's properties.
-    pub(crate) fn local_violations(
+    pub fn local_violations(
         &mut self,
         node: NodeId,
         local: LocalId,

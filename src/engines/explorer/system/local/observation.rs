@@ -107,7 +107,7 @@ impl LocalSteps {
     }
 
     /// The facts that a snapshot word shows, sorted. An undefined snapshot has none.
-    pub(crate) fn snapshot_facts(&self, word: u32) -> &[FactId] {
+    pub fn snapshot_facts(&self, word: u32) -> &[FactId] {
         if word == UNDEFINED_SNAPSHOT { &[] } else { self.observed_sets.get(word - 1) }
     }
 

@@ -96,7 +96,7 @@ impl LocalSteps {
     ///
     /// # Errors
     /// Fails if a rule raises a runtime error, or at a limit.
-    pub(crate) fn outputs(
+    pub fn outputs(
         &mut self,
         node: NodeId,
         local: LocalId,
@@ -132,7 +132,7 @@ impl LocalSteps {
     }
 
     /// Overwrites `facts` with the members of a set of output facts, sorted.
-    pub(crate) fn read_output_set(&self, node: NodeId, set: OutputSet, facts: &mut Vec<FactId>) {
+    pub fn read_output_set(&self, node: NodeId, set: OutputSet, facts: &mut Vec<FactId>) {
         facts.clear();
         facts.extend(self.output_tables.members(node, set));
     }
@@ -160,7 +160,7 @@ impl LocalSteps {
     /// Like [`Self::output_bounds`], but for each lattice cell, the intersection has the meet of
     /// its values, and the union has the parts of its values that the meet lacks. See
     /// [`search::system::SystemOutcomes::common_outputs`].
-    pub(crate) fn common_outputs(&mut self, node: NodeId, sets: &[OutputSet]) -> OutputBounds {
+    pub fn common_outputs(&mut self, node: NodeId, sets: &[OutputSet]) -> OutputBounds {
         let bounds = self.output_bounds(node, sets);
         let tables = &mut self.output_tables;
         if tables.lattices.is_empty() {

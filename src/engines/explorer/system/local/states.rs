@@ -207,7 +207,7 @@ impl LocalSteps {
     ///
     /// [`Self::step`] does not check this. It is up to the caller to deliver nothing.
     #[inline]
-    pub(crate) fn is_recovering(&self, node: NodeId, local: LocalId) -> bool {
+    pub fn is_recovering(&self, node: NodeId, local: LocalId) -> bool {
         let table = &self.states[node];
         table.marks_restarts && table.is_serial && table.is_booting(local)
     }
@@ -228,7 +228,7 @@ impl LocalSteps {
     }
 
     /// Returns the clock and the carried facts of a local state.
-    pub(crate) fn clock_and_facts(&self, node: NodeId, local: LocalId) -> (u32, Vec<FactId>) {
+    pub fn clock_and_facts(&self, node: NodeId, local: LocalId) -> (u32, Vec<FactId>) {
         let table = &self.states[node];
         let sets = table.carried(local).iter();
         let facts = sets.flat_map(|&set| self.set(set)).copied().collect();

@@ -6,8 +6,6 @@ use crate::instances::trace::{RandomRun, agree, facts_of};
 use crate::translate::rules::{ClausalProgram, PredicateId, predicate_of};
 use dedalus::program::{Fact, Key, Program, RelationId};
 use itertools::{Itertools as _, iproduct};
-use rand::SeedableRng as _;
-use rand::rngs::ChaCha8Rng;
 use semantics::budget::Budget;
 use semantics::snapshot::located;
 use std::cmp::Ordering;
@@ -55,7 +53,7 @@ impl RefutedClaims {
 
             let is_watched = &|_| false;
             let simulate = |run| {
- let seed = RUNS_PER_INSTANCE * seed + run;
+                let seed = RUNS_PER_INSTANCE * seed + run;
                 RandomRun::simulate(instance, seed, MAX_RUN_WORK, is_watched, budget)
             };
             let runs: Vec<RandomRun> = (0..RUNS_PER_INSTANCE).map_while(simulate).collect();

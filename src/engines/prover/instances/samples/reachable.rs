@@ -2,11 +2,11 @@
 //! system](crate::induction::system). A guessed invariant that one of these states violates is
 //! discarded.
 
-use super::{MAX_WORK, STEPS_PER_NODE};
-use crate::instances::trace::random_steps;
 use super::recorder::Recorder;
+use super::{MAX_WORK, STEPS_PER_NODE};
 use crate::induction::cubes::{self, CubeMatcher, NumericFacts};
 use crate::instances::generate::ORIGINAL_SEED;
+use crate::instances::trace::random_steps;
 use crate::instances::{GeneratedInstance, InstanceGenerator};
 use crate::translate::rules::ClausalProgram;
 use dedalus::program::Program;
@@ -104,7 +104,12 @@ fn instance_for_run(
     Some(instance)
 }
 
-fn steps_of_run(instance: &Program, set: SampleSet, seed: u64, budget: &Budget) -> Vec<ScheduledStep> {
+fn steps_of_run(
+    instance: &Program,
+    set: SampleSet,
+    seed: u64,
+    budget: &Budget,
+) -> Vec<ScheduledStep> {
     let extra_steps = 4 * (seed as u32 % 7);
     let steps_per_node = STEPS_PER_NODE + extra_steps;
     let random = match set {
