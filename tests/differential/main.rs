@@ -25,7 +25,6 @@ mod declarations;
 mod drive;
 mod evaluators;
 mod fault_injection;
-mod goal_search;
 mod keyed;
 mod liveness;
 mod mixed;

@@ -9,7 +9,6 @@ use crate::session::limits::ResourceOptions;
 use crate::session::options::ProgramOptions;
 use questions::Error;
 use questions::classify::ClassifyAnswer;
-use questions::report::Answer;
 use std::path::PathBuf;
 
 /// The arguments of `watershed classify`.

@@ -14,7 +14,6 @@ use dedalus::program::{Program, Property};
 use questions::Error;
 use questions::error::both;
 use questions::load::LoadedProgram;
-use questions::report::Answer;
 use semantics::log::{LogGuarantees, LoggedStep};
 use std::ffi::OsString;
 use syntax::load::{SourceInput, read_text};

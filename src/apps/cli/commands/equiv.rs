@@ -8,7 +8,6 @@ use crate::session::options::{ProgramOptions, ReadingOptions};
 use dedalus::diagnostic::{Diagnostic, codes};
 use questions::equiv::question::{EquivRequirement, unlimited_inputs};
 use questions::equiv::{self, EquivCase};
-use questions::report::Answer;
 use questions::{Error, Settings};
 use std::ffi::{OsStr, OsString};
 use std::path::Path;

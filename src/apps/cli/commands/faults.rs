@@ -14,7 +14,6 @@ use crate::session::limits::CaseLimitOptions;
 use crate::session::options::{FaultArguments, ProgramOptions};
 use model::Model;
 use questions::keywords::ToleranceVerdict;
-use questions::report::Answer;
 use questions::series::SeriesUpdate;
 use questions::tolerance::tabulate;
 use questions::tolerance::view::ToleranceCase;

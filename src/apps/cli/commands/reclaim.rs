@@ -13,7 +13,6 @@ use edelweiss::view::ReclaimCase;
 use model::ResolveOptions;
 use questions::Error;
 use questions::load::LoadedProgram;
-use questions::report::Answer;
 use std::path::PathBuf;
 use verify::read::{AnalyzedProgram, compound_node_error, read_model};
 

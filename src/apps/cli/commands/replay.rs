@@ -17,7 +17,6 @@ use itertools::Itertools;
 use questions::Error;
 use questions::replay::{MAX_LISTED, ReplayAnswer};
 use questions::replay::{ReplayStop, ReplayedSchedule, replay_without_claim, stop_reason};
-use questions::report::Answer;
 use render::words::{conjoined, describe_facts};
 use semantics::budget::Budget;
 use semantics::divergence::check_faults;
