@@ -1,8 +1,7 @@
 //! Tests `watershed serve` over HTTP: who may ask, what a request can read, its limits, and damaged
 //! requests.
 //!
-//! `browser.rs` tests the page, and `tests/differential/goal_search.rs` the search for steps that
-//! make a fact true.
+//! `browser.rs` tests the page.
 
 use serde_json::{Value, json};
 use std::io::{BufRead as _, BufReader, Read as _, Write as _};

@@ -2,6 +2,7 @@
 //! use which, how files are named and formatted, and that every test runs.
 
 mod code;
+mod trust;
 
 use code::{code_of, without_tests};
 use semantics::mechanism::Mechanism;
@@ -63,29 +64,29 @@ struct Absence {
 }
 
 /// The files of the library, of `conform` and of the papers that show answers.
-const VIEWS: &[&str] = &["/view", "/json", "/answer", "/sarif", "/reproduced"];
+const VIEWS: &[&str] = &["/view", "/json", "/answer", "/sarif", "/reproduced", "/report"];
 
 const ABSENCES: &[Absence] = &[
     Absence {
-        of: &["explorer/eval", "conform/incremental"],
+        of: &["engines/explorer/eval", "systems/conform/incremental"],
         except: &[],
         absent: &["dedalus::schedule", "crate::system", "explorer::system"],
         reason: "a local step does not depend on networks and schedules",
     },
     Absence {
-        of: &["explorer/system"],
+        of: &["engines/explorer/system"],
         except: &[],
         absent: &["dedalus::schedule", "syntax::", "search::explore", "search::ultimate"],
         reason: "a transition system does not depend on who searches it",
     },
     Absence {
-        of: &["search/"],
+        of: &["engines/search/"],
         except: &["search/system"],
         absent: &["dedalus::program", "dedalus::schedule", "syntax::", "semantics::eval"],
         reason: "a search sees only the trait `System`",
     },
     Absence {
-        of: &["prover/"],
+        of: &["engines/prover/"],
         // The audit is where one checks the other.
         except: &["prover/audit"],
         absent: &["program::scalar", "eval::scalar", "eval::naive"],
@@ -93,11 +94,11 @@ const ABSENCES: &[Absence] = &[
     },
     Absence {
         of: &[
-            "report/",
-            "questions/json",
-            "questions/sarif",
-            "questions/view",
-            "conform/json",
+            "verifier/render/",
+            "verifier/questions/json",
+            "verifier/questions/sarif",
+            "verifier/questions/view",
+            "systems/conform/json",
             "papers/blazes/coordinate/json",
             "papers/blazes/flow/json",
             "papers/edelweiss/json",
@@ -114,7 +115,7 @@ const ABSENCES: &[Absence] = &[
         reason: "output shows what a question answered, and computes nothing",
     },
     Absence {
-        of: &["questions/", "conform/", "papers/"],
+        of: &["verifier/questions/", "systems/conform/", "papers/"],
         except: VIEWS,
         absent: &["render::"],
         reason: "an answer does not depend on how it is shown",
@@ -145,7 +146,11 @@ fn some_modules_do_not_depend_on_others() {
     let files: Vec<(String, String)> =
         sources().into_iter().map(|one| (one.file, code_of(&one.text))).collect();
     for Absence { of, except, absent, reason } in ABSENCES {
-        for part in of.iter().chain(*except) {
+        for start in *of {
+            let start = format!("src/{start}");
+            assert!(files.iter().any(|(file, _)| file.starts_with(&start)), "no file in {start}");
+        }
+        for part in *except {
             assert!(
                 files.iter().any(|(file, _)| file.contains(part)),
                 "no file has {part} in its path"
@@ -274,13 +279,13 @@ fn the_library_needs_no_command_line_server_or_paper() {
 #[test]
 fn the_tests_of_the_language_need_no_search() {
     let options = ["--package=model", "--edges=normal,build,dev"];
-    let findings = dependencies_among(&options, &["analysis", "search", "explorer"]);
+    let findings = dependencies_among(&options, &["classifier", "search", "explorer"]);
     none("`cargo test -p model` should not have to compile these packages", findings);
 }
 
 #[test]
 fn no_engine_depends_on_the_model_and_its_lints() {
-    for engine in ["analysis", "explorer", "path_conditions", "prover", "semantics"] {
+    for engine in ["classifier", "explorer", "path_conditions", "prover", "semantics"] {
         let options = [&format!("--package={engine}"), "--edges=normal,build"];
         none("an engine reads only the program", dependencies_among(&options, &["model"]));
     }

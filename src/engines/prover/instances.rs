@@ -35,7 +35,7 @@ pub(crate) mod trace;
 pub use suggestions::CandidateAssumption;
 
 use crate::translate::rules::ClausalProgram;
-use crate::translate::{SerialNodes, faulty_nodes, roles, serial_nodes, translate};
+use crate::translate::{SerialNodes, faulty_nodes, named_nodes, roles, serial_nodes, translate};
 use dedalus::program::{
     Fact, Premise, Program, RelationId, Spelling, SymbolId, Symbols, Value, When,
 };
@@ -322,25 +322,4 @@ fn with_new_symbols(symbols: &Symbols, count: usize) -> (Symbols, Vec<Value>) {
     let extended = Symbols::new(names);
     let new = new_names.iter().filter_map(|name| extended.get(name)).map(Value::Symbol).collect();
     (extended, new)
-}
-
-/// Returns the nodes that the protocol and its declarations name.
-pub(crate) fn named_nodes(program: &Program) -> BTreeSet<Value> {
-    let mut named = program.nodes_named_by_protocol();
-    for (premise, _) in &program.premises.assumptions {
-        if let Premise::Node(node) = premise {
-            named.insert(*node);
-        }
-    }
-
-    // `serial` singles out nodes unless it holds for all of them.
-    if let SerialNodes::Some { .. } = serial_nodes(program) {
-        let serial = program.node_ids().filter(|&node| program.is_serial(node));
-        named.extend(serial.map(|node| program.node_value(node)));
-    }
-
-    // A counterexample is replayed with the same `--faulty`, so the nodes that it names must exist.
-    named.extend(faulty_nodes(program).unwrap_or_default());
-    named.retain(|&node| program.node_of(node).is_some());
-    named
 }

@@ -45,7 +45,7 @@ mod structure;
 
 pub(crate) use operations::{arithmetic, compare, precedes};
 pub use premises::roles;
-pub(crate) use premises::{SerialNodes, faulty_nodes, serial_nodes, split_into_roles};
+pub(crate) use premises::{SerialNodes, faulty_nodes, named_nodes, serial_nodes, split_into_roles};
 
 use crate::obstacle::{TranslationError, UntranslatedItem};
 use body::{ClauseBuilder, ProjectionKey, Viewpoint};

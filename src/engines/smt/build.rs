@@ -11,10 +11,13 @@ fn main() {
     if std::env::var_os("CARGO_FEATURE_Z3").is_none() {
         return;
     }
-    // Without this variable, the system's library is used.
+    // Without this folder, the system's library is used.
     let Ok(folder) = std::env::var("Z3_LIBRARY_PATH_OVERRIDE") else { return };
-
     println!("cargo::rerun-if-changed={folder}");
+    if !Path::new(&folder).exists() {
+        return;
+    }
+
     let output = std::env::var("OUT_DIR").expect("cargo sets OUT_DIR");
     match copy_libraries(Path::new(&folder), Path::new(&output)) {
         Ok(()) => println!("cargo::rustc-link-search=native={output}"),

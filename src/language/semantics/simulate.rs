@@ -668,19 +668,6 @@ impl<'p> Simulation<'p> {
         })
     }
 
-    /// Gives each unordered message with more than `cap` copies in flight the same huge number of
-    /// copies.
-    ///
-    /// This adds runs that do not exist. So the steps after it can show only that something never
-    /// happens.
-    pub fn saturate(&mut self, cap: u64) {
-        for (message, copies) in &mut self.buffer {
-            if *copies > cap && self.program.connection(message.fact.relation).is_none() {
-                *copies = u64::MAX / 2;
-            }
-        }
-    }
-
     /// Saves the current state.
     pub fn save(&self) -> SavedState {
         SavedState {

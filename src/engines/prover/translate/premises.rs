@@ -18,7 +18,6 @@ use super::rules::{
 };
 use super::sorts::NODES;
 use super::{Translator, translate_items};
-use crate::instances::named_nodes;
 use crate::obstacle::{TranslationError, UntranslatedItem};
 use dedalus::program::{Feature, Premise, Program, RelationId, Rule, Value};
 use semantics::assumptions::why_not_shared;
@@ -87,6 +86,27 @@ pub(crate) fn faulty_nodes(program: &Program) -> Option<BTreeSet<Value>> {
     let ids = program.faults.nodes.as_ref()?;
     let faulty: BTreeSet<Value> = ids.iter().map(|&id| program.node_value(id)).collect();
     (faulty.len() < program.nodes.len()).then_some(faulty)
+}
+
+/// Returns the nodes that the protocol and its declarations name.
+pub(crate) fn named_nodes(program: &Program) -> BTreeSet<Value> {
+    let mut named = program.nodes_named_by_protocol();
+    for (premise, _) in &program.premises.assumptions {
+        if let Premise::Node(node) = premise {
+            named.insert(*node);
+        }
+    }
+
+    // `serial` singles out nodes unless it holds for all of them.
+    if let SerialNodes::Some { .. } = serial_nodes(program) {
+        let serial = program.node_ids().filter(|&node| program.is_serial(node));
+        named.extend(serial.map(|node| program.node_value(node)));
+    }
+
+    // A counterexample is replayed with the same `--faulty`, so the nodes that it names must exist.
+    named.extend(faulty_nodes(program).unwrap_or_default());
+    named.retain(|&node| program.node_of(node).is_some());
+    named
 }
 
 /// Returns the roles all of whose members are among `nodes`, and the rest of these nodes.
