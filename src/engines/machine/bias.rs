@@ -88,11 +88,15 @@ impl Bias {
     }
 
     /// Makes the walk take steps without an effect, and more batches, so that it shows all kinds of
-    /// steps instead of getting far.
+    /// steps instead of getting far. Idle steps are then always possible, so the delays must be
+    /// short, or a brief walk would have hardly any other steps.
     pub(crate) fn take_no_ops(&mut self, random: &mut SplitMix64) {
         self.defers_no_ops = false;
         self.idles_in_place = true;
         self.batch_odds = random.pick(&[4, 2, 1]);
+        self.timer_delay = 0;
+        self.relation_spread = random.pick(&[1, 3]);
+        self.link_spread = random.pick(&[1, 3]);
     }
 
     /// Turns the walk into an *episode*: a few steps, which usually have at most one limited input

@@ -9,6 +9,9 @@
 //!   leaves the system quiet, and whenever rounds without timers have returned to the same state,
 //!   which makes them a *waiting loop*.
 //!
+//! A serial node needs a step for each copy of a message, and each step may send more. So the
+//! sampler gives it only one copy in a round, unless `timely` forbids copies to pile up.
+//!
 //! For example, if node `a` sends `ping` to `b` in each step, the loop is `a ; b{ping}`. If a node
 //! has infinitely many states, the run may never repeat, and a limit ends it.
 //!
@@ -38,6 +41,10 @@ use semantics::budget::Bound;
 /// for each envelope.
 const MAX_UNFAIR_STEPS_PER_NODE: u32 = 64;
 const UNFAIR_STEPS_PER_ENVELOPE: u32 = 4;
+
+/// A serial node receives at most this many copies of a message in one round. Without a limit, the
+/// copies could multiply with each turn.
+const MAX_COPIES_PER_ROUND: u32 = 16;
 
 /// Ends a run in which all nodes have crashed, or a timer never gets to fire.
 pub(crate) const NO_FAIR_LOOP: TransitionError = TransitionError::Bound(Bound::Timely);
@@ -97,6 +104,8 @@ struct Turn {
     node: NodeId,
     /// The clock at its start. Envelopes from then on wait for the next round.
     start: u32,
+    /// A message that a serial node has begun to receive, with the copies that are still due.
+    unfinished: Option<(FactId, u32)>,
     /// The offers of `must` rules. They are collected once all messages have arrived.
     obligations: Option<Vec<FactId>>,
     is_done: bool,
@@ -105,6 +114,8 @@ struct Turn {
 /// Takes the rounds of one run.
 pub(crate) struct RoundRobin<'r, 'p> {
     pub run: &'r mut Machine<'p>,
+    /// Whether a serial node receives all copies of a message in one round.
+    pub delivers_all_copies: bool,
     delivery: RoundDelivery,
     is_timely: bool,
     has_drift: bool,
@@ -120,6 +131,7 @@ impl<'r, 'p> RoundRobin<'r, 'p> {
         let program = run.system.program;
         RoundRobin {
             run,
+            delivers_all_copies: program.environment.timely,
             delivery,
             is_timely: program.environment.timely,
             has_drift: program.has(Feature::Drift),
@@ -286,12 +298,13 @@ impl<'r, 'p> RoundRobin<'r, 'p> {
     /// Takes the first step of a turn, which takes no input.
     fn begin_turn(&mut self, node: NodeId) -> Result<Turn, TransitionError> {
         let program = self.run.system.program;
-        let mut turn = Turn { node, start: self.run.clock, obligations: None, is_done: false };
+        let start = self.run.clock;
+        let mut turn = Turn { node, start, unfinished: None, obligations: None, is_done: false };
         let begins_idle = self.delivery == RoundDelivery::OneByOne
             && program.order == DeliveryOrder::Any
             && !program.is_serial(node);
         if !begins_idle && !self.run.is_recovering(node) {
-            self.receive_due_messages(&turn);
+            self.receive_due_messages(&mut turn);
         }
         self.take_step_of_turn(&mut turn)?;
         Ok(turn)
@@ -333,18 +346,27 @@ impl<'r, 'p> RoundRobin<'r, 'p> {
 
     /// Returns the index of the oldest envelope that belongs to a turn, and can be delivered now.
     fn find_due(&self, turn: &Turn) -> Option<usize> {
+        let mut envelopes = self.run.envelopes().iter();
+        if let Some((message, _)) = turn.unfinished {
+            return envelopes.position(|it| it.to == turn.node && it.message == message);
+        }
         let belongs = belongs_to(turn, self.is_timely);
-        self.run.envelopes().iter().position(|it| belongs(it) && !it.is_blocked())
+        envelopes.position(|it| belongs(it) && !it.is_blocked())
     }
 
     /// Fills the inbox with as many messages of a turn as its next step may receive.
-    fn receive_due_messages(&mut self, turn: &Turn) {
+    fn receive_due_messages(&mut self, turn: &mut Turn) {
         let is_serial = self.run.system.program.is_serial(turn.node);
         if !is_serial && self.delivery == RoundDelivery::Batched {
             // A message only waits for older ones to the same node, which are in the batch too.
             let belongs = belongs_to(turn, self.is_timely);
             self.run.receive_all(|it| belongs(it) && !(it.is_timer() && it.is_blocked()));
         } else if let Some(index) = self.find_due(turn) {
+            if is_serial && self.delivers_all_copies {
+                let Envelope { message, copies, .. } = self.run.envelopes()[index];
+                let due = turn.unfinished.map_or(copies.min(MAX_COPIES_PER_ROUND), |(_, due)| due);
+                turn.unfinished = (due > 1).then_some((message, due - 1));
+            }
             self.run.receive(index, if is_serial { 1 } else { ALL_COPIES });
         }
     }

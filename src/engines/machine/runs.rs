@@ -11,12 +11,8 @@ use dedalus::schedule::{Schedule, ScheduledStep};
 use search::system::TransitionError;
 use semantics::budget::{Bound, Budget};
 use semantics::eval::EvalError;
-use semantics::replay::{LassoError, LassoRun, check_lasso_in};
+use semantics::replay::{HISTORY, LassoError, LassoRun, check_lasso_in};
 use semantics::simulate::{Simulation, Simulator, StepError, StepRecord};
-
-/// The machine does not follow history that no property reads, so it may close a loop in which
-/// history still grows. It then tries the next iteration, up to this many.
-const MAX_LOOPS: usize = 3;
 
 /// How the steps before the rounds are chosen.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -238,7 +234,13 @@ impl Execution<'_, '_, '_> {
             self.follow(machine, result)?;
         }
 
-        for _ in 0..MAX_LOOPS {
+        // Without goals, the machine ignores history, which may still grow in its loop. Then the
+        // run goes on, for twice as many loops each time, so that the replays cost little.
+        let mut loop_count = 1;
+        loop {
+            for _ in 1..loop_count {
+                self.take_rounds(machine, plan.rounds)?;
+            }
             let fair_loop = self.take_rounds(machine, plan.rounds)?;
             let mut schedule = machine.schedule(&machine.log, fair_loop.stem_len);
             // `timely` only restricts the steps that repeat, so the stem needs no waiting loops.
@@ -247,8 +249,8 @@ impl Execution<'_, '_, '_> {
             if let Some(run) = self.check_lasso(&schedule)? {
                 return Ok((schedule, run));
             }
+            loop_count *= 2_u64;
         }
-        Err(SimulationEnd::Left)
     }
 
     fn take_rounds(
@@ -260,8 +262,12 @@ impl Execution<'_, '_, '_> {
             return Err(SimulationEnd::Left);
         }
         let mut rounds = RoundRobin::new(machine, delivery);
+        rounds.delivers_all_copies = true;
         loop {
             self.rounds += 1;
+            if self.rounds > self.budget.max_states.saturating_add(1) {
+                return Err(SimulationEnd::Stopped(Bound::States));
+            }
             let result = rounds.advance();
             if let Some(fair_loop) = self.follow(rounds.run, result)? {
                 return Ok(fair_loop);
@@ -306,7 +312,7 @@ impl Execution<'_, '_, '_> {
         if goes_on { Ok(true) } else { Err(SimulationEnd::Left) }
     }
 
-    /// Replays a lasso from the start. Returns `None` if its loop is not fair, or does not repeat.
+    /// Replays a lasso from the start. Returns `None` if its loop still adds to the history.
     fn check_lasso(&mut self, lasso: &Schedule) -> Result<Option<LassoRun>, SimulationEnd> {
         let saved = self.simulation.save();
         self.simulation.reset();
@@ -318,7 +324,8 @@ impl Execution<'_, '_, '_> {
             Err(LassoError::Impossible(step)) => {
                 Err(step.why.bound().map_or(SimulationEnd::Left, SimulationEnd::Stopped))
             }
-            Err(_) => Ok(None),
+            Err(LassoError::Changes(HISTORY)) => Ok(None),
+            Err(_) => Err(SimulationEnd::Left),
         }
     }
 }

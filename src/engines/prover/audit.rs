@@ -89,7 +89,6 @@ const MAX_TOTAL_WORK: usize = 1 << 17;
 const THEOREM_EVALUATION_WORK: usize = 1 << 20;
 const PROOF_EVALUATION_WORK: usize = 1 << 24;
 
-// The probability that a message arrives in a given step, in the two runs of each instance.
 /// Integers count as small if their magnitude is below this.
 const SMALL_INTEGER_BOUND: u64 = 10;
 

@@ -221,16 +221,6 @@ pub struct Precedence {
     causal_pasts: CausalPasts,
 }
 
-/// A global state after the last event. It determines which steps can follow.
-#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-pub struct SettledState {
-    carried: Vec<FactSet>,
-    buffer: Buffer,
-    channels: ChannelContents,
-    causal_pasts: CausalPasts,
-    past: Past,
-}
-
 /// A run that is being simulated.
 #[derive(Debug)]
 pub struct Simulation<'p> {
@@ -650,22 +640,6 @@ impl<'p> Simulation<'p> {
     /// such step.
     pub fn last_event(&self, node: NodeId) -> u64 {
         self.given[node].events.last_key_value().map_or(0, |(&step, _)| step)
-    }
-
-    /// Returns the carried facts and the messages in flight if every node is past its last event,
-    /// and no node restarts. From equal states, equal choices lead to equal steps.
-    pub fn settled(&self) -> Option<SettledState> {
-        let is_settled = |node| self.has_crashed(node) || self.is_past_events(node);
-        if !self.program.node_ids().all(is_settled) {
-            return None;
-        }
-        Some(SettledState {
-            carried: self.nodes.iter().map(|state| state.carried.clone()).collect(),
-            buffer: self.buffer.clone(),
-            channels: self.channels.contents(),
-            causal_pasts: self.channels.causal_pasts(self.program),
-            past: self.past.clone(),
-        })
     }
 
     /// Saves the current state.

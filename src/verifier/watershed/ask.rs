@@ -109,6 +109,7 @@ impl Checker {
         let subject = LoadedProgram::closed(self.settings.read()?)?;
         reporter.warn(&subject.model.sources, &subject.warnings);
         let model = subject.into_runnable_model()?;
+        self.settings.check_property_names(&model.program)?;
 
         let schedule = read_schedule(&model.program, "<schedule>", schedule)?;
         let (runs, bound) = match replay_without_claim(&model.program, &schedule, &budget) {

@@ -17,6 +17,7 @@ const CALLERS: &[(&str, &[&str])] = &[
     (
         "engines/machine",
         &[
+            "verifier/verify/jobs/simulation",
             "verifier/verify/jobs/theorem",
             "verifier/verify/simplify/keys",
             "verifier/verify/simplify/keys/lift",
@@ -49,8 +50,9 @@ const CALLERS: &[(&str, &[&str])] = &[
     ),
     ("engines/prover/induction/generalize", &["engines/prover/induction/search"]),
     ("engines/prover/induction/provenance", &["engines/prover/induction"]),
+    ("engines/prover/instances/inputs", &["engines/prover/instances"]),
     (
-        "engines/prover/instances",
+        "engines/prover/instances/samples",
         &[
             "engines/prover/claims",
             "engines/prover/confluence/candidates",
@@ -61,10 +63,9 @@ const CALLERS: &[(&str, &[&str])] = &[
             "engines/prover/lib",
             "engines/prover/quiescence/settle",
             "engines/prover/schedule/safety",
-            "verifier/verify/jobs/other_instances",
-            "verifier/verify/jobs/other_instances/suggest",
         ],
     ),
+    ("engines/prover/instances/suggestions", &["engines/prover/instances"]),
     ("engines/smt/instantiation/small", &["engines/smt/instantiation"]),
     (
         "language/model/lints",
@@ -77,10 +78,14 @@ const CALLERS: &[(&str, &[&str])] = &[
     ),
     (
         "verifier/questions/view",
-        &["verifier/questions/prove/proof", "verifier/questions/prove/recheck"],
+        &[
+            "verifier/questions/prove/proof",
+            "verifier/questions/prove/recheck",
+            "verifier/questions/view/scope",
+        ],
     ),
+    ("verifier/render", &["verifier/questions/view/hypotheses", "verifier/questions/view/scope"]),
     ("verifier/verify/growth", &["verifier/verify/jobs/lead_search"]),
-    ("verifier/verify/jobs/simulation", &["verifier/verify/jobs"]),
     ("verifier/verify/simplify/keys/inference", &["verifier/verify/simplify/keys"]),
     (
         "verifier/witness",

@@ -307,8 +307,8 @@ impl FairTables<'_> {
 }
 
 impl TableAccess<'_, '_> {
-    /// Replaces the state after `last_step` by the image that the search stores, and returns the
-    /// number of the permutation.
+    /// Replaces a state by the image that the search stores, and returns the number of the
+    /// permutation.
     pub(super) fn canonicalize(&mut self, state: &mut GlobalState) -> Result<u32, SearchStop> {
         // The renaming only uses memoized results. If one is missing, we compute it and try again.
         loop {

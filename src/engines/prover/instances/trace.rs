@@ -107,6 +107,10 @@ impl RandomRun {
             max_transitions: usize::MAX,
             ..budget.clone()
         };
+        // Proofs do not use `timely`, under which a round would fire at most one timer.
+        let mut program = program.clone();
+        program.environment.timely = false;
+        let program = &program;
         let simulation = &mut Simulation::memoizing(program, &budget);
         let mut trace = RandomRun::default();
         trace.record_snapshot(simulation)?;
@@ -128,7 +132,10 @@ impl RandomRun {
             !has_failed && trace.work <= max_work
         };
 
-        let random = Some(random_steps(program, RANDOM_STEPS, seed));
+        // The rounds should get at least half of the work.
+        let affordable = max_work / (2 * program.rules.len() * program.nodes.len()).max(1);
+        let steps_per_node = affordable.clamp(1, RANDOM_STEPS as usize) as u32;
+        let random = Some(random_steps(program, steps_per_node, seed));
         let plan = RunPlan { random, ..RunPlan::default() };
         match machine::execute(simulation, &plan, &budget, watcher).end {
             SimulationEnd::Closed(lasso) => trace.cycle_start = Some(lasso.stem),

@@ -16,6 +16,7 @@ use machine::{SchedulingPolicy, SimulationEnd, run};
 use semantics::budget::{Bound, Budget};
 use semantics::eval::EvalError;
 use semantics::mechanism::Mechanism;
+use semantics::replay::check_lasso;
 use tracing::info;
 
 pub(super) const THEOREM: JobKind = JobKind {
@@ -144,8 +145,13 @@ fn simulate_model(program: &Program, budget: &Budget) -> Result<Option<UltimateM
         ..budget.clone()
     };
 
-    match run(program, SchedulingPolicy::Fifo, &budget).end {
-        SimulationEnd::Closed(lasso) => Ok(Some(lasso.ultimate_model(program))),
+    let found = run(program, SchedulingPolicy::Fifo, &budget);
+    match found.end {
+        // `equiv` compares this model, so it has to come from a replay.
+        SimulationEnd::Closed(_) => {
+            let replayed = check_lasso(program, &found.schedule, &budget);
+            Ok(replayed.ok().map(|lasso| lasso.ultimate_model(program)))
+        }
         SimulationEnd::Stopped(Bound::Integer | Bound::Value) | SimulationEnd::RuntimeError(..) => {
             Err(MayFail)
         }

@@ -142,7 +142,8 @@ pub(crate) fn split(
     let properties = program.properties.iter().map(|property| property.relation);
     let slice = slice_for(program, properties.chain(program.outputs.iter().copied()));
     let conditions = KeyConditions::new(&slice, choices, reductions.mutation);
-    let partitions = inference::promising_partitions(&conditions);
+    let mut partitions = inference::promising_partitions(&conditions);
+    partitions.retain(|partition| conditions.are_met(partition));
     if partitions.is_empty() {
         return Vec::new();
     }

@@ -295,7 +295,7 @@ fn an_obstacle_is_the_place_that_distinguishes_nodes() {
 #[test]
 fn protocols_have_the_expected_classes() {
     for (name, expected) in [
-        ("../../../examples/raft", "server1,server2,server3"),
+        ("../../examples/raft", "server1,server2,server3"),
         ("paxos", "a1,a2,a3 v1,v2"),
         ("register-two-pairs", "r1,r2,r3"),
         ("register-three", "a,b r1,r2,r3"),

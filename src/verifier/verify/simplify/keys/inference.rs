@@ -41,7 +41,6 @@ pub(super) fn promising_partitions(conditions: &KeyConditions<'_>) -> Vec<Partit
     };
     partitions.retain(|partition| 2 * count_divided(partition) >= stateful.len().max(1));
     partitions.retain(|partition| divides_arrivals(program, partition));
-    partitions.retain(|partition| conditions.are_met(partition));
     partitions.sort_by_key(|partition| Reverse(count_divided(partition)));
     partitions
 }
