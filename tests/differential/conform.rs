@@ -149,7 +149,8 @@ fn logs_of_random_runs_are_accepted_without_half_of_their_lines() {
     }
     assert!(wrong.is_empty(), "{} of {logs} logs: {}", wrong.len(), wrong.join("\n"));
     println!("{accepted} accepted, {refused} altered logs refused");
-    seeds::share("true logs that stay open", logs - accepted, logs).at_most_a_few();
+    // About one log in 200 stays open, and the fixed seeds have one.
+    seeds::share("true logs that stay open", logs - accepted, logs).at_most(1, 30);
     seeds::share("altered logs that are refused", refused, logs).at_least(1, seeds::size(15, 10));
 }
 

@@ -228,10 +228,12 @@ fn the_fast_simulator_neither_copies_facts_nor_repeats_steps() {
     let program =
         support::load::program("nodes a; n(#a, 0)@1; n(N + 1)@next :- n(N), N < 5; keep n;");
     let simulator = explorer::eval::fast_simulator();
-    let run = |budget| machine::run_with(&simulator, &program, SchedulingPolicy::Fifo, &budget);
-
-    let first = run(Budget::default());
+    let first = machine::run_with(&simulator, &program, SchedulingPolicy::Fifo, &Budget::default());
     assert!(share_a_fact(&first.records[0], &first.records[5]));
+
     // With this limit, evaluating any step would fail.
-    assert_eq!(run(Budget { max_facts: 0, ..Budget::default() }), first);
+    let mut again = simulator.start(&program, &Budget { max_facts: 0, ..Budget::default() });
+    for record in &first.records {
+        assert_eq!(again.deliver(&record.scheduled()).as_ref(), Ok(record));
+    }
 }

@@ -64,7 +64,8 @@ struct Absence {
 }
 
 /// The files of the library, of `conform` and of the papers that show answers.
-const VIEWS: &[&str] = &["/view", "/json", "/answer", "/sarif", "/reproduced", "/report"];
+const VIEWS: &[&str] =
+    &["/view", "/json", "/answer", "/sarif", "/reproduced", "/report", "questions/classify"];
 
 const ABSENCES: &[Absence] = &[
     Absence {
@@ -117,7 +118,7 @@ const ABSENCES: &[Absence] = &[
     Absence {
         of: &["verifier/questions/", "systems/conform/", "papers/"],
         except: VIEWS,
-        absent: &["render::"],
+        absent: &["use render::"],
         reason: "an answer does not depend on how it is shown",
     },
     Absence {

@@ -42,7 +42,8 @@ pub const ALL_COPIES: u32 = u32::MAX;
 /// Beyond this many comparisons, a hash table finds the earlier copies of messages sooner.
 const MAX_COMPARISONS: usize = 1 << 12;
 
-/// The messages of the type `M` that are in flight, each with a note of the type `N` for the caller.
+/// The messages of the type `M` that are in flight, each with a note of the type `N` for the
+/// caller.
 ///
 /// Steps are named by their index in the run, which counts the steps of all nodes.
 #[derive(Debug)]

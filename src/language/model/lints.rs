@@ -2,18 +2,20 @@
 //!
 //! # Adding a warning
 //!
-//! 1. Give it a code in a file of `src/language/syntax/diagnostic/codes/`, with an explanation that ends in
-//!    a `wrong:` and a `right:` program. [`dedalus::diagnostic::codes`] shows how, and how to
-//!    update the book's list of codes.
+//! 1. Give it a code in a file of `src/language/syntax/diagnostic/codes/`, with an explanation that
+//!    ends in a `wrong:` and a `right:` program. [`dedalus::diagnostic::codes`] shows how, and how
+//!    to update the book's list of codes.
 //! 2. Write a function `check(&Program, &mut Vec<Diagnostic>)` in a new file of `lints/`.
 //!    [`static_state`] is a good one to copy.
 //! 3. Declare the module below, and add a line to [`check_program`].
 //!
 //! For codes from `W02…` to `W05…`, the two programs are already a test:
 //! `cargo test -p model examples_show` checks that only the wrong one gets the warning. Further
-//! cases go into `src/language/model/tests/resolve/`. `watershed explain` and `// allow:` need no change.
+//! cases go into `src/language/model/tests/resolve/`. `watershed explain` and `// allow:` need no
+//! change.
 //!
-//! A warning that depends on the result of a search belongs in `src/verifier/questions/check/warnings.rs`.
+//! A warning that depends on the result of a search belongs in
+//! `src/verifier/questions/check/warnings.rs`.
 
 // Run by `check_program`.
 mod column_names;

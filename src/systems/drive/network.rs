@@ -1,5 +1,5 @@
-//! Puts the real messages and timers on the [`network`] that the runs of the model use. Unlike there,
-//! an ordered channel also keeps the order in which one step sends.
+//! Puts the real messages and timers on the [`network`] that the runs of the model use. Unlike
+//! there, an ordered channel also keeps the order in which one step sends.
 
 use crate::host::SentMessage;
 use crate::run::RealStep;
@@ -58,8 +58,8 @@ impl<'p> RealNetwork<'p> {
         }
     }
 
-    /// A reply lists all timers of its node. One that fires, or that a restart loses, starts anew if
-    /// it is listed.
+    /// A reply lists all timers of its node. One that fires, or that a restart loses, starts anew
+    /// if it is listed.
     fn update_timers(&mut self, index: usize, step: &RealStep) {
         if step.trigger == DrivenTrigger::Restart {
             self.timers.restart(step.node);

@@ -254,8 +254,8 @@ fn problem_for_all_values<'p>(
 }
 
 /// Returns the program with a negative number for each unknown integer, and a new symbol for the
-/// other unknowns. These are the worst cases for [`classifier::faultless`], which only distinguishes
-/// natural numbers, integers and anything else.
+/// other unknowns. These are the worst cases for [`classifier::faultless`], which only
+/// distinguishes natural numbers, integers and anything else.
 fn with_typed_stand_ins(open: &OpenProgram) -> Program {
     let mut program = open.program.clone();
     let stand_in = |name| open.program.value(&open.stand_ins.constants[name]);

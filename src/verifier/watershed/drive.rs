@@ -94,7 +94,8 @@ impl Runs {
         Runs::new(RunsKind::Schedule(text.into()))
     }
 
-    /// Takes the runs in the [`witness`](DriveObject::witness) of an earlier failure with the same checker.
+    /// Takes the runs in the [`witness`](DriveObject::witness) of an earlier failure with the same
+    /// checker.
     pub fn saved(witness: impl Into<String>) -> Self {
         Runs::new(RunsKind::Saved(witness.into()))
     }

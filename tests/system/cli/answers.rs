@@ -68,8 +68,6 @@ fn the_fields_of_the_interface_come_first_and_in_its_order() {
         "models_complete",
         "witness",
         "invariants",
-        "diagnostics",
-        "statistics",
     ];
     for (file, code) in
         [(MARRIAGE, 1), ("broadcast/best-effort-resend.ded", 0), ("papers/errors/entangled.ded", 2)]
@@ -77,9 +75,9 @@ fn the_fields_of_the_interface_come_first_and_in_its_order() {
         let output = watershed(&["check", &corpus(file), "--format", "json"]);
         assert_eq!(output.code, Some(code), "{file}");
         let json = output.json();
-        let keys: Vec<&String> =
-            json.as_object().expect("an object").keys().take(fixed.len()).collect();
-        assert_eq!(keys, fixed, "{file}");
+        let keys: Vec<&String> = json.as_object().expect("an object").keys().collect();
+        assert_eq!(keys[..fixed.len()], fixed, "{file}");
+        assert_eq!(keys[keys.len() - 2..], ["diagnostics", "statistics"], "{file}");
         let statistics: Vec<&String> =
             json["statistics"].as_object().expect("an object").keys().collect();
         assert_eq!(

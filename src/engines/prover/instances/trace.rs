@@ -145,8 +145,9 @@ impl RandomRun {
         Some(trace)
     }
 
-    /// Takes up to this many random steps. Messages are never lost or duplicated, and if the program
-    /// has restarts, many steps end with one. Returns `None` if a rule fails or a limit is reached.
+    /// Takes up to this many random steps. Messages are never lost or duplicated, and if the
+    /// program has restarts, many steps end with one. Returns `None` if a rule fails or a limit is
+    /// reached.
     pub(crate) fn with_many_restarts(
         program: &Program,
         steps: usize,

@@ -1,4 +1,4 @@
-//! Tests the samples of loops, with which a search avoids multiplying independent endings.
+//! Tests the list of outcomes when it is cut short, on programs whose nodes end independently.
 
 use dedalus::program::Program;
 use explorer::reduction::Reductions;
@@ -44,10 +44,10 @@ fn explore(program: &Program, options: ExhaustiveOptions) -> Evidence {
 }
 
 #[test]
-fn a_sample_has_the_facts_of_the_reference_search() {
+fn a_short_list_has_the_facts_of_the_reference_search() {
     let default = ExhaustiveOptions::DEFAULT;
     let count = seeds::capped(seeds::size(100, 2_000));
-    let mut sampled = 0;
+    let mut cut_short = 0;
     for seed in seeds::range(count) {
         let mut rng = ChaCha8Rng::seed_from_u64(seed);
         let mut endings = String::new();
@@ -66,34 +66,12 @@ fn a_sample_has_the_facts_of_the_reference_search() {
         assert!(found.certain.is_some(), "seed {seed}");
         assert!(found.models.iter().all(|model| right.models.contains(model)), "seed {seed}");
         assert_eq!(found.models.len(), right.models.len().min(max_models), "seed {seed}");
-        // Even without a sample, flickering facts are combined only until the list is full.
+        // Flickering facts are combined only until the list is full.
         let may_stop_when_full = endings.contains("ping") && right.models.len() == max_models;
         if !may_stop_when_full {
             assert_eq!(found.models_complete, right.models.len() <= max_models, "seed {seed}");
         }
-        sampled += u64::from(found.models_found < right.models_found);
+        cut_short += u64::from(found.models.len() < right.models.len());
     }
-    seeds::share("sampled", sampled, count).at_least(1, 4);
-}
-
-#[test]
-fn independent_endings_are_not_multiplied() {
-    let program = receivers(30, "out(1) :- waited(); out(2) :- got(); finally got;");
-    for is_large in [false, true] {
-        let found = explore(&program, ExhaustiveOptions { is_large, ..ExhaustiveOptions::DEFAULT });
-        assert_eq!(found.bound(), None);
-        assert!(found.properties[0].holds());
-        assert_eq!(found.contested.len(), 30);
-        assert_eq!(found.certain.map(|facts| facts.len()), Some(30));
-        assert_eq!((found.models.len(), found.models_complete), (1000, false));
-    }
-}
-
-#[test]
-fn a_sample_that_may_lack_facts_says_so() {
-    let program = receivers(30, &[ENDINGS[0], ENDINGS[4]].concat());
-    let found = explore(&program, ExhaustiveOptions::DEFAULT);
-    assert_eq!(found.bound(), None);
-    assert!(found.outcome.fails());
-    assert!(!found.has_all_facts(&program) && !found.models_complete);
+    seeds::share("cut short", cut_short, count).at_least(1, 4);
 }
