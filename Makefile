@@ -71,6 +71,7 @@ lint:
 	@.ci/setup
 	$(CARGO) fmt --check
 	$(CARGO) clippy $(OPTIONS) --features criterion --workspace --all-targets -- -D warnings
+	$(CARGO) check $(OPTIONS) --quiet --package watershed
 	RUSTDOCFLAGS="-D warnings" $(CARGO) doc $(OPTIONS) --workspace --no-deps --quiet
 	@$(CARGO) metadata --locked --format-version 1 --manifest-path benchmarks/peers/Cargo.toml > /dev/null
 

@@ -34,13 +34,15 @@ fn files(folders: &[&str], extension: &str) -> Vec<String> {
     files
 }
 
+const BUILD_SCRIPTS: [&str; 2] = ["src/apps/cli/build.rs", "src/engines/smt/build.rs"];
+
 fn sources() -> Vec<Source> {
     let source = |file: String| {
         let text = fs::read_to_string(root().join(&file)).expect("a readable file");
         Source { file, text }
     };
     // Build scripts and tests are not part of the tool.
-    let is_part = |file: &String| !file.ends_with("/build.rs") && !file.contains("/tests/");
+    let is_part = |file: &String| !BUILD_SCRIPTS.contains(&&**file) && !file.contains("/tests/");
     let sources: Vec<Source> =
         files(&["src"], "rs").into_iter().filter(is_part).map(source).collect();
     assert!(sources.len() > 300, "only {} files", sources.len());

@@ -9,8 +9,15 @@
 //!
 //! A field of all commands goes into [`Report`] or [`Statistics`], and a field of one command into
 //! its [`Answer::Details`], such as [`CheckObject`](crate::json::CheckObject). It then appears in
-//! JSON and in the library. For people, add a row to [`Answer::document`]. Finally, update
-//! `docs/schema.json` and the golden files with `WATERSHED_BLESS=1 cargo test`.
+//! JSON and in the library. For people, add a row where the command builds its
+//! [`Answer::document`], which for `check` is `rows` in `check/view.rs`. A row that is added with
+//! `false` appears only with `-v`. Finally, update what records the output:
+//!
+//! ```sh
+//! WATERSHED_BLESS=1 cargo test --test golden
+//! WATERSHED_BLESS=1 cargo test --test system cli::schemas
+//! docs/readme.sh
+//! ```
 
 use crate::json::{DiagnosticObject, Statistics};
 use crate::sarif::SarifFinding;

@@ -81,30 +81,3 @@ pub(super) fn accepts_with(program: &Program, mutation: PolarityBug) -> bool {
     Polarity::mutated(program, &dependencies, &recurrence, &counters, Some(mutation))
         .is_confluent(program)
 }
-
-#[test]
-fn experiment() {
-    use rayon::prelude::*;
-    let texts: Vec<String> = (0..3000)
-        .flat_map(|s| {
-            [
-                support::generators::mixed::program(s, None).text(),
-                support::generators::protocols::protocol(s).text,
-            ]
-        })
-        .collect();
-    let programs: Vec<_> = texts
-        .par_iter()
-        .filter_map(|t| try_program(t).ok())
-        .filter(|p| !analyze(p).polarity.is_confluent(p))
-        .collect();
-    println!("{} programs", programs.len());
-    for bug in PolarityBug::ALL {
-        println!(
-            "{bug:?} {}",
-            programs
-                .par_iter()
-                .any(|p| accepts_with(p, bug) && !answers::explore(p).contested.is_empty())
-        );
-    }
-}

@@ -48,10 +48,10 @@ impl ResourceOptions {
 #[derive(Debug, Clone, Copy, Args)]
 #[command(next_help_heading = "Limits")]
 pub(crate) struct WorkerLimitOptions {
-    /// Maximum memory for each request, such as `3GiB` or `500M`
+    /// Maximum memory for each request or analysis, such as `3GiB` or `500M`
     #[arg(long, value_name = "BYTES", default_value = "1GiB", value_parser = quantity::memory)]
     pub max_memory: usize,
-    /// Maximum time in seconds for each request
+    /// Maximum time in seconds for each request or analysis
     #[arg(long, value_name = "SECONDS", default_value = "20", value_parser = quantity::time)]
     pub timeout: Duration,
 }
