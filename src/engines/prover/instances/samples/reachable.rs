@@ -32,6 +32,9 @@ const MAX_STEPS: usize = 3_000;
 /// A run ends when a state has this many rows, because matching would take too long.
 const MAX_ROWS: usize = 200;
 
+/// Leaving out steps finds only a local minimum, so this many runs are shortened and compared.
+const MAX_VIOLATIONS: usize = 8;
+
 const MAX_FACTS_PER_STEP: usize = 1024;
 
 /// The prover's units of work that each row of a state is charged.
@@ -206,7 +209,8 @@ impl SimulatedViolation {
     }
 }
 
-/// Repeats the runs of [`SampleSet::Training`] until a state matches a cube, and shortens that run.
+/// Repeats the runs of [`SampleSet::Training`], and returns a short one in which a state matches a
+/// cube. It prefers the program's own instance.
 pub(crate) fn find_violation(
     program: &Program,
     rules: &ClausalProgram,
@@ -234,7 +238,7 @@ pub(crate) fn find_violation(
 
     let mut instances = Vec::from_iter(instances.take_while(|_| budget.check().is_ok()));
     instances.sort_by_key(|(_, _, text)| text.is_some());
-    instances.into_iter().find_map(|(seed, program, instance)| {
+    let violations = instances.into_iter().filter_map(|(seed, program, instance)| {
         let simulation = || Simulation::memoizing(&program, &budget);
         let schedule = steps_of_run(&program, SampleSet::Training, seed, &budget);
         let records = run_until_match(Recorder::new(simulation(), schedule, rules)?, cube)?;
@@ -242,7 +246,8 @@ pub(crate) fn find_violation(
             run_until_match(Recorder::new(simulation(), steps, rules)?, cube)
         });
         Some(SimulatedViolation { program, instance, records })
-    })
+    });
+    violations.take(MAX_VIOLATIONS).min_by_key(|run| (run.instance.is_some(), run.records.len()))
 }
 
 fn run_until_match(mut recorder: Recorder<'_>, cube: &Cube) -> Option<Vec<StepRecord>> {
