@@ -2,7 +2,7 @@
 //!
 //! Only this crate prints and exits. A command reads its program through a [`Session`], which
 //! collects the diagnostics, and hands it a
-//! [`Answer`](crate::session::answer::Answer). If it returns an [`Error`] instead,
+//! [`Answer`](questions::report::Answer). If it returns an [`Error`] instead,
 //! [`main`] reports that.
 //!
 //! To add a command, write a file with a clap struct for its arguments and a function `run`. Then

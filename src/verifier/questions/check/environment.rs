@@ -205,7 +205,7 @@ pub fn needs_timely(case: &CheckCase<'_>, budget: &Budget) -> bool {
 fn survives_timely(timely: &Program, run: &ReplayedViolation, budget: &Budget) -> bool {
     let stem = &run.schedule.stem;
     let short_budget = Budget { max_transitions: stem.len() + MAX_ENDING_STEPS, ..budget.clone() };
-    let with_new_ending = machine::finish(timely, &stem, &short_budget);
+    let with_new_ending = machine::finish(timely, stem, &short_budget);
     let violates = |schedule| check_violation(timely, schedule, &run.property, budget).is_ok();
     violates(&run.schedule) || violates(&with_new_ending.schedule)
 }
