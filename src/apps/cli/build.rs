@@ -15,18 +15,12 @@ fn main() {
 /// Tells the binaries where to find the Z3 library at run time.
 fn link_z3() {
     println!("cargo::rerun-if-env-changed=Z3_LIBRARY_PATH_OVERRIDE");
-    // Without a library in this folder, `z3-sys` and the linker use that of the system.
+    // Without a library in this folder, the build script of `smt` finds that of the system.
     let Ok(folder) = std::env::var("Z3_LIBRARY_PATH_OVERRIDE") else { return };
-    println!("cargo::rerun-if-changed={folder}");
     let has_library = ["so", "a", "dylib"]
         .iter()
         .any(|suffix| Path::new(&folder).join(format!("libz3.{suffix}")).exists());
     if !has_library {
-        println!(
-            "cargo::warning=there is no libz3 in {folder}, so the linker will look for that of the \
-             system. If it finds none, run `make setup`, or build without Z3: \
-             `--no-default-features --features timely`"
-        );
         return;
     }
 
