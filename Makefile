@@ -22,7 +22,7 @@ endif
 .PHONY: help demo setup build install dist lint test quick survey survey-quick survey-needs slow browser book fuzz examples test-all bench
 
 help:
-	@echo "make demo      build watershed and show a race and its repair (three to six minutes)"
+	@echo "make demo      build watershed and show a race and its repair (five to ten minutes)"
 	@echo "make install   install the watershed command"
 	@echo "make quick     run the fast tests, for example after a change in the explorer (about 2 minutes)"
 	@echo "make test      run the tests with fixed seeds, and a sample of each slow campaign"

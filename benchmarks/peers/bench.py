@@ -35,7 +35,11 @@ def costs(run):
 
 
 def cargo(*arguments):
-    return subprocess.check_output(["cargo", *arguments], cwd=ROOT, text=True).strip()
+    """Returns what a command prints. A benchmark that misses its target fails, but still prints its table."""
+    output = subprocess.run(["cargo", *arguments], cwd=ROOT, text=True, stdout=subprocess.PIPE).stdout
+    if not output:
+        fail(f"`cargo {' '.join(arguments)}` has failed")
+    return output.strip()
 
 
 def finish(command, folder):
@@ -142,12 +146,14 @@ def scaling(folder):
 def garbage(folder):
     objects = 500_000
     draw = random.Random(1).randrange
-    pointers = sorted({(draw(objects), draw(objects)) for _ in range(2 * objects)})
     with open(folder / "graph.txt", "w") as numbers, open(folder / "graph.ded", "w") as facts:
         numbers.write(f"{objects}\n")
-        numbers.writelines(f"{source} {target}\n" for source, target in pointers)
         facts.writelines(f"allocated(#memory, {name});\n" for name in range(objects))
-        facts.writelines(f"refers(#memory, {source}, {target});\n" for source, target in pointers)
+        # A child inherits the peak memory of this process, so the pointers are not kept.
+        for _ in range(2 * objects):
+            source, target = draw(objects), draw(objects)
+            numbers.write(f"{source} {target}\n")
+            facts.write(f"refers(#memory, {source}, {target});\n")
 
     files = [PEERS / "ascent/garbage.ded", "graph.ded"]
     ours, answer = ask(["run", "--semantics=stratified", "--max-facts=100000000", *files], folder)
