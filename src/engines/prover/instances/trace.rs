@@ -157,7 +157,8 @@ impl RandomRun {
         let steps_per_node = steps.div_ceil(program.nodes.len().max(1)) as u32;
         let mut random =
             RandomSteps { fault_odds: 5, ..random_steps(program, steps_per_node, seed) };
-        (random.faults.omissions, random.faults.duplications) = (0, 0);
+        random.faults.omissions = 0;
+        random.faults.duplications = 0;
 
         let simulation = &mut Simulation::new(program, budget);
         let mut trace = RandomRun::default();
