@@ -222,7 +222,7 @@ fn the_book_lists_all_options_and_codes() {
     let mut codes = Vec::from_iter(
         dedalus::diagnostic::codes::TABLE
             .iter()
-            .map(|entry| format!("| {} | {} |\n", entry.0, cell(entry.1))),
+            .map(|entry| format!("| {} | {} |\n", entry.code.0, cell(entry.title))),
     );
     codes.sort_unstable();
     write_table(page, "| Code | Meaning |\n|---|---|\n", &codes.concat());

@@ -11,7 +11,7 @@ pub(super) fn record(tree: &Ast, sources: &mut SourceMap) -> Vec<Diagnostic> {
     for item in &tree.items {
         for comment in comments(item) {
             for word in listed_codes(comment) {
-                match codes::warning(word) {
+                match codes::lint(word) {
                     Some(code) => sources.allowed.push((code, item.span)),
                     None => warnings.push(not_a_warning(comment, word)),
                 }
@@ -21,7 +21,7 @@ pub(super) fn record(tree: &Ast, sources: &mut SourceMap) -> Vec<Diagnostic> {
 
     for comment in &tree.closing_comments {
         for word in listed_codes(comment) {
-            warnings.push(match codes::warning(word) {
+            warnings.push(match codes::lint(word) {
                 Some(_) => no_effect(comment, "no rule follows this comment").help("move it up"),
                 None => not_a_warning(comment, word),
             });
@@ -32,7 +32,7 @@ pub(super) fn record(tree: &Ast, sources: &mut SourceMap) -> Vec<Diagnostic> {
 
 /// Returns whether a comment of an item allows a warning.
 pub fn is_allowed(item: &Item, code: Code) -> bool {
-    comments(item).into_iter().flat_map(listed_codes).any(|word| codes::warning(word) == Some(code))
+    comments(item).into_iter().flat_map(listed_codes).any(|word| codes::lint(word) == Some(code))
 }
 
 fn no_effect(comment: &Comment, message: &str) -> Diagnostic {

@@ -1,7 +1,7 @@
 //! Commands that help to edit programs and to install the tool: `fmt`, `explain`, `completions` and
 //! `man`.
 
-use dedalus::diagnostic::codes::TABLE;
+use dedalus::diagnostic::codes::{Code, CodeEntry, TABLE};
 use std::fs;
 use std::io::Write as _;
 use std::path::Path;
@@ -113,7 +113,7 @@ fn fmt_keeps_links_and_permissions() {
 fn explain_knows_every_code_and_lists_them() {
     let (list, _, exit) = call(&["explain"], "");
     assert_eq!((list.lines().count(), exit), (TABLE.len(), 0));
-    let (code, title, explanation) = TABLE[0];
+    let CodeEntry { code: Code(code), title, explanation, .. } = TABLE[0];
     let (text, _, exit) = call(&["explain", &code.to_lowercase()], "");
     assert_eq!((text, exit), (format!("{code}: {title}\n\n{explanation}\n"), 0));
 

@@ -149,7 +149,7 @@ fn version_option() -> Arg {
 /// reads.
 fn deny_option() -> Arg {
     let parse = |word: &str| {
-        if word == "warnings" || codes::warning(word).is_some() {
+        if word == "warnings" || codes::lint(word).is_some() {
             Ok(word.to_string())
         } else {
             Err("expected `warnings`, or the code of a warning such as `W0707`")

@@ -48,7 +48,7 @@ pub(super) fn run(arguments: &ExplainArguments, session: &mut Session) -> Result
 
 /// Returns all codes, sorted: errors, notes, warnings.
 fn all_codes() -> Vec<Code> {
-    let mut codes: Vec<Code> = TABLE.iter().map(|entry| Code(entry.0)).collect();
+    let mut codes: Vec<Code> = TABLE.iter().map(|entry| entry.code).collect();
     codes.sort_unstable();
     codes
 }

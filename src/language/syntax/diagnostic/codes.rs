@@ -39,9 +39,10 @@
 //!    ```
 //!
 //!    Only `\n` starts a new line of output, whereas a `\` at the end of a line just continues the
-//!    literal. Write `unsure:` and `sure:` if the first example may be intended.
+//!    literal. Write `unsure:` and `sure:` if the first example may be intended. An error that
+//!    replaces a warning names it after its own code, as in `"E0210" | "W0201"`.
 //! 2. Report it with [`Diagnostic::at`](super::Diagnostic::at) and `codes::DECLARED_TWICE`. If a
-//!    warning must be printed even with a bare verdict, add it to [`ESSENTIAL_WARNINGS`].
+//!    warning cannot change what an answer means, add it to [`REMARKS`].
 //! 3. Test it. For the subjects 02 to 05 and 18, and for syntax errors, this crate's tests already
 //!    check that the first example gets the code and the second does not. Other codes need a test
 //!    of their own.
@@ -55,13 +56,18 @@ use serde::{Deserialize, Deserializer, Serialize};
 
 /// Defines a constant for each entry, and lists the entries in `ENTRIES`.
 macro_rules! codes {
-    ($($name:ident = $code:literal, $title:literal, $explanation:literal;)*) => {
+    ($($name:ident = $code:literal $(| $retired:literal)*, $title:literal, $text:literal;)*) => {
         $(
             #[doc = $title]
             pub const $name: super::Code = super::Code($code);
         )*
 
-        pub(super) const ENTRIES: &[super::CodeEntry] = &[$(($code, $title, $explanation)),*];
+        pub(super) const ENTRIES: &[super::CodeEntry] = &[$(super::CodeEntry {
+            code: super::Code($code),
+            retired: &[$($retired),*],
+            title: $title,
+            explanation: $text,
+        }),*];
     };
 }
 
@@ -125,82 +131,71 @@ impl Code {
     }
 
     /// Returns whether a diagnostic with this code is printed even if the user asks for the verdict
-    /// only. This holds for all errors, and for the [`ESSENTIAL_WARNINGS`].
+    /// only. This holds for all but the [`REMARKS`].
     pub fn is_essential(self) -> bool {
-        self.severity() == Severity::Error || ESSENTIAL_WARNINGS.contains(&self)
+        !REMARKS.contains(&self)
     }
 
     /// Returns the title and the explanation, or `None` if the code is not in the table.
     pub fn explanation(self) -> Option<(&'static str, &'static str)> {
-        let &(_, title, explanation) = TABLE.iter().find(|(code, ..)| *code == self.0)?;
-        Some((title, explanation))
+        let entry = entry(self.0)?;
+        Some((entry.title, entry.explanation))
     }
 }
 
 /// Finds the code with this name. The case of the letter does not matter: `E0203` and `e0203` are
-/// the same.
+/// the same. The name of a [retired](CodeEntry::retired) warning stands for its successor.
 pub fn lookup(text: &str) -> Option<Code> {
-    let &(code, ..) = TABLE.iter().find(|(code, ..)| code.eq_ignore_ascii_case(text))?;
-    Some(Code(code))
+    entry(text).map(|entry| entry.code)
 }
 
-/// Like [`lookup`], but finds only the codes of warnings.
-pub fn warning(text: &str) -> Option<Code> {
-    lookup(text).filter(|code| code.severity() == Severity::Warning)
+/// Like [`lookup`], but finds only the codes that `// allow:` and `--deny` accept. These are the
+/// warnings, and the errors that took the place of one, since such a program has a meaning which
+/// its author may intend.
+pub fn lint(text: &str) -> Option<Code> {
+    let entry = entry(text)?;
+    let is_lint = entry.code.severity() == Severity::Warning || !entry.retired.is_empty();
+    is_lint.then_some(entry.code)
 }
 
-/// The warnings which suggest that the verdict is about a different program than the author
-/// intended, or that work was lost.
-const ESSENTIAL_WARNINGS: &[Code] = &[
-    NEVER_DERIVED,
-    UNKNOWN_SYMBOL,
-    UNREAD_HEAD,
-    SINGLETON_VARIABLE,
-    MIXED_KINDS,
-    NAMED_AFTER_OTHER_COLUMN,
-    UNKNOWN_SWITCH_VALUE,
-    VACUOUS_GOAL,
-    EMPTY_LOG,
-    UNREPEATABLE,
-    LOG_FIELD,
-    SEES_ONE_NODE,
-    COUNTS_ITSELF,
-    HISTORY_IS_LATE,
-    HIDDEN_BY_CRASH,
-    HIDDEN_BY_RESTART,
-    SHARED_UNKNOWN,
-    NEGATED_EVERYWHERE,
-    NOTHING_LEAVES,
-    REPLICAS_DIFFER,
-    STATIC_STATE,
-    RULE_OUTSIDE,
-    NODE_UNKNOWN,
-    SURPRISING_NODE,
-    SEVERAL_NETWORKS,
-    UNREAD_FACTS,
-    EMPTY_OUTCOME,
-    VACUOUS_PROPERTY,
-    CANNOT_FAIL,
-    ORDERS_SETS,
-    LIMIT_ENDS_RUN,
-    NO_TIMERS,
-    NO_EFFECT,
-    EMPTY_ROLE,
-    UNDECLARED_TIMER,
-    STAYS_BUSY,
-    RACING_INPUT,
-    NO_INITIAL_FACTS,
-    PROOF_WITHDRAWN,
-    IDLE_ASSUMPTION,
-    IDLE_NODES,
-    UNCHECKED_DIVISION,
-    TAKES_NO_INPUT,
-    PROCESSES_LOST,
-    CHECKPOINT_NOT_WRITTEN,
+fn entry(text: &str) -> Option<&'static CodeEntry> {
+    let is_named = |name: &&str| name.eq_ignore_ascii_case(text);
+    TABLE.iter().find(|entry| is_named(&entry.code.0) || entry.retired.iter().any(is_named))
+}
+
+/// The warnings that cannot change what an answer means, because they are about its cost, its
+/// presentation or the style of the program. `--quiet` hides only these.
+const REMARKS: &[Code] = &[
+    ALLOWS_NOTHING,
+    SYNCHRONOUS_RULE,
+    SUFFIX_IN_BODY,
+    DECLARED_TWICE,
+    NOT_DISTRIBUTED,
+    NEVER_QUIET,
+    SENT_FOR_EVER,
+    INFINITE_STEP,
+    INFINITE_STATES,
+    WHY_NOT,
+    SEAL_WITHOUT_EFFECT,
+    RESULTS_DIFFER,
+    NOTHING_TO_DRAW,
+    NO_RUN,
+    CANNOT_PROVE,
+    NOT_TRANSLATED,
 ];
 
-/// A code, its title and its explanation.
-pub type CodeEntry = (&'static str, &'static str, &'static str);
+/// A code with what `watershed explain` says about it.
+#[derive(Debug, Clone, Copy)]
+pub struct CodeEntry {
+    /// The code.
+    pub code: Code,
+    /// The warnings whose place it took. Their names stay valid wherever a user can write a code.
+    pub retired: &'static [&'static str],
+    /// What the diagnostic is about, in a few words.
+    pub title: &'static str,
+    /// The explanation, which ends with two examples.
+    pub explanation: &'static str,
+}
 
 const SUBJECTS: &[&[CodeEntry]] = &[
     syntax::ENTRIES,
@@ -228,7 +223,7 @@ const SUBJECTS: &[&[CodeEntry]] = &[
 /// All codes, grouped by subject.
 pub const TABLE: &[CodeEntry] = &{
     // This is `SUBJECTS.concat()`, but a constant can use neither that nor `for`.
-    let mut table = [("", "", ""); count_entries(SUBJECTS)];
+    let mut table = [SUBJECTS[0][0]; count_entries(SUBJECTS)];
     let mut filled = 0;
     let mut subject = 0;
     while subject < SUBJECTS.len() {

@@ -2,16 +2,18 @@
 
 use super::parse;
 use std::collections::BTreeSet;
-use syntax::diagnostic::codes::{Code, NESTING_TOO_DEEP, TABLE, TOO_MANY_MISTAKES, lookup};
+use syntax::diagnostic::codes::{CodeEntry, NESTING_TOO_DEEP, TABLE, TOO_MANY_MISTAKES, lookup};
 
 #[test]
 fn codes_are_unique_found_and_explained() {
-    let ids: BTreeSet<&str> = TABLE.iter().map(|entry| entry.0).collect();
-    assert_eq!(ids.len(), TABLE.len());
-    for (id, title, text) in TABLE {
-        assert_eq!(lookup(&id.to_lowercase()), Some(Code(id)));
-        assert_eq!(Code(id).explanation(), Some((*title, *text)));
-        assert!(!title.ends_with('.') && text.ends_with(|c: char| !c.is_whitespace()), "{id}");
+    let mut names = BTreeSet::new();
+    for &CodeEntry { code, retired, title, explanation } in TABLE {
+        for name in retired.iter().chain([&code.0]) {
+            assert!(names.insert(*name), "{name} has two entries");
+            assert_eq!(lookup(&name.to_lowercase()), Some(code));
+        }
+        assert_eq!(code.explanation(), Some((title, explanation)));
+        assert!(!title.ends_with('.') && explanation == explanation.trim_end(), "{code:?}");
     }
     assert_eq!(lookup("E9999"), None);
 }
@@ -26,13 +28,14 @@ fn the_examples_of_syntax_codes_are_wrong_and_right_as_they_say() {
     };
     let codes_of = |text: String| parse(&text).2.into_iter().map(|d| d.code).collect::<Vec<_>>();
     // The examples of these two codes are abbreviated, or are not program texts.
-    let skipped = [NESTING_TOO_DEEP.0, TOO_MANY_MISTAKES.0];
-    for (id, _, text) in
-        TABLE.iter().filter(|(id, ..)| id.starts_with("E01") && !skipped.contains(id))
-    {
-        let wrong = example(text, "wrong: ");
-        let right = example(text, "right: ");
-        assert!(codes_of(wrong.clone()).contains(&Code(id)), "{id} {wrong}");
-        assert_eq!(codes_of(right.clone()), [], "{id} {right}");
+    let skipped = [NESTING_TOO_DEEP, TOO_MANY_MISTAKES];
+    for &CodeEntry { code, explanation, .. } in TABLE {
+        if !code.0.starts_with("E01") || skipped.contains(&code) {
+            continue;
+        }
+        let wrong = example(explanation, "wrong: ");
+        let right = example(explanation, "right: ");
+        assert!(codes_of(wrong.clone()).contains(&code), "{code:?} {wrong}");
+        assert_eq!(codes_of(right.clone()), [], "{code:?} {right}");
     }
 }
