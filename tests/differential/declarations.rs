@@ -25,7 +25,7 @@ fn settings(program: &Uncoordinated, text: &str) -> Settings {
 fn passes(program: &Uncoordinated, text: &str) -> bool {
     let settings = settings(program, text);
     let subject = settings.load().expect("a valid program");
-    let decided = settings.decide(&subject, SHORT_CHECK, &Budget::default(), &mut |_| ());
+    let decided = settings.decide_truth(&subject, SHORT_CHECK, &Budget::default(), &mut |_| ());
     let verdict = decided.expect("no runtime error").answer.verdict;
     assert_ne!(verdict, Verdict::Inconclusive, "{text}");
     verdict.is_positive()

@@ -66,7 +66,7 @@ fn meaning(inputs: Vec<SourceInput>, options: ResolveOptions, renders: bool) -> 
         ..Budget::default()
     };
     let decided =
-        settings.decide(&loaded, Plan::CHECK.searches_only(), &budget, &mut |_| ()).ok()?;
+        settings.decide_truth(&loaded, Plan::CHECK.searches_only(), &budget, &mut |_| ()).ok()?;
     let case = decided.case(CheckCommand::Check, &[], &[]);
     if renders {
         render(&case);

@@ -224,13 +224,15 @@ pub fn limits<'p>(program: &'p Program, dependencies: &Dependencies) -> Vec<(&'p
             |relation, column| cycles.component(flows.node(relation, column)) == counting.component;
 
         for (id, rule) in RuleId::enumerate(&program.rules) {
-            if id != counting.rule && !is_needed[rule.head.relation] {
+            // The guard of a `may` rule limits the workload, and not the protocol.
+            let is_workload = program.may_rules().any(|input| input.offer == rule.head.relation);
+            if is_workload || id != counting.rule && !is_needed[rule.head.relation] {
                 continue;
             }
             let ranges = Ranges::of(program, &without_comparisons[id]);
             let counted = variables_in_columns(rule, is_counted_column);
             for (index, condition) in rule.conditions.iter().enumerate() {
-                if counting.is_stopped_by(condition, &ranges, &counted) {
+                if counting.is_stopped_by(program, rule, condition, &ranges, &counted) {
                     limits.insert((id, index));
                 }
             }
@@ -276,6 +278,8 @@ impl CountingRule {
     /// far enough.
     fn is_stopped_by(
         &self,
+        program: &Program,
+        rule: &Rule,
         condition: &Condition,
         ranges: &Ranges,
         counted: &[VariableId],
@@ -287,7 +291,10 @@ impl CountingRule {
             let is_approached = match comparator {
                 Comparator::Lt | Comparator::Le => self.counts_up,
                 Comparator::Gt | Comparator::Ge => !self.counts_up,
-                Comparator::Ne => true,
+                // `S != {}` and `M != self` only tell cases apart.
+                Comparator::Ne => {
+                    ranges.is_integer(limit) || is_given_integer(program, rule, limit)
+                }
                 Comparator::Eq => false,
             };
             // A counter never reaches a placeholder such as `none`.
@@ -296,6 +303,16 @@ impl CountingRule {
         };
         stops(left, *comparator, right) || stops(right, mirrored(*comparator), left)
     }
+}
+
+/// Returns whether an expression is a variable that a rule reads from a column of integer inputs.
+fn is_given_integer(program: &Program, rule: &Rule, expr: &Expr) -> bool {
+    let Expr::Variable(variable) = expr else { return false };
+    let has_integers = |relation, column: usize| {
+        let mut given = program.premises.facts.iter().map(|given| &given.fact);
+        given.any(|fact| fact.relation == relation && fact.values[column].integer().is_some())
+    };
+    variables_in_columns(rule, has_integers).contains(variable)
 }
 
 /// Returns the variables that the positive atoms of a rule have in the selected columns.

@@ -28,7 +28,6 @@
 
 pub mod channels;
 pub mod classify;
-pub mod convergence;
 pub mod cursors;
 pub mod dependency;
 pub mod dot;

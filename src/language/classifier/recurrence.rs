@@ -42,7 +42,7 @@ impl Recurrence {
 
     /// Like [`Self::of`], for runs in which the rules that `ends` selects take effect only finitely
     /// often.
-    pub(crate) fn with_ending_rules(
+    pub fn with_ending_rules(
         program: &Program,
         dependencies: &Dependencies,
         ends: impl Fn(&Rule) -> bool,

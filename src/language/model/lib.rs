@@ -49,6 +49,7 @@ mod resolve;
 pub mod tree;
 
 pub use instance::{FactBody, Instance};
+pub use lints::dead_rules::PossibleFacts;
 pub use lints::kinds::{ColumnKinds, ValueKind};
 pub use options::{FaultOptions, ResolveOptions};
 pub use print::{PlainItem, Promises};

@@ -33,7 +33,6 @@ pub(crate) mod projection;
 pub(crate) mod underived;
 
 // Run at the end of `lower`, because they need event relations, hints or hidden relations.
-pub(crate) mod crashes;
 pub(crate) mod dead_rules;
 pub(crate) mod restarts;
 pub(crate) mod unread;

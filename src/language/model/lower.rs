@@ -115,7 +115,6 @@ pub(crate) fn lower(
         hints::read(&mut program, plain, diagnostics);
         lints::restarts::check(&program, diagnostics);
         moments::align(&mut program, diagnostics);
-        lints::crashes::check(&program, diagnostics);
     }
     if !any_error(diagnostics) {
         lints::unread::check(&program, options, diagnostics);

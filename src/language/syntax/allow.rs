@@ -72,7 +72,7 @@ fn listed_codes(comment: &Comment) -> Vec<&str> {
         .collect()
 }
 
-/// Whether a digit follows the first letter, as in `W0707`.
+/// Whether a word is `vacuous`, or has a digit after its first letter, like `W0707`.
 fn looks_like_code(word: &str) -> bool {
-    word.as_bytes().get(1).is_some_and(u8::is_ascii_digit)
+    word == codes::UNTESTED_GOAL.0 || word.as_bytes().get(1).is_some_and(u8::is_ascii_digit)
 }

@@ -172,6 +172,11 @@ impl SourceMap {
         labels.any(|label| self.allows(diagnostic.code, label.span))
     }
 
+    /// Iterates over the items that have a comment `// allow:` with this code.
+    pub fn items_allowing(&self, code: Code) -> impl Iterator<Item = Span> {
+        self.allowed.iter().filter(move |&&(allowed, _)| allowed == code).map(|&(_, item)| item)
+    }
+
     /// Iterates over the codes in all comments `// allow:`.
     pub fn allowed_codes(&self) -> impl Iterator<Item = Code> {
         self.allowed.iter().map(|&(code, _)| code)

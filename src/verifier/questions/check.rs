@@ -1,10 +1,12 @@
 //! Explains the verdict of `check` and `explore`, after [`decide`](crate::decide) has found it.
 //!
-//! Nothing here changes a verdict. [`vacuous`] finds properties that hold for the wrong reason,
-//! [`warnings`] chooses what to warn about, and [`view`] puts the answer into words. A
+//! [`coverage`] finds the goals that were never put to the test, which withdraws a yes. Nothing
+//! else here changes a verdict. [`vacuous`] finds weaker signs that a property holds for the wrong
+//! reason, [`warnings`] chooses what to warn about, and [`view`] puts the answer into words. A
 //! [`CheckCase`] bundles what they need.
 
 mod answer;
+pub mod coverage;
 pub mod environment;
 mod replicas;
 pub mod sizes;
@@ -20,7 +22,7 @@ use dedalus::source::SourceMap;
 use verify::answer::ReplayedViolation;
 use verify::read::open::OpenProgram;
 use verify::valuations::SearchedCases as Cases;
-use verify::{Goal, GoalStatus, ProblemAnswer, Verdict};
+use verify::{Goal, GoalStatus, ProblemAnswer};
 
 /// The command that asked for a [`CheckCase`], on which some rows and advice depend.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -132,9 +134,9 @@ impl<'a> CheckCase<'a> {
         runs.find(|run| run.property == *property)
     }
 
-    /// Returns whether everything that was asked holds.
+    /// Returns whether everything that was asked holds, if only vacuously.
     pub fn is_verified(&self) -> bool {
-        matches!(self.answer.verdict, Verdict::Holds | Verdict::Confluent)
+        self.answer.verdict.all_goals_hold()
     }
 }
 

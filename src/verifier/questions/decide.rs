@@ -3,6 +3,7 @@
 //! The public methods and the commands all come through here, so they agree on verdicts and on
 //! which programs they reject.
 
+use crate::check::coverage::{CoveredInstances, HoldingGoals};
 use crate::check::{CheckCase, CheckCommand};
 use crate::error::{no_nodes, no_solver};
 use crate::load::LoadedProgram;
@@ -24,7 +25,7 @@ use verify::read::open::OpenProgram;
 use verify::read::{AnalyzedProgram, ReadResult};
 use verify::scheduler::decide_by_rules;
 use verify::valuations::ValuationsError;
-use verify::{Basis, Plan, Problem, ProblemAnswer, valuations};
+use verify::{Basis, Plan, Problem, ProblemAnswer, Scope, valuations};
 
 /// `prove --no-guess` should answer within seconds, so its search is this many times shorter.
 const DISCOUNT_WITHOUT_GUESSES: usize = 8;
@@ -78,6 +79,33 @@ impl<'m> DecidedInstance<'m> {
             return Err(Error::new(&model.sources, model.program.broken_law().as_slice()));
         }
         Ok(DecidedInstance { model, answer, valuations: None, open: None })
+    }
+
+    /// Finds out how far the goals were put to the test if they all hold, which can make the verdict
+    /// `vacuous`.
+    pub fn assess_coverage(&mut self, settings: &Settings, budget: &Budget) {
+        if !self.answer.verdict.is_positive() {
+            return;
+        }
+        let instances = match (self.open, &self.valuations) {
+            (Some(open), Some(searched)) if self.answer.basis == Basis::Explored => {
+                CoveredInstances::Valuations(open, &searched.cases)
+            }
+            (Some(open), _) => CoveredInstances::Valuations(open, &[]),
+            _ if self.answer.scope == Scope::AllInstances && !has_workload(&self.model.program) => {
+                CoveredInstances::All
+            }
+            _ => CoveredInstances::Own(&self.answer.known),
+        };
+        let holding = HoldingGoals {
+            model: &self.model,
+            goals: &self.answer.goals,
+            instances,
+            reductions: settings.limits.reductions,
+            transitions: self.answer.known.statistics.transitions,
+            budget,
+        };
+        self.answer.set_coverage(holding.coverage());
     }
 
     /// Returns the answer in the form that views take, with the given [`CheckCase::files`] and
@@ -167,11 +195,24 @@ impl Settings {
         budget: &Budget,
         host: &mut impl Host,
     ) -> Result<DecidedInstance<'m>, Error> {
+        let mut decided = self.decide_truth(subject, plan, budget, host)?;
+        decided.assess_coverage(self, budget);
+        Ok(decided)
+    }
+
+    /// Like [`Self::decide`], but leaves [`DecidedInstance::assess_coverage`] to the caller.
+    pub fn decide_truth<'m>(
+        &self,
+        subject: &'m LoadedProgram,
+        plan: Plan,
+        budget: &Budget,
+        host: &mut impl Host,
+    ) -> Result<DecidedInstance<'m>, Error> {
         let goals = self.problem(&subject.model)?.goals;
         self.decide_goals(subject, goals, plan, budget, host)
     }
 
-    /// Like [`Self::decide`], but for these goals instead of the selected ones.
+    /// Like [`Self::decide_truth`], but for these goals instead of the selected ones.
     pub fn decide_goals<'m>(
         &self,
         subject: &'m LoadedProgram,
@@ -234,13 +275,31 @@ impl Settings {
             let usual = plan.effort.search_budget(&Budget::default()).max_transitions;
             budget.max_transitions = budget.max_transitions.min(usual / DISCOUNT_WITHOUT_GUESSES);
         }
-        let result = prove(&problem, plan, &budget, watch, on_interim)
+        let mut result = prove(&problem, plan, &budget, watch, on_interim)
             .map_err(|failure| Error::with_failing_run(model, &failure))?;
         if let Some(broken_law) = model.program.broken_law() {
             return Err(Error::new(&model.sources, [broken_law]));
         }
+        if result.answer().verdict.is_positive() {
+            let holding = HoldingGoals {
+                model,
+                goals: &problem.goals,
+                instances: CoveredInstances::All,
+                reductions: self.limits.reductions,
+                transitions: result.own_answer.known.statistics.transitions,
+                budget: &budget,
+            };
+            result.own_answer.set_coverage(holding.coverage());
+        }
         Ok(result)
     }
+}
+
+/// Returns whether an instance has any input besides the members of its roles. If it has none, its
+/// author has left the inputs to a theorem.
+fn has_workload(program: &Program) -> bool {
+    program.may_rules().next().is_some()
+        || program.facts.iter().any(|given| !program.premises.roles.contains(&given.fact.relation))
 }
 
 fn no_such_property(program: &Program, name: &str) -> Diagnostic {

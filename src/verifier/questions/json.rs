@@ -9,6 +9,7 @@
 //! generated from them.
 
 mod classification;
+mod coverage;
 mod diagnostic;
 mod equiv;
 mod explanation;
@@ -25,6 +26,7 @@ mod valuations;
 pub use classification::{
     ChannelObject, ClassificationObject, EdbObject, MeetingObject, PointObject, ReasonObject,
 };
+pub use coverage::{CoverageObject, UntestedGoalObject};
 pub use diagnostic::{DiagnosticObject, SpanObject};
 pub use equiv::{DifferenceObject, EquivObject};
 pub use explanation::{CodeObject, ExplanationObject};
@@ -174,6 +176,9 @@ pub struct CheckObject {
     /// the field is absent.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub audit_cut_short: bool,
+    /// How far the goals were put to the test.
+    #[serde(flatten)]
+    pub coverage: CoverageObject,
     /// The reasons why the program is not in a smaller class.
     pub reasons: Vec<ReasonObject>,
     /// The literals whose truth depends on which messages have arrived.
@@ -300,6 +305,7 @@ impl CheckObject {
             assumptions: scope::sentences(program, sources, &answer.restrictions),
             unexamined: scope::unexamined(sources, &known.unaudited_rules),
             audit_cut_short: known.is_audit_cut_short,
+            coverage: CoverageObject::new(program, sources, &answer.coverage),
             reasons: classification::reasons(program, sources, analysis),
             points_of_order: classification::points(program, sources, analysis),
             bound_advice: match answer.basis {

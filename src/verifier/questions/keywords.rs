@@ -101,6 +101,7 @@ keywords! {
         Holds = "holds",
         Diffluent = "diffluent",
         Violated = "violated",
+        Vacuous = "vacuous",
         Inconclusive = "inconclusive",
         Error = "error",
     }
@@ -120,6 +121,7 @@ keywords! {
     ToleranceVerdict {
         Certified = "certified",
         Counterexample = "counterexample",
+        Vacuous = "vacuous",
         Inconclusive = "inconclusive",
     }
 
@@ -187,4 +189,6 @@ keywords! {
 }
 
 // `from` cannot derive this conversion, because `Verdict` has no variant `Error`.
-convert!(verify::Verdict => ProgramVerdict { Confluent, Holds, Diffluent, Violated, Inconclusive });
+convert!(verify::Verdict => ProgramVerdict {
+    Confluent, Holds, Diffluent, Violated, Vacuous, Inconclusive
+});

@@ -179,7 +179,7 @@ pub enum Exit {
     No,
     /// The program, a file, a schedule or the usage is invalid.
     Invalid,
-    /// A limit was reached before there was an answer.
+    /// There is neither a yes nor a no: a limit was reached, or the yes would be vacuous.
     Inconclusive,
     /// A signal interrupted the command.
     Interrupted,

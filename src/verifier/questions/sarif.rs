@@ -6,6 +6,7 @@
 //!   that, the points of order that the contested fact depends on, or else the first place of its
 //!   relation
 //! - `violated` and `unreachable`: the declaration of the property
+//! - `vacuous`: the atom, rule or declaration that its reason is about
 //! - an expectation that is not met: its line
 
 use crate::check::CheckCase;
@@ -13,7 +14,7 @@ use crate::check::sizes::SizeSweep;
 use crate::check::vacuous::unreached;
 use crate::check::view::vacuous::why_unreached;
 use crate::json::{DiagnosticObject, SpanObject, TestedProgram};
-use crate::view::{advice, runs};
+use crate::view::{advice, coverage, runs};
 use dedalus::diagnostic::Code;
 use dedalus::escape::uri;
 use dedalus::program::Property;
@@ -21,7 +22,7 @@ use itertools::Itertools;
 use semantics::budget::Bound;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
-use verify::answer::{ReplayedDivergence, ReplayedViolation};
+use verify::answer::{ReplayedDivergence, ReplayedViolation, UntestedGoal};
 use verify::{Basis, Verdict};
 use witness::trace::{RUN_NAMES, TraceChain, TraceDecision};
 
@@ -104,6 +105,7 @@ pub fn check_findings(case: &CheckCase<'_>) -> Vec<SarifFinding> {
     for property in unreached(case.program, answer) {
         findings.push(unreachable_finding(case, property));
     }
+    findings.extend(answer.coverage.untested.iter().map(|goal| vacuity_finding(case, goal)));
     if let Some(witness) = &answer.witness {
         findings.push(divergence_finding(case, witness));
     }
@@ -132,6 +134,16 @@ fn unreachable_finding(case: &CheckCase<'_>, property: &Property) -> SarifFindin
         level: "error",
         message: format!("`{}` is violated. {why}", case.program.show_property(property)),
         places: vec![SpanObject::new(case.sources, property.span)],
+    }
+}
+
+fn vacuity_finding(case: &CheckCase<'_>, untested: &UntestedGoal) -> SarifFinding {
+    SarifFinding {
+        rule: Verdict::Vacuous.name(),
+        title: "a goal holds, but was never put to the test".to_string(),
+        level: "error",
+        message: coverage::untested(case.program, untested, ""),
+        places: vec![SpanObject::new(case.sources, untested.span)],
     }
 }
 

@@ -9,18 +9,23 @@ mod answer;
 mod table;
 pub mod view;
 
+use crate::check::coverage::{CoveredInstances, HoldingGoals};
+use crate::keywords::Survival;
 use crate::load::LoadedProgram;
 use crate::series::{FULL_CHECK, SHORT_CHECK, SeriesUpdate, SeriesWatcher};
 use crate::{Error, Settings};
 use dedalus::diagnostic::{Diagnostic, codes};
-use dedalus::program::FaultKind;
+use dedalus::program::{FaultKind, Program};
 use model::FaultOptions;
 use search::explore::SearchProgress;
 use semantics::budget::{Bound, Budget};
 use std::time::Instant;
 use syntax::load::pin_sources;
 pub use table::{FaultCell, FaultColumn, FaultTable};
-use verify::{Basis, Plan};
+use verify::answer::UntestedGoal;
+use verify::plan::StopCondition;
+use verify::read::open::OpenProgram;
+use verify::{Basis, Evidence, Goal, Plan};
 
 /// The maximum number of transitions of a check in [`Pass::Short`].
 const SHORT_SEARCH: usize = 1 << 16;
@@ -57,6 +62,8 @@ pub fn tabulate(
 
     // A fault only adds runs, so it cannot break `reachable`.
     let mut goals = settings.problem(&subject.model)?.goals;
+    let mut reachable = goals.clone();
+    reachable.retain(|goal| goal.is_reachability(&subject.model.program));
     goals.retain(|goal| !goal.is_reachability(&subject.model.program));
     if goals.is_empty() {
         let message = "there is no goal that a fault could break";
@@ -64,9 +71,17 @@ pub fn tabulate(
         return Err(Diagnostic::new(codes::NOTHING_PROMISED, message).help(help).into());
     }
 
-    let mut search = TableSearch { settings, table: FaultTable::new(subject, goals), watch };
+    let open = subject.open.clone();
+    let table = FaultTable::new(subject, goals, reachable);
+    let mut search = TableSearch { settings, table, fault_free: None, watch };
     for pass in [Pass::Short, Pass::Fair, Pass::Leftover] {
         search.run_pass(pass, budget)?;
+    }
+
+    let has_cell = |survival| search.table.columns.iter().any(|column| column.has(survival));
+    if !has_cell(Survival::No) && !has_cell(Survival::Open) {
+        search.assess_coverage(open.as_deref(), budget);
+        search.reach(budget)?;
     }
     Ok(search.table)
 }
@@ -74,6 +89,8 @@ pub fn tabulate(
 struct TableSearch<'w> {
     settings: Settings,
     table: FaultTable,
+    /// What the check without faults has found, if its goals hold.
+    fault_free: Option<Evidence>,
     watch: SeriesWatcher<'w, FaultTable>,
 }
 
@@ -121,7 +138,7 @@ impl TableSearch<'_> {
         share: &Budget,
         budget: &Budget,
     ) -> Result<(), Error> {
-        let TableSearch { table, watch, .. } = self;
+        let TableSearch { table, fault_free, watch, .. } = self;
         let settings = with_only(table.columns[column].kind, &self.settings);
         let subject = settings.load()?;
         table.prepare(column, &subject.model.program);
@@ -139,6 +156,7 @@ impl TableSearch<'_> {
 
             if column == 0 && decided.answer.verdict.is_positive() {
                 table.warnings = decided.warnings(&settings, &budget.with_half_the_time());
+                *fault_free = Some(Evidence::clone(&decided.answer.known));
             }
             if let Basis::Bound(bound) = decided.answer.basis {
                 table.columns[column].bound = Some(bound);
@@ -147,6 +165,73 @@ impl TableSearch<'_> {
             assert!(table.open_goals(column) != goals, "internal error: a verdict on no goal");
         }
         Ok(())
+    }
+
+    /// Looks for rows that no run puts to the test, whatever its faults.
+    fn assess_coverage(&mut self, open: Option<&OpenProgram>, budget: &Budget) {
+        let instances = match (open, &self.fault_free) {
+            (Some(open), _) => CoveredInstances::Valuations(open, &[]),
+            (None, Some(known)) => CoveredInstances::Own(known),
+            (None, None) => CoveredInstances::All,
+        };
+        let holding = HoldingGoals {
+            model: &self.table.model,
+            goals: &self.table.goals,
+            instances,
+            reductions: self.settings.limits.reductions,
+            transitions: self.table.statistics.transitions,
+            budget,
+        };
+        self.table.coverage = holding.coverage();
+    }
+
+    /// Looks for a run for each `reachable` property, column by column. If no column has one, the
+    /// table is about runs that miss what their author expects of them.
+    fn reach(&mut self, budget: &Budget) -> Result<(), Error> {
+        let TableSearch { table, watch, .. } = self;
+        for column in 0..table.columns.len() {
+            if table.unreached.is_empty() {
+                return Ok(());
+            }
+            watch(SeriesUpdate::Started(&table.columns[column].heading(), table));
+            let settings = with_only(table.columns[column].kind, &self.settings);
+            let subject = settings.load()?;
+            let asked = table.goals_in(&subject.model.program, &table.unreached);
+            let plan = FULL_CHECK.until(StopCondition::AllDecided);
+            let decided = settings.decide_goals(&subject, asked, plan, budget, &mut |_| ())?;
+
+            let answer = &decided.answer;
+            table.statistics.add(&answer.known.statistics);
+            for goal in answer.goals.iter() {
+                match answer.goal_status(goal).holds() {
+                    Some(true) => {
+                        let reached = table.own_goal(goal, &decided);
+                        table.unreached.retain(|other| other != reached);
+                    }
+                    Some(false) => {}
+                    None => table.unreached_bound = answer.known.bound().or(Some(Bound::States)),
+                }
+            }
+        }
+
+        if table.unreached_bound.is_none() {
+            let program = &table.model.program;
+            let untested =
+                table.unreached.properties.iter().map(|&index| unreachable(program, index));
+            table.coverage.untested.splice(..0, untested);
+        }
+        Ok(())
+    }
+}
+
+fn unreachable(program: &Program, index: usize) -> UntestedGoal {
+    let property = &program.properties[index];
+    UntestedGoal {
+        goal: Goal::Property(index),
+        reason: format!("`{}` is unreachable", program.relation(property.relation).name),
+        span: property.span,
+        cause: None,
+        help: "`watershed check` says why a `reachable` property fails".to_string(),
     }
 }
 

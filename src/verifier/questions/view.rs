@@ -7,6 +7,7 @@
 
 pub mod advice;
 pub mod classification;
+pub mod coverage;
 pub mod hypotheses;
 pub mod runs;
 pub mod scope;

@@ -3,12 +3,14 @@
 //!
 //! [`verdict`] judges the knowledge, and [`replay`] confirms every run that an answer shows.
 
+mod coverage;
 mod replay;
 mod verdict;
 
 use crate::knowledge::{Evidence, HoldsBy, Knowledge, KnownStatus};
 use crate::problem::{Goal, Goals, InputDomain, Problem};
 use crate::restriction::{self, Restriction};
+pub use coverage::{GoalCoverage, UntestedGoal};
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::schedule::Schedule;
 pub use replay::{ReplayedDivergence, ReplayedViolation, settle_history};
@@ -58,6 +60,8 @@ pub struct ProblemAnswer {
     /// What each job did, in the order in which they began. It is empty for an answer that sums up
     /// many instances.
     pub jobs: Vec<JobSummary>,
+    /// How far the goals were put to the test. It is empty until [`Self::set_coverage`].
+    pub coverage: GoalCoverage,
 }
 
 /// What one job has contributed to an answer.
@@ -132,7 +136,14 @@ impl ProblemAnswer {
             examples: Vec::new(),
             failing_cases: Vec::new(),
             jobs: Vec::new(),
+            coverage: GoalCoverage::default(),
         }
+    }
+
+    /// Records how far the goals were put to the test, which can turn a yes into `vacuous`.
+    pub fn set_coverage(&mut self, coverage: GoalCoverage) {
+        self.verdict = self.verdict.given(&coverage);
+        self.coverage = coverage;
     }
 
     /// Returns the answer to one question.

@@ -1,5 +1,5 @@
 //! Finds out whether bodies of rules are true in some reachable step. After the *main search* has
-//! decided the goals of a program, this serves to warn that a property may hold vacuously.
+//! decided the goals of a program, this serves to find out whether they hold vacuously.
 //!
 //! Each body gets a *probe*: a rule with this body, for a new relation that no rule reads and that
 //! is declared with `never`. Probes change no run. A body is true in some step exactly if its probe
@@ -12,9 +12,10 @@
 //!
 //! Work is counted instead of timed, and its limits depend on the size of the main search.
 
+use crate::Verdict;
 use crate::knowledge::{Evidence, KnownStatus};
 use crate::plan::{Plan, StopCondition};
-use crate::problem::Problem;
+use crate::problem::{Goals, Problem};
 use crate::scheduler::{SchedulerContext, search_without_replay};
 use crate::task::ExhaustiveOptions;
 use dedalus::program::environment::NOWHERE;
@@ -135,6 +136,21 @@ impl Prober<'_> {
             };
         }
         truths
+    }
+
+    /// Checks goals of a variant of the program within the limits of a probe, and replays any
+    /// counterexample. Returns `None` if a rule fails.
+    pub fn decide(&self, variant: &Program, goals: Goals) -> Option<Verdict> {
+        let analysis = classifier::analyze(variant);
+        let problem = Problem { goals, ..Problem::new(variant, &analysis) };
+        let options = ExhaustiveOptions {
+            reductions: self.reductions,
+            shortens_runs: false,
+            ..ExhaustiveOptions::DEFAULT
+        };
+        let plan = Plan::CHECK.without_theorems().with_search_options(options);
+        let answer = crate::decide(&problem, plan, &self.limits(), &mut |_| ());
+        answer.ok().map(|answer| answer.verdict)
     }
 
     /// Returns whether the body of some rule is ever true. Unlike [`Self::probe`], this gives up

@@ -12,7 +12,7 @@ pub mod open;
 
 use crate::read::bare::BareProgram;
 use crate::read::open::OpenProgram;
-use classifier::{Analysis, analyze, convergence};
+use classifier::{Analysis, analyze};
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::lattice::Lattice;
 use dedalus::program::Program;
@@ -134,7 +134,6 @@ fn lower_and_analyze(model: &Model, options: &ResolveOptions) -> ReadResult {
         lattice_laws::prove(&program, &mut read.diagnostics);
         let analysis = analyze_all_sizes(&program, model, &instance, options);
         read.diagnostics.extend(bystanders::warnings(&program));
-        read.diagnostics.extend(convergence::warnings(&program, &analysis.dependencies));
         read.program = Some((program, analysis));
     } else {
         // An error often makes a name look unused, and one mistake should be reported once.

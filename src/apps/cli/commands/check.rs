@@ -176,7 +176,7 @@ impl<'a> CheckRequest<'a> {
             ProcessRole::Finished(exit) => return Ok(exit),
         };
         let mut host = CommandHost::new(self, backend, session);
-        let decided = self.settings.decide(&subject, self.plan, &self.budget, &mut host);
+        let decided = self.settings.decide_truth(&subject, self.plan, &self.budget, &mut host);
         let backend = host.finish();
 
         let result = decided.and_then(|decided| show(self, decided, session));

@@ -32,7 +32,7 @@ pub(crate) fn check(program: &Program, plain: &Plain, diagnostics: &mut Vec<Diag
     if program.first_frozen_size().is_some() {
         return;
     }
-    let possible = PossibleFacts::new(program, plain, Firing::IfPossible);
+    let possible = PossibleFacts::new(program, Some(plain), Firing::IfPossible);
     let written = program.all_rules().filter(|rule| should_fire(program, rule));
     let dead =
         Vec::from_iter(written.filter(|rule| {
@@ -44,7 +44,7 @@ pub(crate) fn check(program: &Program, plain: &Plain, diagnostics: &mut Vec<Diag
 
     // A rule that could fire if all others did is only an effect. If all are effects, they wait for
     // each other.
-    let optimistic = PossibleFacts::new(program, plain, Firing::Always);
+    let optimistic = PossibleFacts::new(program, Some(plain), Firing::Always);
     let mut warnings = Vec::from_iter(dead.iter().filter_map(|rule| optimistic.warning(rule)));
 
     // Another warning in the same rule has probably named the cause.
@@ -152,7 +152,9 @@ enum Obstacle<'r> {
     Mismatch { literal: Span, wanted: Values, found: Values },
 }
 
-struct PossibleFacts<'p> {
+/// A superset of the facts that a program has in any run of any instance.
+#[derive(Debug)]
+pub struct PossibleFacts<'p> {
     program: &'p Program,
     /// For each relation that can have a fact, the values of its location and of its columns.
     columns: Vec<Option<Vec<Values>>>,
@@ -161,8 +163,19 @@ struct PossibleFacts<'p> {
 }
 
 impl<'p> PossibleFacts<'p> {
-    /// Computes the least fixpoint, with a worklist of rules.
-    fn new(program: &'p Program, plain: &Plain, firing: Firing) -> Self {
+    /// Analyzes a program in which no fact of a derived relation is unknown. The size of a role
+    /// counts as a constant.
+    pub fn of(program: &'p Program) -> Self {
+        Self::new(program, None, Firing::IfPossible)
+    }
+
+    /// Returns `false` only if the body of a rule is never true.
+    pub fn may_fire(&self, rule: &Rule) -> bool {
+        self.obstacle(rule).is_none()
+    }
+
+    /// Computes the least fixpoint, with a worklist of rules. `plain` adds the unknown facts.
+    fn new(program: &'p Program, plain: Option<&Plain>, firing: Firing) -> Self {
         let columns = vec![None; program.relations.len()];
         let mut possible = PossibleFacts { program, columns, arrivals: arrivals(program) };
         possible.add_given_facts(plain);
@@ -189,7 +202,7 @@ impl<'p> PossibleFacts<'p> {
         possible
     }
 
-    fn add_given_facts(&mut self, plain: &Plain) {
+    fn add_given_facts(&mut self, plain: Option<&Plain>) {
         let program = self.program;
         let values = |&value: &Value| Values::of_constant(value, program);
         for given in &program.premises.facts {
@@ -202,7 +215,7 @@ impl<'p> PossibleFacts<'p> {
         for rule in &program.premises.initial {
             self.add(rule.head.relation, self.head_values(rule, &unbound(rule)));
         }
-        for item in &plain.items {
+        for item in plain.iter().flat_map(|plain| &plain.items) {
             if let ItemKind::FactRule(FactRule { maybe: true, head, .. }) = &item.kind {
                 self.add(head.relation, Vec::new());
             }
@@ -210,9 +223,12 @@ impl<'p> PossibleFacts<'p> {
 
         // Nothing is known about inputs.
         let derived = BTreeSet::from_iter(program.all_rules().map(|rule| rule.head.relation));
-        for id in plain.relations.ids() {
-            let is_given_elsewhere =
-                self.columns[id].is_none() && plain.relations[id].given.position().is_some();
+        let has_written_facts = |id: RelationId| {
+            let entry = plain.and_then(|plain| plain.relations.entries().get(id.index()));
+            entry.is_some_and(|entry| entry.given.position().is_some())
+        };
+        for id in RelationId::range(program.relations.len()) {
+            let is_given_elsewhere = self.columns[id].is_none() && has_written_facts(id);
             if program.relation(id).is_edb() || !derived.contains(&id) || is_given_elsewhere {
                 self.add(id, Vec::new());
             }

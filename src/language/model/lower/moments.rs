@@ -94,14 +94,14 @@ fn dependencies(
 }
 
 /// What an atom of an observer rule reads, and where.
-pub(crate) struct LocatedAtom {
-    pub relation: RelationId,
-    pub location: Term,
+struct LocatedAtom {
+    relation: RelationId,
+    location: Term,
     is_negated: bool,
 }
 
 /// Returns the atoms of an observer rule, the positive ones first.
-pub(crate) fn located_atoms(rule: &Rule) -> Vec<LocatedAtom> {
+fn located_atoms(rule: &Rule) -> Vec<LocatedAtom> {
     let positive = rule.positive.iter().map(|atom| LocatedAtom {
         relation: atom.relation,
         location: atom.terms[0],
@@ -117,7 +117,7 @@ pub(crate) fn located_atoms(rule: &Rule) -> Vec<LocatedAtom> {
 
 /// Returns the bound variable or the constant in a column of a negated atom, or `_` if it has
 /// neither.
-pub(crate) fn as_term(term: &NegatedTerm) -> Term {
+fn as_term(term: &NegatedTerm) -> Term {
     match *term {
         NegatedTerm::Expr(Expr::Variable(variable)) => Term::Variable(variable),
         NegatedTerm::Expr(Expr::Constant(value)) => Term::Constant(value),

@@ -351,6 +351,8 @@ fn failure_without_model(program: &Program, answer: &ProblemAnswer) -> Option<Pl
             _ => Some(PlanFailure::Undecided(Bound::Models)),
         },
         // The check passed, but listed no model that could be compared with the aim.
-        Verdict::Confluent | Verdict::Holds => Some(PlanFailure::Undecided(Bound::Models)),
+        Verdict::Confluent | Verdict::Holds | Verdict::Vacuous => {
+            Some(PlanFailure::Undecided(Bound::Models))
+        }
     }
 }

@@ -20,7 +20,7 @@ impl Answer for CheckCase<'_> {
             (Verdict::Confluent | Verdict::Holds, _) => Exit::Yes,
             (Verdict::Diffluent | Verdict::Violated, _) => Exit::No,
             (Verdict::Inconclusive, Basis::Bound(bound)) => Exit::at_limit(bound),
-            (Verdict::Inconclusive, _) => Exit::Inconclusive,
+            (Verdict::Inconclusive | Verdict::Vacuous, _) => Exit::Inconclusive,
         }
     }
 

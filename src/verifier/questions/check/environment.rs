@@ -1,5 +1,4 @@
-//! Warnings and advice about the *environment* of a program: its timers, and the inputs that its
-//! `may` rules offer.
+//! Warnings and advice about the timers of a program.
 //!
 //! The declaration `timely` assumes that timeouts are eventually long enough: from some point on, a
 //! timer waits until the system is quiescent. It may also fire if the system is on a loop of states
@@ -8,36 +7,19 @@
 
 use super::CheckCase;
 use dedalus::diagnostic::{Diagnostic, codes};
-use dedalus::program::TableUpdate;
-use dedalus::program::When;
-use dedalus::program::environment::InputRule;
-use dedalus::program::placement::possible_locations;
-use dedalus::program::{NegatedTerm, Program, RelationId, Rule, RuleKind, Term};
+use dedalus::program::{Program, Rule, RuleKind};
 use semantics::budget::Budget;
 use semantics::violation::check_violation;
-use std::collections::BTreeSet;
 use verify::answer::ReplayedViolation;
 use verify::probe::SMALL_SEARCH;
-use verify::{Goal, GoalStatus, Plan, Problem, Verdict, decide};
+use verify::{Plan, Problem, Verdict, decide};
 
 /// The maximum number of steps that [`survives_timely`] appends to the stem of a run.
 const MAX_ENDING_STEPS: usize = 256;
 
-/// Returns the warnings about the environment that an answer makes relevant.
-pub fn warnings(case: &CheckCase<'_>) -> Vec<Diagnostic> {
-    let mut warnings = Vec::new();
-    if matches!(case.answer.goal_status(Goal::Outcome), GoalStatus::Holds(_)) {
-        for input in case.program.may_rules().filter(|input| !only_waits(case, input)) {
-            warnings.extend(racing_input_warning(case.program, input));
-        }
-    }
-    warnings.extend(pile_up_warning(case));
-    warnings
-}
-
 /// Returns the warning that names the rules whose messages pile up, if `timely` leaves no fair
 /// run because of them.
-fn pile_up_warning(case: &CheckCase<'_>) -> Option<Diagnostic> {
+pub(super) fn pile_up_warning(case: &CheckCase<'_>) -> Option<Diagnostic> {
     let piles_up = |rule: &&Rule| {
         rule.kind == RuleKind::Async
             && case.answer.known.piling_relations.contains(&rule.head.relation)
@@ -55,113 +37,6 @@ fn pile_up_warning(case: &CheckCase<'_>) -> Option<Diagnostic> {
         warning = warning.with_label(rule.span, label);
     }
     Some(warning.help("let it apply when a timer fires, and not in every step; or remove `timely`"))
-}
-
-/// Whether a guard becomes true for good in every run or in none, so that timing only delays the
-/// input. All its literals must do so, since one that is true only for a while can miss the others.
-fn only_waits(case: &CheckCase<'_>, input: &InputRule) -> bool {
-    let flags = |relation| case.analysis.polarity.flags(relation);
-    let lasts = |rule: &Rule| {
-        rule.positive.iter().all(|atom| !atom.exact && flags(atom.relation).up)
-            && rule.negative.iter().all(|atom| flags(atom.relation).down)
-            && !rule.head.is_aggregated()
-    };
-    !case.program.faults.allow_any() && case.program.rules_deriving(input.offer).all(lasts)
-}
-
-/// Warns if the body of a `may` rule depends on a message, a timer, a `must` step or `restarted`.
-/// These may then decide which inputs a run gets, and confluence compares only runs with the same
-/// inputs.
-fn racing_input_warning(program: &Program, input: &InputRule) -> Option<Diagnostic> {
-    let dependencies = dependencies(program, input.offer);
-    let received = dependencies.iter().find(|&&relation| is_received(program, relation));
-    let cause = if let Some(&relation) = received {
-        format!("when `{}` arrives", program.source_name(relation))
-    } else if program.faults.restarts > 0
-        && let Some(restarted) = program.environment.restarted
-        && dependencies.contains(&restarted)
-    {
-        "a restart".to_string()
-    } else {
-        return None;
-    };
-
-    let message = format!("whether this input is enabled depends on {cause}");
-    let help = "runs with different inputs are not compared; test the condition in the rule that \
-        reads the input";
-    Some(Diagnostic::at(codes::RACING_INPUT, input.span, message, "can hide a race").help(help))
-}
-
-/// Returns the relations through which timing could decide whether an input is offered, depth
-/// first.
-fn dependencies(program: &Program, offer: RelationId) -> Vec<RelationId> {
-    let mut found = Vec::new();
-    let mut stack = vec![offer];
-    let mut visited = BTreeSet::from([offer]);
-    while let Some(relation) = stack.pop() {
-        found.push(relation);
-        for rule in program.rules_deriving(relation).filter(|rule| !program.is_switched_off(rule)) {
-            let mut reads = Vec::new();
-            for atom in &rule.positive {
-                let is_read = |column: usize| atom.terms[column] != Term::Anonymous;
-                reads.extend(changes_of(program, atom.relation, is_read));
-            }
-            for atom in &rule.negative {
-                // `notin t(X, X)` compares two columns, although it binds neither.
-                let is_read = |column: usize| {
-                    let NegatedTerm::Existential(own) = atom.terms[column] else { return true };
-                    let is_same =
-                        |it: &&NegatedTerm| matches!(**it, NegatedTerm::Existential(n) if n == own);
-                    atom.terms.iter().filter(is_same).count() > 1
-                };
-                reads.extend(changes_of(program, atom.relation, is_read));
-            }
-            stack.extend(reads.into_iter().filter(|&read| visited.insert(read)));
-        }
-    }
-    found
-}
-
-/// Returns the relations that can change what an atom finds. For a table, these are its updates,
-/// except those of the columns that the atom does not read.
-fn changes_of(
-    program: &Program,
-    relation: RelationId,
-    is_read: impl Fn(usize) -> bool,
-) -> Vec<RelationId> {
-    let Some(key_count) = program.columns.get(&relation).and_then(|columns| columns.keys) else {
-        return vec![relation];
-    };
-    let reads_values = (key_count..program.relation(relation).arity).any(&is_read);
-    let is_seen = |helper, update| match update {
-        TableUpdate::Column(index) => is_read(key_count + index),
-        TableUpdate::Row => {
-            reads_values || key_count > 0 || !has_initial_row(program, relation, helper)
-        }
-        TableUpdate::Deletion => true,
-    };
-    let writes = |helper: &RelationId| {
-        program
-            .table_update(*helper)
-            .is_some_and(|(table, update)| table == relation && is_seen(*helper, update))
-    };
-    program.helpers().filter(writes).collect()
-}
-
-/// Returns whether a table without keys starts with its row at each node where `helper` can write
-/// it.
-fn has_initial_row(program: &Program, table: RelationId, helper: RelationId) -> bool {
-    let initial =
-        program.facts.iter().filter(|it| it.fact.relation == table && it.when == When::Step(1));
-    let holders = BTreeSet::from_iter(initial.map(|given| given.node));
-    possible_locations(program, helper).iter().all(|node| holders.contains(node))
-}
-
-/// Returns whether an async rule other than `may` derives a relation.
-fn is_received(program: &Program, relation: RelationId) -> bool {
-    let is_input = program.may_rules().any(|input| input.offer == relation);
-    let sends = |rule: &Rule| rule.head.relation == relation && rule.kind == RuleKind::Async;
-    !is_input && program.rules.iter().any(sends)
 }
 
 /// Returns whether a violated property would hold if the program declared `timely`. It is not

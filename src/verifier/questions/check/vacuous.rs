@@ -16,13 +16,14 @@
 
 mod all_cases;
 mod counter_limits;
-mod dead_rules;
+pub(super) mod dead_rules;
 pub mod disabled;
 mod false_literals;
 
 mod other_sizes;
 pub(crate) mod rules;
 
+pub(super) use all_cases::never_given;
 pub use counter_limits::limit_in_run;
 
 use super::{CheckCase, CheckCommand, properties_with_status};

@@ -12,7 +12,7 @@ pub use headline::{headline, violated_properties};
 use crate::check::{CheckCase, CheckCommand, sizes};
 use crate::json::Statistics;
 use crate::view;
-use crate::view::{AnswerRows, advice, classification, runs, scope};
+use crate::view::{AnswerRows, advice, classification, coverage, runs, scope};
 use dedalus::program::{Program, Property, PropertyKind};
 use itertools::Itertools;
 use prover::ProofAssumption;
@@ -111,8 +111,9 @@ fn property_names(program: &Program, properties: &[&Property]) -> String {
 /// Returns the sentences below the headline: what happens, and where.
 fn summary(case: &CheckCase<'_>) -> Vec<Text> {
     let mut sentences = vacuous::all_unreached(case);
+    sentences.extend(coverage::summary(case.program, case.sources, &case.answer.coverage));
     if let Some(sizes) = case.sizes
-        && case.is_verified()
+        && case.answer.verdict.is_positive()
     {
         let largest = sizes::describe(&sizes.current());
         sentences.push(format!("The details are for the largest size, {largest}.").into());
@@ -263,6 +264,9 @@ fn goal_rows(case: &CheckCase<'_>) -> AnswerRows {
 fn is_news(case: &CheckCase<'_>, goal: Goal) -> bool {
     let CheckCase { program, answer, .. } = *case;
     let status = answer.goal_status(goal);
+    if answer.coverage.is_untested(goal) {
+        return false;
+    }
     let Goal::Property(index) = goal else {
         let is_in_headline = matches!(answer.verdict, Verdict::Confluent | Verdict::Diffluent);
         return !is_in_headline || is_more_general(case, status);
@@ -301,6 +305,7 @@ fn describe_status(case: &CheckCase<'_>, goal: Goal) -> String {
         Goal::Property(_) => ("holds", "violated"),
     };
     match case.answer.goal_status(goal) {
+        _ if case.answer.coverage.is_untested(goal) => Verdict::Vacuous.name().to_string(),
         GoalStatus::NotAsked => "not checked, because `--property` does not select it".to_string(),
         GoalStatus::Open => match case.answer.known.bound() {
             Some(bound) if case.answer.verdict != Verdict::Inconclusive => {

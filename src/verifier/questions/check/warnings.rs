@@ -3,23 +3,20 @@
 use super::view::vacuous;
 use super::{CheckCase, environment, replicas};
 use crate::view::advice;
-use classifier::classify::persistence_rule;
 use classifier::infinite::{self, Counter, CounterExtent};
 use classifier::polarity::distributive;
-use classifier::recurrence::Recurrence;
 use classifier::safety::{self, Instability};
 use dedalus::diagnostic::{Code, Diagnostic, codes};
-use dedalus::program::{Program, RelationId};
+use dedalus::program::RelationId;
 use semantics::budget::Bound;
 use std::cmp::Reverse;
 use verify::{Basis, Verdict};
 
-/// Returns the warnings about an answer that no `// allow:` comment suppresses. Warnings that a
-/// verdict is vacuous are left out if an earlier diagnostic, whose code is in `reported`, may
-/// already name the cause.
+/// Returns the warnings about an answer that no `// allow:` comment suppresses. Rules that never
+/// fire are left out if `reported`, the codes of the earlier diagnostics, has theirs already.
 pub fn warnings(case: &CheckCase<'_>, reported: &[Code]) -> Vec<Diagnostic> {
     let mut warnings = match (case.answer.verdict, case.answer.basis) {
-        (Verdict::Confluent | Verdict::Holds, _) => Vec::new(),
+        (Verdict::Confluent | Verdict::Holds | Verdict::Vacuous, _) => Vec::new(),
         // `Bound::Proof` only says that no proof was found, and is not a limit of a search.
         (Verdict::Inconclusive, Basis::Bound(bound)) if bound != Bound::Proof => {
             Vec::from_iter(cause_of_limit(case, bound))
@@ -29,27 +26,17 @@ pub fn warnings(case: &CheckCase<'_>, reported: &[Code]) -> Vec<Diagnostic> {
     };
     warnings.extend(replicas::warning(case));
     warnings.extend(case.answer.withdrawal());
-    warnings.extend(environment::warnings(case));
+    warnings.extend(environment::pile_up_warning(case));
 
-    if !reported.iter().any(may_explain_vacuity) {
-        warnings.extend(empty_outcomes(case));
+    if !reported.contains(&codes::VACUOUS_PROPERTY) {
         warnings.extend(vacuous::dead_rules(case));
-        if let Some(vacuity) = case.vacuity {
-            for literal in &vacuity.false_literals {
-                warnings.push(vacuous::false_literal(case, literal));
-            }
-        }
     }
+    let false_literals = case.vacuity.iter().flat_map(|vacuity| &vacuity.false_literals);
+    warnings.extend(false_literals.map(|literal| vacuous::false_literal(case, literal)));
     warnings.extend(vacuous::reached_limits(case));
 
     warnings.retain(|warning| !case.sources.silences(warning));
     warnings
-}
-
-fn may_explain_vacuity(code: &Code) -> bool {
-    let unrelated =
-        [codes::NEVER_DERIVED, codes::UNREAD_HEAD, codes::SINGLETON_VARIABLE, codes::VACUOUS_GOAL];
-    code.is_essential() && !unrelated.contains(code)
 }
 
 /// Returns the unsuppressed warning that best explains why a search reached a limit.
@@ -132,60 +119,4 @@ fn suspect_instabilities(case: &CheckCase<'_>) -> Vec<Instability> {
     });
     instabilities.sort_by_cached_key(|instability| Reverse(variants(instability)));
     instabilities
-}
-
-/// Warns if confluence says little, because the outcome is empty, or because no rule keeps the
-/// facts of a declared output.
-fn empty_outcomes(case: &CheckCase<'_>) -> Vec<Diagnostic> {
-    let CheckCase { program, answer, .. } = *case;
-    if answer.verdict != Verdict::Confluent || program.facts.is_empty() {
-        return Vec::new();
-    }
-
-    // A proof may have answered after a search that left some facts undecided.
-    let known = &answer.known;
-    let is_outcome_empty = known.certain.as_ref().is_some_and(Vec::is_empty)
-        && known.chosen.is_empty()
-        && known.undecided.is_empty();
-    if is_outcome_empty {
-        let Some(output) = program.outputs_with_facts().next() else { return Vec::new() };
-        let message =
-            "all runs agree, but on an empty outcome: no output fact becomes permanently true";
-        let warning = Diagnostic::new(codes::EMPTY_OUTCOME, message);
-        return vec![warning.help(persistence_help(program, output))];
-    }
-    if !program.outputs_declared {
-        return Vec::new();
-    }
-
-    // An output that is merely empty in this instance, like `abort` if all vote yes, is no mistake.
-    let recurrence = Recurrence::of(program, &case.analysis.dependencies);
-    let transient = program.outputs_with_facts().filter(|&output| !recurrence.is_recurrent(output));
-    transient.map(|output| transient_output_warning(program, output)).collect()
-}
-
-fn transient_output_warning(program: &Program, output: RelationId) -> Diagnostic {
-    let relation = program.relation(output);
-    let rule = program.rules.iter().find(|rule| rule.head.relation == output);
-    let span = rule.map_or(relation.span, |rule| rule.head.span);
-    let message = format!(
-        "the output `{}` is empty in every outcome, because no rule keeps its facts",
-        relation.name
-    );
-    Diagnostic::at(codes::EMPTY_OUTCOME, span, message, "only transiently true")
-        .help(persistence_help(program, output))
-}
-
-fn persistence_help(program: &Program, output: RelationId) -> String {
-    let mut rules = program.rules.iter().filter(|rule| rule.head.relation == output);
-    if program.is_table(output) || rules.any(|rule| rule.is_exact_persistence()) {
-        let name = &program.relation(output).name;
-        return format!("if you expect facts of `{name}`, check that its rules can fire");
-    }
-
-    let keep = persistence_rule(program, output);
-    format!(
-        "to keep an outcome, write a rule such as `{keep};`, and check that the rules before \
-         it can fire"
-    )
 }

@@ -1,8 +1,8 @@
 //! The JSON object of `prove`.
 
 use crate::json::{
-    EdbObject, PolarityObject, TheoremObject, classification, invariants, nodes, outputs, polarity,
-    witness,
+    CoverageObject, EdbObject, PolarityObject, TheoremObject, classification, invariants, nodes,
+    outputs, polarity, witness,
 };
 use crate::keywords::ClassName;
 use crate::prove::proof::{ProveCase, covered_faults};
@@ -24,8 +24,9 @@ pub struct ProofObject {
     pub program: Vec<String>,
     /// `dedalus+`, `dedalus-s` or `dedalus`.
     pub class: ClassName,
-    /// `confluent` or `holds` if all goals were proved for all instances. `diffluent` or `violated`
-    /// if the program's own instance or a small one is a counterexample. Otherwise `inconclusive`.
+    /// `confluent` or `holds` if all goals were proved for all instances, or `vacuous` if one of
+    /// them was not put to the test. `diffluent` or `violated` if the program's own instance or a
+    /// small one is a counterexample. Otherwise `inconclusive`.
     pub verdict: Verdict,
     /// `all-instances` with a proof, `this-instance` with a counterexample, and otherwise
     /// `bounded`.
@@ -83,6 +84,9 @@ pub struct ProofObject {
     /// the field is absent.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub audit_cut_short: bool,
+    /// How far the goals were put to the test.
+    #[serde(flatten)]
+    pub coverage: CoverageObject,
     /// What to try next, in words.
     pub next: Vec<String>,
     /// How the facts of each relation change over time.
@@ -235,6 +239,7 @@ impl ProofObject {
             hypotheses: HypothesesObject::new(proof.hypotheses()),
             unexamined: scope::unexamined(sources, &found.own_answer.known.unaudited_rules),
             audit_cut_short: found.own_answer.known.is_audit_cut_short,
+            coverage: CoverageObject::new(program, sources, &found.own_answer.coverage),
             next: next::steps(proof),
             polarity: polarity::polarity(program, sources, analysis),
         }

@@ -1,6 +1,6 @@
 //! The JSON object of `faults` for a program without `pre` and `post`.
 
-use super::nodes;
+use super::{CoverageObject, nodes};
 use crate::keywords::{Survival, ToleranceVerdict};
 use crate::series::Counterexample;
 use crate::series::view::RefutationObject;
@@ -15,7 +15,8 @@ use serde::Serialize;
 pub struct ToleranceObject {
     /// The source files of the program, as the user wrote them.
     pub program: Vec<String>,
-    /// `certified` if all cells say yes, `counterexample` if one says no, or else `inconclusive`.
+    /// `certified` if all cells say yes, or `vacuous` if a goal was nevertheless not put to the
+    /// test. `counterexample` if a cell says no. Otherwise `inconclusive`.
     pub verdict: ToleranceVerdict,
     /// `explored`, or the limit that left some cell open.
     #[schemars(regex(pattern = "^(explored|bound:.+)$"))]
@@ -28,6 +29,9 @@ pub struct ToleranceObject {
     pub assumptions: Vec<String>,
     /// The cells of the table, goal by goal. They include the keys of tables.
     pub cells: Vec<FaultCellObject>,
+    /// How far the goals were put to the test.
+    #[serde(flatten)]
+    pub coverage: CoverageObject,
 }
 
 /// The result for one goal and one kind of fault.
@@ -70,6 +74,7 @@ impl ToleranceObject {
             faulty: faulty.map(|node| program.show_node(node)).collect(),
             assumptions: scope::sentences(program, &table.model.sources, &table.restrictions),
             cells,
+            coverage: CoverageObject::new(program, &table.model.sources, &table.coverage),
         }
     }
 }

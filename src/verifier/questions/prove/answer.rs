@@ -25,7 +25,7 @@ impl Answer for ProveCase<'_> {
             Verdict::Inconclusive if reached_limits.contains(&Some(Bound::Interrupt)) => {
                 Exit::Interrupted
             }
-            Verdict::Inconclusive => Exit::Inconclusive,
+            Verdict::Inconclusive | Verdict::Vacuous => Exit::Inconclusive,
         }
     }
 

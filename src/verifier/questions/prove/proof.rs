@@ -206,9 +206,9 @@ impl<'a> ProveCase<'a> {
         self.found.own_answer.goal_status(Goal::Outcome).holds()
     }
 
-    /// Returns whether all goals are proved.
+    /// Returns whether all goals are proved, if only vacuously.
     pub fn is_proved(&self) -> bool {
-        matches!(self.verdict(), Verdict::Confluent | Verdict::Holds)
+        self.verdict().all_goals_hold()
     }
 
     /// Returns the verdict. It is `confluent` only if all goals were proved for all instances.
@@ -219,7 +219,7 @@ impl<'a> ProveCase<'a> {
     /// Returns what the verdict is based on.
     pub fn basis(&self) -> Basis {
         match self.verdict() {
-            Verdict::Confluent | Verdict::Holds => self.found.own_answer.basis,
+            Verdict::Confluent | Verdict::Holds | Verdict::Vacuous => self.found.own_answer.basis,
             Verdict::Diffluent | Verdict::Violated => Basis::Explored,
             Verdict::Inconclusive => Basis::Bound(self.found.cut.unwrap_or(Bound::Proof)),
         }

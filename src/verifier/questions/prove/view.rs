@@ -40,6 +40,11 @@ pub fn headline(proof: &ProveCase<'_>) -> Headline {
         Verdict::Diffluent | Verdict::Violated => {
             Headline::new("refuted", Tone::Bad, refuted(proof))
         }
+        Verdict::Vacuous => {
+            let untested = &proof.found.own_answer.coverage.untested[0];
+            let meaning = view::coverage::untested(proof.program, untested, "");
+            Headline::new(Verdict::Vacuous.name(), Tone::Open, meaning)
+        }
         Verdict::Inconclusive => Headline::new("not proved", Tone::Open, not_proved(proof)),
     }
 }
@@ -68,7 +73,7 @@ fn proved(proof: &ProveCase<'_>) -> String {
         claims.push(format!("all fair runs{proviso} have the same outcome"));
     }
     let instances = scope::all_instances(program, &answer.restrictions);
-    let runs = scope::once_inputs_stop(program, &answer.goals);
+    let runs = view::coverage::conditions(program, &answer.goals, &answer.coverage);
     format!("{instances}, {}{runs}", claims.join(", and "))
 }
 
@@ -126,6 +131,7 @@ pub fn document<'a>(proof: &ProveCase<'a>, statistics: &Statistics) -> Document<
     let ProveCase { program, sources, analysis, found: result, .. } = *proof;
     let case = CheckCase { suggests_saving: proof.suggests_saving, ..proof.case() };
     let mut summary = all_unreached(&case);
+    summary.extend(view::coverage::summary(program, sources, &result.own_answer.coverage));
     if let Some(bound) = result.cut {
         let why = advice::meaning(bound);
         summary.push(format!("There may be more to find, because {why} (bound:{bound}).").into());

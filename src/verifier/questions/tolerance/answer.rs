@@ -17,6 +17,7 @@ impl Answer for ToleranceCase<'_> {
         match self.table.verdict() {
             ToleranceVerdict::Certified => Exit::Yes,
             ToleranceVerdict::Counterexample => Exit::No,
+            ToleranceVerdict::Vacuous => Exit::Inconclusive,
             ToleranceVerdict::Inconclusive => {
                 self.table.bound().map_or(Exit::Inconclusive, Exit::at_limit)
             }

@@ -9,6 +9,7 @@ use dedalus::program::{FaultKind, Program};
 use semantics::budget::Bound;
 use std::collections::BTreeSet;
 use std::sync::Arc;
+use verify::answer::GoalCoverage;
 use verify::problem::Goals;
 use verify::read::AnalyzedProgram;
 use verify::restriction::{Restriction, of_instance};
@@ -79,6 +80,13 @@ pub struct FaultTable {
     pub columns: Vec<FaultColumn>,
     /// What the searches behind a "yes" take for granted.
     pub restrictions: BTreeSet<Restriction>,
+    /// How far the goals were put to the test, once all cells say yes.
+    pub coverage: GoalCoverage,
+    /// The `reachable` properties that no run is known to reach. They are no rows, because a fault
+    /// only adds runs, but the table certifies nothing without them.
+    pub unreached: Goals,
+    /// The limit that has ended the search for their runs.
+    pub unreached_bound: Option<Bound>,
     /// The warnings of the check without faults.
     pub warnings: Vec<Diagnostic>,
     /// The size of all searches.
@@ -86,7 +94,7 @@ pub struct FaultTable {
 }
 
 impl FaultTable {
-    pub(super) fn new(subject: LoadedProgram, goals: Goals) -> Self {
+    pub(super) fn new(subject: LoadedProgram, goals: Goals, reachable: Goals) -> Self {
         let cells = vec![FaultCell::Open; goals.count()];
         let mut columns = vec![FaultColumn { kind: None, count: 0, cells, bound: None }];
         for kind in FaultKind::ALL {
@@ -102,27 +110,38 @@ impl FaultTable {
             unknowns: subject.open.map(|open| open.distinct.to_string()),
             goals,
             columns,
+            coverage: GoalCoverage::default(),
+            unreached: reachable,
+            unreached_bound: None,
             warnings: Vec::new(),
             statistics: SearchStatistics::default(),
         }
     }
 
-    /// Returns `counterexample` if some cell says no, and `certified` if all say yes.
+    /// Returns `counterexample` if some cell says no, and `certified` if all say yes and no goal
+    /// is vacuous.
     pub fn verdict(&self) -> ToleranceVerdict {
         let has = |survival| self.columns.iter().any(|column| column.has(survival));
         if has(Survival::No) {
             ToleranceVerdict::Counterexample
         } else if has(Survival::Open) {
             ToleranceVerdict::Inconclusive
+        } else if !self.coverage.untested.is_empty() {
+            ToleranceVerdict::Vacuous
+        } else if !self.unreached.is_empty() {
+            ToleranceVerdict::Inconclusive
         } else {
             ToleranceVerdict::Certified
         }
     }
 
-    /// Returns the limit that has left the last open cell open.
+    /// Returns the limit that has left the last open cell open, or else a `reachable` property.
     pub fn bound(&self) -> Option<Bound> {
-        let last = (0..self.columns.len()).rfind(|&column| self.needs_check(column))?;
-        self.columns[last].bound
+        match (0..self.columns.len()).rfind(|&column| self.needs_check(column)) {
+            Some(last) => self.columns[last].bound,
+            None if self.verdict() == ToleranceVerdict::Inconclusive => self.unreached_bound,
+            None => None,
+        }
     }
 
     /// Returns the table as it would be if the work ended now, at this limit or an unknown one.
@@ -132,6 +151,7 @@ impl FaultTable {
         for column in &mut table.columns {
             column.bound = bound;
         }
+        table.unreached_bound = bound;
         table
     }
 
@@ -207,7 +227,7 @@ impl FaultTable {
         }
     }
 
-    fn own_goal(&self, goal: Goal, decided: &DecidedInstance<'_>) -> Goal {
+    pub(super) fn own_goal(&self, goal: Goal, decided: &DecidedInstance<'_>) -> Goal {
         translate(goal, &decided.model.program, &self.model.program).expect("a goal of the table")
     }
 

@@ -4,8 +4,8 @@ use super::{FaultColumn, FaultTable};
 use crate::json::Statistics;
 use crate::keywords::{Survival, ToleranceVerdict};
 use crate::series::Counterexample;
-use crate::view::{self, MAX_GOALS, MAX_NAMES, advice, scope};
-use dedalus::program::{Fault, FaultKind, Feature};
+use crate::view::{self, MAX_GOALS, MAX_NAMES, advice, coverage, scope};
+use dedalus::program::{Fault, FaultKind, PropertyKind};
 use itertools::Itertools;
 use render::document::{Block, Document, DocumentPart, Headline, LabeledRow, PartVisibility, Text};
 use render::style::Tone;
@@ -42,10 +42,16 @@ pub fn headline(table: &FaultTable) -> Headline {
         ToleranceVerdict::Certified => {
             let faults = alternatives(table.columns.iter().skip(1));
             let program = &table.model.program;
-            let is_everything = table.goals.properties.len() == program.properties.len()
+            let breakable =
+                program.properties.iter().filter(|it| it.kind != PropertyKind::Reachable);
+            let is_everything = table.goals.properties.len() == breakable.count()
                 && table.goals.outcome == program.asks_for_confluence();
             let goals = if is_everything { "all goals" } else { "the goals in this table" };
-            (Tone::Good, format!("{goals} hold with {faults}"))
+            let conditions = coverage::conditions(program, &table.goals, &table.coverage);
+            (Tone::Good, format!("{goals} hold with {faults}{conditions}"))
+        }
+        ToleranceVerdict::Vacuous => {
+            (Tone::Open, coverage::untested(&table.model.program, &table.coverage.untested[0], ""))
         }
         ToleranceVerdict::Counterexample => (Tone::Bad, describe_failures(table)),
         ToleranceVerdict::Inconclusive => {
@@ -112,9 +118,9 @@ pub fn document<'a>(case: &ToleranceCase<'a>, statistics: &Statistics) -> Docume
     parts.push(view::next(Vec::new(), &next_steps(case)));
     Document {
         headline: headline(table),
+        summary: coverage::summary(&table.model.program, &table.model.sources, &table.coverage),
         parts,
         statistics: view::statistics(statistics, Some(&table.statistics)),
-        ..Document::default()
     }
 }
 
@@ -164,12 +170,6 @@ fn scope(table: &FaultTable) -> Vec<LabeledRow> {
         Vec::from_iter(program.durable.iter().copied().filter(|&id| !program.is_helper(id)));
     if !durable.is_empty() {
         rows.push(LabeledRow::new("durable", view::relation_names(program, &durable)));
-    }
-    if program.has(Feature::Reachable) {
-        rows.push(LabeledRow::new(
-            "left out",
-            "`reachable`, which no fault can break; `check` tests it",
-        ));
     }
 
     if let Some(unknowns) = &table.unknowns {
@@ -232,6 +232,9 @@ fn next_steps(case: &ToleranceCase<'_>) -> Vec<String> {
         }
         ToleranceVerdict::Inconclusive => {
             steps.push("`--property` selects a row, and `--restarts 0` drops a column".to_string());
+        }
+        ToleranceVerdict::Vacuous => {
+            steps.extend(coverage::next_steps(program, &case.table.coverage))
         }
         ToleranceVerdict::Certified => {}
     }

@@ -1,5 +1,6 @@
 //! Verdicts, and [`judge`], the only function that turns knowledge into one.
 
+use super::GoalCoverage;
 use crate::knowledge::{ErrorFree, Evidence, HoldsBy, KnownStatus};
 use crate::problem::{InputDomain, Problem};
 use classifier::Theorem;
@@ -22,14 +23,26 @@ pub enum Verdict {
     Diffluent,
     /// Some run violates a property.
     Violated,
+    /// No goal is refuted, but one of them was never put to the test.
+    Vacuous,
     /// A limit was reached first.
     Inconclusive,
 }
 
 impl Verdict {
-    /// Returns whether all goals hold.
+    /// Returns whether the answer is yes.
     pub fn is_positive(self) -> bool {
         matches!(self, Verdict::Confluent | Verdict::Holds)
+    }
+
+    /// Returns whether all goals are true, if only vacuously.
+    pub fn all_goals_hold(self) -> bool {
+        self.is_positive() || self == Verdict::Vacuous
+    }
+
+    /// Withdraws a yes if some goal was never put to the test. Any other verdict comes first.
+    pub(super) fn given(self, coverage: &GoalCoverage) -> Verdict {
+        if self.is_positive() && !coverage.untested.is_empty() { Verdict::Vacuous } else { self }
     }
 
     /// Returns whether some goal is refuted.
@@ -44,6 +57,7 @@ impl Verdict {
             Verdict::Holds => "holds",
             Verdict::Diffluent => "diffluent",
             Verdict::Violated => "violated",
+            Verdict::Vacuous => "vacuous",
             Verdict::Inconclusive => "inconclusive",
         }
     }

@@ -34,12 +34,23 @@ fn instance_options(decided: &DecidedInstance<'_>, program: &ProgramOptions) -> 
 /// same time limit as the check.
 pub(crate) fn show(
     request: &CheckRequest<'_>,
-    decided: DecidedInstance<'_>,
+    mut decided: DecidedInstance<'_>,
     session: &mut Session,
 ) -> Result<Exit, Error> {
     let CheckRequest { command, question, ref budget, .. } = *request;
     let files = request.program.names();
     let shell_words = instance_options(&decided, &request.program).shell_words();
+
+    // Further searches can take long, so we first hand the answer to the watchdog, the thread that
+    // prints it if the command overruns a limit. After a small search without a deadline, rendering
+    // that answer would cost more than the searches themselves.
+    let is_worth_a_fallback =
+        budget.deadline.is_some() || decided.answer.known.statistics.transitions > SMALL_SEARCH;
+    if decided.answer.verdict.is_positive() && is_worth_a_fallback {
+        set_fallback(request, &decided.case(command, &files, &shell_words), session);
+    }
+    decided.assess_coverage(&request.settings, budget);
+
     let case = decided.case(command, &files, &shell_words);
     let answer = case.answer;
     let sizes = request.sizes.as_ref();
@@ -49,13 +60,8 @@ pub(crate) fn show(
         session.set_verdict(&CheckCase { sizes, ..case }, Exit::No);
     }
 
-    // The vacuity check can take long, so we first hand the answer to the watchdog, the thread that
-    // prints it if the command overruns a limit. After a small search without a deadline, rendering
-    // that answer would cost more than the check itself.
     let is_verbose = session.verbosity == Verbosity::Verbose;
     let checks_vacuity = needs_vacuity_check(&case, is_verbose);
-    let is_worth_a_fallback =
-        budget.deadline.is_some() || answer.known.statistics.transitions > SMALL_SEARCH;
     if checks_vacuity && is_worth_a_fallback {
         set_fallback(request, &case, session);
     }
@@ -143,8 +149,8 @@ fn conclude(
 }
 
 fn report_warnings(request: &CheckRequest<'_>, case: &CheckCase<'_>, session: &mut Session) {
-    // `warnings` leaves out warnings about vacuity if a code in `reported` may already name their
-    // cause. The list stays empty with `--deny`, which must see every warning, and with a range in
+    // `warnings` leaves out rules that never fire if `reported` has their code
+    // already. The list stays empty with `--deny`, which must see every warning, and with a range in
     // `--const`, where the earlier codes may be about other values.
     let mut reported = Vec::new();
     if session.request.denied.is_empty() && case.sizes.is_none() {

@@ -67,13 +67,13 @@ impl Work for SizeWork {
         let _span = tracing::info_span!("size", constants = size.constants.join(", ")).entered();
         let settings = with_constants(&self.settings, &size.constants);
         let subject = settings.load()?;
-        let decided = settings.decide(&subject, self.plan, budget, &mut UnitHost(watcher))?;
+        let decided = settings.decide_truth(&subject, self.plan, budget, &mut UnitHost(watcher))?;
 
         // This case is never printed, so it needs neither file names nor arguments for commands.
         let case = decided.case(CheckCommand::Check, &[], &[]);
         if case.is_verified() && !size.is_last {
-            // Unlike `show`, this does not look for rules that never fire, which are normal in the
-            // smaller sizes.
+            // Unlike `show`, this does not look for untested goals or rules that never fire, which
+            // are normal in the smaller sizes.
             let already_reported = &[];
             return Ok(SizeResult::Verified(warnings(&case, already_reported)));
         }

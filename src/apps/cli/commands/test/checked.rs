@@ -5,7 +5,7 @@
 
 use crate::commands::test::expectation::{Expectation, ExpectedDiagnostic};
 use classifier::Class;
-use dedalus::diagnostic::Diagnostic;
+use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::program::Program;
 use dedalus::schedule::parse::parse_fact;
 use dedalus::source::SourceMap;
@@ -36,13 +36,16 @@ const MAX_LISTED: usize = 12;
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum PropertyResult {
     Holds,
+    Vacuous,
     Violated,
     Undecided,
 }
 
 impl PropertyResult {
     fn of(answer: &ProblemAnswer, index: usize) -> Self {
-        match answer.goal_status(Goal::Property(index)).holds() {
+        let goal = Goal::Property(index);
+        match answer.goal_status(goal).holds() {
+            Some(true) if answer.coverage.is_untested(goal) => PropertyResult::Vacuous,
             Some(true) => PropertyResult::Holds,
             Some(false) => PropertyResult::Violated,
             None => PropertyResult::Undecided,
@@ -179,6 +182,7 @@ impl<'b> CheckedProgram<'b> {
             Expectation::Diffluent(facts) => self.check_diffluent(facts),
             Expectation::Violated(names) => self.check_violated(names),
             Expectation::Holds(names) => self.check_holds(names),
+            Expectation::Vacuous => self.check_verdict(Verdict::Vacuous),
             Expectation::Proved => self.check_proof("proved"),
             Expectation::Refuted => self.check_proof("refuted"),
             Expectation::Inconclusive(bound) => self.check_inconclusive(bound.as_deref()),
@@ -235,6 +239,9 @@ impl<'b> CheckedProgram<'b> {
 
     fn check_violated(&self, names: &[String]) -> Result<(), String> {
         self.check_verdict(Verdict::Violated)?;
+        if names.is_empty() {
+            return self.check_declared_goal_is_violated();
+        }
         let is_violated =
             |name: &str| self.property_results(name).contains(&PropertyResult::Violated);
         let Some(missing) = list_missing(names, is_violated) else { return Ok(()) };
@@ -245,6 +252,27 @@ impl<'b> CheckedProgram<'b> {
             .map(|property| program.show_property(property))
             .collect();
         Err(format!("expected {missing} to be violated, found {}", listed(&violated, MAX_LISTED)))
+    }
+
+    /// A broken key is a mistake of the model, and not the violation that its properties are about.
+    fn check_declared_goal_is_violated(&self) -> Result<(), String> {
+        let (program, _) = self.program_and_answer();
+        let Some(key) = self.broken_key() else { return Ok(()) };
+        let is_declared = |&index: &usize| !program.is_implicit_key(&program.properties[index]);
+        let declared = Vec::from_iter((0..program.properties.len()).filter(is_declared));
+        let is_violated = |&index: &usize| self.property_result(index) == PropertyResult::Violated;
+        if declared.is_empty() || declared.iter().any(is_violated) {
+            return Ok(());
+        }
+        Err(format!("expected a declared property to be violated, found only `{key}`"))
+    }
+
+    /// Returns the key of a table that `check` has found to be violated.
+    fn broken_key(&self) -> Option<String> {
+        let (program, answer) = self.program_and_answer();
+        let mut failed = failed_properties(program, answer).into_iter();
+        let key = failed.find(|property| program.is_implicit_key(property))?;
+        Some(program.show_property(key))
     }
 
     fn check_holds(&self, names: &[String]) -> Result<(), String> {
@@ -259,6 +287,10 @@ impl<'b> CheckedProgram<'b> {
                 "it does not"
             } else if results.contains(&PropertyResult::Undecided) {
                 "it is open"
+            } else if results.contains(&PropertyResult::Vacuous) {
+                "it is vacuous"
+            } else if let Some(key) = self.broken_key() {
+                &format!("`{key}` is violated")
             } else {
                 continue;
             };
@@ -271,6 +303,7 @@ impl<'b> CheckedProgram<'b> {
         let actual = match self.prove() {
             Ok(Verdict::Confluent | Verdict::Holds) => "proved",
             Ok(Verdict::Diffluent | Verdict::Violated) => "refuted",
+            Ok(Verdict::Vacuous) => "vacuous",
             Ok(Verdict::Inconclusive) => "not proved",
             Err(_) => "an error, which `watershed prove` shows",
         };
@@ -302,8 +335,9 @@ impl<'b> CheckedProgram<'b> {
         if let Some(verdict) = self.verdict() {
             return Err(format!("expected an error, found {}", verdict.name()));
         }
-        let is_reported =
-            |code: &str| self.diagnostics.iter().any(|diagnostic| diagnostic.code.0 == code);
+        let is_reported = |code: &str| {
+            self.diagnostics.iter().any(|diagnostic| Some(diagnostic.code) == codes::lookup(code))
+        };
         match list_missing(expected_codes, is_reported) {
             Some(missing) => Err(format!("expected {missing}, found {}", self.list_codes())),
             None => Ok(()),

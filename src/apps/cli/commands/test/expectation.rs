@@ -1,10 +1,10 @@
 //! Parses the expected answers that a program states in comments.
 //!
 //! A line that starts with `// expect: …` expects one of `class C`, `confluent`,
-//! `diffluent FACT, …`, `holds`, `holds PROPERTY, …`, `violated PROPERTY, …`, `inconclusive`,
-//! `inconclusive bound:B`, `error`, `error CODE, …`, `states N` and `transitions N`. The listed
-//! facts, properties and codes must be among those that are found. `proved` and `refuted` are about
-//! `prove` instead of `check`.
+//! `diffluent FACT, …`, `holds`, `holds PROPERTY, …`, `violated PROPERTY, …`, `vacuous`,
+//! `inconclusive`, `inconclusive bound:B`, `error`, `error CODE, …`, `states N` and
+//! `transitions N`. The listed facts, properties and codes must be among those that are found.
+//! `proved` and `refuted` are about `prove` instead of `check`.
 //!
 //! - `// expect[--restarts 1]: …` is about the program with these options. `[fifo]` is short for
 //!   `[--network fifo]`.
@@ -39,6 +39,8 @@ pub(super) enum Expectation {
     Holds(Vec<String>),
     /// These properties are violated.
     Violated(Vec<String>),
+    /// All goals hold, but one of them was not put to the test.
+    Vacuous,
     /// `prove` establishes all goals.
     Proved,
     /// `prove` finds a counterexample.
@@ -78,7 +80,7 @@ impl ExpectedDiagnostic {
     pub(super) fn matches(&self, sources: &SourceMap, diagnostic: &Diagnostic) -> bool {
         let Some(label) = &diagnostic.primary else { return false };
         let (line, _) = sources.line_column(label.span);
-        diagnostic.code.0 == self.code
+        codes::lookup(&self.code) == Some(diagnostic.code)
             && diagnostic.message.contains(&self.text)
             && line == self.line
     }
@@ -289,6 +291,7 @@ fn parse_answer(words: &str) -> Option<Expectation> {
         "diffluent" => Some(Expectation::Diffluent(items(rest))),
         "holds" => Some(Expectation::Holds(items(rest))),
         "violated" => Some(Expectation::Violated(items(rest))),
+        "vacuous" if rest.is_empty() => Some(Expectation::Vacuous),
         "proved" if rest.is_empty() => Some(Expectation::Proved),
         "refuted" if rest.is_empty() => Some(Expectation::Refuted),
         "inconclusive" if rest.is_empty() => Some(Expectation::Inconclusive(None)),

@@ -138,14 +138,6 @@ codes! {
          can serve as a counterexample. Send in reaction to a \
          timer or a message, and not in every step.";
 
-    RACING_INPUT = "W2109", "a `may` rule that can hide a race",
-        "Confluence compares runs in which each node gets the same inputs. \
-         If the order of messages decides which inputs\n\
-         may come, runs with different orders can have different inputs, \
-         and are not compared. To find such a race,\n\
-         let the input come at any time, and test the condition in the rule that reads it.\n\
-         The same goes for inputs that only a restart enables.";
-
     HISTORY_IS_LATE = "W2118", "a property that can see a fact before history records it",
         "A snapshot shows the state that a step leaves behind, \
          whereas a history rule reads the facts of the step itself.\n\
@@ -184,17 +176,6 @@ codes! {
          No single run shows that, so `--why` and\n\
          `--witness` have nothing to explain or save. \
          The answer names a rule on the way to r that never fires.";
-
-    HIDDEN_BY_CRASH = "W2132", "a liveness property that a crash can satisfy",
-        "`finally` sees no fact of a crashed node, not even its inputs. \
-         With `--crashes`, a premise such as\n\
-         `forall (node(N) => proposed(#N))` therefore turns false at the first crash, \
-         and the property passes in exactly\n\
-         the runs that it was meant to test. To include crashed nodes, \
-         declare `history had;` with\n\
-         `had(N) :- proposed(#N);` and read that. To skip them, \
-         write `node(N), notin crashed(#N)`. If this `forall` has the\n\
-         rule's only `#`, it already skips crashed nodes.";
 
     HIDDEN_BY_RESTART = "W2133", "a property of a step that cannot see a restart",
         "An invariant compares a relation with a copy of its previous contents. A restart resets \

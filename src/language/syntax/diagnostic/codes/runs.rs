@@ -178,13 +178,15 @@ codes! {
          infinite: clock(N + 1)@next :- clock(N);\n\
          finite: clock(N + 1)@next :- clock(N), N < 100;";
 
-    EMPTY_OUTCOME = "W0706", "an answer about an empty outcome",
-        "No fact of the outputs, or of one declared output, \
-         becomes permanently true. All runs agree on that, but\n\
-         it says little. Usually, no rule persists the facts from step to step, \
-         or an earlier rule never fires.\n\n\
-         empty: output answer; answer(#C, V)@async :- get(C), val(V);\n\
-         kept: the same with answer(V)@next :- answer(V);";
+    UNTESTED_GOAL = "vacuous" | "W0706" | "W0711" | "W2109" | "W2132",
+        "a goal that holds, but was never put to the test",
+        "This is a verdict, with exit code 3. No run violates the goal, \
+         but only because what it is about never happens: the\n\
+         outcome is empty, an atom that a violation needs matches no fact, \
+         or a crash hides the premise. The answer names the\n\
+         reason. If that is meant, write `// allow: vacuous` on the declaration of the goal.\n\n\
+         wrong:  output seen;   seen(X) :- update(X);\n\
+         right:  output seen;   seen(X) :- update(X);   keep seen;";
 
     VACUOUS_PROPERTY = "W0707", "a rule that never fires",
         "The body of this rule is never true in any run, \
@@ -211,7 +213,8 @@ codes! {
          Look for a wrong constant, swapped\n\
          columns, or an instance that is too small. \
          Only rules with several positive atoms are examined, because a single\n\
-         atom is usually meant to be false.\n\n\
+         atom is usually meant to be false. \
+         If such an atom disables every rule of a goal, the verdict is `vacuous`.\n\n\
          unsure: never two;   two() :- leader(#A), leader(#B), A != A;\n\
          sure:   never two;   two() :- leader(#A), leader(#B), A != B;";
 
@@ -224,12 +227,6 @@ codes! {
          `converge` checks that and shows a counterexample.\n\n\
          unsure: output value;\n\
          sure:   converge value among replica;";
-
-    VACUOUS_GOAL = "W0711", "replicas that agree because they keep nothing",
-        "`converge` compares a relation that nothing keeps, \
-         so idle replicas have no facts to disagree on.\n\n\
-         unsure: converge seen;   seen(X) :- update(X);\n\
-         sure:   converge seen;   seen(X) :- update(X);   keep seen;";
 
     TAKES_NO_INPUT = "W0712", "a refinement by a program that takes no input",
         "`equiv --refines` compares only the inputs that the first program takes. \

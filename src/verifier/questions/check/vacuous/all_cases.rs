@@ -58,7 +58,7 @@ pub(super) fn dead_rules<'p>(
 }
 
 /// Returns the relations with a `maybe` fact that no case has, as happens if no goal depends on it.
-fn never_given(open: &OpenProgram, cases: &[DecidedCase]) -> BTreeSet<RelationId> {
+pub(crate) fn never_given(open: &OpenProgram, cases: &[DecidedCase]) -> BTreeSet<RelationId> {
     let mut relations = BTreeSet::new();
     for (index, fact) in open.distinct.facts.iter().enumerate() {
         if !cases.iter().any(|case| case.sample.is_present[index]) {

@@ -70,7 +70,7 @@ pub(super) fn not_seen_firing<'p>(
 ///
 /// From `goal`, this goes back to the nearest dead rule. If that rule has an atom that is never
 /// true, the walk goes on from the relation of the atom, and so on.
-pub(super) fn root_cause<'p>(
+pub(crate) fn root_cause<'p>(
     program: &'p Program,
     prober: &Prober<'_>,
     goal: RelationId,

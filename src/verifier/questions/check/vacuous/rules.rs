@@ -83,13 +83,13 @@ pub(super) fn needs_any(program: &Program, rule: &Rule, relations: &BTreeSet<Rel
 }
 
 /// Like [`Program::is_switched_off`], but only if a `const` is the cause, and no typo is likely.
-fn is_off_on_purpose(program: &Program, rule: &Rule) -> bool {
+pub(crate) fn is_off_on_purpose(program: &Program, rule: &Rule) -> bool {
     rule.conditions.iter().any(|condition| program.switched_off.contains(&condition.span()))
 }
 
 /// Returns the relations that stay empty because their rules are off, or those of relations that
 /// they need.
-pub(super) fn switched_off_relations(
+pub(crate) fn switched_off_relations(
     program: &Program,
     is_off: impl Fn(&Rule) -> bool,
 ) -> BTreeSet<RelationId> {
@@ -120,7 +120,7 @@ fn empty_relations(program: &Program, rules: &[&Rule]) -> BTreeSet<RelationId> {
     }
 }
 
-pub(super) fn forbidden_relations<'p>(
+pub(crate) fn forbidden_relations<'p>(
     program: &Program,
     properties: impl IntoIterator<Item = &'p Property>,
 ) -> BTreeSet<RelationId> {

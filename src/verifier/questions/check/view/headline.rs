@@ -4,7 +4,7 @@
 use super::{MAX_NAMES, property_names, property_noun, valuations};
 use crate::check::sizes::{self, SizeSweep};
 use crate::check::{CheckCase, properties_with_status};
-use crate::view::{self, advice, scope};
+use crate::view::{self, advice, coverage, scope};
 use dedalus::program::{Promise, Property, PropertyKind};
 use itertools::Itertools;
 use render::document::Headline;
@@ -29,6 +29,7 @@ pub fn headline(case: &CheckCase<'_>) -> Headline {
             let inputs = if case.valuations.is_some() { "for some inputs, " } else { "" };
             (Tone::Bad, format!("{inputs}{}", violated_properties(case)))
         }
+        Verdict::Vacuous => (Tone::Open, untested_goal(case)),
         Verdict::Inconclusive => (Tone::Open, reached_limit(case)),
     };
     if let Some(sizes) = case.sizes
@@ -36,8 +37,8 @@ pub fn headline(case: &CheckCase<'_>) -> Headline {
     {
         meaning = sizes.qualify(&meaning);
     }
-    if case.is_verified() {
-        meaning += scope::once_inputs_stop(case.program, &case.answer.goals);
+    if verdict.is_positive() {
+        meaning += &coverage::conditions(case.program, &case.answer.goals, &case.answer.coverage);
     }
     Headline::new(verdict.name(), tone, meaning)
 }
@@ -147,6 +148,15 @@ pub fn violated_properties(case: &CheckCase<'_>) -> String {
             format!("there is a fair run in which `{name}` never becomes permanently false")
         }
     }
+}
+
+fn untested_goal(case: &CheckCase<'_>) -> String {
+    let scope = match case.sizes {
+        Some(sizes) => format!(" for {}", sizes::describe(&sizes.current())),
+        None if case.program.nodes.is_empty() => String::new(),
+        None => on_this_instance(case),
+    };
+    coverage::untested(case.program, &case.answer.coverage.untested[0], &scope)
 }
 
 fn reached_limit(case: &CheckCase<'_>) -> String {

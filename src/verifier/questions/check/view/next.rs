@@ -12,7 +12,7 @@ use verify::{Basis, Goal, GoalStatus, Scope, Verdict};
 
 /// Returns the last parts of the answer.
 pub(super) fn parts<'a>(case: &CheckCase<'_>) -> [DocumentPart<'a>; 2] {
-    let mut steps = Vec::new();
+    let mut steps = view::coverage::next_steps(case.program, &case.answer.coverage);
     steps.extend(view::advice_on_false_lemma(case));
     steps.extend(advice_on_specification(case.program));
     steps.extend(advice_on_limit(case));
@@ -171,7 +171,7 @@ fn prove_may_help(case: &CheckCase<'_>) -> bool {
 fn useful_options(case: &CheckCase<'_>) -> Vec<String> {
     let CheckCase { program, answer, .. } = *case;
     let mut steps = Vec::new();
-    if case.is_verified() && expects_restarts(program) && program.faults.restarts == 0 {
+    if answer.verdict.is_positive() && expects_restarts(program) && program.faults.restarts == 0 {
         let step = "add `--restarts 1 --omissions 1` to test recovery, since no node restarted in \
             this search";
         steps.push(step.to_string());

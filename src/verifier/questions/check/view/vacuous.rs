@@ -31,21 +31,21 @@ fn is_written_with_notin(program: &Program, dead: &DeadRule<'_>) -> bool {
 }
 
 /// Returns a clause that says why a rule never fires.
-fn reason(case: &CheckCase<'_>, dead: &DeadRule<'_>) -> String {
+fn reason(program: &Program, sources: &SourceMap, dead: &DeadRule<'_>) -> String {
     let DeadRule { rule, literal, lacking } = *dead;
     let is_alone =
         lacking.is_some() || rule.positive.len() + rule.conditions.len() + rule.negative.len() <= 1;
     let together = if is_alone { "" } else { " together with the rest of the body" };
-    let negation = if is_written_with_notin(case.program, dead) { "notin " } else { "" };
-    format!("`{negation}{}` is never true{together}", on_one_line(case.sources, literal))
+    let negation = if is_written_with_notin(program, dead) { "notin " } else { "" };
+    format!("`{negation}{}` is never true{together}", on_one_line(sources, literal))
 }
 
 /// Returns the rest of a sentence that starts with "the rule".
-fn never_fires(case: &CheckCase<'_>, dead: &DeadRule<'_>) -> String {
+pub(crate) fn never_fires(program: &Program, sources: &SourceMap, dead: &DeadRule<'_>) -> String {
     format!(
         "for {} never fires, because {}",
-        quoted(case.sources, dead.rule.head.span),
-        reason(case, dead)
+        quoted(sources, dead.rule.head.span),
+        reason(program, sources, dead)
     )
 }
 
@@ -60,7 +60,7 @@ pub(crate) fn dead_rules(case: &CheckCase<'_>) -> Option<Diagnostic> {
         None => "never true together with the rest of the body",
     };
 
-    let mut message = format!("the rule {}", never_fires(case, first));
+    let mut message = format!("the rule {}", never_fires(case.program, case.sources, first));
     if !others.is_empty() {
         let verb = if others.len() == 1 { "fires" } else { "fire" };
         let rules = counted(others.len() as u64, "other rule");
@@ -203,7 +203,8 @@ pub(crate) fn why_unreached(case: &CheckCase<'_>, property: &Property) -> Vec<Te
     for (unreached, dead) in &vacuity.unreached_causes {
         if unreached == property {
             let start = Text::from("The rule at ").and(Text::place(case.sources, dead.rule.span));
-            sentences.push(start.and(format!(" {}.", never_fires(case, dead))));
+            sentences
+                .push(start.and(format!(" {}.", never_fires(case.program, case.sources, dead))));
         }
     }
     sentences

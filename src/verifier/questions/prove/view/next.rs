@@ -12,6 +12,7 @@ use verify::{Goal, GoalStatus, Verdict};
 /// Returns the suggestions, as clauses without a full stop.
 pub(crate) fn steps(proof: &ProveCase<'_>) -> Vec<String> {
     let mut steps = Vec::from_iter(view::advice_on_false_lemma(&proof.case()));
+    steps.extend(view::coverage::next_steps(proof.program, &proof.found.own_answer.coverage));
     if may_extend_to_restarts(proof) {
         let step =
             "add `--restarts 1` to try extending this proof to any finite number of restarts";

@@ -1,0 +1,333 @@
+//! Derives from the rules of a property what must happen before it can be violated.
+//!
+//! `never lost() :- acked(X), notin stored(X);` combines two things, and says nothing unless some
+//! run has a fact of `acked`. That atom is an *antecedent*. In contrast, the body of
+//! `never fails() :- reply(failed);` is the bad event itself, which is meant never to happen. Its
+//! only antecedent is that there are replies at all. A property is untested if each of its rules
+//! has an antecedent that is never true.
+//!
+//! Any violation makes the antecedents of some rule true, since they are positive atoms that its
+//! derivation needs, perhaps with fewer constraints. So an untested property cannot fail.
+
+use super::{Depth, Subject};
+use crate::check::vacuous::rules::{
+    forbidden_relations, is_off_on_purpose, isolate_atom, switched_off_relations,
+};
+use crate::view::scope::on_one_line;
+use dedalus::aggregate::AggregateFunction;
+use dedalus::program::{
+    Atom, Condition, Expr, HeadTerm, HelperKind, Program, Property, PropertyKind, RelationId, Rule,
+    RuleKind, Term, Value, scalar,
+};
+use dedalus::source::Span;
+use itertools::Itertools;
+use std::collections::BTreeSet;
+
+/// After this many relations, the rules of a property count as tested without a look at them.
+const MAX_EXPANSIONS: usize = 256;
+
+/// Something that a violation needs.
+pub(super) struct Antecedent {
+    /// A rule whose body is true when it happens.
+    probe: Rule,
+    /// The relation that it reads.
+    pub relation: RelationId,
+    /// The atom or declaration that needs it.
+    pub span: Span,
+    /// The clause that says that it never happens.
+    pub reason: String,
+}
+
+/// A positive formula over the indices of antecedents.
+enum Need {
+    Antecedent(usize),
+    /// True if it has no parts.
+    All(Vec<Need>),
+    /// Has at least one part.
+    Any(Vec<Need>),
+}
+
+const NOTHING: Need = Need::All(Vec::new());
+
+/// What must happen for a property to be put to the test.
+pub(super) struct Needs {
+    antecedents: Vec<Antecedent>,
+    formula: Need,
+}
+
+impl Needs {
+    /// Returns a probe for each antecedent.
+    pub(super) fn probes(&self) -> Vec<Rule> {
+        self.antecedents.iter().map(|antecedent| antecedent.probe.clone()).collect()
+    }
+
+    /// Returns the first antecedent to blame if the formula is false, given the probes that fail.
+    pub(super) fn first_failure(&self, fails: impl Fn(usize) -> bool) -> Option<&Antecedent> {
+        fn blame(need: &Need, fails: &impl Fn(usize) -> bool) -> Option<usize> {
+            match need {
+                Need::Antecedent(index) => fails(*index).then_some(*index),
+                Need::All(parts) => parts.iter().find_map(|part| blame(part, fails)),
+                Need::Any(parts) => {
+                    let blamed: Option<Vec<_>> = parts.iter().map(|it| blame(it, fails)).collect();
+                    blamed?.first().copied()
+                }
+            }
+        }
+        blame(&self.formula, &fails).map(|index| &self.antecedents[index])
+    }
+}
+
+/// What a property says about the facts that an atom matches.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Role {
+    /// There must be none.
+    Forbidden,
+    /// There may be some, but they must go away.
+    Transient,
+    /// They are fine, unless something else is true too.
+    Premise,
+}
+
+/// Returns what must happen for a `never`, `finally` or `finally never` to be put to the test.
+pub(super) fn of_property(subject: &Subject<'_>, property: &Property) -> Needs {
+    let program = subject.program;
+    let invariants = program.properties.iter().filter(|it| it.kind == PropertyKind::Never);
+    let mut finder = NeedFinder {
+        subject,
+        program,
+        is_static: program.static_relations_and_views(),
+        forbidden: forbidden_relations(program, invariants),
+        switched_off: switched_off_relations(program, |rule| is_off_on_purpose(program, rule)),
+        hides_crashed_nodes: program.faults.crashes > 0 && property.kind.is_eventual(),
+        antecedents: Vec::new(),
+        path: Vec::new(),
+        expansions: 0,
+    };
+
+    let formula = if let Some(convergence) = program.convergence(property.relation) {
+        finder.any_fact(convergence.relation, property.span)
+    } else {
+        match property.kind {
+            PropertyKind::Never => {
+                finder.relation(property.relation, Role::Forbidden, property.span)
+            }
+            PropertyKind::FinallyNever => {
+                finder.relation(property.relation, Role::Transient, property.span)
+            }
+            PropertyKind::Finally => finder.absences(property.relation),
+            PropertyKind::Reachable => NOTHING,
+        }
+    };
+    Needs { antecedents: finder.antecedents, formula }
+}
+
+/// Returns a rule whose body is true if a relation has any fact.
+pub(super) fn any_fact_probe(program: &Program, relation: RelationId, span: Span) -> Rule {
+    let columns =
+        program.relation(relation).arity + usize::from(program.relation(relation).observer);
+    let exact = program.relation(relation).lattice.is_some();
+    let atom = Atom { relation, terms: vec![Term::Anonymous; columns], time: None, exact, span };
+    Rule { positive: vec![atom], ..Rule::without_body(relation, Vec::new(), span) }
+}
+
+struct NeedFinder<'a> {
+    subject: &'a Subject<'a>,
+    program: &'a Program,
+    is_static: Vec<bool>,
+    /// The relations that an invariant forbids.
+    forbidden: BTreeSet<RelationId>,
+    /// The relations that a `const` keeps empty.
+    switched_off: BTreeSet<RelationId>,
+    /// Whether observer rules see less than their probes do, and so may derive more.
+    hides_crashed_nodes: bool,
+    antecedents: Vec<Antecedent>,
+    /// The relations whose rules are being examined.
+    path: Vec<RelationId>,
+    expansions: usize,
+}
+
+impl NeedFinder<'_> {
+    /// Returns the needs of a relation, any fact of which has this role.
+    fn relation(&mut self, id: RelationId, role: Role, span: Span) -> Need {
+        let program = self.program;
+        // Only a rule that records something is part of the property, and not one that acts.
+        let is_part_of_property = |rule: &&Rule| match rule.kind {
+            RuleKind::Deductive => true,
+            RuleKind::Inductive if program.is_history(id) => true,
+            RuleKind::Inductive => role == Role::Forbidden && !program.is_table(id),
+            RuleKind::Async => false,
+        };
+        let mut rules = Vec::from_iter(program.rules_deriving(id));
+        let has_facts = program.given_in_any_instance().any(|(relation, _)| relation == id);
+        if rules.is_empty() || has_facts || !rules.iter().all(is_part_of_property) {
+            return if role == Role::Forbidden { NOTHING } else { self.any_fact(id, span) };
+        }
+
+        // A rule that needs its own head derives no first fact.
+        rules.retain(|rule| rule.positive.iter().all(|atom| atom.relation != id));
+        rules.retain(|rule| !is_off_on_purpose(program, rule));
+        self.expansions += 1;
+        if rules.is_empty() || self.path.contains(&id) || self.expansions > MAX_EXPANSIONS {
+            return NOTHING;
+        }
+        self.path.push(id);
+        let ways = rules.into_iter().map(|rule| self.rule(rule, role)).collect();
+        self.path.pop();
+        Need::Any(ways)
+    }
+
+    fn rule(&mut self, rule: &Rule, role: Role) -> Need {
+        let changing = rule.reads().filter(|&read| !self.is_static[read]).count();
+        if changing == 0 {
+            return NOTHING;
+        }
+        let role = if changing > 1 { Role::Premise } else { role };
+        Need::All(rule.positive.iter().map(|atom| self.atom(rule, atom, role)).collect())
+    }
+
+    fn atom(&mut self, rule: &Rule, atom: &Atom, role: Role) -> Need {
+        let program = self.program;
+        let id = program.original(atom.relation);
+        let is_excused = self.switched_off.contains(&id)
+            || role == Role::Premise && self.forbidden.contains(&id)
+            || program.relation(id).builtin
+            || program.is_comprehension_value(id);
+        if is_excused {
+            NOTHING
+        } else if program.is_helper(id) {
+            // What the author did not write explains nothing.
+            self.relation(id, role, atom.span)
+        } else if self.is_static[id] || role == Role::Premise {
+            self.matching_fact(rule, atom)
+        } else if self.tolerates_some_facts(rule, atom) {
+            self.any_fact(id, atom.span)
+        } else {
+            self.relation(id, role, atom.span)
+        }
+    }
+
+    /// Returns the needs of `finally r`. If r only says that other things are absent, as a `forall`
+    /// does, it is tested like `finally never` of those.
+    fn absences(&mut self, id: RelationId) -> Need {
+        let program = self.program;
+        let rules = program.rules_deriving(id).filter(|rule| !is_off_on_purpose(program, rule));
+        let Ok(rule) = rules.exactly_one() else { return NOTHING };
+        self.expansions += 1;
+        if rule.kind != RuleKind::Deductive || self.expansions > MAX_EXPANSIONS {
+            return NOTHING;
+        }
+
+        let awaited = rule.positive.iter().filter(|atom| !self.is_static[atom.relation]);
+        let awaited = Vec::from_iter(awaited.map(|atom| program.original(atom.relation)));
+        let mut ways = Vec::from_iter(awaited.into_iter().map(|read| self.absences(read)));
+        for atom in &rule.negative {
+            let read = program.original(atom.relation);
+            let is_excused = self.switched_off.contains(&read) || program.is_built_in(read);
+            // A `forall` over inputs is static, but its left side can be empty too.
+            if !is_excused && (!self.is_static[read] || is_forall(program, read)) {
+                ways.push(self.relation(read, Role::Transient, atom.span));
+            }
+        }
+        if ways.is_empty() { NOTHING } else { Need::Any(ways) }
+    }
+
+    /// Returns whether the relation of an atom can have facts that no invariant forbids outright,
+    /// so that the body tells good facts from bad ones.
+    fn tolerates_some_facts(&self, rule: &Rule, atom: &Atom) -> bool {
+        let program = self.program;
+        let id = program.original(atom.relation);
+        if self.forbidden.contains(&id) {
+            return false;
+        }
+        let columns = &atom.terms[atom.terms.len() - program.relation(id).arity..];
+        let is_tested = |condition: &Condition| {
+            let Condition::Compare { left, right, .. } = condition else { return false };
+            let mut variables = left.variables().chain(right.variables());
+            variables.any(|variable| columns.contains(&Term::Variable(variable)))
+                && !self.accepts_every_count(id, columns, condition)
+        };
+        if rule.conditions.iter().any(is_tested) {
+            return true;
+        }
+
+        // `error(timeout)` is the bad event itself if no rule derives a harmless kind of error.
+        let has_constant = columns.iter().any(|term| matches!(term, Term::Constant(_)));
+        let mut writers = program.rules_deriving(id).filter(|rule| !rule.is_exact_persistence());
+        has_constant && writers.any(|writer| !self.writes_forbidden_facts(writer))
+    }
+
+    /// Returns whether all that a rule derives is the sole body of a rule for an invariant.
+    fn writes_forbidden_facts(&self, writer: &Rule) -> bool {
+        let covers = |atom: &Atom| {
+            let arity = self.program.relation(atom.relation).arity;
+            let mut pairs = atom.terms.iter().rev().zip(writer.head.terms.iter().rev()).take(arity);
+            self.program.original(atom.relation) == writer.head.relation
+                && pairs.all(|pair| match pair {
+                    (Term::Constant(read), HeadTerm::Expr(Expr::Constant(written))) => {
+                        read == written
+                    }
+                    (read, _) => !matches!(read, Term::Constant(_)),
+                })
+        };
+        let mut rules = self.forbidden.iter().flat_map(|&id| self.program.rules_deriving(id));
+        rules.any(|rule| matches!(&rule.positive[..], [atom] if covers(atom)))
+    }
+
+    /// Returns whether a condition such as `N > 0` is about a `count`, which is never less than 1.
+    fn accepts_every_count(&self, id: RelationId, columns: &[Term], condition: &Condition) -> bool {
+        let Condition::Compare { comparator, left, right, .. } = condition else { return false };
+        let counts = |rule: &Rule| {
+            matches!(rule.head.terms.last(), Some(HeadTerm::Aggregate(aggregate))
+                if aggregate.function == AggregateFunction::Count)
+        };
+        let is_true_for = |count| {
+            let sides = [left, right].map(|side| scalar::evaluate(side, &|_| Value::Int(count)));
+            let [Ok(left), Ok(right)] = sides else { return false };
+            scalar::compare(*comparator, left, right, false) == Ok(true)
+        };
+        let mut variables = left.variables().chain(right.variables());
+        variables.all(|variable| columns.last() == Some(&Term::Variable(variable)))
+            && self.program.rules_deriving(id).all(counts)
+            && is_true_for(1)
+            && is_true_for(i64::MAX)
+    }
+
+    fn matching_fact(&mut self, rule: &Rule, atom: &Atom) -> Need {
+        let id = self.program.original(atom.relation);
+        // A value that merges matches more than the exact one for which a probe would look.
+        if rule.origin.is_ready_made
+            || self.subject.depth == Depth::Relations
+            || self.program.relation(id).lattice.is_some()
+        {
+            return self.any_fact(id, atom.span);
+        }
+        let reason = format!("`{}` is never true", on_one_line(self.subject.sources, atom.span));
+        let probe = isolate_atom(self.program, rule, atom);
+        self.add(Antecedent { probe, relation: id, span: atom.span, reason })
+    }
+
+    fn any_fact(&mut self, id: RelationId, span: Span) -> Need {
+        if self.program.is_helper(id) || self.switched_off.contains(&id) {
+            return NOTHING;
+        }
+        let reason = format!("no run has a fact of `{}`", self.program.source_name(id));
+        let probe = any_fact_probe(self.program, id, span);
+        self.add(Antecedent { probe, relation: id, span, reason })
+    }
+
+    fn add(&mut self, antecedent: Antecedent) -> Need {
+        let id = antecedent.relation;
+        let is_view = self.program.relation(id).observer
+            && !self.program.is_history(id)
+            && !self.program.is_built_in(id);
+        if is_view && self.hides_crashed_nodes {
+            return NOTHING;
+        }
+        self.antecedents.push(antecedent);
+        Need::Antecedent(self.antecedents.len() - 1)
+    }
+}
+
+fn is_forall(program: &Program, id: RelationId) -> bool {
+    program.helper_kind(id) == Some(HelperKind::Forall)
+}

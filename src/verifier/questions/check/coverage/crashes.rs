@@ -1,0 +1,236 @@
+//! Finds liveness properties that hold only because a crash hides their premise (semantics §3,
+//! *Crashed nodes*).
+//!
+//! ```text
+//! finally never lost() :- committed(#c), replica(R), notin got(#R);
+//! ```
+//!
+//! `finally` sees no fact of a crashed node, so this says nothing about the runs in which `c`
+//! crashes, which are those that it was meant to test. We look for such premises in the rules, and
+//! then check the property again with a history relation that keeps their facts beyond the crash.
+//! Only a violation of that variant makes the property untested.
+
+use super::Subject;
+use dedalus::program::environment::NOWHERE;
+use dedalus::program::placement::possible_locations;
+use dedalus::program::{
+    Atom, Expr, FaultLimits, HeadTerm, NegatedTerm, Program, Property, PropertyKind, Relation,
+    RelationId, Rule, RuleKind, Term, VariableId,
+};
+use dedalus::source::Span;
+use std::collections::BTreeSet;
+use verify::answer::UntestedGoal;
+use verify::problem::Goals;
+use verify::{Goal, Verdict};
+
+/// An atom of an observer rule that reads changing facts of a node.
+#[derive(Clone, Copy)]
+struct NodeAtom<'p> {
+    rule: &'p Rule,
+    relation: RelationId,
+    location: Term,
+    is_negated: bool,
+    /// Whether the property is easier to satisfy if the relation has no facts.
+    is_premise: bool,
+    span: Span,
+}
+
+/// Returns the premise whose crash lets a property hold.
+pub(super) fn find(subject: &Subject<'_>, index: usize) -> Option<UntestedGoal> {
+    let program = subject.program;
+    let property = &program.properties[index];
+    let is_generated = program.is_helper(property.relation);
+    if program.faults.crashes == 0 || program.sees_crashed_nodes(property) || is_generated {
+        return None;
+    }
+
+    let (atoms, rules) = node_atoms(program, property);
+    let goals = Goals { outcome: false, properties: vec![index] };
+    atoms.iter().find_map(|atom| {
+        let node = exposed_node(program, atom, &atoms, &rules)?;
+        let variant = remembering(program, atom.relation, node, atom.span);
+        if subject.prober.decide(&variant, goals.clone()) != Some(Verdict::Violated) {
+            return None;
+        }
+
+        let (whose, term) = match node {
+            Term::Constant(node) => {
+                (format!("`{}`", program.show_value(node)), program.show_value(node))
+            }
+            _ => ("a node".to_string(), "N".to_string()),
+        };
+        Some(UntestedGoal {
+            goal: Goal::Property(index),
+            reason: format!(
+                "a crash of {whose} hides its facts of `{}`",
+                program.source_name(atom.relation)
+            ),
+            span: atom.span,
+            cause: None,
+            help: format!(
+                "record these facts in a `history` relation, exempt such runs with \
+                 `notin crashed(#{term})`, or name the nodes that can fail with `--faulty`"
+            ),
+        })
+    })
+}
+
+/// Returns the atoms on which a property depends through deductive observer rules, and these rules.
+fn node_atoms<'p>(program: &'p Program, property: &Property) -> (Vec<NodeAtom<'p>>, Vec<&'p Rule>) {
+    let is_static = program.static_relations();
+    let mut atoms = Vec::new();
+    let mut rules = Vec::new();
+    let mut visited = BTreeSet::new();
+
+    // The flag says whether fewer facts of the relation help the property to hold.
+    let mut worklist = vec![(property.relation, property.kind == PropertyKind::FinallyNever)];
+    while let Some((head, absence_helps)) = worklist.pop() {
+        if !visited.insert((head, absence_helps)) {
+            continue;
+        }
+        for rule in program.observers.iter().filter(|rule| rule.head.relation == head) {
+            // History survives a crash, and an aggregate has no polarity.
+            if rule.kind != RuleKind::Deductive || rule.head.is_aggregated() {
+                continue;
+            }
+            rules.push(rule);
+            for (relation, location, is_negated, span) in located_atoms(rule) {
+                let is_premise = absence_helps != is_negated;
+                if program.relation(relation).observer {
+                    worklist.push((relation, is_premise));
+                } else if !is_static[relation] {
+                    atoms.push(NodeAtom { rule, relation, location, is_negated, is_premise, span });
+                }
+            }
+        }
+    }
+    (atoms, rules)
+}
+
+/// Iterates over the atoms of an observer rule, each with its location and whether it is negated.
+fn located_atoms(rule: &Rule) -> impl Iterator<Item = (RelationId, Term, bool, Span)> {
+    let positive =
+        rule.positive.iter().map(|atom| (atom.relation, atom.terms[0], false, atom.span));
+    let negative = rule.negative.iter().map(|atom| {
+        let location = match atom.terms[0] {
+            NegatedTerm::Expr(Expr::Variable(variable)) => Term::Variable(variable),
+            NegatedTerm::Expr(Expr::Constant(value)) => Term::Constant(value),
+            _ => Term::Anonymous,
+        };
+        (atom.relation, location, true, atom.span)
+    });
+    positive.chain(negative)
+}
+
+/// Returns the node whose crash would take away a premise, or `_` for any node. Returns `None` if
+/// the atom is none, or if the property is written for running nodes.
+fn exposed_node(
+    program: &Program,
+    atom: &NodeAtom<'_>,
+    all_atoms: &[NodeAtom<'_>],
+    rules: &[&Rule],
+) -> Option<Term> {
+    let is_plain_state =
+        !program.is_event(atom.relation) && program.relation(atom.relation).lattice.is_none();
+    if !atom.is_premise || !is_plain_state {
+        return None;
+    }
+
+    let node = match (atom.location, &possible_locations(program, atom.relation)[..]) {
+        (Term::Constant(value), _) => program.node_of(value),
+        (_, &[only]) => Some(only),
+        _ => None,
+    };
+    let mut tests_of_crashes = rules.iter().flat_map(|rule| located_atoms(rule));
+    let is_crashed = |relation| Some(relation) == program.environment.crashed;
+    let Some(node) = node else {
+        // A variable ranges over the running nodes, unless another atom gives it its values.
+        let is_at_node = |other: &Atom| {
+            !program.relation(other.relation).observer && other.terms[0] == atom.location
+        };
+        let ranges_over_all = atom.is_negated
+            && atom.location != Term::Anonymous
+            && !atom.rule.positive.iter().any(is_at_node);
+        let is_handled = tests_of_crashes.any(|(relation, ..)| is_crashed(relation));
+        return (ranges_over_all && !is_handled).then_some(Term::Anonymous);
+    };
+
+    let name = Term::Constant(program.node_value(node));
+    let is_handled = tests_of_crashes.any(|(relation, location, ..)| {
+        is_crashed(relation) && (location == name || !matches!(location, Term::Constant(_)))
+    });
+    // A crashed node owes nothing, and cannot disagree. The premise must oblige someone else.
+    let obliges_others = all_atoms.iter().any(|other| {
+        let is_same_node = other.location == name
+            || std::ptr::eq(other.rule, atom.rule) && other.location == atom.location;
+        !is_same_node && (!other.is_premise || other.relation != atom.relation)
+    });
+    (program.faults.allow_at(node) && !is_handled && obliges_others).then_some(name)
+}
+
+/// Returns the program with crashes as its only faults, in which observers still see the last facts
+/// of `premise` at `node` after its crash:
+///
+/// ```text
+/// history last;
+/// last(N, X) :- premise(#N, X), crashed(#N);
+/// remembered(#N, X) :- premise(#N, X);
+/// remembered(#N, X) :- last(N, X);
+/// ```
+fn remembering(program: &Program, premise: RelationId, node: Term, span: Span) -> Program {
+    let FaultLimits { crashes, nodes, .. } = program.faults.clone();
+    let faults = FaultLimits { crashes, nodes, ..FaultLimits::default() };
+    let mut variant = Program { faults, ..program.clone() };
+    let arity = program.relation(premise).arity;
+
+    // The new relations come before all others, so that any rule may negate them.
+    variant.observer_strata.iter_mut().for_each(|stratum| *stratum += 1);
+    let mut add = |name: &str, arity| {
+        let relation = Relation { observer: true, ..Relation::derived(name.into(), arity, span) };
+        let id = variant.add_relation(relation);
+        variant.observer_strata[id] = 0;
+        id
+    };
+    let last = add("last before crash", 1 + arity);
+    let remembered = add("remembered premise", arity);
+    let crashed = program.environment.crashed.unwrap_or_else(|| add("crashed node", 0));
+    variant.environment.crashed = Some(crashed);
+    variant.environment.history.push(last);
+    variant.environment.unlocated.push(last);
+
+    for rule in variant.observers.iter_mut().filter(|rule| rule.kind == RuleKind::Deductive) {
+        let positive = rule.positive.iter_mut().map(|atom| &mut atom.relation);
+        let negative = rule.negative.iter_mut().map(|atom| &mut atom.relation);
+        for relation in positive.chain(negative).filter(|relation| **relation == premise) {
+            *relation = remembered;
+        }
+    }
+
+    let rule = |head, head_terms: Vec<Term>, body: Vec<(RelationId, Vec<Term>)>| {
+        let head_terms = head_terms.into_iter().map(|term| match term {
+            Term::Variable(variable) => HeadTerm::Expr(Expr::Variable(variable)),
+            Term::Constant(value) => HeadTerm::Expr(Expr::Constant(value)),
+            Term::Anonymous => unreachable!("internal error: `_` in a head"),
+        });
+        let atom = |(relation, terms)| Atom { relation, terms, time: None, exact: false, span };
+        Rule {
+            positive: body.into_iter().map(atom).collect(),
+            variables: (0..=arity).map(|index| format!("_X{index}")).collect(),
+            ..Rule::without_body(head, head_terms.collect(), span)
+        }
+    };
+    let row = Vec::from_iter((0..=arity as u32).map(|index| Term::Variable(VariableId(index))));
+    let stored = |row: &[Term]| [&[Term::Constant(NOWHERE)], row].concat();
+    let mut dying = row.clone();
+    if node != Term::Anonymous {
+        dying[0] = node;
+    }
+    let record =
+        rule(last, stored(&dying), vec![(premise, dying.clone()), (crashed, vec![dying[0]])]);
+    variant.observers.extend([
+        Rule { kind: RuleKind::Inductive, location: Some(dying[0]), ..record },
+        rule(remembered, row.clone(), vec![(premise, row.clone())]),
+        rule(remembered, row.clone(), vec![(last, stored(&row))]),
+    ]);
+    variant
+}

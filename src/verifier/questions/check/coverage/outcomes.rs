@@ -1,0 +1,162 @@
+//! Finds out whether confluence and `converge` had anything to compare.
+
+use super::antecedents::any_fact_probe;
+use super::{Depth, Subject};
+use crate::check::vacuous::rules::{is_off_on_purpose, switched_off_relations};
+use classifier::classify::persistence_rule;
+use classifier::recurrence::Recurrence;
+use dedalus::program::{Program, RelationId, Rule, RuleKind, Spelling};
+use dedalus::source::Span;
+use itertools::Itertools;
+use verify::answer::{GoalCoverage, UntestedGoal};
+use verify::probe::BodyTruth;
+use verify::{Evidence, Goal};
+
+/// Records that confluence is untested if all outputs that it compares end up empty, and otherwise
+/// which declared outputs do. `known` has the outcomes of the instance, if they were listed.
+pub(super) fn examine(subject: &Subject<'_>, known: Option<&Evidence>, found: &mut GoalCoverage) {
+    let program = subject.program;
+    let outputs = Vec::from_iter(program.outputs_with_facts());
+    let has_stated_empty_outputs = outputs.len() < program.outputs.len();
+    let is_compared = |id: &RelationId| {
+        let is_stated = program.outcome_property(*id).is_some();
+        is_stated || program.faults.allow_any() || !program.choices.contains(id)
+    };
+    let (compared, chosen): (Vec<_>, Vec<_>) = outputs.into_iter().partition(is_compared);
+
+    let recurrence = recurrence(subject);
+    let empty = empty_outputs(subject, &compared, &recurrence, known);
+    if empty.len() < compared.len() || has_stated_empty_outputs {
+        if program.outputs_declared {
+            let off = switched_off_relations(program, |rule| is_off_on_purpose(program, rule));
+            let unexpected = empty.into_iter().filter(|id| !off.contains(id));
+            found.empty_outputs = unexpected.map(|id| program.relation(id).name.clone()).collect();
+        }
+        return;
+    }
+
+    // By default, messages are outputs too, but nobody expects them to last.
+    let is_sent = |id| program.rules_deriving(id).any(|rule| rule.kind == RuleKind::Async);
+    let is_result = |&&id: &&RelationId| program.outputs_declared || !is_sent(id);
+    let untested =
+        |reason, span, help| UntestedGoal { goal: Goal::Outcome, reason, span, cause: None, help };
+    found.untested.extend(
+        match (compared.iter().rfind(is_result).or(compared.last()), &chosen[..]) {
+            (None, []) => program.relations.first().map(|first| {
+                let reason = "the program derives nothing that could be an outcome".to_string();
+                untested(reason, first.span, "add rules, and declare an `output`".to_string())
+            }),
+            (None, [choice, ..]) => {
+                let reason = "every output is a `choice`, which a race may decide".to_string();
+                let help = "add an output that the choices should determine".to_string();
+                Some(untested(reason, first_head(program, *choice), help))
+            }
+            (Some(&output), _) => {
+                let name = &program.relation(output).name;
+                let besides = if chosen.is_empty() { "" } else { " apart from the choices" };
+                let reason = format!("the outcome is empty{besides}");
+                let (cause, help) = if recurrence.is_recurrent(output) {
+                    let help = format!(
+                        "check that a rule can give `{name}` a lasting fact, or write \
+                     `output {name} = {{}};` if it should end up empty"
+                    );
+                    (subject.cause_of_emptiness(output), help)
+                } else {
+                    (None, advice_on_keeping(program, output))
+                };
+                Some(UntestedGoal { cause, ..untested(reason, first_head(program, output), help) })
+            }
+        },
+    );
+}
+
+/// Returns what may hold forever, given that limited inputs and constant `once` rules stop.
+fn recurrence(subject: &Subject<'_>) -> Recurrence {
+    let program = subject.program;
+    let is_static = program.static_relations();
+    let ends = |rule: &Rule| {
+        let is_limited =
+            |offer| program.may_rules().any(|it| it.offer == offer && it.limit.is_some());
+        let has_static_body = rule.positive.iter().all(|atom| is_static[atom.relation]);
+        is_limited(rule.head.relation) || program.sends_once(rule) && has_static_body
+    };
+    Recurrence::with_ending_rules(program, &subject.analysis.dependencies, ends)
+}
+
+/// Returns the outputs that are shown to have no fact in any outcome.
+fn empty_outputs(
+    subject: &Subject<'_>,
+    outputs: &[RelationId],
+    recurrence: &Recurrence,
+    known: Option<&Evidence>,
+) -> Vec<RelationId> {
+    let program = subject.program;
+    if let Some(known) = known
+        && let Some(certain) = &known.certain
+    {
+        let facts = certain.iter().chain(&known.chosen).chain(&known.undecided);
+        let filled = Vec::from_iter(facts.map(|located| located.fact.relation).unique());
+        return outputs.iter().copied().filter(|output| !filled.contains(output)).collect();
+    }
+
+    // A theorem or a proof has answered. An output that no step has is in no outcome either.
+    let (lasting, mut empty): (Vec<_>, Vec<_>) =
+        outputs.iter().partition(|&&output| recurrence.is_recurrent(output));
+    let probe = |&output: &RelationId| any_fact_probe(program, output, first_head(program, output));
+    let truths = subject.truths(&Vec::from_iter(lasting.iter().map(probe)));
+    let never_true = lasting.into_iter().zip(truths).filter(|&(_, it)| it == BodyTruth::Never);
+    empty.extend(never_true.map(|(output, _)| output));
+    empty
+}
+
+fn first_head(program: &Program, relation: RelationId) -> Span {
+    let mut written = program.rules_deriving(relation).filter(|rule| rule.has_written_body());
+    written.next().map_or(program.relation(relation).span, |rule| rule.head.span)
+}
+
+fn advice_on_keeping(program: &Program, relation: RelationId) -> String {
+    let name = &program.relation(relation).name;
+    let keep = match program.spelling {
+        Spelling::Hash => format!("keep {name}"),
+        Spelling::FirstColumn => persistence_rule(program, relation),
+    };
+    format!("write `{keep};` if the facts of `{name}` should last")
+}
+
+/// Returns why a `converge` holds whatever its relation contains: there is only one replica, or
+/// the relation becomes empty once no message, timer or input arrives. A table that rules happen to
+/// drain does not count, because it could keep its rows.
+pub(super) fn trivial_convergence(subject: &Subject<'_>, index: usize) -> Option<UntestedGoal> {
+    let program = subject.program;
+    let property = &program.properties[index];
+    let convergence = program.convergence(property.relation)?;
+    let relation = convergence.relation;
+    let untested = |reason, help| {
+        let goal = Goal::Property(index);
+        Some(UntestedGoal { goal, reason, span: property.span, cause: None, help })
+    };
+
+    let replicas = match convergence.role.as_ref().and_then(|role| program.relation_named(role)) {
+        Some(role) => {
+            let members = program.facts.iter().filter(|given| given.fact.relation == role);
+            members.map(|given| &given.fact.values).unique().count()
+        }
+        None => program.nodes.len(),
+    };
+    if subject.depth != Depth::Rules && replicas == 1 {
+        return untested("there is only one replica".to_string(), "add a second one".to_string());
+    }
+
+    // Async rules also implement timers and inputs.
+    let is_async = |rule: &Rule| rule.kind == RuleKind::Async;
+    let while_idle =
+        Recurrence::with_ending_rules(program, &subject.analysis.dependencies, is_async);
+    if program.relation(relation).observer || while_idle.is_recurrent(relation) {
+        return None;
+    }
+    let reason = format!(
+        "nothing keeps `{}`, so idle replicas have no facts",
+        program.relation(relation).name
+    );
+    untested(reason, advice_on_keeping(program, relation))
+}
