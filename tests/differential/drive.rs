@@ -246,7 +246,7 @@ fn compare_verdicts(
     };
     tally.count(match (holds, answer.verdict) {
         (true, Agrees) => "true goal passed",
-        (true, Inconclusive) => "true goal open",
+        (true, Inconclusive | Vacuous) => "true goal open",
         (true, _) => return Err(format!("a false alarm\n{answer}")),
         (false, Violated | Diffluent) => "false goal found",
         (false, Agrees) => "false goal missed",
@@ -263,7 +263,9 @@ fn compare_verdicts(
     }
     if !holds {
         match checker.drive(mirror, &Runs::counterexample(&checked).max_rounds(16)) {
-            Ok(answer) if answer.verdict == Agrees => {
+            Ok(answer)
+                if answer.verdict == Agrees || answer.reason.contains("unlike the model") =>
+            {
                 return Err(format!("a missed counterexample\n{checked}\n{answer}"));
             }
             Ok(answer) if matches!(answer.verdict, Violated | Diffluent) => {

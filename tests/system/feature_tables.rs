@@ -156,11 +156,11 @@ fn each_command_refuses_exactly_its_gaps() {
             commands.iter().filter(|(_, facts, _)| cfg!(feature = "z3") || facts.is_empty());
         // The sample has every second pair of a construct and a command.
         for (line, facts, gaps) in seeds::sample(available.skip(seeds::size(number % 2, 0)), 2) {
-            let base = "nodes a, b; output got; keep got; go(#a, 1)@1; got(#b, X)@async :- go(X);";
+            let base = "nodes a, b; keep got; go(#a, 1)@1; got(#b, X)@async :- go(X);";
             let specified = if line.starts_with("faults") {
                 "pre(#b, X) :- got(#b, X); post(#b, X) :- got(#b, X);"
             } else {
-                ""
+                "output got;"
             };
             let program = written("p.ded", &format!("{base} {rules} {facts} {specified}"));
             let line = line

@@ -38,6 +38,7 @@ mod property;
 mod records;
 mod relation;
 pub mod role_size;
+mod rounds;
 pub mod rule;
 pub mod scalar;
 pub mod unsupported;

@@ -18,7 +18,9 @@ use crate::eval::{EvalError, LocalStep, StepResult};
 use crate::rounds::global::{RoundProgram, SINGLE_NODE};
 use crate::rounds::specification::{CrashMode, FaultSet, Specification};
 pub use crate::snapshot::located;
-use dedalus::program::{Fact, NodeId, Program, RelationId, RuleId, Value, When};
+use dedalus::program::{
+    Fact, NodeId, Program, Property, PropertyKind, RelationId, RuleId, Value, When,
+};
 use dedalus::source::Span;
 use std::collections::BTreeSet;
 
@@ -45,13 +47,26 @@ pub struct Round {
 }
 
 /// A complete run and its outcome.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct SynchronousRun {
     /// All rounds, from 1 to the last one that the specification has.
     pub rounds: Vec<Round>,
     /// The facts of each node's last step, and what the observer rules derive from them. The first
     /// value of each fact is its location.
     pub outcome: BTreeSet<Fact>,
+    /// The first violation of an invariant, if there is one.
+    pub violation: Option<RoundViolation>,
+}
+
+/// A round in which the relation of a `never` property, such as a key, has a fact.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct RoundViolation {
+    /// The property.
+    pub property: Property,
+    /// The round.
+    pub round: u64,
+    /// The fact, with its location.
+    pub fact: Fact,
 }
 
 /// An error in a round.
@@ -104,15 +119,18 @@ pub fn run(
         carried: BTreeSet::new(),
     };
 
+    let mut violation = None;
     for time in 1..=specification.eot {
         simulation.take_round(time)?;
-        let is_observed = time == specification.eot || global.observed_rounds.contains(&time);
+        let is_observed = time == specification.eot || global.is_observed(time);
         let observed = if is_observed { simulation.observe(time)? } else { BTreeSet::new() };
         simulation.observed.push(observed);
+        violation = violation.or_else(|| simulation.violation(time));
     }
     Ok(SynchronousRun {
         rounds: simulation.rounds,
         outcome: simulation.observed.pop().unwrap_or_default(),
+        violation,
     })
 }
 
@@ -228,6 +246,17 @@ impl RoundSimulation<'_> {
         })?;
         result.derived.retain(|fact| fact.relation.index() < self.program.relations.len());
         Ok(result)
+    }
+
+    /// Returns the first invariant that a finished round violates.
+    fn violation(&self, round: u64) -> Option<RoundViolation> {
+        let index = round as usize - 1;
+        let properties = self.program.properties.iter();
+        properties.filter(|property| property.kind == PropertyKind::Never).find_map(|&property| {
+            let mut facts = self.rounds[index].derived.iter().chain(&self.observed[index]);
+            let fact = facts.find(|fact| fact.relation == property.relation)?.clone();
+            Some(RoundViolation { property, round, fact })
+        })
     }
 
     fn takes_step(&self, node: NodeId, time: u64) -> bool {

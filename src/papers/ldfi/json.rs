@@ -21,6 +21,8 @@ pub struct FaultsObject {
     /// `searched`, or the limit that was reached.
     #[schemars(regex(pattern = "^(searched|bound:.+)$"))]
     pub basis: String,
+    /// What the verdict means, in words.
+    pub reason: String,
     /// The nodes of the network.
     pub nodes: Vec<String>,
     /// The faults that can happen, and the runs that are searched.
@@ -91,6 +93,8 @@ pub struct CounterexampleObject {
     pub crashes: Vec<CrashObject>,
     /// The missing `post` tuples whose `pre` tuples hold.
     pub lost: Vec<String>,
+    /// The first invariant that the run violates, as it is declared, or `null`.
+    pub property: Option<String>,
 }
 
 /// Messages that are lost.
@@ -135,6 +139,7 @@ impl FaultsObject {
                 crate::LdfiVerdict::Inconclusive(bound) => format!("bound:{bound}"),
                 _ => "searched".to_string(),
             },
+            reason: crate::view::headline(program, question, answer).meaning,
             nodes: questions::json::nodes(program),
             specification: SpecificationObject {
                 eot: specification.eot,
@@ -190,7 +195,9 @@ impl CounterexampleObject {
             .map(|crash| CrashObject { node: name(crash.node), time: crash.time })
             .collect();
         let lost = show_tuples(program, answer.criteria.post, &counterexample.lost);
-        CounterexampleObject { omissions, crashes, lost }
+        let violation = counterexample.run.violation.as_ref();
+        let property = violation.map(|violation| program.show_property(&violation.property));
+        CounterexampleObject { omissions, crashes, lost, property }
     }
 }
 

@@ -1,5 +1,5 @@
 //! Decides whether a run is good or bad (semantics §5). In a good run, each tuple of `pre` is also
-//! in `post` after the last round.
+//! in `post` after the last round, and no round violates an invariant.
 
 use dedalus::program::{Program, RelationId, Value};
 use semantics::rounds::SynchronousRun;
@@ -55,6 +55,11 @@ impl RunCriteria {
         }
     }
 
+    /// Returns whether a run lacks a tuple of `post`, or violates an invariant.
+    pub fn is_bad(&self, run: &SynchronousRun) -> bool {
+        run.violation.is_some() || !self.missing_tuples(run).is_empty()
+    }
+
     /// Returns the tuples of `pre` that are missing in `post`. The run is bad if there are any.
     pub fn missing_tuples(&self, run: &SynchronousRun) -> BTreeSet<Tuple> {
         let post = run.tuples(self.post);
@@ -69,10 +74,10 @@ impl RunCriteria {
         self.rule == VerdictRule::Invariant || self.failure_free_post.contains(tuple)
     }
 
-    /// Returns whether `pre` or `post` is empty in the failure-free run. Then the verdict would be
-    /// meaningless.
-    pub fn is_vacuous(&self) -> bool {
-        self.failure_free_pre.is_empty() || self.failure_free_post.is_empty()
+    /// Returns the criteria by which a run is bad as soon as `pre` demands anything of it.
+    #[must_use]
+    pub fn without_post(&self) -> Self {
+        RunCriteria { post: None, ..self.clone() }
     }
 
     /// Returns the tuples of `pre` in the failure-free run.

@@ -5,7 +5,7 @@
 //! crashes⟩ says that messages may be lost before round EFF ("end of finite failures"), and how
 //! many nodes may crash. A *fault set* is one selection of such faults, and determines a run. The
 //! question is whether some run is *bad*: it ends with a tuple in the relation `pre` that is not in
-//! `post`.
+//! `post`, or one of its rounds violates an invariant such as a key.
 //!
 //! - [`semantics::rounds`] simulates one fault set on the reference evaluator, and [`judge`]
 //!   decides whether the run is bad. Together they define the correct results, so the tests apply
@@ -29,11 +29,12 @@ mod sat;
 mod search;
 pub mod sweep;
 pub mod unroll;
+mod vacuity;
 pub mod view;
 pub mod why;
 
 pub use judge::{RunCriteria, VerdictRule};
-pub use refusals::refusals;
+pub use refusals::{refusals, skipped_goals};
 pub use search::{
     FailedRun, FaultCounterexample, FaultsAnswer, FaultsQuestion, LdfiVerdict, MAX_LINEAGE_RUNS,
     investigate,
@@ -41,3 +42,4 @@ pub use search::{
 pub use semantics::rounds::specification::{Crash, CrashMode, FaultSet, Omission, Specification};
 pub use semantics::rounds::{RoundError, SynchronousRun, run};
 pub use sweep::{Sweep, sweep};
+pub use vacuity::RoundsVacuity;

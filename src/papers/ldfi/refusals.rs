@@ -12,17 +12,63 @@
 
 use crate::{CrashMode, Specification};
 use dedalus::diagnostic::{Diagnostic, codes};
-use dedalus::program::{HeadTerm, HelperKind, Program, Rule, RuleKind, Spelling, Term};
-use dedalus::source::Span;
+use dedalus::program::{
+    HeadTerm, HelperKind, Program, PropertyKind, Rule, RuleKind, Spelling, Term,
+};
+use dedalus::source::{SourceMap, Span};
 use semantics::rounds::global::RoundProgram;
 
-/// Returns an error (E0904) for each place where a program has no clear meaning under this
-/// specification. Call it before [`investigate`](crate::investigate).
+/// Returns an error if `pre` or `post` is missing, and one for each place where a program has no
+/// clear meaning under this specification. Call it before [`investigate`](crate::investigate).
 pub fn refusals(program: &Program, specification: &Specification) -> Vec<Diagnostic> {
-    match program.spelling {
+    let mut errors = Vec::from_iter(missing_specification(program));
+    errors.extend(match program.spelling {
         Spelling::Hash => refusals_with_hash(program, specification),
         Spelling::FirstColumn => refusals_without_hash(program, specification),
+    });
+    errors
+}
+
+/// Returns an error for each declared goal that rounds cannot decide, unless a comment allows it.
+/// These stand in the way of a certificate, but not of a counterexample.
+pub fn skipped_goals(program: &Program, sources: &SourceMap) -> Vec<Diagnostic> {
+    let error = |goal: String, span, label: &str| {
+        let message = format!("synchronous rounds cannot decide `{goal}`");
+        Diagnostic::at(codes::GOAL_SKIPPED, span, message, label)
+            .help("add `--property post` to ask only about `pre` and `post`")
+            .help("`watershed check` decides this goal")
+    };
+
+    let mut errors = Vec::new();
+    for property in program.properties.iter().filter(|it| it.kind != PropertyKind::Never) {
+        if !sources.allows(codes::GOAL_SKIPPED, property.span) {
+            errors.push(error(program.show_property(property), property.span, "not checked"));
+        }
     }
+
+    // Confluence is a goal of the whole program, so any comment can allow it.
+    if !sources.allowed_codes().any(|code| code == codes::GOAL_SKIPPED) {
+        for relation in program.outputs_to_compare().map(|output| program.relation(output)) {
+            errors.push(error(format!("output {}", relation.name), relation.span, "an output"));
+        }
+    }
+    errors
+}
+
+fn missing_specification(program: &Program) -> Option<Diagnostic> {
+    let missing: Vec<String> = ["pre", "post"]
+        .into_iter()
+        .filter(|name| program.relation_named(name).is_none())
+        .map(|name| format!("`{name}`"))
+        .collect();
+    if missing.is_empty() {
+        return None;
+    }
+    let message = format!("the program has no relation {}", missing.join(" or "));
+    let fix = "define both: in the last round, each tuple of `pre` must also be a tuple of `post`";
+    let alternative = "to check `never`, `finally` or the outcome, \
+                       declare them, and leave out options for rounds such as `--eot`";
+    Some(Diagnostic::new(codes::NOTHING_PROMISED, message).help(fix).help(alternative))
 }
 
 /// Operational rules that read a round or another node are left to the resolver.
@@ -43,10 +89,9 @@ fn refusals_without_hash(program: &Program, specification: &Specification) -> Ve
     if let Some(error) = nested_body(program) {
         return vec![error];
     }
-    let observed_rounds = RoundProgram::new(program).observed_rounds;
-    let first_snapshot = observed_rounds.into_iter().fold(specification.eot, u64::min);
+    let first_snapshot = RoundProgram::new(program).first_observed_round(specification.eot);
 
-    let mut errors = Vec::new();
+    let mut errors = Vec::from_iter(crash_outside_network(program));
     for rule in program.rules.iter().chain(&program.synchronous) {
         errors.extend(round_after(rule, 1).map(future_round));
         errors.extend(aggregate_in_message(rule));
@@ -61,6 +106,15 @@ fn refusals_without_hash(program: &Program, specification: &Specification) -> Ve
     let across_nodes = program.synchronous.iter().chain(&program.observers);
     errors.extend(across_nodes.filter_map(leading_negation));
     errors
+}
+
+/// Such a node never crashes, so the specification would exempt or demand nothing.
+fn crash_outside_network(program: &Program) -> Option<Diagnostic> {
+    let mut named = program.nodes_in_crash_atoms().into_iter();
+    let (node, span) = named.find(|&(node, _)| program.node_of(node).is_none())?;
+    let message = format!("`crash` names {}, which is not a node", program.show_value(node));
+    let error = Diagnostic::at(codes::MISMATCHED_NODE, span, message, "never true");
+    Some(error.help("check the spelling, or add this node to `nodes` or `--nodes`"))
 }
 
 fn refusal(span: Span, message: &str, help: &str) -> Diagnostic {

@@ -10,9 +10,9 @@
 //!    *switches*, the circuit's inputs that say which faults happen ([`crate::lineage`]). Every
 //!    fault set that agrees on these switches meets the goal, too, so it is covered for this goal.
 //!
-//! The goals are that each `pre` tuple has its `post` tuple and that no rule fails. If no
-//! hypothesis is left, each fault set is covered for every goal. So no fault set is bad, and the
-//! specification is certified.
+//! The goals are that each `pre` tuple has its `post` tuple, that the invariants hold, and that no
+//! rule fails. If no hypothesis is left, each fault set is covered for every goal. So no fault set
+//! is bad, and the specification is certified, unless it is [vacuous](crate::vacuity).
 //!
 //! This is the loop of the [paper](https://doi.org/10.1145/2723372.2723711). For example, node a
 //! sends `log` to b in rounds 1 and 2, and the goal is that b has it in the end. Say that the
@@ -42,6 +42,7 @@ use crate::hypotheses::{Hypotheses, MAX_ORDERED_SIZE, NextHypothesis};
 use crate::judge::{RunCriteria, Tuple, VerdictRule};
 use crate::lineage::Lineage;
 use crate::unroll::{UnrolledProgram, unroll};
+use crate::vacuity::{RoundsVacuity, asks_for_faults, faults_can_matter};
 use dedalus::program::{Program, RelationId};
 use semantics::budget::{Bound, Budget};
 use semantics::rounds::global::RoundProgram;
@@ -77,8 +78,8 @@ pub enum LdfiVerdict {
     Counterexample,
     /// No fault set leads to a bad outcome.
     Certified,
-    /// In the failure-free run, `pre` or `post` is empty.
-    Vacuous,
+    /// No fault set leads to a bad outcome, because nothing was put to the test.
+    Vacuous(RoundsVacuity),
     /// The search reached a limit before it found an answer.
     Inconclusive(Bound),
 }
@@ -89,7 +90,7 @@ impl LdfiVerdict {
         match self {
             LdfiVerdict::Counterexample => "counterexample",
             LdfiVerdict::Certified => "certified",
-            LdfiVerdict::Vacuous => "vacuous",
+            LdfiVerdict::Vacuous(_) => "vacuous",
             LdfiVerdict::Inconclusive(_) => "inconclusive",
         }
     }
@@ -102,7 +103,8 @@ pub struct FaultCounterexample {
     pub faults: FaultSet,
     /// The run with these faults, simulated by the reference evaluator.
     pub run: SynchronousRun,
-    /// The tuples of `pre` that are missing in `post`.
+    /// The tuples of `pre` that are missing in `post`. If there are none, the run violates an
+    /// invariant.
     pub lost: BTreeSet<Tuple>,
 }
 
@@ -141,9 +143,20 @@ pub struct FaultsAnswer {
 }
 
 impl FaultsAnswer {
-    /// Returns whether the run is bad even without faults.
-    pub(crate) fn is_bad_without_faults(&self) -> bool {
-        self.counterexamples.first().is_some_and(|first| first.faults.is_empty())
+    /// Returns whether more rounds may be all that the failure-free run needs.
+    pub(crate) fn may_lack_rounds(&self) -> bool {
+        let is_bad = self.counterexamples.first().is_some_and(|first| first.faults.is_empty());
+        (is_bad && self.failure_free.violation.is_none())
+            || self.verdict == LdfiVerdict::Vacuous(RoundsVacuity::NothingDemanded)
+    }
+
+    /// Withdraws a certificate if no fault of its specification can affect a goal.
+    pub(crate) fn require_faults(&mut self, program: &Program, specification: &Specification) {
+        if self.verdict == LdfiVerdict::Certified
+            && !faults_can_matter(program, specification, &self.failure_free)
+        {
+            self.verdict = LdfiVerdict::Vacuous(RoundsVacuity::NothingToLose);
+        }
     }
 
     /// Ends the search after a run that failed. If it only reached a limit, the counterexamples so
@@ -208,14 +221,13 @@ pub fn investigate(
     question: &FaultsQuestion,
     budget: &Budget,
 ) -> Result<FaultsAnswer, FailedRun> {
-    let investigation =
-        Investigation { program, global: RoundProgram::new(program), question, budget };
+    let global = &RoundProgram::new(program);
+    let investigation = Investigation { program, global, question, budget };
     let failure_free = match investigation.simulate(&FaultSet::none()) {
         Ok(run) => run,
         Err(error) => {
-            let no_run = SynchronousRun { rounds: Vec::new(), outcome: BTreeSet::new() };
             let failure = FailedRun { faults: FaultSet::none(), error };
-            return investigation.initial_answer(no_run).interrupted_by(failure);
+            return investigation.initial_answer(SynchronousRun::default()).interrupted_by(failure);
         }
     };
 
@@ -229,7 +241,7 @@ pub fn investigate(
 /// The arguments of [`investigate`], with the translation of the program to rounds.
 struct Investigation<'a> {
     program: &'a Program,
-    global: RoundProgram,
+    global: &'a RoundProgram,
     question: &'a FaultsQuestion,
     budget: &'a Budget,
 }
@@ -244,13 +256,13 @@ struct Candidates {
 impl Investigation<'_> {
     /// Simulates a fault set with the reference evaluator.
     fn simulate(&self, faults: &FaultSet) -> Result<SynchronousRun, RoundError> {
-        run(self.program, &self.global, &self.question.specification, faults, self.budget)
+        run(self.program, self.global, &self.question.specification, faults, self.budget)
     }
 
-    /// Returns the answer before any search. Its verdict stands only if the run is indeed vacuous.
+    /// Returns the answer before any search. Its verdict is a placeholder.
     fn initial_answer(&self, failure_free: SynchronousRun) -> FaultsAnswer {
         FaultsAnswer {
-            verdict: LdfiVerdict::Vacuous,
+            verdict: LdfiVerdict::Vacuous(RoundsVacuity::NothingDemanded),
             criteria: RunCriteria::new(self.program, self.question.rule, &failure_free),
             failure_free,
             counterexamples: Vec::new(),
@@ -261,11 +273,8 @@ impl Investigation<'_> {
 
     /// Fills in the verdict, the counterexamples and the statistics of an initial answer.
     fn decide(&self, answer: &mut FaultsAnswer) -> Result<(), FailedRun> {
-        if answer.criteria.is_vacuous() {
-            return Ok(());
-        }
-        let lost = answer.criteria.missing_tuples(&answer.failure_free);
-        if !lost.is_empty() {
+        if answer.criteria.is_bad(&answer.failure_free) {
+            let lost = answer.criteria.missing_tuples(&answer.failure_free);
             let run = answer.failure_free.clone();
             answer.verdict = LdfiVerdict::Counterexample;
             answer.counterexamples.push(FaultCounterexample {
@@ -278,20 +287,19 @@ impl Investigation<'_> {
 
         // The rest of the budget is for confirming the counterexamples.
         let budget = self.budget.search_share();
-        let Candidates { mut bad_sets, bound } = if self.program.first_compound().is_some() {
-            tracing::info!("enumerating fault sets, because circuits support no compound values");
-            self.enumerate(&answer.criteria, &budget, &mut answer.statistics)?
-        } else {
-            self.search_circuit(&answer.criteria, &budget, &mut answer.statistics)?
-        };
+        let Candidates { mut bad_sets, bound } =
+            self.search(&answer.criteria, &budget, &mut answer.statistics)?;
         answer.complete = bound.is_none() && bad_sets.len() < self.question.max_counterexamples;
         answer.verdict = if !bad_sets.is_empty() {
             LdfiVerdict::Counterexample
         } else if let Some(bound) = bound {
             LdfiVerdict::Inconclusive(bound)
         } else {
-            LdfiVerdict::Certified
+            self.verdict_on_good_runs(answer, &budget)?
         };
+        if asks_for_faults(&self.question.specification) {
+            answer.require_faults(self.program, &self.question.specification);
+        }
 
         bad_sets.sort();
         for faults in bad_sets {
@@ -301,6 +309,46 @@ impl Investigation<'_> {
             answer.counterexamples.push(counterexample);
         }
         Ok(())
+    }
+
+    /// Given that all runs are good, decides whether `pre` demands anything of one of them. If it
+    /// does not without faults, we search for a run that would be bad if `post` were empty.
+    fn verdict_on_good_runs(
+        &self,
+        answer: &FaultsAnswer,
+        budget: &Budget,
+    ) -> Result<LdfiVerdict, FailedRun> {
+        let criteria = answer.criteria.without_post();
+        if criteria.is_bad(&answer.failure_free) {
+            return Ok(LdfiVerdict::Certified);
+        }
+
+        let question = &FaultsQuestion { max_counterexamples: 1, ..*self.question };
+        let Candidates { bad_sets, bound } = Investigation { question, ..*self }.search(
+            &criteria,
+            budget,
+            &mut FaultSearchStatistics::default(),
+        )?;
+        Ok(match bound {
+            _ if !bad_sets.is_empty() => LdfiVerdict::Certified,
+            Some(bound) => LdfiVerdict::Inconclusive(bound),
+            None => LdfiVerdict::Vacuous(RoundsVacuity::NothingDemanded),
+        })
+    }
+
+    /// Searches for bad fault sets. The failure-free run must be good.
+    fn search(
+        &self,
+        criteria: &RunCriteria,
+        budget: &Budget,
+        statistics: &mut FaultSearchStatistics,
+    ) -> Result<Candidates, FailedRun> {
+        if self.program.first_compound().is_some() {
+            tracing::info!("enumerating fault sets, because circuits support no compound values");
+            self.enumerate(criteria, budget, statistics)
+        } else {
+            self.search_circuit(criteria, budget, statistics)
+        }
     }
 
     fn enumerate(
@@ -314,7 +362,7 @@ impl Investigation<'_> {
             self.program.nodes.len(),
             self.question.max_counterexamples,
             &|faults| self.simulate(faults),
-            &|run| !criteria.missing_tuples(run).is_empty(),
+            &|run| criteria.is_bad(run),
             budget,
         )?;
         statistics.runs = enumeration.runs;
@@ -329,7 +377,7 @@ impl Investigation<'_> {
     ) -> Result<Candidates, FailedRun> {
         let specification = &self.question.specification;
         let mut bad_sets = Vec::new();
-        let unrolled = match unroll(self.program, &self.global, specification, budget) {
+        let unrolled = match unroll(self.program, self.global, specification, budget) {
             Ok(unrolled) => unrolled,
             Err(bound) => return Ok(Candidates { bad_sets, bound: Some(bound) }),
         };
@@ -361,14 +409,14 @@ impl Investigation<'_> {
         let run = self.simulate(faults)?;
         let lost = criteria.missing_tuples(&run);
         assert!(
-            !lost.is_empty(),
+            criteria.is_bad(&run),
             "internal error: a counterexample is good by definition: {faults:?}"
         );
 
         for fault in faults.iter() {
             let run_without = self.simulate(&faults.without(fault))?;
             assert!(
-                criteria.missing_tuples(&run_without).is_empty(),
+                !criteria.is_bad(&run_without),
                 "internal error: {faults:?} is bad without {fault:?} too"
             );
         }
@@ -384,9 +432,11 @@ enum Goal {
     PreImpliesPost { pre: GateId, post: Option<GateId> },
     /// This gate, which says that a rule fails with a runtime error, does not hold.
     NoError(GateId),
+    /// This gate, which says that a round violates an invariant, does not hold.
+    NoViolation(GateId),
 }
 
-/// Returns a goal for each tuple that may be in `pre`, and for each possible runtime error.
+/// Returns a goal for each tuple that may be in `pre`, and each possible error or violation.
 fn goals(unrolled: &UnrolledProgram, criteria: &RunCriteria) -> Vec<Goal> {
     let facts_of = |relation: Option<RelationId>| {
         unrolled.outcome.iter().filter(move |(fact, _)| Some(fact.relation) == relation)
@@ -401,6 +451,7 @@ fn goals(unrolled: &UnrolledProgram, criteria: &RunCriteria) -> Vec<Goal> {
         }
     }
     goals.extend(unrolled.error_gates.iter().copied().map(Goal::NoError));
+    goals.extend(unrolled.violation_gates.iter().copied().map(Goal::NoViolation));
     goals
 }
 
@@ -452,6 +503,7 @@ impl<'b> FaultSearch<'b> {
                     Goal::PreImpliesPost { pre: renumber(pre), post: post.map(renumber) }
                 }
                 Goal::NoError(gate) => Goal::NoError(renumber(gate)),
+                Goal::NoViolation(gate) => Goal::NoViolation(renumber(gate)),
             })
             .collect();
 
@@ -573,7 +625,9 @@ impl Goal {
             Goal::PreImpliesPost { pre, post } => {
                 [Some(GateLiteral::negative(pre)), post.map(GateLiteral::positive)]
             }
-            Goal::NoError(error) => [Some(GateLiteral::negative(error)), None],
+            Goal::NoError(gate) | Goal::NoViolation(gate) => {
+                [Some(GateLiteral::negative(gate)), None]
+            }
         };
         literals.into_iter().flatten()
     }

@@ -13,12 +13,15 @@
 //! that retries has one more chance. EFF 1 is skipped, because it allows the same faults as EFF 0:
 //! no message is sent before round 1.
 //!
-//! A protocol needs some rounds before its outcome means anything. So a failure-free run that is
-//! bad or vacuous (with an empty `pre` or `post`) is ignored as long as EOT can still grow. Such a
-//! stage is *early*. At the last EOT, or once a failure-free run has been good, the run is
-//! reported.
+//! A protocol needs some rounds before its outcome means anything. So a failure-free run that lacks
+//! a `post` tuple or has no `pre` tuple is ignored as long as EOT can still grow. Such a stage is
+//! *early*. At the last EOT, or once a failure-free run has been good, the run counts.
+//!
+//! Wider bounds may put a vacuous stage to the test, so only the last stage can make the whole
+//! sweep vacuous.
 
 use crate::search::{FailedRun, FaultsAnswer, FaultsQuestion, LdfiVerdict, investigate};
+use crate::vacuity::asks_for_faults;
 use dedalus::program::Program;
 use semantics::budget::Budget;
 use semantics::rounds::specification::Specification;
@@ -45,7 +48,7 @@ pub struct Sweep {
     /// The last question.
     pub question: FaultsQuestion,
     /// The answer to the last question, which is also the answer of the sweep. If it is
-    /// `Certified`, then so is every stage that is not early.
+    /// `Certified`, then no stage has a counterexample, unless it is early.
     pub answer: FaultsAnswer,
 }
 
@@ -87,10 +90,8 @@ pub fn sweep(
                 let answer = investigate(program, &question, budget)?;
 
                 let verdict = answer.verdict;
-                let fails_without_faults =
-                    answer.is_bad_without_faults() || verdict == LdfiVerdict::Vacuous;
                 let has_enough_rounds = stages.iter().any(|stage| !stage.early);
-                let early = fails_without_faults && !has_enough_rounds && eot < limits.eot;
+                let early = answer.may_lack_rounds() && !has_enough_rounds && eot < limits.eot;
                 stages.push(SweepStage {
                     specification: question.specification,
                     verdict,
@@ -102,13 +103,17 @@ pub fn sweep(
                 if early {
                     continue 'widening;
                 }
-                if verdict != LdfiVerdict::Certified {
+                if matches!(verdict, LdfiVerdict::Counterexample | LdfiVerdict::Inconclusive(_)) {
                     break 'widening;
                 }
             }
         }
     }
 
-    let (question, answer) = last.expect("internal error: a sweep without rounds");
+    let (question, mut answer) = last.expect("internal error: a sweep without rounds");
+    // With few rounds, even the last stage has no omissions.
+    if asks_for_faults(&limits) {
+        answer.require_faults(program, &question.specification);
+    }
     Ok(Sweep { stages, question, answer })
 }

@@ -32,7 +32,7 @@ use semantics::budget::{Bound, Budget};
 use semantics::rounds::global::RoundProgram;
 use semantics::rounds::specification::{Crash, Omission, Specification};
 use semantics::rounds::{given_facts, unary_fact};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use table::{PossibleFact, PossibleFacts};
 
 /// The rounds of a program as a circuit.
@@ -47,6 +47,8 @@ pub struct UnrolledProgram {
     pub outcome: Vec<(Fact, GateId)>,
     /// Gates that hold if a rule fails with a runtime error.
     pub error_gates: Vec<GateId>,
+    /// Gates that hold if a round violates an invariant.
+    pub violation_gates: Vec<GateId>,
 }
 
 /// A fact that a rule derives, with the literals on which it depends.
@@ -84,7 +86,7 @@ pub fn unroll(
         }
         unroller.rounds.push(table);
 
-        if time == specification.eot || global.observed_rounds.contains(&time) {
+        if time == specification.eot || global.is_observed(time) {
             let mut snapshot = unroller.snapshot(time);
             unroller.ground(global.observing(time), &mut snapshot)?;
             unroller.snapshots.insert(time, snapshot);
@@ -123,8 +125,16 @@ impl Unroller<'_> {
                 .map(|entry| (entry.fact.clone(), renumber(entry.gate)))
                 .collect()
         };
+        let forbidden = BTreeSet::from_iter(self.program.never_relations());
+        let tables = self.rounds.iter().chain(self.snapshots.values());
+        let violation_gates: BTreeSet<GateId> = tables
+            .flat_map(|table| program_facts(self.program, table))
+            .filter(|entry| forbidden.contains(&entry.fact.relation))
+            .map(|entry| renumber(entry.gate))
+            .collect();
         UnrolledProgram {
             circuit,
+            violation_gates: violation_gates.into_iter().collect(),
             rounds: self.rounds.iter().map(facts).collect(),
             outcome: self.snapshots.values().next_back().map(facts).unwrap_or_default(),
             error_gates: self.error_gates.into_iter().map(renumber).collect(),

@@ -5,11 +5,13 @@ pub mod reasons;
 use crate::json::show_tuples;
 use crate::keywords::RoundsRun;
 use crate::sweep::SweepStage;
+use crate::vacuity::first_relevant_message;
 use crate::why::RoundsExplanation;
 use crate::{
-    FaultCounterexample, FaultSet, FaultsAnswer, FaultsQuestion, LdfiVerdict, Specification, Sweep,
+    FaultCounterexample, FaultSet, FaultsAnswer, FaultsQuestion, LdfiVerdict, RoundsVacuity,
+    Specification, Sweep, VerdictRule,
 };
-use dedalus::program::Program;
+use dedalus::program::{Program, PropertyKind};
 use dedalus::source::SourceMap;
 use questions::view;
 use questions::view::advice;
@@ -55,7 +57,11 @@ pub struct FactExplanation {
 }
 
 /// Returns the first line of the answer.
-fn headline(program: &Program, question: &FaultsQuestion, answer: &FaultsAnswer) -> Headline {
+pub(crate) fn headline(
+    program: &Program,
+    question: &FaultsQuestion,
+    answer: &FaultsAnswer,
+) -> Headline {
     let (tone, meaning) = match answer.verdict {
         LdfiVerdict::Counterexample => {
             let first = answer.counterexamples.first();
@@ -66,24 +72,59 @@ fn headline(program: &Program, question: &FaultsQuestion, answer: &FaultsAnswer)
                 }),
             )
         }
-        LdfiVerdict::Certified => {
-            let within = describe_limits(&question.specification);
-            (Tone::Good, format!("no faults violate the specification within {within}"))
-        }
-        LdfiVerdict::Vacuous => {
-            let which = if answer.criteria.failure_free_pre().is_empty() { "pre" } else { "post" };
-            (
-                Tone::Open,
-                format!(
-                    "the run without faults has no `{which}` fact, so there is nothing to check"
-                ),
-            )
+        LdfiVerdict::Certified => (Tone::Good, describe_certificate(program, question, answer)),
+        LdfiVerdict::Vacuous(vacuity) => {
+            (Tone::Open, describe_vacuity(program, question, answer, vacuity))
         }
         LdfiVerdict::Inconclusive(bound) => {
             (Tone::Open, advice::no_answer(bound, advice::meaning(bound)))
         }
     };
     Headline::new(answer.verdict.name(), tone, meaning)
+}
+
+fn describe_certificate(
+    program: &Program,
+    question: &FaultsQuestion,
+    answer: &FaultsAnswer,
+) -> String {
+    let within = describe_limits(&question.specification);
+    let mut text = format!("no faults violate the specification within {within}");
+
+    // Only the baseline rule certifies a program whose failure-free run lacks a `post` tuple.
+    let criteria = &answer.criteria;
+    let ignored = criteria.failure_free_pre() - criteria.failure_free_post();
+    if !ignored.is_empty() {
+        let facts = listed(&show_tuples(program, criteria.pre, &ignored), MAX_FACTS);
+        text += &format!(", apart from {facts}, which `--verdict baseline` ignores");
+    }
+    text
+}
+
+fn describe_vacuity(
+    program: &Program,
+    question: &FaultsQuestion,
+    answer: &FaultsAnswer,
+    vacuity: RoundsVacuity,
+) -> String {
+    let specification = &question.specification;
+    match vacuity {
+        RoundsVacuity::NothingDemanded => {
+            let which = match question.rule {
+                VerdictRule::Invariant => "",
+                VerdictRule::Baseline => " that `post` has without faults",
+            };
+            format!("no run has a `pre` fact{which} within {}", describe_limits(specification))
+        }
+        RoundsVacuity::NothingToLose => {
+            let reason = match first_relevant_message(program, &answer.failure_free) {
+                Some(round) => format!("the first message that it needs is sent in round {round}"),
+                None => "it needs no message that a node sends to another".to_string(),
+            };
+            let within = describe_limits(specification);
+            format!("no fault can affect the specification within {within}, because {reason}")
+        }
+    }
 }
 
 fn describe_limits(specification: &Specification) -> String {
@@ -101,22 +142,30 @@ fn describe_limits(specification: &Specification) -> String {
     format!("{eot} rounds, with {losses} and {crashes}")
 }
 
-/// Returns what a counterexample loses, and through which faults.
+/// Returns what a counterexample loses or violates, and through which faults.
 fn describe_violation(
     program: &Program,
     answer: &FaultsAnswer,
     counterexample: &FaultCounterexample,
 ) -> String {
+    let faults = listed(&fault_list(program, &counterexample.faults), MAX_FACTS);
+    if let Some(violation) = &counterexample.run.violation {
+        let property = program.show_property(&violation.property);
+        let violated = format!("`{property}` is violated in round {}", violation.round);
+        return if counterexample.faults.is_empty() {
+            format!("{violated} without any fault")
+        } else {
+            format!("{violated} after these faults: {faults}")
+        };
+    }
+
     let lost = show_tuples(program, answer.criteria.post, &counterexample.lost);
     let verb = if lost.len() == 1 { "is" } else { "are" };
     let missing = format!("{} {verb} missing", listed(&lost, MAX_FACTS));
     if counterexample.faults.is_empty() {
         return format!("{missing} without any fault, although `pre` requires it");
     }
-    format!(
-        "{missing} after these faults: {}",
-        listed(&fault_list(program, &counterexample.faults), MAX_FACTS)
-    )
+    format!("{missing} after these faults: {faults}")
 }
 
 /// Returns each fault in a few words.
@@ -196,14 +245,31 @@ pub fn document<'a>(case: &FaultsCase<'a>) -> Document<'a> {
     }
 }
 
-/// Points out crashes after a sweep without them, which looks more exhaustive than it is.
+/// Names the bounds that would test more than these did.
 fn next_step<'a>(case: &FaultsCase<'_>) -> Option<DocumentPart<'a>> {
-    let is_certified = case.answer.verdict == LdfiVerdict::Certified;
-    if case.sweep.is_none() || !is_certified || case.question.specification.crashes > 0 {
-        return None;
-    }
-    let step = "no node crashed in this sweep, so try it with `--crashes 1`";
-    Some(view::next(Vec::new(), &[step.to_string()]))
+    let Specification { eot, eff, crashes, .. } = case.question.specification;
+    let first = first_relevant_message(case.program, &case.answer.failure_free);
+    let wider = first.filter(|&round| round >= eff).map(|round| {
+        let (eot, eff) = (eot.max(round + 2), round + 1);
+        format!("to lose the messages of round {round}, use `--eot {eot} --eff {eff}`")
+    });
+
+    let steps = match case.answer.verdict {
+        LdfiVerdict::Vacuous(RoundsVacuity::NothingDemanded) => {
+            vec!["allow more rounds (`--eot`), or check the rules for `pre` and `post`".to_string()]
+        }
+        LdfiVerdict::Vacuous(RoundsVacuity::NothingToLose) => vec![
+            wider.unwrap_or_else(|| "allow more rounds (`--eot`)".to_string()),
+            "to ask only about the run without faults, use `--eff 0 --crashes 0`".to_string(),
+        ],
+        // A sweep without crashes looks more exhaustive than it is.
+        LdfiVerdict::Certified if case.sweep.is_some() && crashes == 0 => {
+            vec!["no node crashed in this sweep, so try it with `--crashes 1`".to_string()]
+        }
+        LdfiVerdict::Certified if eff > 1 => vec![wider?],
+        _ => return None,
+    };
+    Some(view::next(Vec::new(), &steps))
 }
 
 fn counterexample_list<'a>(program: &Program, answer: &FaultsAnswer) -> DocumentPart<'a> {
@@ -273,12 +339,27 @@ fn summary_rows(case: &FaultsCase<'_>) -> Vec<LabeledRow> {
         counted(specification.crashes as u64, "crash")
     );
     let mut rows = vec![LabeledRow::new("limits", limits)];
+    rows.extend(invariants_row(program, answer));
     let outcome = describe_outcome(program, answer);
     if !outcome.is_empty() {
         rows.push(LabeledRow::new("no faults", format!("the run without faults has {outcome}")));
     }
     rows.extend(view::network(program));
     rows
+}
+
+/// Returns the fact that violates an invariant, or the invariants that a certificate covers.
+fn invariants_row(program: &Program, answer: &FaultsAnswer) -> Option<LabeledRow> {
+    if let Some(first) = answer.counterexamples.first() {
+        let fact = &first.run.violation.as_ref()?.fact;
+        return Some(LabeledRow::new("violation", program.show_global_fact(fact)));
+    }
+    let invariants = program.properties.iter().filter(|it| it.kind == PropertyKind::Never);
+    let names = Vec::from_iter(invariants.map(|it| program.show_property(it)));
+    if answer.verdict != LdfiVerdict::Certified || names.is_empty() {
+        return None;
+    }
+    Some(LabeledRow::new("satisfies", names.join(", ")))
 }
 
 /// Returns the `pre` and `post` facts of the run without faults.

@@ -1,6 +1,7 @@
 //! The answer of `conform`, in each of its forms.
 
 use crate::json::ConformObject;
+use crate::keywords::ConformVerdict;
 use crate::question::Conformance;
 use crate::view::{ConformCase, document};
 use questions::json::Statistics;
@@ -13,7 +14,8 @@ impl Answer for ConformCase<'_> {
 
     fn exit(&self) -> Exit {
         match self.answer.result {
-            Conformance::Accepted(_) => Exit::Yes,
+            Conformance::Accepted(_) if self.verdict() == ConformVerdict::Accepted => Exit::Yes,
+            Conformance::Accepted(_) => Exit::Inconclusive,
             Conformance::Violated { .. } | Conformance::Refused { .. } => Exit::No,
             Conformance::Open { bound, .. } => Exit::at_limit(bound),
         }

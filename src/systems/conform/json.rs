@@ -2,7 +2,7 @@
 
 use crate::keywords::ConformVerdict;
 use crate::question::{Conformance, ExplainingRun, NearMiss};
-use crate::view::ConformCase;
+use crate::view::{ConformCase, headline};
 use dedalus::program::{Fact, LocatedFact};
 use questions::json::nodes;
 use schemars::JsonSchema;
@@ -18,8 +18,13 @@ pub struct ConformObject {
     /// The name of the log.
     pub log: String,
     /// `accepted` if a run explains the log, `violated` if each such run violates a `never`
-    /// property, `refused` if there is none, or `inconclusive` if a limit was reached.
+    /// property, `refused` if there is none, `vacuous` if the log has no facts, or `inconclusive`
+    /// if a limit was reached or the order of the lines decides whether an invariant holds.
     pub verdict: ConformVerdict,
+    /// What the verdict means, in words.
+    pub reason: String,
+    /// The declared goals that no log can decide, such as `finally done`.
+    pub unchecked: Vec<String>,
     /// `explored`, or the limit that left the question open.
     #[schemars(regex(pattern = "^(explored|bound:.+)$"))]
     pub basis: String,
@@ -111,7 +116,9 @@ impl ConformObject {
         ConformObject {
             program: case.files.to_vec(),
             log: case.log.to_string(),
-            verdict: result.into(),
+            verdict: case.verdict(),
+            reason: headline(case).meaning,
+            unchecked: case.unchecked_goals(),
             basis: match result {
                 Conformance::Open { bound, .. } => format!("bound:{bound}"),
                 _ => "explored".to_string(),

@@ -3,10 +3,11 @@
 
 questions::keywords! {
     /// The verdict of `conform`.
-    ConformVerdict from crate::question::Conformance {
+    ConformVerdict {
         Accepted = "accepted",
         Violated = "violated",
         Refused = "refused",
         Open = "inconclusive",
+        Vacuous = "vacuous",
     }
 }

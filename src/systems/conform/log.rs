@@ -5,13 +5,15 @@
 //! loaded with [`ParsedLog::symbols`], [`ParsedLog::steps`] turns the strings into nodes and facts
 //! ([`resolve`]).
 
+mod fields;
 mod parse;
 mod resolve;
 
-use dedalus::diagnostic::{Diagnostic, codes};
+use dedalus::diagnostic::Diagnostic;
 use dedalus::program::Program;
 use dedalus::source::{SourceMap, Span};
-use parse::{ParsedLine, SourceLine, SpellChecker};
+use fields::FieldChecker;
+use parse::{ParsedLine, SourceLine};
 use semantics::log::LoggedStep;
 use std::collections::BTreeSet;
 use syntax::ast::{Argument, Expr, ExprKind};
@@ -27,8 +29,6 @@ const BYTE_ORDER_MARK: char = '\u{feff}';
 pub struct ParsedLog {
     /// The text of the log.
     pub sources: SourceMap,
-    /// A warning for each unknown field that looks like a known one.
-    pub warnings: Vec<Diagnostic>,
     lines: Vec<ParsedLine>,
 }
 
@@ -44,18 +44,20 @@ impl ParsedLog {
 
         let mut lines = Vec::new();
         let mut errors = Vec::new();
-        let mut warnings = Vec::new();
-        let mut spell_checker = SpellChecker::default();
+        let mut field_checker = FieldChecker::default();
+        let mut field_errors = BTreeSet::new();
         let mut offset = text.len() - body.len();
         for (number, untrimmed) in (1..).zip(body.split_inclusive('\n')) {
             let text = untrimmed.trim_end();
             if !text.is_empty() {
                 let span = Span::new(file, offset, offset + text.len());
                 let line = SourceLine { number, text, span };
-                warnings.extend(spell_checker.check(&line));
-                match line.parse() {
-                    Ok(parsed) => lines.push(parsed),
-                    Err(error) => errors.push(*error),
+                match (field_checker.check(&line), line.parse()) {
+                    // A program writes its log, so a wrong field is in many lines.
+                    (Some(error), _) if !field_errors.insert(error.message.clone()) => {}
+                    (Some(error), _) => errors.push(error),
+                    (None, Ok(parsed)) => lines.push(parsed),
+                    (None, Err(error)) => errors.push(*error),
                 }
             }
             offset += untrimmed.len();
@@ -64,11 +66,7 @@ impl ParsedLog {
             }
         }
 
-        if errors.is_empty() {
-            Ok(ParsedLog { sources, warnings, lines })
-        } else {
-            Err((sources, [warnings, errors].concat()))
-        }
+        if errors.is_empty() { Ok(ParsedLog { sources, lines }) } else { Err((sources, errors)) }
     }
 
     /// Returns all symbols in the facts of the log, sorted. The program for [`ParsedLog::steps`]
@@ -81,25 +79,6 @@ impl ParsedLog {
             collect_symbols(fact, &mut symbols);
         }
         symbols.into_iter().collect()
-    }
-
-    /// Returns a warning if the log says nothing that a program could contradict.
-    pub fn warning_if_empty(&self) -> Option<Diagnostic> {
-        let has_content =
-            |line: &ParsedLine| line.fact_lists().next().is_some() || line.ending.is_some();
-        if self.lines.iter().any(has_content) {
-            return None;
-        }
-
-        let warning = |problem: &str| {
-            Diagnostic::new(codes::EMPTY_LOG, format!("{problem}, so it trivially conforms"))
-        };
-        Some(if self.lines.is_empty() {
-            warning("the log is empty").help("check that your system writes its log to this file")
-        } else {
-            warning("no line of the log has facts")
-                .help("put them into the fields `input`, `received`, `sent` and `holds`")
-        })
     }
 
     /// Returns whether the log has inputs. They replace the events of the program.

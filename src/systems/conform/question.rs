@@ -10,13 +10,15 @@
 
 mod answer;
 mod replay;
+mod reservation;
 
 pub use answer::{
     ConformAnswer, ConformFailure, Conformance, ExplainingRun, LogViolation, NearMiss,
 };
+pub use reservation::{Reservation, reservation};
 
 use crate::matching::{DeliveryStrategy, LogSearch, MatchSettings, MatchedRun, SearchEnd};
-use dedalus::program::{Program, Property};
+use dedalus::program::Program;
 use replay::LogProblem;
 use search::explore::SearchProgress;
 use semantics::StepError;
@@ -110,39 +112,6 @@ pub fn conform(
         Finding::Answer(answer) => answer,
     };
     Ok(ConformAnswer { result, search: searches.statistics })
-}
-
-/// Checks whether a log was only accepted because its lines could be reordered, given the
-/// `accepted` run.
-///
-/// If a short search shows that the log violates an invariant with [`LogGuarantees::ordered`],
-/// returns the index of the logged step at which it does, and the invariant. Only programs with an
-/// invariant across nodes are searched.
-pub fn violation_in_order(
-    program: &Program,
-    log: &[LoggedStep],
-    guarantees: LogGuarantees,
-    accepted: &ExplainingRun,
-    budget: &Budget,
-) -> Option<(usize, Property)> {
-    const STATE_LIMIT: StateLimit = StateLimit { base: 20_000, per_logged_step: 16 };
-    const TRANSITIONS_PER_STATE: usize = 8;
-
-    let is_in_order = guarantees.ordered || accepted.logged.iter().flatten().is_sorted();
-    if is_in_order || !program.has_global_invariants() {
-        return None;
-    }
-
-    tracing::info!("the accepted run reorders the log: checking invariants in the logged order");
-    let max_states = budget.max_states.min(STATE_LIMIT.for_log(log));
-    let max_transitions = budget.max_transitions.min(TRANSITIONS_PER_STATE * max_states);
-    let budget = Budget { max_states, max_transitions, ..budget.with_half_the_time() };
-    let guarantees = LogGuarantees { ordered: true, ..guarantees };
-    let answer = conform(program, log, guarantees, &budget, &mut |_| ()).ok()?;
-    match answer.result {
-        Conformance::Violated { logged, violation } => Some((logged, violation.property)),
-        _ => None,
-    }
 }
 
 /// What the searches for one log share.

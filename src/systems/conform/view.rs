@@ -4,8 +4,8 @@
 pub mod near_miss;
 
 use crate::keywords::ConformVerdict;
-use crate::question::{ConformAnswer, Conformance, ExplainingRun, LogViolation};
-use dedalus::program::{Program, PropertyKind};
+use crate::question::{ConformAnswer, Conformance, ExplainingRun, LogViolation, Reservation};
+use dedalus::program::{Program, Property, PropertyKind};
 use dedalus::source::SourceMap;
 use itertools::Itertools;
 use questions::json::Statistics;
@@ -13,13 +13,16 @@ use questions::view;
 use questions::view::advice;
 use render::document::{Document, DocumentPart, Headline, LabeledRow, Text};
 use render::style::Tone;
-use render::words::counted;
+use render::words::{conjoined, counted};
 use semantics::StepError;
 use semantics::log::{LogGuarantees, LoggedStep};
 use std::collections::BTreeMap;
 
 /// A run is printed as a command only if its schedule and instance have at most this many bytes.
 const MAX_COMMAND_BYTES: usize = 4000;
+
+/// A headline names at most this many goals.
+const MAX_GOALS: usize = 4;
 
 /// An answer of `conform`, with the program and the log.
 #[derive(Debug)]
@@ -41,9 +44,38 @@ pub struct ConformCase<'a> {
     pub steps: &'a [LoggedStep],
     /// What [`crate::question::conform`] returned.
     pub answer: &'a ConformAnswer,
+    /// If a run explains the log, what [`crate::question::reservation()`] returned.
+    pub reservation: Option<Reservation>,
 }
 
 impl ConformCase<'_> {
+    /// Returns the verdict about the log.
+    pub fn verdict(&self) -> ConformVerdict {
+        match (&self.answer.result, self.reservation) {
+            (_, Some(Reservation::NothingLogged)) => ConformVerdict::Vacuous,
+            (_, Some(Reservation::ViolatedInOrder { .. })) | (Conformance::Open { .. }, _) => {
+                ConformVerdict::Open
+            }
+            (Conformance::Accepted(_), _) => ConformVerdict::Accepted,
+            (Conformance::Violated { .. }, _) => ConformVerdict::Violated,
+            (Conformance::Refused { .. }, _) => ConformVerdict::Refused,
+        }
+    }
+
+    /// Names the declared goals that no log can decide, because they are about endless runs, or
+    /// about other runs than the logged one.
+    pub(crate) fn unchecked_goals(&self) -> Vec<String> {
+        let program = self.program;
+        let is_unchecked = |it: &&Property| it.kind != PropertyKind::Never && !it.is_lemma();
+        let properties = program.properties.iter().filter(is_unchecked);
+        let mut goals = Vec::from_iter(properties.map(|it| program.show_property(it)));
+        for output in program.outputs_to_compare() {
+            goals.push(format!("output {}", program.source_name(output)));
+        }
+        goals.extend(program.goal_only_for_rounds().map(|_| "post".to_string()));
+        goals
+    }
+
     /// Returns the lines of a logged step with their numbers, without surrounding space.
     pub fn lines(&self, step_index: usize) -> impl Iterator<Item = (usize, &str)> {
         let lines = self.steps.get(step_index).into_iter().flat_map(|step| &step.lines);
@@ -64,11 +96,7 @@ impl ConformCase<'_> {
 pub fn headline(case: &ConformCase<'_>) -> Headline {
     let log = case.log;
     match &case.answer.result {
-        Conformance::Accepted(_) => {
-            let steps = counted(case.steps.len() as u64, "logged step");
-            let text = format!("a run of the program explains {steps}");
-            Headline::new(ConformVerdict::Accepted, Tone::Good, text)
-        }
+        Conformance::Accepted(_) => headline_of_explained(case),
         Conformance::Violated { logged, violation } => {
             let extent = if case.steps.is_empty() {
                 String::new()
@@ -96,6 +124,46 @@ pub fn headline(case: &ConformCase<'_>) -> Headline {
     }
 }
 
+/// Returns the first line if a run explains the log and violates no invariant.
+fn headline_of_explained(case: &ConformCase<'_>) -> Headline {
+    let log = case.log;
+    let text = match case.reservation {
+        Some(Reservation::NothingLogged) if case.steps.is_empty() => {
+            format!("{log} is empty, so there is nothing to check")
+        }
+        Some(Reservation::NothingLogged) => {
+            format!("no line of {log} has a fact, so there is nothing to check")
+        }
+        Some(Reservation::ViolatedInOrder { at: Some((logged, property)) }) => format!(
+            "{log} violates `{}` by line {} if its lines are in chronological order",
+            case.program.show_property(&property),
+            case.line_number(logged)
+        ),
+        Some(Reservation::ViolatedInOrder { at: None }) => {
+            format!(
+                "each run found that explains {log} in the order of its lines violates an invariant"
+            )
+        }
+        Some(Reservation::OnlyReordered) | None => {
+            return Headline::new(case.verdict(), Tone::Good, describe_acceptance(case));
+        }
+    };
+    Headline::new(case.verdict(), Tone::Open, text)
+}
+
+fn describe_acceptance(case: &ConformCase<'_>) -> String {
+    let steps = counted(case.steps.len() as u64, "logged step");
+    let mut text = format!("a run of the program explains {steps}");
+    if case.reservation == Some(Reservation::OnlyReordered) {
+        text += ", if the lines of different nodes are not in order";
+    }
+    let goals = Vec::from_iter(case.unchecked_goals().iter().map(|goal| format!("`{goal}`")));
+    if !goals.is_empty() {
+        text += &format!("; a log cannot decide {}", conjoined(&goals, MAX_GOALS));
+    }
+    text
+}
+
 /// Returns the whole answer.
 pub fn document<'a>(case: &'a ConformCase<'a>, statistics: &Statistics) -> Document<'a> {
     let mut rows = evidence_rows(case);
@@ -112,11 +180,19 @@ pub fn document<'a>(case: &'a ConformCase<'a>, statistics: &Statistics) -> Docum
 fn evidence_rows(case: &ConformCase<'_>) -> Vec<LabeledRow> {
     let mut rows = Vec::new();
     match &case.answer.result {
-        Conformance::Accepted(run) => {
-            rows.push(run_row(run));
-            rows.extend(invariants_row(case.program));
-            rows.extend(faults_row(run));
-        }
+        Conformance::Accepted(run) => match case.reservation {
+            Some(Reservation::NothingLogged) => {}
+            Some(Reservation::ViolatedInOrder { at }) => {
+                rows.extend(at.into_iter().flat_map(|(logged, _)| case.quote_lines(logged)));
+                let text = "in another order of the lines of different nodes, all invariants hold";
+                rows.push(LabeledRow::new("reordered", text));
+            }
+            Some(Reservation::OnlyReordered) | None => {
+                rows.push(run_row(run));
+                rows.extend(invariants_row(case.program));
+                rows.extend(faults_row(run));
+            }
+        },
         Conformance::Violated { logged, violation } => {
             rows.extend(case.quote_lines(*logged));
             rows.push(violation_row(case, violation));
@@ -208,6 +284,10 @@ fn caveat_rows(case: &ConformCase<'_>) -> Vec<LabeledRow> {
 
 /// Returns the command that replays the run, and what to try next.
 fn next_steps<'a>(case: &ConformCase<'_>) -> DocumentPart<'a> {
+    if let Some(hints) = reservation_hints(case) {
+        return view::next(Vec::new(), &Vec::from_iter(hints.iter().map(ToString::to_string)));
+    }
+
     let mut hints = Vec::new();
     hints.extend(fault_hint(case));
     hints.extend(log_option_hints(case));
@@ -234,6 +314,23 @@ fn next_steps<'a>(case: &ConformCase<'_>) -> DocumentPart<'a> {
         }
     }
     view::next(commands, &hints)
+}
+
+/// Says how to get a verdict, if a reservation stands in its way.
+fn reservation_hints(case: &ConformCase<'_>) -> Option<&'static [&'static str]> {
+    match case.reservation? {
+        Reservation::NothingLogged if case.steps.is_empty() => {
+            Some(&["check that your system writes its log to this file"])
+        }
+        Reservation::NothingLogged => {
+            Some(&["put facts into the fields `input`, `received`, `sent`, `holds` or `state`"])
+        }
+        Reservation::ViolatedInOrder { .. } => Some(&[
+            "add `--ordered` if the lines of all nodes are in chronological order",
+            "add `--unordered` if they are not, as when the logs of several nodes are joined",
+        ]),
+        Reservation::OnlyReordered => None,
+    }
 }
 
 /// Suggests a fault that would allow the refused step.

@@ -15,8 +15,9 @@ impl Answer for DriveCase<'_> {
     fn exit(&self) -> Exit {
         match self.result.verdict() {
             DriveVerdict::Differs | DriveVerdict::Violated | DriveVerdict::Diffluent => Exit::No,
-            DriveVerdict::Agrees | DriveVerdict::Inconclusive => {
-                self.result.bound().map_or(Exit::Yes, Exit::at_limit)
+            DriveVerdict::Agrees => Exit::Yes,
+            DriveVerdict::Inconclusive | DriveVerdict::Vacuous => {
+                self.result.bound().map_or(Exit::Inconclusive, Exit::at_limit)
             }
         }
     }

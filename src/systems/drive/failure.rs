@@ -28,6 +28,8 @@ pub(crate) enum FailureKind {
     Unfollowed,
     /// The system cannot take the next step of a given run.
     Unavailable,
+    /// The system takes a given run, but does not do what the model does in it.
+    Unshown,
     /// A rule fails on the real state.
     Value,
     /// The system has reported an error, or its process has ended.
@@ -43,9 +45,12 @@ impl FailureKind {
             Self::Unmet(_) | Self::Restless | Self::Unsettled | Self::Unfair => {
                 DriveVerdict::Inconclusive
             }
-            Self::Unfollowed | Self::Unavailable | Self::Value | Self::Error | Self::Hang => {
-                DriveVerdict::Differs
-            }
+            Self::Unfollowed
+            | Self::Unavailable
+            | Self::Unshown
+            | Self::Value
+            | Self::Error
+            | Self::Hang => DriveVerdict::Differs,
         }
     }
 

@@ -15,6 +15,7 @@
 //   execution  takes the steps of a run, and ends it with fair rounds
 //   random, witnesses, shrinking   the three sources of steps
 //   log        a run as a log, which the protocol rules can follow
+//   vacuity    the goals that no run has put to the test
 //   question   the loop over the runs, and the verdict
 //   trace, view, json   the answer
 
@@ -33,6 +34,7 @@ mod random;
 mod run;
 mod shrinking;
 mod trace;
+mod vacuity;
 mod values;
 pub mod view;
 mod witnesses;
@@ -48,5 +50,6 @@ questions::keywords! {
         Violated = "violated",
         Diffluent = "diffluent",
         Inconclusive = "inconclusive",
+        Vacuous = "vacuous",
     }
 }

@@ -6,11 +6,14 @@ use crate::failure::{Abort, Failure, FailureKind};
 use crate::host::{Host, Hosted, reported_relations};
 use crate::random::{Walk, seeds};
 use crate::run::{Comparison, RealStep, Run, compare};
+use crate::vacuity::{UntestedGoal, untested_goal};
 use crate::values::{RealFact, node_named};
 use crate::witnesses::{self, Claim, GivenRun};
 use crate::{Adapter, DriveVerdict, log, shrinking};
 use dedalus::diagnostic::{Diagnostic, codes};
-use dedalus::program::{Fault, FaultKind, Program, RelationId, unsupported};
+use dedalus::program::{
+    Fault, FaultKind, Program, Property, PropertyKind, RelationId, unsupported,
+};
 use dedalus::schedule::Schedule;
 use itertools::Itertools as _;
 use questions::load::LoadedProgram;
@@ -283,14 +286,40 @@ impl DriveResult {
         match self.findings.failure() {
             Some(failure) => failure.kind.verdict(),
             None if self.findings.bound.is_some() => DriveVerdict::Inconclusive,
+            None if self.untested_goal().is_some() => DriveVerdict::Vacuous,
+            None if self.is_random() && !self.unseen().is_empty() => DriveVerdict::Inconclusive,
             None => DriveVerdict::Agrees,
         }
     }
 
-    /// Returns the limit to which an `inconclusive` verdict is due.
+    /// Returns the limit to which an `inconclusive` verdict is due. There is none if random runs
+    /// have only missed a `reachable`.
     pub fn bound(&self) -> Option<Bound> {
-        (self.verdict() == DriveVerdict::Inconclusive)
-            .then(|| self.findings.bound.unwrap_or(Bound::Rounds))
+        match self.findings.failure() {
+            Some(failure) if failure.kind.is_conclusive() => None,
+            Some(_) => Some(self.findings.bound.unwrap_or(Bound::Rounds)),
+            None => self.findings.bound,
+        }
+    }
+
+    fn is_random(&self) -> bool {
+        matches!(self.question.source, RunSource::Random(_))
+    }
+
+    /// Returns the `reachable` properties that no run has met.
+    pub(crate) fn unseen(&self) -> Vec<Property> {
+        let properties = self.contract.iter().flat_map(|contract| &contract.properties);
+        let is_unseen = |property: &&Property| {
+            property.kind == PropertyKind::Reachable
+                && !self.findings.reached.contains(&property.relation)
+        };
+        properties.filter(is_unseen).copied().collect()
+    }
+
+    /// Returns a goal that no random run has put to the test. A given run need not test them all.
+    pub(crate) fn untested_goal(&self) -> Option<UntestedGoal> {
+        let contract = self.contract.as_ref().filter(|_| self.is_random())?;
+        untested_goal(&self.model, contract, &self.findings.filled)
     }
 
     /// Returns the warnings about the adapter.
@@ -309,8 +338,7 @@ impl DriveResult {
 
     /// Returns the trial that the answer shows. A random one that passes is of no interest.
     pub(crate) fn shown(&self) -> Option<&Trial> {
-        let is_random = matches!(self.question.source, RunSource::Random(_));
-        self.findings.trial.as_ref().filter(|trial| trial.failure.is_some() || !is_random)
+        self.findings.trial.as_ref().filter(|trial| trial.failure.is_some() || !self.is_random())
     }
 }
 
@@ -374,7 +402,11 @@ pub fn drive(
     };
     let mut host = Hosted { adapter, bodies: Vec::new() };
     let ending = test(settings, &mut result, &mut host, budget, watch);
-    conclude(result, ending, &mut host)
+    let result = conclude(result, ending, &mut host)?;
+    if result.verdict() == DriveVerdict::Agrees {
+        settings.check_no_goal_is_skipped(&result.model)?;
+    }
+    Ok(result)
 }
 
 fn test(
@@ -404,6 +436,10 @@ fn test(
             test.take_witness(claims)?;
             if settings.properties.is_empty() && test.findings.failure().is_none() {
                 require_all_claims(test.driver.contract, claims)?;
+            }
+            if claims.driven.is_none() {
+                let has_pair = claims.witness.is_some() && !test.driver.contract.outputs.is_empty();
+                test.require_shown(has_pair, claims.violations.iter().map(|(it, _)| *it));
             }
         }
     }
@@ -544,10 +580,40 @@ impl Test<'_> {
             let help = "use a file that `--witness` has saved, or random runs with faults";
             return Err(Diagnostic::new(codes::UNDRIVABLE, message).help(help).into());
         }
-        if let Some(error) = replay_without_claim(&contract.program, schedule, budget)?.failure {
+        let replayed = replay_without_claim(&contract.program, schedule, budget)?;
+        if let Some(error) = replayed.failure {
             return Err(error.into());
         }
-        self.take_model_runs(&[(schedule, Claim::Possible)]).map(drop)
+        self.take_model_runs(&[(schedule, Claim::Possible)])?;
+        self.require_shown(false, replayed.violated.into_iter());
+        Ok(())
+    }
+
+    /// Records a failure if the given runs have passed, although in the model they end differently
+    /// (`diverges`), or violate or reach one of the `claimed` properties.
+    fn require_shown(&mut self, diverges: bool, claimed: impl Iterator<Item = Property>) {
+        let contract = self.driver.contract;
+        let Findings { trial: Some(trial @ Trial { failure: None, .. }), reached, .. } =
+            self.findings
+        else {
+            return;
+        };
+
+        let mut goals = claimed.filter(|property| contract.properties.contains(property));
+        let unshown =
+            goals.find(|it| it.kind != PropertyKind::Reachable || !reached.contains(&it.relation));
+        let headline = match unshown {
+            _ if diverges => {
+                "the real system takes both runs, but unlike the model, it does not diverge".into()
+            }
+            Some(property) => format!(
+                "the real system takes the run, but unlike the model, it does not {} `{}`",
+                if property.kind == PropertyKind::Reachable { "meet" } else { "violate" },
+                contract.program.show_property(&property)
+            ),
+            None => return,
+        };
+        trial.failure = Some(FailureKind::Unshown.because(headline));
     }
 
     fn take_witness(&mut self, claims: &WitnessClaims) -> Result<(), Abort> {

@@ -7,7 +7,7 @@ use crate::run::RunEnd;
 use crate::values::excerpt;
 use crate::{DriveVerdict, trace};
 use dedalus::escape;
-use dedalus::program::{Property, PropertyKind};
+use dedalus::program::PropertyKind;
 use questions::json::Statistics;
 use questions::view::{self, advice};
 use render::document::{Block, Document, DocumentPart, Headline, LabeledRow, PartVisibility};
@@ -56,7 +56,7 @@ pub fn document<'a>(case: &DriveCase<'a>, statistics: &Statistics) -> Document<'
             .with_visibility(PartVisibility::OnPage),
     );
     let commands = Vec::from_iter(repeat_command(case).into_iter().chain(conform_command(case)));
-    let hint = findings.trial.as_ref().and_then(hint);
+    let hint = hint(result);
     parts.push(view::next(commands, hint.map(String::from).as_slice()));
 
     let DriveCounts { runs, steps, .. } = findings.counts;
@@ -82,8 +82,10 @@ pub fn headline(result: &DriveResult) -> Headline {
         failure.headline.clone()
     } else if let Some(bound) = findings.bound {
         format!("stopped after {runs} without a failure, because {}", advice::meaning(bound))
-    } else if has_counterexample(result) {
-        "the real system follows the counterexample, but does not show its failure".to_string()
+    } else if let Some(goal) = result.untested_goal() {
+        let name = |&relation| result.model.program.source_name(relation).to_string();
+        let empty = quoted(&Vec::from_iter(goal.empty.iter().map(name)), MAX_LISTED);
+        format!("`{}` was not tested, because no reply in {runs} had a row of {empty}", goal.name)
     } else if not_seen(result).is_empty() {
         format!("the real system passed {runs}")
     } else {
@@ -95,20 +97,10 @@ pub fn headline(result: &DriveResult) -> Headline {
 
     let tone = match result.verdict() {
         DriveVerdict::Agrees => Tone::Good,
-        DriveVerdict::Inconclusive => Tone::Open,
+        DriveVerdict::Inconclusive | DriveVerdict::Vacuous => Tone::Open,
         DriveVerdict::Differs | DriveVerdict::Violated | DriveVerdict::Diffluent => Tone::Bad,
     };
     Headline::new(result.verdict(), tone, meaning)
-}
-
-/// Whether the runs come from a counterexample to one of the goals.
-fn has_counterexample(result: &DriveResult) -> bool {
-    let (Some(claims), Some(contract)) = (result.question.claims(), &result.contract) else {
-        return false;
-    };
-    let mut claimed = claims.violations.iter().map(|(property, _)| property);
-    (claims.witness.is_some() && !contract.outputs.is_empty())
-        || claimed.any(|it| it.kind != PropertyKind::Reachable && contract.properties.contains(it))
 }
 
 /// Returns the traces of the runs that are shown.
@@ -127,16 +119,12 @@ fn quoted(names: &[String], max: usize) -> String {
     conjoined(&Vec::from_iter(names.iter().map(|name| format!("`{name}`"))), max)
 }
 
-fn is_unseen(result: &DriveResult, property: &Property) -> bool {
-    property.kind == PropertyKind::Reachable
-        && !result.findings.reached.contains(&property.relation)
-}
-
 /// Names the goals, apart from those of [`not_seen`].
 pub(crate) fn checked(result: &DriveResult) -> Vec<String> {
     let Some(contract) = &result.contract else { return Vec::new() };
     let program = &contract.program;
-    let properties = contract.properties.iter().filter(|property| !is_unseen(result, property));
+    let unseen = result.unseen();
+    let properties = contract.properties.iter().filter(|property| !unseen.contains(property));
     let mut names = Vec::from_iter(properties.map(|property| program.show_property(property)));
     names.extend(
         contract.outputs.iter().map(|&output| format!("output {}", program.source_name(output))),
@@ -149,11 +137,7 @@ pub(crate) fn checked(result: &DriveResult) -> Vec<String> {
 
 /// Names the `reachable` properties that no run has met.
 pub(crate) fn not_seen(result: &DriveResult) -> Vec<String> {
-    let properties = result.contract.iter().flat_map(|contract| &contract.properties);
-    properties
-        .filter(|it| is_unseen(result, it))
-        .map(|it| result.model.program.show_property(it))
-        .collect()
+    result.unseen().iter().map(|it| result.model.program.show_property(it)).collect()
 }
 
 /// Names the inputs of the `may` and `must` rules that no run has applied.
@@ -263,11 +247,24 @@ fn assumptions(contract: &Contract) -> Vec<LabeledRow> {
     texts.into_iter().map(|text| LabeledRow::new("assumes", text)).collect()
 }
 
-fn hint(trial: &Trial) -> Option<&'static str> {
+fn hint(result: &DriveResult) -> Option<&'static str> {
+    match (result.verdict(), result.bound()) {
+        (DriveVerdict::Vacuous, _) => Some(
+            "check that the inputs lead to these rows and that the adapter reports them, \
+             or write `// allow: vacuous` on the goal if you expect none",
+        ),
+        (DriveVerdict::Inconclusive, None) => {
+            Some("try more `--runs`, or select the other goals with `--property`")
+        }
+        _ => hint_on_failure(result.findings.trial.as_ref()?),
+    }
+}
+
+fn hint_on_failure(trial: &Trial) -> Option<&'static str> {
     let kind = trial.failure_kind()?;
     let repeats = trial.runs.iter().any(|run| matches!(run.end, RunEnd::Repeats { .. }));
     match kind {
-        FailureKind::Unavailable | FailureKind::Unfair => {
+        FailureKind::Unavailable | FailureKind::Unshown | FailureKind::Unfair => {
             Some("if the code is meant to differ from the model, test it without `--schedule`")
         }
         FailureKind::Unfollowed => {

@@ -230,6 +230,9 @@ impl Settings {
             tracing::info!("the program has unknown inputs, so they are searched case by case");
             let result = valuations::search(open, |_| true, problem.goals, plan, budget, host)
                 .map_err(|why| valuation_error(why, &model.sources))?;
+            if result.answer.verdict.is_positive() {
+                self.check_no_goal_is_skipped(model)?;
+            }
             let decided = DecidedInstance::new(model, result.refuting, result.answer)?;
             return Ok(DecidedInstance {
                 valuations: Some(result.searched),
@@ -247,6 +250,9 @@ impl Settings {
         } else {
             host.search(model, &problem, plan, budget)?
         };
+        if answer.verdict.is_positive() {
+            self.check_no_goal_is_skipped(model)?;
+        }
         DecidedInstance::new(model, None, answer)
     }
 
@@ -281,6 +287,7 @@ impl Settings {
             return Err(Error::new(&model.sources, [broken_law]));
         }
         if result.answer().verdict.is_positive() {
+            self.check_no_goal_is_skipped(model)?;
             let holding = HoldingGoals {
                 model,
                 goals: &problem.goals,

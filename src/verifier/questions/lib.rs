@@ -45,6 +45,7 @@ pub mod rewrite;
 pub mod sarif;
 pub mod series;
 mod settings;
+mod skipped;
 pub mod tolerance;
 pub mod view;
 

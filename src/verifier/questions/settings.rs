@@ -17,6 +17,9 @@ pub struct Settings {
     pub valuation: Option<String>,
     /// The names of the selected properties. If there are none, everything is checked.
     pub properties: Vec<String>,
+    /// Whether it is understood that the question is not about `pre` and `post`, as for an
+    /// expectation of `test`.
+    pub leaves_out_rounds: bool,
     /// Whether a theorem or a proof may replace the search.
     pub theorems: bool,
     /// Whether `prove` may guess lemmas.
@@ -40,6 +43,7 @@ impl Settings {
             instance: None,
             valuation: None,
             properties: Vec::new(),
+            leaves_out_rounds: false,
             theorems: true,
             guesses: true,
             effort: 1.0,

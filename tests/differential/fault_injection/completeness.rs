@@ -3,8 +3,8 @@
 
 use dedalus::program::Program;
 use ldfi::{
-    CrashMode, FaultSet, FaultsAnswer, FaultsQuestion, LdfiVerdict, RunCriteria, Specification,
-    VerdictRule, investigate, run,
+    CrashMode, FaultSet, FaultsAnswer, FaultsQuestion, LdfiVerdict, RoundsVacuity, RunCriteria,
+    Specification, SynchronousRun, VerdictRule, investigate, run,
 };
 use proptest::prelude::*;
 use semantics::budget::{Bound, Budget};
@@ -13,7 +13,7 @@ use std::collections::BTreeMap;
 use support::generators::local_steps::{self, Choices, Fragment};
 use support::generators::rounds::small_program;
 use support::load::synchronous_program;
-use support::oracles::fault_sets::minimal_counterexamples;
+use support::oracles::fault_sets::{fault_sets, minimal_counterexamples};
 use support::seeds;
 
 /// Compares both methods, and returns what they found.
@@ -46,16 +46,36 @@ fn compare(
             let judgement = RunCriteria::new(program, rule, &free);
             let all =
                 minimal_counterexamples(program, &global, &specification, &judgement, &budget)?;
-            Ok((judgement.is_vacuous(), all))
+            let demands = judgement.without_post();
+            let demanding =
+                minimal_counterexamples(program, &global, &specification, &demands, &budget)?;
+            Ok((demanding.is_empty(), all))
         });
     match (found, brute) {
         (Ok(answer), Ok((vacuous, all))) => {
-            if vacuous {
-                prop_assert_eq!(answer.verdict, LdfiVerdict::Vacuous);
-                return Ok("vacuous");
-            }
             if answer.verdict == LdfiVerdict::Inconclusive(Bound::Facts) {
                 return Ok("too many facts");
+            }
+            if vacuous {
+                prop_assert_eq!(
+                    answer.verdict,
+                    LdfiVerdict::Vacuous(RoundsVacuity::NothingDemanded)
+                );
+                return Ok("vacuous");
+            }
+            if answer.verdict == LdfiVerdict::Vacuous(RoundsVacuity::NothingToLose) {
+                let goals = |run: &SynchronousRun| {
+                    [answer.criteria.pre, answer.criteria.post].map(|it| run.tuples(it))
+                };
+                for faults in fault_sets(&specification, program.nodes.len()) {
+                    let faulty = run(program, &global, &specification, &faults, &budget);
+                    prop_assert_eq!(
+                        goals(&faulty.expect("no run errs")),
+                        goals(&answer.failure_free)
+                    );
+                }
+                prop_assert!(all.is_empty());
+                return Ok("nothing to lose");
             }
             let sets: Vec<FaultSet> =
                 answer.counterexamples.iter().map(|c| c.faults.clone()).collect();
@@ -83,7 +103,7 @@ fn compare(
                 matches!(answer.verdict, LdfiVerdict::Inconclusive(Bound::Facts | Bound::Integer));
             // The search may find a counterexample before the run that exceeds a limit.
             prop_assert!(
-                bound || !answer.complete || answer.verdict == LdfiVerdict::Vacuous,
+                bound || !answer.complete || answer.verdict.name() == "vacuous",
                 "{:?}",
                 answer.verdict
             );

@@ -75,10 +75,7 @@ pub fn minimal_counterexamples(
 ) -> Result<Vec<FaultSet>, RoundError> {
     let mut bad: Vec<FaultSet> = Vec::new();
     for faults in fault_sets(specification, program.nodes.len()) {
-        if !judgement
-            .missing_tuples(&run(program, global, specification, &faults, budget)?)
-            .is_empty()
-        {
+        if judgement.is_bad(&run(program, global, specification, &faults, budget)?) {
             bad.push(faults);
         }
     }

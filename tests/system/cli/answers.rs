@@ -250,10 +250,12 @@ fn options_replace_network_and_outputs() {
 fn quiet_is_one_line_and_no_warning() {
     let warned = "nodes a, a; s(#a, 0)@1; s(#X, N + 1)@next :- s(#X, N), N < 2; t(#X) :- s(#X, 1); t(#X)@next :- t(#X);
         u(#X, N + 1)@next :- u(#X, N), go(#X); // allow: W0213, W0707
-        go(#a); pre(#X) :- t(#X); post(#X) :- t(#X); output t;";
+        go(#a); output t;";
     let directory = directory();
     let with = file(directory.path(), "a.ded", &format!("// expect: confluent\n{warned}"));
     let program = with.to_str().expect("UTF-8");
+    let specification = file(directory.path(), "b.ded", "pre(#X) :- t(#X); post(#X) :- t(#X);");
+    let specification = specification.to_str().expect("UTF-8");
     for arguments in [
         &["check", program][..],
         &["explore", program, "--max-states", "1"],
@@ -263,7 +265,7 @@ fn quiet_is_one_line_and_no_warning() {
         &["coordinate", program],
         &["test", program],
         &["replay", program, "--schedule", "a"],
-        &["faults", program, "--eot", "3"],
+        &["faults", program, specification, "--eot", "3", "--property", "post"],
         &["equiv", program, "--", program],
         &["flow", &corpus("flow/ads-poor-rules.yaml")],
     ] {

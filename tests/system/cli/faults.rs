@@ -45,10 +45,7 @@ fn verdicts_have_exit_codes() {
     assert_eq!((certified.code, certified.stdout.starts_with("certified: ")), (Some(0), true));
     let vacuous = faults("redundant", &["--eot", "1"]);
     assert_eq!(vacuous.code, Some(3));
-    assert!(
-        vacuous.stdout.starts_with("vacuous: ") && vacuous.stderr.contains("W0901"),
-        "{vacuous:?}"
-    );
+    assert!(vacuous.stdout.starts_with("vacuous: no run has a `pre` fact"), "{vacuous:?}");
     let bad = with_input(
         &["faults", "-", "--eot", "2"],
         "nodes a; p(a, x); pre(N, X) :- p(N, X); post(N, X) :- p(N, X), X != x; post(a, y);",

@@ -6,11 +6,11 @@ use crate::session::format::FormatOptions;
 use crate::session::limits::RunLimitOptions;
 use crate::session::options::{FaultArguments, ProgramOptions, SourceOptions};
 use conform::log::ParsedLog;
-use conform::question::{ConformFailure, Conformance, conform, violation_in_order};
+use conform::question::{ConformFailure, Conformance, conform, reservation};
 use conform::view::ConformCase;
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::escape;
-use dedalus::program::{Program, Property};
+use dedalus::program::Program;
 use questions::Error;
 use questions::error::both;
 use questions::load::LoadedProgram;
@@ -56,9 +56,13 @@ pub struct ConformArguments {
         value_parser = ["timers", "sends", "steps"]
     )]
     logged: Vec<String>,
-    /// The whole log is in chronological order. By default, only each node's own lines are
+    /// The whole log is in chronological order, and not only each node's own lines
     #[arg(long, help_heading = None)]
     ordered: bool,
+    /// The lines of different nodes have no order, so accept a log that violates an invariant only
+    /// in the order in which they stand
+    #[arg(long, help_heading = None, conflicts_with = "ordered")]
+    unordered: bool,
 }
 
 /// Runs `watershed conform`.
@@ -74,7 +78,7 @@ pub(super) fn run(arguments: &ConformArguments, session: &mut Session) -> Result
 
     // Report the mistakes in the options and in the log together.
     let (mut options, (log_name, log)) =
-        both(arguments.faults.apply(&options), read_log(&arguments.log, session))?;
+        both(arguments.faults.apply(&options), read_log(&arguments.log))?;
     let limits = arguments.limits.limits();
     let budget = session.budget(&limits);
 
@@ -82,7 +86,6 @@ pub(super) fn run(arguments: &ConformArguments, session: &mut Session) -> Result
     options.reading.replaces_events = log.has_inputs();
     let AnalyzedProgram { program, sources, .. } = &load_program(&options, session)?;
     let steps = log.steps(program).map_err(|errors| Error::new(&log.sources, errors))?;
-    session.report_without_span(log.warning_if_empty().as_slice());
 
     let log_options = LogGuarantees {
         ordered: arguments.ordered,
@@ -96,12 +99,12 @@ pub(super) fn run(arguments: &ConformArguments, session: &mut Session) -> Result
     let answer = answer.map_err(|failure| {
         Error::new(sources, [failure_diagnostic(&failure, &steps, &log_name)])
     })?;
-    if let Conformance::Accepted(run) = &answer.result
-        && let Some((index, property)) =
-            violation_in_order(program, &steps, log_options, run, &budget)
-    {
-        session.report(&log.sources, &[order_warning(program, &property, &steps[index])]);
-    }
+    let reservation = match &answer.result {
+        Conformance::Accepted(run) => {
+            reservation(program, &steps, log_options, arguments.unordered, run, &budget)
+        }
+        _ => None,
+    };
 
     let instance = answer.run().and_then(|run| run.instance.clone());
     let shell_words = replay_arguments(options, instance, program);
@@ -114,6 +117,7 @@ pub(super) fn run(arguments: &ConformArguments, session: &mut Session) -> Result
         options: log_options,
         steps: &steps,
         answer: &answer,
+        reservation,
     };
     Ok(session.print_answer(&case))
 }
@@ -123,16 +127,6 @@ fn load_program(options: &ProgramOptions, session: &mut Session) -> Result<Analy
     // The log can refer to a relation that no rule reads, such as a reply to a client.
     subject.warnings.retain(|warning| warning.code != codes::UNREAD_HEAD);
     session.accept(subject)?.into_runnable_model()
-}
-
-/// Returns the warning for an accepted log that would violate `property` with `--ordered`.
-fn order_warning(program: &Program, property: &Property, step: &LoggedStep) -> Diagnostic {
-    let property = program.show_property(property);
-    let message = format!("in the order of its lines, the log violates `{property}`");
-    let help = "if the lines of all nodes are in chronological order, add `--ordered`, \
-                which answers `violated`";
-    let (_, span) = step.lines[0];
-    Diagnostic::at(codes::ORDER_VIOLATES, span, message, "up to this step").help(help)
 }
 
 /// Returns the arguments that pass the program to `replay`, with the `instance` that has the inputs
@@ -182,10 +176,9 @@ fn failure_diagnostic(
     })
 }
 
-/// Reads the log, reports its warnings, and returns it with the name of its file.
-fn read_log(argument: &OsString, session: &mut Session) -> Result<(String, ParsedLog), Error> {
+/// Reads the log, and returns it with the name of its file.
+fn read_log(argument: &OsString) -> Result<(String, ParsedLog), Error> {
     let (name, text) = read_text(&SourceInput::from_argument(argument))?;
     let log = ParsedLog::read(&name, &text)?;
-    session.report(&log.sources, &log.warnings);
     Ok((name, log))
 }

@@ -45,7 +45,8 @@ use verify::scheduler::SUDDEN_LIMITS;
 pub struct FaultsArguments {
     #[command(flatten)]
     program: ProgramOptions,
-    /// Check only this property, such as `two` for `never two`. Can be repeated
+    /// Check only this property, such as `two` for `never two`, or `post` for `pre` and `post`. Can
+    /// be repeated
     #[arg(long, value_name = "NAME")]
     property: Vec<String>,
     #[command(flatten)]
@@ -56,6 +57,13 @@ pub struct FaultsArguments {
     page: PageOptions,
     #[command(flatten)]
     limits: CaseLimitOptions,
+}
+
+impl FaultsArguments {
+    /// Returns whether the goal of `pre` and `post` is asked for, if the program has it.
+    fn selects_specification(&self) -> bool {
+        self.property.is_empty() || self.property.iter().any(|it| rounds::names_specification(it))
+    }
 }
 
 /// Replaces the help for a kind of fault, whose default differs from that of `check`.
@@ -78,7 +86,9 @@ pub(super) fn run(arguments: &FaultsArguments, session: &mut Session) -> Result<
     }
     pin_sources(&mut settings.inputs, &loaded.sources);
 
-    if is_written_for_rounds(&Model::resolve(&loaded, &settings.options)) {
+    if arguments.selects_specification()
+        && is_written_for_rounds(&Model::resolve(&loaded, &settings.options))
+    {
         rounds::run(arguments, settings, &budget, session)
     } else {
         run_table(arguments, settings, &budget, session)

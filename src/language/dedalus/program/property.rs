@@ -235,4 +235,11 @@ impl Program {
     pub fn asks_for_confluence(&self) -> bool {
         self.outputs_declared || !self.properties_declared
     }
+
+    /// Iterates over the declared outputs whose outcome is not stated, so that only a comparison of
+    /// runs can check them.
+    pub fn outputs_to_compare(&self) -> impl Iterator<Item = RelationId> {
+        let outputs = self.outputs.iter().copied();
+        outputs.filter(|&output| self.outputs_declared && self.outcome_property(output).is_none())
+    }
 }

@@ -118,6 +118,10 @@ impl NetworkReader<'_> {
                 .collect()
         });
 
+        if is_inferred && options.synchronous {
+            nodes.extend(self.program.nodes_in_crash_atoms().into_iter().map(|(node, _)| node));
+        }
+
         let mut option_has_typo = false;
         if let Some(names) = given {
             let given: Vec<_> =

@@ -44,6 +44,8 @@ pub struct RoundProgram {
     /// The rounds in which observer rules are evaluated because an atom reads an observer relation
     /// of that round.
     pub observed_rounds: BTreeSet<u64>,
+    /// Whether observer rules derive the relation of a `never`, which must hold in each round.
+    has_global_invariants: bool,
 }
 
 #[derive(Debug, Clone)]
@@ -93,7 +95,8 @@ impl RoundProgram {
             stepping: translator.stepping,
             network: translator.network,
             stopped: translator.stopped,
-            crash: crash_relation(program),
+            crash: program.crash_relation(),
+            has_global_invariants: program.has_global_invariants(),
             observed_rounds,
             arriving: translator.sent.iter().map(|(&arriving, &sent)| (sent, arriving)).collect(),
             copies: translator.copies,
@@ -103,6 +106,19 @@ impl RoundProgram {
     /// Returns the rules for a round.
     pub fn round(&self, time: u64) -> &Program {
         self.operational.in_round(time)
+    }
+
+    /// Returns whether observer rules are evaluated in a round, even if it is not the last.
+    pub fn is_observed(&self, time: u64) -> bool {
+        self.has_global_invariants || self.observed_rounds.contains(&time)
+    }
+
+    /// Returns the first round in which observer rules are evaluated, given the last round.
+    pub fn first_observed_round(&self, eot: u64) -> u64 {
+        if self.has_global_invariants {
+            return 1;
+        }
+        self.observed_rounds.iter().copied().fold(eot, u64::min)
     }
 
     /// Returns the observer rules for a round.
@@ -140,15 +156,6 @@ fn round_reads(rules: &[Rule]) -> BTreeSet<(RelationId, u64)> {
         reads.extend(rule.negative.iter().filter_map(|atom| Some((atom.relation, atom.time?))));
     }
     reads
-}
-
-/// Finds Molly's relation `crash`: an observer relation that no rule derives, with two columns and
-/// a location.
-fn crash_relation(program: &Program) -> Option<RelationId> {
-    let id = program.relation_named("crash")?;
-    let relation = program.relation(id);
-    let derived = program.observers.iter().any(|rule| rule.head.relation == id);
-    if relation.observer && relation.arity == 2 && !derived { Some(id) } else { None }
 }
 
 struct Translator<'p> {

@@ -202,6 +202,7 @@ pub fn coordinate_loaded(
         subject = settings.load()?;
     }
 
+    settings.check_no_goal_is_skipped(&subject.model)?;
     if let Some(error) =
         compound_node_error(&subject.model.program, "a plan may have to name each node")
     {

@@ -79,7 +79,7 @@ fn all_fault_sets_are_tried() {
         let spec = specification(eot, eff, crashes);
         let free = run_of(&program, &spec, &FaultSet::none());
         let judgement = RunCriteria::new(&program, VerdictRule::Invariant, &free);
-        assert!(!judgement.is_vacuous());
+        assert!(judgement.without_post().is_bad(&free));
         let found =
             minimal_counterexamples(&program, &global, &spec, &judgement, &Budget::default())
                 .expect("runs");

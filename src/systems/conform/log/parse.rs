@@ -1,26 +1,17 @@
 //! Parses the JSON of one line of a log, and keeps the span of each string for later diagnostics.
 
 use crate::notation::fact_from_json;
-use dedalus::diagnostic::typos::nearest;
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::source::Span;
 use itertools::Itertools;
 use semantics::log::LoggedFault;
 use serde::Deserialize;
-use serde::de::IgnoredAny;
 use serde_json::Value as Json;
 use serde_json::value::RawValue;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 /// From this depth of nesting on, values of `step` are compared as written, which bounds recursion.
 const MAX_DEPTH: usize = 16;
-
-/// The fields that have a meaning. All others are ignored.
-const FIELDS: [&str; 10] =
-    ["node", "step", "input", "received", "sent", "holds", "state", "timers", "restart", "crash"];
-
-/// This field is for comments, so it is not taken for a misspelling of `node`.
-const COMMENT_FIELD: &str = "note";
 
 /// A line whose node and facts are still strings. A field that it lacks is `None`.
 #[derive(Debug)]
@@ -166,6 +157,12 @@ impl SourceLine<'_> {
         Ok(Some(items.into_iter().map(|item| self.parse_fact(item)).try_collect()?))
     }
 
+    /// Returns whether a value is one fact or a list of facts, in any notation.
+    pub(super) fn has_facts(&self, value: &RawValue) -> bool {
+        let facts = self.parse_facts(Some(value)).ok().flatten();
+        facts.is_some_and(|facts| facts.iter().all(|fact| fact.text.ends_with(')')))
+    }
+
     fn parse_fact(&self, raw: &RawValue) -> Result<LoggedString, Box<Diagnostic>> {
         if raw.get().starts_with('"') {
             self.parse_string(raw)
@@ -258,7 +255,7 @@ impl SourceLine<'_> {
     }
 
     /// Returns the span of `len` bytes at an offset in this line.
-    fn span_at(&self, offset: usize, len: usize) -> Span {
+    pub(super) fn span_at(&self, offset: usize, len: usize) -> Span {
         let start = self.span.start as usize + offset;
         Span::new(self.span.file, start, start + len)
     }
@@ -293,54 +290,4 @@ fn canonical(value: &RawValue, depth: usize) -> String {
     } else {
         text.to_string()
     }
-}
-
-/// Warns about unknown fields that look like known ones, once for each name.
-#[derive(Default)]
-pub(super) struct SpellChecker {
-    /// For each unknown name, the field that it resembles, if any.
-    suggestions: BTreeMap<String, Option<&'static str>>,
-    reported: BTreeSet<String>,
-}
-
-impl SpellChecker {
-    pub(super) fn check(&mut self, line: &SourceLine<'_>) -> Vec<Diagnostic> {
-        let fields: BTreeMap<String, IgnoredAny> =
-            serde_json::from_str(line.text).unwrap_or_default();
-        let mut warnings = Vec::new();
-        for name in fields.keys() {
-            if FIELDS.contains(&name.as_str()) || name == COMMENT_FIELD {
-                continue;
-            }
-            let suggestion =
-                self.suggestions.entry(name.clone()).or_insert_with(|| similar_field(name));
-            // If the line has the known field too, the unknown one is probably deliberate.
-            if let Some(intended) = *suggestion
-                && !fields.contains_key(intended)
-                && !self.reported.contains(name)
-            {
-                warnings.push(misspelling_warning(line, name, intended));
-                self.reported.insert(name.clone());
-            }
-        }
-        warnings
-    }
-}
-
-fn similar_field(name: &str) -> Option<&'static str> {
-    match name {
-        "recv" | "rcvd" | "delivered" => Some("received"),
-        _ => nearest(name, FIELDS.iter().copied()),
-    }
-}
-
-fn misspelling_warning(line: &SourceLine<'_>, name: &str, intended: &str) -> Diagnostic {
-    let quoted = format!("\"{name}\"");
-    let span = match line.text.find(&quoted) {
-        Some(offset) => line.span_at(offset, quoted.len()),
-        None => line.span,
-    };
-    let message = format!("the field `{name}` is ignored");
-    Diagnostic::at(codes::LOG_FIELD, span, message, "unknown field")
-        .help(format!("did you mean `{intended}`?"))
 }

@@ -303,7 +303,7 @@ fn can_be_untested(program: &Program, goal: Goal) -> bool {
 
 /// Returns whether a goal has `// allow: vacuous`. Confluence may have no declaration, so it takes
 /// a comment on any item that does not belong to a property.
-fn is_allowed(sources: &SourceMap, program: &Program, goal: Goal) -> bool {
+pub fn is_allowed(sources: &SourceMap, program: &Program, goal: Goal) -> bool {
     let belongs_to = |item, index: usize| {
         let property = &program.properties[index];
         let rules = program.rules_deriving(property.relation).map(|rule| rule.span);

@@ -154,6 +154,7 @@ impl UnitServer {
         // A new field must be considered here. The plan has the settings that we skip, except for
         // the limits that come with each request.
         let Settings {
+            leaves_out_rounds: _,
             guesses: _,
             effort: _,
             wants_certificate: _,

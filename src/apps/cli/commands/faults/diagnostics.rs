@@ -3,45 +3,26 @@
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::program::{Destination, Expr, HeadTerm, NegatedTerm, Program, Spelling, Term, Value};
 use ldfi::judge::Tuple;
-use ldfi::{FailedRun, FaultsAnswer, FaultsQuestion, LdfiVerdict, VerdictRule, view};
+use ldfi::{FailedRun, FaultsAnswer, view};
 use questions::error::rule_failure;
 use semantics::eval::EvalError;
 use std::collections::BTreeSet;
 
-/// Returns an error if `pre` or `post` is missing, or else a warning if the program has properties,
-/// which this command ignores.
-pub(super) fn check_specification(program: &Program) -> Option<Diagnostic> {
-    let missing: Vec<String> = ["pre", "post"]
-        .into_iter()
-        .filter(|name| program.relation_named(name).is_none())
-        .map(|name| format!("`{name}`"))
-        .collect();
-    if !missing.is_empty() {
-        let message = format!("the program has no relation {}", missing.join(" or "));
-        let fix =
-            "define both: in the last round, each tuple of `pre` must also be a tuple of `post`";
-        let alternative = "to check `never`, `finally` or the outcome, \
-                           declare them, and leave out options for rounds such as `--eot`";
-        return Some(Diagnostic::new(codes::NOTHING_PROMISED, message).help(fix).help(alternative));
+/// Returns an error for each node of `--nodes` that no fact or rule mentions, if the `warnings` say
+/// that the program has a node which the option leaves out. Otherwise such a node is just idle.
+pub(super) fn misspelled_nodes(program: &Program, warnings: &[Diagnostic]) -> Vec<Diagnostic> {
+    let about_left_out = [codes::FACT_OUTSIDE_IGNORED, codes::RULE_OUTSIDE, codes::NODE_UNKNOWN];
+    if !warnings.iter().any(|warning| about_left_out.contains(&warning.code)) {
+        return Vec::new();
     }
 
-    let property = program.properties.iter().find(|property| !program.is_implicit_key(property))?;
-    let message = "`faults` checks only `pre` and `post`, and not the properties of the program";
-    let warning =
-        Diagnostic::at(codes::PROPERTIES_UNCHECKED, property.span, message, "not checked");
-    Some(warning.help("`watershed check --omissions 1` checks them"))
-}
-
-/// Returns a diagnostic for each node of `--nodes` that no fact or rule mentions.
-pub(super) fn unmentioned_nodes(program: &Program) -> Vec<Diagnostic> {
     let mentioned = mentioned_values(program);
     let mut diagnostics = Vec::new();
     for &node in program.nodes.iter().filter(|node| !mentioned.contains(node)) {
         let name = program.show_value(node);
         let message = format!("`--nodes` names {name}, but no fact or rule mentions it");
-        let help =
-            "check the spelling, or give this node facts: without any, it cannot send or receive";
-        diagnostics.push(Diagnostic::new(codes::UNMENTIONED_NODE, message).help(help));
+        let help = "check the spelling, since `--nodes` also leaves out a node of the program";
+        diagnostics.push(Diagnostic::new(codes::MISMATCHED_NODE, message).help(help));
     }
     diagnostics
 }
@@ -92,44 +73,24 @@ pub(super) fn runtime_error(program: &Program, failure: &FailedRun) -> Diagnosti
     rule_failure(error, failure.error.rule, &format!("in round {round} {cause}"))
 }
 
-/// Returns a warning if the specification is vacuous, or fails even without faults.
+/// Returns a warning if a `post` tuple is missing even without faults.
 pub(super) fn check_failure_free_run(
     program: &Program,
-    question: &FaultsQuestion,
     answer: &FaultsAnswer,
 ) -> Option<Diagnostic> {
-    let pre = answer.criteria.failure_free_pre();
-    let post = answer.criteria.failure_free_post();
-    if answer.verdict == LdfiVerdict::Vacuous {
-        let lack = if pre.is_empty() && post.is_empty() {
-            "neither a `pre` nor a `post` tuple"
-        } else if pre.is_empty() {
-            "no `pre` tuple"
-        } else {
-            "no `post` tuple"
-        };
-        let eot = question.specification.eot;
-        let message = format!("the failure-free run has {lack} in round {eot}");
-        let help = "allow more rounds (`--eot`), or check the rules for `pre` and `post`";
-        return Some(Diagnostic::new(codes::VACUOUS, message).help(help));
-    }
-    if pre.is_subset(post) {
+    let missing = answer.criteria.missing_tuples(&answer.failure_free);
+    if missing.is_empty() {
         return None;
     }
 
+    let post = answer.criteria.failure_free_post();
     let is_elsewhere =
         |missing: &Tuple| post.iter().any(|tuple| differ_only_in_location(missing, tuple));
-    let has_location_mismatch =
-        || program.spelling == Spelling::Hash && pre.difference(post).any(is_elsewhere);
-    let help = match question.rule {
-        VerdictRule::Invariant if has_location_mismatch() => {
-            "the same `pre` and `post` tuple hold at different nodes: give both rules the same \
-             location, such as `pre(#client, X)` and `post(#client, X)`"
-        }
-        VerdictRule::Invariant => {
-            "every set of faults is a counterexample: allow more rounds (`--eot`)"
-        }
-        VerdictRule::Baseline => "`--verdict baseline` ignores these tuples",
+    let help = if program.spelling == Spelling::Hash && missing.iter().any(is_elsewhere) {
+        "the same `pre` and `post` tuple hold at different nodes: give both rules the same \
+         location, such as `pre(#client, X)` and `post(#client, X)`"
+    } else {
+        "every set of faults is a counterexample: allow more rounds (`--eot`)"
     };
     let message = "the failure-free run has `pre` tuples that are not `post` tuples";
     Some(Diagnostic::new(codes::BAD_WITHOUT_FAULTS, message).help(help))

@@ -107,7 +107,8 @@ pub(super) fn run(
     } else {
         specification
     };
-    let AnalyzedProgram { sources, program, .. } = load(settings, &shortest, session)?;
+    let AnalyzedProgram { sources, program, .. } =
+        load(settings, &arguments.property, &shortest, session)?;
     let mut fact_to_explain = match &arguments.rounds.why {
         Some(text) => Some(parse_global_fact(&program, "--why", text)?),
         None => None,
@@ -138,13 +139,18 @@ pub(super) fn run(
         (question, answer, None)
     };
 
+    let skipped = ldfi::skipped_goals(&program, &sources);
+    if answer.verdict == LdfiVerdict::Certified && !skipped.is_empty() {
+        return Err(Error::new(&sources, skipped));
+    }
+
     // A web page explains a counterexample even without `--why`.
     if fact_to_explain.is_none() && arguments.page.format == Format::Html {
         fact_to_explain = first_lost_fact(&answer);
     }
     let why = fact_to_explain
         .and_then(|fact| explain(&program, &question, &answer, fact, budget, session));
-    let warning = diagnostics::check_failure_free_run(&program, &question, &answer);
+    let warning = diagnostics::check_failure_free_run(&program, &answer);
     session.report_without_span(warning.as_slice());
 
     let answer = FaultsReport { files: names, sources, program, question, answer, sweep, why };
@@ -153,14 +159,13 @@ pub(super) fn run(
 
 /// Returns an error for each option that has a meaning only without rounds.
 fn inapplicable_options(arguments: &FaultsArguments, settings: &Settings) -> Vec<Diagnostic> {
-    let FaultsArguments { faults, property, program, .. } = arguments;
+    let FaultsArguments { faults, program, .. } = arguments;
     let limits = &settings.limits;
     let options = [
         ("--omissions", faults.omissions.is_some()),
         ("--restarts", faults.restarts.is_some()),
         ("--duplications", faults.duplications.is_some()),
         ("--faulty", faults.faulty.is_some()),
-        ("--property", !property.is_empty()),
         ("--compare", program.compare.is_some()),
         ("--valuation", program.reading.valuation.is_some()),
         ("--max-transitions", limits.max_transitions.is_some()),
@@ -172,34 +177,58 @@ fn inapplicable_options(arguments: &FaultsArguments, settings: &Settings) -> Vec
         let message = format!("`faults` does not accept `{option}` for synchronous rounds");
         Diagnostic::new(codes::USAGE, message).help("remove it, or use `watershed check`")
     };
-    options.into_iter().filter(|&(_, is_given)| is_given).map(error).collect()
+    let mut errors =
+        Vec::from_iter(options.into_iter().filter(|&(_, is_given)| is_given).map(error));
+    if !arguments.selects_specification() {
+        let message =
+            "`--property` skips `pre` and `post`, but other options ask for synchronous rounds";
+        let help = "add `--property post`, or leave out options for rounds such as `--eot`";
+        errors.push(Diagnostic::new(codes::USAGE, message).help(help));
+    }
+    errors
 }
 
-/// Loads the program for synchronous rounds.
+/// Loads the program for synchronous rounds. If `selected` has names, it keeps only those goals.
 fn load(
     mut settings: Settings,
+    selected: &[String],
     specification: &Specification,
     session: &mut Session,
 ) -> Result<AnalyzedProgram, Error> {
     settings.options.synchronous = true;
-    let model = session.accept(LoadedProgram::closed(settings.read()?)?)?.model;
+    let subject = LoadedProgram::closed(settings.read()?)?;
+    let warnings = subject.warnings.clone();
+    let mut model = session.accept(subject)?.model;
 
-    let program = &model.program;
-    let mut problems = Vec::new();
+    let program = &mut model.program;
+    if !selected.is_empty() {
+        settings.properties =
+            selected.iter().filter(|name| !names_specification(name)).cloned().collect();
+        settings.check_property_names(program)?;
+        keep_only_properties(program, &settings.properties);
+    }
+
+    let mut errors = Vec::new();
     if program.nodes.is_empty() {
-        problems.push(no_nodes());
+        errors.push(no_nodes());
     }
-    problems.extend(diagnostics::check_specification(program));
-    problems.extend(ldfi::refusals(program, specification));
+    errors.extend(ldfi::refusals(program, specification));
     if settings.options.nodes.is_some() && program.spelling == Spelling::FirstColumn {
-        problems.extend(diagnostics::unmentioned_nodes(program));
+        errors.extend(diagnostics::misspelled_nodes(program, &warnings));
     }
+    if errors.is_empty() { Ok(model) } else { Err(Error::new(&model.sources, errors)) }
+}
 
-    if problems.iter().any(Diagnostic::is_error) {
-        return Err(Error::new(&model.sources, problems));
-    }
-    session.report(&model.sources, &problems);
-    Ok(model)
+/// Returns whether an argument of `--property` stands for the goal of `pre` and `post`.
+pub(super) fn names_specification(name: &str) -> bool {
+    matches!(name, "pre" | "post")
+}
+
+/// Removes confluence and all other properties from the goals of a program.
+fn keep_only_properties(program: &mut Program, names: &[String]) {
+    let is_selected = |property: &&_| names.iter().any(|name| program.is_named(property, name));
+    program.properties = program.properties.iter().filter(is_selected).copied().collect();
+    program.outputs_declared = false;
 }
 
 /// Parses the options that say which faults may occur, and adds each mistake to `errors`.
@@ -296,7 +325,7 @@ impl Answer for FaultsReport {
             LdfiVerdict::Certified => Exit::Yes,
             LdfiVerdict::Counterexample => Exit::No,
             LdfiVerdict::Inconclusive(bound) => Exit::at_limit(bound),
-            LdfiVerdict::Vacuous => Exit::Inconclusive,
+            LdfiVerdict::Vacuous(_) => Exit::Inconclusive,
         }
     }
 

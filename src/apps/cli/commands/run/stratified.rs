@@ -73,14 +73,6 @@ pub(super) fn run(
         Err(limit) => Err(limit.bound().expect("all other errors are limits")),
     };
 
-    if let Some(property) = model.program.properties.first() {
-        let message =
-            "the stratified model is not a run, so the properties of the program are not checked";
-        let diagnostic =
-            Diagnostic::at(codes::PROPERTIES_UNCHECKED, property.span, message, "not checked");
-        session.report(&model.sources, &[diagnostic.help("`watershed check` checks them")]);
-    }
-
     Ok(session.print_answer(&StratifiedAnswer { arguments, model, outcome }))
 }
 
@@ -113,6 +105,11 @@ impl Answer for StratifiedAnswer<'_> {
     fn document(&self, _: &Statistics) -> Document<'_> {
         let AnalyzedProgram { sources, program, analysis } = self.model;
         let headline = match self.outcome {
+            Ok(_) if !program.properties.is_empty() => Headline::new(
+                RunVerdict::Ended,
+                Tone::Good,
+                "the stratified model, which is not a run and says nothing about the properties",
+            ),
             Ok(_) => Headline::new(
                 RunVerdict::Ended,
                 Tone::Good,

@@ -185,7 +185,11 @@ struct ProgramLoader<'b> {
 impl<'b> ProgramLoader<'b> {
     fn load(&self, constants: &[SourceInput], options: ResolveOptions) -> CheckedProgram<'b> {
         let inputs = [&self.inputs, constants].concat();
-        let settings = Settings { theorems: self.theorems, ..Settings::new(inputs, options) };
+        let settings = Settings {
+            theorems: self.theorems,
+            leaves_out_rounds: true,
+            ..Settings::new(inputs, options)
+        };
         CheckedProgram::load(Settings { limits: self.limits.clone(), ..settings }, self.budget)
     }
 
@@ -213,7 +217,8 @@ impl<'a> Variants<'a> {
     fn check(&mut self, expectation: &'a Expectation) -> Result<(), String> {
         match expectation {
             Expectation::Faults(expected) => {
-                faults::check(expected, self.synchronous_program.as_ref(), self.loader.budget)
+                let program = self.synchronous_program.as_ref();
+                faults::check(expected, program, &self.base.sources, self.loader.budget)
             }
             Expectation::WithOptions(text, expected) => {
                 let variant = self.with_options.entry(text).or_insert_with(|| {

@@ -6,7 +6,11 @@
 //! minimal counterexample.
 
 use dedalus::program::Program;
-use ldfi::{CrashMode, FaultsQuestion, MAX_LINEAGE_RUNS, Specification, VerdictRule, investigate};
+use dedalus::source::SourceMap;
+use ldfi::{
+    CrashMode, FaultsQuestion, LdfiVerdict, MAX_LINEAGE_RUNS, Specification, VerdictRule,
+    investigate,
+};
 use semantics::budget::Budget;
 
 /// An expectation about faults.
@@ -60,6 +64,7 @@ pub(super) fn read(parameters: &str, words: &str) -> Option<FaultExpectation> {
 pub(super) fn check(
     expected: &FaultExpectation,
     program: Option<&Program>,
+    sources: &SourceMap,
     budget: &Budget,
 ) -> Result<(), String> {
     let FaultExpectation { specification, rule, verdict, size } = *expected;
@@ -78,6 +83,11 @@ pub(super) fn check(
     let answer = investigate(program, &question, budget).map_err(|failure| {
         format!("expected {verdict}, found a rule that fails in round {}", failure.error.round)
     })?;
+    if answer.verdict == LdfiVerdict::Certified
+        && let Some(error) = ldfi::skipped_goals(program, sources).first()
+    {
+        return Err(format!("expected {verdict}, found error: {}", error.message));
+    }
     if answer.verdict.name() != verdict {
         return Err(format!("expected {verdict}, found {}", answer.verdict.name()));
     }

@@ -19,10 +19,10 @@ codes! {
          wrong:  log(M, P)@async :- log(N, P), peer(N, M);\n\
          right:  the same with   pre(P) :- log(N, P);   post(P) :- log(a, P), log(b, P);";
 
-    UNMENTIONED_NODE = "E0903", "a node after `--nodes` that the program does not mention",
-        "No fact is at this node, and no fact or rule names it, \
-         so it can neither send nor receive. It is probably\n\
-         misspelled.\n\n\
+    MISMATCHED_NODE = "E0903", "a network that does not fit a program for synchronous rounds",
+        "`--nodes` names a node that the program does not mention and leaves out one that it does, \
+         or `crash` names\n\
+         a node outside the declared network. One of the names is probably misspelled.\n\n\
          wrong:  watershed faults --nodes a,b,cc program.ded\n\
          right:  watershed faults --nodes a,b,c program.ded";
 
@@ -36,14 +36,15 @@ codes! {
          wrong:  late(N)@next :- start(N), notin done(N)@5;\n\
          right:  late(N)@next :- deadline(N), notin done(N);   with   deadline(a)@5;";
 
-    VACUOUS = "W0901", "a run without faults that has no `pre` or no `post` tuple",
-        "Without a `pre` tuple, no run can violate the specification, \
-         and without a `post` tuple none can satisfy\n\
-         it, so a verdict would be meaningless. Often, the protocol needs more rounds.\n\n\
-         unsure: watershed faults --eot 2 program.ded\n\
-         sure:   watershed faults --eot 5 program.ded";
+    GOAL_SKIPPED = "E0905" | "W0641", "a goal that this command cannot check",
+        "Only the synchronous rounds of `faults` check `pre` and `post`, \
+         and they cannot decide `finally`, `converge`\n\
+         or `output`. A yes would seem to cover such a goal, \
+         so select the others with `--property` or `--compare`.\n\n\
+         wrong:  watershed faults program.ded   with `pre`, `post` and `converge log;`\n\
+         right:  watershed faults --property post program.ded";
 
-    BAD_WITHOUT_FAULTS = "W0902", "a specification that is violated without faults",
+    BAD_WITHOUT_FAULTS = "W0902" | "W0901", "a specification that is violated without faults",
         "Some `pre` tuple is not a `post` tuple, \
          although no message is lost and no node crashes. Often, the\n\
          protocol needs more rounds. Otherwise, `pre` demands too much.\n\n\

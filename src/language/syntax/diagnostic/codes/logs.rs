@@ -21,29 +21,6 @@ codes! {
          wrong: request(X)@next :- request(X);\n\
          right: event request;   pending(X)@next :- request(X);";
 
-    LOG_FIELD = "W1903", "a field of a log that looks misspelled",
-        "`conform` ignores the fields that it does not know, \
-         such as a time or a level. If such a field was meant to be a\n\
-         known one, its line says less than you think, and more runs explain it.\n\n\
-         wrong: {\"node\": \"s1\", \"recieved\": \"put(#s1, x)\"}\n\
-         right: {\"node\": \"s1\", \"received\": \"put(#s1, x)\"}";
-
-    EMPTY_LOG = "W1904", "a log without facts",
-        "An empty log conforms to every program, \
-         so `accepted` says nothing about the system. The system may have\n\
-         written its log to another file, or its facts into fields that `conform` ignores.\n\n\
-         wrong: watershed conform program.ded /dev/null\n\
-         right: watershed conform program.ded log.ndjson";
-
-    ORDER_VIOLATES = "W1905", "a log whose order of lines violates an invariant",
-        "By default, lines of different nodes have no order, \
-         so `conform` may reorder them to find a run that\n\
-         satisfies all invariants. For example, \
-         it can move a stale read before the write that it missed. If the\n\
-         log is in real-time order, that run did not happen, and the system has a bug.\n\n\
-         wrong: watershed conform program.ded log.ndjson\n\
-         right: watershed conform --ordered program.ded log.ndjson";
-
     BROKEN_ADAPTER = "E1906", "an adapter that does not follow the protocol",
         "`drive` writes one JSON object on a line, and waits for exactly one line in reply. \
          An adapter must flush\n\
@@ -79,4 +56,14 @@ codes! {
          and state that survives `reset`.\n\n\
          wrong: replica_id = uuid.uuid4()\n\
          right: replica_id = nodes.index(node)";
+
+    LOG_FIELD = "E1910" | "W1903" | "W1904" | "W1905", "a log that says less than it seems to",
+        "`conform` ignores the fields that it does not know, such as a time or a level. \
+         So a misspelled field, or a\n\
+         line with unknown fields and no known one but `node`, would conform to any program. \
+         Likewise, a log without facts\n\
+         is `vacuous`, and one that violates an invariant only in the order of its lines \
+         needs `--ordered` or `--unordered`.\n\n\
+         wrong: {\"node\": \"s1\", \"recieved\": \"put(#s1, x)\"}\n\
+         right: {\"node\": \"s1\", \"received\": \"put(#s1, x)\"}";
 }

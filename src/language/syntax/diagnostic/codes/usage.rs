@@ -194,12 +194,4 @@ codes! {
          does not exist, watershed has no permission to write there, or the disk is full.\n\n\
          wrong: watershed check --checkpoint no/such/directory/c program.ded\n\
          right: watershed check --checkpoint program.ckpt program.ded";
-
-    PROPERTIES_UNCHECKED = "W0641", "properties that this command does not check",
-        "Properties are about the steps of runs. The stratified model is not a run, \
-         so `run --semantics stratified`\n\
-         says nothing about them. Neither does `faults`, \
-         whose specification is `pre` and `post`.\n\n\
-         wrong: watershed run --semantics stratified p.ded   to test `never two;`\n\
-         right: watershed check p.ded";
 }
