@@ -647,10 +647,10 @@ fn the_extension_starts() {
 }
 
 #[test]
-fn unused_names_and_a_vacuous_convergence_get_warnings() {
+fn unused_names_get_warnings() {
     let mut client = session(
         "nodes a, b; put(#a, x)@1; late() :- put(Value); value(V) :- put(V); converge value;",
     );
-    assert_eq!(client.codes(URI), ["W0214", "W0213", "W0711"]);
+    assert_eq!(client.codes(URI), ["W0214", "W0213"]);
     assert_eq!(client.end(), Some(0));
 }

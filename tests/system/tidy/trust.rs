@@ -76,6 +76,7 @@ const CALLERS: &[(&str, &[&str])] = &[
             "language/model/lower/rules",
         ],
     ),
+    ("verifier/questions/check/coverage", &["verifier/questions/decide"]),
     (
         "verifier/questions/view",
         &[

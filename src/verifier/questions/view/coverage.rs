@@ -66,7 +66,7 @@ pub fn conditions(program: &Program, goals: &Goals, coverage: &GoalCoverage) -> 
     if !coverage.empty_outputs.is_empty() {
         let names = Vec::from_iter(coverage.empty_outputs.iter().map(|name| format!("`{name}`")));
         let verb = if names.len() == 1 { "ends" } else { "end" };
-        text += &format!("; {} {verb} up empty", conjoined(&names, MAX_NAMES));
+        text += &format!("; here, {} {verb} up empty", conjoined(&names, MAX_NAMES));
     }
     if !coverage.needing_faults.is_empty() {
         let names = coverage.needing_faults.iter().map(|&goal| quoted_goal(program, goal));
