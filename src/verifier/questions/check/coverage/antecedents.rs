@@ -192,10 +192,12 @@ impl NeedFinder<'_> {
             || role == Role::Premise && self.forbidden.contains(&id)
             || program.relation(id).builtin
             || program.is_comprehension_value(id);
+        // A helper explains nothing, because the author did not write it.
+        let is_looked_through =
+            program.is_helper(id) || role == Role::Premise && self.may_be_bad(rule, id);
         if is_excused {
             NOTHING
-        } else if program.is_helper(id) {
-            // What the author did not write explains nothing.
+        } else if is_looked_through {
             self.relation(id, role, atom.span)
         } else if self.is_static[id] || role == Role::Premise {
             self.matching_fact(rule, atom)
@@ -204,6 +206,14 @@ impl NeedFinder<'_> {
         } else {
             self.relation(id, role, atom.span)
         }
+    }
+
+    /// Returns whether a monitor in a body may be the bad event itself, like `late` in
+    /// `stale() :- written(), late();`. It is not if the body waits for an absence, or needs two of
+    /// its facts.
+    fn may_be_bad(&self, rule: &Rule, id: RelationId) -> bool {
+        let reads = rule.positive.iter().filter(|atom| self.program.original(atom.relation) == id);
+        self.program.relation(id).observer && rule.negative.is_empty() && reads.count() == 1
     }
 
     /// Returns the needs of `finally r`. If r only says that other things are absent, as a `forall`
