@@ -104,7 +104,7 @@ mod translate;
 
 pub use counterexample::{CandidateCounterexample, CounterexampleLine, Remark, Remedy};
 pub use induction::HintStatus;
-pub use instances::samples::SimulatedViolation;
+pub use instances::samples::{SimulatedViolation, refute_hints};
 pub use report::{FaultCoverage, ProofBasis, ProofStatus, ProverReport};
 pub use schedule::{ProofLimits, takes_route, work_so_far};
 pub use translate::roles;

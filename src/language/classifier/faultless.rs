@@ -9,6 +9,11 @@
 //! *checked* comparisons (those that fail on an integer and a symbol) are integers. It divides only
 //! by constants other than 0. It reads and merges only values of the declared types. Values beyond
 //! 64 bits are a limit of the tool, not a runtime error.
+//!
+//! [`is_faultless_in_all_instances`] starts with any values in the inputs instead, and also accepts
+//! the [`divisors`] that evidently are not 0.
+
+mod divisors;
 
 use dedalus::function::Function;
 use dedalus::lattice::Lattice;
@@ -90,12 +95,20 @@ impl Content {
 /// Returns whether no rule fails with a runtime error in any reachable step of this instance. The
 /// analysis is conservative, so `false` means "unknown".
 pub fn is_faultless(program: &Program) -> bool {
-    // Setting a timer at another node is a runtime error that involves no expression.
-    let misplaces_timer =
-        program.environment.timers.iter().any(|&timer| program.misplacing_rule(timer).is_some());
-    !misplaces_timer
-        && relations_with_fallible_facts(program).next().is_none()
-        && are_faultless(program, program.rules_and_observers())
+    !fails_outside_expressions(program) && are_faultless(program, program.rules_and_observers())
+}
+
+/// Like [`is_faultless`], for every network and every input that has integers wherever rules
+/// compute with its values.
+pub fn is_faultless_in_all_instances(program: &Program) -> bool {
+    !fails_outside_expressions(program)
+        && Columns::of_all_instances(program).exclude_errors(program.rules_with_initial())
+}
+
+/// Whether a rule may set a timer at another node, or the merge of given facts may fail.
+fn fails_outside_expressions(program: &Program) -> bool {
+    program.environment.timers.iter().any(|&timer| program.misplacing_rule(timer).is_some())
+        || relations_with_fallible_facts(program).next().is_some()
 }
 
 /// Iterates, with repetitions, over the relations whose given facts are merged by a join without a
@@ -111,18 +124,7 @@ pub fn relations_with_fallible_facts(program: &Program) -> impl Iterator<Item = 
 /// Like [`is_faultless`], but only for the expressions in some rules of the program.
 pub fn are_faultless<'r>(program: &Program, asked: impl IntoIterator<Item = &'r Rule>) -> bool {
     let suspects: Vec<&Rule> = asked.into_iter().filter(|rule| rule.can_err).collect();
-    if suspects.is_empty() {
-        return true;
-    }
-
-    let mut columns = Columns::from_facts(program);
-    for _ in 0..MAX_ROUNDS {
-        let has_changed = columns.apply_rules();
-        if !has_changed {
-            return suspects.iter().all(|rule| columns.cannot_err(rule));
-        }
-    }
-    false
+    suspects.is_empty() || Columns::from_facts(program).exclude_errors(suspects)
 }
 
 /// Whether a join can have another kind of value than its operands, as in the finite lattice
@@ -142,6 +144,8 @@ struct Columns<'p> {
     /// For each relation, whether its last column has nothing but sets, although it does not merge.
     /// That is so for the view that holds the value of a comprehension.
     ends_in_set: Vec<bool>,
+    /// Whether the contents cover every instance, so that the bodies of facts count as rules.
+    covers_all_instances: bool,
 }
 
 impl<'p> Columns<'p> {
@@ -167,9 +171,45 @@ impl<'p> Columns<'p> {
             }
         }
         let ends_in_set = vec![false; contents.len()];
-        let mut columns = Columns { program, contents, ends_in_set };
+        let mut columns = Columns { program, contents, ends_in_set, covers_all_instances: false };
         columns.ends_in_set = columns.views_of_sets();
         columns
+    }
+
+    fn of_all_instances(program: &'p Program) -> Self {
+        let mut columns = Columns { covers_all_instances: true, ..Columns::from_facts(program) };
+        for id in RelationId::range(program.relations.len()) {
+            if program.is_free_input(id) {
+                for (content, &is_integer) in
+                    columns.contents[id].iter_mut().zip(&program.integers[id])
+                {
+                    let given = if is_integer { Integers { natural: false } } else { Anything };
+                    *content = content.join(given);
+                }
+            }
+        }
+
+        // These need not yield any fact in the program's own instance.
+        for given in &program.premises.facts {
+            let contents = &mut columns.contents[given.fact.relation];
+            for (content, &value) in contents.iter_mut().zip(&given.fact.values) {
+                *content = content.join(Content::of(value));
+            }
+        }
+        for (relation, _) in program.given_in_any_instance() {
+            columns.ends_in_set[relation] = false;
+        }
+        columns
+    }
+
+    /// Computes the fixpoint, and returns whether none of the rules can fail with it.
+    fn exclude_errors<'r>(mut self, rules: impl IntoIterator<Item = &'r Rule>) -> bool {
+        let suspects: Vec<&Rule> = rules.into_iter().filter(|rule| rule.can_err).collect();
+        if suspects.is_empty() {
+            return true;
+        }
+        let has_fixpoint = (0..MAX_ROUNDS).any(|_| !self.apply_rules());
+        has_fixpoint && suspects.iter().all(|rule| self.cannot_err(rule))
     }
 
     /// Returns for each relation whether only rules give it facts, all of which end in a set.
@@ -197,7 +237,8 @@ impl<'p> Columns<'p> {
     fn apply_rules(&mut self) -> bool {
         let program = self.program;
         let mut has_changed = false;
-        for rule in program.rules_and_observers() {
+        let initial = if self.covers_all_instances { &program.premises.initial[..] } else { &[] };
+        for rule in program.rules_and_observers().chain(initial) {
             let head = rule.head.relation;
             // In an observer rule, the location comes before the columns.
             let first_column = rule.head.terms.len() - program.relation(head).arity;
@@ -433,13 +474,16 @@ impl<'p> Columns<'p> {
             Expr::Binary(operator, left, right) => {
                 let divides =
                     matches!(operator, BinaryOperator::Divide | BinaryOperator::Remainder);
-                let is_nonzero =
-                    matches!(**right, Expr::Constant(Value::Int(number)) if number != 0);
-                let may_divide_by_zero = divides && !is_nonzero;
+                let may_divide_by_zero = divides && !self.is_nonzero(rule, right);
                 !may_divide_by_zero && self.is_integer(rule, left) && self.is_integer(rule, right)
             }
             Expr::Apply(function, arguments) => self.is_defined_for(rule, function, arguments),
         })
+    }
+
+    fn is_nonzero(&self, rule: &Rule, divisor: &Expr) -> bool {
+        matches!(*divisor, Expr::Constant(Value::Int(number)) if number != 0)
+            || (self.covers_all_instances && divisors::are_nonzero(self.program, rule))
     }
 
     /// Whether a function accepts all values that its arguments can have.

@@ -12,7 +12,7 @@ use crate::tree::{Atom, FactRule};
 use dedalus::diagnostic::Diagnostic;
 use dedalus::program::Program;
 use dedalus::source::Span;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use syntax::ast::{Term, TermKind};
 use syntax::unknowns::Valuation;
 use syntax::visit::{change, read};
@@ -34,6 +34,8 @@ pub struct Instance {
     pub(crate) sizes: Vec<SizeConstant>,
     /// Whether its inputs are not the written ones.
     pub(crate) replaces_inputs: bool,
+    /// The fixed inputs that have their written facts nevertheless.
+    pub(crate) kept_inputs: BTreeSet<String>,
     /// Whether some written item has yielded none of its facts.
     pub(crate) lacks_facts: bool,
     /// The problems with its facts that lowering does not find again.
@@ -66,6 +68,7 @@ impl Instance {
             values: BTreeMap::new(),
             sizes: definitions.sizes.clone(),
             replaces_inputs: false,
+            kept_inputs: BTreeSet::new(),
             lacks_facts: false,
             diagnostics: Vec::new(),
         }

@@ -7,7 +7,7 @@
 //! 2. `body`, `head` and `safety` number the variables, and check that each is bound before its
 //!    use.
 //! 3. `duplicates` removes repeated rules, and `persistence` finds the relations that only keep
-//!    their initial facts and so are static.
+//!    their initial facts and so are static. `switched_off` finds further inputs.
 //! 4. `lattices` checks that growing values are used monotonically, and `strata` finds the order of
 //!    evaluation.
 //! 5. `declarations`, `promises`, `outcomes` and `premises` read the goals and the assumptions.
@@ -41,6 +41,7 @@ pub(crate) mod rules;
 mod safety;
 mod sizes;
 mod strata;
+mod switched_off;
 mod user_types;
 mod whole_program;
 
@@ -153,8 +154,9 @@ fn lower_rules<'f>(
     types.define(&rule_context, diagnostics);
 
     let mut rules = RulesByRole::resolve(plain, &rule_context, diagnostics);
+    let removed = switched_off::remove_writers(plain, &mut rules, context);
     let is_normalized = persistence::normalize(plain, &mut rules, options);
-    let relations = rules::checked_relations(plain, lattices, &is_normalized);
+    let relations = rules::checked_relations(plain, lattices, &is_normalized, &removed);
     let integers = IntegerColumns::infer(&relations, rules.all());
     rules.check_values(&relations, &plain.premises.seen, &integers, diagnostics);
     environment::adjust_rules(&plain.environment, &mut rules.operational);
@@ -197,7 +199,11 @@ fn lower_rules<'f>(
         properties_declared: goals.properties.iter().any(|property| property.promise.is_none()),
         choices: goals.choices,
         properties: goals.properties,
-        premises: Premises { constants: definitions.used.clone(), ..Premises::default() },
+        premises: Premises {
+            constants: definitions.used.clone(),
+            read_when_switched_on: removed.iter().flat_map(|rule| rule.reads()).collect(),
+            ..Premises::default()
+        },
         keys,
         columns: tables.filter_map(|(id, entry)| Some((id, entry.table.clone()?))).collect(),
         convergences: convergences.collect(),

@@ -19,6 +19,7 @@ use semantics::budget::{Bound, Budget};
 use std::borrow::Cow;
 use verify::effort::Effort;
 use verify::family::{CaseWatcher, expect_program};
+use verify::jobs::failing_instance;
 use verify::plan::{StopCondition, WorkClock};
 use verify::problem::Goals;
 use verify::read::open::OpenProgram;
@@ -137,6 +138,7 @@ impl Settings {
 
     /// Returns what is asked about a model, or an error if it lacks a selected property.
     pub fn problem<'m>(&self, model: &'m AnalyzedProgram) -> Result<Problem<'m>, Error> {
+        self.check_lemmas_are_tested(model)?;
         self.select_goals(&model.program, &model.analysis)
     }
 
@@ -286,8 +288,11 @@ impl Settings {
         if let Some(broken_law) = model.program.broken_law() {
             return Err(Error::new(&model.sources, [broken_law]));
         }
-        if result.answer().verdict.is_positive() {
+        if result.verdict().is_positive() {
             self.check_no_goal_is_skipped(model)?;
+            if let Some(found) = failing_instance(&problem, plan, &budget) {
+                return Err(Error::failing_elsewhere(&found));
+            }
             let holding = HoldingGoals {
                 model,
                 goals: &problem.goals,

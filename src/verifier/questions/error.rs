@@ -11,6 +11,8 @@ use semantics::eval::RuntimeError;
 use semantics::violation::failing_step_in;
 use std::fmt;
 use verify::RuntimeFailure;
+use verify::family::expect_program;
+use verify::other_instances::FailingInstance;
 use verify::read::AnalyzedProgram;
 
 /// Why a question has no answer: the program or a setting is invalid, or a rule fails in a
@@ -66,6 +68,19 @@ impl Error {
     pub fn with_failing_run(model: &AnalyzedProgram, failure: &RuntimeFailure) -> Self {
         let schedule = Some(failure.schedule.show(&model.program));
         Error { schedule, ..Error::failing_rule(&model.sources, &model.program, failure) }
+    }
+
+    /// Creates the error for a rule that fails in another instance than the program's own.
+    pub(crate) fn failing_elsewhere(found: &FailingInstance) -> Self {
+        let FailingInstance { instance, failure } = found;
+        let (program, _) = expect_program(&instance.read, &instance.text);
+        let mut error = runtime_error_diagnostic(program, failure);
+        error.code = codes::FAILS_ELSEWHERE;
+        error.message += " of another instance";
+        let error = error
+            .help(format!("that instance is `{}`", instance.text))
+            .help("guard the rule with a comparison, or rule out the instance with `assume never`");
+        Error::new(&instance.read.sources, [error])
     }
 
     /// Iterates over the errors and warnings of all reports.

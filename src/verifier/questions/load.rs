@@ -91,6 +91,7 @@ impl Settings {
     /// instance shows that its assumptions have a model.
     pub fn load_for_proof(&mut self, budget: &Budget) -> Result<LoadedProgram, Error> {
         let subject = self.load_with_values(budget)?;
+        self.check_lemmas_are_tested(&subject.model)?;
         let AnalyzedProgram { sources, program, .. } = &subject.model;
         match program.broken_key() {
             Some(key) => Err(Error::new(sources, [broken_key(program, key)])),
@@ -127,6 +128,27 @@ impl Settings {
             Err(refusal) => read.diagnostics.push(*refusal),
         }
         LoadedProgram::closed(read)
+    }
+
+    /// Refuses to skip a lemma that crashes keep from being tested, unless `--property` selects
+    /// other goals or the author allows it.
+    pub(crate) fn check_lemmas_are_tested(&self, model: &AnalyzedProgram) -> Result<(), Error> {
+        let AnalyzedProgram { sources, program, .. } = model;
+        let code = codes::LEMMA_NOT_TESTED;
+        let mut untested = program.premises.untested_lemmas.iter();
+        match untested.find(|&&span| !sources.allows(code, span)) {
+            Some(&span) if self.properties.is_empty() => {
+                let message = "a lemma with `notin` cannot be tested if nodes can crash";
+                let error = Diagnostic::at(code, span, message, "would be left out")
+                    .help("write `ever` before each atom that changes, so that `prove` reads it")
+                    .help(format!(
+                        "or test it without `--crashes`, and add `// allow: {}`",
+                        code.0
+                    ));
+                Err(Error::new(sources, [error]))
+            }
+            _ => Ok(()),
+        }
     }
 
     /// Refuses settings that would have no effect.

@@ -10,9 +10,7 @@
 
 mod answer;
 mod certificate;
-mod divisions;
 pub mod proof;
 pub mod question;
 pub mod recheck;
-mod unvaried;
 pub mod view;

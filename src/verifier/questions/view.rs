@@ -11,6 +11,7 @@ pub mod coverage;
 pub mod hypotheses;
 pub mod runs;
 pub mod scope;
+pub(crate) mod unvaried;
 
 use crate::check::CheckCase;
 use crate::check::view::named_violations;

@@ -20,6 +20,7 @@ use crate::task::{ExhaustiveOptions, OutcomeDetail};
 use key_search::KEY_SEARCH;
 pub use key_search::parts::PartRequest;
 use lead_search::LEAD_SEARCH;
+pub use other_instances::errors::failing_instance;
 use other_instances::{RANDOM_INSTANCES, TINY_INSTANCES};
 use proofs::{PROOF_FOR_CERTIFICATE, PROOF_WITH_GUESSES, SHORT_PROOF, WRITTEN_PROOF};
 use relaxed_search::RELAXED_SEARCH;

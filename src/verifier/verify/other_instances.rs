@@ -2,7 +2,7 @@
 //!
 //! `prove` asks about all instances, so any of them can refute a goal. It tries random ones.
 
-use crate::answer::ProblemAnswer;
+use crate::answer::{ProblemAnswer, RuntimeFailure};
 use crate::read::ReadResult;
 
 /// An instance, or a valuation (values for the unknown inputs), that refutes a goal, and whose runs
@@ -22,6 +22,15 @@ pub struct RandomCounterexample {
     pub answer: ProblemAnswer,
     /// The instance.
     pub instance: RefutingCase,
+}
+
+/// An instance that the assumptions allow, and in which a rule fails with a runtime error.
+#[derive(Debug)]
+pub struct FailingInstance {
+    /// The instance.
+    pub instance: RefutingCase,
+    /// The error, with a run that leads to it.
+    pub failure: RuntimeFailure,
 }
 
 /// An assumption that the program's own instance satisfies, with an instance that breaks it and

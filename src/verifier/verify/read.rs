@@ -109,8 +109,11 @@ pub fn read_with_instance(
         original = read;
     }
 
-    let replaced = BareProgram::new(inputs, model, options).with_user_instance(instance);
+    let Some((program, _)) = &original.program else { return original };
+    let replaced = BareProgram::new(inputs, model, options).with_user_instance(instance, program);
+    // An instance of another size has read the program once more.
     let mut diagnostics = original.diagnostics;
+    diagnostics.retain(|diagnostic| !replaced.diagnostics.contains(diagnostic));
     diagnostics.extend(replaced.diagnostics);
     ReadResult { diagnostics, ..replaced }
 }

@@ -72,7 +72,7 @@ impl Checker {
         let mut settings = self.settings.clone();
         let subject = settings.load_for_proof(&budget)?;
         let found = settings.find_proof(&subject, &budget, &mut |_| (), &mut |_| ())?;
-        if !prover::HAS_SOLVER && found.answer().verdict == Verdict::Inconclusive {
+        if !prover::HAS_SOLVER && found.verdict() == Verdict::Inconclusive {
             let message =
                 "a proof of this program needs a solver, and this build of watershed has none";
             return Err(Diagnostic::new(codes::NO_SOLVER, message)

@@ -3,7 +3,7 @@
 //! Each column draws from a small *domain*, so that joins have a chance to match. It has the values
 //! that the program uses in the column's [class](crate::translate::sorts), and a few new ones.
 
-use super::{InputFact, InstanceGenerator, MAX_FACTS, given_inputs};
+use super::{GeneratedInstance, InputFact, InstanceGenerator, MAX_FACTS, given_inputs};
 use crate::translate::rules::ClausalProgram;
 use dedalus::program::{Fact, Program, RelationId, RelationKind, Value, When};
 use rand::RngExt as _;
@@ -33,6 +33,34 @@ pub(super) struct InputRelation {
     pub id: RelationId,
     /// The domain of each column, without the location.
     pub domains: Vec<Domain>,
+}
+
+impl InstanceGenerator {
+    /// Returns whether an instance has only values like those of the program's own: in each column
+    /// the same ones, natural numbers in place of integers, or new nodes in place of symbols.
+    pub fn has_usual_values(&self, instance: &GeneratedInstance) -> bool {
+        let own_nodes = &self.program.nodes;
+        let is_usual_node = |node: &Value| {
+            own_nodes.contains(node) || own_nodes.iter().all(|own| own.integer().is_none())
+        };
+        let is_usual = |relation: RelationId, column: usize, value: Value| {
+            let facts = self.program.facts.iter().filter(|given| given.fact.relation == relation);
+            let is_natural = value.integer().is_some_and(|integer| integer >= 0);
+            let is_node = instance.program.node_of(value).is_some();
+            (is_natural && self.program.integers[relation][column])
+                || facts.map(|given| given.fact.values[column]).any(|own| {
+                    own == value
+                        || (is_natural && own.integer().is_some())
+                        || (is_node && own_nodes.contains(&own))
+                })
+        };
+
+        instance.program.nodes.iter().all(is_usual_node)
+            && instance.inputs.iter().all(|InputFact { fact, .. }| {
+                let mut values = fact.values.iter().enumerate();
+                values.all(|(column, &value)| is_usual(fact.relation, column, value))
+            })
+    }
 }
 
 /// Returns the input relations that some rule reads. Their domains may use the `new_values`.

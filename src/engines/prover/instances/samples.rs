@@ -5,10 +5,12 @@
 //! for inductive invariants, and [`fair_runs`] compares runs with each other, for confluence.
 
 mod fair_runs;
+mod hints;
 mod reachable;
 mod recorder;
 
 pub(crate) use fair_runs::RefutedClaims;
+pub use hints::refute_hints;
 pub use reachable::SimulatedViolation;
 pub(crate) use reachable::{SampleSet, SampledStep, find_violation, sample_states, sample_steps};
 

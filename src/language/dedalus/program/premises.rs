@@ -125,6 +125,9 @@ pub struct Premises {
     /// The lemmas with a word such as `kept` or `earlier`, in source order. Only proofs read them,
     /// so they are not among the properties.
     pub hints: Vec<Hint>,
+    /// The lemmas about whole runs that are no properties, because they have `notin` and nodes can
+    /// crash.
+    pub untested_lemmas: Vec<Span>,
     /// The other lemmas that can be written with `ever` before each atom that changes, with the
     /// relations of their properties. If no atom changes, the cube need not be equivalent.
     pub restated_lemmas: Vec<(RelationId, Cube)>,
@@ -133,6 +136,9 @@ pub struct Premises {
     /// The names of the [constants](Program::constants) that rules or assumptions use, and that do
     /// not vary with the instance.
     pub constants: Vec<String>,
+    /// The relations in the bodies of rules that were removed, because a constant switches them off
+    /// and their heads are inputs without them.
+    pub read_when_switched_on: Vec<RelationId>,
     /// The values that the unknown inputs were given, if the text of the program has any.
     pub valuation: Option<AppliedValuation>,
 }
@@ -148,6 +154,11 @@ pub struct AppliedValuation {
 }
 
 impl Premises {
+    /// Returns the number of lemmas that no search tests.
+    pub fn unsearched_lemmas(&self) -> usize {
+        self.hints.len() + self.untested_lemmas.len()
+    }
+
     /// Returns the relations that assumptions, facts with a body, and cubes read.
     pub fn reads(&self) -> Vec<RelationId> {
         let mut relations = self.read_by_rules();

@@ -74,14 +74,16 @@ impl Program {
         Some(&size.constant)
     }
 
+    /// Returns whether a part of the text reads a constant that sizes a role.
+    pub fn reads_size(&self, span: Span) -> bool {
+        let mut uses = self.premises.sizes.iter().flat_map(|size| &size.uses);
+        uses.any(|used| used.starts_within(span))
+    }
+
     /// Returns whether a rule has a false comparison of two constants, such as `bug == hasty` with
     /// `const bug = none`, and neither is the size of a role. The rule then derives nothing in any
     /// instance, although an earlier condition can still raise a runtime error.
     pub fn is_switched_off(&self, rule: &Rule) -> bool {
-        let reads_size = |literal: Span| {
-            let mut uses = self.premises.sizes.iter().flat_map(|size| &size.uses);
-            uses.any(|used| used.starts_within(literal))
-        };
         rule.conditions.iter().any(|condition| match *condition {
             Condition::Compare {
                 comparator,
@@ -91,7 +93,7 @@ impl Program {
                 span,
             } => {
                 let is_false = scalar::compare(comparator, left, right, checked) == Ok(false);
-                is_false && !reads_size(span)
+                is_false && !self.reads_size(span)
             }
             _ => false,
         })

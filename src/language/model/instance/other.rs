@@ -1,7 +1,8 @@
 //! Reads another instance of a model: a network, and the facts of its inputs.
 //!
 //! Its text looks like a part of a program, such as `nodes a, b; vote(#a, 1)@1;`. The facts of
-//! derived relations stay, and so does the kind of each relation.
+//! derived relations stay, and so does the kind of each relation. A fixed input keeps its facts
+//! too, with their bodies evaluated anew, unless the text has a fact of it.
 
 use super::{Instance, unknowns};
 use crate::lower;
@@ -13,6 +14,7 @@ use dedalus::diagnostic::{Diagnostic, any_error, codes};
 use dedalus::program::{Program, Relation, RelationId, RelationKind, Spelling};
 use dedalus::source::{FileId, SourceMap, Span};
 use itertools::Itertools;
+use std::collections::BTreeSet;
 use syntax::ast::{self, Ast, Declaration, Time};
 use syntax::parser;
 
@@ -30,13 +32,16 @@ impl Model {
     ) -> Instance {
         let context = self.context(options);
         let rules = lower::rules_alone(&self.plain, &self.instance, context, &mut Vec::new());
-        let is_input =
-            |relation| self.plain.number(relation).is_none_or(|id| rules.relation(id).is_edb());
-
         let (mut text, mut diagnostics) = parser::parse(sources, file);
+        let kept_inputs = unmentioned_fixed_inputs(&rules, &text);
+        let is_replaced = |relation| {
+            let relation = self.plain.number(relation).map(|id| rules.relation(id));
+            relation.is_none_or(|it| it.is_edb() && !kept_inputs.contains(&it.name))
+        };
+
         let mut sizes = self.definitions.sizes.clone();
         for size in &mut sizes {
-            size.uses.retain(|used| !self.is_in_fact(used.span, &is_input));
+            size.uses.retain(|used| !self.is_in_fact(used.span, &is_replaced));
             size.record_uses(&text);
         }
         self.definitions.apply(&mut text);
@@ -51,17 +56,24 @@ impl Model {
 
         let mut instance = self.resolve_instance(text, &mut diagnostics);
         let written = self.instance.facts.iter().filter(|fact| {
-            !is_input(fact.atom.relation)
+            !is_replaced(fact.atom.relation)
                 && self.expansion.fact_rules().all(|it| it.span != fact.source)
         });
         instance.facts.extend(written.cloned());
         if !any_error(&diagnostics) {
             instance
-                .evaluate_bodies(&self.expansion, context, |rule| !is_input(rule.head.relation));
+                .evaluate_bodies(&self.expansion, context, |rule| !is_replaced(rule.head.relation));
         }
 
         diagnostics.append(&mut instance.diagnostics);
-        Instance { sizes, replaces_inputs: true, lacks_facts: true, diagnostics, ..instance }
+        Instance {
+            sizes,
+            kept_inputs,
+            replaces_inputs: true,
+            lacks_facts: true,
+            diagnostics,
+            ..instance
+        }
     }
 
     /// Returns whether a position is in a written fact of one of the selected relations.
@@ -89,6 +101,18 @@ impl Model {
         diagnostics.extend(problems);
         instance
     }
+}
+
+/// Returns the names of the fixed inputs of which a text has no fact.
+fn unmentioned_fixed_inputs(rules: &Program, text: &Ast) -> BTreeSet<String> {
+    let fixed = rules.premises.fixed.iter().filter(|id| !rules.premises.roles.contains(id));
+    let mut names = BTreeSet::from_iter(fixed.map(|&id| rules.relation(id).name.clone()));
+    for item in &text.items {
+        if let ast::ItemKind::Fact(fact) = &item.kind {
+            names.remove(&fact.atom.name.text);
+        }
+    }
+    names
 }
 
 /// Checks that a text has only what an instance can have.

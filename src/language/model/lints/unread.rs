@@ -77,6 +77,7 @@ impl Uses {
             roots.extend(&program.outputs);
         }
         roots.extend(&program.choices);
+        roots.extend(&program.premises.read_when_switched_on);
         roots.extend(program.environment.cancellations.iter().map(|rule| rule.helper));
         // The command `watershed faults` reads these without a declaration.
         roots.extend(["pre", "post"].into_iter().filter_map(|name| program.relation_named(name)));

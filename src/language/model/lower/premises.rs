@@ -11,7 +11,7 @@ use crate::plain::premises::EncodedLemma;
 use crate::tree::ItemKind;
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::program::{
-    Premise, Program, Promise, Property, PropertyKind, RelationId, RelationKind, Rule,
+    Premise, Program, Promise, Property, PropertyKind, Relation, RelationId, RelationKind, Rule,
 };
 use dedalus::source::Span;
 use syntax::ast::{self, Name};
@@ -56,7 +56,7 @@ pub(super) fn read(
         program.premises.assumptions.extend(premises.into_iter().map(|it| (it, item.source)));
     }
 
-    add_lemmas(program, plain, context, diagnostics);
+    add_lemmas(program, plain, context);
 }
 
 /// Returns an error if a lemma reads the `between` of a ring, and a relation has that name too.
@@ -82,28 +82,24 @@ fn move_initial_rules(program: &mut Program, plain: &Plain, instance: &Instance)
         let Some(mut rule) = take_observer_rule(program, head) else { continue };
         rule.head.relation = relation;
 
-        let is_replaced = instance.replaces_inputs && program.relation(relation).is_edb();
+        let Relation { name, .. } = program.relation(relation);
+        let is_replaced = instance.replaces_inputs
+            && program.relation(relation).is_edb()
+            && !instance.kept_inputs.contains(name);
         if !program.is_free_input(relation) && !is_replaced {
             program.premises.initial.push(rule);
         }
     }
 }
 
-fn add_lemmas(
-    program: &mut Program,
-    plain: &Plain,
-    context: Context<'_>,
-    diagnostics: &mut Vec<Diagnostic>,
-) {
+fn add_lemmas(program: &mut Program, plain: &Plain, context: Context<'_>) {
     // In a lemma, `notin` means "in no step of the run", which no finite prefix can establish. So
     // one that negates a changing relation is an eventual property.
     for &EncodedLemma { head: relation, span, is_eventual } in &plain.premises.lemmas {
         // An eventual property sees no facts of a crashed node, so `notin` would wrongly hold
         // there.
         if is_eventual && context.options.faults.crashes > 0 {
-            let message = "a lemma with `notin` is not tested if nodes can crash";
-            let warning = Diagnostic::at(codes::LEMMA_NOT_TESTED, span, message, "left out");
-            diagnostics.push(warning.help("test it without `--crashes`"));
+            program.premises.untested_lemmas.push(span);
             continue;
         }
         let kind = if is_eventual { PropertyKind::FinallyNever } else { PropertyKind::Never };

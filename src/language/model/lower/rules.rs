@@ -100,18 +100,20 @@ impl RulesByRole {
 }
 
 /// Builds [`dedalus::program::Program::relations`]. The slices are indexed by relation, and
-/// `is_normalized` comes from [`super::persistence::normalize`].
+/// `is_normalized` comes from [`super::persistence::normalize`]. The heads of the `removed` rules
+/// are inputs.
 pub(super) fn checked_relations(
     plain: &Plain,
     lattices: Vec<Option<Lattice>>,
     is_normalized: &[bool],
+    removed: &[Rule],
 ) -> Vec<Relation> {
     let mut relations = Vec::with_capacity(lattices.len());
     for (id, lattice) in plain.relations.ids().zip(lattices) {
         let entry = &plain.relations[id];
         let kind = if entry.builtin || is_normalized[id] {
             RelationKind::Static
-        } else if entry.first_head.is_some() {
+        } else if entry.first_head.is_some() && removed.iter().all(|it| it.head.relation != id) {
             RelationKind::Idb
         } else if entry.given.are_events() || plain.environment.restarted == Some(id) {
             RelationKind::Event

@@ -204,7 +204,11 @@ impl ProofObject {
             program: proof.files.to_vec(),
             class: analysis.classification.class.into(),
             verdict: proof.verdict(),
-            scope: case.answer.scope,
+            scope: if found.false_lemma.is_some() {
+                Scope::ThisInstance
+            } else {
+                case.answer.scope
+            },
             basis: proof.basis().to_string(),
             nodes: nodes(case.program),
             valuation: proof.valuation.map(str::to_string),

@@ -41,6 +41,9 @@ pub struct RecheckObject {
     /// The rows that state `basis` and `hypotheses` for people.
     #[serde(skip)]
     pub theorem_rows: Vec<LabeledRow>,
+    /// The end of the headline, if a rule may fail with a runtime error.
+    #[serde(skip)]
+    pub condition: &'static str,
     /// The places of the rules whose translation the audit could not test.
     pub unexamined: Vec<String>,
     /// `true` if a limit has ended the audit of a proof early. The proof still counts. Otherwise,
@@ -72,6 +75,7 @@ impl RecheckObject {
             basis: None,
             hypotheses: HypothesesObject::default(),
             theorem_rows: Vec::new(),
+            condition: "",
             unexamined: Vec::new(),
             audit_cut_short: false,
             skipped: Vec::new(),
@@ -94,6 +98,7 @@ impl RecheckObject {
                     solvers,
                     unchecked: contents.unchecked,
                     theorem_rows: [view::basis_rows(&theorems, ""), hypotheses.rows()].concat(),
+                    condition: scope::without_errors(program),
                     basis: theorems.into_iter().reduce(Theorem::and).map(Theorem::basis),
                     hypotheses: HypothesesObject::new(hypotheses),
                     unexamined: scope::unexamined(sources, &audit.unexamined),
@@ -135,13 +140,14 @@ impl RecheckObject {
         let reason = self.reason.as_deref().unwrap_or_default();
         let meaning = match self.verdict {
             RecheckVerdict::Accepted if self.skipped.is_empty() => {
-                "the certificate proves every goal of this program".to_string()
+                format!("the certificate proves every goal of this program{}", self.condition)
             }
             RecheckVerdict::Accepted => {
                 let names: Vec<String> =
                     self.skipped.iter().map(|goal| format!("`{goal}`")).collect();
                 let skipped = conjoined(&names, view::MAX_GOALS);
-                format!("the certificate proves the selected goals, which do not include {skipped}")
+                let goals = format!("the selected goals, which do not include {skipped}");
+                format!("the certificate proves {goals}{}", self.condition)
             }
             RecheckVerdict::Refused => match self.line {
                 Some(line) => format!("in line {line} of the certificate, {reason}"),

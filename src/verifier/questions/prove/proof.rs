@@ -4,7 +4,6 @@ use crate::check::vacuous::examine;
 use crate::check::warnings::warnings;
 use crate::check::{CheckCase, CheckCommand};
 use crate::prove::question::ProveResult;
-use crate::prove::{divisions, unvaried};
 use crate::view;
 use crate::view::hypotheses::Hypotheses;
 use classifier::{Analysis, Theorem};
@@ -141,11 +140,16 @@ impl<'a> ProveCase<'a> {
     /// Iterates over the lemmas that only the prover reads, each with the result of the latest
     /// attempt at it.
     pub fn hints(&self) -> impl Iterator<Item = (Span, Option<&'a HintStatus>)> {
-        let latest = self.found.own_answer.known.findings.last();
+        let found = self.found;
         let hints = self.program.premises.hints.iter().enumerate();
-        hints.map(move |(index, hint)| {
-            (hint.span, latest.and_then(|attempt| attempt.hints.get(index)))
-        })
+        hints.map(move |(index, hint)| (hint.span, found.hint_status(index)))
+    }
+
+    /// Returns the number of lemmas that are no goals, and have no proof.
+    pub(crate) fn unproved_lemmas(&self) -> usize {
+        let is_proved = |status| matches!(status, Some(&HintStatus::Proved(_)));
+        let hints = self.hints().filter(|&(_, status)| !is_proved(status));
+        hints.count() + self.program.premises.untested_lemmas.len()
     }
 
     /// Returns what the proved [hints](Self::hints) assume, and the proved goals do not.
@@ -174,27 +178,15 @@ impl<'a> ProveCase<'a> {
     /// Returns the warnings about the answer. A proof can be as vacuous as a search, so the runs of
     /// the program's own instance are examined as they are for `check`.
     pub fn warnings(&self, budget: &Budget) -> Vec<Diagnostic> {
-        let for_any_size = match &self.analysis.any_size {
-            Some(Ok(general)) => &general.program,
-            Some(Err(_)) | None => self.program,
-        };
-        let mut about_scope = unvaried::idle_assumptions(for_any_size);
-        if self.is_proved() {
-            about_scope.extend(unvaried::idle_nodes(self.program));
-            about_scope.extend(divisions::warnings(for_any_size));
-        }
-        about_scope.retain(|warning| !self.sources.silences(warning));
         if !self.is_proved() {
-            return about_scope.into_iter().chain(self.found.own_answer.withdrawal()).collect();
+            return self.found.own_answer.withdrawal().into_iter().collect();
         }
 
         let case = self.case();
         let is_verbose = false;
         let no_reported_codes = &[];
         let vacuity = examine(&case, Reductions::ALL, is_verbose, budget);
-        let about_runs =
-            warnings(&CheckCase { vacuity: Some(&vacuity), ..case }, no_reported_codes);
-        [about_scope, about_runs].concat()
+        warnings(&CheckCase { vacuity: Some(&vacuity), ..case }, no_reported_codes)
     }
 
     /// Returns whether the program's own instance is confluent. Returns `None` if a search did not
@@ -213,7 +205,7 @@ impl<'a> ProveCase<'a> {
 
     /// Returns the verdict. It is `confluent` only if all goals were proved for all instances.
     pub fn verdict(&self) -> Verdict {
-        self.found.answer().verdict
+        self.found.verdict()
     }
 
     /// Returns what the verdict is based on.

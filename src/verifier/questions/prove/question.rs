@@ -4,7 +4,7 @@
 //! Then lemmas are guessed, and further instances are searched.
 
 use dedalus::diagnostic::{Diagnostic, codes};
-use prover::CandidateCounterexample;
+use prover::{CandidateCounterexample, HintStatus};
 use search::explore::SearchProgress;
 use semantics::assumptions::is_excluded;
 use semantics::budget::{Bound, Budget};
@@ -33,6 +33,9 @@ pub struct ProveResult {
     pub cause: Option<CandidateCounterexample>,
     /// What was found in other instances.
     pub other_instances: OtherInstances,
+    /// The index of a lemma that only proofs read, with the status [`HintStatus::False`], if a run
+    /// violates it and no goal is refuted.
+    pub false_lemma: Option<(usize, HintStatus)>,
     /// The limit on time or memory, or the interrupt, that ended the work early.
     pub cut: Option<Bound>,
     /// The value of `--effort`, if the prover has used it up and there is no verdict.
@@ -49,6 +52,19 @@ impl ProveResult {
             Some(theorem)
         } else {
             None
+        }
+    }
+
+    /// Returns the verdict. A false lemma counts like a violated property.
+    pub fn verdict(&self) -> Verdict {
+        if self.false_lemma.is_some() { Verdict::Violated } else { self.answer().verdict }
+    }
+
+    /// Returns what is known about the lemma with this index among those that only proofs read.
+    pub(crate) fn hint_status(&self, hint: usize) -> Option<&HintStatus> {
+        match &self.false_lemma {
+            Some((index, status)) if *index == hint => Some(status),
+            _ => self.own_answer.known.findings.last()?.hints.get(hint),
         }
     }
 
@@ -95,12 +111,16 @@ pub fn prove(
     let mut result = ProveResult {
         own_answer: own,
         other_instances: others,
+        false_lemma: None,
         cause: None,
         cut: None,
         exhausted_effort: None,
         unprovable: problem.unprovable.clone(),
     };
-    if result.answer().verdict == Verdict::Inconclusive {
+    if !result.verdict().is_negative() {
+        result.false_lemma = false_lemma(problem, &result, budget);
+    }
+    if result.verdict() == Verdict::Inconclusive {
         // A search stops somewhat before these limits, so the budget may not show them.
         let of_search = result.own_answer.known.bound().filter(|it| SUDDEN_LIMITS.contains(it));
         result.cut = budget.check().err().or(of_search);
@@ -120,6 +140,23 @@ pub fn prove(
     Ok(result)
 }
 
+/// Tests the lemmas that only proofs read and that have no proof, unless `--property` has left out
+/// some goals.
+fn false_lemma(
+    problem: &Problem<'_>,
+    result: &ProveResult,
+    budget: &Budget,
+) -> Option<(usize, HintStatus)> {
+    let all_goals = Problem::new(&problem.program, problem.analysis).for_any_inputs().goals;
+    if problem.goals != all_goals {
+        return None;
+    }
+    let mut hints = Vec::from_iter(0..problem.program.premises.hints.len());
+    hints.retain(|&hint| !matches!(result.hint_status(hint), Some(HintStatus::Proved(_))));
+    let (hint, run) = prover::refute_hints(problem.proof_task(&all_goals).program, &hints, budget)?;
+    Some((hint, HintStatus::False(Box::new(run))))
+}
+
 /// Passes on an interim answer of the scheduler, as [`prove`] describes.
 fn report_interim(
     problem: &Problem<'_>,
@@ -129,6 +166,7 @@ fn report_interim(
     let mut result = ProveResult {
         own_answer: answer.clone(),
         other_instances: OtherInstances::default(),
+        false_lemma: None,
         cause: None,
         cut: None,
         exhausted_effort: None,

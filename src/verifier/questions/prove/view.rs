@@ -74,11 +74,16 @@ fn proved(proof: &ProveCase<'_>) -> String {
     }
     let instances = scope::all_instances(program, &answer.restrictions);
     let runs = view::coverage::conditions(program, &answer.goals, &answer.coverage);
-    format!("{instances}, {}{runs}", claims.join(", and "))
+    let lemmas = scope::except_lemmas(proof.unproved_lemmas(), "proved");
+    format!("{instances}, {}{runs}{lemmas}", claims.join(", and "))
 }
 
 /// Says what goes wrong, and on which instance.
 fn refuted(proof: &ProveCase<'_>) -> String {
+    if let Some((index, _)) = proof.found.false_lemma {
+        let place = proof.sources.file_and_line(proof.program.premises.hints[index].span);
+        return format!("a run violates the lemma at {place}");
+    }
     let instance = if proof.found.other_instances.is_excluded {
         "unless you assume more about the inputs"
     } else if proof.refuting_instance().is_some() {
@@ -275,10 +280,11 @@ fn failed_proofs(proof: &ProveCase<'_>) -> Vec<(String, CandidateCounterexample)
 
 /// Shows the run that violates the first false lemma, unless a goal is refuted.
 fn false_lemma_part<'a>(proof: &ProveCase<'a>) -> Option<DocumentPart<'a>> {
-    if matches!(proof.verdict(), Verdict::Violated | Verdict::Diffluent) {
+    if proof.found.answer().verdict.is_negative() {
         return None;
     }
-    let (span, run) = proof.hints().find_map(|(span, status)| match status? {
+    let refuting = proof.found.false_lemma.as_ref().map_or(0, |&(index, _)| index);
+    let (span, run) = proof.hints().skip(refuting).find_map(|(span, status)| match status? {
         HintStatus::False(run) => Some((span, run)),
         _ => None,
     })?;

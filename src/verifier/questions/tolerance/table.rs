@@ -26,7 +26,7 @@ pub enum FaultCell {
     Holds,
     /// It fails in these runs.
     Fails(Arc<Counterexample>),
-    /// It is a lemma that has no meaning with these faults (W2203).
+    /// It is a lemma that has no meaning with these faults (E2214).
     Inapplicable,
 }
 

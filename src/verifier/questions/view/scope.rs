@@ -4,8 +4,9 @@
 //! A restriction is something that the evidence took for granted, such as FIFO channels or the
 //! limit of a `may` rule. The verdict says nothing about the runs that it excludes.
 
-use super::relation_names;
+use super::{relation_names, unvaried};
 use crate::view::labeled;
+use classifier::faultless::is_faultless_in_all_instances;
 use dedalus::program::{Premise, Program, RelationId};
 use dedalus::source::{SourceMap, Span};
 use itertools::Itertools;
@@ -27,11 +28,26 @@ pub fn all_instances(program: &Program, restrictions: &BTreeSet<Restriction>) ->
     if restrictions.iter().any(Restriction::excludes_runs) {
         text.push_str(" that the assumptions allow");
     }
-    let highlights = highlights(program, restrictions);
+    let highlights = [highlights(program, restrictions), unvaried::phrases(program)].concat();
     if !highlights.is_empty() {
         text.push_str(&format!(" ({})", highlights.join(", ")));
     }
-    text
+    text + without_errors(program)
+}
+
+/// Returns the condition of a proof that no rule fails, unless the rules alone show that.
+pub(crate) fn without_errors(program: &Program) -> &'static str {
+    if is_faultless_in_all_instances(program) { "" } else { ", in runs without errors" }
+}
+
+/// Returns the end of a positive verdict that says nothing about some lemmas. `status` is a
+/// participle such as `checked`.
+pub(crate) fn except_lemmas(count: usize, status: &str) -> String {
+    if count == 0 {
+        return String::new();
+    }
+    let verb = if count == 1 { "is" } else { "are" };
+    format!("; {} {verb} not {status}", counted(count as u64, "lemma"))
 }
 
 /// Iterates over the author's relations whose facts a proof varies.

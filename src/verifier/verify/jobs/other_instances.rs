@@ -4,6 +4,7 @@
 //! An instance that refutes a goal is read again from its text, and decided like any other, so a
 //! bug in the generator cannot cause a wrong verdict.
 
+pub(super) mod errors;
 mod suggest;
 
 use super::lead_search::LEAD_SEARCH;

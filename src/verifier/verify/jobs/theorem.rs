@@ -78,7 +78,16 @@ pub(super) fn apply_theorem(theorem: Theorem, request: &JobRequest<'_, '_>) -> E
         InputDomain::Unknown => Err(MayFail),
         // A search has already evaluated the instance.
         InputDomain::Given if request.known.outcome.holds() => Ok(Evidence::default()),
-        InputDomain::Given => evaluate_instance(program, request.budget),
+        InputDomain::Given => {
+            let needs_model = request.plan.search.lists_all_models();
+            match evaluate_instance(program, needs_model, request.budget) {
+                Ok(evidence) if needs_model && !evidence.models_complete => {
+                    info!("leaving the outcome to a search, because a single run did not find it");
+                    return Evidence::default();
+                }
+                result => result,
+            }
+        }
     };
 
     match about_instance {
@@ -93,9 +102,13 @@ pub(super) fn apply_theorem(theorem: Theorem, request: &JobRequest<'_, '_>) -> E
 }
 
 /// Returns the ultimate model of a confluent instance, and the rules that cannot fail in it.
-fn evaluate_instance(program: &Program, budget: &Budget) -> Result<Evidence, MayFail> {
+fn evaluate_instance(
+    program: &Program,
+    needs_model: bool,
+    budget: &Budget,
+) -> Result<Evidence, MayFail> {
     let mut evidence = Evidence::default();
-    if let Some(model) = compute_model(program, budget)? {
+    if let Some(model) = compute_model(program, needs_model, budget)? {
         evidence.certain = Some(model.iter().cloned().collect());
         evidence.models = vec![model];
         evidence.models_found = 1;
@@ -113,10 +126,18 @@ fn evaluate_instance(program: &Program, budget: &Budget) -> Result<Evidence, May
 
 /// Returns the ultimate model of a confluent instance, or `None` if that takes too much work. The
 /// verdict does not depend on it.
-fn compute_model(program: &Program, budget: &Budget) -> Result<Option<UltimateModel>, MayFail> {
+fn compute_model(
+    program: &Program,
+    needs_model: bool,
+    budget: &Budget,
+) -> Result<Option<UltimateModel>, MayFail> {
     let Some(datalog_result) = datalog_model::ultimate_model(program, budget) else {
         // Outside Dedalus⁺, a rule may fail under some schedules only, so one run would not tell.
-        return if is_faultless(program) { simulate_model(program, budget) } else { Err(MayFail) };
+        return if is_faultless(program) {
+            simulate_model(program, needs_model, budget)
+        } else {
+            Err(MayFail)
+        };
     };
 
     match datalog_result {
@@ -129,19 +150,25 @@ fn compute_model(program: &Program, budget: &Budget) -> Result<Option<UltimateMo
 }
 
 /// Returns the ultimate model of one fair run, which in a confluent instance is that of all runs.
-/// Returns `None` if the program is large, or if the run does not reach a loop soon.
-fn simulate_model(program: &Program, budget: &Budget) -> Result<Option<UltimateModel>, MayFail> {
+/// Returns `None` if the run does not reach a loop soon, or if the program is large and the question
+/// does not need the model.
+fn simulate_model(
+    program: &Program,
+    needs_model: bool,
+    budget: &Budget,
+) -> Result<Option<UltimateModel>, MayFail> {
     const MAX_STEPS_PER_NODE: usize = 200;
     const MAX_FACTS: usize = 2_000;
     const MAX_RULES: usize = 2_000;
 
-    if program.facts.len() > MAX_FACTS || program.rules.len() > MAX_RULES {
+    let is_large = program.facts.len() > MAX_FACTS || program.rules.len() > MAX_RULES;
+    if is_large && !needs_model {
         return Ok(None);
     }
     let max_steps = MAX_STEPS_PER_NODE * program.nodes.len().max(1);
     let budget = Budget {
         max_transitions: budget.max_transitions.min(max_steps),
-        max_facts: budget.max_facts.min(MAX_FACTS),
+        max_facts: if needs_model { budget.max_facts } else { budget.max_facts.min(MAX_FACTS) },
         ..budget.clone()
     };
 

@@ -4,10 +4,11 @@
 //! them is *bare*. Callers give an instance as source text, such as `nodes a, b; vote(#a, 1)@1;`,
 //! because an answer prints it for `--instance`, and must then lead to the same program.
 
+mod roles;
+
 use crate::read::{ReadResult, analyze_all_sizes, read_with_instance};
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::program::{Constant, Program};
-use itertools::Itertools;
 use model::{Lowered, Model, ResolveOptions};
 use prover::lattice_laws;
 use semantics::assumptions;
@@ -39,37 +40,52 @@ impl BareProgram {
     /// values in this instance. The result lists those that differ among its
     /// [`given_constants`](Program::given_constants).
     pub fn with_instance(&self, text: &str, sizes: &[(String, i64)]) -> ReadResult {
-        let declared = self.model.definitions.values();
-        let mut changed = sizes.to_vec();
-        changed.retain(|(name, size)| declared.get(name) != Some(&Constant::Int(*size)));
-
-        let mut read = if changed.is_empty() {
-            self.lower(text)
-        } else {
-            // Read the program exactly as a command with `--const` and `--instance` would.
-            let mut inputs = self.inputs.clone();
-            for (name, size) in changed {
-                inputs.retain(|input| !input.sets_constant(&name));
-                inputs.push(SourceInput::Constant(format!("{name}={size}")));
-            }
-            read_with_instance(&inputs, &self.options, text)
-        };
+        let changed = self.changed_sizes(sizes);
+        let mut read =
+            if changed.is_empty() { self.lower(text) } else { self.with_sizes(text, changed) };
         read.diagnostics.retain(Diagnostic::is_error);
         read
     }
 
-    /// Returns the program with an instance that a user wrote, which must satisfy the assumptions.
-    pub(super) fn with_user_instance(&self, text: &str) -> ReadResult {
+    /// Returns the program with an instance that a user wrote, which must satisfy the assumptions
+    /// and keep the roles of `original`. A constant that sizes a role follows the instance, unless
+    /// `--const` sets it.
+    pub(super) fn with_user_instance(&self, text: &str, original: &Program) -> ReadResult {
         let mut read = self.lower(text);
         let Some((program, _)) = &read.program else { return read };
-        if let Some(error) = assumptions::breach_diagnostic(program) {
-            read.diagnostics.push(error);
-            return ReadResult::failed(read.sources, read.diagnostics);
+        let is_set = |name: &str| self.inputs.iter().any(|input| input.sets_constant(name));
+        let mut sizes = self.changed_sizes(&program.sizes_in_instance());
+        sizes.retain(|(name, size)| *size > 0 && !is_set(name));
+        if !sizes.is_empty() {
+            return self.with_sizes(text, sizes);
         }
 
-        read.diagnostics.extend(empty_role_warnings(program));
-        read.diagnostics.extend(other_size_warnings(program));
-        read
+        let mut errors = roles::errors(original, program);
+        errors.retain(|error| !read.sources.silences(error));
+        errors.extend(assumptions::breach_diagnostic(program));
+        if errors.is_empty() {
+            return read;
+        }
+        read.diagnostics.extend(errors);
+        ReadResult::failed(read.sources, read.diagnostics)
+    }
+
+    /// Returns the sizes that differ from the values of their constants.
+    fn changed_sizes(&self, sizes: &[(String, i64)]) -> Vec<(String, i64)> {
+        let declared = self.model.definitions.values();
+        let mut changed = sizes.to_vec();
+        changed.retain(|(name, size)| declared.get(name) != Some(&Constant::Int(*size)));
+        changed
+    }
+
+    /// Reads the program exactly as a command with `--const` and `--instance` would.
+    fn with_sizes(&self, text: &str, sizes: Vec<(String, i64)>) -> ReadResult {
+        let mut inputs = self.inputs.clone();
+        for (name, size) in sizes {
+            inputs.retain(|input| !input.sets_constant(&name));
+            inputs.push(SourceInput::Constant(format!("{name}={size}")));
+        }
+        read_with_instance(&inputs, &self.options, text)
     }
 
     fn lower(&self, text: &str) -> ReadResult {
@@ -90,45 +106,4 @@ impl BareProgram {
         let analysis = analyze_all_sizes(&program, &self.model, &instance, &options);
         ReadResult { sources, program: Some((program, analysis)), diagnostics, open: None }
     }
-}
-
-/// Warns about each role that rules read, but to which the instance gives no node.
-fn empty_role_warnings(program: &Program) -> Vec<Diagnostic> {
-    let mut warnings = Vec::new();
-    for &role in &program.premises.roles {
-        let mut rules = program.rules_with_initial();
-        let is_read = rules.any(|rule| rule.reads().any(|read| read == role));
-        let is_empty = program.facts.iter().all(|given| given.fact.relation != role);
-        if is_read && is_empty {
-            let name = &program.relation(role).name;
-            let message = format!("no node of the instance has the role `{name}`");
-            let help =
-                format!("`--instance` replaces the facts of `{name}` too, so list them there");
-            warnings.push(Diagnostic::new(codes::EMPTY_ROLE, message).help(help));
-        }
-    }
-    warnings
-}
-
-/// Warns about each constant that the program reads as the size of a role, if the instance gives
-/// that role another size.
-fn other_size_warnings(program: &Program) -> Vec<Diagnostic> {
-    let mut warnings = Vec::new();
-    for size in program.premises.sizes.iter().filter(|size| !size.matches_instance(program)) {
-        let name = &size.constant;
-        let roles = size.roles.iter().map(|&role| format!("`{}`", program.relation(role).name));
-        let roles = roles.format(" and ");
-        let help = match size.in_instance(program) {
-            // Another warning says that the role is empty.
-            Some(0) => continue,
-            Some(members) => format!("add `--const {name}={members}`"),
-            None => format!("give each role that `{name}` sizes that many nodes"),
-        };
-        let value = &program.constants[name];
-        let message =
-            format!("`{name}` is {value}, which is not the size of {roles} in the instance");
-        let warning = Diagnostic::at(codes::OTHER_ROLE_SIZE, size.uses[0], message, "read here");
-        warnings.push(warning.help(help));
-    }
-    warnings
 }

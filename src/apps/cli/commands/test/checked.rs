@@ -317,7 +317,7 @@ impl<'b> CheckedProgram<'b> {
         let mut settings = Settings { theorems: true, ..self.settings.clone() };
         let subject = settings.load_for_proof(self.budget)?;
         let found = settings.find_proof(&subject, self.budget, &mut |_| (), &mut |_| ())?;
-        Ok(found.answer().verdict)
+        Ok(found.verdict())
     }
 
     fn check_inconclusive(&self, bound: Option<&str>) -> Result<(), String> {

@@ -30,12 +30,12 @@ const MAX_STATES: usize = 12_000;
 const MAX_STEPS: usize = 3_000;
 
 /// A run ends when a state has this many rows, because matching would take too long.
-const MAX_ROWS: usize = 200;
+pub(super) const MAX_ROWS: usize = 200;
 
 /// Leaving out steps finds only a local minimum, so this many runs are shortened and compared.
 const MAX_VIOLATIONS: usize = 8;
 
-const MAX_FACTS_PER_STEP: usize = 1024;
+pub(super) const MAX_FACTS_PER_STEP: usize = 1024;
 
 /// The prover's units of work that each row of a state is charged.
 const WORK_PER_ROW: u64 = 2;
@@ -107,7 +107,7 @@ fn instance_for_run(
     Some(instance)
 }
 
-fn steps_of_run(
+pub(super) fn steps_of_run(
     instance: &Program,
     set: SampleSet,
     seed: u64,
@@ -191,7 +191,7 @@ pub(crate) fn sample_steps(
 /// A run that ends in a state which a lemma forbids.
 #[derive(Debug, Clone)]
 pub struct SimulatedViolation {
-    /// The instance of the run. Its `may` rules have no limits, because proofs assume none.
+    /// The instance of the run. Its `may` rules may lack their limits, which proofs do not assume.
     pub program: Program,
     /// That instance as `--instance` reads it, unless it is the program's own.
     pub instance: Option<String>,
@@ -209,6 +209,15 @@ impl SimulatedViolation {
     }
 }
 
+/// Returns whether the states of a run have all that a cube reads. They have only the join of the
+/// lattice values that a step sends.
+pub(super) fn is_recorded(rules: &ClausalProgram, cube: &Cube) -> bool {
+    let reads_sent_parts = |(aspect, predicate): RelationAspect| {
+        matches!(aspect, Aspect::Flying | Aspect::Sent) && rules.predicates[predicate].is_part
+    };
+    !cubes::tables(cube).any(reads_sent_parts)
+}
+
 /// Repeats the runs of [`SampleSet::Training`], and returns a short one in which a state matches a
 /// cube. It prefers the program's own instance.
 pub(crate) fn find_violation(
@@ -217,11 +226,7 @@ pub(crate) fn find_violation(
     cube: &Cube,
     budget: &Budget,
 ) -> Option<SimulatedViolation> {
-    // A run records only the join of the lattice values that a step sends.
-    let reads_sent_parts = |(aspect, predicate): RelationAspect| {
-        matches!(aspect, Aspect::Flying | Aspect::Sent) && rules.predicates[predicate].is_part
-    };
-    if cubes::tables(cube).any(reads_sent_parts) {
+    if !is_recorded(rules, cube) {
         return None;
     }
 
@@ -250,7 +255,7 @@ pub(crate) fn find_violation(
     violations.take(MAX_VIOLATIONS).min_by_key(|run| (run.instance.is_some(), run.records.len()))
 }
 
-fn run_until_match(mut recorder: Recorder<'_>, cube: &Cube) -> Option<Vec<StepRecord>> {
+pub(super) fn run_until_match(mut recorder: Recorder<'_>, cube: &Cube) -> Option<Vec<StepRecord>> {
     let mut matcher = CubeMatcher::new(cube);
     let mut records = Vec::new();
     loop {
@@ -266,7 +271,7 @@ fn run_until_match(mut recorder: Recorder<'_>, cube: &Cube) -> Option<Vec<StepRe
 }
 
 /// Leaves out one step after the other, as long as `replay` still finds the violation.
-fn shortened(
+pub(super) fn shortened(
     mut records: Vec<StepRecord>,
     replay: impl Fn(Vec<ScheduledStep>) -> Option<Vec<StepRecord>>,
 ) -> Vec<StepRecord> {

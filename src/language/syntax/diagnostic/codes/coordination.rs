@@ -22,12 +22,4 @@ codes! {
          `shorter`, `timely` and `durable`.\n\n\
          wrong: message = 1.5\n\
          right: messages = 2";
-
-    PLAN_LOSES_TOLERANCE = "W1403", "a plan that message loss breaks",
-        "The program tolerates message loss, for example by retrying, \
-         but with the plan it does not: a node may wait forever\n\
-         for a number or an acknowledgement. `coordinate` assumes that \
-         no message is lost, unless an option allows it.\n\n\
-         wrong: watershed coordinate program.ded\n\
-         right: watershed coordinate --omissions 1 program.ded";
 }

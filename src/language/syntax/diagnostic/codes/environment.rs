@@ -200,21 +200,9 @@ codes! {
          wrong: durable got; go(#a)@1; got() :- go();\n\
          right: durable got; go(#a)@1; got() :- go(); keep got;";
 
-    EMPTY_ROLE = "W2141", "an instance in which a role has no nodes",
-        "The members of a role are input facts, which `--instance` replaces. \
-         Without them, rules that need the role never\n\
-         apply, and `converge` among it compares nothing. \
-         List them in the instance: `nodes a, b; replica(a); replica(b);`.";
-
     UNKNOWN_SWITCH_VALUE = "W2143", "a `--const` that no rule tests for",
         "A condition such as `bug == no_fencing` lets a constant switch a rule on or off. \
          If `--const` gives it a\n\
          symbol that no such condition mentions, you get the answer \
          for a variant that you may not mean, so check the spelling.";
-
-    OTHER_ROLE_SIZE = "W2144", "an instance in which a role does not have its declared size",
-        "With `nodes replica[n];`, a rule that reads `n` means the number of replicas. \
-         `--instance` replaces the replicas, but\n\
-         leaves `n` as it is, so a quorum may be too small or too large. \
-         Set the constant too, as in `--const n=4`.";
 }

@@ -31,12 +31,6 @@ codes! {
          wrong: go(#a)@1; got()@next :- go(); lemma never kept got(#N), notin go(#N);\n\
          right: go(#a)@1; got()@next :- go(); lemma never kept got(#N), notin ever go(#N);";
 
-    LEMMA_NOT_TESTED = "W2203", "a lemma that is not tested with crashes",
-        "`notin` in a lemma means \"in no step of the run\", \
-         so a search tests the lemma at the end of fair runs,\n\
-         where it cannot see the facts of crashed nodes. With `--crashes`, \
-         such a lemma is neither tested nor used.";
-
     PROOF_WITHDRAWN = "W2205", "internal error: a proof that a run contradicts",
         "Before Watershed reports a proof for every network, \
          it runs small instances, and checks that everything the proof\n\
@@ -60,31 +54,6 @@ codes! {
          does without the assumption. A proof that succeeds anyway is valid, \
          but one that needs this item cannot succeed.";
 
-    IDLE_ASSUMPTION = "W2209", "an assumption about facts that a proof does not vary",
-        "A proof varies the network and the inputs. A relation is no input if it has a rule, \
-         even one that a `const`\n\
-         switches off, and its facts stay as written if one of them has a body. \
-         An assumption about it therefore does not\n\
-         extend the proof to other values.\n\n\
-         unsure: assume never skew(X), X > 5; skew(#a, 1); skew(0) :- 1 == 2;\n\
-         sure:   assume never skew(X), X > 5; skew(#a, 1);";
-
-    IDLE_NODES = "W2210", "a proof in which further nodes lack their initial state",
-        "A fact that names its node is given to that node alone, however large the network is. \
-         If nodes need such a fact\n\
-         to act, a proof \"for any number of nodes\" only adds bystanders. \
-         Leave out the location, or give the fact a body.\n\n\
-         unsure: nodes worker[2]; phase(#worker1, idle)@1; phase(#worker2, idle)@1;\n\
-         sure:   nodes worker[2]; phase(#W, idle)@1 :- worker(W);";
-
-    UNCHECKED_DIVISION = "W2211", "a division that a proof assumes to succeed",
-        "A proof says nothing about instances in which a rule fails with a runtime error, \
-         and does not show that there are\n\
-         none. Compare the divisor with 0 earlier in the rule, so that the division \
-         cannot fail.\n\n\
-         unsure: share(100 / N) :- users(N);\n\
-         sure:   share(100 / N) :- users(N), N != 0;";
-
     LEMMA_BESIDE_TIMELY = "E2212", "a lemma that could change which runs are timely",
         "To test a lemma about whole runs, a search lets each node remember the facts that the \
          lemma reads. But `timely`\n\
@@ -102,4 +71,27 @@ codes! {
          wrong: v(#a, 1); got(#b, X)@async :- v(#a, X); keep got; e(X) :- got(X); output got = e;\n\
          right: v(#a, 1); got(#b, X)@async :- v(#a, X); keep got; e(#b, X) :- v(#a, X); \
          output got = e;";
+
+    LEMMA_NOT_TESTED = "E2214" | "W2203", "a lemma that cannot be tested with crashes",
+        "`notin` in a lemma means \"in no step of the run\", \
+         so a search tests the lemma at the end of fair runs,\n\
+         where it cannot see the facts of crashed nodes. With `--crashes`, \
+         write it with `ever` for `prove`, or select\n\
+         other goals with `--property`. `// allow: E2214` leaves it out, and the headline says so.";
+
+    FAILS_ELSEWHERE = "E2215" | "W2211", "a rule that fails in another instance",
+        "A proof is only about runs without errors, so `prove` also tries small networks and \
+         inputs that the assumptions\n\
+         allow. Guard the rule, or rule out the instance with `assume never`.\n\n\
+         wrong: users(#a, 5); share(100 / N) :- users(N);\n\
+         right: users(#a, 5); share(100 / N) :- users(N), N != 0;";
+
+    BROKEN_ROLES = "E2216" | "W2141" | "W2144", "an instance that breaks the roles",
+        "`--instance` replaces the members of each role, but the rules still mean what the \
+         declaration says. So each role\n\
+         needs a member, no node has two roles, and the nodes without one are those that the \
+         program names. A constant\n\
+         that sizes a role takes the size in the instance, which must then agree with `--const`.\n\n\
+         wrong: --instance 'nodes x; client(x); server(x);'\n\
+         right: --instance 'nodes x, y; client(x); server(y);'";
 }

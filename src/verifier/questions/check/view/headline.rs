@@ -39,6 +39,7 @@ pub fn headline(case: &CheckCase<'_>) -> Headline {
     }
     if verdict.is_positive() {
         meaning += &coverage::conditions(case.program, &case.answer.goals, &case.answer.coverage);
+        meaning += &scope::except_lemmas(case.program.premises.unsearched_lemmas(), "checked");
     }
     Headline::new(verdict.name(), tone, meaning)
 }

@@ -9,6 +9,9 @@ use dedalus::source::Span;
 use prover::{CandidateCounterexample, HintStatus, Remark, Remedy};
 use verify::{Goal, GoalStatus, Verdict};
 
+const FALSE_LEMMA: &str = "if this run is legitimate, weaken the false lemma until it allows its \
+    end; otherwise the lemma has found a bug in the program";
+
 /// Returns the suggestions, as clauses without a full stop.
 pub(crate) fn steps(proof: &ProveCase<'_>) -> Vec<String> {
     let mut steps = Vec::from_iter(view::advice_on_false_lemma(&proof.case()));
@@ -19,6 +22,12 @@ pub(crate) fn steps(proof: &ProveCase<'_>) -> Vec<String> {
         steps.push(step.to_string());
     }
     steps.extend(advice_on_inputs(proof));
+    if proof.is_proved() {
+        steps.extend(view::unvaried::advice(proof.program));
+    }
+    if proof.found.false_lemma.is_some() {
+        steps.push(FALSE_LEMMA.to_string());
+    }
     if proof.verdict() == Verdict::Inconclusive {
         steps.extend(steps_toward_proof(proof));
     }
@@ -105,9 +114,7 @@ fn steps_toward_proof(proof: &ProveCase<'_>) -> Vec<String> {
             proof.sources.file_and_line(span)
         ));
     } else if proof.hints().any(|(_, status)| matches!(status, Some(HintStatus::False(_)))) {
-        let step = "if this run is legitimate, weaken the false lemma until it allows its end; \
-            otherwise the lemma has found a bug in the program";
-        steps.push(step.to_string());
+        steps.push(FALSE_LEMMA.to_string());
     } else if let Some((_, story)) = with_counterexample.or(failed.first()) {
         steps.extend(advice_on_timers(proof, story));
         steps.push(advice_on_story(story));

@@ -1,34 +1,21 @@
-//! Warns about the divisions that a proof takes for granted.
-//!
-//! A proof leaves out every instance with a runtime error, which may be the author's own. We accept
-//! only divisors that evidently are not 0.
+//! Finds the rules whose divisors evidently are not 0 in any instance that the assumptions allow.
 
 use dedalus::aggregate::AggregateBehavior;
-use dedalus::diagnostic::{Diagnostic, codes};
-use dedalus::function::Function;
-use dedalus::program::clauses::FunctionClauses;
 use dedalus::program::rule::BinaryOperator;
 use dedalus::program::{
     Atom, Condition, Expr, HeadTerm, Premise, Program, RelationId, Rule, Term, Value, scalar,
 };
 use itertools::Itertools;
-use std::any::Any;
-use std::collections::BTreeSet;
 
-/// Returns a warning for each rule that may divide by zero.
-pub(super) fn warnings(program: &Program) -> Vec<Diagnostic> {
-    let rules = program.rules_with_initial().filter(|rule| {
-        unguarded_divisors(rule).any(|divisor| !is_nonzero_column(program, rule, divisor))
-    });
-    let clauses = called_clauses(program).into_iter();
-    let clauses = clauses.filter(|clause| unguarded_divisors(clause).next().is_some());
-
-    let warning = |span| {
-        let message = "the proof assumes that this rule never divides by zero";
-        Diagnostic::at(codes::UNCHECKED_DIVISION, span, message, "not ruled out")
-            .help("compare the divisor with 0 earlier in the body, as in `N != 0`")
-    };
-    rules.chain(clauses).map(|rule| rule.span).unique().map(warning).collect()
+/// Returns whether a rule never divides by zero.
+pub(super) fn are_nonzero(program: &Program, rule: &Rule) -> bool {
+    // The value of `n - 1` says nothing about other sizes.
+    let is_fixed = !program.reads_size(rule.span);
+    let mut divisors = rule.exprs().flat_map(|expr| unguarded_in(expr, &rule.conditions));
+    divisors.all(|divisor| match divisor {
+        _ if is_fixed && constant(divisor).is_some_and(|value| value != Value::Int(0)) => true,
+        _ => is_nonzero_column(program, rule, divisor),
+    })
 }
 
 /// Returns whether a divisor is a variable that comes from a column without zeros.
@@ -41,32 +28,7 @@ fn is_nonzero_column(program: &Program, rule: &Rule, divisor: &Expr) -> bool {
     })
 }
 
-/// Returns the clauses of the declared functions that rules call, directly or not.
-fn called_clauses(program: &Program) -> Vec<&Rule> {
-    let mut called = BTreeSet::new();
-    let mut clauses = Vec::new();
-    let mut worklist: Vec<&Rule> = program.rules_with_initial().collect();
-    while let Some(caller) = worklist.pop() {
-        for expr in caller.exprs().flat_map(Expr::subexpressions) {
-            if let Expr::Apply(Function::UserDefined(function), _) = expr
-                && called.insert(&function.name)
-                && let Some(body) =
-                    (&*function.definition.body as &dyn Any).downcast_ref::<FunctionClauses>()
-                && let Some(written) = body.written.get()
-            {
-                clauses.extend(written);
-                worklist.extend(written);
-            }
-        }
-    }
-    clauses
-}
-
-fn unguarded_divisors(rule: &Rule) -> impl Iterator<Item = &Expr> {
-    rule.exprs().flat_map(|expr| unguarded_in(expr, &rule.conditions))
-}
-
-/// Iterates over the divisors in an expression that are neither a constant other than 0, nor
+/// Iterates over the divisors in an expression that are neither a number other than 0, nor
 /// compared with one in time. `conditions` are those of its body, in the order of evaluation.
 fn unguarded_in<'e>(expr: &'e Expr, conditions: &'e [Condition]) -> impl Iterator<Item = &'e Expr> {
     let is_earlier = |condition: &&Condition| match condition {
@@ -85,9 +47,9 @@ fn unguarded_in<'e>(expr: &'e Expr, conditions: &'e [Condition]) -> impl Iterato
         }
         _ => None,
     });
-    divisors.filter(move |divisor| match constant(divisor) {
-        Some(value) => value == Value::Int(0),
-        None => guards.iter().all(|guard| holds_for_zero(guard, divisor) != Some(false)),
+    divisors.filter(move |divisor| match **divisor {
+        Expr::Constant(value) => value == Value::Int(0),
+        _ => guards.iter().all(|guard| holds_for_zero(guard, divisor) != Some(false)),
     })
 }
 
@@ -98,10 +60,15 @@ fn constant(expr: &Expr) -> Option<Value> {
     scalar::evaluate(expr, &|_| unreachable!("the expression has no variable")).ok()
 }
 
-/// If a condition compares `operand` with a constant, returns whether it holds for the value 0.
+/// If a condition compares `operand` with a number, returns whether it holds for the value 0.
 fn holds_for_zero(condition: &Condition, operand: &Expr) -> Option<bool> {
     let Condition::Compare { comparator, left, right, .. } = condition else { return None };
-    let value = |side| if side == operand { Some(Value::Int(0)) } else { constant(side) };
+    // A size is at least 1, so it compares with 0 alike in all instances. `n - 1` does not.
+    let value = |side: &Expr| match *side {
+        _ if side == operand => Some(Value::Int(0)),
+        Expr::Constant(value) => Some(value),
+        _ => None,
+    };
     scalar::compare(*comparator, value(left)?, value(right)?, false).ok()
 }
 
@@ -123,6 +90,7 @@ fn excludes_zero(program: &Program, relation: RelationId, column: usize) -> bool
     let writes_nonzero = |rule: &Rule| match &rule.head.terms[rule.head.terms.len() - from_end] {
         // An empty group has no row.
         HeadTerm::Aggregate(aggregate) => aggregate.function.behavior() == AggregateBehavior::Count,
+        HeadTerm::Expr(_) if program.reads_size(rule.span) => false,
         HeadTerm::Expr(expr) => constant(expr).is_some_and(|value| value != Value::Int(0)),
     };
     let mut rules = program.rules_with_initial().filter(|rule| rule.head.relation == relation);

@@ -1,36 +1,39 @@
-//! Warns if a proof varies less than its author probably expects (semantics §1, *Assumptions*).
+//! Finds what a proof varies less than its author probably expects (semantics §1, *Assumptions*), so
+//! that the headline can say it.
 
-use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::program::{
     Atom, Destination, Expr, HeadTerm, InitialFact, Premise, Program, RelationId, Rule, RuleKind,
     Spelling, Term, Value, When,
 };
 use dedalus::source::Span;
 use itertools::Itertools;
+use render::words::conjoined;
 use std::collections::BTreeSet;
 
-/// Warns about each assumption that reads only facts which are the same in all instances.
-pub(super) fn idle_assumptions(program: &Program) -> Vec<Diagnostic> {
-    let mut warnings = Vec::new();
-    for (premise, span) in &program.premises.assumptions {
-        let reads = premise.reads();
-        let Some(&first) = reads.first() else { continue };
-        if reads_varied_facts(program, reads) || compares_nodes(program, premise) {
-            continue;
-        }
-
-        let name = &program.relation(first).name;
-        let message = format!("this assumption is about `{name}`, which a proof does not vary");
-        let label = "other facts are not covered";
-        let mut warning = Diagnostic::at(codes::IDLE_ASSUMPTION, *span, message, label);
-        if let Some(rule) = program.rules_with_initial().find(|rule| rule.head.relation == first) {
-            warning = warning.with_label(rule.span, format!("because this defines `{name}`"));
-        }
-        warnings.push(warning.help(
-            "give the facts that should vary to a relation without rules, or remove the assumption",
-        ));
+/// Returns the phrases for the headline of an answer about all instances.
+pub(super) fn phrases(program: &Program) -> Vec<String> {
+    let name = |id: RelationId| format!("`{}`", program.relation(id).name);
+    let mut phrases = Vec::new();
+    let assumed = Vec::from_iter(assumed_in_vain(program).map(name));
+    if !assumed.is_empty() {
+        phrases.push(format!("{} as defined", conjoined(&assumed, usize::MAX)));
     }
-    warnings
+    if let Some((given, _)) = lacking_fact(program) {
+        phrases.push(format!("further nodes start without {}", name(given.fact.relation)));
+    }
+    phrases
+}
+
+/// Iterates over the derived relations that an assumption seems to let vary, although it reads only
+/// facts which are the same in all instances. The headline names the fixed inputs anyway.
+fn assumed_in_vain(program: &Program) -> impl Iterator<Item = RelationId> {
+    let premises = program.premises.assumptions.iter().filter(|(premise, span)| {
+        !reads_varied_facts(program, premise.reads())
+            && !compares_nodes(program, premise)
+            && !program.reads_size(*span)
+    });
+    let read = premises.flat_map(|(premise, _)| premise.reads());
+    read.filter(|&id| !program.relation(id).is_edb() && !program.is_helper(id)).unique()
 }
 
 /// Returns whether an assumption compares different nodes by facts that further nodes can have, and
@@ -44,6 +47,12 @@ fn compares_nodes(program: &Program, premise: &Premise) -> bool {
 /// Returns whether some relations depend on the network or on a free input.
 fn reads_varied_facts(program: &Program, relations: Vec<RelationId>) -> bool {
     let is_read = program.cone_of_influence(relations.into_iter());
+    if program
+        .rules_with_initial()
+        .any(|it| is_read[it.head.relation] && program.reads_size(it.span))
+    {
+        return true;
+    }
     let mut read = RelationId::range(is_read.len()).filter(|&id| is_read[id]);
     if read.any(|id| program.is_free_input(id) || program.relation(id).builtin) {
         return true;
@@ -60,8 +69,9 @@ fn reads_varied_facts(program: &Program, relations: Vec<RelationId>) -> bool {
     })
 }
 
-/// Warns if further nodes lack a fact that the named ones need in order to act.
-pub(super) fn idle_nodes(program: &Program) -> Option<Diagnostic> {
+/// Returns a fact that further nodes lack although the named ones need it in order to act, with the
+/// role of those that have it.
+fn lacking_fact(program: &Program) -> Option<(&InitialFact, Option<RelationId>)> {
     let roles = prover::roles(program);
     // A model of a single node is not about the size of the network.
     if roles.is_empty() && program.nodes.len() == 1 {
@@ -96,10 +106,8 @@ pub(super) fn idle_nodes(program: &Program) -> Option<Diagnostic> {
             continue;
         }
 
-        let role = role.map(|&(role, _)| role);
-        if let Some(&action) = all_actions.difference(&actions_without(program, &[relation])).next()
-        {
-            return Some(idle_nodes_warning(program, given, role, action));
+        if !all_actions.is_subset(&actions_without(program, &[relation])) {
+            return Some((given, role.map(|&(role, _)| role)));
         }
     }
     None
@@ -172,32 +180,22 @@ fn is_action(program: &Program, rule: &Rule) -> bool {
     }
 }
 
-fn idle_nodes_warning(
-    program: &Program,
-    given: &InitialFact,
-    role: Option<RelationId>,
-    action: Span,
-) -> Diagnostic {
+/// Says how further nodes can get a fact that they lack.
+pub(crate) fn advice(program: &Program) -> Option<String> {
+    let (given, role) = lacking_fact(program)?;
     let name = &program.relation(given.fact.relation).name;
     let columns = given.fact.values.iter().map(|&value| program.show_value(value));
     let step = if let When::Step(step) = given.when { format!("@{step}") } else { String::new() };
-    let help = match role {
+    Some(match role {
         Some(role) if given.when == When::Step(1) => {
             let role = &program.relation(role).name;
             let terms = std::iter::once("#N".to_string()).chain(columns).join(", ");
-            format!("to give it to every {role}, write `{name}({terms})@1 :- {role}(N);` instead")
+            format!("to give `{name}` to every {role}, write `{name}({terms})@1 :- {role}(N);`")
         }
         _ if program.spelling == Spelling::Hash => {
-            format!(
-                "to give it to every node, write `{name}({}){step};` instead",
-                columns.format(", ")
-            )
+            let columns = columns.format(", ");
+            format!("to give `{name}` to every node, write `{name}({columns}){step};`")
         }
-        _ => format!("to let the proof choose who has it, derive `{name}` from an input"),
-    };
-
-    let message = format!("in this proof, further nodes start without `{name}`");
-    Diagnostic::at(codes::IDLE_NODES, given.span, message, "only for the nodes that are named")
-        .with_label(action, "a node needs it for this rule")
-        .help(help)
+        _ => format!("to let the proof choose who has `{name}`, derive it from an input"),
+    })
 }
