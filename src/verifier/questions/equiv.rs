@@ -4,15 +4,17 @@ mod answer;
 mod behaviors;
 pub mod question;
 pub mod signature;
+pub mod vacuity;
 pub mod view;
 
 use crate::error::both;
+use crate::keywords::EquivVerdict;
 use crate::load::LoadedProgram;
 use crate::{Error, Settings};
-use dedalus::diagnostic::{Diagnostic, codes};
-use question::{EquivRequirement, EquivResult, OutcomeComparison};
+use question::{EquivRequirement, EquivResult};
 use search::explore::SearchProgress;
 use semantics::budget::Budget;
+use vacuity::EmptyComparison;
 use verify::read::AnalyzedProgram;
 use verify::ultimate_models::ExhaustiveOptions;
 
@@ -32,6 +34,8 @@ pub struct EquivCase {
     pub unmatched: Vec<String>,
     /// The result of comparing them.
     pub compared: EquivResult,
+    /// Why they agree only vacuously, if that is so.
+    pub vacuity: Option<EmptyComparison>,
 }
 
 /// Loads the two programs of a comparison.
@@ -79,26 +83,13 @@ impl EquivCase {
         }
 
         let files = ["the first program", "the second program"].map(|name| vec![name.to_string()]);
-        Ok(EquivCase { files, shell_words: Default::default(), sides, unmatched, compared })
+        let vacuity = vacuity::examine(&sides, &unmatched, &compared);
+        let shell_words = Default::default();
+        Ok(EquivCase { files, shell_words, sides, unmatched, compared, vacuity })
     }
 
-    /// Returns a warning about the first program if it refines the second, but takes none of its
-    /// inputs.
-    pub fn warning(&self) -> Option<Diagnostic> {
-        let EquivResult { comparison, takes_inputs, unaccepted, .. } = &self.compared;
-        if !matches!(comparison, OutcomeComparison::Same) || *takes_inputs || unaccepted.is_empty()
-        {
-            return None;
-        }
-
-        let AnalyzedProgram { sources, program, .. } = &self.sides[0];
-        let message = "this program takes none of the other's inputs, so only runs without inputs \
-                       were compared";
-        let mut warning = Diagnostic::new(codes::TAKES_NO_INPUT, message)
-            .help("check that the bodies of its `may` rules can be true");
-        if let Some(rule) = program.may_rules().next() {
-            warning = warning.or_at(rule.span, "never applies");
-        }
-        if sources.silences(&warning) { None } else { Some(warning) }
+    /// Returns the first word of the answer.
+    pub fn verdict(&self) -> EquivVerdict {
+        if self.vacuity.is_some() { EquivVerdict::Vacuous } else { self.compared.verdict() }
     }
 }

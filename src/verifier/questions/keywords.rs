@@ -114,6 +114,7 @@ keywords! {
         Same = "same",
         Refines = "refines",
         Different = "different",
+        Vacuous = "vacuous",
         Inconclusive = "inconclusive",
     }
 

@@ -243,7 +243,6 @@ impl Checker {
         }
 
         let case = EquivCase::decide(&self.settings, subjects, requirement, &budget, &mut |_| ())?;
-        reporter.warn(&case.sides[0].sources, case.warning().as_slice());
         Ok(reporter.finish(&case))
     }
 }

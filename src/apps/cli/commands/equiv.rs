@@ -72,7 +72,6 @@ pub(super) fn run(arguments: &EquivArguments, session: &mut Session) -> Result<E
     }
     case.files = programs.each_ref().map(ProgramOptions::names);
     case.shell_words = programs.each_ref().map(ProgramOptions::shell_words);
-    session.report(&case.sides[0].sources, case.warning().as_slice());
     Ok(session.print_answer(&case))
 }
 

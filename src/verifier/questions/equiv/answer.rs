@@ -14,6 +14,7 @@ impl Answer for EquivCase {
 
     fn exit(&self) -> Exit {
         match self.compared.comparison {
+            OutcomeComparison::Same if self.vacuity.is_some() => Exit::Inconclusive,
             OutcomeComparison::Same => Exit::Yes,
             OutcomeComparison::Different(_) => Exit::No,
             OutcomeComparison::Open(bound) => Exit::at_limit(bound),

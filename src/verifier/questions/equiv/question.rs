@@ -127,7 +127,7 @@ pub struct EquivResult {
 }
 
 impl EquivResult {
-    /// Returns the first word of the answer.
+    /// Returns the verdict on the requirement, whether or not it is met vacuously.
     pub fn verdict(&self) -> EquivVerdict {
         match (self.comparison.verdict(), self.requirement) {
             (EquivVerdict::Same, EquivRequirement::Refines) => EquivVerdict::Refines,

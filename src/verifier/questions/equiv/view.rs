@@ -2,6 +2,7 @@
 
 use super::EquivCase;
 use super::question::{DistinguishingRun, EquivRequirement, OutcomeComparison, unlimited_inputs};
+use super::vacuity::EmptyComparison;
 use crate::json::{Statistics, instance_assumptions, outputs};
 use crate::view::{self, MAX_NAMES, advice};
 use dedalus::escape;
@@ -14,12 +15,21 @@ use witness::trace::{RecordedRun, TraceSubject};
 
 /// Returns the first line of the answer.
 pub fn headline(case: &EquivCase) -> Headline {
+    if let Some(vacuity) = &case.vacuity {
+        return Headline::new(case.verdict(), Tone::Open, vacuity_reason(case, vacuity));
+    }
+
     let compared = &case.compared;
     let condition = if has_inputs(case) { " for the same inputs" } else { "" };
+    let exception =
+        if case.unmatched.is_empty() { "" } else { ", in the relations that they share" };
     let (tone, meaning) = match &compared.comparison {
         OutcomeComparison::Same if compared.requirement == EquivRequirement::Refines => {
             let [first, second] = [0, 1].map(|side| files(case, side));
-            (Tone::Good, format!("each outcome of {first} is one of {second}{condition}"))
+            (
+                Tone::Good,
+                format!("each outcome of {first} is one of {second}{condition}{exception}"),
+            )
         }
         OutcomeComparison::Same => {
             let outcomes = match compared.models {
@@ -27,7 +37,7 @@ pub fn headline(case: &EquivCase) -> Headline {
                 [1, _] => "outcome".to_string(),
                 [models, _] => format!("{models} outcomes"),
             };
-            (Tone::Good, format!("both programs have the same {outcomes}{condition}"))
+            (Tone::Good, format!("both programs have the same {outcomes}{condition}{exception}"))
         }
 
         OutcomeComparison::Open(bound) => {
@@ -44,7 +54,33 @@ pub fn headline(case: &EquivCase) -> Headline {
             (Tone::Bad, meaning)
         }
     };
-    Headline::new(compared.verdict(), tone, meaning)
+    Headline::new(case.verdict(), tone, meaning)
+}
+
+fn vacuity_reason(case: &EquivCase, vacuity: &EmptyComparison) -> String {
+    match vacuity {
+        EmptyComparison::NoInputs => {
+            let [first, second] = [0, 1].map(|side| files(case, side));
+            format!("{first} takes none of the inputs of {second}")
+        }
+        EmptyComparison::OtherResults([first, second]) => {
+            format!(
+                "the results `{first}` and `{second}` have different names, so they are not compared"
+            )
+        }
+        EmptyComparison::NoFacts => "no compared fact ever becomes permanently true".to_string(),
+    }
+}
+
+fn vacuity_advice(vacuity: &EmptyComparison) -> String {
+    let repair = match vacuity {
+        EmptyComparison::NoInputs => "check that the bodies of its `may` rules can be true",
+        EmptyComparison::OtherResults(_) => {
+            "give the results the same name, or select other relations with `--compare`"
+        }
+        EmptyComparison::NoFacts => "store the outputs with `keep`",
+    };
+    format!("{repair}; if this is meant, write `// allow: vacuous`")
 }
 
 /// Returns the answer, with a run that only one program has.
@@ -52,7 +88,10 @@ pub fn document<'a>(case: &'a EquivCase, statistics: &Statistics) -> Document<'a
     let parts = match &case.compared.comparison {
         OutcomeComparison::Different(difference) => difference_parts(case, difference),
         OutcomeComparison::Same => {
-            vec![view::rows("answer", [comparison_rows(case), caveats(case)].concat())]
+            let rows = view::rows("answer", [comparison_rows(case), caveats(case)].concat());
+            let advice =
+                case.vacuity.iter().map(|it| view::next(Vec::new(), &[vacuity_advice(it)]));
+            std::iter::once(rows).chain(advice).collect()
         }
         OutcomeComparison::Open(_) => open_parts(case),
     };
@@ -80,7 +119,7 @@ fn caveats(case: &EquivCase) -> Vec<LabeledRow> {
     }
 
     let mut rows = Vec::from_iter(view::labeled("ignores", ignored.into_iter().map(Text::from)));
-    if !case.compared.has_facts {
+    if !case.compared.has_facts && case.vacuity.is_none() {
         rows.push(LabeledRow::new("but", "no compared fact ever becomes permanently true"));
     }
     rows.extend(unaccepted_row(case));

@@ -17,7 +17,7 @@ pub struct EquivObject {
     pub program: Vec<String>,
     /// The source files of the second program.
     pub other: Vec<String>,
-    /// `same`, `refines`, `different` or `inconclusive`.
+    /// `same`, `refines`, `different`, `vacuous` or `inconclusive`.
     pub verdict: EquivVerdict,
     /// `this-instance`, or `bounded` if a limit was reached.
     pub scope: Scope,
@@ -99,7 +99,7 @@ impl EquivObject {
         EquivObject {
             program,
             other,
-            verdict: case.compared.verdict(),
+            verdict: case.verdict(),
             scope,
             basis,
             nodes: nodes(&case.sides[0].program),

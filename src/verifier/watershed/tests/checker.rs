@@ -158,16 +158,14 @@ fn a_replay_reports_what_it_reached_and_warns_about_a_typo() {
 }
 
 #[test]
-fn a_refinement_without_inputs_gets_a_warning() {
+fn a_refinement_without_inputs_is_vacuous() {
     let store = |guard: &str| {
         Checker::from_text(format!(
             "nodes a; output v; keep v; size(#a, 1); v(X)@next :- put(X);
             may 1 put(X) :- size(X), {guard};"
         ))
     };
-    let is_warned = |guard| {
-        let answer = store(guard).refines(&store("X > 0")).expect("valid programs");
-        answer.diagnostics.iter().any(|warning| warning.code == "W0712")
-    };
-    assert!(is_warned("X > 1") && !is_warned("X < 2"));
+    let verdict = |guard| store(guard).refines(&store("X > 0")).expect("valid programs").verdict;
+    assert_eq!(verdict("X > 1"), watershed::EquivVerdict::Vacuous);
+    assert_eq!(verdict("X < 2"), watershed::EquivVerdict::Refines);
 }

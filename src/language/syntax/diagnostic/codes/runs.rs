@@ -178,7 +178,7 @@ codes! {
          infinite: clock(N + 1)@next :- clock(N);\n\
          finite: clock(N + 1)@next :- clock(N), N < 100;";
 
-    UNTESTED_GOAL = "vacuous" | "W0706" | "W0711" | "W2109" | "W2132",
+    UNTESTED_GOAL = "vacuous" | "W0706" | "W0711" | "W0712" | "W2109" | "W2132",
         "a goal that holds, but was never put to the test",
         "This is a verdict, with exit code 3. No run violates the goal, \
          but only because what it is about never happens: the\n\
@@ -227,10 +227,4 @@ codes! {
          `converge` checks that and shows a counterexample.\n\n\
          unsure: output value;\n\
          sure:   converge value among replica;";
-
-    TAKES_NO_INPUT = "W0712", "a refinement by a program that takes no input",
-        "`equiv --refines` compares only the inputs that the first program takes. \
-         If it takes none, for example because\n\
-         the body of its `may` rule is never true, then all that was compared is \
-         what both programs do without inputs.";
 }
