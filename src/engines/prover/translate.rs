@@ -105,6 +105,8 @@ fn translate_items<'p>(program: &'p Program, is_wanted: &[bool]) -> Translator<'
         ranks: _,
         constants: _,
         valuation: _,
+        untested_lemmas: _,
+        read_when_switched_on: _,
     } = &program.premises;
     let groups = [
         (&program.rules, Item::Rule),

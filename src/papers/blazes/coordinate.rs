@@ -20,7 +20,7 @@ mod trial;
 pub mod view;
 
 pub use aim::{Aim, KnownModels, PrintedModel};
-pub use limits::{LossRegression, PlanRobustness, check_robustness};
+pub use limits::{PlanRobustness, check_robustness};
 pub use price::{MeasuredRun, Price, Prices};
 pub use question::{CoordinateOptions, Coordination, PlanKind, coordinate, coordinate_loaded};
 pub use search::{

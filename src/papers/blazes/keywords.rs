@@ -6,6 +6,7 @@ questions::keywords! {
     CoordinateVerdict {
         Found = "found",
         Unneeded = "unneeded",
+        Vacuous = "vacuous",
         Impossible = "impossible",
         Inconclusive = "inconclusive",
     }

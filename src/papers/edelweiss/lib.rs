@@ -77,12 +77,17 @@
 //! quiet later than the other, while only its logs change, but a timely run can wait for that with
 //! idle steps, which change nothing in the other.
 //!
+//! **Faults.** A crash changes nothing in this argument. After a restart, P gets its messages
+//! again, so Q declares `durable` what it has acknowledged (`durable.rs`). Relations that are
+//! `durable` already keep their facts, because a node may need them to rebuild the others.
+//!
 //! **What is checked.** The keys and seals are checked on P, and the programs are compared on the
-//! instance ([`question`]). A difference is an internal error. Restarts are not covered, but
-//! `durable` relations keep their facts, because a node may need them to rebuild the others.
+//! instance ([`question`]). A difference is an internal error. Short searches also check that Q
+//! survives the restart of each node whose restart P survives.
 
 mod answer;
 pub(crate) mod clause;
+mod durable;
 mod items;
 pub mod json;
 mod keys;

@@ -8,6 +8,7 @@
 //! or property reads. Its facts are *entries*, which are *spent* once no rule can derive anything
 //! new from them.
 
+use crate::durable::needed_after_restart;
 use crate::keys::{HelpfulKey, helpful_keys};
 use crate::keywords::ReclaimVerdict;
 use crate::ranges;
@@ -19,11 +20,12 @@ use crate::uses::ReclaimMutation;
 use crate::write::LogRewriter;
 use classifier::Analysis;
 use dedalus::plant_bug;
-use dedalus::program::{Program, Promise, Property, PropertyKind, RelationId};
+use dedalus::program::{FaultKind, Program, Promise, Property, PropertyKind, RelationId};
 use dedalus::source::SourceMap;
 use model::Model;
 use model::{FaultOptions, ResolveOptions};
-use questions::rewrite::{Draft, print_as_written, print_plain};
+use questions::rewrite::survival::{FaultComparison, FaultRegression, SingleFault};
+use questions::rewrite::{Draft, parse_added, print_as_written, print_plain};
 use syntax::ast::{Atom, Declaration, Item, ItemKind, Literal};
 use verify::problem::Goals;
 
@@ -45,6 +47,9 @@ use verify::{Basis, Problem, RuntimeFailure, decide};
 
 /// The limit for each search that compares the answers for a property.
 const PROPERTY_TRANSITIONS: usize = 50_000;
+
+/// The limit for each search with the restart of one node.
+const RESTART_TRANSITIONS: usize = 1 << 15;
 
 /// How many message faults a run may have.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
@@ -96,6 +101,8 @@ pub struct ReclaimedProgram {
     pub(crate) helpful_keys: BTreeMap<String, HelpfulKey>,
     /// The memories that are stored as ranges.
     pub ranges: Vec<String>,
+    /// The relations that are declared `durable`, because their messages are no longer resent.
+    pub durable: Vec<String>,
     /// The rules and relations of the program before.
     pub relations: RelationTable,
     /// The relations of the new program that only grow, besides outputs. If there is none, live
@@ -127,6 +134,8 @@ pub struct ReclaimAnswer {
     pub storage_after: Option<StorageUse>,
     /// The checks of the new program. `None` if there is none, or if an earlier check was stopped.
     pub checks: Option<ReclaimChecks>,
+    /// For each node, how the programs compare if it restarts. Empty if an earlier check failed.
+    pub restarts: Vec<(String, FaultComparison)>,
     /// The limit that stopped a check.
     pub bound: Option<Bound>,
 }
@@ -139,13 +148,14 @@ impl ReclaimAnswer {
             storage_before: None,
             storage_after: None,
             checks: None,
+            restarts: Vec::new(),
             bound: None,
         }
     }
 
     /// Returns the verdict: `derived`, `nothing`, `violated` or `inconclusive`.
     pub fn verdict(&self) -> ReclaimVerdict {
-        if !self.broken.is_empty() {
+        if !self.broken.is_empty() || self.fatal_restart().is_some() {
             ReclaimVerdict::Violated
         } else if self.bound.is_some() {
             ReclaimVerdict::Inconclusive
@@ -154,6 +164,14 @@ impl ReclaimAnswer {
         } else {
             ReclaimVerdict::Derived
         }
+    }
+
+    /// Returns a node whose restart the original survives and the new program does not.
+    pub fn fatal_restart(&self) -> Option<(&str, &FaultRegression)> {
+        self.restarts.iter().find_map(|(node, comparison)| match comparison {
+            FaultComparison::Worse(found) if found.original_survives => Some((&**node, found)),
+            _ => None,
+        })
     }
 
     /// Returns the text of the new program, if there is one. If it was not checked to the end, the
@@ -220,6 +238,7 @@ pub fn write(
         helpful_keys: helpful_keys(program, &relations, &names, &plan),
         plan,
         ranges: Vec::new(),
+        durable: Vec::new(),
         grows: growing_logs(&relations),
         relations,
     };
@@ -229,6 +248,7 @@ pub fn write(
     }
     if !written.plan.freed.is_empty() {
         written.compress_ranges(program);
+        written.declare_durable(program);
     }
 
     written
@@ -262,6 +282,28 @@ impl ReclaimedProgram {
             let items = versions.rewrite(items, &UsedNames::of(&program, &model));
             self.text = print_as_written(&program, &model, items, Vec::new());
         }
+    }
+
+    fn declare_durable(&mut self, original: &Program) {
+        let senders = self.plan.acknowledged.keys().map(|&rule| &self.relations.rules[rule].clause);
+        let mut messages = Vec::from_iter(senders.map(|rule| rule.head.relation.clone()));
+        let (program, model) = reread(&self.text, original);
+        let relations = RelationTable::read(&program, &model);
+        messages.retain(|message| relations.all.contains_key(message));
+
+        let is_intact = |name: &str| {
+            self.relations.all.contains_key(name) && !self.plan.freed.contains_key(name)
+        };
+        self.durable = Vec::from_iter(needed_after_restart(&relations, &messages, is_intact));
+        if self.durable.is_empty() {
+            return;
+        }
+        let mut items = Draft::new(&program, &model).items;
+        items.extend(parse_added(&format!(
+            "\n// An acknowledged message is not sent again, even after a restart.\ndurable {};",
+            self.durable.join(", ")
+        )));
+        self.text = print_as_written(&program, &model, items, Vec::new());
     }
 
     /// Compresses one memory after the other, and then updates `rules_after` and `grows`.
@@ -552,7 +594,7 @@ pub fn reclaim(
         on_interim(&ReclaimAnswer { bound: Some(bound), ..unchecked });
     }
 
-    let answer = check_rewrite(program, analysis, model, written, options, budget, watch)?;
+    let mut answer = check_rewrite(program, analysis, model, written, options, budget, watch)?;
     if let Some(difference) = answer.difference() {
         panic!("internal error: the new program has another outcome: {:?}", difference.model);
     }
@@ -561,7 +603,28 @@ pub fn reclaim(
     {
         panic!("internal error: the new program has another answer for `{property}`");
     }
+    if answer.verdict() == ReclaimVerdict::Derived {
+        answer.restarts = compare_restarts(program, &answer.written, options.instance, budget);
+    }
     Ok(answer)
+}
+
+/// Compares both programs under the restart of each node, in short searches.
+fn compare_restarts(
+    program: &Program,
+    written: &ReclaimedProgram,
+    options: ExhaustiveOptions,
+    budget: &Budget,
+) -> Vec<(String, FaultComparison)> {
+    let max_transitions = budget.max_transitions.min(RESTART_TRANSITIONS);
+    let budget = Budget { max_transitions, ..budget.with_half_the_time() };
+    let (rewritten, _) = reread(&written.text, program);
+    let compare = |node: String| {
+        let fault = SingleFault { kind: FaultKind::Restart, node: Some(&node) };
+        let comparison = fault.compare(program, &rewritten, &budget, options);
+        (node, comparison)
+    };
+    program.node_ids().map(|node| compare(program.show_node(node).to_string())).collect()
 }
 
 /// Returns a property for which short searches of the two programs disagree. The outcomes say

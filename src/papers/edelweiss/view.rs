@@ -12,6 +12,7 @@ use dedalus::program::{Program, RelationId, RuleKind, Spelling};
 use dedalus::source::{SourceMap, Span};
 use itertools::Itertools;
 use questions::equiv::question::OutcomeComparison;
+use questions::rewrite::survival::FaultComparison;
 use questions::view;
 use questions::view::advice;
 use render::document::{Block, Document, DocumentPart, Headline, LabeledRow, PartVisibility};
@@ -233,6 +234,12 @@ fn explain_join(program: &Program, partners: &[RelationId]) -> Explanation {
 /// Returns the first line of the answer.
 pub fn headline(case: &ReclaimCase<'_>) -> Headline {
     let answer = case.answer;
+    if let Some((node, regression)) = answer.fatal_restart() {
+        let effect = regression.describe();
+        let meaning = format!("at {node}, {effect} in the new program, but not in this one");
+        return Headline::new(answer.verdict(), Tone::Bad, meaning);
+    }
+
     let (tone, meaning) = match answer.verdict() {
         ReclaimVerdict::Derived => (Tone::Good, describe_freed_logs(case)),
         ReclaimVerdict::Nothing => {
@@ -285,6 +292,13 @@ pub fn document<'a>(case: &'a ReclaimCase<'a>) -> Document<'a> {
     }
     if let Some(checks) = &answer.checks {
         rows.extend(check_rows(case.program, checks));
+    }
+    if answer.verdict() == ReclaimVerdict::Derived {
+        rows.push(LabeledRow::new("restarts", describe_restarts(&answer.restarts)));
+    }
+    if answer.text().is_some() && !answer.written.durable.is_empty() {
+        let names = listed(&answer.written.durable, 8);
+        rows.push(LabeledRow::new("durable", format!("{names}, since messages are not resent")));
     }
     if !answer.written.grows.is_empty()
         && !answer.written.plan.freed.is_empty()
@@ -348,11 +362,16 @@ fn check_rows(program: &Program, checks: &ReclaimChecks) -> Vec<LabeledRow> {
             describe_comparison(compared, "no other outputs", &scope),
         ));
     }
-    rows.push(LabeledRow::new(
-        "restarts",
-        "not covered: a node that restarts may lose what others have dropped",
-    ));
     rows
+}
+
+fn describe_restarts(restarts: &[(String, FaultComparison)]) -> String {
+    let open = restarts.iter().filter(|(_, comparison)| *comparison != FaultComparison::NoWorse);
+    let open = open.map(|(node, _)| node.clone()).collect_vec();
+    if open.is_empty() {
+        return "survives each single restart that the original survives".to_string();
+    }
+    format!("a short search did not decide whether a restart of {} does new harm", listed(&open, 8))
 }
 
 fn describe_storage(before: &StorageUse, after: &StorageUse) -> String {

@@ -9,6 +9,7 @@ mod expand;
 mod fold;
 mod locations;
 pub mod names;
+pub mod survival;
 
 pub use draft::{Draft, drop_stale_sorting, plain_items};
 pub use expand::print_expanded;

@@ -127,7 +127,8 @@ fn parse_options(
         None if arguments.full => Some(PlanKind::FullRewrite),
         None => None,
     };
-    CoordinateOptions { prices, aims: arguments.aim.clone(), only }
+    let excludes_faults = arguments.faults.are_given();
+    CoordinateOptions { prices, aims: arguments.aim.clone(), only, excludes_faults }
 }
 
 /// Hands what is known about declarations to the watchdog, in case it has to end the command.
@@ -154,6 +155,7 @@ impl Answer for CoordinateReport<'_> {
     fn exit(&self) -> Exit {
         match self.answer.verdict() {
             CoordinateVerdict::Found | CoordinateVerdict::Unneeded => Exit::Yes,
+            CoordinateVerdict::Vacuous => Exit::Inconclusive,
             CoordinateVerdict::Impossible => Exit::No,
             CoordinateVerdict::Inconclusive => {
                 self.answer.bound.map_or(Exit::Inconclusive, Exit::at_limit)

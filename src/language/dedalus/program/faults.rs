@@ -135,6 +135,18 @@ pub struct FaultLimits {
 }
 
 impl FaultLimits {
+    /// Returns the limits that allow one fault of each of these kinds, at any node.
+    pub fn one_of_each(kinds: &[FaultKind]) -> Self {
+        let limit = |kind| u32::from(kinds.contains(&kind));
+        FaultLimits {
+            omissions: limit(FaultKind::Omission),
+            crashes: limit(FaultKind::Crash),
+            restarts: limit(FaultKind::Restart),
+            duplications: limit(FaultKind::Duplication),
+            nodes: None,
+        }
+    }
+
     /// Returns whether a run can have a fault.
     pub fn allow_any(&self) -> bool {
         let max_faults = self.omissions + self.crashes + self.restarts + self.duplications;

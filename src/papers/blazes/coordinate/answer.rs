@@ -13,6 +13,7 @@ use classifier::Class;
 use dedalus::program::{Program, RuleId};
 use dedalus::source::SourceMap;
 use itertools::Itertools;
+use questions::rewrite::survival::FaultRegression;
 use render::words::{counted, listed};
 use std::collections::BTreeSet;
 use verify::Verdict;
@@ -35,8 +36,11 @@ pub struct CoordinateCase<'a> {
     /// The rewrite P(S) of Marczak et al., which seals everything, with its price and the result of
     /// its check. `None` if it was not tried, or if the program has no stratified model.
     pub full: Option<&'a Coordinated>,
-    /// What the chosen plan does for other networks, and with a lost message.
+    /// What the chosen plan does for other networks, and with single faults.
     pub robustness: &'a PlanRobustness,
+    /// The name of a cheaper plan, if it was passed over because it does not survive the faults of
+    /// `program`, which the user has not asked for.
+    pub fragile_plan: Option<&'a str>,
     /// Whether the user requested the published rewrite (`--full`).
     pub wants_full: bool,
 }
@@ -294,24 +298,18 @@ pub(crate) fn aim_note(case: &CoordinateCase<'_>) -> Option<&'static str> {
     }
 }
 
-/// What to do about a [`loss_warning`].
-pub(crate) const LOSS_ADVICE: &str = "if messages can be lost, they must be resent until they are \
-    acknowledged, either by your rules or by a plan for `--omissions 1`, if there is one";
-
-/// Returns a warning if the chosen plan fails with a lost message, and the program without the plan
-/// is not known to fail.
-pub(crate) fn loss_warning(case: &CoordinateCase<'_>) -> Option<String> {
-    let loss = case.robustness.loss.as_ref()?;
-    let effect = match &loss.property {
-        Some(property) => format!("violates `{property}`"),
-        None => "leads to a new outcome".to_string(),
+/// Says what the single faults do with which the chosen plan fails, although the program without
+/// the plan is not known to fail.
+pub(crate) fn regressions(case: &CoordinateCase<'_>) -> Vec<String> {
+    let describe = |regression: &FaultRegression| {
+        let before = if regression.original_survives {
+            "it does not"
+        } else {
+            "no run was found in which it does"
+        };
+        format!("with the plan, {}; without the plan, {before}", regression.describe())
     };
-    let before = if loss.original_survives {
-        "without the plan, it does not"
-    } else {
-        "without the plan, no run was found in which it does"
-    };
-    Some(format!("with the plan, one lost message {effect}; {before}"))
+    case.robustness.regressions.iter().map(describe).collect()
 }
 
 /// Describes the published rewrite P(S): its price, the result of its check, and the cost of a run.

@@ -33,6 +33,7 @@ use serde::Deserialize;
 use std::num::NonZeroU16;
 use std::sync::Arc;
 use verify::Verdict;
+use verify::answer::GoalCoverage;
 use verify::statistics::SearchStatistics;
 
 /// The price of each kind of guarantee. None is free, so a narrower declaration always costs less.
@@ -158,6 +159,8 @@ pub struct DeclarationAnswer {
     pub before: Verdict,
     /// The verdict of the latest check of a plan.
     pub after: Verdict,
+    /// How far the goals were put to the test, if they hold without a plan.
+    pub coverage: GoalCoverage,
     /// The goals, quoted for a sentence, without the keys of tables.
     pub goals: Vec<String>,
     /// The facts of every outcome with the plan, if it works and they are known.

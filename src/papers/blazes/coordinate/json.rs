@@ -5,7 +5,7 @@ use super::declarations::{
     DeclarationAnswer, DeclarationPlan, DeclarationResult, Objection, RejectedDeclarations,
 };
 use super::view::declarations::describe_objection;
-use crate::coordinate::answer::{CoordinateCase, loss_warning, plan_name};
+use crate::coordinate::answer::{CoordinateCase, plan_name, regressions};
 use crate::coordinate::{Aim, Coordinated, MeasuredRun, PlanAttempt, Price};
 use crate::keywords::CoordinateVerdict;
 use itertools::Itertools;
@@ -22,8 +22,8 @@ use verify::{Basis, Verdict};
 pub struct CoordinateObject {
     /// The source files of the program, as the user wrote them.
     pub program: Vec<String>,
-    /// `found` if there is a plan, `unneeded` if the goals hold without one, `impossible` if none
-    /// works, or `inconclusive`.
+    /// `found` if there is a plan, `unneeded` if the goals hold without one, `vacuous` if they do
+    /// but were not put to the test, `impossible` if no plan works, or `inconclusive`.
     pub verdict: CoordinateVerdict,
     /// `explored`, or the limit that left the question open.
     pub basis: String,
@@ -47,7 +47,7 @@ pub struct CoordinateObject {
     pub meets_aim: Option<bool>,
     /// Whether the plan is proved for every network and every input.
     pub proved: bool,
-    /// What one lost message breaks with the plan, but is not known to break without it. `null` if
+    /// What single faults break with the plan, but are not known to break without it. `null` if
     /// nothing was found.
     pub loss: Option<String>,
     /// The cheapest plan that was found. `null` if there is none.
@@ -201,7 +201,7 @@ impl CoordinateObject {
         };
         self.meets_aim = case.meets_aim();
         self.proved = case.robustness.proved_scope.is_some();
-        self.loss = loss_warning(case);
+        self.loss = regressions(case).into_iter().reduce(|first, next| format!("{first}; {next}"));
 
         self.plan = case.chosen().map(|plan| plan_object(case, plan));
         self.full = case.full.map(|plan| plan_object(case, plan));

@@ -1,6 +1,6 @@
 //! Tries declarations and rewrites, and derives the verdict of `coordinate` from both.
 
-use super::answer::{CoordinateCase, LOSS_ADVICE, loss_warning};
+use super::answer::{CoordinateCase, plan_name};
 use super::declarations::{
     DeclarationAnswer, DeclarationPlan, DeclarationQuestion, DeclarationResult, find_declarations,
     text,
@@ -14,17 +14,20 @@ use crate::keywords::CoordinateVerdict;
 use classifier::Class;
 use classifier::safety::Instability;
 use dedalus::diagnostic::{Diagnostic, codes};
-use dedalus::program::Feature;
+use dedalus::program::{FaultLimits, Feature, Program};
 use dedalus::schedule::parse::parse_fact;
 use explorer::reduction::Reductions;
 use itertools::Itertools;
+use questions::decide::DecidedInstance;
 use questions::load::LoadedProgram;
 use questions::series::{SeriesUpdate, SeriesWatcher};
 use questions::{Error, Settings};
 use semantics::budget::{Bound, Budget};
+use std::borrow::Cow;
 use std::sync::Arc;
 use std::time::Instant;
 use syntax::load::pin_sources;
+use verify::answer::GoalCoverage;
 use verify::read::compound_node_error;
 use verify::read::{AnalyzedProgram, read_model};
 use verify::statistics::SearchStatistics;
@@ -32,6 +35,9 @@ use verify::statistics::SearchStatistics;
 /// The default limit on the transitions of each check for the second kind of plan. That kind suits
 /// the program less, and often gives it infinitely many states.
 const SECOND_KIND_TRANSITIONS: usize = 1 << 17;
+
+/// The limit on the transitions of each check with faults that the user has not asked for.
+const HARDENING_TRANSITIONS: usize = 1 << 17;
 
 /// A way to coordinate a program.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -53,6 +59,9 @@ pub struct CoordinateOptions {
     pub aims: Vec<String>,
     /// The only kind of plan to try.
     pub only: Option<PlanKind>,
+    /// Whether settings without faults mean that none can happen. Otherwise, a rewrite should also
+    /// survive the single faults that the program survives.
+    pub excludes_faults: bool,
 }
 
 /// The answer of `coordinate`.
@@ -70,20 +79,29 @@ pub struct Coordination {
     pub(super) rewrite_obstacle: Option<&'static str>,
     /// The limit because of which some plans are not decided.
     pub bound: Option<Bound>,
-    /// The program with the plan as a single text, if the verdict is `found` or `unneeded`.
+    /// How far the goals were put to the test, if they hold without a plan.
+    pub coverage: GoalCoverage,
+    /// The program with the plan as a single text, unless no plan is known to work.
     pub text: Option<String>,
 }
 
 #[derive(Debug)]
 struct Rewrites {
+    /// The program, with the faults under which plans were checked.
+    program: Program,
     answered: CoordinateAnswer,
     full: Option<Coordinated>,
     robustness: PlanRobustness,
+    /// See [`CoordinateCase::fragile_plan`].
+    fragile_plan: Option<String>,
 }
 
 impl Coordination {
     /// Returns the first word of the answer.
     pub fn verdict(&self) -> CoordinateVerdict {
+        if !self.coverage.untested.is_empty() {
+            return CoordinateVerdict::Vacuous;
+        }
         let of_rewrites = self.rewrites(&[]).map(|case| case.verdict());
         match (self.declarations.as_ref().map(|answer| &answer.result), of_rewrites) {
             (_, Some(verdict @ (CoordinateVerdict::Found | CoordinateVerdict::Unneeded))) => {
@@ -112,30 +130,25 @@ impl Coordination {
 
     /// Returns the search for a rewrite, if there was one. `shell_words` name the program.
     pub fn rewrites<'a>(&'a self, shell_words: &'a [String]) -> Option<CoordinateCase<'a>> {
-        let Rewrites { answered, full, robustness } = self.rewrites.as_deref()?;
+        let Rewrites { program, answered, full, robustness, fragile_plan } =
+            self.rewrites.as_deref()?;
         Some(CoordinateCase {
             shell_words,
             sources: &self.model.sources,
-            program: &self.model.program,
+            program,
             class: self.model.analysis.classification.class,
             prices: self.options.prices,
             answered,
             full: full.as_ref(),
             robustness,
+            fragile_plan: fragile_plan.as_deref(),
             wants_full: self.options.only == Some(PlanKind::FullRewrite),
         })
     }
 
     /// Returns the warnings about the program with the plan.
     pub fn warnings(&self) -> Vec<Diagnostic> {
-        let mut warnings = Vec::new();
-        if let Some(answer) = &self.declarations {
-            warnings.clone_from(&answer.warnings);
-        }
-        if let Some(loss) = self.rewrites(&[]).and_then(|case| loss_warning(&case)) {
-            warnings.push(Diagnostic::new(codes::PLAN_LOSES_TOLERANCE, loss).help(LOSS_ADVICE));
-        }
-        warnings
+        self.declarations.as_ref().map(|answer| answer.warnings.clone()).unwrap_or_default()
     }
 
     /// Returns the size of the checks of the program, with and without declarations.
@@ -219,6 +232,7 @@ pub fn coordinate_loaded(
         rewrites: None,
         rewrite_obstacle,
         bound: None,
+        coverage: GoalCoverage::default(),
         text: None,
     };
     let mut budget = budget.clone();
@@ -327,7 +341,8 @@ impl Coordination {
 
         match &answer.result {
             DeclarationResult::Works(plan) => {
-                self.text = Some(text::with_plan(settings, &self.model.program, plan))
+                self.text = Some(text::with_plan(settings, &self.model.program, plan));
+                self.coverage = answer.coverage.clone();
             }
             DeclarationResult::Open(_, bound) => self.bound = Some(*bound),
             DeclarationResult::Impossible(_) => {}
@@ -343,7 +358,8 @@ impl Coordination {
         watch: SeriesWatcher<'_, Coordination>,
     ) -> Result<(), Error> {
         watch(SeriesUpdate::Started("rewrites", self));
-        let rewrites = self.search_rewrites(settings, budget, watch)?;
+        let cheapest = self.search_rewrites(self.model.program.clone(), settings, budget, watch)?;
+        let rewrites = self.harden(cheapest, settings, budget, watch);
 
         // That no declarations help is an answer, whether or not we find a rewrite.
         // But if an option of the user may have cost us a rewrite, we name the limit.
@@ -361,6 +377,7 @@ impl Coordination {
             _ => None,
         };
         self.bound = budget.check().err().or(self.bound).or(bound);
+        let before = rewrites.answered.before.clone();
         self.rewrites = Some(Arc::new(rewrites));
 
         let chosen = self.rewrites(&[]).and_then(|case| case.chosen());
@@ -368,17 +385,62 @@ impl Coordination {
         if self.verdict() == CoordinateVerdict::Unneeded {
             self.text =
                 Some(text::with_plan(settings, &self.model.program, &DeclarationPlan::default()));
+            let model = Cow::Borrowed(&*self.model);
+            let mut decided =
+                DecidedInstance { model, answer: before, valuations: None, open: None };
+            decided.assess_coverage(settings, budget);
+            self.coverage = decided.answer.coverage;
         }
         Ok(())
     }
 
+    /// If the cheapest rewrite does not survive a single fault that the program survives, searches
+    /// again with such faults. Returns the cheapest one if that does not help.
+    fn harden(
+        &self,
+        cheapest: Rewrites,
+        settings: &Settings,
+        budget: &Budget,
+        watch: SeriesWatcher<'_, Coordination>,
+    ) -> Rewrites {
+        let kinds = cheapest.robustness.curable_faults();
+        let PlanResult::Found(fragile) = &cheapest.answered.outcome else { return cheapest };
+        if kinds.is_empty() || self.options.excludes_faults || cheapest.program.faults.allow_any() {
+            return cheapest;
+        }
+        let fragile_plan = plan_name(&cheapest.program, &cheapest.answered.channels, &fragile.plan);
+
+        let max_transitions = budget.max_transitions.min(HARDENING_TRANSITIONS);
+        let budget = Budget { max_transitions, ..budget.with_half_the_time() };
+        let single_kinds = kinds.chunks(1);
+        for tried in std::iter::once(&kinds[..]).chain(single_kinds).unique() {
+            let faults = FaultLimits::one_of_each(tried);
+            let program = Program { faults, ..cheapest.program.clone() };
+            let Ok(found) = self.search_rewrites(program, settings, &budget, watch) else {
+                continue;
+            };
+            // Rules against one fault may suffer from another.
+            let is_better = found.robustness.curable_faults().iter().all(|it| kinds.contains(it));
+            if is_better && matches!(found.answered.outcome, PlanResult::Found(_)) {
+                let answered =
+                    CoordinateAnswer { before: cheapest.answered.before, ..found.answered };
+                return Rewrites { answered, fragile_plan: Some(fragile_plan), ..found };
+            }
+        }
+        cheapest
+    }
+
     fn search_rewrites(
         &self,
+        searched: Program,
         settings: &Settings,
         budget: &Budget,
         watch: SeriesWatcher<'_, Coordination>,
     ) -> Result<Rewrites, Error> {
-        let AnalyzedProgram { sources, program, analysis } = &*self.model;
+        let (sources, program) = (&self.model.sources, &searched);
+        let has_own_faults = program.faults == self.model.program.faults;
+        let with_faults = if has_own_faults { None } else { Some(classifier::analyze(program)) };
+        let analysis = with_faults.as_ref().unwrap_or(&self.model.analysis);
         let (_, written) = read_model(&settings.inputs, &settings.options);
         let options = settings.limits.search_options();
         let watch = &mut |progress| watch(SeriesUpdate::Progress(progress));
@@ -422,6 +484,7 @@ impl Coordination {
             _ => full.as_ref().filter(|full| full.trial.failure.is_none()),
         };
         let robustness = chosen.map(|plan| check_robustness(program, &plan.trial, budget, options));
-        Ok(Rewrites { answered, full, robustness: robustness.unwrap_or_default() })
+        let robustness = robustness.unwrap_or_default();
+        Ok(Rewrites { program: searched, answered, full, robustness, fragile_plan: None })
     }
 }

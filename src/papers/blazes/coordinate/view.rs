@@ -6,10 +6,12 @@ mod rewrites;
 use super::Coordination;
 use crate::keywords::CoordinateVerdict;
 use questions::rewrite::new_lines;
-use render::document::{Block, Document, DocumentPart, PartVisibility};
-use render::style::Style;
+use questions::view::{self, coverage};
+use render::document::{Block, Document, DocumentPart, Headline, PartVisibility};
+use render::style::{Style, Tone};
 use render::terminal;
 use std::fmt::Write as _;
+use verify::read::AnalyzedProgram;
 
 /// Returns the program that the answer recommends, with the answer as comments above it.
 pub fn program(answer: &Coordination, shell_words: &[String], is_verbose: bool) -> String {
@@ -35,7 +37,16 @@ pub fn document<'a>(answer: &'a Coordination, shell_words: &'a [String]) -> Docu
         _ => rewrites::document(&answer.rewrites(shell_words).expect("a search for a plan")),
     };
 
-    let sources = &answer.model.sources;
+    let AnalyzedProgram { sources, program, .. } = &*answer.model;
+    if let Some(untested) = answer.coverage.untested.first() {
+        let meaning = coverage::untested(program, untested, "");
+        document.headline = Headline::new(answer.verdict(), Tone::Open, meaning);
+        document.summary = coverage::summary(program, sources, &answer.coverage);
+        document
+            .parts
+            .push(view::next(Vec::new(), &coverage::next_steps(program, &answer.coverage)));
+    }
+
     let points = answer.model.analysis.points_of_order.iter().map(|point| point.span).collect();
     let mut listings = vec![DocumentPart::new("program", vec![Block::Program(sources, points)])];
     if let Some(text) = &answer.text

@@ -79,6 +79,13 @@ codes! {
          write it with `ever` for `prove`, or select\n\
          other goals with `--property`. `// allow: E2214` leaves it out, and the headline says so.";
 
+    HEADLINE_CONDITION = "headline" | "W1403" | "W2209" | "W2210", "a condition of an answer",
+        "These warnings have become part of the first line of the answer. It names the faults \
+         that a plan does not survive\n\
+         although the program does, the derived relations that an assumption cannot vary, \
+         and the initial state that\n\
+         further nodes lack. A comment or a `--deny` with one of their codes has no effect.";
+
     FAILS_ELSEWHERE = "E2215" | "W2211", "a rule that fails in another instance",
         "A proof is only about runs without errors, so `prove` also tries small networks and \
          inputs that the assumptions\n\

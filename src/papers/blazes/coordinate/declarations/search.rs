@@ -24,6 +24,7 @@ use semantics::simulate::Simulation;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use syntax::load::load;
+use verify::answer::GoalCoverage;
 use verify::problem::Goals;
 use verify::read::AnalyzedProgram;
 use verify::statistics::SearchStatistics;
@@ -64,6 +65,7 @@ pub(crate) fn find_declarations(
         after: Verdict::Inconclusive,
         goals: goals.iter().filter(is_written).map(|goal| quoted_goal(program, goal)).collect(),
         certain: None,
+        coverage: GoalCoverage::default(),
         rejected: Vec::new(),
         warnings: Vec::new(),
         latest_search: SearchStatistics::default(),
@@ -182,12 +184,17 @@ impl DeclarationSearch<'_, '_> {
         let settings = self.settings_with(selection);
         let subject = settings.load()?;
         let mut host = |progress| (self.watch)(SeriesUpdate::Progress(progress));
-        let decided = match settings.decide(&subject, FULL_CHECK, self.budget, &mut host) {
+        let mut decided = match settings.decide(&subject, FULL_CHECK, self.budget, &mut host) {
             Ok(decided) => decided,
             // The run that fails is one of the user's program, too.
             Err(error) if added.iter().all(Guarantee::is_restriction) => return Err(error),
             Err(_) => return Ok(Trial::Fails(vec![Objection::RuntimeError])),
         };
+
+        if added.is_empty() && self.missed_aim(&decided).is_none() {
+            decided.assess_coverage(&settings, self.budget);
+            self.answer.coverage = decided.answer.coverage.clone();
+        }
 
         let answer = &decided.answer;
         self.answer.statistics.add(&answer.known.statistics);

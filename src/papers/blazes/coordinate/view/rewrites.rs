@@ -2,7 +2,7 @@
 
 use crate::coordinate::answer::{
     CoordinateCase, PlanChange, aim_note, describe_aim, describe_check, describe_full_rewrite,
-    describe_model, describe_price, describe_run, loss_warning, plan_name,
+    describe_model, describe_price, describe_run, plan_name, regressions,
 };
 use crate::coordinate::rewrite::CoordinationPlan;
 use crate::coordinate::{Coordinated, PlanResult};
@@ -13,13 +13,22 @@ use questions::view;
 use questions::view::{advice, runs};
 use render::document::{Block, Document, DocumentPart, Headline, LabeledRow, PartVisibility, Text};
 use render::style::Tone;
-use render::words::show_facts;
+use render::words::{conjoined, show_facts};
 
 /// Returns the first line of the answer.
 fn headline(case: &CoordinateCase<'_>) -> Headline {
     let verdict = case.verdict();
     if let Some(chosen) = case.chosen() {
-        return Headline::new(verdict, Tone::Good, case.title(chosen));
+        let fatal = case.robustness.regressions.iter().map(|regression| regression.kind.name());
+        let fatal = fatal.map(|kind| format!("no {kind}")).collect_vec();
+        let mut meaning = case.title(chosen);
+        if !fatal.is_empty() {
+            meaning += &format!(", if there is {}", conjoined(&fatal, usize::MAX));
+        }
+        if chosen.trial.model.as_ref().is_some_and(|model| model.is_empty()) {
+            meaning += "; the outcome is empty";
+        }
+        return Headline::new(verdict, Tone::Good, meaning);
     }
     if verdict == CoordinateVerdict::Unneeded {
         let meaning = format!("all goals hold without a plan ({})", case.answered.before.basis);
@@ -108,9 +117,14 @@ fn check_rows(case: &CoordinateCase<'_>, chosen: &Coordinated) -> Vec<LabeledRow
         rows.push(LabeledRow::new("satisfies", properties));
     }
     rows.extend(view::environment(program));
-    if let Some(loss) = loss_warning(case) {
-        rows.push(LabeledRow::new("warning", loss));
+    if let Some(plan) = case.fragile_plan {
+        let note = format!(
+            "the program survives one such fault, so the plan must too, unlike the cheaper one \
+             ({plan})"
+        );
+        rows.push(LabeledRow::new("note", note));
     }
+    rows.extend(view::labeled("but", regressions(case).into_iter().map(Text::from)));
     rows
 }
 
