@@ -8,7 +8,7 @@
 //! or property reads. Its facts are *entries*, which are *spent* once no rule can derive anything
 //! new from them.
 
-use crate::durable::needed_after_restart;
+use crate::durable::{needed_after_restart, returns_at_restart};
 use crate::keys::{HelpfulKey, helpful_keys};
 use crate::keywords::ReclaimVerdict;
 use crate::ranges;
@@ -101,7 +101,7 @@ pub struct ReclaimedProgram {
     pub(crate) helpful_keys: BTreeMap<String, HelpfulKey>,
     /// The memories that are stored as ranges.
     pub ranges: Vec<String>,
-    /// The relations that are declared `durable`, because their messages are no longer resent.
+    /// The relations that are declared `durable`, because a restart could not rebuild them.
     pub durable: Vec<String>,
     /// The rules and relations of the program before.
     pub relations: RelationTable,
@@ -286,21 +286,30 @@ impl ReclaimedProgram {
 
     fn declare_durable(&mut self, original: &Program) {
         let senders = self.plan.acknowledged.keys().map(|&rule| &self.relations.rules[rule].clause);
-        let mut messages = Vec::from_iter(senders.map(|rule| rule.head.relation.clone()));
+        let mut unrepeated = Vec::from_iter(senders.map(|rule| rule.head.relation.clone()));
         let (program, model) = reread(&self.text, original);
         let relations = RelationTable::read(&program, &model);
-        messages.retain(|message| relations.all.contains_key(message));
+        unrepeated.extend(
+            self.plan
+                .freed
+                .keys()
+                .filter(|log| {
+                    returns_at_restart(original, log) && !returns_at_restart(&program, log)
+                })
+                .cloned(),
+        );
+        unrepeated.retain(|name| relations.all.contains_key(name));
 
         let is_intact = |name: &str| {
             self.relations.all.contains_key(name) && !self.plan.freed.contains_key(name)
         };
-        self.durable = Vec::from_iter(needed_after_restart(&relations, &messages, is_intact));
+        self.durable = Vec::from_iter(needed_after_restart(&relations, &unrepeated, is_intact));
         if self.durable.is_empty() {
             return;
         }
         let mut items = Draft::new(&program, &model).items;
         items.extend(parse_added(&format!(
-            "\n// An acknowledged message is not sent again, even after a restart.\ndurable {};",
+            "\n// After a restart, these could not be rebuilt from what was dropped.\ndurable {};",
             self.durable.join(", ")
         )));
         self.text = print_as_written(&program, &model, items, Vec::new());

@@ -298,7 +298,10 @@ pub fn document<'a>(case: &'a ReclaimCase<'a>) -> Document<'a> {
     }
     if answer.text().is_some() && !answer.written.durable.is_empty() {
         let names = listed(&answer.written.durable, 8);
-        rows.push(LabeledRow::new("durable", format!("{names}, since messages are not resent")));
+        rows.push(LabeledRow::new(
+            "durable",
+            format!("{names}, which a restart could not rebuild"),
+        ));
     }
     if !answer.written.grows.is_empty()
         && !answer.written.plan.freed.is_empty()

@@ -11,9 +11,9 @@
 use super::Context;
 use super::rules::RulesByRole;
 use crate::plain::Plain;
-use dedalus::program::{RelationId, RelationOrigin, Rule, RuleKind};
-use dedalus::source::Span;
+use dedalus::program::{Condition, Expr, RelationId, RelationOrigin, Rule, RuleKind, scalar};
 use std::collections::BTreeMap;
+use syntax::ast::Comparator;
 
 /// Removes such rules, and returns them.
 pub(super) fn remove_writers(
@@ -26,14 +26,13 @@ pub(super) fn remove_writers(
     if options.is_driven || options.synchronous {
         return Vec::new();
     }
-    let is_off = |switch: Span| {
+    let is_off = |condition: &Condition| {
         let mut uses = definitions.sizes.iter().flat_map(|size| &size.uses);
-        definitions.switched_off.contains(&switch)
-            && !uses.any(|used| used.span.starts_within(switch))
+        (definitions.switched_off.contains(&condition.span()) || is_false_threshold(condition))
+            && !uses.any(|used| used.span.starts_within(condition.span()))
     };
-    let is_removable = |rule: &Rule| {
-        rule.kind != RuleKind::Async && rule.conditions.iter().any(|it| is_off(it.span()))
-    };
+    let is_removable =
+        |rule: &Rule| rule.kind != RuleKind::Async && rule.conditions.iter().any(is_off);
 
     let mut others: BTreeMap<RelationId, Vec<&Rule>> = BTreeMap::new();
     for rule in rules.all().filter(|rule| !is_removable(rule)) {
@@ -65,4 +64,14 @@ pub(super) fn remove_writers(
         .partition(|rule| is_removable(rule) && is_input_otherwise(rule.head.relation));
     rules.operational = kept;
     removed
+}
+
+/// Returns whether a condition is like `retries > 0` with `const retries = 0`.
+fn is_false_threshold(condition: &Condition) -> bool {
+    let Condition::Compare { comparator, left, right, checked, .. } = condition else {
+        return false;
+    };
+    let (&Expr::Constant(left), &Expr::Constant(right)) = (left, right) else { return false };
+    !matches!(comparator, Comparator::Eq | Comparator::Ne)
+        && scalar::compare(*comparator, left, right, *checked) == Ok(false)
 }

@@ -46,7 +46,9 @@ pub(crate) fn document<'a>(
     }
 
     parts.extend(rejected_plans(searched));
-    parts.push(view::next(Vec::new(), &next_steps(answer, searched)));
+    if answer.coverage.untested.is_empty() {
+        parts.push(view::next(Vec::new(), &next_steps(answer, searched)));
+    }
     Document { headline: headline(answer, searched), parts, ..Document::default() }
 }
 
