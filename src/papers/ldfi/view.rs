@@ -266,7 +266,7 @@ fn next_step<'a>(case: &FaultsCase<'_>) -> Option<DocumentPart<'a>> {
         LdfiVerdict::Certified if case.sweep.is_some() && crashes == 0 => {
             vec!["no node crashed in this sweep, so try it with `--crashes 1`".to_string()]
         }
-        LdfiVerdict::Certified if eff > 1 => vec![wider?],
+        LdfiVerdict::Certified if eff > 0 => vec![wider?],
         _ => return None,
     };
     Some(view::next(Vec::new(), &steps))

@@ -69,8 +69,9 @@ impl ConformCase<'_> {
         let is_unchecked = |it: &&Property| it.kind != PropertyKind::Never && !it.is_lemma();
         let properties = program.properties.iter().filter(is_unchecked);
         let mut goals = Vec::from_iter(properties.map(|it| program.show_property(it)));
-        for output in program.outputs_to_compare() {
-            goals.push(format!("output {}", program.source_name(output)));
+        let outputs = program.outputs_to_compare().map(|it| program.source_name(it)).join(", ");
+        if !outputs.is_empty() {
+            goals.push(format!("output {outputs}"));
         }
         goals.extend(program.goal_only_for_rounds().map(|_| "post".to_string()));
         goals

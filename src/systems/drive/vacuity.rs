@@ -85,7 +85,7 @@ fn always_empty(contract: &Contract, unfilled: &BTreeSet<RelationId>) -> BTreeSe
 }
 
 /// Returns the `empty` relations that just say that something has happened. These are the
-/// `unfilled` ones, and those with a rule that copies one, or that only narrows down an event.
+/// `unfilled` ones, and those with a rule that only selects from one, or narrows down an event.
 fn bad_events(
     contract: &Contract,
     unfilled: &BTreeSet<RelationId>,
@@ -95,10 +95,9 @@ fn bad_events(
         let missing =
             Vec::from_iter(rule.positive.iter().filter(|it| empty.contains(&it.relation)));
         let [atom] = missing[..] else { return false };
-        let is_copy = rule.positive.len() == 1 && rule.conditions.is_empty();
         found.contains(&atom.relation)
             && rule.negative.is_empty()
-            && (is_copy || contract.program.is_event(atom.relation))
+            && (rule.positive.len() == 1 || contract.program.is_event(atom.relation))
     };
 
     let mut found = unfilled.clone();
