@@ -74,6 +74,11 @@ impl RunCriteria {
         self.rule == VerdictRule::Invariant || self.failure_free_post.contains(tuple)
     }
 
+    /// Returns whether the failure-free run has tuples of `pre`, but none of `post`.
+    pub fn achieves_nothing(&self) -> bool {
+        !self.failure_free_pre.is_empty() && self.failure_free_post.is_empty()
+    }
+
     /// Returns the criteria by which a run is bad as soon as `pre` demands anything of it.
     #[must_use]
     pub fn without_post(&self) -> Self {

@@ -78,7 +78,7 @@ pub enum LdfiVerdict {
     Counterexample,
     /// No fault set leads to a bad outcome.
     Certified,
-    /// No fault set leads to a bad outcome, because nothing was put to the test.
+    /// Nothing was put to the test.
     Vacuous(RoundsVacuity),
     /// The search reached a limit before it found an answer.
     Inconclusive(Bound),
@@ -146,8 +146,10 @@ impl FaultsAnswer {
     /// Returns whether more rounds may be all that the failure-free run needs.
     pub(crate) fn may_lack_rounds(&self) -> bool {
         let is_bad = self.counterexamples.first().is_some_and(|first| first.faults.is_empty());
-        (is_bad && self.failure_free.violation.is_none())
-            || self.verdict == LdfiVerdict::Vacuous(RoundsVacuity::NothingDemanded)
+        match self.verdict {
+            LdfiVerdict::Vacuous(vacuity) => vacuity != RoundsVacuity::NothingToLose,
+            _ => is_bad && self.failure_free.violation.is_none(),
+        }
     }
 
     /// Withdraws a certificate if no fault of its specification can affect a goal.
@@ -273,6 +275,10 @@ impl Investigation<'_> {
 
     /// Fills in the verdict, the counterexamples and the statistics of an initial answer.
     fn decide(&self, answer: &mut FaultsAnswer) -> Result<(), FailedRun> {
+        if answer.criteria.achieves_nothing() && answer.failure_free.violation.is_none() {
+            answer.verdict = LdfiVerdict::Vacuous(RoundsVacuity::NothingAchieved);
+            return Ok(());
+        }
         if answer.criteria.is_bad(&answer.failure_free) {
             let lost = answer.criteria.missing_tuples(&answer.failure_free);
             let run = answer.failure_free.clone();

@@ -10,6 +10,9 @@ use std::collections::BTreeSet;
 pub enum RoundsVacuity {
     /// No run within the bounds ends with a tuple of `pre` that the verdict rule checks.
     NothingDemanded,
+    /// The failure-free run has `pre` tuples but no `post` tuple at all, as when it needs more
+    /// rounds. So there is no success that a fault could prevent.
+    NothingAchieved,
     /// Faults were asked for, but none within the bounds can affect a goal.
     NothingToLose,
 }

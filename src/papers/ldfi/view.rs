@@ -116,6 +116,9 @@ fn describe_vacuity(
             };
             format!("no run has a `pre` fact{which} within {}", describe_limits(specification))
         }
+        RoundsVacuity::NothingAchieved => {
+            "the run without faults has no `post` fact, so there is nothing to check".to_string()
+        }
         RoundsVacuity::NothingToLose => {
             let reason = match first_relevant_message(program, &answer.failure_free) {
                 Some(round) => format!("the first message that it needs is sent in round {round}"),
@@ -255,7 +258,7 @@ fn next_step<'a>(case: &FaultsCase<'_>) -> Option<DocumentPart<'a>> {
     });
 
     let steps = match case.answer.verdict {
-        LdfiVerdict::Vacuous(RoundsVacuity::NothingDemanded) => {
+        LdfiVerdict::Vacuous(RoundsVacuity::NothingDemanded | RoundsVacuity::NothingAchieved) => {
             vec!["allow more rounds (`--eot`), or check the rules for `pre` and `post`".to_string()]
         }
         LdfiVerdict::Vacuous(RoundsVacuity::NothingToLose) => vec![

@@ -56,6 +56,13 @@ fn compare(
             if answer.verdict == LdfiVerdict::Inconclusive(Bound::Facts) {
                 return Ok("too many facts");
             }
+            if answer.criteria.achieves_nothing() {
+                prop_assert_eq!(
+                    answer.verdict,
+                    LdfiVerdict::Vacuous(RoundsVacuity::NothingAchieved)
+                );
+                return Ok("vacuous");
+            }
             if vacuous {
                 prop_assert_eq!(
                     answer.verdict,

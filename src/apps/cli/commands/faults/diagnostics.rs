@@ -79,7 +79,7 @@ pub(super) fn check_failure_free_run(
     answer: &FaultsAnswer,
 ) -> Option<Diagnostic> {
     let missing = answer.criteria.missing_tuples(&answer.failure_free);
-    if missing.is_empty() {
+    if missing.is_empty() || answer.criteria.achieves_nothing() {
         return None;
     }
 
