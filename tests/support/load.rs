@@ -8,6 +8,9 @@
 //! | syntax trees | `parse` | |
 //! | resolved program | `resolve` | `checked`, `program` |
 //! | analyzed program, as a command reads it (feature `verify`) | `read` | `analyzed` |
+//!
+//! Most of these programs are fragments or random, so their slips, such as a relation that nothing
+//! defines, are only warnings unless the source is [strict](Source::strict).
 
 use dedalus::diagnostic::render::render;
 use dedalus::diagnostic::{Diagnostic, any_error};
@@ -56,7 +59,8 @@ pub struct Checked {
 
 impl Source {
     fn new(input: SourceInput) -> Source {
-        Source { inputs: [input], options: ResolveOptions::default(), is_alone: false }
+        let options = ResolveOptions { is_generated: true, ..ResolveOptions::default() };
+        Source { inputs: [input], options, is_alone: false }
     }
 
     /// A text, which diagnostics call `test.ded`.
@@ -68,9 +72,16 @@ impl Source {
         Source::new(SourceInput::Path(path.into()))
     }
 
-    /// Replaces all options of the resolver.
+    /// Reads the program as that of a user, in which slips are errors.
+    pub fn strict(mut self) -> Source {
+        self.options.is_generated = false;
+        self
+    }
+
+    /// Replaces all other options of the resolver.
     pub fn with_options(mut self, options: &ResolveOptions) -> Source {
-        self.options = options.clone();
+        self.options =
+            ResolveOptions { is_generated: self.options.is_generated, ..options.clone() };
         self
     }
 

@@ -35,7 +35,8 @@
 //! | `plain` | finds who evaluates each rule, and where |
 //! | `instance` | networks and facts, and facts with a body |
 //! | `lower` | from rules and an instance to a program |
-//! | `lints` | warnings. **To add one, start in `lints.rs`.** |
+//! | `lints` | warnings and slips. **To add one, start in `lints.rs`.** |
+//! | `slips` | decides which slips are errors |
 //! | `print` | from a tree back to syntax |
 
 mod expand;
@@ -46,6 +47,7 @@ mod options;
 mod plain;
 mod print;
 mod resolve;
+mod slips;
 pub mod tree;
 
 pub use instance::{FactBody, Instance};
@@ -56,7 +58,7 @@ pub use print::{PlainItem, Promises};
 pub use resolve::spelling::{LOCATION_MARKER, confirm_hash};
 pub use resolve::{ConstDefinitions, DeclaredRole, SizeConstant, SizePosition, SizeUse};
 
-use dedalus::diagnostic::{Diagnostic, any_error, codes};
+use dedalus::diagnostic::{Diagnostic, any_error, any_fatal, codes};
 use dedalus::program::anywhere::ambiguous_locations;
 use dedalus::program::role_size::FrozenSize;
 use dedalus::program::{Program, RelationId, Spelling};
@@ -143,7 +145,7 @@ impl Model {
 
         let mut errors = Vec::new();
         let flat = expand::expand(&written, &definitions, &mut errors);
-        if !any_error(&omissions) && !any_error(&errors) {
+        if !any_fatal(&omissions) && !any_fatal(&errors) {
             instance.evaluate_bodies(&flat, context, |_| true);
         }
         let unknowns = instance::unknowns::collect(&flat, &instance, &definitions, &mut errors);
@@ -163,7 +165,7 @@ impl Model {
         let plain = Plain::new(&expansion, context, &mut diagnostics);
 
         // If all items with `#` have syntax errors, the first columns were mistaken for locations.
-        let lacks_hash = any_error(&loaded.diagnostics)
+        let lacks_hash = any_fatal(&loaded.diagnostics)
             && written.spelling == Spelling::FirstColumn
             && loaded.sources.files().any(|(_, file)| file.text.contains('#'));
         Model {
@@ -188,13 +190,14 @@ impl Model {
     /// may differ from those of [`Self::resolve`] only in the network and the faults.
     pub fn lower(&self, instance: &Instance, options: &ResolveOptions) -> Lowered {
         let mut diagnostics = [&self.omissions[..], &instance.diagnostics].concat();
-        if self.is_unreadable || (instance.replaces_inputs && any_error(&instance.diagnostics)) {
+        if self.is_unreadable || (instance.replaces_inputs && any_fatal(&instance.diagnostics)) {
+            self.judge_slips(instance, options, &mut diagnostics);
             return Lowered { program: None, diagnostics };
         }
 
         let mut later = self.diagnostics.clone();
         let program = lower::lower(&self.plain, instance, self.context(options), &mut later);
-        if !any_error(&later) {
+        if !any_fatal(&later) {
             // A `maybe` fact at one node can make its relation differ between nodes, even if it
             // does not with this valuation.
             let located = self.unknowns.facts.iter().filter(|fact| fact.location.is_some());
@@ -207,16 +210,20 @@ impl Model {
         later.dedup();
         later.retain(|diagnostic| !diagnostics.contains(diagnostic));
 
-        if any_error(&diagnostics) {
+        if any_fatal(&diagnostics) {
             // The warnings would be about a program that lacks the faulty items.
-            later.retain(Diagnostic::is_error);
+            later.retain(Diagnostic::is_fatal);
             drop_errors_about_missing_items(&self.sources, &mut later);
         }
         diagnostics.extend(later);
-        if !any_error(&diagnostics) {
+        if !any_fatal(&diagnostics) {
             // An outline must never pass for the program.
             diagnostics.extend_from_slice(&self.outline_errors);
         }
+        if !any_fatal(&diagnostics) {
+            diagnostics.extend(self.missing_rules());
+        }
+        self.judge_slips(instance, options, &mut diagnostics);
         let program = if any_error(&diagnostics) { None } else { Some(program) };
         Lowered { program, diagnostics }
     }
@@ -286,8 +293,7 @@ pub fn program(text: &str) -> Result<Program, Vec<Diagnostic>> {
 }
 
 /// Removes errors about missing items that may only be missing because of a syntax error. These are
-/// relations whose names occur elsewhere in the texts, messages that no rule sends, and errors that
-/// depend on the network.
+/// relations whose names occur elsewhere in the texts, and messages that no rule sends.
 fn drop_errors_about_missing_items(sources: &SourceMap, diagnostics: &mut Vec<Diagnostic>) {
     let mut occurrences: FxHashMap<&str, usize> = FxHashMap::default();
     for (_, file) in sources.files() {
@@ -297,18 +303,15 @@ fn drop_errors_about_missing_items(sources: &SourceMap, diagnostics: &mut Vec<Di
     }
 
     let may_be_spurious = |diagnostic: &Diagnostic| match diagnostic.code {
-        codes::UNKNOWN_RELATION | codes::NEVER_DERIVED => {
+        codes::UNKNOWN_RELATION => {
             let Some(label) = &diagnostic.primary else { return false };
             let text = &sources.file(label.span.file).text[label.span.start as usize..];
             let name = words(text).next().unwrap_or_default();
             // In `never bad() :- …;`, one occurrence both names and defines the relation.
-            let has_own_rule =
-                text[name.len()..].starts_with('(') && diagnostic.code == codes::UNKNOWN_RELATION;
+            let has_own_rule = text[name.len()..].starts_with('(');
             has_own_rule || occurrences.get(name).is_some_and(|&count| count > 1)
         }
-        codes::EMPTY_NETWORK | codes::RULE_OUTSIDE | codes::NODE_UNKNOWN | codes::WRONG_COLUMNS => {
-            true
-        }
+        codes::WRONG_COLUMNS => true,
         _ => false,
     };
     diagnostics.retain(|diagnostic| !may_be_spurious(diagnostic));

@@ -1,4 +1,5 @@
-//! Warnings about programs that are valid, but probably do not mean what their author intended.
+//! Finds programs that have a meaning, but probably not the one that their author intended. A lint
+//! reports an error if it is sure ([`crate::slips`]), and a warning if it has to guess.
 //!
 //! # Adding a warning
 //!
@@ -28,6 +29,7 @@ mod spelling;
 mod static_state;
 
 // Run by earlier stages, whose data they need. They also warn about programs with errors.
+pub(crate) mod negated_location;
 pub(crate) mod nodes;
 pub(crate) mod projection;
 pub(crate) mod underived;
@@ -39,7 +41,7 @@ pub(crate) mod unread;
 
 use crate::instance::Instance;
 use crate::plain::Plain;
-use dedalus::diagnostic::{Diagnostic, codes};
+use dedalus::diagnostic::{Diagnostic, SpanLabel, codes};
 use dedalus::program::Program;
 use kinds::KindInference;
 use syntax::ast::Item;
@@ -80,13 +82,18 @@ pub(crate) fn check_program(
 /// then points at the slip, or at the rule around it.
 fn drop_consequences(diagnostics: &mut Vec<Diagnostic>) {
     let is_slip = |it: &&Diagnostic| {
-        [codes::UNKNOWN_SYMBOL, codes::NAMED_AFTER_OTHER_COLUMN].contains(&it.code)
+        codes::UNKNOWN_SYMBOL.covers(it.code) || it.code == codes::NAMED_AFTER_OTHER_COLUMN
     };
-    let slips =
-        Vec::from_iter(diagnostics.iter().filter(is_slip).flat_map(|it| it.primary.clone()));
+    let slips = Vec::from_iter(diagnostics.iter().filter(is_slip).cloned());
     diagnostics.retain(|warning| {
-        let mut labels = warning.primary.iter().chain(&warning.secondary);
-        warning.code != codes::RULE_OUTSIDE
-            || !labels.any(|label| slips.iter().any(|slip| slip.span.starts_within(label.span)))
+        let is_cause = |slip: &Diagnostic| {
+            let mut labels = warning.primary.iter().chain(&warning.secondary);
+            let is_within = |label: &SpanLabel| {
+                slip.primary.as_ref().is_some_and(|it| it.span.starts_within(label.span))
+            };
+            // A warning does not take the place of an error.
+            labels.any(is_within) && slip.severity() <= warning.severity()
+        };
+        !codes::RULE_OUTSIDE.covers(warning.code) || !slips.iter().any(is_cause)
     });
 }

@@ -52,7 +52,7 @@ use crate::tree::ItemKind;
 use crate::{Files, ResolveOptions, lints};
 use body::RuleContext;
 use constants::Constants;
-use dedalus::diagnostic::{Diagnostic, any_error, codes};
+use dedalus::diagnostic::{Diagnostic, any_fatal, codes};
 use dedalus::program::integers::IntegerColumns;
 use dedalus::program::{Premises, Program, RelationId};
 use rules::RulesByRole;
@@ -93,14 +93,14 @@ pub(crate) fn lower(
     role_sizes::read(&mut program, plain, instance);
     whole_program::check(&program, plain, !instance.lacks_facts, options, diagnostics);
 
-    if any_error(diagnostics) {
+    if any_fatal(diagnostics) {
         // This warning qualifies an answer, and an invalid program gets none.
         diagnostics.retain(|diagnostic| diagnostic.code != codes::SMALL_VALUES_ONLY);
     } else {
         lints::check_program(&program, plain, instance, context.syntax, diagnostics);
         messages::read(&mut program, plain, options, diagnostics);
     }
-    if !any_error(diagnostics) {
+    if !any_fatal(diagnostics) {
         deliveries::read_sorted_sends(&mut program, plain, diagnostics);
     }
     if let Some(guarantees) = &options.guarantees {
@@ -108,16 +108,16 @@ pub(crate) fn lower(
     }
 
     // Real code can fill any relation.
-    if !options.is_driven && !any_error(diagnostics) {
+    if !options.is_driven && !any_fatal(diagnostics) {
         lints::dead_rules::check(&program, plain, diagnostics);
     }
-    if !options.synchronous && !any_error(diagnostics) {
+    if !options.synchronous && !any_fatal(diagnostics) {
         diagnostics.extend(premises::lemma_beside_timely(&program));
         hints::read(&mut program, plain, diagnostics);
         lints::restarts::check(&program, diagnostics);
         moments::align(&mut program, diagnostics);
     }
-    if !any_error(diagnostics) {
+    if !any_fatal(diagnostics) {
         lints::unread::check(&program, options, diagnostics);
     }
     program

@@ -23,6 +23,9 @@ pub struct ResolveOptions {
     /// Whether real code takes the place of the protocol, as in `drive`. State, timers and messages
     /// then need no rules, and the guards of inputs can read history.
     pub is_driven: bool,
+    /// Whether a tool has written the text, as in a rewrite of a program that was accepted. Its
+    /// [slips](dedalus::diagnostic::Code::is_slip) are then no errors.
+    pub is_generated: bool,
     /// Replaces the declared order of deliveries (`--network`).
     pub order: Option<DeliveryOrder>,
     /// Whether all nodes receive at most one message in each step. Replaces the declaration

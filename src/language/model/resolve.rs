@@ -27,7 +27,7 @@ use crate::ResolveOptions;
 use crate::instance::Instance;
 use crate::tree::Tree;
 use clauses::Resolver;
-use dedalus::diagnostic::{Diagnostic, any_error, codes};
+use dedalus::diagnostic::{Diagnostic, any_fatal, codes};
 use dedalus::program::RelationOrigin;
 use std::collections::BTreeSet;
 use syntax::ast::{Ast, Declaration, Item, ItemKind, Shorthand, all_items};
@@ -59,7 +59,7 @@ pub(crate) fn resolve(
     let spelling_error = spelling::check(own_trees);
     let doubts_spelling = spelling_error.is_some();
     // An item with a syntax error is not in the trees, and may have had the `#`.
-    if !any_error(&loaded.diagnostics) {
+    if !any_fatal(&loaded.diagnostics) {
         omissions.extend(spelling_error);
     }
     omissions.extend(ready_made::captured_symbol_error(own_trees, ready_made));

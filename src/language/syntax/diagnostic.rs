@@ -110,6 +110,17 @@ impl Diagnostic {
     pub fn is_error(&self) -> bool {
         self.severity() == Severity::Error
     }
+
+    /// Returns whether this is an error that leaves the input without a meaning, unlike a
+    /// [slip](Code::is_slip).
+    pub fn is_fatal(&self) -> bool {
+        self.is_error() && !self.code.is_slip()
+    }
+}
+
+/// Returns whether any of the diagnostics is [fatal](Diagnostic::is_fatal).
+pub fn any_fatal(diagnostics: &[Diagnostic]) -> bool {
+    diagnostics.iter().any(Diagnostic::is_fatal)
 }
 
 /// Returns whether any of the diagnostics is an error.

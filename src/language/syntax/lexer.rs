@@ -331,6 +331,15 @@ impl Lexer<'_> {
     fn scan_line_comment(&mut self) {
         let rest = &self.text[self.offset..];
         let length = rest.find('\n').unwrap_or(rest.len());
+        if let Some(position) = rest[..length].trim_end().find(OTHER_LINE_BREAKS) {
+            let start = self.offset + position;
+            let found = self.text[start..].chars().next().unwrap_or_default();
+            let span = Span::new(self.span(0).file, start, start + found.len_utf8());
+            let message = format!("`{}` does not end a comment", found.escape_default());
+            let label = "an editor may show a new line here";
+            let error = Diagnostic::at(codes::UNEXPECTED_CHARACTER, span, message, label);
+            self.report(error.help("end each line with `\\n` or `\\r\\n`"));
+        }
         self.emit_comment(length);
     }
 
@@ -385,6 +394,9 @@ impl Lexer<'_> {
         self.emit(TokenKind::Reported, length);
     }
 }
+
+/// The characters other than `\n` at which editors may break a line.
+const OTHER_LINE_BREAKS: [char; 4] = ['\r', '\u{85}', '\u{2028}', '\u{2029}'];
 
 /// Conjunction and disjunction in TLA+.
 const TLA_AND: &str = "/\\";

@@ -15,7 +15,7 @@ use super::ast::{Ast, ItemKind, StringLiteral};
 use super::lexer::clip;
 use super::print::print;
 use super::{allow, parser, ready_made, singletons};
-use crate::diagnostic::{Diagnostic, any_error, codes};
+use crate::diagnostic::{Diagnostic, any_fatal, codes};
 use crate::files;
 use crate::source::{FileId, SourceMap};
 pub use access::{MAX_FILE_BYTES, ReadableDirectories};
@@ -135,7 +135,7 @@ impl LoadedSources {
     /// Panics if the formatted text has another meaning. This is an internal error, which is better
     /// than a damaged file.
     pub fn formatted(&self) -> Option<String> {
-        if any_error(&self.diagnostics) {
+        if any_fatal(&self.diagnostics) {
             return None;
         }
         let tree = self.trees.first()?;
@@ -146,7 +146,7 @@ impl LoadedSources {
         let id = sources.add("", text.as_str());
         let (reparsed, diagnostics) = parser::parse(&sources, id);
         let is_same =
-            !any_error(&diagnostics) && reparsed.without_spans() == tree.clone().without_spans();
+            !any_fatal(&diagnostics) && reparsed.without_spans() == tree.clone().without_spans();
         assert!(
             is_same,
             "internal error: formatting changes the meaning of {}",

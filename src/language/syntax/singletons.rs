@@ -4,23 +4,47 @@
 
 use super::ast::{Ast, Item, TermKind, all_items};
 use super::visit::read::{Part, Visitor, parts};
+use crate::diagnostic::typos::is_surely_typo;
 use crate::diagnostic::{Diagnostic, codes};
 use crate::source::Span;
 use rustc_hash::{FxHashMap, FxHashSet};
 
-/// Warns about each singleton variable, unless the program is in Molly's dialect (it has no `#`),
+/// Reports each singleton variable, unless the program is in Molly's dialect (it has no `#`),
 /// where it is customary to name every column.
 pub(super) fn warnings(trees: &[Ast]) -> Vec<Diagnostic> {
     if !trees.iter().any(Ast::marks_locations) {
         return Vec::new();
     }
-    let warning = |(name, span)| {
-        let message = format!("the variable `{name}` occurs only once");
-        Diagnostic::at(codes::SINGLETON_VARIABLE, span, message, "nothing uses its value")
-            .help("look for a misspelled variable or a missing condition")
-            .help(format!("if you intend this, write `_{name}`"))
+    let of_item = |item| singletons(item).into_iter().map(move |it| diagnostic(item, it));
+    all_items(trees).flat_map(of_item).collect()
+}
+
+/// Returns an error if the variable is a typo of another, and otherwise a warning.
+fn diagnostic(item: &Item, (name, span): (&str, Span)) -> Diagnostic {
+    // Two columns of one atom often have similar names.
+    let atom = item.atoms().into_iter().find(|atom| span.starts_within(atom.span));
+    let mut siblings = Vec::new();
+    if let Some(atom) = atom {
+        Visitor(|part: Part<'_>| siblings.extend(part.variable().map(str::to_string))).atom(atom);
+    }
+    let mut meant = None;
+    parts([item], |part| {
+        let is_meant =
+            |other: &&str| is_surely_typo(name, other) && siblings.iter().all(|it| it != other);
+        meant = meant.or(part.variable().filter(is_meant));
+    });
+
+    let (code, help) = match meant {
+        Some(meant) => (codes::MISSPELLED_VARIABLE, format!("is it the same as `{meant}`?")),
+        None => {
+            let help = "look for a misspelled variable or a missing condition";
+            (codes::SINGLETON_VARIABLE, help.to_string())
+        }
     };
-    all_items(trees).flat_map(singletons).map(warning).collect()
+    let message = format!("the variable `{name}` occurs only once");
+    Diagnostic::at(code, span, message, "nothing uses its value")
+        .help(help)
+        .help(format!("if you intend this, write `_{name}`"))
 }
 
 /// Returns the names and positions of the singleton variables in the body of an item. Locations and

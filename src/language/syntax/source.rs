@@ -159,14 +159,14 @@ impl SourceMap {
 
     /// Returns whether the item in which `span` starts has a comment `// allow:` with this code.
     pub fn allows(&self, code: Code, span: Span) -> bool {
-        self.allowed.iter().any(|&(allowed, item)| allowed == code && span.starts_within(item))
+        self.allowed.iter().any(|&(allowed, item)| span.starts_within(item) && allowed.covers(code))
     }
 
     /// Returns whether an `// allow:` comment applies to one of the labels of a diagnostic. If the
     /// diagnostic has no position, a comment anywhere in the program counts.
     pub fn silences(&self, diagnostic: &Diagnostic) -> bool {
         let Some(primary) = &diagnostic.primary else {
-            return self.allowed_codes().any(|code| code == diagnostic.code);
+            return self.allowed_codes().any(|code| code.covers(diagnostic.code));
         };
         let mut labels = diagnostic.secondary.iter().chain([primary]);
         labels.any(|label| self.allows(diagnostic.code, label.span))

@@ -140,7 +140,8 @@ fn relations(item: &Item) -> BTreeSet<&str> {
 /// on delivery that the command line may have set.
 pub fn options_like(program: &Program) -> ResolveOptions {
     let Delivery { serial, drift, connections, causal, .. } = &program.delivery;
-    let mut options = ResolveOptions { drift: *drift, ..ResolveOptions::default() };
+    let mut options =
+        ResolveOptions { drift: *drift, is_generated: true, ..ResolveOptions::default() };
     // Options apply to the whole network. Restrictions on single relations or nodes come from
     // declarations, which the rewrite keeps.
     if connections.is_empty() && causal.is_empty() {

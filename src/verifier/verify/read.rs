@@ -13,7 +13,7 @@ pub mod open;
 use crate::read::bare::BareProgram;
 use crate::read::open::OpenProgram;
 use classifier::{Analysis, analyze};
-use dedalus::diagnostic::{Diagnostic, codes};
+use dedalus::diagnostic::{Diagnostic, any_error, codes};
 use dedalus::lattice::Lattice;
 use dedalus::program::Program;
 use dedalus::source::SourceMap;
@@ -124,6 +124,12 @@ fn lower_and_analyze(model: &Model, options: &ResolveOptions) -> ReadResult {
     let instance = model.instance.with_valuation(&model.instance.stand_ins());
     let Lowered { mut program, mut diagnostics } = model.lower(&instance, options);
 
+    if let Some(valid) = &program {
+        diagnostics.extend(bystanders::slips(valid));
+        model.judge_slips(&instance, options, &mut diagnostics);
+        program = program.filter(|_| !any_error(&diagnostics));
+    }
+
     // Stand-ins need not satisfy the assumptions.
     if model.unknowns.is_empty()
         && let Some(breach) = program.as_ref().and_then(assumptions::breach_diagnostic)
@@ -136,7 +142,6 @@ fn lower_and_analyze(model: &Model, options: &ResolveOptions) -> ReadResult {
     if let Some(program) = program {
         lattice_laws::prove(&program, &mut read.diagnostics);
         let analysis = analyze_all_sizes(&program, model, &instance, options);
-        read.diagnostics.extend(bystanders::warnings(&program));
         read.program = Some((program, analysis));
     } else {
         // An error often makes a name look unused, and one mistake should be reported once.
@@ -176,7 +181,8 @@ fn reopen(
     }
     let open = OpenProgram {
         model: model.clone(),
-        options: options.clone(),
+        // Its slips were judged with the stand-ins, and no valuation is the author's.
+        options: ResolveOptions { is_generated: true, ..options.clone() },
         unknowns: model.unknowns.clone(),
         distinct: model.unknowns.distinct(),
         domain,

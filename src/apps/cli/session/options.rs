@@ -246,6 +246,7 @@ impl ProgramOptions {
             symbols: reading.symbols.clone(),
             replaces_events: reading.replaces_events,
             is_driven: false,
+            is_generated: false,
             role_sizes: Default::default(),
             order: reading.network,
             serial: reading.delivery.as_ref().map(|delivery| delivery == "one"),

@@ -20,7 +20,7 @@ use crate::tree::build::Builder;
 use crate::tree::visit::Visit;
 use crate::tree::{Action, Atom, Clause, FactRule, GivenFacts, ItemKind, Location, Tree, atoms};
 use crate::{Model, ResolveOptions};
-use dedalus::diagnostic::{Diagnostic, any_error, codes};
+use dedalus::diagnostic::{Diagnostic, any_fatal, codes};
 use dedalus::program::{LocatedFact, Program, RelationId, RuleOrigin, RulePart, Spelling};
 use dedalus::source::Span;
 use semantics::eval::EvalError;
@@ -259,9 +259,9 @@ impl BodyReader<'_> {
         let program = lower::lower(&plain, &self.inputs(rule), context, &mut problems);
 
         // Warnings about the other items will come when the whole program is lowered.
-        let is_valid = !any_error(&problems);
+        let is_valid = !any_fatal(&problems);
         diagnostics.extend(problems.into_iter().filter(|problem| {
-            problem.is_error()
+            problem.is_fatal()
                 || problem.primary.as_ref().is_some_and(|it| it.span.starts_within(rule.span))
         }));
         if is_valid && program.rules.is_empty() {

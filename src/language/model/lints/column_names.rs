@@ -1,4 +1,4 @@
-//! Warns about slips with the names of columns.
+//! Reports mistakes with the names of columns.
 
 use crate::plain::Plain;
 use crate::resolve::columns::declared_columns;
@@ -6,7 +6,7 @@ use dedalus::diagnostic::{Diagnostic, codes};
 use itertools::Itertools;
 use syntax::ast::{Argument, Atom, Item, ItemKind, Name, Shorthand, Time};
 
-/// Warns about a head that names columns, and so only updates rows, of a table that never gets any.
+/// Rejects a head that names columns, and so only updates rows, of a table that never gets any.
 pub(super) fn check_updates(plain: &Plain, written: &[Item], diagnostics: &mut Vec<Diagnostic>) {
     let heads = written.iter().filter_map(|item| match &item.kind {
         ItemKind::Rule(rule) if rule.shorthand != Some(Shorthand::Delete) => Some(&rule.head),

@@ -1,10 +1,10 @@
-//! Warns about names of nodes that are misspelled, missing from the network, or not meant as nodes.
+//! Reports names of nodes that are misspelled, missing from the network, or not meant as nodes.
 
 use crate::lower::addresses::OutsideAddress;
 use crate::lower::facts::FactReader;
-use dedalus::diagnostic::typos::nearest;
+use dedalus::diagnostic::typos::{is_surely_typo, nearest};
 use dedalus::diagnostic::{Diagnostic, codes};
-use dedalus::program::{Program, Spelling, Symbols, Term, Value};
+use dedalus::program::{Expr, NegatedTerm, Program, Spelling, Symbols, Term, Value};
 use itertools::Itertools;
 use rustc_hash::FxHashSet;
 use syntax::unknowns::is_stand_in;
@@ -62,8 +62,10 @@ pub(crate) fn misspelled_address(
         "messages can go to `{written}`, which has no facts, and whose name is similar to the \
          node `{near}`"
     );
+    let is_typo = is_surely_typo(written, near);
+    let code = if is_typo { codes::MISSPELLED_NODE } else { codes::NODE_UNKNOWN };
     Some(
-        Diagnostic::at(codes::NODE_UNKNOWN, address.origin, message, "the address comes from here")
+        Diagnostic::at(code, address.origin, message, "the address comes from here")
             .help(format!("did you mean `{near}`? if not, declare the network: `nodes …;`")),
     )
 }
@@ -89,7 +91,7 @@ pub(crate) fn similar_node<'s>(
     nearest(symbols.name(address.value.symbol()?), node_names(nodes, symbols).into_iter())
 }
 
-/// The warning about messages to an address outside a declared network.
+/// The diagnostic for messages to an address outside a declared network.
 pub(crate) fn lost_messages(
     address: &OutsideAddress,
     nodes: &[Value],
@@ -112,13 +114,15 @@ pub(crate) fn lost_messages(
 
     let name = format!("`{}`", symbols.show(address.value));
     let message = format!("a rule can send to {name}, which is not in the network");
-    let mut warning =
-        Diagnostic::at(codes::RULE_OUTSIDE, address.sender, message, "messages to it are lost");
+    let near = similar_node(address, nodes, symbols);
+    // An integer may be computed, and a rule may well guard against a placeholder.
+    let is_name = address.value.symbol().is_some() && (near.is_some() || !address.is_placeholder);
+    let code = if is_name { codes::UNDECLARED_NODE } else { codes::RULE_OUTSIDE };
+    let mut warning = Diagnostic::at(code, address.sender, message, "messages to it are lost");
     if address.origin != address.sender {
         warning = warning.with_label(address.origin, "the address comes from here");
     }
 
-    let near = similar_node(address, nodes, symbols);
     let typo = near.map(|near| format!("did you mean `{near}`? ")).unwrap_or_default();
     warning.help(format!(
         "{typo}if {name} is a node, add it to the `nodes` declaration or to `--nodes`"
@@ -169,8 +173,8 @@ pub(crate) fn unintended_node(facts: &FactReader<'_>, nodes: &[Value]) -> Option
     Some(warning)
 }
 
-/// Warns about rules that never fire, because their location is not in the network. Each location
-/// and each rule is reported once.
+/// Rejects rules that read facts at a node outside the network. Each location and each rule is
+/// reported once.
 pub(crate) fn check_rule_locations(
     program: &Program,
     nodes: &[Value],
@@ -182,6 +186,11 @@ pub(crate) fn check_rule_locations(
         // The first column of a history relation need not be a node.
         for atom in rule.positive.iter().filter(|atom| !program.is_history(atom.relation)) {
             locations.push((atom.terms.first().copied(), rule.span));
+        }
+        for atom in rule.negative.iter().filter(|atom| !program.is_history(atom.relation)) {
+            if let Some(NegatedTerm::Expr(Expr::Constant(node))) = atom.terms.first() {
+                locations.push((Some(Term::Constant(*node)), rule.span));
+            }
         }
     }
 
@@ -197,7 +206,8 @@ pub(crate) fn check_rule_locations(
         let name = format!("`{}`", program.show_value(value));
         let message = format!("a rule is at {name}, which is not in the network");
         let help = format!("if {name} is a node, add it to the network: `nodes …;` or `--nodes`");
-        diagnostics
-            .push(Diagnostic::at(codes::RULE_OUTSIDE, span, message, "never fires").help(help));
+        diagnostics.push(
+            Diagnostic::at(codes::UNDECLARED_NODE, span, message, "no facts are there").help(help),
+        );
     }
 }

@@ -1,13 +1,12 @@
-//! Warns about rules that seem to be about all nodes, but that each node evaluates on its own
-//! facts.
+//! Reports rules that seem to be about all nodes, but that each node evaluates on its own facts.
 
-use dedalus::diagnostic::{Diagnostic, codes};
+use dedalus::diagnostic::{Code, Diagnostic, codes};
 use dedalus::program::placement::Placement;
-use dedalus::program::{Destination, HeadTerm, Program, Rule, Term};
+use dedalus::program::{Atom, Destination, HeadTerm, Program, Rule, Term};
 use itertools::Itertools;
 use std::cell::LazyCell;
 
-/// Warns about an operational rule such as `ups(count<N>) :- up(#N);`, whose result is always 1.
+/// Rejects an operational rule such as `ups(count<N>) :- up(#N);`, whose result is always 1.
 pub(super) fn check_aggregates(program: &Program, diagnostics: &mut Vec<Diagnostic>) {
     if program.nodes.len() < 2 {
         return;
@@ -37,31 +36,34 @@ fn counts_itself(rule: &Rule, location: &str) -> Diagnostic {
         .help("in a protocol, send the facts to one node with an `@async` rule")
 }
 
-/// Warns about a property that names no location, although it seems to be about several nodes. It
-/// either joins a relation with itself, as in `two() :- leader(X), leader(Y), X != Y;`, or joins
-/// relations that no node has together.
+/// Reports a property that names no location, although it seems to be about several nodes. It is an
+/// error if it joins relations that no node has together. A join of a relation with itself, as in
+/// `two() :- leader(X), leader(Y), X != Y;`, may be meant for each node, so it gets a warning.
 pub(super) fn check_properties(program: &Program, diagnostics: &mut Vec<Diagnostic>) {
     if program.nodes.len() < 2 {
         return;
     }
     let placement = LazyCell::new(|| Placement::new(program));
-    let is_suspect = |rule: &&Rule| {
+    let suspicion = |rule: &Rule| {
         if rule.location.is_some() || rule.positive.len() < 2 {
-            return false;
+            return None;
         }
-        let Some(placement) = &*placement else { return has_self_join(rule) };
+        let self_join = has_self_join(rule).then_some(codes::SEES_ONE_NODE);
+        let Some(placement) = &*placement else { return self_join };
         let nodes = placement.body_nodes(rule);
         if nodes.is_empty() {
-            rule.positive.iter().all(|atom| !placement.holds_at[atom.relation].is_empty())
+            let is_somewhere = |atom: &Atom| !placement.holds_at[atom.relation].is_empty();
+            rule.positive.iter().all(is_somewhere).then_some(codes::GOAL_AT_ONE_NODE)
         } else {
-            has_self_join(rule) && !nodes.is_single()
+            self_join.filter(|_| !nodes.is_single())
         }
     };
 
     for property in program.properties.iter().filter(|property| property.promise.is_none()) {
-        let mut rules = program.rules.iter().filter(|rule| rule.head.relation == property.relation);
-        if let Some(rule) = rules.find(is_suspect) {
-            diagnostics.push(sees_one_node(rule, &program.relation(property.relation).name));
+        let rules = program.rules.iter().filter(|rule| rule.head.relation == property.relation);
+        let suspects = rules.filter_map(|rule| Some((suspicion(rule)?, rule)));
+        if let Some((code, rule)) = suspects.min_by_key(|(code, _)| code.severity()) {
+            diagnostics.push(sees_one_node(code, rule, &program.relation(property.relation).name));
         }
     }
 }
@@ -70,9 +72,9 @@ fn has_self_join(rule: &Rule) -> bool {
     !rule.positive.iter().map(|atom| atom.relation).all_unique()
 }
 
-fn sees_one_node(rule: &Rule, relation: &str) -> Diagnostic {
+fn sees_one_node(code: Code, rule: &Rule, relation: &str) -> Diagnostic {
     let message = format!("`{relation}` compares only facts of the same node");
-    Diagnostic::at(codes::SEES_ONE_NODE, rule.span, message, "reads one node at a time")
+    Diagnostic::at(code, rule.span, message, "reads one node at a time")
         .help(
             "to compare several nodes, write their locations: \
              `leader(#N, X), leader(#M, Y), N != M`",

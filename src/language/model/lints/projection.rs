@@ -1,4 +1,4 @@
-//! Warns about sums that ignore equal amounts.
+//! Rejects sums that ignore equal amounts.
 //!
 //! `sum<X>` adds the distinct values of X in a group. So two deposits of 5 have the sum 5 if the
 //! head drops the variables that distinguish them (semantics §1, *Aggregates*).
@@ -14,7 +14,7 @@ use rustc_hash::FxHashSet;
 use syntax::ast::Comparator;
 use syntax::ast::{self, Argument, ExprKind, Function, Item, LiteralKind, TermKind};
 
-/// Warns about each `sum<X>` whose body atoms contain `_` or an undetermined variable. A variable
+/// Rejects each `sum<X>` whose body atoms contain `_` or an undetermined variable. A variable
 /// is determined if it belongs to the group, if it is X, or if an equation over such variables
 /// gives its value. The atoms that stand for comprehensions do not count, because they only
 /// repeat other variables of the body, and add a value that these determine.
@@ -26,7 +26,7 @@ pub(crate) fn check(rule: &Rule, relations: &[Relation], diagnostics: &mut Vec<D
             && let Some((dropped, atom)) =
                 first_undetermined_term(rule, relations, aggregate.variable)
         {
-            diagnostics.push(warning(rule, aggregate, dropped, atom));
+            diagnostics.push(error(rule, aggregate, dropped, atom));
         }
     }
 }
@@ -82,7 +82,7 @@ fn determined_variables(rule: &Rule, summed: VariableId) -> FxHashSet<VariableId
     determined
 }
 
-fn warning(rule: &Rule, aggregate: &Aggregate, dropped: Term, atom: Span) -> Diagnostic {
+fn error(rule: &Rule, aggregate: &Aggregate, dropped: Term, atom: Span) -> Diagnostic {
     let function = aggregate.function.name();
     let summed = &rule.variables[aggregate.variable];
     let dropped_name = match dropped {
@@ -98,7 +98,7 @@ fn warning(rule: &Rule, aggregate: &Aggregate, dropped: Term, atom: Span) -> Dia
         .help(format!("`{function}<{summed}; {key}>` reads one value for each pair"))
 }
 
-/// Warns about `sum({N for p(_, N)})`, whose set has equal values once.
+/// Rejects `sum({N for p(_, N)})`, whose set has equal values once.
 pub(super) fn check_summed_sets(written: &[Item], diagnostics: &mut Vec<Diagnostic>) {
     for item in written {
         let arguments = item.atoms().into_iter().flat_map(|atom| atom.all_arguments());
@@ -118,14 +118,13 @@ pub(super) fn check_summed_sets(written: &[Item], diagnostics: &mut Vec<Diagnost
                     if name.text == "sum" && set.iter().any(merges_rows) =>
                 {
                     let message = "this set has equal values only once, and so has its sum";
-                    let warning = Diagnostic::at(
+                    let error = Diagnostic::at(
                         codes::SUM_OF_DISTINCT_VALUES,
                         expr.span,
                         message,
                         "adds distinct values",
                     );
-                    diagnostics
-                        .push(warning.help("add up a map instead: `sum({K: N for p(K, N)})`"));
+                    diagnostics.push(error.help("add up a map instead: `sum({K: N for p(K, N)})`"));
                 }
                 ExprKind::Apply(_, operands) => exprs.extend(operands),
                 ExprKind::Binary(_, left, right) => exprs.extend([&**left, &**right]),

@@ -1,4 +1,4 @@
-//! Warns about a property of a step that cannot see a restart. Here, a restart lowers the term, but
+//! Reports a property of a step that cannot see a restart. Here, a restart lowers the term, but
 //! it also erases the copy with which the invariant would have noticed:
 //!
 //! ```text
@@ -8,11 +8,12 @@
 
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::graph::reachable;
+use dedalus::program::placement::possible_locations;
 use dedalus::program::{Feature, Program, RelationId, Rule, RuleKind};
 use itertools::Itertools as _;
 use std::collections::BTreeSet;
 
-/// Warns about each copy that an invariant reads along with its original, if neither is durable.
+/// Reports each copy that an invariant reads along with its original, if neither is durable.
 pub(crate) fn check(program: &Program, diagnostics: &mut Vec<Diagnostic>) {
     if !program.has(Feature::Restarts) {
         return;
@@ -28,12 +29,27 @@ pub(crate) fn check(program: &Program, diagnostics: &mut Vec<Diagnostic>) {
             continue;
         }
 
+        // The protocol may keep a copy for its own purposes, or only at nodes that do not restart.
+        let can_restart =
+            possible_locations(program, copy).into_iter().any(|node| program.faults.allow_at(node));
+        let is_slip = can_restart && !is_read_by_protocol(program, copy);
+        let code = if is_slip { codes::ERASED_EVIDENCE } else { codes::HIDDEN_BY_RESTART };
+
         let [copy, original] = [copy, original].map(|id| program.source_name(id));
         let message = format!("no invariant can see what a restart does to `{original}`");
         let label = "a restart erases this copy too";
-        let warning = Diagnostic::at(codes::HIDDEN_BY_RESTART, rule.head.span, message, label);
-        diagnostics.push(warning.help(format!("declare `durable {copy};`")));
+        let problem = Diagnostic::at(code, rule.head.span, message, label);
+        diagnostics.push(problem.help(format!("declare `durable {copy};`")));
     }
+}
+
+/// Returns whether a node sends something that depends on a relation, or stores it elsewhere.
+fn is_read_by_protocol(program: &Program, copy: RelationId) -> bool {
+    let name = program.source_name(copy);
+    let acts = |rule: &&Rule| {
+        rule.kind != RuleKind::Deductive && program.source_name(rule.head.relation) != name
+    };
+    program.cone_of_influence(program.rules.iter().filter(acts).flat_map(Rule::reads))[copy]
 }
 
 /// Returns the copy and the original, if a rule only stores another relation of the node's state.

@@ -1,4 +1,4 @@
-//! Warns about messages that go to their own sender: they lack an address, or are meant as timers.
+//! Reports messages that go to their own sender: they lack an address, or are meant as timers.
 
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::program::placement::{NodeMask, Placement};
@@ -14,7 +14,7 @@ fn has_no_address(rule: &Rule) -> bool {
     matches!(rule.head.destination, Destination::Here)
 }
 
-/// Warns if each node sends only to itself, probably because `put(S, V)@async` lacks its `#`.
+/// Rejects a program whose nodes send only to themselves, as if `put(S, V)@async` lacks its `#`.
 pub(super) fn check_addresses(program: &Program) -> Option<Diagnostic> {
     let senders =
         async_rules(program).filter(|rule| program.is_message(rule.head.relation)).collect_vec();

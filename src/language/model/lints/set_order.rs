@@ -1,4 +1,4 @@
-//! Warns about `<`, `<=`, `>` and `>=` on plain sets and maps, where they do not test inclusion.
+//! Rejects `<`, `<=`, `>` and `>=` on plain sets and maps, where they do not test inclusion.
 //!
 //! On lattice values, these operators do test inclusion, but those comparisons have been rewritten
 //! as function calls by now.
@@ -20,12 +20,12 @@ pub(super) fn check(
             && ordered.contains(span)
             && !matches!(left, Expr::Apply(Function::Above(_), _))
         {
-            diagnostics.push(warning(*span));
+            diagnostics.push(error(*span));
         }
     }
 }
 
-fn warning(span: Span) -> Diagnostic {
+fn error(span: Span) -> Diagnostic {
     let message = "this comparison orders sets lexicographically instead of testing inclusion";
     Diagnostic::at(codes::ORDERS_SETS, span, message, "here, `{c}` is greater than `{a, b}`")
         .help("write `difference(S, T) == {}`, or read a lattice column: `lattice r(S: set);`")

@@ -1,16 +1,16 @@
-//! Warns about a symbol that occurs once, and is one letter or an ending away from a `const`, from
-//! a symbol of a fact, or from one that occurs several times. Also warns about one that is meant as
-//! a variable.
+//! Reports a symbol that occurs once, and is one letter or an ending away from a `const`, from a
+//! symbol of a fact, or from one that occurs several times. Also rejects one that is meant as a
+//! variable.
 
 use crate::instance::Instance;
 use crate::tree::visit::Visit;
-use dedalus::diagnostic::typos::is_one_typo_apart;
+use dedalus::diagnostic::typos::{is_one_typo_apart, is_surely_typo};
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::program::Program;
 use dedalus::source::Span;
 use rustc_hash::FxHashMap;
 use syntax::ast::TermKind;
-use syntax::ast::{Declaration, Item, ItemKind};
+use syntax::ast::{Declaration, Item, ItemKind, LiteralKind};
 use syntax::visit::read::{Part, parts};
 
 /// Each suspect is compared with all symbols, so their number is limited.
@@ -83,13 +83,22 @@ pub(super) fn check(
         });
         if !is_reported && !is_node(symbol) && !is_switch(span) {
             let message = format!("the symbol {quoted} occurs only once");
-            let warning = Diagnostic::at(codes::UNKNOWN_SYMBOL, span, message, "misspelled?");
-            diagnostics.push(warning.help(format!("did you mean `{near}`?")));
+            // In a positive atom, the symbol matches no fact at all.
+            let is_slip = is_surely_typo(symbol, near) || is_matched(written, span);
+            let code = if is_slip { codes::MISSPELLED_SYMBOL } else { codes::UNKNOWN_SYMBOL };
+            let problem = Diagnostic::at(code, span, message, "misspelled?");
+            diagnostics.push(problem.help(format!("did you mean `{near}`?")));
         }
     }
 }
 
-/// Warns about a symbol that only one rule has, if that also has it as a variable, or passes it on
+/// Returns whether a position is in a positive atom of a body.
+fn is_matched(written: &[Item], span: Span) -> bool {
+    let mut literals = written.iter().flat_map(Item::body);
+    literals.any(|it| matches!(it.kind, LiteralKind::Positive(_)) && span.starts_within(it.span))
+}
+
+/// Rejects a symbol that only one rule has, if that also has it as a variable, or passes it on
 /// as in `p(x) :- q(x);`. `counts` has the occurrences of each symbol in the program.
 fn lower_case_variable(item: &Item, counts: &FxHashMap<&str, usize>) -> Option<Diagnostic> {
     let mut variables = Vec::new();
@@ -110,8 +119,8 @@ fn lower_case_variable(item: &Item, counts: &FxHashMap<&str, usize>) -> Option<D
         own_count == counts[symbol] && looks_like_variable && is_in_atom(span)
     })?;
     let message = format!("no fact of this program can have the symbol `{symbol}`");
-    let warning = Diagnostic::at(codes::UNKNOWN_SYMBOL, span, message, "matches nothing");
-    Some(warning.help("a variable starts with an upper-case letter"))
+    let error = Diagnostic::at(codes::MISSPELLED_SYMBOL, span, message, "matches nothing");
+    Some(error.help("a variable starts with an upper-case letter"))
 }
 
 /// Whether two words differ by a typo, or like `abort` and `aborted`.

@@ -1,4 +1,4 @@
-//! Warns about a static fact that an `@next` rule treats as state. Here, `round(#a, 0)` lacks its
+//! Rejects a static fact that an `@next` rule treats as state. Here, `round(#a, 0)` lacks its
 //! `@1`, so it stays true after the rule has moved on to the next round:
 //!
 //! ```text
@@ -24,7 +24,7 @@ pub(super) fn check(program: &Program, diagnostics: &mut Vec<Diagnostic>) {
                 .with_label(rule.span, "this rule computes the next state")
                 .help("if the fact is the initial state, write `@1` after it"),
         );
-        // One warning for each relation is enough.
+        // One error for each relation is enough.
         updates.remove(&given.fact.relation);
     }
 }

@@ -1,4 +1,4 @@
-//! Warns about relations that rules read, but that have no facts, rules or declaration. Usually,
+//! Rejects relations that rules read, but that have no facts, rules or declaration. Usually,
 //! the name is misspelled.
 
 use crate::plain::Plain;
@@ -44,8 +44,8 @@ pub(crate) fn check(plain: &Plain, relations: &[Relation], diagnostics: &mut Vec
         if resembles_node && entry.arity == 0 {
             diagnostics.push(located_node(span));
         } else {
-            let warning = always_empty(&entry.name, span, plain.spelling);
-            plain.relations.report_unknown(&entry.name, warning, diagnostics);
+            let error = always_empty(&entry.name, span, plain.spelling);
+            plain.relations.report_unknown(&entry.name, error, diagnostics);
         }
     }
 }
@@ -69,13 +69,14 @@ fn always_empty(name: &str, span: Span, spelling: Spelling) -> Diagnostic {
     let help = format!(
         "if its facts come from elsewhere, declare it: `input {name}(…);` or `event {name};`"
     );
-    let warning = Diagnostic::at(codes::NEVER_DERIVED, span, message, "always empty").help(help);
+    let error = Diagnostic::at(codes::NEVER_DERIVED, span, message, "always empty").help(help);
     match name {
-        "crash" if spelling == Spelling::Hash => warning
-            .help("Molly's `crash(Observer, Node, Time)` exists only in programs without `#`"),
-        "subset" | "subseteq" => warning.help("for sets, write `difference(S, T) == {}`"),
-        "crashed" | "restarted" => warning
+        "crash" if spelling == Spelling::Hash => {
+            error.help("Molly's `crash(Observer, Node, Time)` exists only in programs without `#`")
+        }
+        "subset" | "subseteq" => error.help("for sets, write `difference(S, T) == {}`"),
+        "crashed" | "restarted" => error
             .help("the built-in `crashed(#N)` and `restarted()` have a location, but no column"),
-        _ => warning,
+        _ => error,
     }
 }

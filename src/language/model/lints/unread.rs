@@ -3,7 +3,7 @@
 //! effect.
 
 use crate::ResolveOptions;
-use dedalus::diagnostic::typos::is_one_typo_apart;
+use dedalus::diagnostic::typos::{is_one_typo_apart, is_surely_typo};
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::program::{Program, Relation, RelationId, Rule, RuleKind, Spelling};
 use itertools::Itertools;
@@ -38,7 +38,10 @@ pub(crate) fn check(
 
     for rule in unread.take(MAX_UNREAD) {
         let name = &program.relation(rule.head.relation).name;
-        let help = match similar_name(program, &uses, rule) {
+        let similar = similar_name(program, &uses, rule);
+        let is_typo = similar.is_some_and(|similar| is_surely_typo(name, similar));
+        let code = if is_typo { codes::MISSPELLED_HEAD } else { codes::UNREAD_HEAD };
+        let help = match similar {
             Some(similar) => format!("did you mean `{similar}`?"),
             None if reports_only_typos => continue,
             None => format!(
@@ -51,8 +54,7 @@ pub(crate) fn check(
         } else {
             format!("nothing reads `{name}`")
         };
-        let warning = Diagnostic::at(codes::UNREAD_HEAD, rule.head.span, message, "unused");
-        diagnostics.push(warning.help(help));
+        diagnostics.push(Diagnostic::at(code, rule.head.span, message, "unused").help(help));
     }
 }
 

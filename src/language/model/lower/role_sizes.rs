@@ -33,7 +33,7 @@ use crate::instance::Instance;
 use crate::plain::Plain;
 use crate::resolve::{SizePosition, SizeUse};
 use crate::tree::Action;
-use dedalus::diagnostic::any_error;
+use dedalus::diagnostic::any_fatal;
 use dedalus::program::role_size::{FrozenSize, RoleSize};
 use dedalus::program::rule::AggregateFunction;
 use dedalus::program::{
@@ -112,8 +112,8 @@ pub(crate) fn for_any_size(
     placeholders.insert(&mut marked, instance)?;
     let mut diagnostics = Vec::new();
     let mut general = super::lower(&marked, instance, context, &mut diagnostics);
-    if any_error(&diagnostics) {
-        let errors = diagnostics.iter().filter(|diagnostic| diagnostic.is_error());
+    if any_fatal(&diagnostics) {
+        let errors = diagnostics.iter().filter(|diagnostic| diagnostic.is_fatal());
         let places = errors.filter_map(|error| Some(error.primary.as_ref()?.span));
         return Err(placeholders.blame(places.sorted()));
     }

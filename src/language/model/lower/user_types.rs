@@ -295,7 +295,7 @@ impl<'a> UserTypes<'a> {
 
         // Testing the laws runs the clauses, which is safe only if they are valid and terminate.
         let has_failed_type = self.types.values().any(|state| matches!(state, TypeState::Failed));
-        let can_run = !problems.iter().any(Diagnostic::is_error) && !has_failed_type;
+        let can_run = !problems.iter().any(Diagnostic::is_fatal) && !has_failed_type;
         diagnostics.extend(problems);
         if can_run {
             self.check_joins(&callees, &context.constants.symbols, diagnostics);
@@ -393,7 +393,7 @@ impl<'a> UserTypes<'a> {
             let span = callees[&Callee::Function(&function.name)].span;
             let Some(diagnostic) = laws::test_function(function, symbols, span) else { continue };
             // A proved function needs no warning that it was only tested.
-            if diagnostic.is_error() || function.definition.proved.get().is_none() {
+            if diagnostic.is_fatal() || function.definition.proved.get().is_none() {
                 diagnostics.push(diagnostic);
             }
         }

@@ -9,7 +9,7 @@
 use super::Plain;
 use super::location::BodyLocation;
 use super::observers::{Roles, RuleRole};
-use crate::lower::occurrences::Occurrences;
+use crate::lints::negated_location;
 use crate::tree::{self, Clause, Literal, LiteralKind, Relations};
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::program::environment::NOWHERE;
@@ -20,11 +20,12 @@ use syntax::ast::TermKind;
 /// Fills in the locations, and sets [`Environment::unlocated`] and [`Environment::anywhere`].
 pub(super) fn fill_in_locations(plain: &mut Plain, diagnostics: &mut Vec<Diagnostic>) {
     plain.environment.unlocated = unlocated_observers(plain, diagnostics);
-    let Plain { spelling, relations, clauses, locations, roles, environment, .. } = plain;
-    if *spelling == Spelling::Hash {
-        environment.unlocated.extend(&environment.history);
+    if plain.spelling == Spelling::Hash {
+        plain.environment.unlocated.extend(&plain.environment.history);
+        negated_location::check(plain, diagnostics);
     }
 
+    let Plain { relations, clauses, locations, roles, environment, .. } = plain;
     let mut locator = Locator { environment, roles, relations };
     for ((clause, location), &role) in clauses.iter_mut().zip(locations).zip(&roles.rules) {
         let mut errors = Vec::new();
@@ -39,31 +40,7 @@ pub(super) fn fill_in_locations(plain: &mut Plain, diagnostics: &mut Vec<Diagnos
             clause.is_valid = false;
         }
         diagnostics.extend(errors);
-        if *spelling == Spelling::Hash && role == RuleRole::Observer {
-            diagnostics.extend(negated_everywhere(clause, location));
-        }
     }
-}
-
-/// Warns about a body like `notin up(#N)`, which looks as if it were about some node, but is about
-/// all of them.
-fn negated_everywhere(clause: &Clause, location: &BodyLocation) -> Option<Diagnostic> {
-    let name = location.term.variable()?;
-    let index = location.negated_literal(clause)?;
-    let is_misleading = location.remote_atom.is_none()
-        && !name.starts_with('_')
-        && Occurrences::read(clause, location, RuleRole::Observer).is_existential(name, index);
-    if !is_misleading {
-        return None;
-    }
-
-    let message =
-        format!("`{name}` is unbound, so this atom says that no node at all has such a fact");
-    let help =
-        format!("add `node({name})` if you mean that some node lacks it, or else write `#_`");
-    let warning =
-        Diagnostic::at(codes::NEGATED_EVERYWHERE, location.span, message, "stands for every node");
-    Some(warning.help(help))
 }
 
 /// Returns the observer relations whose first head has no `#`, and rejects later heads that differ.

@@ -10,7 +10,7 @@ use crate::tree::{
     Action, Atom, Clause, Comprehension, FactRule, ItemKind, Literal, LiteralKind, Location,
     Relations, Tree, atoms, location_arguments,
 };
-use dedalus::diagnostic::{Diagnostic, any_error, codes};
+use dedalus::diagnostic::{Diagnostic, any_fatal, codes};
 use dedalus::program::columns::Columns;
 use dedalus::program::{HintKind, RelationId, RuleOrigin, RulePart, Spelling};
 use dedalus::source::Span;
@@ -172,7 +172,7 @@ impl<'r> Resolver<'r> {
 
     /// Returns whether some atoms are valid, given the number of diagnostics before they were read.
     fn has_no_error_since(&self, earlier: usize, atoms: &[&Atom]) -> bool {
-        !any_error(&self.diagnostics[earlier..])
+        !any_fatal(&self.diagnostics[earlier..])
             && atoms.iter().all(|atom| !self.lacking_location.contains(&atom.relation))
     }
 
@@ -180,6 +180,7 @@ impl<'r> Resolver<'r> {
     fn record_fact(&mut self, atom: &Atom, maybe: bool) {
         let given = &mut self.tree.relations[atom.relation].given;
         given.first.get_or_insert(atom.span);
+        given.has_located |= atom.location.is_written();
         given.has_unknown |= maybe || atom.columns.iter().any(Argument::is_unknown);
         match atom.time {
             None => given.has_static = true,

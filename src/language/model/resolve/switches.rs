@@ -8,7 +8,9 @@ use dedalus::diagnostic::typos::{is_one_typo_apart, nearest};
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::source::Span;
 use std::collections::{BTreeMap, BTreeSet};
-use syntax::ast::{Ast, Comparator, ExprKind, ItemKind, Literal, LiteralKind, TermKind, all_items};
+use syntax::ast::{
+    Ast, Comparator, ExprKind, ItemKind, Literal, LiteralKind, TermKind, Time, all_items,
+};
 use syntax::visit::read;
 
 /// A literal of a rule that compares a `const` with a symbol or an integer, by `==` or `!=`.
@@ -69,8 +71,9 @@ impl<'a> Switch<'a> {
     }
 }
 
-/// Warns if `--const` has replaced the `declared` value of `name` by one that looks misspelled,
-/// because the program uses that name only in switches, and none of them has the new value.
+/// Reports a `--const` that has replaced the `declared` value of `name`, if the program uses that
+/// name only in switches, and none of them has the new value. That is an error if it changes no
+/// switch. Otherwise it may select any other value on purpose, and gets a warning if in doubt.
 pub(super) fn unknown_override(
     trees: &[Ast],
     switches: &[Switch<'_>],
@@ -88,9 +91,7 @@ pub(super) fn unknown_override(
     let is_selected =
         switches.iter().any(|it| it.comparator == Comparator::Ne && it.operand == declared)
             && value.symbol().and_then(|value| nearest(value, tested)).is_none();
-    // An integer may be a step too, which `count_uses` does not see.
-    let has_other_uses = declared.symbol().is_none() || count_uses(trees, name) > switches.len();
-    if is_known || is_negation || is_selected || has_other_uses {
+    if is_known || count_uses(trees, name) > switches.len() {
         return None;
     }
 
@@ -99,6 +100,14 @@ pub(super) fn unknown_override(
     let operands = Vec::from_iter(operands).join(", ");
     let message = format!("no rule tests for the value of `--const {name}={value}`");
     let help = format!("check the spelling: the program compares `{name}` only with {operands}");
+    if switches.iter().all(|switch| switch.operand != declared) {
+        let label = format!("the same as with `{name} = {declared}`");
+        let error = Diagnostic::at(codes::IDLE_SWITCH_VALUE, switches[0].span, message, label);
+        return Some(error.help(help));
+    }
+    if is_negation || is_selected || declared.symbol().is_none() {
+        return None;
+    }
     Some(Diagnostic::new(codes::UNKNOWN_SWITCH_VALUE, message).help(help))
 }
 
@@ -112,13 +121,13 @@ fn is_misspelled_flag(value: &TermKind, declared: &TermKind) -> bool {
         && declared.symbol().into_iter().chain(["true", "false", "yes"]).any(resembles)
 }
 
-/// Counts the terms that are the symbol `name`.
+/// Counts the terms that are the symbol `name`, and the steps that it numbers.
 fn count_uses(trees: &[Ast], name: &str) -> usize {
     let mut uses = 0;
-    read::parts(all_items(trees), |part| {
-        if matches!(part, read::Part::Term(term, _) if term.symbol() == Some(name)) {
-            uses += 1;
-        }
+    read::parts(all_items(trees), |part| match part {
+        read::Part::Term(term, _) if term.symbol() == Some(name) => uses += 1,
+        read::Part::Time(Time::Named(step)) if step == name => uses += 1,
+        _ => {}
     });
     uses
 }

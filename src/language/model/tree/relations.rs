@@ -46,6 +46,8 @@ pub struct GivenFacts {
     pub first: Option<Span>,
     /// Whether one has no `@`.
     pub has_static: bool,
+    /// Whether one has a location.
+    pub has_located: bool,
     /// Whether one has `@1`.
     pub has_first_step: bool,
     /// Whether one has any other suffix, such as `@2`.

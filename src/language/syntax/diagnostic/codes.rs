@@ -42,7 +42,8 @@
 //!    literal. Write `unsure:` and `sure:` if the first example may be intended. An error that
 //!    replaces a warning names it after its own code, as in `"E0210" | "W0201"`.
 //! 2. Report it with [`Diagnostic::at`](super::Diagnostic::at) and `codes::DECLARED_TWICE`. If a
-//!    warning cannot change what an answer means, add it to [`REMARKS`].
+//!    warning cannot change what an answer means, add it to [`REMARKS`]. If a program with an
+//!    error still has a meaning, add that error to [`SLIPS`].
 //! 3. Test it. For the subjects 02 to 05 and 18, and for syntax errors, this crate's tests already
 //!    check that the first example gets the code and the second does not. Other codes need a test
 //!    of their own.
@@ -136,6 +137,24 @@ impl Code {
         !REMARKS.contains(&self)
     }
 
+    /// Returns whether this is a *slip*: an error in a program that has a meaning, although hardly
+    /// the one that it seems to have.
+    pub fn is_slip(self) -> bool {
+        SLIPS.contains(&self)
+    }
+
+    /// Returns the warning whose place this error took.
+    pub fn former_warning(self) -> Option<Code> {
+        entry(self.0)?.retired.first().map(|&name| Code(name))
+    }
+
+    /// Returns whether `// allow:` with this code silences another. A warning also stands for the
+    /// error that took over some or all of its cases.
+    pub fn covers(self, other: Code) -> bool {
+        let Some(entry) = entry(other.0) else { return self == other };
+        entry.code == self || entry.retired.contains(&self.0)
+    }
+
     /// Returns the title and the explanation, or `None` if the code is not in the table.
     pub fn explanation(self) -> Option<(&'static str, &'static str)> {
         let entry = entry(self.0)?;
@@ -160,8 +179,31 @@ pub fn lint(text: &str) -> Option<Code> {
 
 fn entry(text: &str) -> Option<&'static CodeEntry> {
     let is_named = |name: &&str| name.eq_ignore_ascii_case(text);
-    TABLE.iter().find(|entry| is_named(&entry.code.0) || entry.retired.iter().any(is_named))
+    let current = TABLE.iter().find(|entry| is_named(&entry.code.0));
+    current.or_else(|| TABLE.iter().find(|entry| entry.retired.iter().any(is_named)))
 }
+
+/// The [slips](Code::is_slip). They do not stop lowering, and `model` decides at its end which of
+/// them count.
+const SLIPS: &[Code] = &[
+    NEVER_DERIVED,
+    SUM_OF_DISTINCT_VALUES,
+    COUNTS_ITSELF,
+    ORDERS_SETS,
+    MISSPELLED_SYMBOL,
+    MISSPELLED_HEAD,
+    MISSPELLED_VARIABLE,
+    NEGATED_LOCATION,
+    GOAL_AT_ONE_NODE,
+    NOTHING_LEAVES,
+    NO_RULES,
+    UNDECLARED_NODE,
+    NODE_NOT_DECLARED,
+    STATIC_STATE,
+    MISSPELLED_NODE,
+    ERASED_EVIDENCE,
+    IDLE_SWITCH_VALUE,
+];
 
 /// The warnings that cannot change what an answer means, because they are about its cost, its
 /// presentation or the style of the program. `--quiet` hides only these.
@@ -190,6 +232,7 @@ pub struct CodeEntry {
     /// The code.
     pub code: Code,
     /// The warnings whose place it took. Their names stay valid wherever a user can write a code.
+    /// Such a warning has an entry of its own only if it remains for the doubtful cases.
     pub retired: &'static [&'static str],
     /// What the diagnostic is about, in a few words.
     pub title: &'static str,

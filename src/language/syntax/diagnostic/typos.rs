@@ -8,6 +8,12 @@ use strsim::osa_distance;
 /// Maximum length of the names that are compared.
 pub const MAX_NAME_BYTES: usize = 64;
 
+/// Shorter names, such as `req` and `rep`, often differ by one letter on purpose.
+const MIN_TYPO_LETTERS: usize = 4;
+
+/// Up to this length, replacing a letter often gives another word.
+const SHORT_WORD: usize = 5;
+
 /// The length of the longest character in UTF-8.
 const MAX_BYTES_PER_LETTER: usize = 4;
 
@@ -36,6 +42,39 @@ pub fn nearest<'n>(name: &str, candidates: impl Iterator<Item = &'n str>) -> Opt
         .map(|candidate| (osa_distance(candidate, name), candidate))
         .min()?;
     if distance <= max_edits { Some(closest) } else { None }
+}
+
+/// Returns whether two names differ in a way that is hardly ever meant: by a single edit that is
+/// neither at their start nor an ending, and involves no digit and no capital.
+///
+/// ```
+/// use syntax::diagnostic::typos::is_surely_typo;
+///
+/// assert!(is_surely_typo("laeder", "leader") && !is_surely_typo("vote", "voted"));
+/// assert!(!is_surely_typo("sync", "async") && !is_surely_typo("node_a", "node_b"));
+/// ```
+pub fn is_surely_typo(name: &str, other: &str) -> bool {
+    if name.len().max(other.len()) < MIN_TYPO_LETTERS || !is_one_typo_apart(name, other) {
+        return false;
+    }
+    let common = name.bytes().zip(other.bytes()).take_while(|(left, right)| left == right).count();
+    let mut rests = [&name.as_bytes()[common..], &other.as_bytes()[common..]];
+    rests.sort_by_key(|rest| rest.len());
+    let [shorter, longer] = rests;
+
+    let is_swap = shorter.len() == longer.len() && shorter[1..] != longer[1..];
+    if is_swap {
+        return longer[..2].iter().all(u8::is_ascii_lowercase);
+    }
+    // Words such as `sent` and `send`, or `lock` and `look`, differ by a replaced letter.
+    let is_replaced = shorter.len() == longer.len();
+    if is_replaced {
+        let is_inside =
+            |rest: &[u8]| rest.len() > 2 && rest[..2].iter().all(u8::is_ascii_lowercase);
+        return common > 0 && name.len() > SHORT_WORD && is_inside(shorter) && is_inside(longer);
+    }
+    let is_ending = shorter.is_empty() && b"dsrnye".contains(&longer[0]);
+    common > 0 && !is_ending && longer[0].is_ascii_lowercase()
 }
 
 /// Returns whether a single edit turns one name into the other.

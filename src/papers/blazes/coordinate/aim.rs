@@ -125,7 +125,11 @@ pub(super) fn stratified(
 
     let text = with_permanent_inputs(program, written);
     let input = SourceInput::Text { name: "<lasting>".to_string(), text };
-    let options = ResolveOptions { order: Some(DeliveryOrder::Any), ..ResolveOptions::default() };
+    let options = ResolveOptions {
+        order: Some(DeliveryOrder::Any),
+        is_generated: true,
+        ..ResolveOptions::default()
+    };
     let (permanent, _) = read(&[input], &options).program?;
     let model = stratified_model(&without_memory(&permanent), budget)?.ok()?;
     Some(print_model(&permanent, &model))

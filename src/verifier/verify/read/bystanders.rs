@@ -1,4 +1,4 @@
-//! Warns about a `finally` or `reachable` that a node satisfies without taking part (W0207).
+//! Rejects a `finally` or `reachable` that a node satisfies without taking part (E0312).
 //!
 //! Every node evaluates a rule that names no location, and one is enough for these properties. So
 //! `finally done() :- forall (job(J) => finished(J));` is true at a client, which has no jobs,
@@ -12,10 +12,10 @@ use semantics::eval::LocalStep as _;
 use semantics::eval::naive::Naive;
 use std::collections::BTreeSet;
 
-/// Reading must stay quick, so a step with more facts gives no warning.
+/// Reading must stay quick, so a step with more facts is not examined.
 const MAX_FACTS: usize = 256;
 
-pub(super) fn warnings(program: &Program) -> Vec<Diagnostic> {
+pub(super) fn slips(program: &Program) -> Vec<Diagnostic> {
     let goals = program
         .properties
         .iter()
@@ -26,7 +26,7 @@ pub(super) fn warnings(program: &Program) -> Vec<Diagnostic> {
             && rule.kind == RuleKind::Deductive
             && rule.location.is_none()
     });
-    rules.filter(|rule| fires_at_bystanders(program, rule)).map(|it| warning(program, it)).collect()
+    rules.filter(|rule| fires_at_bystanders(program, rule)).map(|it| slip(program, it)).collect()
 }
 
 /// Whether a rule fires on the shared facts alone, although it can read others. That must happen at
@@ -65,11 +65,11 @@ fn shared_facts(program: &Program, is_read: &[bool]) -> BTreeSet<Fact> {
     shared.map(|(fact, _)| fact.clone()).collect()
 }
 
-fn warning(program: &Program, rule: &Rule) -> Diagnostic {
+fn slip(program: &Program, rule: &Rule) -> Diagnostic {
     let name = &program.relation(rule.head.relation).name;
     let message = format!("`{name}` is true at any node that takes no part in the protocol");
     let label = "each node evaluates this on its own facts, and one node is enough";
-    Diagnostic::at(codes::SEES_ONE_NODE, rule.span, message, label)
+    Diagnostic::at(codes::GOAL_AT_ONE_NODE, rule.span, message, label)
         .help("for all nodes, write `forall (job(#N, J) => done(#N, J))` or `notin busy(#_)`")
         .help("for one node, write its location: `notin busy(#server)`")
 }

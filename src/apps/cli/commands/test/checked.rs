@@ -11,7 +11,6 @@ use dedalus::schedule::parse::parse_fact;
 use dedalus::source::SourceMap;
 use explorer::reduction::Reductions;
 use model::Model;
-use model::tree::Action;
 use questions::check::vacuous::failed_properties;
 use questions::check::warnings::warnings;
 use questions::check::{CheckCase, CheckCommand, vacuous};
@@ -132,11 +131,7 @@ impl<'b> CheckedProgram<'b> {
     /// Returns whether the program is a model for `drive`: it offers inputs, but has no rule that
     /// stores or sends anything, because real code takes the place of the protocol.
     pub(super) fn lacks_protocol(&self) -> bool {
-        let model = Model::resolve(&load(&self.settings.inputs), &self.settings.options);
-        let actions = Vec::from_iter(model.written.clauses().map(|clause| &clause.action));
-        let is_offer = |action: &&Action| matches!(action, Action::Offer { .. });
-        actions.iter().any(is_offer)
-            && actions.iter().all(|it| is_offer(it) || **it == Action::Derive)
+        Model::resolve(&load(&self.settings.inputs), &self.settings.options).lacks_protocol()
     }
 
     /// Returns the program, if it is valid and has no unknown inputs.

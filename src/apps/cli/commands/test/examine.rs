@@ -277,7 +277,8 @@ impl<'a> Variants<'a> {
         let about_missing_rules =
             [codes::NEVER_DERIVED, codes::UNREAD_HEAD, codes::VACUOUS_PROPERTY];
         if !warnings.is_empty() && self.base.lacks_protocol() {
-            warnings.retain(|warning| !about_missing_rules.contains(&warning.code));
+            warnings
+                .retain(|warning| !about_missing_rules.iter().any(|it| it.covers(warning.code)));
         }
         warnings
     }

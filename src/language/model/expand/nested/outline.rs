@@ -7,7 +7,7 @@ use crate::plain::Plain;
 use crate::tree::build::Builder;
 use crate::tree::visit::Visit;
 use crate::tree::{Atom, Clause, Literal, LiteralKind, Tree};
-use dedalus::diagnostic::{Diagnostic, any_error};
+use dedalus::diagnostic::{Diagnostic, any_fatal};
 use dedalus::graph::reachable;
 use dedalus::program::{Program, RelationId, RelationKind, RuleKind, Spelling};
 use itertools::Itertools;
@@ -94,8 +94,8 @@ impl Outline {
         let mut diagnostics = Vec::new();
         let plain = Plain::new(tree, context, &mut diagnostics);
         let program = lower::rules_alone(&plain, instance, context, &mut diagnostics);
-        if any_error(&diagnostics) {
-            diagnostics.retain(Diagnostic::is_error);
+        if any_fatal(&diagnostics) {
+            diagnostics.retain(Diagnostic::is_fatal);
             return Err(diagnostics);
         }
 

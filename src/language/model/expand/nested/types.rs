@@ -26,7 +26,7 @@ use crate::lower::{self, Context};
 use crate::plain::Plain;
 use crate::tree::visit::Visit as _;
 use crate::tree::{Clause, Tree, positive_atoms};
-use dedalus::diagnostic::{Diagnostic, any_error, codes};
+use dedalus::diagnostic::{Diagnostic, any_fatal, codes};
 use dedalus::function::Function;
 use dedalus::lattice::Lattice;
 use dedalus::program::{Atom, Comparator, Condition, Expr, Program, Rule, Term, VariableId};
@@ -71,7 +71,7 @@ pub(super) fn ambiguous_orders(
     let mut diagnostics = Vec::new();
     let plain = Plain::new(&tree, context, &mut diagnostics);
     let expansion = lower::rules_alone(&plain, instance, context, &mut diagnostics);
-    if !any_error(&diagnostics) {
+    if !any_fatal(&diagnostics) {
         errors.extend(written.iter().filter_map(|rule| ambiguous_order(rule, &expansion)));
     }
     errors

@@ -37,7 +37,7 @@ struct Suspect<'a> {
 }
 
 impl<'a> KindInference<'a> {
-    /// Adds at most one warning. It replaces those about messages that go to no node, if these are
+    /// Adds at most one warning. It replaces warnings about messages that go to no node, if these are
     /// probably its consequences.
     pub(in super::super) fn check(mut self, diagnostics: &mut Vec<Diagnostic>) {
         if count_conflicts(&self.sorts) == 0 {
@@ -46,13 +46,13 @@ impl<'a> KindInference<'a> {
         let suspects = self.best_suspects();
         // The warning about lost messages is the one that shows where an address comes from.
         let is_about_address =
-            |it: &Diagnostic| it.code == codes::RULE_OUTSIDE && !it.secondary.is_empty();
+            |it: &Diagnostic| codes::RULE_OUTSIDE.covers(it.code) && !it.secondary.is_empty();
         let is_about_network =
-            |it: &Diagnostic| is_about_address(it) || it.code == codes::NODE_UNKNOWN;
+            |it: &Diagnostic| is_about_address(it) || codes::NODE_UNKNOWN.covers(it.code);
         if diagnostics.iter().any(is_about_network) && self.may_lack_node(&suspects) {
             return;
         }
-        diagnostics.retain(|it| !is_about_address(it));
+        diagnostics.retain(|it| it.is_error() || !is_about_address(it));
         if !suspects.iter().any(|it| self.has_warning(self.items[it.index].0, diagnostics)) {
             diagnostics.extend(self.warning(&suspects));
         }
@@ -143,7 +143,8 @@ impl<'a> KindInference<'a> {
             && !is_allowed(item, codes::SINGLETON_VARIABLE);
         let is_about_item = |warning: &Diagnostic| {
             [codes::UNKNOWN_SYMBOL, codes::NAMED_AFTER_OTHER_COLUMN, codes::EVERY_NODE]
-                .contains(&warning.code)
+                .iter()
+                .any(|code| code.covers(warning.code))
                 && warning.primary.as_ref().is_some_and(|it| it.span.starts_within(item.span))
                 && !is_allowed(item, warning.code)
         };

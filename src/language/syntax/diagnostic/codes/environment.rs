@@ -116,6 +116,18 @@ codes! {
          The same goes for a constant that sizes a role. \
          Count the role instead: `size(count<R>) :- replica(R);`.";
 
+    ERASED_EVIDENCE = "E2133" | "W2133", "a property of a step that cannot see a restart",
+        "An invariant compares a relation with a copy of its previous contents. A restart resets \
+         both, so the invariant\n\
+         never sees what the restart has done to the original.\n\n\
+         wrong: previous(T)@next :- term(T);\n\
+         right: previous(T)@next :- term(T); durable previous;";
+
+    IDLE_SWITCH_VALUE = "E2143" | "W2143", "a `--const` that changes nothing",
+        "A condition such as `bug == no_fencing` lets a constant switch a rule on or off. \
+         The program uses this constant\n\
+         only in such conditions, and the new value changes none of them, so check its spelling.";
+
     NO_TIMERS = "W2103", "`timely` in a program without timers",
         "`timely` says that timers are eventually slower than messages. \
          It applies to the relations that `timer`\n\
@@ -155,13 +167,6 @@ codes! {
          stands for none. Check the names in the body, \
          and that the location of the head is a node.";
 
-    NEGATED_EVERYWHERE = "W2129", "a negated atom with an unbound location",
-        "A variable that occurs in one negated atom only stands for any value. \
-         In the rule of a property, `notin up(#N)`\n\
-         therefore says that no node is up, and not that some node is down.\n\n\
-         unsure: nodes a, b; up(#a); never down; down() :- notin up(#N);\n\
-         sure:   nodes a, b; up(#a); never down; down() :- node(N), notin up(#N);";
-
     LIMIT_ENDS_RUN = "W2130", "a limit that may end a livelock",
         "A comparison limits a counter, such as a ballot number, \
          and some run reaches this limit. A livelock in which the\n\
@@ -177,12 +182,10 @@ codes! {
          `--witness` have nothing to explain or save. \
          The answer names a rule on the way to r that never fires.";
 
-    HIDDEN_BY_RESTART = "W2133", "a property of a step that cannot see a restart",
-        "An invariant compares a relation with a copy of its previous contents. A restart resets \
-         both, so the invariant\n\
-         never sees what the restart has done to the original.\n\n\
-         unsure: previous(T)@next :- term(T);\n\
-         sure:   previous(T)@next :- term(T); durable previous;";
+    HIDDEN_BY_RESTART = "W2133", "a property that may not see a restart",
+        "An invariant compares a relation with a copy that the protocol keeps. A restart resets \
+         both, so if the copy is\n\
+         meant to show what a restart does to the original, declare it `durable`.";
 
     SHARED_UNKNOWN = "W2134", "facts that share one unknown constant",
         "An unknown constant has a single value, even if a body gives several facts with it. \
@@ -201,8 +204,7 @@ codes! {
          right: durable got; go(#a)@1; got() :- go(); keep got;";
 
     UNKNOWN_SWITCH_VALUE = "W2143", "a `--const` that no rule tests for",
-        "A condition such as `bug == no_fencing` lets a constant switch a rule on or off. \
-         If `--const` gives it a\n\
-         symbol that no such condition mentions, you get the answer \
-         for a variant that you may not mean, so check the spelling.";
+        "If `--const` gives a constant a symbol that no condition mentions, \
+         it selects the rules for any other value, such\n\
+         as those with `bug != none`. You may not mean that variant, so check the spelling.";
 }

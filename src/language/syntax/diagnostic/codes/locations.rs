@@ -93,6 +93,37 @@ codes! {
          wrong:  nodes a; keep seen; color(red); seen(C)@next :- color(C);\n\
          right:  nodes a; keep seen; color(red); seen(#self, C)@next :- color(C);";
 
+    NEGATED_LOCATION = "E0311" | "W2129", "a location that only a negated atom names",
+        "All atoms without `#` are read at the location that the body names, even if that stands \
+         under `notin`. So\n\
+         `acked(), notin copy(#backup)` reads `acked` at the backup. \
+         Write the location of each atom.\n\
+         A node knows only its own facts, so in the protocol and in history rules, \
+         `notin leader(#_)` cannot mean that\n\
+         no node leads. In a property it does, and so would `notin leader(#N)` \
+         with an unbound N, which looks like\n\
+         \"some node\". For that, add `node(N)`.\n\n\
+         wrong:  nodes p, b;   acked(#p);   copy(#p);   never lost() :- acked(), notin copy(#b);\n\
+         right:  nodes p, b;   acked(#p);   copy(#p);   \
+         never lost() :- acked(#p), notin copy(#b);";
+
+    GOAL_AT_ONE_NODE = "E0312" | "W0207", "a property about several nodes that reads only one",
+        "The body names no location, so all its atoms are at the same node, \
+         but no node has these relations together.\n\
+         Likewise, one node is enough for `finally` and `reachable`, so a `forall` or \
+         `notin` without a location\n\
+         is satisfied by any node that has none of these facts.\n\n\
+         wrong:  nodes a, b;   red(#a);   blue(#b);   never both() :- red(), blue();\n\
+         right:  nodes a, b;   red(#a);   blue(#b);   never both() :- red(#_), blue(#_);";
+
+    NOTHING_LEAVES = "E0313" | "W0304", "messages that never leave their sender",
+        "The program has several nodes, but each `@async` rule sends \
+         its messages to the node of its own body. In\n\
+         a program with `#`, write the receiver with `#`, too.\n\n\
+         wrong:  nodes a, b;   w(#a, x);   put(b, V)@async :- w(V);      \
+         put(S, V)@next :- put(S, V);\n\
+         right:  nodes a, b;   w(#a, x);   put(#b, V)@async :- w(V);     put(V)@next :- put(V);";
+
     EVERY_NODE = "W0301", "a message to every node",
         "If the body does not bind the location of an `@async` head, \
          the message goes to every node of the\n\
@@ -112,12 +143,4 @@ codes! {
          unsure: agreed(X, V)@next :- chose(X, V), chose(Y, V), X != Y;\n\
          sure:   heard(Y, V)@async :- chose(X, V), peer(X, Y);   \
          agreed(X, V)@next :- chose(X, V), heard(X, V);";
-
-    NOTHING_LEAVES = "W0304", "messages that never leave their sender",
-        "The program has several nodes, but each `@async` rule sends \
-         its messages to the node of its own body. In\n\
-         a program with `#`, write the receiver with `#`, too.\n\n\
-         wrong:  nodes a, b;   w(#a, x);   put(b, V)@async :- w(V);      \
-         put(S, V)@next :- put(S, V);\n\
-         right:  nodes a, b;   w(#a, x);   put(#b, V)@async :- w(V);     put(V)@next :- put(V);";
 }

@@ -64,43 +64,25 @@ codes! {
          wrong:  heard(#P, X)@async :- news(#N, X), node(#N, P);\n\
          right:  heard(#P, X)@async :- news(#N, X), node(P);";
 
-    NEVER_DERIVED = "W0201", "a relation that is always empty",
+    NEVER_DERIVED = "E0210" | "W0201", "a relation that is always empty",
         "A rule reads this relation, but no rule derives it and no fact gives it. \
          Its name may be misspelled, or\n\
          its facts may be in a file that is missing on the command line. \
          If its facts are inputs, declare it with\n\
          `input r(…);` or `event r;`. The same goes for a row of a table \
-         that rules update, but never add.\n\n\
+         that rules update, but never add.\n\
+         In a program for Molly and in a model for `drive`, this is only the warning W0201.\n\n\
          wrong:  path(#X, Y) :- lnik(#X, Y);     link(#a, b);\n\
          right:  path(#X, Y) :- link(#X, Y);     link(#a, b);";
 
-    SUM_OF_DISTINCT_VALUES = "W0203", "a sum that counts equal values once",
+    SUM_OF_DISTINCT_VALUES = "E0211" | "W0203", "a sum that counts equal values once",
         "`sum<X>` adds the distinct values of X in its group, \
          so the sum of two deposits of 5 is 5. Add a key\n\
          after `;` to count equal amounts separately.\n\n\
          wrong:  balance(#B, A, sum<X>) :- deposit(#B, Id, A, X);\n\
          right:  balance(#B, A, sum<X; Id>) :- deposit(#B, Id, A, X);";
 
-    UNKNOWN_SYMBOL = "W0206", "a symbol that looks misspelled",
-        "This symbol occurs only once, and is one letter away from a symbol or a `const` that the \
-         program uses.\n\
-         Or it is meant as a variable, although it starts with a lower-case letter.\n\n\
-         wrong:  st(#a, running);   up(#N) :- st(#N, runnning);\n\
-         right:  st(#a, running);   up(#N) :- st(#N, running);";
-
-    SEES_ONE_NODE = "W0207", "a property that reads one node at a time",
-        "The body names no location, so all its atoms are at the same node. \
-         But it joins a relation with itself, or\n\
-         joins relations that no node has together. The invariant never compares two nodes.\n\
-         Likewise, one node is enough for `finally` and `reachable`, so a `forall` or \
-         `notin` without a location\n\
-         is satisfied by any node that has none of these facts.\n\n\
-         wrong:  nodes a, b;   never two;   up(#a, x);   up(#b, y);   \
-         two() :- up(X), up(Y), X != Y;\n\
-         right:  nodes a, b;   never two;   up(#a, x);   up(#b, y);   \
-         two(#N) :- up(#N, X), up(#M, Y), N != M;";
-
-    COUNTS_ITSELF = "W0209", "an aggregate over nodes that sees one node",
+    COUNTS_ITSELF = "E0212" | "W0209", "an aggregate over nodes that sees one node",
         "The rule aggregates the location of its body, \
          but each node evaluates it on its own facts, so the result is\n\
          always the node itself, or 1 for `count`. A relation is about \
@@ -112,16 +94,52 @@ codes! {
          right:  nodes a, b;   never two;   up(#a);   up(#b);   \
          ups(count<N>) :- up(#N);   two() :- ups(2);";
 
-    ORDERS_SETS = "W0211", "a comparison that sorts sets, and does not test inclusion",
+    ORDERS_SETS = "E0213" | "W0211",
+        "a comparison that sorts sets, and does not test inclusion",
         "`>=` tests inclusion only on a lattice column. \
          Other sets and maps sort lexicographically: `{c} >= {a, b}`.\n\n\
          wrong:  got(#n, {c});   all() :- got(S), S >= {a, b};\n\
          right:  got(#n, {c});   all() :- got(S), S >= {a, b};   lattice got(S: set);";
 
+    MISSPELLED_SYMBOL = "E0214" | "W0206", "a misspelled symbol",
+        "This symbol occurs only once, and is a typo away from a symbol or a `const` that the \
+         program uses.\n\
+         Or it is meant as a variable, although it starts with a lower-case letter.\n\n\
+         wrong:  st(#a, running);   up(#N) :- st(#N, runnning);\n\
+         right:  st(#a, running);   up(#N) :- st(#N, running);";
+
+    MISSPELLED_HEAD = "E0215" | "W0213", "a misspelled head",
+        "Nothing reads this relation, and its name is a typo away from one that other rules \
+         derive.\n\n\
+         wrong:  never broken;   n(#a, 1);   broken() :- n(0);   brokn() :- n(1);\n\
+         right:  never broken;   n(#a, 1);   broken() :- n(0);   broken() :- n(1);";
+
+    MISSPELLED_VARIABLE = "E0216" | "W0214", "a misspelled variable",
+        "This variable occurs only once, and its name is a typo away from another one in the same \
+         rule.\n\n\
+         wrong:  put(#a, 1);   held(#a, 2);   accept(Token) :- put(Token), held(Tokn);\n\
+         right:  put(#a, 1);   held(#a, 2);   accept(Token) :- put(Token), held(Token);";
+
+    UNKNOWN_SYMBOL = "W0206", "a symbol that may be misspelled",
+        "This symbol occurs only once, and differs from another one only as words often do on \
+         purpose.\n\n\
+         unsure: st(#a, abort);   st(aborted)@next :- st(abort);\n\
+         sure:   st(#a, abort);   st(done)@next :- st(abort);";
+
+    SEES_ONE_NODE = "W0207", "a property that reads one node at a time",
+        "The body names no location, so all its atoms are at the same node. \
+         But it joins a relation with itself,\n\
+         and may be meant to compare two nodes.\n\n\
+         wrong:  nodes a, b;   never two;   up(#a, x);   up(#b, y);   \
+         two() :- up(X), up(Y), X != Y;\n\
+         right:  nodes a, b;   never two;   up(#a, x);   up(#b, y);   \
+         two(#N) :- up(#N, X), up(#M, Y), N != M;";
+
     ALLOWS_NOTHING = "W0212", "an ineffective `allow` comment",
         "`// allow: CODE` silences a warning about the rule, \
          fact or declaration below it, or before it on the same line. It\n\
-         takes one or more codes, and then optionally a reason. Errors cannot be allowed.\n\n\
+         takes one or more codes, and then optionally a reason. An error can be allowed only if\n\
+         the program has a meaning in spite of it.\n\n\
          wrong:  p(#a);   q() :- p();   // allow: dead rules\n\
          right:  p(#a);   q() :- p();   // allow: W0707 (needs five nodes)";
 

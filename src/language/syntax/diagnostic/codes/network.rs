@@ -96,6 +96,31 @@ codes! {
          right:  nodes a, b;   fifo p by index;   message p(index);   w(#a, 1);   \
          p(#b, V)@async :- w(V);";
 
+    UNDECLARED_NODE = "E0513" | "W0505", "a rule that names a node outside the network",
+        "Messages to a node outside the declared network would be lost, \
+         and a rule at such a node would never fire. The\n\
+         message names the rule, and the fact that contains the address.\n\n\
+         wrong:  nodes c;        m(#srv, X)@async :- go(#c, X);   go(#c, 1)@1;\n\
+         right:  nodes c, srv;   m(#srv, X)@async :- go(#c, X);   go(#c, 1)@1;";
+
+    NODE_NOT_DECLARED = "E0514" | "W0503", "a `node` fact for a node that is not declared",
+        "If there is a `nodes` declaration, it defines the network, \
+         and `node(n)` facts add nothing to it.\n\n\
+         wrong:  nodes a;      node(a);   node(b);   up(#a);\n\
+         right:  nodes a, b;   up(#a);";
+
+    STATIC_STATE = "E0515" | "W0510", "a static fact that a rule tries to remove or replace",
+        "A fact without `@` is true in every step, whatever the rules derive. \
+         Use `@1` for the initial state.\n\n\
+         wrong:  door(#a, open);     close(#a)@2;   door(S)@next :- door(S), notin close();\n\
+         right:  door(#a, open)@1;   close(#a)@2;   door(S)@next :- door(S), notin close();";
+
+    MISSPELLED_NODE = "E0516" | "W0506", "a misspelled address",
+        "The network is not declared, so each address is a node. This one has no facts, \
+         and is a typo away from another.\n\n\
+         wrong:  up(#server);   go(#c)@1;   m(#sever)@async :- go();\n\
+         right:  up(#server);   go(#c)@1;   m(#server)@async :- go();";
+
     EMPTY_NETWORK = "W0501", "a network without nodes",
         "Nothing says which nodes there are, so the program cannot run. \
          Questions about all instances can still be\n\
@@ -108,12 +133,6 @@ codes! {
          wrong:  nodes a, b, a;\n\
          right:  nodes a, b;";
 
-    NODE_NOT_DECLARED = "W0503", "a `node` fact for a node that is not declared",
-        "If there is a `nodes` declaration, it defines the network, \
-         and `node(n)` facts add nothing to it.\n\n\
-         wrong:  nodes a;      node(a);   node(b);   up(#a);\n\
-         right:  nodes a, b;   up(#a);";
-
     FACT_OUTSIDE_IGNORED = "W0504", "a fact at a node outside the network is ignored",
         "With synchronous rounds, `--nodes` often selects a part of the network. \
          Facts at other nodes have no\n\
@@ -121,12 +140,12 @@ codes! {
          unsure: nodes a, b;     start(#c)@1;\n\
          sure:   nodes a, b;     start(#b)@1;";
 
-    RULE_OUTSIDE = "W0505", "a rule that names a node outside the network",
-        "Messages to a node outside the declared network are lost, \
-         and a rule at such a node never fires. The\n\
-         message names the rule, and the fact that contains the address.\n\n\
-         wrong:  nodes c;        m(#srv, X)@async :- go(#c, X);   go(#c, 1)@1;\n\
-         right:  nodes c, srv;   m(#srv, X)@async :- go(#c, X);   go(#c, 1)@1;";
+    RULE_OUTSIDE = "W0505", "an address that may be outside the network",
+        "Messages to a node outside the declared network are lost. \
+         This address is computed or unknown, or it is a\n\
+         placeholder such as `none` that no condition keeps from being used.\n\n\
+         unsure: nodes 1, 2;   go(#1)@1;   m(#M)@async :- go(#N), M == N + 2;\n\
+         sure:   nodes 1, 2;   go(#1)@1;   m(#M)@async :- go(#N), M == N + 1;";
 
     NODE_UNKNOWN = "W0506", "a node whose name may be misspelled",
         "The program has no node with this name, \
@@ -156,10 +175,4 @@ codes! {
          is misspelled.\n\n\
          wrong: watershed check p.ded --instance 'nodes a; deposti(#a, 3);'\n\
          right: watershed check p.ded --instance 'nodes a; deposit(#a, 3);'";
-
-    STATIC_STATE = "W0510", "a static fact that a rule tries to remove or replace",
-        "A fact without `@` is true in every step, whatever the rules derive. \
-         Use `@1` for the initial state.\n\n\
-         wrong:  door(#a, open);     close(#a)@2;   door(S)@next :- door(S), notin close();\n\
-         right:  door(#a, open)@1;   close(#a)@2;   door(S)@next :- door(S), notin close();";
 }

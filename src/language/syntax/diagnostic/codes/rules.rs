@@ -55,6 +55,13 @@ codes! {
          wrong:  put(#N, X) :- w(#N, X)@async;\n\
          right:  put(#N, X)@async :- w(#N, X);";
 
+    NO_RULES = "E0407", "a program without rules",
+        "The files have neither a rule nor a property, so any answer would be about nothing. \
+         Usually, a file is missing\n\
+         on the command line, or a comment has swallowed the rules.\n\n\
+         wrong:  go(#a)@1;\n\
+         right:  go(#a)@1;   done()@next :- go();";
+
     SUFFIX_IN_BODY = "W0401", "`@next` or `@async` on a body atom",
         "The suffix says when the head of a rule is true. After a body atom, it is ignored.\n\n\
          wrong:  told(#Y, M)@async :- knows(#X, M)@async, peer(#X, Y);\n\

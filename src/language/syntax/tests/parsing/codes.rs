@@ -8,7 +8,9 @@ use syntax::diagnostic::codes::{CodeEntry, NESTING_TOO_DEEP, TABLE, TOO_MANY_MIS
 fn codes_are_unique_found_and_explained() {
     let mut names = BTreeSet::new();
     for &CodeEntry { code, retired, title, explanation } in TABLE {
-        for name in retired.iter().chain([&code.0]) {
+        // A warning may remain for the cases that its successor has not taken over.
+        let gone = retired.iter().filter(|name| TABLE.iter().all(|it| it.code.0 != **name));
+        for name in gone.chain([&code.0]) {
             assert!(names.insert(*name), "{name} has two entries");
             assert_eq!(lookup(&name.to_lowercase()), Some(code));
         }

@@ -88,8 +88,11 @@ fn are_exercised(properties: &[&Property], prober: &Prober<'_>) -> bool {
 fn resized(case: &CheckCase<'_>, resize: fn(i64) -> i64) -> Option<Program> {
     let original = case.program;
     let mut constants = original.constants.clone();
-    let mut options =
-        ResolveOptions { guarantees: Some(original.guarantees()), ..ResolveOptions::default() };
+    let mut options = ResolveOptions {
+        guarantees: Some(original.guarantees()),
+        is_generated: true,
+        ..ResolveOptions::default()
+    };
     let mut inputs = Vec::new();
     for (id, file) in case.sources.files().filter(|(_, file)| !is_ready_made(&file.name)) {
         let text = resized_text(case, id, resize, &mut constants, &mut options.role_sizes)?;
