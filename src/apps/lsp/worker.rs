@@ -5,7 +5,8 @@
 //! [`AnalysisSummary`].
 
 use crate::hover;
-use dedalus::diagnostic::{Diagnostic, codes};
+use dedalus::diagnostic::{Diagnostic, any_fatal, codes};
+use model::ResolveOptions;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::io::{self, Write as _};
@@ -130,10 +131,15 @@ fn summarize(AnalysisRequest { root, texts }: &AnalysisRequest) -> AnalysisSumma
     });
     // `read.open` is a program with unknown inputs, whose relations can be described too.
     let analyzed = read.program.or(read.open.map(|open| (open.program, open.analysis)));
+    // A file that is only a part of a program has slips, but can be described too.
+    let analyzed = analyzed.or_else(|| {
+        let options = ResolveOptions { is_generated: true, ..ResolveOptions::default() };
+        if any_fatal(&read.diagnostics) { None } else { read_model(&inputs, &options).0.program }
+    });
 
-    // Only some commands need values for unknown inputs.
-    let diagnostics =
-        read.diagnostics.into_iter().filter(|diagnostic| diagnostic.code != codes::VALUES_NEEDED);
+    // Only some commands need values for unknown inputs, and the rules may be in another file.
+    let is_about_command = |code| matches!(code, codes::VALUES_NEEDED | codes::NO_RULES);
+    let diagnostics = read.diagnostics.into_iter().filter(|it| !is_about_command(it.code));
     // Errors come first, so that warnings cannot crowd them out.
     let (errors, warnings): (Vec<_>, Vec<_>) = diagnostics.partition(Diagnostic::is_error);
     AnalysisSummary {

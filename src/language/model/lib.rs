@@ -163,6 +163,7 @@ impl Model {
                 failure.outline
             });
         let plain = Plain::new(&expansion, context, &mut diagnostics);
+        lints::negated_location::check_nested(&written, &plain, &mut diagnostics);
 
         // If all items with `#` have syntax errors, the first columns were mistaken for locations.
         let lacks_hash = any_fatal(&loaded.diagnostics)

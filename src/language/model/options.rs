@@ -26,6 +26,9 @@ pub struct ResolveOptions {
     /// Whether a tool has written the text, as in a rewrite of a program that was accepted. Its
     /// [slips](dedalus::diagnostic::Code::is_slip) are then no errors.
     pub is_generated: bool,
+    /// The relations that get their numbers as if no `input` declared them. A certificate has such
+    /// numbers, and may be older than these declarations.
+    pub late_inputs: Vec<String>,
     /// Replaces the declared order of deliveries (`--network`).
     pub order: Option<DeliveryOrder>,
     /// Whether all nodes receive at most one message in each step. Replaces the declaration

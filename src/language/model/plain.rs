@@ -83,7 +83,7 @@ impl Plain {
         let premises = premises::encode(&mut tree, readings, diagnostics);
         offers::encode(&mut tree);
 
-        let mut plain = numbering::number(tree, premises);
+        let mut plain = numbering::number(tree, premises, &context.options.late_inputs);
         // The caller's tree lacks the helpers from above, and may give their ids to other
         // relations.
         plain.numbers.truncate(relation_count);

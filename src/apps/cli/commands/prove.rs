@@ -10,7 +10,7 @@ use crate::session::{Session, progress};
 use questions::json::{RecheckObject, Statistics};
 use questions::prove::proof::ProveCase;
 use questions::prove::question::ProveResult;
-use questions::prove::recheck::{CertificateObjection, recheck};
+use questions::prove::recheck::{CertificateObjection, recheck, recheck_upgraded};
 use questions::prove::view;
 use questions::prove::view::obstacles;
 use questions::report::Answer;
@@ -106,7 +106,7 @@ pub(super) fn run(arguments: &ProveArguments, session: &mut Session) -> Result<E
     let problem = settings.proof_problem(&model.program, &model.analysis)?;
 
     if let Some(path) = &arguments.recheck {
-        return recheck_certificate(path, names, model, &problem, &budget, session);
+        return recheck_certificate(path, names, &settings, model, &problem, &budget, session);
     }
 
     let AnalyzedProgram { sources, program, analysis } = model;
@@ -192,6 +192,7 @@ fn write_files(arguments: &ProveArguments, proof: &ProveCase<'_>, session: &mut 
 fn recheck_certificate(
     path: &Path,
     program_files: Vec<String>,
+    settings: &Settings,
     model: &AnalyzedProgram,
     problem: &Problem<'_>,
     budget: &Budget,
@@ -199,6 +200,16 @@ fn recheck_certificate(
 ) -> Result<Exit, Error> {
     let (_, certificate) = read_file_argument(path)?;
     let result = recheck(problem, &model.sources, &certificate, budget);
+    let upgraded = match result {
+        Err(CertificateObjection::Refused(_)) => {
+            recheck_upgraded(settings, model, &certificate, budget)
+        }
+        _ => None,
+    };
+    let (model, result) = match &upgraded {
+        Some((renumbered, accepted)) => (renumbered, Ok(accepted.clone())),
+        None => (model, result),
+    };
     // A declared join or function that has broken its laws voids every answer about the program.
     if let Some(error) = model.program.broken_law() {
         return Err(Error::new(&model.sources, [error]));

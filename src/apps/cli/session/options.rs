@@ -247,6 +247,7 @@ impl ProgramOptions {
             replaces_events: reading.replaces_events,
             is_driven: false,
             is_generated: false,
+            late_inputs: Vec::new(),
             role_sizes: Default::default(),
             order: reading.network,
             serial: reading.delivery.as_ref().map(|delivery| delivery == "one"),

@@ -207,7 +207,10 @@ impl BodyReader<'_> {
 
         let facts = body.facts().map_err(|error| diagnostics.push(*error));
         match facts.as_deref() {
-            Ok([]) => diagnostics.push(self.no_facts(rule)),
+            Ok([]) => {
+                diagnostics.push(self.no_facts(rule));
+                diagnostics.extend(undeclared_node(&rule.head, &body.program));
+            }
             Ok(facts @ [_, _, ..]) if rule.head.columns.iter().any(Argument::is_unknown) => {
                 diagnostics.push(self.shared_unknown(&rule.head, facts.len()));
             }
@@ -378,6 +381,17 @@ impl BodyReader<'_> {
         Diagnostic::at(codes::SHARED_UNKNOWN, head.span, message, "never differs among them")
             .help("to let them differ, write each fact with an unknown of its own")
     }
+}
+
+/// Returns an error if the location of a head is a constant that is no node.
+fn undeclared_node(head: &Atom, program: &Program) -> Option<Diagnostic> {
+    let node = head.location.term()?.constant()?;
+    if program.nodes.iter().any(|&other| program.constant(other) == *node) {
+        return None;
+    }
+    let message = format!("this fact is at `{node}`, which is not in the network");
+    let error = Diagnostic::at(codes::UNDECLARED_NODE, head.location_span(), message, "unknown");
+    Some(error.help(format!("if `{node}` is a node, add it to the `nodes` declaration")))
 }
 
 fn relations_read(rule: &FactRule) -> BTreeSet<RelationId> {

@@ -10,6 +10,7 @@ use crate::resolve::clauses::Resolver;
 use crate::resolve::own_node;
 use crate::tree::Tree;
 use crate::{Model, ResolveOptions};
+use dedalus::diagnostic::typos::is_surely_typo;
 use dedalus::diagnostic::{Diagnostic, any_error, codes};
 use dedalus::program::{Program, Relation, RelationId, RelationKind, Spelling};
 use dedalus::source::{FileId, SourceMap, Span};
@@ -164,8 +165,10 @@ impl InstanceChecker<'_> {
         let Some(id) = self.rules.relation_named(name) else {
             let message =
                 format!("the instance has facts of `{name}`, but the program has no such relation");
-            let warning = Diagnostic::at(codes::UNREAD_FACTS, span, message, "no effect");
-            return Some(warning.help(self.inputs_help()));
+            // `equiv` gives the same instance to two programs, of which one may lack a relation.
+            let is_typo = self.rules.relations.iter().any(|it| is_surely_typo(name, &it.name));
+            let code = if is_typo { codes::NOT_AN_INSTANCE } else { codes::UNREAD_FACTS };
+            return Some(Diagnostic::at(code, span, message, "no effect").help(self.inputs_help()));
         };
 
         let relation = self.rules.relation(id);

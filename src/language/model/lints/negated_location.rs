@@ -1,20 +1,21 @@
-//! Rejects a body whose only location stands under `notin`, where it does not mean what it seems to
-//! (semantics §1, *Location*):
+//! Rejects a body whose only location stands under `notin`, or after `=>`, where it does not mean
+//! what it seems to (semantics §1, *Location*):
 //!
 //! | Body | Seems to say | Would say |
 //! |---|---|---|
 //! | `acked(), notin copy(#backup)` | some node has `acked` | the backup has it |
 //! | `notin leader(#_)` in a rule of a node | no node leads | this node does not |
 //! | `notin up(#N)` in a property | some node is down | all are |
+//! | `forall (job(J) => done(#backup, J))` | for all jobs | for those that the backup has |
 
 use crate::plain::Plain;
 use crate::plain::location::BodyLocation;
 use crate::plain::observers::RuleRole;
 use crate::tree::visit::Visit;
-use crate::tree::{Atom, Clause, Literal, LiteralKind, Location, positive_atoms};
+use crate::tree::{Atom, Clause, Literal, LiteralKind, Location, Tree, atoms, positive_atoms};
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::graph::reachable;
-use dedalus::program::{RelationId, RuleKind};
+use dedalus::program::{HelperKind, RelationId, RuleKind, Spelling};
 use std::cell::LazyCell;
 use std::collections::BTreeSet;
 use syntax::ast::TermKind;
@@ -99,10 +100,16 @@ impl<'p> NegatedLocation<'p> {
         }
         let is_moved = |atom: &&Atom| {
             atom.location == Location::Omitted
+                && self.plain.relations[atom.relation].origin.helper_kind()
+                    != Some(HelperKind::Forall)
                 && differing.contains(&atom.relation)
                 && !self.plain.environment.unlocated.contains(&atom.relation)
         };
-        self.clause.atoms().into_iter().find(is_moved).map(|moved| self.moves(moved))
+        self.clause
+            .atoms()
+            .into_iter()
+            .find(is_moved)
+            .map(|moved| moves(self.atom, moved, self.name(moved), "under `notin`"))
     }
 
     fn occurs_elsewhere(&self, name: &str) -> bool {
@@ -121,7 +128,7 @@ impl<'p> NegatedLocation<'p> {
     }
 
     fn name(&self, atom: &Atom) -> &str {
-        &self.plain.relations[self.plain.table_or_self(atom.relation)].name
+        written_name(self.plain, atom.relation)
     }
 
     fn at_location(&self, message: String, label: &str) -> Diagnostic {
@@ -148,18 +155,85 @@ impl<'p> NegatedLocation<'p> {
             "add `node({name})` if you mean that some node lacks it, or else write `#_`"
         ))
     }
+}
 
-    fn moves(&self, moved: &Atom) -> Diagnostic {
-        let (name, node) = (self.name(moved), self.atom.location.show());
-        let message = format!("a location under `notin` makes this rule read `{name}` at {node}");
-        let error = self
-            .at_location(message, "the only location of the body")
-            .with_label(moved.span, "expected a location");
-        let same_node = format!("if you mean {node}, write that location in `{name}` too");
-        error.help(same_node).help(format!(
+/// Checks the written rules that have a `forall`, whose expansion repeats its location.
+pub(crate) fn check_nested(written: &Tree, plain: &Plain, diagnostics: &mut Vec<Diagnostic>) {
+    if plain.spelling != Spelling::Hash {
+        return;
+    }
+    let differing = LazyCell::new(|| differing_relations(plain));
+    let is_moved = |atom: &&Atom| {
+        atom.location == Location::Omitted
+            && plain.number(atom.relation).is_some_and(|id| {
+                differing.contains(&id) && !plain.environment.unlocated.contains(&id)
+            })
+    };
+
+    for clause in written.clauses() {
+        for literal in &clause.body {
+            let LiteralKind::Forall(premise, conclusion) = &literal.kind else { continue };
+            let negated = if conclusion.is_empty() { premise } else { conclusion };
+            let Some(atom) = only_location(clause, negated) else { continue };
+            if plain.number(atom.relation) == plain.environment.crashed {
+                continue;
+            }
+
+            // A variable that is local to the `forall` moves only the atoms inside it.
+            let mut candidates = Vec::new();
+            if !conclusion.is_empty() {
+                candidates.extend(atoms(premise));
+            }
+            if atom.location.term().is_some_and(TermKind::is_constant) {
+                candidates.extend(clause.body.iter().filter_map(Literal::atom));
+            }
+            if let Some(moved) = candidates.into_iter().find(is_moved) {
+                let place = if conclusion.is_empty() { "under `notin`" } else { "after `=>`" };
+                diagnostics.push(moves(
+                    atom,
+                    moved,
+                    &written.relations[moved.relation].name,
+                    place,
+                ));
+                break;
+            }
+        }
+    }
+}
+
+/// Returns an atom among some literals of a rule, if only these literals name a node, all name the
+/// same one, and the head does not confirm it.
+fn only_location<'c>(clause: &'c Clause, literals: &'c [Literal]) -> Option<&'c Atom> {
+    let is_located = |atom: &&Atom| atom.location.is_written();
+    let inside = Vec::from_iter(atoms(literals).into_iter().filter(is_located));
+    let &first = inside.first()?;
+    // `_` is never the same node, not even as itself.
+    let is_only = clause.atoms().into_iter().filter(is_located).count() == inside.len()
+        && inside.iter().all(|atom| atom.location.is_same_node(&first.location));
+    let is_confirmed =
+        clause.kind() != RuleKind::Async && clause.head.location.is_same_node(&first.location);
+    if is_only && !is_confirmed { Some(first) } else { None }
+}
+
+/// The error for an atom whose location, at this `place`, also applies to `moved`.
+fn moves(atom: &Atom, moved: &Atom, name: &str, place: &str) -> Diagnostic {
+    let node = atom.location.show();
+    let message = format!("a location {place} makes this rule read `{name}` at {node}");
+    let label = "the only location of the body";
+    Diagnostic::at(codes::NEGATED_LOCATION, atom.location_span(), message, label)
+        .with_label(moved.span, "expected a location")
+        .help(format!("if you mean {node}, write that location in `{name}` too"))
+        .help(format!(
             "in a property, `{name}(#_, …)` reads any node; the protocol needs a message for that"
         ))
+}
+
+/// Returns the name of a relation, or of the written one that it is a helper of.
+fn written_name(plain: &Plain, mut relation: RelationId) -> &str {
+    while let Some(owner) = plain.entry(relation).origin.owner() {
+        relation = owner;
     }
+    &plain.entry(relation).name
 }
 
 /// Returns the relations whose facts may differ between nodes. It makes no difference where the

@@ -5,7 +5,7 @@ use crate::plain::Plain;
 use crate::plain::observers::molly_crash;
 use crate::tree::Clause;
 use dedalus::diagnostic::{Diagnostic, codes};
-use dedalus::program::{Relation, Spelling};
+use dedalus::program::{Relation, RelationId, Spelling};
 use dedalus::source::Span;
 use std::collections::BTreeMap;
 
@@ -44,7 +44,7 @@ pub(crate) fn check(plain: &Plain, relations: &[Relation], diagnostics: &mut Vec
         if resembles_node && entry.arity == 0 {
             diagnostics.push(located_node(span));
         } else {
-            let error = always_empty(&entry.name, span, plain.spelling);
+            let error = always_empty(plain, id, span);
             plain.relations.report_unknown(&entry.name, error, diagnostics);
         }
     }
@@ -64,11 +64,17 @@ fn second_node(span: Span, built_in: Span) -> Diagnostic {
         .help("give your own relation another name")
 }
 
-fn always_empty(name: &str, span: Span, spelling: Spelling) -> Diagnostic {
+fn always_empty(plain: &Plain, relation: RelationId, span: Span) -> Diagnostic {
+    let (entry, spelling) = (&plain.relations[relation], plain.spelling);
+    let name = entry.name.as_str();
     let message = format!("nothing derives `{name}` and it has no facts");
-    let help = format!(
-        "if its facts come from elsewhere, declare it: `input {name}(…);` or `event {name};`"
-    );
+    let help = if plain.environment.history.contains(&relation) {
+        format!("write a rule that records it: `{name}(…) :- …;`")
+    } else {
+        format!(
+            "if its facts come from elsewhere, declare it: `input {name}(…);` or `event {name};`"
+        )
+    };
     let error = Diagnostic::at(codes::NEVER_DERIVED, span, message, "always empty").help(help);
     match name {
         "crash" if spelling == Spelling::Hash => {

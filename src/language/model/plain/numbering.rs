@@ -13,8 +13,8 @@ use itertools::Itertools;
 use syntax::ast::{Declaration, Name};
 
 /// Returns the items of a tree with the new numbers. They have no locations or roles yet.
-pub(super) fn number(mut tree: Tree, mut premises: PremiseRules) -> Plain {
-    let used = first_appearances(&tree);
+pub(super) fn number(mut tree: Tree, mut premises: PremiseRules, late_inputs: &[String]) -> Plain {
+    let used = first_appearances(&tree, late_inputs);
     let order = used.iter().map(|&(id, _)| id).chain(tree.relations.ids()).unique().collect_vec();
     let mut numbers = vec![RelationId::default(); order.len()];
     for (number, &id) in RelationId::enumerate(&order) {
@@ -63,7 +63,7 @@ pub(super) fn number(mut tree: Tree, mut premises: PremiseRules) -> Plain {
 }
 
 /// Returns the relations that the checked program needs, each with its first position.
-fn first_appearances(tree: &Tree) -> Vec<(RelationId, Span)> {
+fn first_appearances(tree: &Tree, late_inputs: &[String]) -> Vec<(RelationId, Span)> {
     let relations = &tree.relations;
     let as_is = |id: RelationId| (id, relations[id].span);
     let declared = |name: &Name| Some((relations.named(&name.text)?, name.span));
@@ -80,7 +80,8 @@ fn first_appearances(tree: &Tree) -> Vec<(RelationId, Span)> {
                 all.extend(atoms.map(|atom| (atom.relation, atom.name_span)));
             }
             ItemKind::Declaration(Declaration::Input(inputs)) => {
-                all.extend(inputs.iter().filter_map(|(name, _)| declared(name)));
+                let early = inputs.iter().filter(|(name, _)| !late_inputs.contains(&name.text));
+                all.extend(early.filter_map(|(name, _)| declared(name)));
             }
             ItemKind::Declaration(Declaration::Lattice(lattice)) => {
                 all.extend(declared(&lattice.name))
@@ -92,6 +93,7 @@ fn first_appearances(tree: &Tree) -> Vec<(RelationId, Span)> {
 
     // Only a declaration may have an event, and only a cancellation a timer.
     let events = relations.ids().filter(|&id| relations[id].given.declared_event.is_some());
+    let events = events.chain(late_inputs.iter().filter_map(|name| relations.named(name)));
     let owners = all.iter().filter_map(|&(id, _)| relations[id].origin.owner()).collect_vec();
     all.extend(events.chain(owners).map(as_is));
     all.into_iter().unique_by(|&(id, _)| id).collect()

@@ -5,9 +5,9 @@
 //! rules, and the queries of the prover follow.
 
 use crate::prove::proof::ProveCase;
-use crate::view::scope;
 use dedalus::program::Program;
 use dedalus::source::{FileId, SourceMap, Span};
+use itertools::Itertools;
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
 use verify::GoalStatus;
@@ -51,8 +51,8 @@ impl ProveCase<'_> {
         for assumption in self.hypotheses().sentences() {
             let _ = writeln!(text, "; assumes {}", assumption.replace(['\n', '\r'], " "));
         }
-        for rule in rule_texts(self.program, self.sources) {
-            let _ = writeln!(text, "{RULE}{rule}");
+        for rule in written_rules(self.program, self.sources) {
+            let _ = writeln!(text, "{RULE}{}", rule.split_whitespace().join(" "));
         }
 
         for attempt in &self.found.own_answer.known.findings {
@@ -80,11 +80,10 @@ fn resolve_places(sources: &SourceMap, line: &str) -> Option<String> {
     Some(format!("; {}", places.join(", ")))
 }
 
-/// Returns the rules of a program and the facts of its derived relations as they are written, each
-/// on one line.
-pub(super) fn rule_texts(program: &Program, sources: &SourceMap) -> Vec<String> {
+/// Returns the rules of a program and the facts of its derived relations as they are written.
+pub(super) fn written_rules<'s>(program: &Program, sources: &'s SourceMap) -> Vec<&'s str> {
     let facts = program.premises.facts.iter().map(|given| given.span);
     let spans: BTreeSet<Span> =
         program.rules_with_initial().map(|rule| rule.span).chain(facts).collect();
-    spans.into_iter().map(|span| scope::on_one_line(sources, span)).collect()
+    spans.into_iter().map(|span| sources.text(span)).collect()
 }

@@ -6,20 +6,29 @@
 //! has shown has no queries, so it is decided again by Watershed itself, and the answer lists it as
 //! unchecked.
 
-use crate::prove::certificate::{RULE, WITHOUT_QUERY, rule_texts};
+use crate::Settings;
+use crate::prove::certificate::{RULE, WITHOUT_QUERY, written_rules};
 use crate::view::goal_name;
 use classifier::Theorem;
-use dedalus::source::SourceMap;
+use dedalus::source::{FileId, SourceMap};
 use itertools::Itertools;
+use model::Model;
 use prover::certificate::{CertificateContents, CertificateFlaw};
 use prover::{ProofTask, audit, certificate};
 use semantics::budget::{Bound, Budget};
 use smt::{cvc5, script};
 use std::collections::BTreeSet;
+use syntax::lexer::lex;
+use syntax::load::{load, pin_sources};
+use syntax::token::TokenKind;
 use verify::knowledge::HoldsBy;
 use verify::problem::Goals;
+use verify::read::AnalyzedProgram;
 use verify::restriction::{self, Restriction};
 use verify::{Goal, GoalStatus, Plan, Problem, decide};
+
+/// How many sets of `input` declarations [`recheck_upgraded`] tries.
+const MAX_NUMBERINGS: usize = 32;
 
 /// Why a certificate is not accepted.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -69,7 +78,7 @@ pub fn recheck(
     }
 
     // The certificate must be about this program, and account for every goal.
-    check_same_rules(&rule_texts(program, sources), text).map_err(refuse)?;
+    check_same_rules(&written_rules(program, sources), text).map_err(refuse)?;
     let no_goals = Goals::default();
     let task = problem.proof_task(&no_goals);
     let mut contents = certificate::read(task, text, budget).map_err(refuse)?;
@@ -121,12 +130,12 @@ pub fn recheck(
 
 /// Compares the rules that a certificate lists with those of the program. The axioms are compared
 /// anyway, but this also notices a change that no query sees, and names the rule.
-fn check_same_rules(rules: &[String], text: &str) -> Result<(), CertificateFlaw> {
-    let is_same = |first: &str, second: &str| first.replace(' ', "") == second.replace(' ', "");
+/// Comments and locations are left to the axioms, because an upgrade may have added them.
+fn check_same_rules(rules: &[&str], text: &str) -> Result<(), CertificateFlaw> {
     let mut listed_rules = Vec::new();
     for (number, line) in (1..).zip(text.lines()) {
         let Some(listed) = line.strip_prefix(RULE) else { continue };
-        if !rules.iter().any(|rule| is_same(rule, listed)) {
+        if !rules.iter().any(|rule| is_listed_as(rule, listed)) {
             return Err(CertificateFlaw::in_line(
                 number,
                 format!("the program has no rule `{listed}`"),
@@ -136,12 +145,69 @@ fn check_same_rules(rules: &[String], text: &str) -> Result<(), CertificateFlaw>
     }
 
     for rule in rules {
-        if !listed_rules.iter().any(|listed| is_same(rule, listed)) {
+        if !listed_rules.iter().any(|listed| is_listed_as(rule, listed)) {
+            let rule = rule.split_whitespace().join(" ");
             let message = format!("it was written for a program without `{rule}`");
             return Err(CertificateFlaw { line: None, message });
         }
     }
     Ok(())
+}
+
+/// Returns whether a line of a certificate stands for a written rule.
+fn is_listed_as(rule: &str, listed: &str) -> bool {
+    // The line has lost its line breaks, so a comment in it would swallow the rest of the rule.
+    rule.split_whitespace().join("") == listed.replace(' ', "")
+        || significant_tokens(rule) == significant_tokens(listed)
+}
+
+/// Returns the tokens of a rule, without its locations.
+fn significant_tokens(rule: &str) -> Vec<&str> {
+    let mut tokens = lex(FileId(0), rule).tokens.into_iter().peekable();
+    let mut texts = Vec::new();
+    while let Some(token) = tokens.next() {
+        if token.kind == TokenKind::Hash {
+            tokens.next();
+            tokens.next_if(|next| next.kind == TokenKind::Comma);
+        } else {
+            texts.push(&rule[token.start as usize..token.end as usize]);
+        }
+    }
+    texts
+}
+
+/// Checks a refused certificate again, in case it is older than some `input` declarations of
+/// `program`, which was read with `settings`. These leave the meaning alone, but change the numbers
+/// by which a certificate refers to relations. Returns the program that has its numbers.
+pub fn recheck_upgraded(
+    settings: &Settings,
+    AnalyzedProgram { sources, program, .. }: &AnalyzedProgram,
+    text: &str,
+    budget: &Budget,
+) -> Option<(AnalyzedProgram, AcceptedCertificate)> {
+    let mut settings = settings.clone();
+    pin_sources(&mut settings.inputs, sources);
+    let model = Model::resolve(&load(&settings.inputs), &settings.options);
+    // Only a relation without facts has needed such a declaration.
+    let inputs = model
+        .written
+        .relations
+        .entries()
+        .iter()
+        .filter(|it| it.given.declared_input.is_some() && it.given.first.is_none());
+    let inputs = Vec::from_iter(inputs.map(|it| it.name.clone()));
+    check_same_rules(&written_rules(program, sources), text).ok()?;
+
+    let subsets =
+        (1..=inputs.len()).rev().flat_map(|size| inputs.iter().cloned().combinations(size));
+    subsets.take(MAX_NUMBERINGS).find_map(|late_inputs| {
+        budget.check().ok()?;
+        settings.options.late_inputs = late_inputs;
+        let model = settings.load_for_proof(budget).ok()?.model;
+        let problem = settings.proof_problem(&model.program, &model.analysis).ok()?;
+        let accepted = recheck(&problem, &model.sources, text, budget).ok()?;
+        Some((model, accepted))
+    })
 }
 
 /// Decides a goal for which the certificate says that it needs no queries. Returns its theorem,

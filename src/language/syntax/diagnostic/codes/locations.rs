@@ -97,6 +97,7 @@ codes! {
         "All atoms without `#` are read at the location that the body names, even if that stands \
          under `notin`. So\n\
          `acked(), notin copy(#backup)` reads `acked` at the backup. \
+         The same goes for a location after `=>`.\n\
          Write the location of each atom.\n\
          A node knows only its own facts, so in the protocol and in history rules, \
          `notin leader(#_)` cannot mean that\n\

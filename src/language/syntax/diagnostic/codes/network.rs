@@ -65,7 +65,7 @@ codes! {
         "`--instance` replaces the network and the input facts of a program. \
          It must not have rules, other\n\
          declarations, or facts of relations that rules derive. \
-         Facts of unknown relations have no effect (W0509).\n\
+         Nor may it misspell the name of a relation.\n\
          It must not give events (`@k`) to an input that is static \
          in the program: declare it with `event`.\n\
          It must write locations as the program does, with or without `#`.\n\n\
@@ -171,8 +171,8 @@ codes! {
 
     UNREAD_FACTS = "W0509", "facts of an instance that the program does not read",
         "`--instance` gives facts of a relation that the program does not have. \
-         Usually, the name of the relation\n\
-         is misspelled.\n\n\
-         wrong: watershed check p.ded --instance 'nodes a; deposti(#a, 3);'\n\
+         They have no effect,\n\
+         so check the name.\n\n\
+         wrong: watershed check p.ded --instance 'nodes a; payment(#a, 3);'\n\
          right: watershed check p.ded --instance 'nodes a; deposit(#a, 3);'";
 }
