@@ -10,10 +10,12 @@
 
 use crate::tree::Action;
 use crate::{Instance, Model, ResolveOptions};
-use dedalus::diagnostic::{Code, Diagnostic, codes};
+use dedalus::diagnostic::typos::is_surely_typo;
+use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::program::Spelling;
 use dedalus::source::Span;
 use syntax::ast::{Declaration, ItemKind};
+use syntax::lexer::words;
 
 impl Model {
     /// Removes the slips that the author allows, and turns those that are tolerated into warnings.
@@ -31,7 +33,7 @@ impl Model {
             if self.allows(diagnostic) {
                 return false;
             }
-            if self.tolerates(diagnostic.code, instance, options) {
+            if self.tolerates(diagnostic, instance, options) {
                 let Some(warning) = diagnostic.code.former_warning() else { return false };
                 diagnostic.code = warning;
             }
@@ -46,15 +48,15 @@ impl Model {
             || (is_about_option && self.sources.allowed_codes().any(|it| it.covers(slip.code)))
     }
 
-    fn tolerates(&self, slip: Code, instance: &Instance, options: &ResolveOptions) -> bool {
+    fn tolerates(&self, slip: &Diagnostic, instance: &Instance, options: &ResolveOptions) -> bool {
         if options.is_generated || instance.replaces_inputs {
             return true;
         }
-        match slip {
+        match slip.code {
             codes::NO_RULES | codes::IDLE_SWITCH_VALUE => false,
             // Real code can report any relation, with any symbol.
             codes::NEVER_DERIVED | codes::MISSPELLED_SYMBOL if options.is_driven => true,
-            codes::NEVER_DERIVED if self.lacks_protocol() => true,
+            codes::NEVER_DERIVED if self.lacks_protocol() => !self.is_misspelled_relation(slip),
             // In rounds, `--nodes` often selects a part of the network.
             codes::UNDECLARED_NODE if options.synchronous && options.nodes.is_some() => true,
             _ => self.is_for_molly(),
@@ -66,6 +68,13 @@ impl Model {
         let actions = || self.written.clauses().map(|clause| &clause.action);
         let is_offer = |action: &Action| matches!(action, Action::Offer { .. });
         actions().any(is_offer) && actions().all(|it| is_offer(it) || *it == Action::Derive)
+    }
+
+    /// Returns whether a slip is at a name that is surely a typo of that of another relation.
+    fn is_misspelled_relation(&self, slip: &Diagnostic) -> bool {
+        let name = slip.primary.as_ref().and_then(|it| words(self.sources.text(it.span)).next());
+        let mut relations = self.written.relations.entries().iter();
+        name.is_some_and(|name| relations.any(|other| is_surely_typo(name, &other.name)))
     }
 
     /// Returns whether the program has no `#`, and either Molly's specification or no declaration.

@@ -74,7 +74,11 @@ pub(super) fn check(
         is_given(symbol) && literals.any(|it| it.atoms().is_empty() && span.starts_within(it.span))
     };
     for (symbol, span) in suspects.into_iter().filter(|it| !is_tested_value(it)) {
-        let Some(near) = known.iter().filter(|it| resembles(symbol, it)).min() else {
+        // If the right spelling occurs only once too, the one in the body gets the blame.
+        let is_in_body = written.iter().flat_map(Item::body).any(|it| span.starts_within(it.span));
+        let is_meant = |it: &&&str| is_in_body && is_surely_typo(symbol, it) && !is_given(it);
+        let meant = counts.keys().filter(is_meant).min();
+        let Some(near) = meant.or(known.iter().filter(|it| resembles(symbol, it)).min()) else {
             continue;
         };
         let quoted = format!("`{symbol}`");
