@@ -156,7 +156,7 @@ fn an_obligation_that_fails_is_shown_with_a_state_and_messages() {
 
 #[cfg(feature = "z3")]
 #[test]
-fn a_printed_invariant_can_be_pasted_and_a_false_lemma_is_not_used() {
+fn a_printed_invariant_can_be_pasted_and_a_false_lemma_refutes() {
     let text = "nodes a, b; serial; fifo; never falls; table n(-> value); n(#a, 0)@1; may 2 tick();
         n(N + 1)@next :- tick(#a), n(N); m(#b, N)@async :- tick(#a), n(N);
         keep seen; seen(N)@next :- m(N); falls() :- m(N), seen(M), N < M;";
@@ -166,7 +166,7 @@ fn a_printed_invariant_can_be_pasted_and_a_false_lemma_is_not_used() {
     assert!(!first["goals"][0]["covers"].to_string().contains("omissions"), "{first}");
     let lemmas: String =
         parts.iter().filter_map(|part| Some(format!("\nlemma {};", part.as_str()?))).collect();
-    let pasted = format!("{text}{lemmas}\nlemma never flying m(#_, N), N > 0;");
+    let pasted = format!("{text}{lemmas}");
     let second = with_input(&["prove", "-"], &pasted).stdout;
     assert!(
         second.starts_with("proved")
@@ -174,7 +174,9 @@ fn a_printed_invariant_can_be_pasted_and_a_false_lemma_is_not_used() {
             && !second.contains("not proved"),
         "{second}"
     );
-    assert_eq!(second.matches("false in a simulated run").count(), 1, "{second}");
+    let with_false = format!("{pasted}\nlemma never flying m(#_, N), N > 0;");
+    let third = with_input(&["prove", "-"], &with_false).stdout;
+    assert!(third.starts_with("refuted: a run violates the lemma"), "{third}");
     assert!(with_input(&["check", "-"], &pasted).stdout.contains("only `prove` reads"));
     assert_eq!(with_input(&["prove", "-", "--network", "any"], &pasted).code, Some(1));
 }

@@ -395,7 +395,7 @@ impl Coordination {
     }
 
     /// If the cheapest rewrite does not survive a single fault that the program survives, searches
-    /// again with such faults. Returns the cheapest one if that does not help.
+    /// again with such faults. Returns the cheapest one unless a better one has the same outcome.
     fn harden(
         &self,
         cheapest: Rewrites,
@@ -421,7 +421,8 @@ impl Coordination {
             };
             // Rules against one fault may suffer from another.
             let is_better = found.robustness.curable_faults().iter().all(|it| kinds.contains(it));
-            if is_better && matches!(found.answered.outcome, PlanResult::Found(_)) {
+            let PlanResult::Found(plan) = &found.answered.outcome else { continue };
+            if is_better && plan.trial.model == fragile.trial.model {
                 let answered =
                     CoordinateAnswer { before: cheapest.answered.before, ..found.answered };
                 return Rewrites { answered, fragile_plan: Some(fragile_plan), ..found };
