@@ -131,7 +131,7 @@ fn add_goal_rows(proof: &ProveCase<'_>, rows: &mut AnswerRows) {
         rows.add(is_news(proof, index), [view::property(program, property, status)]);
     }
 
-    let is_refuted = matches!(proof.verdict(), Verdict::Violated | Verdict::Diffluent);
+    let is_refuted = proof.found.answer().verdict.is_negative();
     rows.add(!is_refuted, hint_rows(proof));
 
     if default_goals.outcome && !default_goals.properties.is_empty() {
