@@ -56,7 +56,9 @@ impl Model {
             codes::NO_RULES | codes::IDLE_SWITCH_VALUE => false,
             // Real code can report any relation, with any symbol.
             codes::NEVER_DERIVED | codes::MISSPELLED_SYMBOL if options.is_driven => true,
-            codes::NEVER_DERIVED if self.lacks_protocol() => !self.is_misspelled_relation(slip),
+            codes::NEVER_DERIVED if self.lacks_protocol() || self.is_module(options) => {
+                !self.is_misspelled_relation(slip) || self.is_for_molly()
+            }
             // In rounds, `--nodes` often selects a part of the network.
             codes::UNDECLARED_NODE if options.synchronous && options.nodes.is_some() => true,
             _ => self.is_for_molly(),
@@ -68,6 +70,20 @@ impl Model {
         let actions = || self.written.clauses().map(|clause| &clause.action);
         let is_offer = |action: &Action| matches!(action, Action::Offer { .. });
         actions().any(is_offer) && actions().all(|it| is_offer(it) || *it == Action::Derive)
+    }
+
+    /// Returns whether the program has only rules, without nodes, facts or goals. It is meant to be
+    /// included, and cannot declare as an `input` what other files may derive.
+    fn is_module(&self, options: &ResolveOptions) -> bool {
+        let is_goal = |it: &Declaration| {
+            matches!(
+                it,
+                Declaration::Property(..) | Declaration::Output(_) | Declaration::Outcomes(_)
+            )
+        };
+        let has_network = options.nodes.is_some() || !self.instance.networks.is_empty();
+        let has_goal = self.plain.declarations().any(is_goal) || options.outputs.is_some();
+        !has_network && !has_goal && self.instance.facts.is_empty()
     }
 
     /// Returns whether a slip is at a name that is surely a typo of that of another relation.

@@ -125,7 +125,7 @@ fn lower_and_analyze(model: &Model, options: &ResolveOptions) -> ReadResult {
     let Lowered { mut program, mut diagnostics } = model.lower(&instance, options);
 
     if let Some(valid) = &program {
-        diagnostics.extend(bystanders::slips(valid));
+        diagnostics.extend(bystanders::slips(valid, model));
         model.judge_slips(&instance, options, &mut diagnostics);
         program = program.filter(|_| !any_error(&diagnostics));
     }

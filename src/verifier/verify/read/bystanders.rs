@@ -8,6 +8,7 @@
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::program::{Fact, Program, PropertyKind, Rule, RuleKind, When};
 use itertools::Itertools;
+use model::Model;
 use semantics::eval::LocalStep as _;
 use semantics::eval::naive::Naive;
 use std::collections::BTreeSet;
@@ -15,7 +16,7 @@ use std::collections::BTreeSet;
 /// Reading must stay quick, so a step with more facts is not examined.
 const MAX_FACTS: usize = 256;
 
-pub(super) fn slips(program: &Program) -> Vec<Diagnostic> {
+pub(super) fn slips(program: &Program, model: &Model) -> Vec<Diagnostic> {
     let goals = program
         .properties
         .iter()
@@ -25,8 +26,15 @@ pub(super) fn slips(program: &Program) -> Vec<Diagnostic> {
         goals.contains(&rule.head.relation)
             && rule.kind == RuleKind::Deductive
             && rule.location.is_none()
+            && !asks_for_any_node(model, rule)
     });
     rules.filter(|rule| fires_at_bystanders(program, rule)).map(|it| slip(program, it)).collect()
+}
+
+/// Whether the author has written `#_` in each atom of a rule.
+fn asks_for_any_node(model: &Model, rule: &Rule) -> bool {
+    let written = model.written.clauses().find(|clause| clause.span == rule.span);
+    written.is_some_and(|clause| clause.atoms().iter().all(|atom| atom.location.is_written()))
 }
 
 /// Whether a rule fires on the shared facts alone, although it can read others. That must happen at

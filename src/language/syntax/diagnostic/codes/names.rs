@@ -71,7 +71,9 @@ codes! {
          If its facts are inputs, declare it with\n\
          `input r(…);` or `event r;`. The same goes for a row of a table \
          that rules update, but never add.\n\
-         In a program for Molly and in a model for `drive`, this is only the warning W0201.\n\n\
+         This is only the warning W0201 in a program for Molly, in a model for `drive`, \
+         and in one without nodes, facts\n\
+         and goals.\n\n\
          wrong:  path(#X, Y) :- lnik(#X, Y);     link(#a, b);\n\
          right:  path(#X, Y) :- link(#X, Y);     link(#a, b);";
 
