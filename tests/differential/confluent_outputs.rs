@@ -6,6 +6,7 @@ use rand::rngs::ChaCha8Rng;
 use support::campaign::Tally;
 use support::generators::event_logs::Generator;
 use support::generators::mixed::{self, Feature};
+use support::load::allowing_slips;
 use support::seeds;
 use watershed::{Checker, Verdict};
 
@@ -14,14 +15,15 @@ fn compare(text: &str, tally: &mut Tally) {
     tally.programs += 1;
     let lines = Vec::from_iter(text.lines().filter(|line| !line.starts_with("output ")));
     let rules = lines.join("\n");
-    let Ok(classification) = Checker::from_text(&rules).classify() else { return };
+    let Ok(classification) = Checker::from_text(allowing_slips(&rules)).classify() else { return };
     let outputs = classification.details.confluent_outputs;
     if outputs.is_empty() {
         return;
     }
 
     let text = format!("{rules}\noutput {};", outputs.join(", "));
-    let checker = Checker::from_text(&text).theorems(false).keep_going(true).threads(1);
+    let checker =
+        Checker::from_text(allowing_slips(&text)).theorems(false).keep_going(true).threads(1);
     let Ok(answer) = checker.max_states(2_000).max_transitions(8_000).check() else { return };
     assert!(answer.witness.is_none(), "{text}\n{answer}");
     tally.count_if(answer.verdict != Verdict::Inconclusive, "decided");

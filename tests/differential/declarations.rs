@@ -15,6 +15,7 @@ const KEYWORDS: [&str; 6] = ["serial", "fifo", "causal", "timer", "timely", "dur
 
 fn settings(program: &Uncoordinated, text: &str) -> Settings {
     let mut settings = Settings::from_text(text);
+    settings.options.is_generated = true;
     if program.restarts > 0 {
         settings.options.faults.restarts = program.restarts;
         settings.options.faults.nodes = Some(vec!["server".to_string()]);

@@ -15,6 +15,7 @@ use serde_json::{Value as Json, json};
 use std::collections::BTreeSet;
 use support::campaign::{Tally, each_seed};
 use support::generators::{mixed, services};
+use support::load::allowing_slips;
 use watershed::drive::{Adapter, AdapterError, DriveVerdict, Event, Message, Reply, Runs, Setup};
 use watershed::{Checker, Verdict};
 
@@ -210,7 +211,8 @@ impl Adapter for Mirror {
 }
 
 fn checker(text: &str, faults: &FaultOptions) -> Checker {
-    let mut checker = Checker::from_text(text).threads(1).theorems(false).max_transitions(3000);
+    let mut checker =
+        Checker::from_text(allowing_slips(text)).threads(1).theorems(false).max_transitions(3000);
     checker = checker.omissions(faults.omissions).duplications(faults.duplications);
     checker = checker.crashes(faults.crashes).restarts(faults.restarts);
     match &faults.nodes {
@@ -296,7 +298,8 @@ fn compare_steps(checker: &Checker, mirror: &mut Mirror, tally: &mut Tally) -> R
 
 fn compare(text: &str, faults: &FaultOptions, tally: &mut Tally) -> Result<(), String> {
     let text = &format!("{text}\nserial;");
-    let Ok(loaded) = drive::question::load(&questions::Settings::from_text(text)) else {
+    let Ok(loaded) = drive::question::load(&questions::Settings::from_text(allowing_slips(text)))
+    else {
         return Ok(());
     };
     let program = loaded.model.program;

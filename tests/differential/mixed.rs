@@ -16,6 +16,7 @@ use serde_json::Value;
 use std::collections::BTreeSet;
 use support::command::{strings, with_input};
 use support::generators::mixed::{self, Feature};
+use support::load::allowing_slips;
 use support::oracles::mixed::judge::{self, Truth};
 use support::oracles::mixed::program::{
     CRASHED, Faults, Literal, NOWHERE, Program, Property, RESTARTED, RelationId, RuleKind, Storage,
@@ -334,7 +335,7 @@ fn check(seed: u64, program: &Program) -> Option<Report> {
         is_cut: truth.is_cut,
         ..Report::default()
     };
-    let (text, options) = (program.text(), program.options());
+    let (text, options) = (allowing_slips(&program.text()), program.options());
     for format in ["--format=text", "--format=html"] {
         let mut command = vec!["check", "-", "--all", "--why", format, "--max-transitions=10000"];
         command.extend(options.iter().map(String::as_str));

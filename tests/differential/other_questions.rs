@@ -57,6 +57,7 @@ struct Meaning {
 
 /// Reads and checks a program, or returns `None` if it has an error.
 fn meaning(inputs: Vec<SourceInput>, options: ResolveOptions, renders: bool) -> Option<Meaning> {
+    let options = ResolveOptions { is_generated: true, ..options };
     let settings = Settings { keep_going: true, theorems: false, ..Settings::new(inputs, options) };
     let loaded = settings.load().ok()?;
     let budget = Budget {

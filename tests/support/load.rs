@@ -13,7 +13,7 @@
 //! defines, are only warnings unless the source is [strict](Source::strict).
 
 use dedalus::diagnostic::render::render;
-use dedalus::diagnostic::{Diagnostic, any_error};
+use dedalus::diagnostic::{Diagnostic, any_error, codes};
 use dedalus::program::{Program, RelationId};
 use dedalus::source::{SourceMap, Span};
 use model::{FaultOptions, Lowered, ResolveOptions, compile};
@@ -33,6 +33,19 @@ pub fn synchronous_program(text: &str) -> Program {
 /// Like [`program`], but keeps the sources, and reads the text [alone](Source::alone).
 pub fn checked(text: &str) -> Checked {
     Source::text(text).alone().checked()
+}
+
+/// Returns a random program with comments that allow all its slips, so that a command accepts it.
+pub fn allowing_slips(text: &str) -> String {
+    let allowable = codes::SLIPS.iter().map(|code| code.0).filter(|it| codes::lint(it).is_some());
+    let comment = format!("\n// allow: {}\n", Vec::from_iter(allowable).join(", "));
+    let parsed = Source::text(text).alone().parse();
+
+    let mut allowing = text.to_string();
+    for item in parsed.trees.iter().flat_map(|tree| &tree.items).rev() {
+        allowing.insert_str(item.span.start as usize, &comment);
+    }
+    allowing
 }
 
 /// The text or file of a program, and how to read it.

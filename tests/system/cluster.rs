@@ -13,6 +13,7 @@ use std::process::{Child, Command, Output, Stdio};
 use std::thread::sleep;
 use std::time::{Duration, Instant};
 use support::generators::general::{self, Fragment};
+use support::load::allowing_slips;
 use support::repository::root;
 use support::seeds;
 use tempfile::NamedTempFile;
@@ -29,11 +30,8 @@ fn corpus() -> Vec<PathBuf> {
 
 /// Returns the text of a random program.
 fn random(seed: u64) -> String {
-    general::program(
-        seed,
-        if seed.is_multiple_of(4) { Fragment::DedalusS } else { Fragment::Dedalus },
-    )
-    .text()
+    let fragment = if seed.is_multiple_of(4) { Fragment::DedalusS } else { Fragment::Dedalus };
+    allowing_slips(&general::program(seed, fragment).text())
 }
 
 fn watershed(arguments: &[&str]) -> Command {

@@ -81,7 +81,7 @@ fn comments_allow_warnings() {
     let codes = |comment: &str| {
         session(&format!("nodes a; keep p; p(#N) :- missing(#N); {comment}\n")).codes(URI)
     };
-    assert_eq!(codes(""), ["W0201"]);
+    assert_eq!(codes(""), ["E0210"]);
     assert!(codes("// allow: W0201").is_empty());
     assert_eq!(codes("// allow: W0201, W9999"), ["W0212"]);
 }
@@ -226,9 +226,9 @@ fn ready_made_files_stay_out_of_the_editor() {
         params
     });
     assert_eq!(places(&found), ["register.ded:1:25"]);
-    // The warning is about a rule of the included file.
+    // The error is about a rule of the included file.
     client.change(URI, Value::Null, &text.replace("ends_read", "end_read"));
-    assert!(client.codes(URI).contains(&"W0201".to_string()));
+    assert!(client.codes(URI).contains(&"E0210".to_string()));
     assert_eq!(client.diagnostics.len(), 1);
 }
 

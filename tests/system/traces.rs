@@ -3,6 +3,7 @@
 
 use rayon::prelude::*;
 use support::command::{watershed, with_input};
+use support::load::allowing_slips;
 use support::seeds;
 
 /// The arguments of `check`, the most lines that its trace may take, and what it must name. A `*`
@@ -321,6 +322,7 @@ fn the_diagram_has_an_arrow_for_each_hop_and_a_cross_for_a_lost_message() {
 fn traces_of_random_programs_are_well_formed() {
     let has_trace = |&seed: &u64| {
         let (program, faults) = support::generators::mixed::text_and_faults(seed);
+        let program = allowing_slips(&program);
         let limits = [
             ("omissions", faults.omissions),
             ("crashes", faults.crashes),

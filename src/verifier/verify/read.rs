@@ -13,7 +13,7 @@ pub mod open;
 use crate::read::bare::BareProgram;
 use crate::read::open::OpenProgram;
 use classifier::{Analysis, analyze};
-use dedalus::diagnostic::{Diagnostic, any_error, codes};
+use dedalus::diagnostic::{Diagnostic, any_error, any_fatal, codes};
 use dedalus::lattice::Lattice;
 use dedalus::program::Program;
 use dedalus::source::SourceMap;
@@ -146,7 +146,11 @@ fn lower_and_analyze(model: &Model, options: &ResolveOptions) -> ReadResult {
     } else {
         // An error often makes a name look unused, and one mistake should be reported once.
         let about_unused_names = [codes::SINGLETON_VARIABLE, codes::UNREAD_HEAD];
-        read.diagnostics.retain(|diagnostic| !about_unused_names.contains(&diagnostic.code));
+        let is_invalid = any_fatal(&read.diagnostics);
+        read.diagnostics.retain(|diagnostic| {
+            let is_unused = about_unused_names.iter().any(|code| code.covers(diagnostic.code));
+            !is_unused || (diagnostic.is_error() && !is_invalid)
+        });
     }
 
     if !model.unknowns.is_empty() {

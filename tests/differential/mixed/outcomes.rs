@@ -5,6 +5,7 @@ use super::{MAX_TRANSITIONS, commands, has_undefined_rows};
 use support::campaign::{Tally, each_seed};
 use support::command::with_input;
 use support::generators::mixed;
+use support::load::allowing_slips;
 use support::oracles::mixed::evaluate::{Facts, of};
 use support::oracles::mixed::judge;
 use support::oracles::mixed::program::{Program, RelationId};
@@ -54,7 +55,7 @@ fn check(seed: u64, tally: &mut Tally) -> Result<(), String> {
         let complain =
             |what: &str| format!("{what}\nwatershed {} <<END\n{text}END", command.join(" "));
 
-        let answer = with_input(&command, &text);
+        let answer = with_input(&command, &allowing_slips(&text));
         if !matches!(answer.code, Some(0 | 1 | 3)) {
             return Err(complain(&answer.stderr));
         }

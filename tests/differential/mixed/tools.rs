@@ -8,6 +8,7 @@ use std::collections::BTreeSet;
 use support::campaign::{Tally, each_seed};
 use support::command::{directory, file, strings, with_input};
 use support::generators::mixed::{self, Feature};
+use support::load::allowing_slips;
 use support::oracles::mixed::judge;
 use support::oracles::mixed::program::{Faults, Program, Property, RuleKind};
 use support::seeds;
@@ -16,7 +17,7 @@ use support::seeds;
 fn ask(command: &str, arguments: &[String], text: &str) -> Value {
     let common = [command, "--format=json", "--threads=1", "--max-transitions=30000"];
     let arguments = common.into_iter().chain(arguments.iter().map(String::as_str));
-    let output = with_input(&Vec::from_iter(arguments), text);
+    let output = with_input(&Vec::from_iter(arguments), &allowing_slips(text));
     assert_ne!(output.code, Some(101), "{}\n{text}", output.stderr);
     output.json()
 }
@@ -86,7 +87,8 @@ fn check_equiv(seed: u64, tally: &mut Tally) -> Result<(), String> {
     let second = variant(&first, seed);
 
     let directory = directory();
-    let path = file(directory.path(), "second.ded", &second.text()).display().to_string();
+    let path =
+        file(directory.path(), "second.ded", &allowing_slips(&second.text())).display().to_string();
     let is_refinement = seed % 2 == 1;
     let mut arguments = vec!["-".to_string(), "--".to_string(), path];
     if is_refinement {

@@ -28,7 +28,8 @@ const INSTANCES_WITHOUT_ROLES: usize = 30;
 
 /// Reads a program, unless it is invalid or its assumptions exclude its instance.
 fn read_allowed(inputs: &[SourceInput]) -> Option<(Program, Analysis)> {
-    read(inputs, &Default::default()).program.filter(|(program, _)| !is_excluded(program))
+    let options = model::ResolveOptions { is_generated: true, ..Default::default() };
+    read(inputs, &options).program.filter(|(program, _)| !is_excluded(program))
 }
 
 /// Returns the goals that a theorem or the prover shows for all instances. Neither is audited.

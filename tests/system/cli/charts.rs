@@ -4,6 +4,7 @@ use rayon::prelude::*;
 use regex::Regex;
 use support::command::with_input;
 use support::generators::mixed::text_and_faults;
+use support::load::allowing_slips;
 use support::repository::{files_below, root};
 
 /// The size of a character in the usual monospace fonts at 12 pixels, and its part above the
@@ -110,7 +111,7 @@ fn the_charts_of_random_programs_have_no_overlaps() {
         ];
         let mut arguments = vec!["check", "-", "--max-states=2000", "--threads=1", "--format=svg"];
         arguments.extend(limits.iter().map(String::as_str));
-        check(&with_input(&arguments, &program).stdout, &program)
+        check(&with_input(&arguments, &allowing_slips(&program)).stdout, &program)
     };
     assert!((0..60).into_par_iter().map(count_arrows).sum::<usize>() >= 20);
 }

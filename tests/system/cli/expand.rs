@@ -16,25 +16,25 @@ fn each_shorthand_stands_for_rules() {
     for (short, long) in [
         ("keep p; p(#n, a, b)@1;", "p(X1, X2)@next :- p(X1, X2);\np(#n, a, b)@1;\n"),
         ("const n = 2; p(X) :- q(X), X > n;", "p(X) :- q(X), X > 2;\n"),
-        ("const n = m, m = 3; p(#a, n);", "p(#a, 3);\n"),
+        ("const n = m, m = 3; p(#a, n); never p;", "p(#a, 3);\nnever p;\n"),
         (
-            "output m; once m(#N, X)@async :- q(X), peer(N);",
+            "output m; once m(#N, X)@async :- q(X), peer(N); event q, peer;",
             "output m;\nm_due(N, X) :- q(X), peer(N);\nm_sent(N, X)@next :- m_due(N, X);\n\
-             m(#N, X)@async :- m_due(N, X), notin m_sent(N, X);\n",
+             m(#N, X)@async :- m_due(N, X), notin m_sent(N, X);\nevent q, peer;\n",
         ),
         (
-            "output t; table t(k -> v); t(K, 0)@next :- add(#a, K); delete t(K)@next :- drop(K);",
+            "output t; table t(k -> v); t(K, 0)@next :- add(#a, K); delete t(K)@next :- drop(K); event add, drop;",
             "output t;\nt(K, V)@next :- t_row(K, V), notin t_deleted(K);\n\
              t(K, V)@next :- t(K, V), notin t_row(K, _), notin t_deleted(K);\n\
-             never t_key;\nt_key(K) :- t(K, A), t(K, B), A != B;\nt_row(#a, K, 0) :- add(#a, K);\nt_deleted(K) :- drop(K);\n",
+             never t_key;\nt_key(K) :- t(K, A), t(K, B), A != B;\nt_row(#a, K, 0) :- add(#a, K);\nt_deleted(K) :- drop(K);\nevent add, drop;\n",
         ),
         (
-            "never p; key p(K, _); p(K, V) :- q(K, V);",
-            "never p;\nnever p_key;\np_key(Node) :- p(Node, A), p(Node, B), A != B;\np(K, V) :- q(K, V);\n",
+            "never p; key p(K, _); p(K, V) :- q(K, V); event q;",
+            "never p;\nnever p_key;\np_key(Node) :- p(Node, A), p(Node, B), A != B;\np(K, V) :- q(K, V);\nevent q;\n",
         ),
         (
-            "never p; key p(K, _), q(K, _); p(K, V) :- q(K, V);",
-            "never p;\nnever p_key;\nkey q(K, _);\np_key(Node) :- p(Node, A), p(Node, B), A != B;\np(K, V) :- q(K, V);\n",
+            "never p; key p(K, _), q(K, _); p(K, V) :- q(K, V); event q;",
+            "never p;\nnever p_key;\nkey q(K, _);\np_key(Node) :- p(Node, A), p(Node, B), A != B;\np(K, V) :- q(K, V);\nevent q;\n",
         ),
     ] {
         assert_eq!(plain(short), long, "{short}");

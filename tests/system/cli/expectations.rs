@@ -83,7 +83,7 @@ fn inline_comments_must_match_their_line() {
     assert_eq!(tested(&format!("q(#a); // error[E0401]\n{wrong}\n")).0, Some(1), "another line");
     assert_eq!(tested(&format!("q(#a);\n{wrong} // error[E0402]\n")).0, Some(1), "another code");
     assert_eq!(tested(&format!("// expect: error E0401\nq(#a);\n{wrong}\n")).0, Some(0));
-    assert_eq!(tested("p(#X) :- q(#X), notin r(#X); q(#a); // warning[W0201]\n").0, Some(0));
+    assert_eq!(tested("p(#X) :- q(#X, Y); q(#a, 1); // warning[W0214]\n").0, Some(0));
 }
 
 #[test]

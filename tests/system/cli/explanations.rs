@@ -25,8 +25,8 @@ fn a_violation_is_explained_from_what_observers_see() {
 #[test]
 fn a_confluent_program_has_no_explanations() {
     let output =
-        with_input(&["check", "-", "--why", "--format", "json"], "output p; nodes n1; p(#n1);");
+        with_input(&["check", "-", "--why", "--format", "json"], "output p; keep p; p(#n1);");
     assert_eq!((output.code, &output.json()["why"]), (Some(0), &serde_json::json!([])));
-    let output = with_input(&["check", "-", "--format", "json"], "output p; nodes n1; p(#n1);");
+    let output = with_input(&["check", "-", "--format", "json"], "output p; keep p; p(#n1);");
     assert!(output.json().get("why").is_none());
 }

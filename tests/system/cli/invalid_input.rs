@@ -103,7 +103,7 @@ fn nothing_to_run_is_an_error() {
             assert_eq!(output.code, Some(2), "{command} `{text}`: {output:#?}");
         }
     }
-    let json = with_input(&["run", "-", "--format", "json"], "").json();
+    let json = with_input(&["run", "-", "--format", "json"], "p(#X) :- q(#X);").json();
     assert!(
         json["diagnostics"].as_array().is_some_and(|all| all.iter().any(|d| d["code"] == "E0507")),
         "{json}"
@@ -166,16 +166,16 @@ fn a_closed_standard_output_is_no_panic() {
 
 #[test]
 fn warnings_are_drawn_and_change_nothing() {
-    let program = "p(#X) :- q(#X), notin r(#X); q(#a);";
+    let program = "p(#X) :- q(#X, Y); q(#a, 1);";
     let output = with_input(&["check", "-"], program);
     assert_eq!(output.code, Some(0), "{output:#?}");
-    assert!(output.stderr.contains("warning[W0201]"), "{}", output.stderr);
+    assert!(output.stderr.contains("warning[W0214]"), "{}", output.stderr);
     assert_eq!(
         with_input(&["check", "-", "-q"], program).stderr,
         output.stderr,
         "the answer may be about another program"
     );
-    assert_eq!(with_input(&["check", "-", "-q"], "nodes a, a; q(#a);").stderr, "");
+    assert_eq!(with_input(&["check", "-", "-q"], "nodes a, a; q(#a); p() :- q();").stderr, "");
 }
 
 /// Returns the codes and the help texts of all diagnostics.
@@ -239,13 +239,13 @@ fn one_mistake_is_one_diagnostic_that_says_what_to_write() {
         (
             "(#S, X)@async :- go(#C, S,",
             "(#srv, X)@async :- go(#C, _,",
-            "W0505",
+            "E0513",
             "add it to the `nodes` declaration",
         ),
         (
             "got(#S, X);\n",
             "got(#S, X);\ntotal(#q, X) :- got(#q, X);\n",
-            "W0505",
+            "E0513",
             "add it to the network",
         ),
     ] {
@@ -270,7 +270,7 @@ fn a_broken_item_hides_no_other_mistake() {
 fn names_given_to_options_are_checked() {
     for (option, names, expected) in [
         ("--nodes", "c,s,t", None),
-        ("--nodes", "c,server", Some(("W0505", "if `s` is a node"))),
+        ("--nodes", "c,server", Some(("E0513", "if `s` is a node"))),
         ("--nodes", "c,s,C", None),
         ("--nodes", ",", Some(("E0506", "at least one"))),
         ("--nodes", "c,s2", Some(("W0506", "did you mean `s`?"))),

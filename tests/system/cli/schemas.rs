@@ -209,7 +209,7 @@ fn what_bounds_faults_and_warnings_print_validates() {
     let endless = "s(#X, N + 1)@next :- s(#X, N); s(#a, 0)@1; m(#X)@async :- s(#X, N);";
     let faulty =
         "m(#S, X)@async :- go(#C, S, X); share(10 / X) :- m(X); go(#c, s, 0)@1; nodes c, s;";
-    let warned = "p(#X) :- q(#X), notin r(#X); q(#a); never p; output p;";
+    let warned = "p(#X) :- q(#X, Y); q(#a, 1); never p; output p;";
     for (text, options, code) in [
         (endless, &["--max-states", "50"][..], 3),
         (endless, &["--timeout", "0"], 3),

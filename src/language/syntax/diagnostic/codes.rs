@@ -185,7 +185,7 @@ fn entry(text: &str) -> Option<&'static CodeEntry> {
 
 /// The [slips](Code::is_slip). They do not stop lowering, and `model` decides at its end which of
 /// them count.
-const SLIPS: &[Code] = &[
+pub const SLIPS: &[Code] = &[
     NEVER_DERIVED,
     SUM_OF_DISTINCT_VALUES,
     COUNTS_ITSELF,

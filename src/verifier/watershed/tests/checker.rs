@@ -29,10 +29,7 @@ fn warnings(text: &str) -> Vec<&'static str> {
 
 #[test]
 fn an_answer_has_the_warnings_that_the_program_does_not_allow() {
-    assert_eq!(
-        warnings(include_str!("../../../../tests/golden/test/typo-passes-test.ded")),
-        ["W0213", "W0201", "W0707"]
-    );
+    assert_eq!(warnings(include_str!("../../../../tests/golden/test/denied.ded")), ["W0214"]);
     assert_eq!(
         warnings(include_str!("../../../../tests/golden/check/invariants/same-variable.ded")),
         ["W0709"]
@@ -150,11 +147,21 @@ fn an_answer_says_why_some_values_reach_nothing() {
 }
 
 #[test]
+fn a_slip_is_an_error() {
+    let typo = include_str!("../../../../tests/golden/test/typo-passes-test.ded");
+    assert_eq!(Checker::from_text(typo).check().expect_err("a slip").codes(), ["E0210"]);
+
+    let switch = "const bug = none; nodes a; up(#a); never bad() :- up(), bug == no_wait;";
+    let checker = Checker::from_text(switch).constant("bug", "no_wiat");
+    assert_eq!(checker.check().expect_err("a slip").codes(), ["E2143"]);
+}
+
+#[test]
 fn a_replay_reports_what_it_reached_and_warns_about_a_typo() {
-    let checker = Checker::from_text(format!("{PING} got() :- pnig();"));
+    let checker = Checker::from_text(format!("{PING} got() :- ping(), node(Anyone);"));
     let replayed = checker.replay("a ; b{ping(#b)}").expect("a possible run");
     assert_eq!(replayed.runs[0].reached, ["ping(#b)"]);
-    assert_eq!(replayed.diagnostics[0].code, "W0201");
+    assert_eq!(replayed.diagnostics[0].code, "W0214");
 }
 
 #[test]

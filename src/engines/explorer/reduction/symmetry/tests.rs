@@ -16,7 +16,7 @@ const BASE: &str = "nodes hub, worker[2]; item(u)@1; item(v)@1; me(#N, N) :- wor
     got(#hub, N, X)@async :- me(N), item(X); keep got;";
 
 fn parse(text: &str) -> Program {
-    model::program(text).unwrap_or_else(|errors| panic!("{text}\n{errors:?}"))
+    Source::text(text).program()
 }
 
 /// Returns the classes in the form `u,v worker1,worker2`.

@@ -1,9 +1,10 @@
 //! Checks the examples in the table of codes. Each wrong example causes the diagnostic, and each
 //! right one does not.
 
-use super::reading::{findings_with, read_whole};
+use super::reading::findings_with;
 use dedalus::diagnostic::codes::{Code, CodeEntry, TABLE};
 use model::ResolveOptions;
+use support::load::Source;
 use support::seeds::is_full;
 
 /// The code whose wrong example `make test` leaves out, because the resolver computes thousands of
@@ -40,13 +41,15 @@ fn examples_show_what_they_say() {
             synchronous: ["W0303", "W0504"].contains(&code),
             ..ResolveOptions::default()
         };
-        let has = |program: &str| {
-            read_whole(program, &options).2.iter().any(|found| found.code.0 == code)
+        let found = |program: &str| {
+            let source = Source::text(program).with_options(&options).strict();
+            Vec::from_iter(source.resolve().diagnostics.iter().map(|found| found.code.0))
         };
         if is_full() || code != SLOW {
-            assert!(has(&wrong), "{code}, wrong:{wrong}\n{:?}", findings_with(&wrong, &options));
+            assert!(found(&wrong).contains(&code), "{code}, wrong:{wrong}\n{:?}", found(&wrong));
         }
-        assert!(!has(&right), "{code}, right:{right}");
+        assert!(!found(&right).contains(&code), "{code}, right:{right}");
+        // Many examples are fragments, which may have other slips.
         let errors =
             findings_with(&right, &options).into_iter().any(|(found, _)| found.starts_with('E'));
         assert!(!errors, "{code}, right:{right}\n{:?}", findings_with(&right, &options));

@@ -53,6 +53,7 @@ fn is_faithful(text: &str, program: &Program) -> bool {
     };
     let mut settings = Settings::from_text(text);
     settings.options.faults.crashes = program.faults.crashes;
+    settings.options.is_generated = true;
     let Ok(subject) = settings.load() else {
         return false;
     };
