@@ -24,7 +24,9 @@ fn printed_programs_are_confluent() {
             "--format",
             "json",
         ]);
-        assert_eq!(checked.json()["verdict"], "confluent", "{program}: {}", checked.stderr);
+        let is_empty = output.stdout.contains("; the outcome is empty");
+        let verdict = if is_empty { "vacuous" } else { "confluent" };
+        assert_eq!(checked.json()["verdict"], verdict, "{program}: {}", checked.stderr);
         let laid_out = watershed(&["fmt", "--check", path.to_str().expect("UTF-8")]);
         assert_eq!(laid_out.code, Some(0), "{program}: {}{}", laid_out.stdout, laid_out.stderr);
     }
@@ -34,7 +36,7 @@ fn printed_programs_are_confluent() {
 fn locations_stay_in_the_first_column() {
     let directory = directory();
     let text = "node(n1); vow(n1, bride); vow(n1, groom); i_do(N, X)@async :- vow(N, X); i_do(N, X)@next :- i_do(N, X); \
-                ran(N) :- i_do(N, bride), notin i_do(N, groom); ran(N)@next :- ran(N); output ran;";
+                ran(N) :- i_do(N, bride), notin i_do(N, groom); ran(N)@next :- ran(N); output ran, i_do;";
     let path = file(directory.path(), "vows.ded", text);
     let path = path.to_str().expect("UTF-8");
     assert_eq!(watershed(&["check", path]).code, Some(1));
