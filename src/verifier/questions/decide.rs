@@ -168,6 +168,9 @@ impl Settings {
     ) -> Result<Problem<'m>, Error> {
         self.check_property_names(program)?;
         let problem = Problem::new(program, analysis);
+        if program.outputs.is_empty() && program.properties.is_empty() {
+            return Err(nothing_to_check().into());
+        }
         if self.properties.is_empty() {
             return Ok(problem);
         }
@@ -312,6 +315,13 @@ impl Settings {
 fn has_workload(program: &Program) -> bool {
     program.may_rules().next().is_some()
         || program.facts.iter().any(|given| !program.premises.roles.contains(&given.fact.relation))
+}
+
+fn nothing_to_check() -> Diagnostic {
+    let message =
+        "there is nothing to check: no property, and no relation that could be an outcome";
+    Diagnostic::new(codes::NO_RULES, message)
+        .help("add rules that derive a result, or a property such as `never` or `finally`")
 }
 
 fn no_such_property(program: &Program, name: &str) -> Diagnostic {

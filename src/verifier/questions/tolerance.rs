@@ -24,7 +24,6 @@ use syntax::load::pin_sources;
 pub use table::{FaultCell, FaultColumn, FaultTable};
 use verify::answer::UntestedGoal;
 use verify::plan::StopCondition;
-use verify::read::open::OpenProgram;
 use verify::{Basis, Evidence, Goal, Plan};
 
 /// The maximum number of transitions of a check in [`Pass::Short`].
@@ -71,7 +70,6 @@ pub fn tabulate(
         return Err(Diagnostic::new(codes::NOTHING_PROMISED, message).help(help).into());
     }
 
-    let open = subject.open.clone();
     let table = FaultTable::new(subject, goals, reachable);
     let mut search = TableSearch { settings, table, fault_free: None, watch };
     for pass in [Pass::Short, Pass::Fair, Pass::Leftover] {
@@ -80,7 +78,7 @@ pub fn tabulate(
 
     let has_cell = |survival| search.table.columns.iter().any(|column| column.has(survival));
     if !has_cell(Survival::No) && !has_cell(Survival::Open) {
-        search.assess_coverage(open.as_deref(), budget);
+        search.assess_coverage(budget)?;
         search.reach(budget)?;
     }
     Ok(search.table)
@@ -138,9 +136,8 @@ impl TableSearch<'_> {
         share: &Budget,
         budget: &Budget,
     ) -> Result<(), Error> {
+        let (settings, subject) = self.load(column)?;
         let TableSearch { table, fault_free, watch, .. } = self;
-        let settings = with_only(table.columns[column].kind, &self.settings);
-        let subject = settings.load()?;
         table.prepare(column, &subject.model.program);
 
         while table.needs_check(column) {
@@ -168,34 +165,67 @@ impl TableSearch<'_> {
     }
 
     /// Looks for rows that no run puts to the test, whatever its faults.
-    fn assess_coverage(&mut self, open: Option<&OpenProgram>, budget: &Budget) {
-        let instances = match (open, &self.fault_free) {
-            (Some(open), _) => CoveredInstances::Valuations(open, &[]),
-            (None, Some(known)) => CoveredInstances::Own(known),
-            (None, None) => CoveredInstances::All,
-        };
+    fn assess_coverage(&mut self, budget: &Budget) -> Result<(), Error> {
+        if self.table.unknowns.is_some() {
+            return self.assess_columns(budget);
+        }
         let holding = HoldingGoals {
             model: &self.table.model,
             goals: &self.table.goals,
-            instances,
+            instances: self
+                .fault_free
+                .as_ref()
+                .map_or(CoveredInstances::All, CoveredInstances::Own),
             reductions: self.settings.limits.reductions,
             transitions: self.table.statistics.transitions,
             budget,
         };
         self.table.coverage = holding.coverage();
+        Ok(())
+    }
+
+    /// Each column splits unknown inputs into cases of its own, so a row is untested if it is in
+    /// each of them. Usually, the first column leaves no suspect.
+    fn assess_columns(&mut self, budget: &Budget) -> Result<(), Error> {
+        let mut suspects = self.table.goals.clone();
+        let mut untested = Vec::new();
+        for column in 0..self.table.columns.len() {
+            let (settings, subject) = self.load(column)?;
+            let asked = self.table.goals_in(&subject.model.program, &suspects);
+            if asked.is_empty() {
+                return Ok(());
+            }
+            let mut decided =
+                settings.decide_goals(&subject, asked, FULL_CHECK, budget, &mut |_| ())?;
+            decided.assess_coverage(&settings, budget);
+
+            untested.clone_from(&decided.answer.coverage.untested);
+            for found in &mut untested {
+                found.goal = self.table.own_goal(found.goal, &decided);
+            }
+            suspects.retain(|goal| untested.iter().any(|found| found.goal == goal));
+        }
+        self.table.coverage.untested = untested;
+        Ok(())
+    }
+
+    /// Reads the program with the faults of one column.
+    fn load(&self, column: usize) -> Result<(Settings, LoadedProgram), Error> {
+        let settings = with_only(self.table.columns[column].kind, &self.settings);
+        let subject = settings.load()?;
+        Ok((settings, subject))
     }
 
     /// Looks for a run for each `reachable` property, column by column. If no column has one, the
     /// table is about runs that miss what their author expects of them.
     fn reach(&mut self, budget: &Budget) -> Result<(), Error> {
-        let TableSearch { table, watch, .. } = self;
-        for column in 0..table.columns.len() {
-            if table.unreached.is_empty() {
+        for column in 0..self.table.columns.len() {
+            if self.table.unreached.is_empty() {
                 return Ok(());
             }
+            let (settings, subject) = self.load(column)?;
+            let TableSearch { table, watch, .. } = self;
             watch(SeriesUpdate::Started(&table.columns[column].heading(), table));
-            let settings = with_only(table.columns[column].kind, &self.settings);
-            let subject = settings.load()?;
             let asked = table.goals_in(&subject.model.program, &table.unreached);
             let plan = FULL_CHECK.until(StopCondition::AllDecided);
             let decided = settings.decide_goals(&subject, asked, plan, budget, &mut |_| ())?;
@@ -214,6 +244,7 @@ impl TableSearch<'_> {
             }
         }
 
+        let table = &mut self.table;
         if table.unreached_bound.is_none() {
             let program = &table.model.program;
             let untested =

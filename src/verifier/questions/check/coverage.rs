@@ -24,10 +24,11 @@ use antecedents::Antecedent;
 use classifier::Analysis;
 use dedalus::diagnostic::codes;
 use dedalus::program::{FaultLimits, Program, PropertyKind, RelationId, Rule};
-use dedalus::source::SourceMap;
+use dedalus::source::{SourceMap, Span};
 use explorer::reduction::Reductions;
 use model::PossibleFacts;
 use semantics::budget::Budget;
+use std::collections::BTreeSet;
 use verify::answer::{GoalCoverage, UntestedGoal};
 use verify::probe::{BodyTruth, Prober};
 use verify::problem::Goals;
@@ -127,7 +128,7 @@ impl HoldingGoals<'_> {
     fn of_own_instance(&self, goals: &Goals, known: &Evidence) -> GoalCoverage {
         let AnalyzedProgram { program, analysis, .. } = self.model;
         let subject = self.subject(program, analysis, Depth::Runs);
-        let mut coverage = subject.coverage(goals, Some(known));
+        let mut coverage = subject.coverage(goals, Some(known), &mut MetAntecedents::new());
 
         // A goal about recovery waits for a check with faults. That is fine beside other goals.
         let is_anything_tested = coverage.untested.len() < goals.count();
@@ -152,8 +153,9 @@ impl HoldingGoals<'_> {
         coverage
     }
 
-    /// A goal is untested if it is in every case. All valuations of a case have the same runs apart
-    /// from their values, so one is enough to tell whether a relation has any facts.
+    /// An antecedent fails if it does in every case, even with the faults that the program is
+    /// written for. All valuations of a case have the same runs apart from their values, so one is
+    /// enough to tell whether a relation has any facts.
     fn of_all_cases(
         &self,
         goals: &Goals,
@@ -164,9 +166,8 @@ impl HoldingGoals<'_> {
             None => self.of_all_instances(goals),
             Some(_) => GoalCoverage::default(),
         };
-        let cover_all = (1..=MAX_CASES).contains(&cases.len())
-            && never_given(open, cases).is_empty()
-            && missing_faults(&self.model.program).is_none();
+        let cover_all =
+            (1..=MAX_CASES).contains(&cases.len()) && never_given(open, cases).is_empty();
         if !cover_all || !by_rules.untested.is_empty() {
             return by_rules;
         }
@@ -174,10 +175,15 @@ impl HoldingGoals<'_> {
         let depth = if open.unknowns.constants.is_empty() { Depth::Runs } else { Depth::Relations };
         let mut suspects = goals.clone();
         let mut untested = Vec::new();
+        let mut met = MetAntecedents::new();
         for case in cases.iter().rev() {
             let read = open.with_valuation(&case.sample.valuation(open));
-            let Some((program, analysis)) = &read.program else { return by_rules };
-            untested = self.subject(program, analysis, depth).coverage(&suspects, None).untested;
+            let Some((mut program, analysis)) = read.program else { return by_rules };
+            if let Some((faults, _)) = missing_faults(&program) {
+                program.faults = faults;
+            }
+            let subject = self.subject(&program, &analysis, depth);
+            untested = subject.coverage(&suspects, None, &mut met).untested;
             suspects.retain(|goal| untested.iter().any(|it| it.goal == goal));
             if suspects.is_empty() {
                 break;
@@ -194,7 +200,11 @@ impl HoldingGoals<'_> {
             Some(Ok(general)) => (&general.program, &general.analysis),
             Some(Err(_)) => return GoalCoverage::default(),
         };
-        self.subject(program, analysis, Depth::Rules).coverage(goals, None)
+        self.subject(program, analysis, Depth::Rules).coverage(
+            goals,
+            None,
+            &mut MetAntecedents::new(),
+        )
     }
 }
 
@@ -209,6 +219,10 @@ enum Depth {
     Runs,
 }
 
+/// The antecedents that are not known to fail in all instances so far, each by its position and
+/// whether it may be the bad event.
+type MetAntecedents = BTreeSet<(Span, bool)>;
+
 /// One program whose goals are examined.
 struct Subject<'a> {
     sources: &'a SourceMap,
@@ -219,11 +233,16 @@ struct Subject<'a> {
 }
 
 impl Subject<'_> {
-    fn coverage(&self, goals: &Goals, known: Option<&Evidence>) -> GoalCoverage {
+    fn coverage(
+        &self,
+        goals: &Goals,
+        known: Option<&Evidence>,
+        met: &mut MetAntecedents,
+    ) -> GoalCoverage {
         let mut coverage = GoalCoverage::default();
         for &index in &goals.properties {
             let untested = outcomes::trivial_convergence(self, index);
-            coverage.untested.extend(untested.or_else(|| self.failed_antecedent(index)));
+            coverage.untested.extend(untested.or_else(|| self.failed_antecedent(index, met)));
         }
         if goals.outcome {
             outcomes::examine(self, known, &mut coverage);
@@ -246,11 +265,13 @@ impl Subject<'_> {
         probes.iter().map(truth).collect()
     }
 
-    fn failed_antecedent(&self, index: usize) -> Option<UntestedGoal> {
+    fn failed_antecedent(&self, index: usize, met: &mut MetAntecedents) -> Option<UntestedGoal> {
         let needs = antecedents::of_property(self, &self.program.properties[index]);
-        let truths = self.truths(&needs.probes());
+        let truths = needs.truths(self);
+        let key = |(antecedent, _): &(&Antecedent, _)| (antecedent.span, antecedent.may_be_bad);
+        met.extend(truths.iter().filter(|(_, truth)| *truth != BodyTruth::Never).map(key));
         let Antecedent { relation, span, reason, .. } =
-            needs.first_failure(|probe| truths[probe] == BodyTruth::Never)?;
+            needs.first_failure(|index| !met.contains(&key(&truths[index])))?;
 
         let kind = self.program.properties[index].kind;
         let help = if kind == PropertyKind::Never {
@@ -273,12 +294,14 @@ impl Subject<'_> {
             return false;
         }
         let needs = antecedents::of_property(self, &self.program.properties[index]);
-        let truths = self.truths(&needs.probes());
-        needs.first_failure(|probe| !matches!(truths[probe], BodyTruth::Sometimes(_))).is_none()
+        let truths = needs.truths(self);
+        needs
+            .first_failure(|index| !matches!(truths[index], (_, BodyTruth::Sometimes(_))))
+            .is_none()
     }
 
     /// Returns the rule that never fires and best explains why a relation lacks facts.
-    fn cause_of_emptiness(&self, relation: RelationId) -> Option<(dedalus::source::Span, String)> {
+    fn cause_of_emptiness(&self, relation: RelationId) -> Option<(Span, String)> {
         if self.depth != Depth::Runs || self.program.nodes.is_empty() {
             return None;
         }

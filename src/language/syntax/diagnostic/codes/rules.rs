@@ -55,8 +55,8 @@ codes! {
          wrong:  put(#N, X) :- w(#N, X)@async;\n\
          right:  put(#N, X)@async :- w(#N, X);";
 
-    NO_RULES = "E0407", "a program without rules",
-        "The files have neither a rule nor a property, so any answer would be about nothing. \
+    NO_RULES = "E0407", "a program with nothing to check",
+        "The files have neither a property nor a rule that derives an output. \
          Usually, a file is missing\n\
          on the command line, or a comment has swallowed the rules.\n\n\
          wrong:  go(#a)@1;\n\

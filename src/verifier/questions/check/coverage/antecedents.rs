@@ -3,8 +3,10 @@
 //! `never lost() :- acked(X), notin stored(X);` combines two things, and says nothing unless some
 //! run has a fact of `acked`. That atom is an *antecedent*. In contrast, the body of
 //! `never fails() :- reply(failed);` is the bad event itself, which is meant never to happen. Its
-//! only antecedent is that there are replies at all. A property is untested if each of its rules
-//! has an antecedent that is never true.
+//! only antecedent is that there are replies at all. In `never stale() :- wrote(K), missed(K);`,
+//! either atom may be the bad event. So only one of them has to be true in some run, but the rules
+//! and the inputs must make both possible. A property is untested if each of its rules has an
+//! antecedent that fails.
 //!
 //! Any violation makes the antecedents of some rule true, since they are positive atoms that its
 //! derivation needs, perhaps with fewer constraints. So an untested property cannot fail.
@@ -21,7 +23,10 @@ use dedalus::program::{
 };
 use dedalus::source::Span;
 use itertools::Itertools;
+use model::PossibleFacts;
+use std::cell::LazyCell;
 use std::collections::BTreeSet;
+use verify::probe::BodyTruth;
 
 /// After this many relations, the rules of a property count as tested without a look at them.
 const MAX_EXPANSIONS: usize = 256;
@@ -30,6 +35,8 @@ const MAX_EXPANSIONS: usize = 256;
 pub(super) struct Antecedent {
     /// A rule whose body is true when it happens.
     probe: Rule,
+    /// Whether it only has to be possible, as far as the rules and the inputs tell.
+    pub may_be_bad: bool,
     /// The relation that it reads.
     pub relation: RelationId,
     /// The atom or declaration that needs it.
@@ -39,6 +46,7 @@ pub(super) struct Antecedent {
 }
 
 /// A positive formula over the indices of antecedents.
+#[derive(Clone)]
 enum Need {
     Antecedent(usize),
     /// True if it has no parts.
@@ -56,9 +64,29 @@ pub(super) struct Needs {
 }
 
 impl Needs {
-    /// Returns a probe for each antecedent.
-    pub(super) fn probes(&self) -> Vec<Rule> {
-        self.antecedents.iter().map(|antecedent| antecedent.probe.clone()).collect()
+    /// Finds out for each antecedent whether it is ever true. One that may be the bad event counts
+    /// as true if it is possible.
+    pub(super) fn truths(&self, subject: &Subject<'_>) -> Vec<(&Antecedent, BodyTruth)> {
+        let needed = self.antecedents.iter().filter(|antecedent| !antecedent.may_be_bad);
+        let probes = Vec::from_iter(needed.map(|antecedent| antecedent.probe.clone()));
+        let mut probed = subject.truths(&probes).into_iter();
+        let possible = LazyCell::new(|| match subject.depth {
+            Depth::Runs => PossibleFacts::of_instance(subject.program),
+            Depth::Rules | Depth::Relations => PossibleFacts::of(subject.program),
+        });
+
+        let mut truths = Vec::new();
+        for antecedent in &self.antecedents {
+            let truth = if !antecedent.may_be_bad {
+                probed.next().expect("a truth for each probe")
+            } else if possible.may_fire(&antecedent.probe) {
+                BodyTruth::Sometimes(0)
+            } else {
+                BodyTruth::Never
+            };
+            truths.push((antecedent, truth));
+        }
+        truths
     }
 
     /// Returns the first antecedent to blame if the formula is false, given the probes that fail.
@@ -92,12 +120,14 @@ enum Role {
 pub(super) fn of_property(subject: &Subject<'_>, property: &Property) -> Needs {
     let program = subject.program;
     let invariants = program.properties.iter().filter(|it| it.kind == PropertyKind::Never);
+    let declared = program.properties.iter().filter(|it| it.promise.is_none());
     let mut finder = NeedFinder {
         subject,
         program,
         is_static: program.static_relations_and_views(),
         forbidden: forbidden_relations(program, invariants),
         switched_off: switched_off_relations(program, |rule| is_off_on_purpose(program, rule)),
+        is_only_goal: !program.outputs_declared && declared.count() == 1,
         hides_crashed_nodes: program.faults.crashes > 0 && property.kind.is_eventual(),
         antecedents: Vec::new(),
         path: Vec::new(),
@@ -114,7 +144,7 @@ pub(super) fn of_property(subject: &Subject<'_>, property: &Property) -> Needs {
             PropertyKind::FinallyNever => {
                 finder.relation(property.relation, Role::Transient, property.span)
             }
-            PropertyKind::Finally => finder.absences(property.relation),
+            PropertyKind::Finally => finder.absences(property.relation, Role::Transient),
             PropertyKind::Reachable => NOTHING,
         }
     };
@@ -138,6 +168,8 @@ struct NeedFinder<'a> {
     forbidden: BTreeSet<RelationId>,
     /// The relations that a `const` keeps empty.
     switched_off: BTreeSet<RelationId>,
+    /// Whether the program has no other goal, so that switching this one off leaves nothing.
+    is_only_goal: bool,
     /// Whether observer rules see less than their probes do, and so may derive more.
     hides_crashed_nodes: bool,
     antecedents: Vec<Antecedent>,
@@ -177,48 +209,128 @@ impl NeedFinder<'_> {
     }
 
     fn rule(&mut self, rule: &Rule, role: Role) -> Need {
-        let changing = rule.reads().filter(|&read| !self.is_static[read]).count();
-        if changing == 0 {
+        let program = self.program;
+        // `notin crashed(#N)` only exempts some nodes.
+        let is_awaited = |&id: &RelationId| {
+            !self.is_static[id] && program.environment.crashed != Some(program.original(id))
+        };
+        let absent = Vec::from_iter(rule.negative.iter().map(|it| it.relation).filter(is_awaited));
+        let (fixed, changing): (Vec<_>, Vec<_>) =
+            rule.positive.iter().partition(|atom| self.is_static[atom.relation]);
+        if changing.is_empty() && absent.is_empty() {
             return NOTHING;
         }
-        let role = if changing > 1 { Role::Premise } else { role };
-        Need::All(rule.positive.iter().map(|atom| self.atom(rule, atom, role)).collect())
+
+        let mut needs = Vec::from_iter(fixed.into_iter().map(|atom| self.premise(rule, atom)));
+        needs.push(match (&changing[..], &absent[..]) {
+            ([], &[awaited]) if role != Role::Premise => {
+                self.absences(program.original(awaited), role)
+            }
+            ([], _) => NOTHING,
+            ([atom], []) if role != Role::Premise => self.sole_atom(rule, atom, role),
+            _ => self.join(rule, &changing),
+        });
+        Need::All(needs)
     }
 
-    fn atom(&mut self, rule: &Rule, atom: &Atom, role: Role) -> Need {
-        let program = self.program;
-        let id = program.original(atom.relation);
-        let is_excused = self.switched_off.contains(&id)
-            || role == Role::Premise && self.forbidden.contains(&id)
-            || program.relation(id).builtin
-            || program.is_comprehension_value(id);
-        // A helper explains nothing, because the author did not write it.
-        let is_looked_through =
-            program.is_helper(id) || role == Role::Premise && self.may_be_bad(rule, id);
-        if is_excused {
+    /// Returns the needs of the only changing atom of a body, whose facts have this role.
+    fn sole_atom(&mut self, rule: &Rule, atom: &Atom, role: Role) -> Need {
+        let id = self.program.original(atom.relation);
+        if self.is_excused(id) || self.switched_off.contains(&id) {
             NOTHING
-        } else if is_looked_through {
-            self.relation(id, role, atom.span)
-        } else if self.is_static[id] || role == Role::Premise {
-            self.matching_fact(rule, atom)
-        } else if self.tolerates_some_facts(rule, atom) {
+        } else if !self.program.is_helper(id) && self.tolerates_some_facts(rule, atom) {
             self.any_fact(id, atom.span)
         } else {
             self.relation(id, role, atom.span)
         }
     }
 
-    /// Returns whether a monitor in a body may be the bad event itself, like `late` in
-    /// `stale() :- written(), late();`. It is not if the body waits for an absence, or needs two of
-    /// its facts.
-    fn may_be_bad(&self, rule: &Rule, id: RelationId) -> bool {
-        let reads = rule.positive.iter().filter(|atom| self.program.original(atom.relation) == id);
-        self.program.relation(id).observer && rule.negative.is_empty() && reads.count() == 1
+    /// Returns the needs of the changing atoms of a body that combines several things. Any of them
+    /// may be the bad event, unless it is the only positive one, or the body needs two such facts.
+    fn join(&mut self, rule: &Rule, atoms: &[&Atom]) -> Need {
+        let mut needs = Vec::new();
+        let mut alternatives = Vec::new();
+        for &atom in atoms {
+            let id = self.program.original(atom.relation);
+            let is_paired = atoms.iter().filter(|other| self.are_alike(atom, other)).count() > 1;
+            let is_switched_off = self.switched_off.contains(&id);
+            let is_sure_premise = is_paired || atoms.len() == 1;
+            if self.forbidden.contains(&id)
+                || is_switched_off && !(is_sure_premise && self.is_only_goal)
+            {
+                alternatives.push(NOTHING);
+            } else if is_paired || is_switched_off {
+                let need = self.premise(rule, atom);
+                needs.push(need.clone());
+                alternatives.push(need);
+            } else {
+                needs.push(self.possible_fact(rule, atom));
+                alternatives.push(self.inlined(rule, atom));
+            }
+        }
+        needs.push(Need::Any(alternatives));
+        Need::All(needs)
     }
 
-    /// Returns the needs of `finally r`. If r only says that other things are absent, as a `forall`
-    /// does, it is tested like `finally never` of those.
-    fn absences(&mut self, id: RelationId) -> Need {
+    /// Returns whether two atoms differ only in their variables and locations.
+    fn are_alike(&self, atom: &Atom, other: &Atom) -> bool {
+        let id = self.program.original(atom.relation);
+        let constants = |atom: &Atom| {
+            let columns = atom.terms.iter().rev().take(self.program.relation(id).arity);
+            Vec::from_iter(columns.map(|term| match *term {
+                Term::Constant(value) => Some(value),
+                Term::Variable(_) | Term::Anonymous => None,
+            }))
+        };
+        self.program.original(other.relation) == id && constants(atom) == constants(other)
+    }
+
+    /// Like [`Self::premise`], but a view counts as the bodies of its rules, so that giving a name
+    /// to a part of a body changes nothing.
+    fn inlined(&mut self, rule: &Rule, atom: &Atom) -> Need {
+        let id = self.program.original(atom.relation);
+        let mut rules = self.program.rules_deriving(id).peekable();
+        let is_view = rules.peek().is_some() && rules.all(|rule| rule.kind == RuleKind::Deductive);
+        if is_view && !self.is_excused(id) {
+            self.relation(id, Role::Premise, atom.span)
+        } else {
+            self.premise(rule, atom)
+        }
+    }
+
+    /// Returns the need that an atom is true in some step.
+    fn premise(&mut self, rule: &Rule, atom: &Atom) -> Need {
+        let id = self.program.original(atom.relation);
+        if self.is_excused(id) || self.is_static[id] && self.switched_off.contains(&id) {
+            NOTHING
+        } else if self.program.is_helper(id) {
+            // What the author did not write explains nothing.
+            self.relation(id, Role::Premise, atom.span)
+        } else {
+            self.matching_fact(rule, atom)
+        }
+    }
+
+    /// Returns the need that the rules and the inputs do not rule out an atom.
+    fn possible_fact(&mut self, rule: &Rule, atom: &Atom) -> Need {
+        let id = self.program.original(atom.relation);
+        if self.is_excused(id) || self.program.is_helper(id) {
+            return NOTHING;
+        }
+        let need = self.matching_fact(rule, atom);
+        if let Need::Antecedent(index) = need {
+            self.antecedents[index].may_be_bad = true;
+        }
+        need
+    }
+
+    fn is_excused(&self, id: RelationId) -> bool {
+        self.program.relation(id).builtin || self.program.is_comprehension_value(id)
+    }
+
+    /// Returns what it takes for a relation to lack its fact. If that only says that other things
+    /// are absent, as a `forall` does, these have the given role.
+    fn absences(&mut self, id: RelationId, role: Role) -> Need {
         let program = self.program;
         let rules = program.rules_deriving(id).filter(|rule| !is_off_on_purpose(program, rule));
         let Ok(rule) = rules.exactly_one() else { return NOTHING };
@@ -229,13 +341,13 @@ impl NeedFinder<'_> {
 
         let awaited = rule.positive.iter().filter(|atom| !self.is_static[atom.relation]);
         let awaited = Vec::from_iter(awaited.map(|atom| program.original(atom.relation)));
-        let mut ways = Vec::from_iter(awaited.into_iter().map(|read| self.absences(read)));
+        let mut ways = Vec::from_iter(awaited.into_iter().map(|read| self.absences(read, role)));
         for atom in &rule.negative {
             let read = program.original(atom.relation);
             let is_excused = self.switched_off.contains(&read) || program.is_built_in(read);
             // A `forall` over inputs is static, but its left side can be empty too.
             if !is_excused && (!self.is_static[read] || is_forall(program, read)) {
-                ways.push(self.relation(read, Role::Transient, atom.span));
+                ways.push(self.relation(read, role, atom.span));
             }
         }
         if ways.is_empty() { NOTHING } else { Need::Any(ways) }
@@ -313,7 +425,7 @@ impl NeedFinder<'_> {
         }
         let reason = format!("`{}` is never true", on_one_line(self.subject.sources, atom.span));
         let probe = isolate_atom(self.program, rule, atom);
-        self.add(Antecedent { probe, relation: id, span: atom.span, reason })
+        self.add(Antecedent { probe, may_be_bad: false, relation: id, span: atom.span, reason })
     }
 
     fn any_fact(&mut self, id: RelationId, span: Span) -> Need {
@@ -322,7 +434,7 @@ impl NeedFinder<'_> {
         }
         let reason = format!("no run has a fact of `{}`", self.program.source_name(id));
         let probe = any_fact_probe(self.program, id, span);
-        self.add(Antecedent { probe, relation: id, span, reason })
+        self.add(Antecedent { probe, may_be_bad: false, relation: id, span, reason })
     }
 
     fn add(&mut self, antecedent: Antecedent) -> Need {

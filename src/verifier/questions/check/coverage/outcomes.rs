@@ -5,6 +5,7 @@ use super::{Depth, Subject};
 use crate::check::vacuous::rules::{is_off_on_purpose, switched_off_relations};
 use classifier::classify::persistence_rule;
 use classifier::recurrence::Recurrence;
+use dedalus::program::placement::possible_locations;
 use dedalus::program::{Program, RelationId, Rule, RuleKind, Spelling};
 use dedalus::source::Span;
 use itertools::Itertools;
@@ -42,10 +43,7 @@ pub(super) fn examine(subject: &Subject<'_>, known: Option<&Evidence>, found: &m
         |reason, span, help| UntestedGoal { goal: Goal::Outcome, reason, span, cause: None, help };
     found.untested.extend(
         match (compared.iter().rfind(is_result).or(compared.last()), &chosen[..]) {
-            (None, []) => program.relations.first().map(|first| {
-                let reason = "the program derives nothing that could be an outcome".to_string();
-                untested(reason, first.span, "add rules, and declare an `output`".to_string())
-            }),
+            (None, []) => None,
             (None, [choice, ..]) => {
                 let reason = "every output is a `choice`, which a race may decide".to_string();
                 let help = "add an output that the choices should determine".to_string();
@@ -123,8 +121,8 @@ fn advice_on_keeping(program: &Program, relation: RelationId) -> String {
     format!("write `{keep};` if the facts of `{name}` should last")
 }
 
-/// Returns why a `converge` holds whatever its relation contains: there is only one replica, or
-/// the relation becomes empty once no message, timer or input arrives. A table that rules happen to
+/// Returns why a `converge` holds whatever its relation contains: there is only one replica, none
+/// can have it, or it becomes empty once no message, timer or input arrives. A table that rules happen to
 /// drain does not count, because it could keep its rows.
 pub(super) fn trivial_convergence(subject: &Subject<'_>, index: usize) -> Option<UntestedGoal> {
     let program = subject.program;
@@ -136,15 +134,23 @@ pub(super) fn trivial_convergence(subject: &Subject<'_>, index: usize) -> Option
         Some(UntestedGoal { goal, reason, span: property.span, cause: None, help })
     };
 
-    let replicas = match convergence.role.as_ref().and_then(|role| program.relation_named(role)) {
-        Some(role) => {
-            let members = program.facts.iter().filter(|given| given.fact.relation == role);
-            members.map(|given| &given.fact.values).unique().count()
-        }
-        None => program.nodes.len(),
-    };
-    if subject.depth != Depth::Rules && replicas == 1 {
+    let mut replicas = Vec::from_iter(program.node_ids());
+    if let Some(role) = convergence.role.as_ref().and_then(|role| program.relation_named(role)) {
+        let members = program.facts.iter().filter(|given| given.fact.relation == role);
+        let members = members.filter_map(|given| program.node_of(*given.fact.values.first()?));
+        replicas = members.unique().collect();
+    }
+    if subject.depth != Depth::Rules && replicas.len() == 1 {
         return untested("there is only one replica".to_string(), "add a second one".to_string());
+    }
+    if subject.depth == Depth::Runs
+        && !program.relation(relation).observer
+        && let Some(role) = &convergence.role
+        && !replicas.is_empty()
+        && !possible_locations(program, relation).iter().any(|node| replicas.contains(node))
+    {
+        let reason = format!("no node of `{role}` can have `{}`", program.relation(relation).name);
+        return untested(reason, "name the role of the replicas after `among`".to_string());
     }
 
     // Async rules also implement timers and inputs.
