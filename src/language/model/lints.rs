@@ -27,6 +27,7 @@ mod self_messages;
 mod set_order;
 mod spelling;
 mod static_state;
+mod tautology;
 
 // Run by earlier stages, whose data they need. They also warn about programs with errors.
 pub(crate) mod negated_location;
@@ -69,6 +70,7 @@ pub(crate) fn check_program(
     column_names::check_updates(plain, written, diagnostics);
     column_names::check_variables(written, diagnostics);
     projection::check_summed_sets(written, diagnostics);
+    tautology::check(program, written, diagnostics);
 
     // This comes last, because it keeps quiet about a rule whose slip has another warning.
     let facts = kinds::sample_facts(program, plain, instance);

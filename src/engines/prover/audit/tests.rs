@@ -103,7 +103,7 @@ fn a_mistake_in_a_rule_that_no_run_fires_is_found() {
 fn a_fact_that_misses_the_first_state_is_found() {
     let program = read(
         "nodes a; never late; token(#a)@1; late(#a)@500; \
-         token()@next :- token(), notin late(); late() :- token(), late();",
+         token()@next :- token(), notin late(); late() :- token(), late(); // allow: E0408",
     );
     for step in [1, 500] {
         let spoil =

@@ -11,7 +11,7 @@ use crate::resolve::own_node;
 use crate::tree::Tree;
 use crate::{Model, ResolveOptions};
 use dedalus::diagnostic::typos::is_surely_typo;
-use dedalus::diagnostic::{Diagnostic, any_error, codes};
+use dedalus::diagnostic::{Diagnostic, any_fatal, codes};
 use dedalus::program::{Program, Relation, RelationId, RelationKind, Spelling};
 use dedalus::source::{FileId, SourceMap, Span};
 use itertools::Itertools;
@@ -46,12 +46,12 @@ impl Model {
             size.record_uses(&text);
         }
         self.definitions.apply(&mut text);
-        if !any_error(&diagnostics) {
+        if !any_fatal(&diagnostics) {
             let whole_file = Span::new(file, 0, sources.file(file).text.len());
             InstanceChecker { rules: &rules, diagnostics: &mut diagnostics }
                 .check(&mut text, whole_file);
         }
-        if any_error(&diagnostics) {
+        if any_fatal(&diagnostics) {
             text.items.clear();
         }
 
@@ -61,7 +61,7 @@ impl Model {
                 && self.expansion.fact_rules().all(|it| it.span != fact.source)
         });
         instance.facts.extend(written.cloned());
-        if !any_error(&diagnostics) {
+        if !any_fatal(&diagnostics) {
             instance
                 .evaluate_bodies(&self.expansion, context, |rule| !is_replaced(rule.head.relation));
         }

@@ -11,6 +11,7 @@ use dedalus::source::Span;
 use rustc_hash::FxHashMap;
 use syntax::ast::TermKind;
 use syntax::ast::{Declaration, Item, ItemKind, LiteralKind};
+use syntax::singletons::singletons;
 use syntax::visit::read::{Part, parts};
 
 /// Each suspect is compared with all symbols, so their number is limited.
@@ -110,6 +111,8 @@ fn lower_case_variable(item: &Item, counts: &FxHashMap<&str, usize>) -> Option<D
     let mut symbols = Vec::new();
     for_each_symbol(std::iter::once(item), |symbol, span| symbols.push((symbol, span)));
 
+    let unused = singletons(item);
+    let is_unused_variable = |symbol| unused.iter().any(|(name, _)| name.to_lowercase() == symbol);
     let destination = item.atoms().first()?.location.as_ref().map(|location| location.span);
     let is_in_atom =
         |span: Span| item.atoms().iter().skip(1).any(|atom| span.starts_within(atom.span));
@@ -120,10 +123,15 @@ fn lower_case_variable(item: &Item, counts: &FxHashMap<&str, usize>) -> Option<D
             .any(|&(other, at)| other == symbol && !is_in_atom(at) && Some(at) != destination);
         let looks_like_variable =
             variables.iter().any(|name| name == symbol) || (symbol.len() <= 2 && is_passed_on);
-        own_count == counts[symbol] && looks_like_variable && is_in_atom(span)
+        own_count == counts[symbol]
+            && ((looks_like_variable && is_in_atom(span)) || is_unused_variable(symbol))
     })?;
-    let message = format!("no fact of this program can have the symbol `{symbol}`");
-    let error = Diagnostic::at(codes::MISSPELLED_SYMBOL, span, message, "matches nothing");
+    let (message, label) = if is_in_atom(span) {
+        (format!("no fact of this program can have the symbol `{symbol}`"), "matches nothing")
+    } else {
+        (format!("`{symbol}` is a symbol, and the variable of that name is unused"), "a constant")
+    };
+    let error = Diagnostic::at(codes::MISSPELLED_SYMBOL, span, message, label);
     Some(error.help("a variable starts with an upper-case letter"))
 }
 

@@ -56,6 +56,29 @@ pub(crate) fn check(
         };
         diagnostics.push(Diagnostic::at(code, rule.head.span, message, "unused").help(help));
     }
+    diagnostics.extend(misspelled_facts(program, &uses));
+}
+
+/// Rejects the facts of relations that nothing reads, if the name is a typo of one that is read.
+fn misspelled_facts(program: &Program, uses: &Uses) -> Vec<Diagnostic> {
+    let first_facts = program.facts.iter().unique_by(|given| given.fact.relation);
+    let unread = first_facts.filter(|given| {
+        program.relation(given.fact.relation).is_edb() && !uses.is_used(given.fact.relation)
+    });
+
+    let mut errors = Vec::new();
+    for given in unread.take(MAX_UNREAD) {
+        let Relation { name, arity, .. } = program.relation(given.fact.relation);
+        let meant = RelationId::enumerate(&program.relations).find(|&(id, other)| {
+            other.arity == *arity && is_surely_typo(name, &other.name) && uses.is_used(id)
+        });
+        if let Some((_, meant)) = meant {
+            let message = format!("nothing reads `{name}`");
+            let error = Diagnostic::at(codes::MISSPELLED_HEAD, given.span, message, "unused");
+            errors.push(error.help(format!("did you mean `{}`?", meant.name)));
+        }
+    }
+    errors
 }
 
 /// Where the facts of each relation go.

@@ -169,11 +169,13 @@ pub fn lookup(text: &str) -> Option<Code> {
 }
 
 /// Like [`lookup`], but finds only the codes that `// allow:` and `--deny` accept. These are the
-/// warnings, and the errors that took the place of one, since such a program has a meaning which
-/// its author may intend.
+/// warnings, a tautology, and the errors that replace a warning, whose programs have a meaning that
+/// the author may intend.
 pub fn lint(text: &str) -> Option<Code> {
     let entry = entry(text)?;
-    let is_lint = entry.code.severity() == Severity::Warning || !entry.retired.is_empty();
+    let is_lint = entry.code.severity() == Severity::Warning
+        || !entry.retired.is_empty()
+        || entry.code == TAUTOLOGY;
     is_lint.then_some(entry.code)
 }
 
@@ -197,6 +199,7 @@ pub const SLIPS: &[Code] = &[
     GOAL_AT_ONE_NODE,
     NOTHING_LEAVES,
     NO_RULES,
+    TAUTOLOGY,
     UNDECLARED_NODE,
     NODE_NOT_DECLARED,
     STATIC_STATE,

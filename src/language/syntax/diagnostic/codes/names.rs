@@ -110,9 +110,9 @@ codes! {
          wrong:  st(#a, running);   up(#N) :- st(#N, runnning);\n\
          right:  st(#a, running);   up(#N) :- st(#N, running);";
 
-    MISSPELLED_HEAD = "E0215" | "W0213", "a misspelled head",
-        "Nothing reads this relation, and its name is a typo away from one that other rules \
-         derive.\n\n\
+    MISSPELLED_HEAD = "E0215" | "W0213", "a misspelled head or fact",
+        "Nothing reads this relation, and its name is a typo away from one that the program \
+         uses.\n\n\
          wrong:  never broken;   n(#a, 1);   broken() :- n(0);   brokn() :- n(1);\n\
          right:  never broken;   n(#a, 1);   broken() :- n(0);   broken() :- n(1);";
 

@@ -62,6 +62,12 @@ codes! {
          wrong:  go(#a)@1;\n\
          right:  go(#a)@1;   done()@next :- go();";
 
+    TAUTOLOGY = "E0408", "a rule whose head is also in its body",
+        "Without `@next`, such a rule derives only what is already true, \
+         and the fact is gone in the next step.\n\n\
+         wrong:  seen(#a, 1)@1;   seen(X) :- seen(X);\n\
+         right:  seen(#a, 1)@1;   seen(X)@next :- seen(X);";
+
     SUFFIX_IN_BODY = "W0401", "`@next` or `@async` on a body atom",
         "The suffix says when the head of a rule is true. After a body atom, it is ignored.\n\n\
          wrong:  told(#Y, M)@async :- knows(#X, M)@async, peer(#X, Y);\n\
