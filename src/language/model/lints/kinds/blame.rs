@@ -37,8 +37,8 @@ struct Suspect<'a> {
 }
 
 impl<'a> KindInference<'a> {
-    /// Adds at most one warning. It replaces warnings about messages that go to no node, if these are
-    /// probably its consequences.
+    /// Adds at most one warning. It replaces warnings about messages that go to no node, if these
+    /// are probably its consequences.
     pub(in super::super) fn check(mut self, diagnostics: &mut Vec<Diagnostic>) {
         if count_conflicts(&self.sorts) == 0 {
             return;
