@@ -38,7 +38,7 @@ struct Suspect<'a> {
 
 impl<'a> KindInference<'a> {
     /// Adds at most one warning. It replaces warnings about messages that go to no node, if these
-    /// are probably its consequences.
+    /// are probably its consequences, and is an error if a swap of arguments then explains them.
     pub(in super::super) fn check(mut self, diagnostics: &mut Vec<Diagnostic>) {
         if count_conflicts(&self.sorts) == 0 {
             return;
@@ -52,9 +52,13 @@ impl<'a> KindInference<'a> {
         if diagnostics.iter().any(is_about_network) && self.may_lack_node(&suspects) {
             return;
         }
+        let loses_messages = diagnostics.iter().any(is_about_address);
+        let has_repair = suspects.iter().any(|it| it.repair.is_some());
         diagnostics.retain(|it| it.is_error() || !is_about_address(it));
         if !suspects.iter().any(|it| self.has_warning(self.items[it.index].0, diagnostics)) {
-            diagnostics.extend(self.warning(&suspects));
+            let is_sure = loses_messages && has_repair;
+            let code = if is_sure { codes::SWAPPED_ADDRESS } else { codes::MIXED_KINDS };
+            diagnostics.extend(self.warning(&suspects).map(|it| Diagnostic { code, ..it }));
         }
     }
 

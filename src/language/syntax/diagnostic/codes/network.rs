@@ -121,6 +121,12 @@ codes! {
          wrong:  up(#server);   go(#c)@1;   m(#sever)@async :- go();\n\
          right:  up(#server);   go(#c)@1;   m(#server)@async :- go();";
 
+    SWAPPED_ADDRESS = "E0517" | "W0216", "an address in the wrong column",
+        "Messages go to a value that is no node, and swapping two arguments would send them to \
+         one.\n\n\
+         wrong:  nodes a, b;   ask(#b, a, 1)@1;   reply(#C, N)@async :- ask(N, C);\n\
+         right:  nodes a, b;   ask(#b, a, 1)@1;   reply(#C, N)@async :- ask(C, N);";
+
     EMPTY_NETWORK = "W0501", "a network without nodes",
         "Nothing says which nodes there are, so the program cannot run. \
          Questions about all instances can still be\n\

@@ -62,7 +62,7 @@ codes! {
         "`// expect:` goes at the start of a line, \
          and is followed by one of: `class C`, `confluent`,\n\
          `diffluent FACT, …`, `holds`, `holds PROPERTY, …`, \
-         `violated PROPERTY, …`, `inconclusive`,\n\
+         `violated PROPERTY, …`, `vacuous`, `inconclusive`,\n\
          `inconclusive bound:B`, `error`, `error CODE, …`, `states N`, `transitions N`.\n\
          `proved` and `refuted` are about `prove` instead of `check`.\n\
          `// expect[--restarts 1 --faulty a]: …` is about the \
