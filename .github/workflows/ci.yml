@@ -11,7 +11,7 @@ permissions:
 
 env:
   # A fixed version, because each new version of Clippy has new warnings.
-  RUSTUP_TOOLCHAIN: "1.95"
+  RUSTUP_TOOLCHAIN: "1.100"
 
 jobs:
   test:

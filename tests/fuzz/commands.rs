@@ -118,7 +118,7 @@ fn put(
         };
     }
     let start = Instant::now();
-    let mut child =
+    let child =
         started.stdout(Stdio::null()).stderr(Stdio::null()).spawn().expect("the command starts");
     let ended = child.wait4().expect("the command ends");
     let (time, memory) = (start.elapsed(), ended.rusage.maxrss);

@@ -27,7 +27,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
 
     let mut collector = Collector {
         allocated: (0..objects).map(|object| (object,)).collect(),
-        refers: pointers.chunks_exact(2).map(|pair| (pair[0], pair[1])).collect(),
+        refers: pointers.as_chunks().0.iter().map(|&[from, to]| (from, to)).collect(),
         root: vec![(0,)],
         ..Collector::default()
     };

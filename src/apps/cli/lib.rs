@@ -4,3 +4,7 @@
 pub mod commands;
 pub mod schema;
 pub mod session;
+
+// Only benchmarks use it, but Cargo has no optional dev-dependencies.
+#[cfg(feature = "criterion")]
+use criterion as _;

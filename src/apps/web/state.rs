@@ -9,7 +9,7 @@ use dedalus::schedule::ScheduledStep;
 use dedalus::source::SourceMap;
 use semantics::snapshot::{VisibleNodes, located};
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use render::trace::page::effects;
 use render::words::{counted, listed};
 use semantics::eval::EvalError;
@@ -31,7 +31,7 @@ pub(crate) fn show(
     simulation: &mut Simulation<'_>,
     sources: &SourceMap,
     records: &[StepRecord],
-) -> Markup {
+) -> Html {
     let program = simulation.program();
     let run = RecordedRun::new(records, records.len());
     let inspector = &Inspector::new(program, sources, &run);
@@ -58,7 +58,7 @@ pub(crate) fn show(
 }
 
 /// Reports an invariant unless it holds in this state.
-fn invariant_status(simulation: &mut Simulation<'_>, invariant: &Property) -> Markup {
+fn invariant_status(simulation: &mut Simulation<'_>, invariant: &Property) -> Html {
     let program = simulation.program();
     let name = html! { code { (visible(&program.show_property(invariant))) } };
     match current_facts(simulation, invariant.relation) {
@@ -73,7 +73,7 @@ fn invariant_status(simulation: &mut Simulation<'_>, invariant: &Property) -> Ma
     }
 }
 
-fn history(simulation: &Simulation<'_>) -> Markup {
+fn history(simulation: &Simulation<'_>) -> Html {
     let program = simulation.program();
     let facts: Vec<String> =
         simulation.history().iter().map(|fact| program.show_global_fact(fact)).collect();
@@ -87,7 +87,7 @@ fn history(simulation: &Simulation<'_>) -> Markup {
 }
 
 /// Returns the state of a node. Each fact opens to show its reason.
-fn node_facts(simulation: &mut Simulation<'_>, inspector: &Inspector<'_>, node: NodeId) -> Markup {
+fn node_facts(simulation: &mut Simulation<'_>, inspector: &Inspector<'_>, node: NodeId) -> Html {
     let facts = inspector.facts(simulation, node);
     let omitted = facts.len().saturating_sub(MAX_LISTED);
     html! {
@@ -110,7 +110,7 @@ fn step_buttons(
     inspector: &Inspector<'_>,
     records: &[StepRecord],
     node: NodeId,
-) -> Markup {
+) -> Html {
     let program = simulation.program();
     let offers = offers(simulation, node);
     let faults = faults(program, records, node);
@@ -169,7 +169,7 @@ fn button_label(program: &Program, offer: &StepOffer) -> (&'static str, String) 
     (verb, visible(&text))
 }
 
-fn fault_menu(program: &Program, faults: &[Fault]) -> Markup {
+fn fault_menu(program: &Program, faults: &[Fault]) -> Html {
     html! {
         select aria-label="Fault in the next step" {
             option value="" { "no fault" }
@@ -194,7 +194,7 @@ fn preview(
     simulation: &mut Simulation<'_>,
     inspector: &Inspector<'_>,
     step: &ScheduledStep,
-) -> Markup {
+) -> Html {
     html! {
         span .effect {
             @match inspector.preview(simulation, step) {

@@ -9,7 +9,7 @@ use dedalus::schedule::parse::{parse, parse_prefix};
 use dedalus::schedule::{Schedule, ScheduledStep};
 use dedalus::source::SourceMap;
 use machine::SimulationEnd;
-use maud::{Markup, html};
+use maud::{Html, html};
 use render::trace::{MAX_STEPS, page};
 use render::words::{counted, describe_facts, listed};
 use semantics::budget::Budget;
@@ -149,7 +149,7 @@ struct Walker<'p> {
     simulation: Simulation<'p>,
     /// The steps that the simulation has taken.
     records: Vec<StepRecord>,
-    notes: Vec<Markup>,
+    notes: Vec<Html>,
 }
 
 impl Walker<'_> {

@@ -23,8 +23,7 @@ pub(crate) struct Letter {
 
 impl Letter {
     pub(crate) fn new(value: &impl Serialize) -> Self {
-        let value =
-            postcard::to_stdvec(value).expect("internal error: a value that cannot be sent");
+        let value = postcard::to_vec(value).expect("internal error: a value that cannot be sent");
         Letter { value: value.into() }
     }
 

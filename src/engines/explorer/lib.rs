@@ -57,4 +57,4 @@ pub mod system;
 
 /// A list that does not allocate while it is short. Hot loops use it because threads that allocate
 /// contend for the shared counter behind `--max-memory`.
-pub(crate) type Inline<T> = smallvec::SmallVec<[T; 24]>;
+pub(crate) type Inline<T> = smallvec::SmallVec<T, 24>;

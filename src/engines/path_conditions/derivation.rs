@@ -464,7 +464,7 @@ impl<'t> Derivation<'t> {
             groups.entry(&value.term.sum).or_default().push(value);
         }
 
-        for (group, other_group) in groups.values().tuple_combinations() {
+        for [group, other_group] in groups.values().array_combinations() {
             for (value, other) in iproduct!(group, other_group) {
                 self.spend()?;
                 self.require(value, Comparator::Ne, other);

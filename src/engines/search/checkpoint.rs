@@ -14,6 +14,7 @@
 //! a checkpoint, the command line reports a damaged file.
 
 mod format;
+mod stream;
 
 pub use format::{CheckpointReader, CheckpointWriter};
 

@@ -410,7 +410,7 @@ fn select(set: Value, other: Value, is_in_other: bool) -> Result<Value, RuntimeE
 /// Builds a map from alternating keys and values. A key may be repeated only with the same value.
 fn build_map(arguments: &[Value]) -> Result<Value, RuntimeError> {
     let mut entries: Vec<(Value, Value)> =
-        arguments.chunks_exact(2).map(|entry| (entry[0], entry[1])).collect();
+        arguments.as_chunks().0.iter().map(|&[key, value]| (key, value)).collect();
     entries.sort_unstable();
     entries.dedup();
 

@@ -261,7 +261,7 @@ impl Value {
         if !is_map {
             return None;
         }
-        Some(compound.parts().chunks_exact(2).map(|entry| (entry[0], entry[1])))
+        Some(compound.parts().as_chunks().0.iter().map(|&[key, value]| (key, value)))
     }
 
     /// Returns a number for hashes. It is the same in every process with the same symbols.

@@ -135,7 +135,7 @@ impl Trial {
             let kind = run.failure.as_ref()?.kind;
             Some((kind.is_conclusive(), kind != FailureKind::Unavailable))
         };
-        if let Some(worst) = runs.iter().position_max_by_key(|run| severity(run))
+        if let Some(worst) = runs.iter().position_max_by_key(severity)
             && runs[worst].failure.is_some()
         {
             runs = vec![runs.swap_remove(worst)];

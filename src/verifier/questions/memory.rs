@@ -52,7 +52,7 @@ fn process_size(name: &str) -> Option<usize> {
 
 /// Returns the memory of the machine in bytes, or `None` if the system does not report it.
 fn physical_memory() -> Option<u64> {
-    let mut system = System::new();
+    let mut system = System::new().ok()?;
     system.refresh_memory_specifics(MemoryRefreshKind::nothing().with_ram());
     Some(system.total_memory()).filter(|&bytes| bytes > 0)
 }

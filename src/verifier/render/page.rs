@@ -15,7 +15,7 @@ use base64::engine::general_purpose::STANDARD;
 use dedalus::escape;
 use dedalus::program::Program;
 use dedalus::source::SourceMap;
-use maud::{DOCTYPE, Markup, PreEscaped, html};
+use maud::{DOCTYPE, Html, html};
 use sha2::{Digest as _, Sha256};
 use witness::trace::{ShownSteps, Trace};
 
@@ -94,7 +94,7 @@ fn group_into_sections<'d>(parts: &'d [DocumentPart<'d>], verbose: bool) -> Vec<
     sections
 }
 
-fn head(document: &Document<'_>, files: &[String]) -> Markup {
+fn head(document: &Document<'_>, files: &[String]) -> Html {
     let policy = format!(
         "default-src 'none'; style-src '{}'; base-uri 'none'; form-action 'none'",
         hash(STYLE)
@@ -107,13 +107,13 @@ fn head(document: &Document<'_>, files: &[String]) -> Markup {
             meta name="color-scheme" content="light dark";
             meta name="generator" content=(concat!("watershed ", env!("CARGO_PKG_VERSION")));
             title { (document.headline.verdict) ": " (escape::line(&files.join(" "))) }
-            style { (PreEscaped(STYLE)) }
+            style { (Html::from_already_escaped_const(STYLE)) }
         }
     }
 }
 
 /// Renders the command, the verdict, the summary and the table of contents.
-fn header(document: &Document<'_>, command: &str, sections: &[Section<'_>]) -> Markup {
+fn header(document: &Document<'_>, command: &str, sections: &[Section<'_>]) -> Html {
     let headline = &document.headline;
     // The mark is for readers who cannot see the color.
     let (class, mark) = match headline.tone {
@@ -146,7 +146,7 @@ struct Writer {
 }
 
 impl Writer {
-    fn section(&mut self, section: &Section<'_>) -> Markup {
+    fn section(&mut self, section: &Section<'_>) -> Html {
         html! {
             section id=(section.anchor()) {
                 @if section.parts[0].heading.is_empty() { h2 { (capitalized(section.name)) } }
@@ -165,7 +165,7 @@ impl Writer {
         }
     }
 
-    fn block(&mut self, block: &Block<'_>) -> Markup {
+    fn block(&mut self, block: &Block<'_>) -> Html {
         match block {
             Block::Text(sentence) => html! { p { (text(sentence)) } },
             Block::Rows(rows) => html! {
@@ -205,20 +205,20 @@ impl Writer {
                 }
             },
             Block::Chart { svg, caption } => html! {
-                figure .plot { (PreEscaped(svg)) figcaption .note { (text(caption)) } }
+                figure .plot { (Html::from_already_escaped(svg.clone())) figcaption .note { (text(caption)) } }
             },
             Block::Program(sources, points_of_order) => listing::program(sources, points_of_order),
             Block::Marked(text, marked_lines) => listing::rewritten_program(text, marked_lines),
         }
     }
 
-    fn trace(&mut self, trace: &Trace, sources: &SourceMap) -> Markup {
+    fn trace(&mut self, trace: &Trace, sources: &SourceMap) -> Html {
         let markup = trace::with_explanation(trace, sources, self.traces_written);
         self.traces_written += 1;
         markup
     }
 
-    fn rounds(&mut self, program: &Program, runs: &[RecordedRounds<'_>]) -> Markup {
+    fn rounds(&mut self, program: &Program, runs: &[RecordedRounds<'_>]) -> Html {
         let trace_of = |(index, run): (usize, &RecordedRounds<'_>)| {
             // Runs are compared in pairs.
             let partner = if index.is_multiple_of(2) { index + 1 } else { index - 1 };
@@ -245,7 +245,7 @@ impl Writer {
     }
 }
 
-fn table<C>(header: &[String], rows: &[(Tone, Vec<C>)], render: impl Fn(&C) -> Markup) -> Markup {
+fn table<C>(header: &[String], rows: &[(Tone, Vec<C>)], render: impl Fn(&C) -> Html) -> Html {
     html! {
         div .grid tabindex="0" {
             table {
@@ -267,7 +267,7 @@ fn row_class(tone: Tone) -> Option<&'static str> {
     }
 }
 
-fn explanation(reasons: &ExplanationGraph) -> Markup {
+fn explanation(reasons: &ExplanationGraph) -> Html {
     let in_full = false;
     let ReasonTree { lines, is_truncated } = tree(reasons, in_full);
     html! {
@@ -280,7 +280,7 @@ fn explanation(reasons: &ExplanationGraph) -> Markup {
 
 /// Renders the lines of a tree, given in preorder, with the children of an item in a list inside
 /// it.
-fn nested_lists(lines: &[TreeLine]) -> Markup {
+fn nested_lists(lines: &[TreeLine]) -> Html {
     let mut open_lists = 0;
     let mut markup = String::new();
     for line in lines {
@@ -297,11 +297,11 @@ fn nested_lists(lines: &[TreeLine]) -> Markup {
         markup.push_str(&text(&line.text).into_string());
     }
     markup.push_str(&"</li></ul>".repeat(open_lists));
-    PreEscaped(markup)
+    Html::from_already_escaped(markup)
 }
 
 /// Renders text with its links and lists of facts.
-pub(crate) fn text(text: &Text) -> Markup {
+pub(crate) fn text(text: &Text) -> Html {
     html! {
         @for piece in &text.0 {
             @match piece {
@@ -316,7 +316,7 @@ pub(crate) fn text(text: &Text) -> Markup {
 }
 
 /// Renders facts as code, separated by commas.
-pub(crate) fn fact_list(facts: &[String]) -> Markup {
+pub(crate) fn fact_list(facts: &[String]) -> Html {
     html! {
         @if facts.is_empty() { "nothing" }
         @for (index, fact) in facts.iter().take(MAX_FACTS).enumerate() {
@@ -331,7 +331,7 @@ pub(crate) fn fact_list(facts: &[String]) -> Markup {
 ///
 /// A quoted symbol from the user's program may contain backticks too. If one does, or if they are
 /// unbalanced, all backticks are shown literally.
-pub(crate) fn prose(words: &str) -> Markup {
+pub(crate) fn prose(words: &str) -> Html {
     let is_balanced = words.matches('`').count().is_multiple_of(2);
     // Every second piece between double quotes is the inside of a quoted symbol.
     let mut quoted_symbols = words.split('"').skip(1).step_by(2);

@@ -8,6 +8,6 @@
 pub(crate) const STYLE: &str = include_str!("svg/picture.css");
 
 /// Returns the text of a file with one picture.
-pub(crate) fn standalone_file(svg: maud::Markup) -> String {
+pub(crate) fn standalone_file(svg: maud::Html) -> String {
     format!("<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n{}\n", svg.into_string())
 }

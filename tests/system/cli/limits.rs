@@ -56,7 +56,7 @@ fn measured(command: &str, program: &str, options: &[&str]) -> (Output, Duration
     process.arg(command).arg(program).args(options);
     process.stdout(File::create(&stdout).expect("a temporary file"));
     process.stderr(File::create(&stderr).expect("a temporary file"));
-    let mut child = process.spawn().expect("the binary starts");
+    let child = process.spawn().expect("the binary starts");
     let ended = child.wait4().expect("the binary ends");
     let [stdout, stderr] = [stdout, stderr].map(|path| fs::read_to_string(path).expect("UTF-8"));
     (Output { code: ended.status.code(), stdout, stderr }, ended.rusage.utime + ended.rusage.stime)

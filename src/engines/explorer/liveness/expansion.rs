@@ -142,7 +142,7 @@ impl TableAccess<'_, '_> {
             && let Some(transition) = self.find_eager_transition(state)?
         {
             expansion.notes.push(ExpansionNote::Eager(transition).encode());
-            return Ok(Inline::from_elem(transition, 1));
+            return Ok(Inline::from([transition]));
         }
 
         let mut moves_by_node = Inline::new();
@@ -167,7 +167,7 @@ impl TableAccess<'_, '_> {
             if persistent_set.as_ref().is_some_and(|set| !set.contains(&node)) {
                 continue;
             }
-            selected.extend_from_slice(self.steps.list(moves));
+            selected.extend(self.steps.list(moves));
             if may_crash && let Some(transition) = self.silent_crash_point(state.nodes[node])? {
                 selected.push(transition);
             }

@@ -118,14 +118,14 @@ impl Palette {
         let nodes = item.node.into_iter().chain(item.sender);
         let mut row = Inline::from_iter(nodes.map(|node| system.program().nodes[node]));
         if let Some(fact) = item.fact {
-            row.extend_from_slice(&fact.values);
+            row.extend(&fact.values);
         }
 
         let seed = hash_without_values(part, &item);
         let mut worklist = row.clone();
         while let Some(subject) = worklist.pop() {
             if let Some(compound) = subject.compound() {
-                worklist.extend_from_slice(compound.parts());
+                worklist.extend(compound.parts());
             } else if let Some(index) = self.index_of(subject) {
                 let color = occurrence_color(self.hash_sequence(seed, &row, subject));
                 add_share(shares, ColorShare { index, color });

@@ -164,7 +164,7 @@ pub fn renamed(value: Value, image: &impl Fn(Value) -> Value) -> Value {
         CompoundShape::Set => Value::set(parts),
         CompoundShape::Map => {
             let mut entries: Vec<(Value, Value)> =
-                parts.chunks_exact(2).map(|entry| (entry[0], entry[1])).collect();
+                parts.as_chunks().0.iter().map(|&[key, value]| (key, value)).collect();
             entries.sort();
             Value::map(entries)
         }

@@ -164,9 +164,9 @@ fn sources(
     }
 
     // The columns of a table with partial updates are written separately, even by one rule.
-    let pairs = found.iter().tuple_combinations();
+    let pairs = found.iter().array_combinations();
     let joint = Vec::from_iter(
-        pairs.filter_map(|((aspect, left), (_, right))| Some((*aspect, joined(left, right)?))),
+        pairs.filter_map(|[(aspect, left), (_, right)]| Some((*aspect, joined(left, right)?))),
     );
     found.extend(joint.into_iter().filter(|(_, flow)| visited.insert(flow.clone())));
 

@@ -108,7 +108,7 @@ impl Classes {
 
     /// Merges those of some classes whose tuples have the same fields.
     pub(crate) fn unify_alike(&mut self, classes: &[ClassIndex]) {
-        for (&left, &right) in classes.iter().tuple_combinations() {
+        for [&left, &right] in classes.iter().array_combinations() {
             let fields = self.inner_classes(left);
             if fields.is_some() && fields == self.inner_classes(right) {
                 self.unify(left, right);

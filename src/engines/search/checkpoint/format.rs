@@ -9,7 +9,7 @@
 //! contents are values in the format of `postcard`. They are streamed directly to disk, so writing
 //! needs very little memory.
 
-use super::CheckpointError;
+use super::{CheckpointError, stream};
 use dedalus::files::File;
 use hmac::{Hmac, KeyInit as _, Mac as _};
 use rustc_hash::FxHasher;
@@ -33,9 +33,6 @@ pub(crate) const FILE_HEADER_BYTES: u64 = (MAGIC.len() + SEAL_BYTES) as u64;
 pub(crate) const SEGMENT_HEADER_BYTES: u64 = (2 * size_of::<u64>() + SEAL_BYTES) as u64;
 
 const BUFFER_BYTES: usize = 1 << 16;
-
-/// The size of the buffer into which `postcard` reads strings.
-const SCRATCH_BYTES: usize = 256;
 
 type Seal = [u8; SEAL_BYTES];
 
@@ -274,42 +271,21 @@ impl CheckpointWriter<'_> {
     /// # Errors
     /// Returns an error if writing fails, for example because no space is left.
     pub fn put(&mut self, value: &(impl Serialize + ?Sized)) -> io::Result<()> {
-        postcard::to_io(value, &mut self.output).map_err(io::Error::other)?;
-        Ok(())
+        stream::write(value, &mut self.output)
     }
 }
 
 /// Reads the values of a segment, in the order in which they were written.
 #[derive(Debug)]
 pub struct CheckpointReader {
-    input: BufReader<SegmentInput>,
-    scratch: Vec<u8>,
-}
-
-/// The rest of a segment.
-#[derive(Debug)]
-struct SegmentInput {
-    remaining: io::Take<File>,
-    /// Why reading failed. `postcard` does not report the reason.
-    error: Option<io::Error>,
-}
-
-impl Read for SegmentInput {
-    fn read(&mut self, bytes: &mut [u8]) -> io::Result<usize> {
-        self.remaining.read(bytes).map_err(|error| {
-            let kind = error.kind();
-            self.error = Some(error);
-            kind.into()
-        })
-    }
+    input: BufReader<io::Take<File>>,
 }
 
 impl CheckpointReader {
     pub(super) fn open(path: &Path, segment: Segment) -> io::Result<Self> {
         let mut file = File::open(path)?;
         file.seek(SeekFrom::Start(segment.start))?;
-        let input = SegmentInput { remaining: file.take(segment.length), error: None };
-        Ok(CheckpointReader { input: BufReader::new(input), scratch: vec![0; SCRATCH_BYTES] })
+        Ok(CheckpointReader { input: BufReader::new(file.take(segment.length)) })
     }
 
     /// Reads the next value.
@@ -317,12 +293,6 @@ impl CheckpointReader {
     /// # Errors
     /// Returns an error if reading fails or if the next value is not a `T`.
     pub fn get<T: DeserializeOwned>(&mut self) -> io::Result<T> {
-        match postcard::from_io((&mut self.input, &mut self.scratch[..])) {
-            Ok((value, _)) => Ok(value),
-            Err(decoding_error) => {
-                let io_error = self.input.get_mut().error.take();
-                Err(io_error.unwrap_or_else(|| io::Error::other(decoding_error)))
-            }
-        }
+        stream::read(&mut self.input)
     }
 }

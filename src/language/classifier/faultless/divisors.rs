@@ -108,7 +108,7 @@ fn forbids_zero(rule: &Rule, relation: RelationId, column: usize) -> bool {
     let mut others = atom.terms.clone();
     let term = others.remove(1 + column);
     let named = atom.terms.iter().filter(|term| **term != Term::Anonymous);
-    let matches_any_row = named.tuple_combinations().all(|(first, second)| first != second)
+    let matches_any_row = named.array_combinations().all(|[first, second]| first != second)
         && !others.iter().any(|term| matches!(term, Term::Constant(_)));
     let matches_zero = match term {
         Term::Variable(variable) => {

@@ -2,7 +2,7 @@
 
 use dedalus::escape;
 use dedalus::source::{FileId, SourceMap, Span};
-use maud::{Markup, html};
+use maud::{Html, html};
 use std::collections::BTreeSet;
 
 /// Returns the target of links to a line.
@@ -11,7 +11,7 @@ pub(super) fn anchor(file: FileId, line: usize) -> String {
 }
 
 /// Renders all source files of a program, and marks the lines with points of order.
-pub(super) fn program(sources: &SourceMap, points_of_order: &[Span]) -> Markup {
+pub(super) fn program(sources: &SourceMap, points_of_order: &[Span]) -> Html {
     let mut marked = BTreeSet::new();
     for &span in points_of_order {
         let (line, _) = sources.line_column(span);
@@ -31,7 +31,7 @@ pub(super) fn program(sources: &SourceMap, points_of_order: &[Span]) -> Markup {
 }
 
 /// Renders a program that Watershed wrote, with a `+` before the marked lines.
-pub(super) fn rewritten_program(text: &str, marked_lines: &[usize]) -> Markup {
+pub(super) fn rewritten_program(text: &str, marked_lines: &[usize]) -> Html {
     let mark_of = |line| if marked_lines.contains(&line) { "+" } else { "" };
     numbered_lines(text, |line| format!("written-line-{line}"), mark_of)
 }
@@ -41,7 +41,7 @@ fn numbered_lines(
     text: &str,
     anchor_of: impl Fn(usize) -> String,
     mark_of: impl Fn(usize) -> &'static str,
-) -> Markup {
+) -> Html {
     html! {
         pre .listing {
             @for (number, line) in (1..).zip(text.lines()) {

@@ -25,7 +25,7 @@ use super::lists::wrap_item;
 use crate::wrap::width_of;
 use bands::Band;
 use drawing::Lanes;
-use maud::Markup;
+use maud::Html;
 use witness::trace::{Trace, TraceRow};
 
 /// The width of a character, which is generous for the usual monospace fonts at 12 pixels.
@@ -37,7 +37,7 @@ pub(super) struct Chart {
     pub width: f32,
     pub height: f32,
     /// The content of its `svg` element.
-    pub content: Markup,
+    pub content: Html,
 }
 
 /// What the chart of one run shows, from top to bottom.

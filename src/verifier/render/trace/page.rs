@@ -8,7 +8,7 @@ use crate::page::{fact_list, prose, text};
 use crate::trace::MAX_STEPS;
 use dedalus::escape;
 use dedalus::source::SourceMap;
-use maud::{Markup, html};
+use maud::{Html, html};
 use witness::trace::{
     ChainStep, RUN_NAMES, RuleQuote, StateCell, StepEffectKind, Trace, TraceChain, TraceColumn,
     TraceDecision, TraceReason, TraceRow,
@@ -21,7 +21,7 @@ const MAX_RELATIONS: usize = 24;
 
 /// Renders the claim, its reasons beside the charts, the steps and the final state. `trace_index`
 /// distinguishes the traces of one page.
-pub(crate) fn with_explanation(trace: &Trace, sources: &SourceMap, trace_index: usize) -> Markup {
+pub(crate) fn with_explanation(trace: &Trace, sources: &SourceMap, trace_index: usize) -> Html {
     html! {
         (claim(trace, sources))
         div .overview {
@@ -48,7 +48,7 @@ pub(crate) fn with_explanation(trace: &Trace, sources: &SourceMap, trace_index: 
 }
 
 /// Renders the message sequence chart of each run.
-pub fn pictures(trace: &Trace) -> Markup {
+pub fn pictures(trace: &Trace) -> Html {
     html! {
         div .charts {
             @for chart in charts(trace) {
@@ -63,7 +63,7 @@ pub fn pictures(trace: &Trace) -> Markup {
     }
 }
 
-fn chain(chain: &TraceChain, sources: &SourceMap, trace_index: usize) -> Markup {
+fn chain(chain: &TraceChain, sources: &SourceMap, trace_index: usize) -> Html {
     html! {
         @for passage in &chain.passages {
             h3 { (escape::lines(&passage.heading)) }
@@ -86,11 +86,11 @@ fn chain(chain: &TraceChain, sources: &SourceMap, trace_index: usize) -> Markup 
 }
 
 /// Renders a link to the row with this label.
-fn badge(trace_index: usize, label: &str) -> Markup {
+fn badge(trace_index: usize, label: &str) -> Html {
     html! { a .badge href={ "#" (anchor(trace_index, label)) } { (label) } }
 }
 
-fn claim(trace: &Trace, sources: &SourceMap) -> Markup {
+fn claim(trace: &Trace, sources: &SourceMap) -> Html {
     html! {
         @if !trace.title.is_empty() { h3 { (prose(&trace.title)) } }
         @if let Some(rule) = &trace.rule { (quote(rule, sources)) }
@@ -102,7 +102,7 @@ fn claim(trace: &Trace, sources: &SourceMap) -> Markup {
     }
 }
 
-fn choices(decision: &TraceDecision) -> Markup {
+fn choices(decision: &TraceDecision) -> Html {
     html! {
         div .decision {
             @for (run, name) in RUN_NAMES.iter().enumerate() {
@@ -115,7 +115,7 @@ fn choices(decision: &TraceDecision) -> Markup {
     }
 }
 
-fn reason_item(reason: &TraceReason, sources: &SourceMap, trace_index: usize) -> Markup {
+fn reason_item(reason: &TraceReason, sources: &SourceMap, trace_index: usize) -> Html {
     html! {
         div .reason {
             @if reason.step.is_some() {
@@ -135,7 +135,7 @@ fn reason_item(reason: &TraceReason, sources: &SourceMap, trace_index: usize) ->
     }
 }
 
-fn final_state(trace: &Trace) -> Markup {
+fn final_state(trace: &Trace) -> Html {
     html! {
         div {
             h3 { (trace.final_heading) }
@@ -146,11 +146,11 @@ fn final_state(trace: &Trace) -> Markup {
     }
 }
 
-fn link(rule: &RuleQuote, sources: &SourceMap) -> Markup {
+fn link(rule: &RuleQuote, sources: &SourceMap) -> Html {
     text(&Text::linked(rule.line.clone(), sources, rule.span))
 }
 
-fn quote(rule: &RuleQuote, sources: &SourceMap) -> Markup {
+fn quote(rule: &RuleQuote, sources: &SourceMap) -> Html {
     html! { p .rule { (link(rule, sources)) " " code { (escape::lines(&rule.text)) } } }
 }
 
@@ -162,7 +162,7 @@ pub(crate) fn anchor(trace_index: usize, label: &str) -> String {
 /// Renders the table of steps, with at most [`MAX_STEPS`] of each section, and a checkbox for each
 /// relation of the state. Two runs stand side by side below their shared steps. `trace_index`
 /// distinguishes the traces of one page.
-pub fn steps(trace: &Trace, trace_index: usize) -> Markup {
+pub fn steps(trace: &Trace, trace_index: usize) -> Html {
     let is_huge = trace.nodes.len() > MAX_NODES_WITHOUT_SCROLLING;
 
     let relations = trace.columns.chunk_by(|left, right| left.relation == right.relation);
@@ -206,7 +206,7 @@ struct StepTable<'t> {
 }
 
 impl StepTable<'_> {
-    fn checkboxes(&self) -> Markup {
+    fn checkboxes(&self) -> Html {
         html! {
             p .columns {
                 "State: "
@@ -234,7 +234,7 @@ impl StepTable<'_> {
 
     /// Renders two rows: state columns have their relation in the first, and their node in the
     /// second.
-    fn header_rows(&self) -> Markup {
+    fn header_rows(&self) -> Html {
         let trace = self.trace;
         html! {
             tr {
@@ -253,7 +253,7 @@ impl StepTable<'_> {
         }
     }
 
-    fn section_rows(&self, section_index: usize) -> Markup {
+    fn section_rows(&self, section_index: usize) -> Html {
         let trace = self.trace;
         let section = &trace.sections[section_index];
         let omitted = section.rows.len().saturating_sub(MAX_STEPS);
@@ -283,7 +283,7 @@ impl StepTable<'_> {
         }
     }
 
-    fn step_row(&self, position: usize, row: &TraceRow) -> Markup {
+    fn step_row(&self, position: usize, row: &TraceRow) -> Html {
         let id = anchor(self.trace_index, &row.label);
         let node = &self.trace.nodes[row.node];
         html! {
@@ -298,7 +298,7 @@ impl StepTable<'_> {
         }
     }
 
-    fn remark_row(&self, remark: &str) -> Markup {
+    fn remark_row(&self, remark: &str) -> Html {
         html! {
             tr .remark {
                 td colspan=(2 + self.trace.columns.len()) { (prose(remark)) }
@@ -306,7 +306,7 @@ impl StepTable<'_> {
         }
     }
 
-    fn state_cells(&self, cells: &[StateCell]) -> Markup {
+    fn state_cells(&self, cells: &[StateCell]) -> Html {
         html! {
             @for ((_, classes), cell) in self.state_columns().zip(cells) {
                 td .(classes) .marked[cell.is_marked] {
@@ -319,7 +319,7 @@ impl StepTable<'_> {
 }
 
 /// Renders what a step does.
-pub fn effects(effects: &[(StepEffectKind, String)]) -> Markup {
+pub fn effects(effects: &[(StepEffectKind, String)]) -> Html {
     html! {
         @for (index, (effect, words)) in effects.iter().enumerate() {
             @if index > 0 { "; " }

@@ -5,7 +5,7 @@ use super::chart::{CHARACTER_WIDTH, LINE_HEIGHT, charts, text_width};
 use super::claim_lines;
 use crate::svg::{STYLE, standalone_file};
 use dedalus::escape;
-use maud::{PreEscaped, html};
+use maud::{Html, html};
 use witness::trace::Trace;
 
 /// The space around the picture, and between its parts.
@@ -64,7 +64,7 @@ pub fn file(traces: &[Trace]) -> String {
             width=(width) height=(y) viewBox={ "0 0 " (width) " " (y) }
         {
             title { "Message sequence chart" }
-            style { (PreEscaped(STYLE)) }
+            style { (Html::from_already_escaped_const(STYLE)) }
             rect .paper width="100%" height="100%" {}
             @for part in parts { (part) }
         }

@@ -77,7 +77,7 @@ pub fn read_request(bytes: &[u8], budget: &Budget) -> Option<(UnitRequest, Budge
 
 /// Serializes a request or a reply, or returns `None` if it cannot be sent.
 pub fn encode(value: &impl Serialize) -> Option<Vec<u8>> {
-    postcard::to_stdvec(value).ok()
+    postcard::to_vec(value).ok()
 }
 
 /// Reads what [`encode`] wrote, or returns `None` if it is malformed.

@@ -63,7 +63,7 @@ impl Functions {
     /// Returns the set of each relation that has some of `facts`.
     pub(super) fn split(&mut self, facts: &[FactId]) -> Inline<(RelationId, SetId)> {
         let relation_of = |fact: &FactId| self.machine.table.get(*fact).relation;
-        let mut sorted = Inline::from_slice(facts);
+        let mut sorted = Inline::from(facts);
         sorted.sort_unstable_by_key(|fact| (relation_of(fact), *fact));
         sorted.dedup();
 

@@ -44,7 +44,7 @@ impl LookAhead {
             available
                 .push(access.ask(TableQuery::AvailableMessages { configuration, withheld: None })?);
         }
-        let is_pending = Inline::from_elem(true, state.nodes.len());
+        let is_pending = Inline::from_iter(std::iter::repeat_n(true, state.nodes.len()));
         Ok(LookAhead { available, is_pending, last_sender: node })
     }
 

@@ -61,7 +61,7 @@ impl TableAccess<'_, '_> {
                 continue;
             }
 
-            let mut set = Inline::from_elem(seed, 1);
+            let mut set = Inline::from([seed]);
             while moves < fewest_moves
                 && let Some(node) = self.find_interfering_node(state, &set)?
             {

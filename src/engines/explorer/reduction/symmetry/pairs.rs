@@ -36,7 +36,7 @@ pub(super) fn uses_order_as_inequality(rule: &Rule) -> bool {
 
     // We try only the permutations that exchange the variables of two atoms, and then the ordered
     // variables if they are not among those.
-    rule.positive.iter().tuple_combinations().any(|(first_atom, second_atom)| {
+    rule.positive.iter().array_combinations().any(|[first_atom, second_atom]| {
         let mut permutation = identity.clone();
         permutation.swap_atoms(first_atom, second_atom);
         permutation.swap_if_unmoved(left, right);

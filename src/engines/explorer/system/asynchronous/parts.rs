@@ -197,7 +197,7 @@ impl Parts for AsynchronousSystem<'_> {
         match part {
             StatePart::Local(node) => {
                 let set_image = |steps: &mut LocalSteps, set| {
-                    let mut facts = Inline::from_slice(steps.set(set));
+                    let mut facts = Inline::from(steps.set(set));
                     for fact in &mut facts {
                         *fact = rename(steps, *fact);
                     }

@@ -193,7 +193,8 @@ impl LocalSteps {
     /// Returns the local state before a node's first step, in which it carries no facts.
     pub(crate) fn initial(&mut self, node: NodeId) -> LocalId {
         let clock = if self.states[node].has_clock() { 1 } else { 0 };
-        let nothing_carried = Inline::from_elem(EMPTY_SET, self.is_durable.len());
+        let nothing_carried =
+            Inline::from_iter(std::iter::repeat_n(EMPTY_SET, self.is_durable.len()));
         self.states[node].intern(clock, &nothing_carried)
     }
 
@@ -253,7 +254,7 @@ impl LocalSteps {
         relation: RelationId,
         facts: &[FactId],
     ) -> LocalId {
-        let mut sets = Inline::from_slice(self.carried(node, local));
+        let mut sets = Inline::from(self.carried(node, local));
         sets[self.position_of(relation)] = self.intern_set(facts);
         let table = &mut self.states[node];
         table.intern(table.clock(local), &sets)
@@ -267,7 +268,7 @@ impl LocalSteps {
         local: LocalId,
         mut set_image: impl FnMut(&mut Self, SetId) -> SetId,
     ) -> LocalId {
-        let mut sets = Inline::from_slice(self.carried(node, local));
+        let mut sets = Inline::from(self.carried(node, local));
         for set in sets.iter_mut().filter(|set| **set != EMPTY_SET) {
             *set = set_image(self, *set);
         }

@@ -15,10 +15,10 @@
 use super::AddressedFact;
 use dedalus::program::NodeId;
 use serde::{Deserialize, Serialize};
-use smallvec::{SmallVec, smallvec};
+use smallvec::SmallVec;
 
 /// For each node, a number of its oldest [`SendingStep`]s.
-type Past = SmallVec<[u32; 4]>;
+type Past = SmallVec<u32, 4>;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 struct CausalCopy {
@@ -34,7 +34,7 @@ struct SendingStep {
     /// The steps that precede this one.
     past: Past,
     /// Sorted, and never empty.
-    copies: SmallVec<[CausalCopy; 2]>,
+    copies: SmallVec<CausalCopy, 2>,
 }
 
 impl SendingStep {
@@ -71,7 +71,8 @@ pub(crate) struct CausalOrder {
 impl CausalOrder {
     /// Creates the order of a network in which nothing was sent.
     pub(crate) fn new(node_count: usize) -> Self {
-        CausalOrder { steps: Vec::new(), pasts: vec![smallvec![0; node_count]; node_count] }
+        let empty_past = Past::from_iter(std::iter::repeat_n(0, node_count));
+        CausalOrder { steps: Vec::new(), pasts: vec![empty_past; node_count] }
     }
 
     /// Returns the index of the step with the oldest copy of a message, and that of the copy.
@@ -135,7 +136,7 @@ impl CausalOrder {
         originals: impl Iterator<Item = AddressedFact>,
         duplicates: impl Iterator<Item = AddressedFact>,
     ) {
-        let mut copies: SmallVec<_> =
+        let mut copies: SmallVec<_, _> =
             originals.map(|message| CausalCopy { is_duplicate: false, message }).collect();
         copies.extend(duplicates.map(|message| CausalCopy { is_duplicate: true, message }));
         if copies.is_empty() {

@@ -120,7 +120,7 @@ impl<'a> KindInference<'a> {
     ) -> Option<(&'a Atom, [usize; 2])> {
         let item = self.items[suspect.index].0;
         for atom in item.atoms() {
-            for (left, right) in (0..atom.arguments.len()).tuple_combinations() {
+            for [left, right] in (0..atom.arguments.len()).array_combinations() {
                 *trials = trials.checked_sub(1)?;
                 self.writer.swap = Some((atom.span, [left, right]));
                 let swapped = self.writer.item(item);

@@ -3,7 +3,7 @@
 use super::bands::{Band, Mark, Note, Side, StepBand};
 use super::{CHARACTER_WIDTH, Chart, LINE_HEIGHT, Outline, text_width, wrapped};
 use dedalus::escape;
-use maud::{Markup, html};
+use maud::{Html, html};
 use std::collections::BTreeMap;
 use witness::trace::{NodeFault, Trace};
 
@@ -152,8 +152,8 @@ struct Pen<'p> {
     crashes: BTreeMap<usize, f32>,
     /// The number of arrows so far that return to their own lane.
     loops: usize,
-    arrows: Vec<Markup>,
-    foreground: Vec<Markup>,
+    arrows: Vec<Html>,
+    foreground: Vec<Html>,
 }
 
 impl<'p> Pen<'p> {
@@ -245,7 +245,7 @@ impl<'p> Pen<'p> {
         });
     }
 
-    fn note(&mut self, note: &Note<'p>, lane: usize, side: Side) -> Markup {
+    fn note(&mut self, note: &Note<'p>, lane: usize, side: Side) -> Html {
         let x = self.lanes.positions[lane];
         let at = Point { x: x + side.sign() * (SYMBOL_INDENT - RADIUS), y: self.y };
         let symbol = match note.mark {
@@ -268,7 +268,7 @@ impl<'p> Pen<'p> {
     }
 
     /// Writes lines at a distance from the lane at `x`. `self.y` is the middle of the first one.
-    fn lines(&mut self, lines: &[String], x: f32, side: Side, indent: f32) -> Markup {
+    fn lines(&mut self, lines: &[String], x: f32, side: Side, indent: f32) -> Html {
         let anchor = if side == Side::Left { "end" } else { "start" };
         let mut written = Vec::new();
         for line in lines {
@@ -299,7 +299,7 @@ impl<'p> Pen<'p> {
     }
 
     /// Draws a line that leaves the lane at `x` and ends in a cross, followed by its label.
-    fn lost(&mut self, x: f32, side: Side, label: &[String]) -> Markup {
+    fn lost(&mut self, x: f32, side: Side, label: &[String]) -> Html {
         let start = Point { x, y: self.y + 2.0 };
         let end = Point { x: x + side.sign() * (LOST_INDENT - 12.0), y: self.y + 10.0 };
         self.y = end.y;
@@ -309,26 +309,26 @@ impl<'p> Pen<'p> {
     }
 }
 
-fn line_of_text(text: &str, at: Point, anchor: &str, class: &str) -> Markup {
+fn line_of_text(text: &str, at: Point, anchor: &str, class: &str) -> Html {
     html! { text class=(class) x=(at.x) y=(at.y) text-anchor=(anchor) { (escape::lines(text)) } }
 }
 
-fn stroke(from: Point, to: Point) -> Markup {
+fn stroke(from: Point, to: Point) -> Html {
     html! { line .stroke x1=(from.x) y1=(from.y) x2=(to.x) y2=(to.y) {} }
 }
 
-fn arrow(from: Point, to: Point) -> Markup {
+fn arrow(from: Point, to: Point) -> Html {
     let degrees = (to.y - from.y).atan2(to.x - from.x).to_degrees();
     let placement = format!("translate({} {}) rotate({degrees:.0})", to.x, to.y);
     html! { (stroke(from, to)) path .tip d="M1 0 l-9 -4 v8 z" transform=(placement) {} }
 }
 
 /// Draws a path whose commands are relative to a point.
-fn symbol(at: Point, commands: &str) -> Markup {
+fn symbol(at: Point, commands: &str) -> Html {
     html! { path .symbol d=(format!("M{} {} {commands}", at.x, at.y)) {} }
 }
 
-fn cross(at: Point, radius: f32) -> Markup {
+fn cross(at: Point, radius: f32) -> Html {
     let size = 2.0 * radius;
     symbol(at, &format!("m-{radius} -{radius} l{size} {size} m0 -{size} l-{size} {size}"))
 }

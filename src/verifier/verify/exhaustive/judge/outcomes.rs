@@ -117,17 +117,16 @@ impl Judge<'_> {
 
         let models = &real.models;
         let relation = self.task.program.relation(fact.fact.relation);
-        let holding_run;
-        let lacking_run;
-        if relation.outcome_lattice().is_some() {
+        let (holding_run, lacking_run) = if relation.outcome_lattice().is_some() {
             // An arbitrary loop may settle on a greater lattice value than either model has, so
             // these runs must have exactly the two models.
-            holding_run = self.run_with_model(models, holds)?;
-            lacking_run = self.run_with_model(models, lacks)?;
+            (self.run_with_model(models, holds)?, self.run_with_model(models, lacks)?)
         } else {
-            holding_run = self.run_with_fact(output, models.first_state(holds))?;
-            lacking_run = self.run_without_fact(output, models.first_state(lacks))?;
-        }
+            (
+                self.run_with_fact(output, models.first_state(holds))?,
+                self.run_without_fact(output, models.first_state(lacks))?,
+            )
+        };
         Some(DivergentRuns { fact, holds: holding_run, lacks: lacking_run })
     }
 
