@@ -285,7 +285,7 @@ fn refused(arguments: [&[&str]; 2], reason: &str) -> [String; 2] {
 
 #[test]
 fn processes_that_were_asked_something_else_are_refused() {
-    let files = ["p(#a, b);", "p(#a, c);"].map(|text| {
+    let files = ["p(#a, b); q(X) :- p(X);", "p(#a, c); q(X) :- p(X);"].map(|text| {
         let mut file = NamedTempFile::with_suffix(".ded").expect("a temporary file");
         file.write_all(text.as_bytes()).expect("written");
         file

@@ -104,7 +104,7 @@ fn the_interface_lists_each_gap_with_its_reason() {
 const USES: [(Option<Construct>, &str); 10] = [
     (
         Some(Construct::Word(EnvironmentKeyword::Timer)),
-        "timer t; t(#a)@async :- go(_); got(9) :- t();",
+        "timer t; t()@async :- go(_); got(9) :- t();",
     ),
     (Some(Construct::Word(EnvironmentKeyword::May)), "may 1 more(2) :- got(1); got(X) :- more(X);"),
     (Some(Construct::Word(EnvironmentKeyword::Must)), "must more(2) :- got(1); got(X) :- more(X);"),

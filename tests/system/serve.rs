@@ -154,7 +154,8 @@ fn requests_neither_read_nor_write_files() {
     for name in
         [path("secret.ded"), format!("--output-file={}", path("secret.ded")), "-".to_string()]
     {
-        let answer = served.ask(&json!({ "files": [[name, "nodes a; p(#a);"]], "options": {} }));
+        let answer =
+            served.ask(&json!({ "files": [[name, "nodes a; p(#a); q() :- p();"]], "options": {} }));
         assert!(
             answer["verdict"].is_object() && !answer.to_string().contains("swordfish"),
             "{answer}"

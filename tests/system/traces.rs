@@ -219,7 +219,9 @@ fn the_faulty_rule_of_a_liveness_mutant_is_named() {
         let arguments = Vec::from_iter(
             ["check", "-", "--threads=1"].into_iter().chain(options.split_whitespace()),
         );
-        let answer = with_input(&arguments, &format!("{before}{wrong}{after}")).stdout;
+        // Some mutants would be refused before any search.
+        let text = format!("{before}{wrong}{after}").replace(";\n", "; // allow: E0210, E0313\n");
+        let answer = with_input(&arguments, &text).stdout;
 
         let (_, reasons, _) = parts(&answer);
         let quote = format!("line {}: ", before.matches('\n').count() + 1);

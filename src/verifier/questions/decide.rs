@@ -82,8 +82,8 @@ impl<'m> DecidedInstance<'m> {
         Ok(DecidedInstance { model, answer, valuations: None, open: None })
     }
 
-    /// Finds out how far the goals were put to the test if they all hold, which can make the verdict
-    /// `vacuous`.
+    /// Finds out how far the goals were put to the test if they all hold, which can make the
+    /// verdict `vacuous`.
     pub fn assess_coverage(&mut self, settings: &Settings, budget: &Budget) {
         if !self.answer.verdict.is_positive() {
             return;

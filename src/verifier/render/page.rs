@@ -205,7 +205,10 @@ impl Writer {
                 }
             },
             Block::Chart { svg, caption } => html! {
-                figure .plot { (Html::from_already_escaped(svg.clone())) figcaption .note { (text(caption)) } }
+                figure .plot {
+                    (Html::from_already_escaped(svg.clone()))
+                    figcaption .note { (text(caption)) }
+                }
             },
             Block::Program(sources, points_of_order) => listing::program(sources, points_of_order),
             Block::Marked(text, marked_lines) => listing::rewritten_program(text, marked_lines),

@@ -12,11 +12,11 @@
 //!
 //! Work is counted instead of timed, and its limits depend on the size of the main search.
 
-use crate::Verdict;
+use crate::answer::Verdict;
 use crate::knowledge::{Evidence, KnownStatus};
 use crate::plan::{Plan, StopCondition};
 use crate::problem::{Goals, Problem};
-use crate::scheduler::{SchedulerContext, search_without_replay};
+use crate::scheduler::{SchedulerContext, decide, search_without_replay};
 use crate::task::ExhaustiveOptions;
 use dedalus::program::environment::NOWHERE;
 use dedalus::program::{
@@ -149,7 +149,7 @@ impl Prober<'_> {
             ..ExhaustiveOptions::DEFAULT
         };
         let plan = Plan::CHECK.without_theorems().with_search_options(options);
-        let answer = crate::decide(&problem, plan, &self.limits(), &mut |_| ());
+        let answer = decide(&problem, plan, &self.limits(), &mut |_| ());
         answer.ok().map(|answer| answer.verdict)
     }
 

@@ -24,9 +24,7 @@ fn printed_programs_are_confluent() {
             "--format",
             "json",
         ]);
-        let is_empty = output.stdout.contains("; the outcome is empty");
-        let verdict = if is_empty { "vacuous" } else { "confluent" };
-        assert_eq!(checked.json()["verdict"], verdict, "{program}: {}", checked.stderr);
+        assert_eq!(checked.json()["verdict"], "confluent", "{program}: {}", checked.stderr);
         let laid_out = watershed(&["fmt", "--check", path.to_str().expect("UTF-8")]);
         assert_eq!(laid_out.code, Some(0), "{program}: {}{}", laid_out.stdout, laid_out.stderr);
     }

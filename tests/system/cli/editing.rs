@@ -125,7 +125,7 @@ fn explain_knows_every_code_and_lists_them() {
         (&code.into(), &"error".into())
     );
 
-    let listed: Vec<&str> = list.lines().map(|line| &line[..5]).collect();
+    let listed: Vec<&str> = list.lines().filter_map(|line| line.split(' ').next()).collect();
     assert!(listed.is_sorted() && listed.contains(&"E1206"), "{list}");
     let codes = json["codes"].as_array().expect("a list");
     assert!(codes.iter().map(|code| code["code"].as_str().expect("a code")).eq(listed));

@@ -139,7 +139,7 @@ fn with_stalled_readers(directory: &Path, program: &str, arguments: &[&str]) -> 
 
 /// A program whose text does not fit into a pipe.
 fn long_program() -> String {
-    format!("nodes a; output p; p(#a, {});", "x".repeat(200_000))
+    format!("nodes a; output p; p(X) :- q(X); q(#a, {});", "x".repeat(200_000))
 }
 
 #[test]

@@ -92,9 +92,12 @@ fn a_rule_that_errs_under_some_schedule_is_no_answer() {
         Some(0)
     );
     assert_eq!(with_input(&["prove", "-", "-q"], text).code, Some(2));
-    let json =
-        with_input(&["prove", "-", "--format", "json"], &text.replace("go(#c, 0)", "go(#c, 5)"))
-            .json();
+
+    // Other instances still divide by zero, unless the author leaves them aside.
+    let harmless = text.replace("go(#c, 0)", "go(#c, 5)");
+    assert_eq!(with_input(&["prove", "-", "-q"], &harmless).code, Some(2));
+    let allowed = harmless.replace("notin m(2);", "notin m(2); // allow: E2215\n");
+    let json = with_input(&["prove", "-", "--format", "json"], &allowed).json();
     assert!(json["assumptions"].to_string().contains("no rule fails"), "{json}");
 }
 

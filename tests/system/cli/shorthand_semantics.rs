@@ -21,8 +21,11 @@ fn check_all(cases: &[(&str, &str)]) {
     for (expected, text) in cases {
         assert_eq!(verdict("check", &[], text), *expected, "{text}");
         if !expected.starts_with('E') {
+            // A promise becomes a property, which unlike the promise would have to be tested.
+            let expanded = run("expand", &[], text).stdout;
+            let allowance = if *expected == "vacuous" { "" } else { " // allow: vacuous" };
             assert_eq!(
-                verdict("check", &[], &run("expand", &[], text).stdout),
+                verdict("check", &[], &expanded.replace(";\n", &format!(";{allowance}\n"))),
                 *expected,
                 "expanded: {text}"
             );

@@ -74,6 +74,7 @@ const CALLERS: &[(&str, &[&str])] = &[
             "language/model/lower",
             "language/model/lower/network",
             "language/model/lower/rules",
+            "language/model/plain/unlocated",
         ],
     ),
     ("verifier/questions/check/coverage", &["verifier/questions/decide"]),

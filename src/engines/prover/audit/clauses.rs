@@ -346,7 +346,8 @@ impl<'m> RunModel<'m> {
     fn defined_rows(&mut self, predicate: PredicateId, index: usize) -> Option<Rows> {
         let evaluator = self.evaluator();
         let declaration = &self.rules.predicates[predicate];
-        let actor_row = vec![self.actor(index)];
+        // A run has no step at all if the first one exceeds a limit.
+        let actor_row = vec![self.program.node_value(self.trace.steps.get(index)?.node)];
         match declaration.kind {
             PredicateKind::BuiltIn("node") => {
                 Some(self.program.nodes.iter().map(|&node| vec![node]).collect())

@@ -70,7 +70,13 @@ fn misspelled_facts(program: &Program, uses: &Uses) -> Vec<Diagnostic> {
     for given in unread.take(MAX_UNREAD) {
         let Relation { name, arity, .. } = program.relation(given.fact.relation);
         let meant = RelationId::enumerate(&program.relations).find(|&(id, other)| {
-            other.arity == *arity && is_surely_typo(name, &other.name) && uses.is_used(id)
+            // If nothing fills the other one, that has its own error.
+            let is_filled =
+                || !other.is_edb() || program.facts.iter().any(|it| it.fact.relation == id);
+            other.arity == *arity
+                && is_surely_typo(name, &other.name)
+                && uses.is_used(id)
+                && is_filled()
         });
         if let Some((_, meant)) = meant {
             let message = format!("nothing reads `{name}`");

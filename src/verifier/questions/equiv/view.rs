@@ -65,7 +65,8 @@ fn vacuity_reason(case: &EquivCase, vacuity: &EmptyComparison) -> String {
         }
         EmptyComparison::OtherResults([first, second]) => {
             format!(
-                "the results `{first}` and `{second}` have different names, so they are not compared"
+                "the results `{first}` and `{second}` have different names, so they are not \
+                 compared"
             )
         }
         EmptyComparison::NoFacts => "no compared fact ever becomes permanently true".to_string(),

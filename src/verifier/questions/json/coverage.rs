@@ -17,7 +17,7 @@ pub struct CoverageObject {
     /// The goals that only a fault can put to the test, of a kind that was not allowed.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub needing_faults: Vec<String>,
-    /// The declared outputs that are empty in every outcome, while others are not.
+    /// The declared outputs that are empty in every outcome, if confluence is tested all the same.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub empty_outputs: Vec<String>,
 }

@@ -15,7 +15,7 @@ pub struct ExplanationObject {
 #[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct CodeObject {
     /// The code, such as `E0203`.
-    #[schemars(regex(pattern = "^[EW][0-9]{4}$"))]
+    #[schemars(regex(pattern = "^([EW][0-9]{4}|[a-z]+)$"))]
     pub code: &'static str,
     /// `error` or `warning`.
     pub severity: Level,

@@ -1,5 +1,5 @@
-//! Finds what a proof varies less than its author probably expects (semantics §1, *Assumptions*), so
-//! that the headline can say it.
+//! Finds what a proof varies less than its author probably expects (semantics §1, *Assumptions*),
+//! so that the headline can say it.
 
 use dedalus::program::{
     Atom, Destination, Expr, HeadTerm, InitialFact, Premise, Program, RelationId, Rule, RuleKind,

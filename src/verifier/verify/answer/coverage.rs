@@ -10,7 +10,8 @@ pub struct GoalCoverage {
     pub untested: Vec<UntestedGoal>,
     /// The goals that only a fault can put to the test, of a kind that was not allowed.
     pub needing_faults: Vec<Goal>,
-    /// The names of the declared outputs that are empty in every outcome, while others are not.
+    /// The names of the declared outputs that are empty in every outcome, if confluence is tested
+    /// all the same.
     pub empty_outputs: Vec<String>,
 }
 

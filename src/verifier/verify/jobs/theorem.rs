@@ -150,8 +150,8 @@ fn compute_model(
 }
 
 /// Returns the ultimate model of one fair run, which in a confluent instance is that of all runs.
-/// Returns `None` if the run does not reach a loop soon, or if the program is large and the question
-/// does not need the model.
+/// Returns `None` if the run does not reach a loop soon, or if the program is large and the
+/// question does not need the model.
 fn simulate_model(
     program: &Program,
     needs_model: bool,

@@ -61,7 +61,8 @@ test("a missing command is reported with its setting", async (context) => {
 
 test("the code lens opens the answer", async () => {
   const lenses = providers.get("registerCodeLensProvider");
-  const [{ command }] = await lenses.provideCodeLenses(document, token);
+  const repaired = open("file:///nowhere/repaired.ded", text.replace("wriet", "write"));
+  const [{ command }] = await lenses.provideCodeLenses(repaired, token);
   assert.equal(command.title, "Check");
   const answer = await commands.get(command.command)(...command.arguments);
   const [page] = await until("page", () => pages.length && pages);

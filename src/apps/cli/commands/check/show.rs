@@ -150,8 +150,8 @@ fn conclude(
 
 fn report_warnings(request: &CheckRequest<'_>, case: &CheckCase<'_>, session: &mut Session) {
     // `warnings` leaves out rules that never fire if `reported` has their code
-    // already. The list stays empty with `--deny`, which must see every warning, and with a range in
-    // `--const`, where the earlier codes may be about other values.
+    // already. The list stays empty with `--deny`, which must see every warning, and with a range
+    // in `--const`, where the earlier codes may be about other values.
     let mut reported = Vec::new();
     if session.request.denied.is_empty() && case.sizes.is_none() {
         reported.extend(session.diagnostics().iter().map(|earlier| codes::Code(earlier.code)));

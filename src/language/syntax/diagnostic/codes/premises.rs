@@ -98,7 +98,8 @@ codes! {
          declaration says. So each role\n\
          needs a member, no node has two roles, and the nodes without one are those that the \
          program names. A constant\n\
-         that sizes a role takes the size in the instance, which must then agree with `--const`.\n\n\
+         that sizes a role takes the size in the instance, which must then agree with \
+         `--const`.\n\n\
          wrong: --instance 'nodes x; client(x); server(x);'\n\
          right: --instance 'nodes x, y; client(x); server(y);'";
 }

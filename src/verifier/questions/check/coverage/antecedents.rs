@@ -265,7 +265,12 @@ impl NeedFinder<'_> {
                 alternatives.push(need);
             } else {
                 needs.push(self.possible_fact(rule, atom));
-                alternatives.push(self.inlined(rule, atom));
+                let selects_rows = !is_sure_premise && self.has_constant(atom);
+                alternatives.push(if selects_rows {
+                    self.any_fact(id, atom.span)
+                } else {
+                    self.inlined(rule, atom)
+                });
             }
         }
         needs.push(Need::Any(alternatives));
@@ -274,15 +279,21 @@ impl NeedFinder<'_> {
 
     /// Returns whether two atoms differ only in their variables and locations.
     fn are_alike(&self, atom: &Atom, other: &Atom) -> bool {
-        let id = self.program.original(atom.relation);
-        let constants = |atom: &Atom| {
-            let columns = atom.terms.iter().rev().take(self.program.relation(id).arity);
-            Vec::from_iter(columns.map(|term| match *term {
-                Term::Constant(value) => Some(value),
-                Term::Variable(_) | Term::Anonymous => None,
-            }))
-        };
-        self.program.original(other.relation) == id && constants(atom) == constants(other)
+        self.program.original(atom.relation) == self.program.original(other.relation)
+            && self.constants(atom).eq(self.constants(other))
+    }
+
+    fn has_constant(&self, atom: &Atom) -> bool {
+        self.constants(atom).any(|column| column.is_some())
+    }
+
+    /// Iterates over the columns of an atom, with the constants of those that have one.
+    fn constants(&self, atom: &Atom) -> impl Iterator<Item = Option<Value>> {
+        let arity = self.program.relation(self.program.original(atom.relation)).arity;
+        atom.terms[atom.terms.len() - arity..].iter().map(|term| match *term {
+            Term::Constant(value) => Some(value),
+            Term::Variable(_) | Term::Anonymous => None,
+        })
     }
 
     /// Like [`Self::premise`], but a view counts as the bodies of its rules, so that giving a name
@@ -373,9 +384,8 @@ impl NeedFinder<'_> {
         }
 
         // `error(timeout)` is the bad event itself if no rule derives a harmless kind of error.
-        let has_constant = columns.iter().any(|term| matches!(term, Term::Constant(_)));
         let mut writers = program.rules_deriving(id).filter(|rule| !rule.is_exact_persistence());
-        has_constant && writers.any(|writer| !self.writes_forbidden_facts(writer))
+        self.has_constant(atom) && writers.any(|writer| !self.writes_forbidden_facts(writer))
     }
 
     /// Returns whether all that a rule derives is the sole body of a rule for an invariant.

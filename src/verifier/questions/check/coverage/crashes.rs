@@ -18,12 +18,13 @@ use dedalus::program::{
     RelationId, Rule, RuleKind, Term, VariableId,
 };
 use dedalus::source::Span;
+use itertools::Itertools;
 use std::collections::BTreeSet;
 use verify::answer::UntestedGoal;
 use verify::problem::Goals;
 use verify::{Goal, Verdict};
 
-/// An atom of an observer rule that reads changing facts of a node.
+/// An atom of an observer rule that reads changing facts of a node, or misses static ones.
 #[derive(Clone, Copy)]
 struct NodeAtom<'p> {
     rule: &'p Rule,
@@ -46,9 +47,15 @@ pub(super) fn find(subject: &Subject<'_>, index: usize) -> Option<UntestedGoal> 
 
     let (atoms, rules) = node_atoms(program, property);
     let goals = Goals { outcome: false, properties: vec![index] };
-    atoms.iter().find_map(|atom| {
-        let node = exposed_node(program, atom, &atoms, &rules)?;
-        let variant = remembering(program, atom.relation, node, atom.span);
+    let exposed = |atom| Some((exposed_node(program, atom, &atoms, &rules)?, atom));
+    let premises = Vec::from_iter(atoms.iter().filter_map(exposed));
+    premises.iter().map(|&(node, _)| node).dedup().find_map(|node| {
+        // A crash hides all premises of its node at once.
+        let hidden = premises.iter().filter(|&&(other, _)| other == node).map(|&(_, atom)| atom);
+        let hidden = Vec::from_iter(hidden.unique_by(|atom| atom.relation));
+        let variant = hidden.iter().fold(program.clone(), |variant, atom| {
+            remembering(&variant, atom.relation, node, atom.span)
+        });
         if subject.prober.decide(&variant, goals.clone()) != Some(Verdict::Violated) {
             return None;
         }
@@ -59,13 +66,12 @@ pub(super) fn find(subject: &Subject<'_>, index: usize) -> Option<UntestedGoal> 
             }
             _ => ("a node".to_string(), "N".to_string()),
         };
+        let quoted = |atom: &&NodeAtom<'_>| format!("`{}`", program.source_name(atom.relation));
+        let names = hidden.iter().map(quoted).join(" and ");
         Some(UntestedGoal {
             goal: Goal::Property(index),
-            reason: format!(
-                "a crash of {whose} hides its facts of `{}`",
-                program.source_name(atom.relation)
-            ),
-            span: atom.span,
+            reason: format!("a crash of {whose} hides its facts of {names}"),
+            span: hidden[0].span,
             cause: None,
             help: format!(
                 "record these facts in a `history` relation, exempt such runs with \
@@ -98,7 +104,7 @@ fn node_atoms<'p>(program: &'p Program, property: &Property) -> (Vec<NodeAtom<'p
                 let is_premise = absence_helps != is_negated;
                 if program.relation(relation).observer {
                     worklist.push((relation, is_premise));
-                } else if !is_static[relation] {
+                } else if !is_static[relation] || is_negated {
                     atoms.push(NodeAtom { rule, relation, location, is_negated, is_premise, span });
                 }
             }
@@ -141,7 +147,6 @@ fn exposed_node(
         (_, &[only]) => Some(only),
         _ => None,
     };
-    let mut tests_of_crashes = rules.iter().flat_map(|rule| located_atoms(rule));
     let is_crashed = |relation| Some(relation) == program.environment.crashed;
     let Some(node) = node else {
         // A variable ranges over the running nodes, unless another atom gives it its values.
@@ -151,12 +156,13 @@ fn exposed_node(
         let ranges_over_all = atom.is_negated
             && atom.location != Term::Anonymous
             && !atom.rule.positive.iter().any(is_at_node);
-        let is_handled = tests_of_crashes.any(|(relation, ..)| is_crashed(relation));
+        let is_handled = located_atoms(atom.rule).any(|(relation, ..)| is_crashed(relation));
         return (ranges_over_all && !is_handled).then_some(Term::Anonymous);
     };
 
     let name = Term::Constant(program.node_value(node));
-    let is_handled = tests_of_crashes.any(|(relation, location, ..)| {
+    let mut all_located = rules.iter().flat_map(|rule| located_atoms(rule));
+    let is_handled = all_located.any(|(relation, location, ..)| {
         is_crashed(relation) && (location == name || !matches!(location, Term::Constant(_)))
     });
     // A crashed node owes nothing, and cannot disagree. The premise must oblige someone else.

@@ -27,7 +27,10 @@ pub(super) fn examine(subject: &Subject<'_>, known: Option<&Evidence>, found: &m
 
     let recurrence = recurrence(subject);
     let empty = empty_outputs(subject, &compared, &recurrence, known);
-    if empty.len() < compared.len() || has_stated_empty_outputs {
+    if empty.len() < compared.len()
+        || has_stated_empty_outputs
+        || may_be_drained(subject, &empty, &recurrence)
+    {
         if program.outputs_declared {
             let off = switched_off_relations(program, |rule| is_off_on_purpose(program, rule));
             let unexpected = empty.into_iter().filter(|id| !off.contains(id));
@@ -68,6 +71,17 @@ pub(super) fn examine(subject: &Subject<'_>, known: Option<&Evidence>, found: &m
     );
 }
 
+/// Returns whether a declared output that could keep its facts may have some for a while. That all
+/// runs get rid of them, as a queue does, is then a real result.
+fn may_be_drained(subject: &Subject<'_>, outputs: &[RelationId], recurrence: &Recurrence) -> bool {
+    let program = subject.program;
+    let lasting = outputs.iter().filter(|&&output| recurrence.is_recurrent(output));
+    let probes =
+        lasting.map(|&output| any_fact_probe(program, output, first_head(program, output)));
+    program.outputs_declared
+        && subject.truths(&Vec::from_iter(probes)).iter().any(|&truth| truth != BodyTruth::Never)
+}
+
 /// Returns what may hold forever, given that limited inputs and constant `once` rules stop.
 fn recurrence(subject: &Subject<'_>) -> Recurrence {
     let program = subject.program;
@@ -89,7 +103,10 @@ fn empty_outputs(
     known: Option<&Evidence>,
 ) -> Vec<RelationId> {
     let program = subject.program;
+    // A search for the verdict may skip the outcomes that differ only in inputs or choices.
+    let has_one_outcome = !program.compares_inputs() && program.choices.is_empty();
     if let Some(known) = known
+        && (has_one_outcome || known.models_complete)
         && let Some(certain) = &known.certain
     {
         let facts = certain.iter().chain(&known.chosen).chain(&known.undecided);
@@ -97,7 +114,7 @@ fn empty_outputs(
         return outputs.iter().copied().filter(|output| !filled.contains(output)).collect();
     }
 
-    // A theorem or a proof has answered. An output that no step has is in no outcome either.
+    // An output that no step has is in no outcome either.
     let (lasting, mut empty): (Vec<_>, Vec<_>) =
         outputs.iter().partition(|&&output| recurrence.is_recurrent(output));
     let probe = |&output: &RelationId| any_fact_probe(program, output, first_head(program, output));
@@ -122,8 +139,8 @@ fn advice_on_keeping(program: &Program, relation: RelationId) -> String {
 }
 
 /// Returns why a `converge` holds whatever its relation contains: there is only one replica, none
-/// can have it, or it becomes empty once no message, timer or input arrives. A table that rules happen to
-/// drain does not count, because it could keep its rows.
+/// can have it, or it becomes empty once no message, timer or input arrives. A table that rules
+/// happen to drain does not count, because it could keep its rows.
 pub(super) fn trivial_convergence(subject: &Subject<'_>, index: usize) -> Option<UntestedGoal> {
     let program = subject.program;
     let property = &program.properties[index];

@@ -33,7 +33,7 @@ use verify::{Evidence, Goal, Verdict};
 pub(super) fn find(subject: &Subject<'_>, known: Option<&Evidence>) -> Option<UntestedGoal> {
     let program = subject.program;
     // No race can hide in an outcome that is the same for all inputs.
-    let varies = known.is_none_or(Evidence::may_have_chosen_facts);
+    let varies = known.is_none_or(|known| !known.models_complete || known.may_have_chosen_facts());
     let unstated = program.outputs.iter().filter(|&&id| program.outcome_property(id).is_none());
     let matters = program.cone_of_influence(unstated.copied());
     if !varies || program.nodes.is_empty() {
