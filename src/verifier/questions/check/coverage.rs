@@ -23,7 +23,7 @@ use super::view::vacuous::never_fires;
 use antecedents::Antecedent;
 use classifier::Analysis;
 use dedalus::diagnostic::codes;
-use dedalus::program::{FaultLimits, Program, PropertyKind, RelationId, Rule};
+use dedalus::program::{FaultLimits, Program, Promise, Property, PropertyKind, RelationId, Rule};
 use dedalus::source::{SourceMap, Span};
 use explorer::reduction::Reductions;
 use model::PossibleFacts;
@@ -132,17 +132,14 @@ impl HoldingGoals<'_> {
 
         // A goal about recovery waits for a check with faults. That is fine beside other goals.
         let is_anything_tested = coverage.untested.len() < goals.count();
-        let Some((faults, options)) = missing_faults(program) else { return coverage };
-        if coverage.untested.is_empty() {
-            return coverage;
-        }
-        let faulty = Program { faults, ..program.clone() };
-        let with_faults = self.subject(&faulty, analysis, Depth::Runs);
         coverage.untested.retain_mut(|untested| {
             let Goal::Property(index) = untested.goal else { return true };
-            if !with_faults.is_seen_tested(index) {
-                return true;
-            }
+            let puts_to_test = |(faults, _): &(FaultLimits, String)| {
+                let faulty = Program { faults: faults.clone(), ..program.clone() };
+                self.subject(&faulty, analysis, Depth::Runs).is_seen_tested(index)
+            };
+            let mut candidates = missing_faults(program).into_iter().chain(network_faults(program));
+            let Some((_, options)) = candidates.find(puts_to_test) else { return true };
             untested.help = format!("add `{options}`, since only a fault can make it true");
             untested.cause = None;
             if is_anything_tested {
@@ -314,9 +311,13 @@ impl Subject<'_> {
 /// the program, and a stated outcome is examined as part of confluence.
 fn can_be_untested(program: &Program, goal: Goal) -> bool {
     let Goal::Property(index) = goal else {
-        // A program with only such claims gets the question of confluence without asking for it.
-        let has_own_goals = program.properties.iter().any(|it| !program.is_implicit_key(it));
-        return program.outputs_declared || !has_own_goals;
+        // A program that promises something about its rules gets the question of confluence
+        // without asking for it.
+        let is_about_rules = |property: &Property| match property.promise {
+            Some(Promise::Key(relation)) if program.relation(relation).is_edb() => false,
+            _ => !program.is_implicit_key(property),
+        };
+        return program.outputs_declared || !program.properties.iter().any(is_about_rules);
     };
     let property = &program.properties[index];
     property.promise.is_none()
@@ -355,4 +356,18 @@ fn missing_faults(program: &Program) -> Option<(FaultLimits, String)> {
         options.push("--crashes 1");
     }
     if options.is_empty() { None } else { Some((faults, options.join(" "))) }
+}
+
+/// Returns the limits with a lost message, and with a doubled one, unless they allow that already.
+/// Each comes with the option that adds it.
+fn network_faults(program: &Program) -> Vec<(FaultLimits, String)> {
+    let faults = &program.faults;
+    let mut more = Vec::new();
+    if faults.omissions == 0 {
+        more.push((FaultLimits { omissions: 1, ..faults.clone() }, "--omissions 1".into()));
+    }
+    if faults.duplications == 0 {
+        more.push((FaultLimits { duplications: 1, ..faults.clone() }, "--duplications 1".into()));
+    }
+    more
 }

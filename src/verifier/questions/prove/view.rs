@@ -75,7 +75,20 @@ fn proved(proof: &ProveCase<'_>) -> String {
     let instances = scope::all_instances(program, &answer.restrictions);
     let runs = view::coverage::conditions(program, &answer.goals, &answer.coverage);
     let lemmas = scope::except_lemmas(proof.unproved_lemmas(), "proved");
-    format!("{instances}, {}{runs}{lemmas}", claims.join(", and "))
+    format!("{instances}, {}{}{runs}{lemmas}", claims.join(", and "), excluded_faults(proof))
+}
+
+/// Names the faults that the program reads, but that the question has left out.
+fn excluded_faults(proof: &ProveCase<'_>) -> &'static str {
+    let (environment, faults) = (&proof.program.environment, &proof.program.faults);
+    let lacks_crashes = environment.crashed.is_some() && faults.crashes == 0;
+    let lacks_restarts = environment.restarted.is_some() && faults.restarts == 0;
+    match (lacks_crashes, lacks_restarts) {
+        (true, true) => ", if no node crashes or restarts",
+        (true, false) => ", if no node crashes",
+        (false, true) => ", if no node restarts",
+        (false, false) => "",
+    }
 }
 
 /// Says what goes wrong, and on which instance.

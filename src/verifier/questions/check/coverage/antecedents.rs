@@ -255,7 +255,11 @@ impl NeedFinder<'_> {
             let is_paired = atoms.iter().filter(|other| self.are_alike(atom, other)).count() > 1;
             let is_switched_off = self.switched_off.contains(&id);
             let is_sure_premise = is_paired || atoms.len() == 1;
-            if self.forbidden.contains(&id)
+            if self.is_fault(id) {
+                // A fault is never the bad event.
+                needs.push(self.any_fact(id, atom.span));
+                alternatives.push(NOTHING);
+            } else if self.forbidden.contains(&id)
                 || is_switched_off && !(is_sure_premise && self.is_only_goal)
             {
                 alternatives.push(NOTHING);
@@ -333,6 +337,11 @@ impl NeedFinder<'_> {
             self.antecedents[index].may_be_bad = true;
         }
         need
+    }
+
+    fn is_fault(&self, id: RelationId) -> bool {
+        let environment = &self.program.environment;
+        [environment.crashed, environment.restarted].contains(&Some(id))
     }
 
     fn is_excused(&self, id: RelationId) -> bool {

@@ -14,8 +14,8 @@ use super::Subject;
 use dedalus::program::environment::NOWHERE;
 use dedalus::program::placement::possible_locations;
 use dedalus::program::{
-    Atom, Expr, FaultLimits, HeadTerm, NegatedTerm, Program, Property, PropertyKind, Relation,
-    RelationId, Rule, RuleKind, Term, VariableId,
+    Atom, Expr, FaultLimits, Head, HeadTerm, NegatedTerm, Program, Property, PropertyKind,
+    Relation, RelationId, Rule, RuleKind, Term, VariableId,
 };
 use dedalus::source::Span;
 use itertools::Itertools;
@@ -31,6 +31,7 @@ struct NodeAtom<'p> {
     relation: RelationId,
     location: Term,
     is_negated: bool,
+    is_static: bool,
     /// Whether the property is easier to satisfy if the relation has no facts.
     is_premise: bool,
     span: Span,
@@ -74,7 +75,7 @@ pub(super) fn find(subject: &Subject<'_>, index: usize) -> Option<UntestedGoal> 
             span: hidden[0].span,
             cause: None,
             help: format!(
-                "record these facts in a `history` relation, exempt such runs with \
+                "record the event behind these facts in `history`, exempt such runs with \
                  `notin crashed(#{term})`, or name the nodes that can fail with `--faulty`"
             ),
         })
@@ -105,7 +106,15 @@ fn node_atoms<'p>(program: &'p Program, property: &Property) -> (Vec<NodeAtom<'p
                 if program.relation(relation).observer {
                     worklist.push((relation, is_premise));
                 } else if !is_static[relation] || is_negated {
-                    atoms.push(NodeAtom { rule, relation, location, is_negated, is_premise, span });
+                    atoms.push(NodeAtom {
+                        rule,
+                        relation,
+                        location,
+                        is_negated,
+                        is_static: is_static[relation],
+                        is_premise,
+                        span,
+                    });
                 }
             }
         }
@@ -166,7 +175,7 @@ fn exposed_node(
         is_crashed(relation) && (location == name || !matches!(location, Term::Constant(_)))
     });
     // A crashed node owes nothing, and cannot disagree. The premise must oblige someone else.
-    let obliges_others = all_atoms.iter().any(|other| {
+    let obliges_others = all_atoms.iter().filter(|other| !other.is_static).any(|other| {
         let is_same_node = other.location == name
             || std::ptr::eq(other.rule, atom.rule) && other.location == atom.location;
         !is_same_node && (!other.is_premise || other.relation != atom.relation)
@@ -178,8 +187,10 @@ fn exposed_node(
 /// of `premise` at `node` after its crash:
 ///
 /// ```text
+/// written(X) :- body;   // for each rule `premise(X)@next :- body;`
 /// history last;
 /// last(N, X) :- premise(#N, X), crashed(#N);
+/// last(N, X) :- written(#N, X), crashed(#N);
 /// remembered(#N, X) :- premise(#N, X);
 /// remembered(#N, X) :- last(N, X);
 /// ```
@@ -189,7 +200,14 @@ fn remembering(program: &Program, premise: RelationId, node: Term, span: Span) -
     let mut variant = Program { faults, ..program.clone() };
     let arity = program.relation(premise).arity;
 
-    // The new relations come before all others, so that any rule may negate them.
+    // History reads the facts of a step, which lack those that the last step leaves behind.
+    let written = variant.add_relation(Relation::derived("written premise".into(), arity, span));
+    for rule in program.rules_deriving(premise).filter(|rule| rule.kind == RuleKind::Inductive) {
+        let head = Head { relation: written, ..rule.head.clone() };
+        variant.rules.push(Rule { kind: RuleKind::Deductive, head, ..rule.clone() });
+    }
+
+    // The new observer relations come before all others, so that any rule may negate them.
     variant.observer_strata.iter_mut().for_each(|stratum| *stratum += 1);
     let mut add = |name: &str, arity| {
         let relation = Relation { observer: true, ..Relation::derived(name.into(), arity, span) };
@@ -231,10 +249,14 @@ fn remembering(program: &Program, premise: RelationId, node: Term, span: Span) -
     if node != Term::Anonymous {
         dying[0] = node;
     }
-    let record =
-        rule(last, stored(&dying), vec![(premise, dying.clone()), (crashed, vec![dying[0]])]);
+    let record = |source| {
+        let body = vec![(source, dying.clone()), (crashed, vec![dying[0]])];
+        let location = Some(dying[0]);
+        Rule { kind: RuleKind::Inductive, location, ..rule(last, stored(&dying), body) }
+    };
     variant.observers.extend([
-        Rule { kind: RuleKind::Inductive, location: Some(dying[0]), ..record },
+        record(premise),
+        record(written),
         rule(remembered, row.clone(), vec![(premise, row.clone())]),
         rule(remembered, row.clone(), vec![(last, stored(&row))]),
     ]);
