@@ -35,9 +35,11 @@ pub fn checked(text: &str) -> Checked {
     Source::text(text).alone().checked()
 }
 
-/// Returns a random program with comments that allow all its slips, so that a command accepts it.
+/// Returns a random program with comments that allow all its slips and untested goals, so that a
+/// command says whether its goals are true.
 pub fn allowing_slips(text: &str) -> String {
-    let allowable = codes::SLIPS.iter().map(|code| code.0).filter(|it| codes::lint(it).is_some());
+    let codes = codes::SLIPS.iter().chain([&codes::UNTESTED_GOAL]);
+    let allowable = codes.map(|code| code.0).filter(|it| codes::lint(it).is_some());
     let comment = format!("\n// allow: {}\n", Vec::from_iter(allowable).join(", "));
     let parsed = Source::text(text).alone().parse();
 

@@ -18,6 +18,7 @@ mod crashes;
 mod outcomes;
 mod racing_inputs;
 
+use super::vacuous::rules::contributing_rules;
 use super::vacuous::{dead_rules, never_given};
 use super::view::vacuous::never_fires;
 use antecedents::Antecedent;
@@ -269,6 +270,12 @@ impl Subject<'_> {
         met.extend(truths.iter().filter(|(_, truth)| *truth != BodyTruth::Never).map(key));
         let Antecedent { relation, span, reason, .. } =
             needs.first_failure(|index| !met.contains(&key(&truths[index])))?;
+
+        // The author knows that a rule on the way to this atom never fires.
+        let is_meant = |rule: &&Rule| self.sources.allows(codes::VACUOUS_PROPERTY, rule.span);
+        if contributing_rules(self.program, *relation).iter().any(is_meant) {
+            return None;
+        }
 
         let kind = self.program.properties[index].kind;
         let help = if kind == PropertyKind::Never {
