@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 /// The version that we test. Much older ones still link, but proofs must not rest on them.
-const MIN_VERSION: &str = "5.5";
+const MIN_VERSION: &str = "5.4";
 
 fn main() -> io::Result<()> {
     println!("cargo::rerun-if-changed=build.rs");

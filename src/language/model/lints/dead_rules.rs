@@ -169,46 +169,17 @@ impl<'p> PossibleFacts<'p> {
         Self::new(program, None, Firing::IfPossible)
     }
 
-    /// Like [`Self::of`], but only for the program's own instance: an input that has facts there
-    /// has no other values.
-    pub fn of_instance(program: &'p Program) -> Self {
-        let mut possible = Self::without_facts(program);
-        possible.add_given_facts(None);
-        let inputs = program.facts.iter().map(|given| &given.fact).filter(|fact| {
-            program.relation(fact.relation).is_edb() && !program.is_built_in(fact.relation)
-        });
-        for fact in inputs.clone() {
-            possible.columns[fact.relation] = None;
-        }
-        for fact in inputs {
-            let values = fact.values.iter().map(|&value| Values::of_constant(value, program));
-            possible.add(fact.relation, values.collect());
-        }
-        possible.apply_rules(Firing::IfPossible);
-        possible
-    }
-
     /// Returns `false` only if the body of a rule is never true.
     pub fn may_fire(&self, rule: &Rule) -> bool {
         self.obstacle(rule).is_none()
     }
 
-    /// `plain` adds the unknown facts.
+    /// Computes the least fixpoint, with a worklist of rules. `plain` adds the unknown facts.
     fn new(program: &'p Program, plain: Option<&Plain>, firing: Firing) -> Self {
-        let mut possible = Self::without_facts(program);
-        possible.add_given_facts(plain);
-        possible.apply_rules(firing);
-        possible
-    }
-
-    fn without_facts(program: &'p Program) -> Self {
         let columns = vec![None; program.relations.len()];
-        PossibleFacts { program, columns, arrivals: arrivals(program) }
-    }
+        let mut possible = PossibleFacts { program, columns, arrivals: arrivals(program) };
+        possible.add_given_facts(plain);
 
-    /// Computes the least fixpoint, with a worklist of rules.
-    fn apply_rules(&mut self, firing: Firing) {
-        let program = self.program;
         let rules = Vec::from_iter(program.all_rules());
         let mut readers = vec![Vec::new(); program.relations.len()];
         for (index, rule) in rules.iter().enumerate() {
@@ -218,16 +189,17 @@ impl<'p> PossibleFacts<'p> {
         let mut worklist = BTreeSet::from_iter(0..rules.len());
         while let Some(index) = worklist.pop_first() {
             let rule = rules[index];
-            let variables = match self.match_body(rule) {
+            let variables = match possible.match_body(rule) {
                 Ok(variables) => variables,
                 // A rule that only keeps facts adds no values.
                 Err(_) if firing == Firing::Always && !rule.is_exact_persistence() => unbound(rule),
                 Err(_) => continue,
             };
-            if self.add(rule.head.relation, self.head_values(rule, &variables)) {
+            if possible.add(rule.head.relation, possible.head_values(rule, &variables)) {
                 worklist.extend(&readers[rule.head.relation]);
             }
         }
+        possible
     }
 
     fn add_given_facts(&mut self, plain: Option<&Plain>) {

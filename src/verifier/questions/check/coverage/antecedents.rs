@@ -5,7 +5,7 @@
 //! `never fails() :- reply(failed);` is the bad event itself, which is meant never to happen. Its
 //! only antecedent is that there are replies at all. In `never stale() :- wrote(K), missed(K);`,
 //! either atom may be the bad event. So only one of them has to be true in some run, but the rules
-//! and the inputs must make both possible. A property is untested if each of its rules has an
+//! must make both possible. A property is untested if each of its rules has an
 //! antecedent that fails.
 //!
 //! Any violation makes the antecedents of some rule true, since they are positive atoms that its
@@ -35,7 +35,7 @@ const MAX_EXPANSIONS: usize = 256;
 pub(super) struct Antecedent {
     /// A rule whose body is true when it happens.
     probe: Rule,
-    /// Whether it only has to be possible, as far as the rules and the inputs tell.
+    /// Whether it only has to be possible, as far as the rules tell.
     pub may_be_bad: bool,
     /// The relation that it reads.
     pub relation: RelationId,
@@ -70,10 +70,7 @@ impl Needs {
         let needed = self.antecedents.iter().filter(|antecedent| !antecedent.may_be_bad);
         let probes = Vec::from_iter(needed.map(|antecedent| antecedent.probe.clone()));
         let mut probed = subject.truths(&probes).into_iter();
-        let possible = LazyCell::new(|| match subject.depth {
-            Depth::Runs => PossibleFacts::of_instance(subject.program),
-            Depth::Rules | Depth::Relations => PossibleFacts::of(subject.program),
-        });
+        let possible = LazyCell::new(|| PossibleFacts::of(subject.program));
 
         let mut truths = Vec::new();
         for antecedent in &self.antecedents {
@@ -326,7 +323,7 @@ impl NeedFinder<'_> {
         }
     }
 
-    /// Returns the need that the rules and the inputs do not rule out an atom.
+    /// Returns the need that the rules alone do not rule out an atom.
     fn possible_fact(&mut self, rule: &Rule, atom: &Atom) -> Need {
         let id = self.program.original(atom.relation);
         if self.is_excused(id) || self.program.is_helper(id) {

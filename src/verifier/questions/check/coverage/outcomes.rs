@@ -26,6 +26,14 @@ pub(super) fn examine(subject: &Subject<'_>, known: Option<&Evidence>, found: &m
     let (compared, chosen): (Vec<_>, Vec<_>) = outputs.into_iter().partition(is_compared);
 
     let recurrence = recurrence(subject);
+    if program.outputs_declared
+        && compared.iter().any(|&output| recurrence.is_recurrent(output))
+        && let Some(untested) = unkept_output(program, &compared, &recurrence)
+    {
+        found.untested.push(untested);
+        return;
+    }
+
     let empty = empty_outputs(subject, &compared, &recurrence, known);
     if empty.len() < compared.len()
         || has_stated_empty_outputs
@@ -69,6 +77,24 @@ pub(super) fn examine(subject: &Subject<'_>, known: Option<&Evidence>, found: &m
             }
         },
     );
+}
+
+/// Finds an output that is in no outcome because nothing keeps its facts, so that a race about it
+/// would go unnoticed beside the other outputs.
+fn unkept_output(
+    program: &Program,
+    outputs: &[RelationId],
+    recurrence: &Recurrence,
+) -> Option<UntestedGoal> {
+    let off = switched_off_relations(program, |rule| is_off_on_purpose(program, rule));
+    let &output = outputs.iter().find(|&&id| !recurrence.is_recurrent(id) && !off.contains(&id))?;
+    Some(UntestedGoal {
+        goal: Goal::Outcome,
+        reason: format!("nothing keeps the output `{}`", program.relation(output).name),
+        span: first_head(program, output),
+        cause: None,
+        help: advice_on_keeping(program, output),
+    })
 }
 
 /// Returns whether a declared output that could keep its facts may have some for a while. That all
