@@ -63,7 +63,7 @@ impl GroundSolver {
         params.set_bool("arith.propagate_eqs", false);
         params.set_u32("relevancy", 0);
 
-        solver.set_params(&params).expect("internal error: Z3 rejects a parameter");
+        solver.set_params(&params);
 
         // With a scope, Z3 keeps what it has learned from one query to the next.
         solver.push();
@@ -148,7 +148,7 @@ impl GroundSolver {
         self.solver.push();
         self.solver.assert(formula);
         let answer = self.check(max_work, budget);
-        self.solver.pop(1).expect("internal error: too few scopes");
+        self.solver.pop(1);
         answer
     }
 
@@ -210,7 +210,7 @@ impl GroundSolver {
             let millis_left = deadline.saturating_duration_since(Instant::now()).as_millis();
             params.set_u32("timeout", u32::try_from(millis_left).unwrap_or(u32::MAX).max(1));
         }
-        self.solver.set_params(&params).expect("internal error: Z3 rejects a parameter");
+        self.solver.set_params(&params);
 
         let count_before = self.resource_count();
         let result = self.solver.check_assumptions(assumptions);

@@ -74,8 +74,8 @@ pub fn try_satisfiable(
     };
     SOLVER.with(|solver| {
         solver.reset();
-        solver.set_params(&params).expect("internal error: Z3 rejects a parameter");
-        solver.load_smtlib2(script).ok()?;
+        solver.set_params(&params);
+        solver.from_string(script);
         if solver.get_assertions().len() != assertions {
             return None;
         }

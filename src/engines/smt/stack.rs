@@ -116,7 +116,7 @@ impl AssertionStack {
             constants,
             parsed: FxHashMap::default(),
         };
-        stack.solver.set_params(&fixed_params()).expect("internal error: Z3 rejects a parameter");
+        stack.solver.set_params(&fixed_params());
         let shared = stack.conjunction(assertions);
         stack.solver.assert(shared);
         stack
@@ -130,9 +130,7 @@ impl AssertionStack {
                     self.solver.push();
                     self.solver.assert(negation);
                 }
-                Request::Pop(count) => {
-                    self.solver.pop(count as u32).expect("internal error: too few scopes");
-                }
+                Request::Pop(count) => self.solver.pop(count as u32),
                 Request::Solve { conjuncts, work, budget } => {
                     let _ = solutions.send(self.solve(&conjuncts, work, &budget));
                 }
@@ -159,7 +157,7 @@ impl AssertionStack {
             SatResult::Unsat => Ok(None),
             SatResult::Unknown => Err(limit()),
         };
-        self.solver.pop(1).expect("internal error: too few scopes");
+        self.solver.pop(1);
         result
     }
 
@@ -186,8 +184,7 @@ impl AssertionStack {
         let declarations = self.constants.iter().map(|name| format!("(declare-const {name} Int)"));
         let assertions = texts.iter().map(|text| format!("(assert {text})"));
         self.parser.reset();
-        let script = String::from_iter(declarations.chain(assertions));
-        self.parser.load_smtlib2(script).expect("internal error: Z3 does not read a formula");
+        self.parser.from_string(String::from_iter(declarations.chain(assertions)));
 
         let formulas = self.parser.get_assertions();
         assert_eq!(formulas.len(), texts.len(), "internal error: Z3 does not read {texts:?}");
