@@ -17,7 +17,6 @@
 //! | [`persistence`] | Which relations are copied to the next step? |
 //! | [`idempotence`] | Which events could be persisted without breaking their handlers? |
 //! | [`strata`] | In which order does negation force relations to be evaluated? |
-//! | [`convergence`] | Does a `converge` hold only because its relation ends up empty? |
 //! | [`faultless`] | Can a rule fail with a runtime error? |
 //!
 //! As usual in Datalog, an *EDB* relation is an input, and an *IDB* relation is derived by rules.
