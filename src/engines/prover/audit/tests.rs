@@ -18,11 +18,11 @@ const PROGRAM: &str = "
     weight(#a, 10); peer(#a, b); ban(#b, a, 3)@1;
     assume never weight(#N, W), weight(#N, V), W > V + 700;
     heavy(W) :- weight(W), 2 * W > 101, W < 90;
-    claim(#P, N, W - 1)@async :- heavy(#N, W), peer(#N, P);
+    claim(#P, N, W - 1)@async :- heavy(#N, W), peer(#N, P); // allow: E0313 (in a mistranslation)
     vote(N, W)@next :- claim(N, W), notin ban(N, _);
     keep vote;
     best(max<W>) :- vote(_, W);
-    total(sum<W; N>) :- vote(N, W);
+    total(sum<W; N>) :- vote(N, W); // allow: E0211 (in a mistranslation)
     retry(W)@async :- best(W);
     delete retry(W)@next :- total(W), W != 7;
     may 2 resign(W) :- best(W), notin total(W);
