@@ -127,7 +127,7 @@ fn parse_options(
         None if arguments.full => Some(PlanKind::FullRewrite),
         None => None,
     };
-    let excludes_faults = arguments.faults.are_given();
+    let excludes_faults = arguments.faults.exclude_any();
     CoordinateOptions { prices, aims: arguments.aim.clone(), only, excludes_faults }
 }
 

@@ -139,6 +139,12 @@ impl FaultArguments {
         counts.iter().any(Option::is_some) || self.faulty.is_some()
     }
 
+    /// Returns whether an option says that some fault cannot happen.
+    pub(crate) fn exclude_any(&self) -> bool {
+        let counts = [self.omissions, self.crashes, self.restarts, self.duplications];
+        counts.contains(&Some(0)) || self.faulty.is_some()
+    }
+
     /// Returns the program with these limits on faults.
     ///
     /// # Errors

@@ -137,13 +137,18 @@ pub struct FaultLimits {
 impl FaultLimits {
     /// Returns the limits that allow one fault of each of these kinds, at any node.
     pub fn one_of_each(kinds: &[FaultKind]) -> Self {
-        let limit = |kind| u32::from(kinds.contains(&kind));
+        FaultLimits::default().with_one_of_each(kinds)
+    }
+
+    /// Returns these limits, raised where necessary to allow one fault of each of these kinds.
+    pub fn with_one_of_each(&self, kinds: &[FaultKind]) -> Self {
+        let limit = |kind| self.max(kind).max(u32::from(kinds.contains(&kind)));
         FaultLimits {
             omissions: limit(FaultKind::Omission),
             crashes: limit(FaultKind::Crash),
             restarts: limit(FaultKind::Restart),
             duplications: limit(FaultKind::Duplication),
-            nodes: None,
+            nodes: self.nodes.clone(),
         }
     }
 

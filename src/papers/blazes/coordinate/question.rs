@@ -14,7 +14,7 @@ use crate::keywords::CoordinateVerdict;
 use classifier::Class;
 use classifier::safety::Instability;
 use dedalus::diagnostic::{Diagnostic, codes};
-use dedalus::program::{FaultLimits, Feature, Program};
+use dedalus::program::{Feature, Program};
 use dedalus::schedule::parse::parse_fact;
 use explorer::reduction::Reductions;
 use itertools::Itertools;
@@ -59,8 +59,8 @@ pub struct CoordinateOptions {
     pub aims: Vec<String>,
     /// The only kind of plan to try.
     pub only: Option<PlanKind>,
-    /// Whether settings without faults mean that none can happen. Otherwise, a rewrite should also
-    /// survive the single faults that the program survives.
+    /// Whether only the faults of the settings can happen. Otherwise, a rewrite should also survive
+    /// the single faults that the program survives.
     pub excludes_faults: bool,
 }
 
@@ -405,7 +405,7 @@ impl Coordination {
     ) -> Rewrites {
         let kinds = cheapest.robustness.curable_faults();
         let PlanResult::Found(fragile) = &cheapest.answered.outcome else { return cheapest };
-        if kinds.is_empty() || self.options.excludes_faults || cheapest.program.faults.allow_any() {
+        if kinds.is_empty() || self.options.excludes_faults {
             return cheapest;
         }
         let fragile_plan = plan_name(&cheapest.program, &cheapest.answered.channels, &fragile.plan);
@@ -414,7 +414,7 @@ impl Coordination {
         let budget = Budget { max_transitions, ..budget.with_half_the_time() };
         let single_kinds = kinds.chunks(1);
         for tried in std::iter::once(&kinds[..]).chain(single_kinds).unique() {
-            let faults = FaultLimits::one_of_each(tried);
+            let faults = cheapest.program.faults.with_one_of_each(tried);
             let program = Program { faults, ..cheapest.program.clone() };
             let Ok(found) = self.search_rewrites(program, settings, &budget, watch) else {
                 continue;
