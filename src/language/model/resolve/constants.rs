@@ -6,7 +6,7 @@
 use super::own_node;
 use super::role_sizes::{self, SizeConstant};
 use super::roles::DeclaredRole;
-use super::switches::{Switch, unknown_override};
+use super::switches::{Switch, unknown_override, unread_override};
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::source::{SourceMap, Span};
 use dedalus::value::Constant;
@@ -74,6 +74,9 @@ impl ConstDefinitions {
             let declared =
                 declared.symbol().and_then(|alias| values.get(alias)).unwrap_or(declared);
             diagnostics.extend(unknown_override(trees, &switches, name, declared));
+            if values.get(name) != Some(declared) {
+                diagnostics.extend(unread_override(trees, name, bindings[name].span));
+            }
         }
         switches.retain(Switch::is_off_on_purpose);
 

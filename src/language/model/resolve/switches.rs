@@ -71,6 +71,17 @@ impl<'a> Switch<'a> {
     }
 }
 
+/// Reports a `--const` that gives a new value to a name that nothing reads. `span` is where the
+/// program declares it.
+pub(super) fn unread_override(trees: &[Ast], name: &str, span: Span) -> Option<Diagnostic> {
+    if count_uses(trees, name) > 0 {
+        return None;
+    }
+    let message = format!("`--const` changes `{name}`, which the program never reads");
+    let error = Diagnostic::at(codes::IDLE_SWITCH_VALUE, span, message, "only declared");
+    Some(error.help(format!("write `{name}` in place of its value, or leave out the option")))
+}
+
 /// Reports a `--const` that has replaced the `declared` value of `name`, if the program uses that
 /// name only in switches, and none of them has the new value. That is an error if it changes no
 /// switch. Otherwise it may select any other value on purpose, and gets a warning if in doubt.

@@ -126,7 +126,9 @@ codes! {
     IDLE_SWITCH_VALUE = "E2143" | "W2143", "a `--const` that changes nothing",
         "A condition such as `bug == no_fencing` lets a constant switch a rule on or off. \
          The program uses this constant\n\
-         only in such conditions, and the new value changes none of them, so check its spelling.";
+         only in such conditions, and the new value changes none of them, so check its spelling. \
+         It is also an error\n\
+         to give a new value to a constant that nothing reads.";
 
     NO_TIMERS = "W2103", "`timely` in a program without timers",
         "`timely` says that timers are eventually slower than messages. \
