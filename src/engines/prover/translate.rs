@@ -104,6 +104,7 @@ fn translate_items<'p>(program: &'p Program, is_wanted: &[bool]) -> Translator<'
         restated_lemmas: _,
         ranks: _,
         constants: _,
+        narrowing_options: _,
         valuation: _,
         untested_lemmas: _,
         read_when_switched_on: _,

@@ -201,6 +201,7 @@ fn lower_rules<'f>(
         properties: goals.properties,
         premises: Premises {
             constants: definitions.used.clone(),
+            narrowing_options: options.narrowing_options(),
             read_when_switched_on: removed.iter().flat_map(|rule| rule.reads()).collect(),
             ..Premises::default()
         },

@@ -50,6 +50,28 @@ pub struct ResolveOptions {
     pub gap: Option<&'static Unsupported>,
 }
 
+impl ResolveOptions {
+    /// Returns the options that leave out runs or outputs, as a command line spells them.
+    pub(crate) fn narrowing_options(&self) -> Vec<String> {
+        let mut options = Vec::new();
+        match self.order {
+            Some(DeliveryOrder::Fifo) => options.push("--network fifo".to_string()),
+            Some(DeliveryOrder::Causal) => options.push("--network causal".to_string()),
+            Some(DeliveryOrder::Any) | None => {}
+        }
+        if self.serial == Some(true) {
+            options.push("--delivery one".to_string());
+        }
+        if let Some(steps) = self.drift {
+            options.push(format!("--drift {steps}"));
+        }
+        if let Some(outputs) = &self.outputs {
+            options.push(format!("--compare {}", outputs.join(",")));
+        }
+        options
+    }
+}
+
 /// The maximum number of faults of each kind in a run ([`dedalus::program::FaultLimits`]).
 #[derive(Debug, Clone, Default)]
 pub struct FaultOptions {

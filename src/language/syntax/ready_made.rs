@@ -26,6 +26,10 @@ pub const PUBLIC_RELATIONS: [&str; 8] = [
     "reads_backward",
 ];
 
+/// The relations of the properties that say what a read may return.
+pub const CONSISTENCY_MODELS: [&str; 3] =
+    ["not_linearizable", "misses_own_write", "reads_backward"];
+
 /// The help for an include that seems to mean a ready-made property, but names none.
 pub(super) const UNKNOWN_NAME_HELP: &str = "the ready-made properties are \
     `watershed/linearizable`, `watershed/read-your-writes` and `watershed/monotonic-reads`";

@@ -18,7 +18,8 @@ impl Answer for ReclaimCase<'_> {
             ReclaimVerdict::Inconclusive => {
                 self.answer.bound.map_or(Exit::Inconclusive, Exit::at_limit)
             }
-            _ => Exit::No,
+            ReclaimVerdict::Vacuous => Exit::Inconclusive,
+            ReclaimVerdict::Nothing | ReclaimVerdict::Violated => Exit::No,
         }
     }
 

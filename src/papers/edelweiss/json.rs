@@ -18,8 +18,8 @@ pub struct ReclaimObject {
     /// The source files of the program, as the user wrote them.
     pub program: Vec<String>,
     /// `derived` if some logs lose entries, `nothing` if none can, `violated` if the program does
-    /// not keep a declared `key` or `seal` or if only the new one fails with a restart, or
-    /// `inconclusive` if a limit stopped a check.
+    /// not keep a declared `key` or `seal` or if only the new one fails with a restart,
+    /// `vacuous` if no log ever has an entry, or `inconclusive` if a limit stopped a check.
     pub verdict: ReclaimVerdict,
     /// `bound:` and the limit that stopped a check. `null` if there is none.
     pub basis: Option<String>,

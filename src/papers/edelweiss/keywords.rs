@@ -7,6 +7,7 @@ questions::keywords! {
         Derived = "derived",
         Nothing = "nothing",
         Violated = "violated",
+        Vacuous = "vacuous",
         Inconclusive = "inconclusive",
     }
     /// Why `reclaim` cannot free a relation.

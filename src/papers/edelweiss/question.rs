@@ -30,6 +30,7 @@ use syntax::ast::{Atom, Declaration, Item, ItemKind, Literal};
 use verify::problem::Goals;
 
 use itertools::Itertools;
+use questions::check::coverage::is_allowed;
 use questions::equiv::question::{
     self as equiv, DistinguishingRun, EquivRequirement, OutcomeComparison,
 };
@@ -43,7 +44,7 @@ use verify::plan::StopCondition;
 use verify::read::{AnalyzedProgram, ReadResult, read_model};
 use verify::scheduler::SUDDEN_LIMITS;
 use verify::ultimate_models::ExhaustiveOptions;
-use verify::{Basis, Problem, RuntimeFailure, decide};
+use verify::{Basis, Goal, Problem, RuntimeFailure, decide};
 
 /// The limit for each search that compares the answers for a property.
 const PROPERTY_TRANSITIONS: usize = 50_000;
@@ -136,6 +137,8 @@ pub struct ReclaimAnswer {
     pub checks: Option<ReclaimChecks>,
     /// For each node, how the programs compare if it restarts. Empty if an earlier check failed.
     pub restarts: Vec<(String, FaultComparison)>,
+    /// Whether the instance has nothing to reclaim, so that the comparisons say nothing.
+    pub is_vacuous: bool,
     /// The limit that stopped a check.
     pub bound: Option<Bound>,
 }
@@ -149,11 +152,12 @@ impl ReclaimAnswer {
             storage_after: None,
             checks: None,
             restarts: Vec::new(),
+            is_vacuous: false,
             bound: None,
         }
     }
 
-    /// Returns the verdict: `derived`, `nothing`, `violated` or `inconclusive`.
+    /// Returns the verdict: `derived`, `nothing`, `violated`, `vacuous` or `inconclusive`.
     pub fn verdict(&self) -> ReclaimVerdict {
         if !self.broken.is_empty() || self.fatal_restart().is_some() {
             ReclaimVerdict::Violated
@@ -161,6 +165,8 @@ impl ReclaimAnswer {
             ReclaimVerdict::Inconclusive
         } else if self.written.plan.freed.is_empty() {
             ReclaimVerdict::Nothing
+        } else if self.is_vacuous {
+            ReclaimVerdict::Vacuous
         } else {
             ReclaimVerdict::Derived
         }
@@ -180,7 +186,9 @@ impl ReclaimAnswer {
         let text = &self.written.text;
         match self.verdict() {
             ReclaimVerdict::Derived => Some(text.clone()),
-            ReclaimVerdict::Inconclusive => Some(format!("// not fully checked\n{text}")),
+            ReclaimVerdict::Vacuous | ReclaimVerdict::Inconclusive => {
+                Some(format!("// not fully checked\n{text}"))
+            }
             _ => None,
         }
     }
@@ -614,6 +622,9 @@ pub fn reclaim(
     }
     if answer.verdict() == ReclaimVerdict::Derived {
         answer.restarts = compare_restarts(program, &answer.written, options.instance, budget);
+        let stores_nothing =
+            answer.storage_before.as_ref().is_some_and(|it| it.is_exact && it.peak == 0);
+        answer.is_vacuous = stores_nothing && !is_allowed(&model.sources, program, Goal::Outcome);
     }
     Ok(answer)
 }

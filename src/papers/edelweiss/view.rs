@@ -241,7 +241,13 @@ pub fn headline(case: &ReclaimCase<'_>) -> Headline {
     }
 
     let (tone, meaning) = match answer.verdict() {
-        ReclaimVerdict::Derived => (Tone::Good, describe_freed_logs(case)),
+        ReclaimVerdict::Derived => {
+            (Tone::Good, describe_freed_logs(case) + &view::scope::given_options(case.program))
+        }
+        ReclaimVerdict::Vacuous => {
+            let meaning = "the new program was not put to the test, because no log has an entry";
+            (Tone::Open, meaning.to_string())
+        }
         ReclaimVerdict::Nothing => {
             (Tone::Open, "no stored relation can lose more facts than it does".to_string())
         }
@@ -284,7 +290,7 @@ fn describe_freed_logs(case: &ReclaimCase<'_>) -> String {
 pub fn document<'a>(case: &'a ReclaimCase<'a>) -> Document<'a> {
     let answer = case.answer;
     let mut rows = Vec::new();
-    if answer.verdict() == ReclaimVerdict::Inconclusive {
+    if matches!(answer.verdict(), ReclaimVerdict::Vacuous | ReclaimVerdict::Inconclusive) {
         rows.push(LabeledRow::new("rewrite", describe_freed_logs(case)));
     }
     if let (Some(before), Some(after)) = (&answer.storage_before, &answer.storage_after) {
@@ -326,6 +332,10 @@ pub fn document<'a>(case: &'a ReclaimCase<'a>) -> Document<'a> {
         let no_next_steps = &[];
         parts.push(view::next(commands, no_next_steps));
     }
+    if answer.verdict() == ReclaimVerdict::Vacuous {
+        let step = "give the program some inputs; if this is meant, write `// allow: vacuous`";
+        parts.push(view::next(Vec::new(), &[step.to_string()]));
+    }
     parts.extend(
         listings(case).into_iter().map(|part| part.with_visibility(PartVisibility::OnPage)),
     );
@@ -336,7 +346,7 @@ pub fn document<'a>(case: &'a ReclaimCase<'a>) -> Document<'a> {
 fn listings<'a>(case: &ReclaimCase<'a>) -> Vec<DocumentPart<'a>> {
     let original = Block::Program(case.sources, Vec::new());
     let mut parts = vec![DocumentPart::new("program", vec![original])];
-    if matches!(case.answer.verdict(), ReclaimVerdict::Derived | ReclaimVerdict::Inconclusive) {
+    if case.answer.text().is_some() {
         let text = &case.answer.written.text;
         let note = Block::Text("The lines marked + are new.".into());
         let listing = Block::Marked(text, questions::rewrite::new_lines(case.sources, text));

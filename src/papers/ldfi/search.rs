@@ -49,6 +49,7 @@ use semantics::rounds::global::RoundProgram;
 use semantics::rounds::specification::{FaultSet, Specification};
 use semantics::rounds::{RoundError, SynchronousRun, run};
 use std::collections::BTreeSet;
+use verify::answer::GoalCoverage;
 
 /// A question about the fault tolerance of a program.
 #[derive(Debug, Clone, Copy)]
@@ -138,6 +139,8 @@ pub struct FaultsAnswer {
     pub counterexamples: Vec<FaultCounterexample>,
     /// Whether these are all minimal counterexamples.
     pub complete: bool,
+    /// The invariants that were not put to the test, after [`Self::assess_coverage`].
+    pub coverage: GoalCoverage,
     /// Search statistics.
     pub statistics: FaultSearchStatistics,
 }
@@ -147,7 +150,9 @@ impl FaultsAnswer {
     pub(crate) fn may_lack_rounds(&self) -> bool {
         let is_bad = self.counterexamples.first().is_some_and(|first| first.faults.is_empty());
         match self.verdict {
-            LdfiVerdict::Vacuous(vacuity) => vacuity != RoundsVacuity::NothingToLose,
+            LdfiVerdict::Vacuous(vacuity) => {
+                matches!(vacuity, RoundsVacuity::NothingDemanded | RoundsVacuity::NothingAchieved)
+            }
             _ => is_bad && self.failure_free.violation.is_none(),
         }
     }
@@ -269,6 +274,7 @@ impl Investigation<'_> {
             failure_free,
             counterexamples: Vec::new(),
             complete: true,
+            coverage: GoalCoverage::default(),
             statistics: FaultSearchStatistics { runs: 1, ..FaultSearchStatistics::default() },
         }
     }

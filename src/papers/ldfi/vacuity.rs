@@ -1,9 +1,14 @@
 //! Why a search without a counterexample may have put nothing to the test (semantics §5).
 
+use crate::{FaultsAnswer, LdfiVerdict};
 use dedalus::program::{Program, RelationId};
+use questions::check::coverage::{CoveredInstances, HoldingGoals};
+use semantics::budget::Budget;
 use semantics::rounds::SynchronousRun;
 use semantics::rounds::specification::{CrashMode, Specification};
 use std::collections::BTreeSet;
+use verify::problem::Goals;
+use verify::read::AnalyzedProgram;
 
 /// The reason for the verdict `vacuous`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -15,6 +20,31 @@ pub enum RoundsVacuity {
     NothingAchieved,
     /// Faults were asked for, but none within the bounds can affect a goal.
     NothingToLose,
+    /// The rules show that a `never` cannot fail, as [`FaultsAnswer::coverage`] explains.
+    UntestedInvariant,
+}
+
+impl FaultsAnswer {
+    /// Withdraws a certificate if an invariant of the program was not put to the test. Only the
+    /// rules can show that, because the searches of `check` are about asynchronous runs.
+    pub fn assess_coverage(&mut self, model: &AnalyzedProgram, budget: &Budget) {
+        if self.verdict != LdfiVerdict::Certified {
+            return;
+        }
+        let properties = (0..model.program.properties.len()).collect();
+        let holding = HoldingGoals {
+            model,
+            goals: &Goals { outcome: false, properties },
+            instances: CoveredInstances::All,
+            reductions: Default::default(),
+            transitions: 0,
+            budget,
+        };
+        self.coverage = holding.coverage();
+        if !self.coverage.untested.is_empty() {
+            self.verdict = LdfiVerdict::Vacuous(RoundsVacuity::UntestedInvariant);
+        }
+    }
 }
 
 /// Returns whether a specification asks for any fault. With an EFF of 0 or 1 it asks for no

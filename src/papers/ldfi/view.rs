@@ -127,6 +127,9 @@ fn describe_vacuity(
             let within = describe_limits(specification);
             format!("no fault can affect the specification within {within}, because {reason}")
         }
+        RoundsVacuity::UntestedInvariant => {
+            view::coverage::untested(program, &answer.coverage.untested[0], "")
+        }
     }
 }
 
@@ -242,9 +245,9 @@ pub fn document<'a>(case: &FaultsCase<'a>) -> Document<'a> {
     );
     Document {
         headline: headline(program, question, answer),
+        summary: view::coverage::summary(program, case.sources, &answer.coverage),
         parts,
         statistics,
-        ..Document::default()
     }
 }
 
@@ -265,6 +268,9 @@ fn next_step<'a>(case: &FaultsCase<'_>) -> Option<DocumentPart<'a>> {
             wider.unwrap_or_else(|| "allow more rounds (`--eot`)".to_string()),
             "to ask only about the run without faults, use `--eff 0 --crashes 0`".to_string(),
         ],
+        LdfiVerdict::Vacuous(RoundsVacuity::UntestedInvariant) => {
+            view::coverage::next_steps(case.program, &case.answer.coverage)
+        }
         // A sweep without crashes looks more exhaustive than it is.
         LdfiVerdict::Certified if case.sweep.is_some() && crashes == 0 => {
             vec!["no node crashed in this sweep, so try it with `--crashes 1`".to_string()]

@@ -139,6 +139,9 @@ pub struct Premises {
     /// The relations in the bodies of rules that were removed, because a constant switches them off
     /// and their heads are inputs without them.
     pub read_when_switched_on: Vec<RelationId>,
+    /// The options that leave out runs or outputs, as in `--network fifo`. Unlike declarations,
+    /// they are not in the program's text, so a yes has to name them.
+    pub narrowing_options: Vec<String>,
     /// The values that the unknown inputs were given, if the text of the program has any.
     pub valuation: Option<AppliedValuation>,
 }

@@ -6,6 +6,7 @@
 //! untested if
 //!
 //! - something that each violation needs never happens ([`antecedents`]),
+//! - what a liveness property waits to see gone [passes by itself](passing_premises),
 //! - there is nothing for runs or replicas to differ in ([`outcomes`]),
 //! - a race decides which inputs are possible ([`racing_inputs`]), or
 //! - a crash hides its premise ([`crashes`]).
@@ -16,6 +17,7 @@
 mod antecedents;
 mod crashes;
 mod outcomes;
+mod passing_premises;
 mod racing_inputs;
 
 use super::vacuous::rules::contributing_rules;
@@ -239,8 +241,10 @@ impl Subject<'_> {
     ) -> GoalCoverage {
         let mut coverage = GoalCoverage::default();
         for &index in &goals.properties {
-            let untested = outcomes::trivial_convergence(self, index);
-            coverage.untested.extend(untested.or_else(|| self.failed_antecedent(index, met)));
+            let untested = outcomes::trivial_convergence(self, index)
+                .or_else(|| self.failed_antecedent(index, met))
+                .or_else(|| passing_premises::find(self, index));
+            coverage.untested.extend(untested);
         }
         if goals.outcome {
             outcomes::examine(self, known, &mut coverage);
@@ -294,7 +298,9 @@ impl Subject<'_> {
 
     /// Returns whether runs are known in which all that a violation of a property needs happens.
     fn is_seen_tested(&self, index: usize) -> bool {
-        if outcomes::trivial_convergence(self, index).is_some() {
+        if outcomes::trivial_convergence(self, index).is_some()
+            || passing_premises::find(self, index).is_some()
+        {
             return false;
         }
         let needs = antecedents::of_property(self, &self.program.properties[index]);

@@ -23,7 +23,7 @@ pub fn headline(case: &EquivCase) -> Headline {
     let condition = if has_inputs(case) { " for the same inputs" } else { "" };
     let exception =
         if case.unmatched.is_empty() { "" } else { ", in the relations that they share" };
-    let (tone, meaning) = match &compared.comparison {
+    let (tone, mut meaning) = match &compared.comparison {
         OutcomeComparison::Same if compared.requirement == EquivRequirement::Refines => {
             let [first, second] = [0, 1].map(|side| files(case, side));
             (
@@ -54,6 +54,12 @@ pub fn headline(case: &EquivCase) -> Headline {
             (Tone::Bad, meaning)
         }
     };
+    if matches!(compared.comparison, OutcomeComparison::Same) {
+        meaning += &view::scope::given_options(&case.sides[0].program);
+        if case.sides.iter().any(|side| side.program.properties_declared) {
+            meaning += "; their properties are not checked";
+        }
+    }
     Headline::new(case.verdict(), tone, meaning)
 }
 

@@ -5,7 +5,7 @@ use crate::json::Statistics;
 use crate::keywords::{Survival, ToleranceVerdict};
 use crate::series::Counterexample;
 use crate::view::{self, MAX_GOALS, MAX_NAMES, advice, coverage, scope};
-use dedalus::program::{Fault, FaultKind, PropertyKind};
+use dedalus::program::{Fault, FaultKind, Program, PropertyKind};
 use itertools::Itertools;
 use render::document::{Block, Document, DocumentPart, Headline, LabeledRow, PartVisibility, Text};
 use render::style::Tone;
@@ -48,7 +48,7 @@ pub fn headline(table: &FaultTable) -> Headline {
                 && table.goals.outcome == program.asks_for_confluence();
             let goals = if is_everything { "all goals" } else { "the goals in this table" };
             let conditions = coverage::conditions(program, &table.goals, &table.coverage);
-            (Tone::Good, format!("{goals} hold with {faults}{conditions}"))
+            (Tone::Good, format!("{goals} hold with {faults}{}{conditions}", at_faulty(program)))
         }
         ToleranceVerdict::Vacuous => {
             (Tone::Open, coverage::untested(&table.model.program, &table.coverage.untested[0], ""))
@@ -60,6 +60,12 @@ pub fn headline(table: &FaultTable) -> Headline {
         }
     };
     Headline::new(verdict, tone, meaning)
+}
+
+/// Names the nodes that can fail, unless all can.
+fn at_faulty(program: &Program) -> String {
+    let Some(nodes) = &program.faults.nodes else { return String::new() };
+    format!(" (faulty: {})", nodes.iter().map(|&node| program.show_node(node)).join(", "))
 }
 
 fn describe_failures(table: &FaultTable) -> String {

@@ -56,7 +56,7 @@ pub fn next_steps(program: &Program, coverage: &GoalCoverage) -> Vec<String> {
 /// Returns the end of the headline of a yes: the runs and nodes that it is about, and the parts of
 /// it that are empty.
 pub fn conditions(program: &Program, goals: &Goals, coverage: &GoalCoverage) -> String {
-    let mut text = scope::once_inputs_stop(program, goals).to_string();
+    let mut text = scope::given_options(program) + scope::once_inputs_stop(program, goals);
     let mut properties = goals.properties.iter().map(|&index| &program.properties[index]);
     let is_about_the_end = goals.outcome || properties.any(|property| property.kind.is_eventual());
     if program.faults.crashes > 0 && is_about_the_end {

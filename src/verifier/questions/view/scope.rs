@@ -35,6 +35,14 @@ pub fn all_instances(program: &Program, restrictions: &BTreeSet<Restriction>) ->
     text + without_errors(program)
 }
 
+/// Returns the end of a yes that names the options without which it may be false.
+pub fn given_options(program: &Program) -> String {
+    match &program.premises.narrowing_options[..] {
+        [] => String::new(),
+        options => format!(", given `{}`", options.join(" ")),
+    }
+}
+
 /// Returns the condition of a proof that no rule fails, unless the rules alone show that.
 pub(crate) fn without_errors(program: &Program) -> &'static str {
     if is_faultless_in_all_instances(program) { "" } else { ", in runs without errors" }

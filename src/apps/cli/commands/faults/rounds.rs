@@ -107,10 +107,10 @@ pub(super) fn run(
     } else {
         specification
     };
-    let AnalyzedProgram { sources, program, .. } =
-        load(settings, &arguments.property, &shortest, session)?;
+    let model = load(settings, &arguments.property, &shortest, session)?;
+    let AnalyzedProgram { sources, program, .. } = &model;
     let mut fact_to_explain = match &arguments.rounds.why {
-        Some(text) => Some(parse_global_fact(&program, "--why", text)?),
+        Some(text) => Some(parse_global_fact(program, "--why", text)?),
         None => None,
     };
 
@@ -127,32 +127,33 @@ pub(super) fn run(
         max_lineage_runs: MAX_LINEAGE_RUNS,
     };
     let runtime_error = |failure: &ldfi::FailedRun| {
-        Error::new(&sources, [diagnostics::runtime_error(&program, failure)])
+        Error::new(sources, [diagnostics::runtime_error(program, failure)])
     };
-    let (question, answer, sweep) = if arguments.rounds.sweep {
-        let sweep =
-            sweep(&program, &question, budget).map_err(|failure| runtime_error(&failure))?;
+    let (question, mut answer, sweep) = if arguments.rounds.sweep {
+        let sweep = sweep(program, &question, budget).map_err(|failure| runtime_error(&failure))?;
         (sweep.question, sweep.answer.clone(), Some(sweep))
     } else {
         let answer =
-            investigate(&program, &question, budget).map_err(|failure| runtime_error(&failure))?;
+            investigate(program, &question, budget).map_err(|failure| runtime_error(&failure))?;
         (question, answer, None)
     };
 
-    let skipped = ldfi::skipped_goals(&program, &sources);
+    let skipped = ldfi::skipped_goals(program, sources);
     if answer.verdict == LdfiVerdict::Certified && !skipped.is_empty() {
-        return Err(Error::new(&sources, skipped));
+        return Err(Error::new(sources, skipped));
     }
+    answer.assess_coverage(&model, budget);
 
     // A web page explains a counterexample even without `--why`.
     if fact_to_explain.is_none() && arguments.page.format == Format::Html {
         fact_to_explain = first_lost_fact(&answer);
     }
     let why = fact_to_explain
-        .and_then(|fact| explain(&program, &question, &answer, fact, budget, session));
-    let warning = diagnostics::check_failure_free_run(&program, &answer);
+        .and_then(|fact| explain(program, &question, &answer, fact, budget, session));
+    let warning = diagnostics::check_failure_free_run(program, &answer);
     session.report_without_span(warning.as_slice());
 
+    let AnalyzedProgram { sources, program, .. } = model;
     let answer = FaultsReport { files: names, sources, program, question, answer, sweep, why };
     Ok(session.print_answer(&answer))
 }

@@ -53,15 +53,17 @@ pub(crate) fn document<'a>(
 }
 
 fn headline(answer: &Coordination, searched: &DeclarationAnswer) -> Headline {
+    let options = view::scope::given_options(&answer.model.program);
     let (tone, meaning) = match (&searched.result, answer.bound) {
         (DeclarationResult::Works(plan), _) if plan.declarations.is_empty() => {
-            (Tone::Good, "all goals hold without a plan".to_string())
+            (Tone::Good, format!("all goals hold without a plan{options}"))
         }
         (DeclarationResult::Works(plan), _) if !searched.warnings.is_empty() => {
-            (Tone::Open, format!("all goals hold with `{}`, but not every rule fires", plan.name()))
+            let plan = plan.name();
+            (Tone::Open, format!("all goals hold with `{plan}`{options}, but not every rule fires"))
         }
         (DeclarationResult::Works(plan), _) => {
-            (Tone::Good, format!("all goals hold with `{}`", plan.name()))
+            (Tone::Good, format!("all goals hold with `{}`{options}", plan.name()))
         }
         (DeclarationResult::Open(_, first), latest) => {
             let bound = latest.unwrap_or(*first);

@@ -18,10 +18,11 @@ use render::words::{conjoined, show_facts};
 /// Returns the first line of the answer.
 fn headline(case: &CoordinateCase<'_>) -> Headline {
     let verdict = case.verdict();
+    let options = view::scope::given_options(case.program);
     if let Some(chosen) = case.chosen() {
         let fatal = case.robustness.regressions.iter().map(|regression| regression.kind.name());
         let fatal = fatal.map(|kind| format!("no {kind}")).collect_vec();
-        let mut meaning = case.title(chosen);
+        let mut meaning = case.title(chosen) + &options;
         if !fatal.is_empty() {
             meaning += &format!(", if there is {}", conjoined(&fatal, usize::MAX));
         }
@@ -31,7 +32,8 @@ fn headline(case: &CoordinateCase<'_>) -> Headline {
         return Headline::new(verdict, Tone::Good, meaning);
     }
     if verdict == CoordinateVerdict::Unneeded {
-        let meaning = format!("all goals hold without a plan ({})", case.answered.before.basis);
+        let meaning =
+            format!("all goals hold without a plan ({}){options}", case.answered.before.basis);
         return Headline::new(verdict, Tone::Good, meaning);
     }
 

@@ -13,7 +13,8 @@
 
 use super::{Depth, Subject};
 use crate::check::vacuous::rules::{
-    forbidden_relations, is_off_on_purpose, isolate_atom, switched_off_relations,
+    contributing_rules, forbidden_relations, initial_state_updates, is_off_on_purpose,
+    isolate_atom, switched_off_relations,
 };
 use crate::view::scope::on_one_line;
 use dedalus::aggregate::AggregateFunction;
@@ -26,6 +27,7 @@ use itertools::Itertools;
 use model::PossibleFacts;
 use std::cell::LazyCell;
 use std::collections::BTreeSet;
+use syntax::ready_made;
 use verify::probe::BodyTruth;
 
 /// After this many relations, the rules of a property count as tested without a look at them.
@@ -132,7 +134,11 @@ pub(super) fn of_property(subject: &Subject<'_>, property: &Property) -> Needs {
     };
 
     let formula = if let Some(convergence) = program.convergence(property.relation) {
-        finder.any_fact(convergence.relation, property.span)
+        let id = convergence.relation;
+        let may_be_bad = subject.depth == Depth::Relations;
+        Need::All(vec![finder.any_fact(id, property.span), finder.any_update(id, may_be_bad)])
+    } else if is_consistency_model(program, property) {
+        finder.operations(property.span)
     } else {
         match property.kind {
             PropertyKind::Never => {
@@ -146,6 +152,12 @@ pub(super) fn of_property(subject: &Subject<'_>, property: &Property) -> Needs {
         }
     };
     Needs { antecedents: finder.antecedents, formula }
+}
+
+/// Returns whether a property is a ready-made one about reads and writes, with no further rules.
+fn is_consistency_model(program: &Program, property: &Property) -> bool {
+    ready_made::CONSISTENCY_MODELS.contains(&program.relation(property.relation).name.as_str())
+        && program.rules_deriving(property.relation).all(|rule| rule.origin.is_ready_made)
 }
 
 /// Returns a rule whose body is true if a relation has any fact.
@@ -205,6 +217,19 @@ impl NeedFinder<'_> {
         Need::Any(ways)
     }
 
+    /// Returns the needs of a consistency model, which compares what reads return with what was
+    /// written. Without writes, it could only notice an invented value.
+    fn operations(&mut self, span: Span) -> Need {
+        let program = self.program;
+        let operations = ["ends_read", "begins_write"].map(|name| program.relation_named(name));
+        let mut needs = Vec::new();
+        for id in operations.into_iter().flatten() {
+            let span = program.rules_deriving(id).next().map_or(span, |rule| rule.head.span);
+            needs.push(self.any_fact(id, span));
+        }
+        Need::All(needs)
+    }
+
     fn rule(&mut self, rule: &Rule, role: Role) -> Need {
         let program = self.program;
         // `notin crashed(#N)` only exempts some nodes.
@@ -234,12 +259,54 @@ impl NeedFinder<'_> {
     fn sole_atom(&mut self, rule: &Rule, atom: &Atom, role: Role) -> Need {
         let id = self.program.original(atom.relation);
         if self.is_excused(id) || self.switched_off.contains(&id) {
-            NOTHING
-        } else if !self.program.is_helper(id) && self.tolerates_some_facts(rule, atom) {
-            self.any_fact(id, atom.span)
-        } else {
-            self.relation(id, role, atom.span)
+            return NOTHING;
         }
+        if self.program.is_helper(id) {
+            return self.relation(id, role, atom.span);
+        }
+
+        let mut needs = vec![self.possible_location(rule, atom)];
+        if self.tolerates_some_facts(rule, atom) {
+            // The updates may be the bad event, as those of a counter of errors are.
+            needs.extend([self.any_fact(id, atom.span), self.any_update(id, true)]);
+        } else {
+            needs.push(self.relation(id, role, atom.span));
+        }
+        Need::All(needs)
+    }
+
+    /// Returns the need that an atom is read at a node at which the rules can put its relation.
+    fn possible_location(&mut self, rule: &Rule, atom: &Atom) -> Need {
+        let program = self.program;
+        let id = program.original(atom.relation);
+        let mut probe = isolate_atom(program, rule, atom);
+        let Some(Term::Constant(node)) = probe.location else { return NOTHING };
+        let has_switch =
+            contributing_rules(program, id).iter().any(|rule| is_off_on_purpose(program, rule));
+        let is_possible_anywhere =
+            PossibleFacts::of(program).may_fire(&any_fact_probe(program, id, atom.span));
+        if has_switch || !is_possible_anywhere {
+            return NOTHING;
+        }
+
+        probe.positive[0].terms.fill(Term::Anonymous);
+        let (node, name) = (program.show_value(node), program.source_name(id));
+        let reason = format!("`{node}` never has a fact of `{name}`");
+        self.add(Antecedent { probe, may_be_bad: true, relation: id, span: atom.span, reason })
+    }
+
+    /// Returns the need that state with initial facts does not just stay as it starts.
+    fn any_update(&mut self, id: RelationId, may_be_bad: bool) -> Need {
+        let Some(updates) = initial_state_updates(self.program, id) else { return NOTHING };
+        let reason = format!("no rule ever updates `{}`", self.program.source_name(id));
+        let antecedent = |rule: &Rule| Antecedent {
+            probe: rule.clone(),
+            may_be_bad,
+            relation: id,
+            span: rule.span,
+            reason: reason.clone(),
+        };
+        Need::Any(updates.into_iter().map(|rule| self.add(antecedent(rule))).collect())
     }
 
     /// Returns the needs of the changing atoms of a body that combines several things. Any of them

@@ -2,7 +2,9 @@
 
 use super::antecedents::any_fact_probe;
 use super::{Depth, Subject};
-use crate::check::vacuous::rules::{is_off_on_purpose, switched_off_relations};
+use crate::check::vacuous::rules::{
+    initial_state_updates, is_off_on_purpose, isolate_atom, switched_off_relations,
+};
 use classifier::classify::persistence_rule;
 use classifier::recurrence::Recurrence;
 use dedalus::program::placement::possible_locations;
@@ -35,6 +37,16 @@ pub(super) fn examine(subject: &Subject<'_>, known: Option<&Evidence>, found: &m
     }
 
     let empty = empty_outputs(subject, &compared, &recurrence, known);
+    let filled = Vec::from_iter(compared.iter().copied().filter(|id| !empty.contains(id)));
+    if program.outputs_declared
+        && !has_stated_empty_outputs
+        && let Some(untested) = unchanged_outputs(subject, &filled)
+        && !may_be_drained(subject, &empty, &recurrence)
+    {
+        found.untested.push(untested);
+        return;
+    }
+
     if empty.len() < compared.len()
         || has_stated_empty_outputs
         || may_be_drained(subject, &empty, &recurrence)
@@ -97,6 +109,37 @@ fn unkept_output(
     })
 }
 
+/// Finds that these outputs stay as they start, because each rule that updates them has an atom
+/// that is never true. A rule that only its conditions stop has made a decision, so it counts.
+fn unchanged_outputs(subject: &Subject<'_>, outputs: &[RelationId]) -> Option<UntestedGoal> {
+    let program = subject.program;
+    let mut updates = Vec::new();
+    for &output in outputs {
+        // Whoever states an outcome can mean that it is the initial one.
+        if program.outcome_property(output).is_some() || subject.depth == Depth::Relations {
+            return None;
+        }
+        updates.extend(initial_state_updates(program, output)?);
+    }
+    let output = *outputs.first()?;
+    let is_never_triggered = |rule: &&Rule| {
+        let atoms =
+            rule.positive.iter().filter(|atom| !program.is_helper(program.original(atom.relation)));
+        let probes = Vec::from_iter(atoms.map(|atom| isolate_atom(program, rule, atom)));
+        subject.truths(&probes).contains(&BodyTruth::Never)
+    };
+    if !updates.iter().all(is_never_triggered) {
+        return None;
+    }
+    Some(UntestedGoal {
+        goal: Goal::Outcome,
+        reason: format!("no rule ever updates `{}`", program.relation(output).name),
+        span: updates[0].span,
+        cause: None,
+        help: "make sure that this rule can fire, with other inputs if necessary".to_string(),
+    })
+}
+
 /// Returns whether a declared output that could keep its facts may have some for a while. That all
 /// runs get rid of them, as a queue does, is then a real result.
 fn may_be_drained(subject: &Subject<'_>, outputs: &[RelationId], recurrence: &Recurrence) -> bool {
@@ -109,7 +152,7 @@ fn may_be_drained(subject: &Subject<'_>, outputs: &[RelationId], recurrence: &Re
 }
 
 /// Returns what may hold forever, given that limited inputs and constant `once` rules stop.
-fn recurrence(subject: &Subject<'_>) -> Recurrence {
+pub(super) fn recurrence(subject: &Subject<'_>) -> Recurrence {
     let program = subject.program;
     let is_static = program.static_relations();
     let ends = |rule: &Rule| {
@@ -155,7 +198,7 @@ fn first_head(program: &Program, relation: RelationId) -> Span {
     written.next().map_or(program.relation(relation).span, |rule| rule.head.span)
 }
 
-fn advice_on_keeping(program: &Program, relation: RelationId) -> String {
+pub(super) fn advice_on_keeping(program: &Program, relation: RelationId) -> String {
     let name = &program.relation(relation).name;
     let keep = match program.spelling {
         Spelling::Hash => format!("keep {name}"),

@@ -32,6 +32,26 @@ pub(crate) fn rules_not_forbidden_by<'p>(
     written_rules(meant_to_fire)
 }
 
+/// Returns the written rules that can change a relation that starts with given facts. Returns
+/// `None` if it has no such facts or rules, or if one of the rules is not meant to fire.
+pub(crate) fn initial_state_updates(program: &Program, id: RelationId) -> Option<Vec<&Rule>> {
+    if !program.given_in_any_instance().any(|(relation, _)| relation == id) {
+        return None;
+    }
+    let is_update = |rule: &&Rule| {
+        let head = rule.head.relation;
+        head == id || program.table_update(head).is_some() && program.source_relation(head) == id
+    };
+    let updates = written_rules(program.rules.iter().filter(is_update));
+    let meant_to_fire = BTreeSet::from_iter(protocol_rules(program).iter().map(|rule| rule.span));
+    // A rule such as `r(X)@next :- r(X), notin gone(X);` changes `r` by not firing.
+    let is_plain = |rule: &&Rule| {
+        let carries_facts = rule.head.relation == id && needs_any(program, rule, &[id].into());
+        meant_to_fire.contains(&rule.span) && !carries_facts
+    };
+    (!updates.is_empty() && updates.iter().all(is_plain)).then_some(updates)
+}
+
 /// Returns the written rules with several positive atoms that can violate these properties, each
 /// with its property. A rule that needs a forbidden relation is left out, because that atom is
 /// meant to be false.
