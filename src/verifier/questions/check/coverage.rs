@@ -7,7 +7,7 @@
 //!
 //! - something that each violation needs never happens ([`antecedents`]),
 //! - what a liveness property waits to see gone [passes by itself](passing_premises),
-//! - there is nothing for runs or replicas to differ in ([`outcomes`]),
+//! - there is nothing for runs or replicas to differ in ([`outcomes`], [`initial_state`]),
 //! - a race decides which inputs are possible ([`racing_inputs`]), or
 //! - a crash hides its premise ([`crashes`]).
 //!
@@ -16,6 +16,7 @@
 
 mod antecedents;
 mod crashes;
+mod initial_state;
 mod outcomes;
 mod passing_premises;
 mod racing_inputs;

@@ -134,9 +134,7 @@ pub(super) fn of_property(subject: &Subject<'_>, property: &Property) -> Needs {
     };
 
     let formula = if let Some(convergence) = program.convergence(property.relation) {
-        let id = convergence.relation;
-        let may_be_bad = subject.depth == Depth::Relations;
-        Need::All(vec![finder.any_fact(id, property.span), finder.any_update(id, may_be_bad)])
+        finder.any_fact(convergence.relation, property.span)
     } else if is_consistency_model(program, property) {
         finder.operations(property.span)
     } else {
@@ -267,8 +265,7 @@ impl NeedFinder<'_> {
 
         let mut needs = vec![self.possible_location(rule, atom)];
         if self.tolerates_some_facts(rule, atom) {
-            // The updates may be the bad event, as those of a counter of errors are.
-            needs.extend([self.any_fact(id, atom.span), self.any_update(id, true)]);
+            needs.extend([self.any_fact(id, atom.span), self.possible_update(id)]);
         } else {
             needs.push(self.relation(id, role, atom.span));
         }
@@ -295,13 +292,14 @@ impl NeedFinder<'_> {
         self.add(Antecedent { probe, may_be_bad: true, relation: id, span: atom.span, reason })
     }
 
-    /// Returns the need that state with initial facts does not just stay as it starts.
-    fn any_update(&mut self, id: RelationId, may_be_bad: bool) -> Need {
+    /// Returns the need that state with initial facts can change, as far as the rules tell. It need
+    /// not, because the update may be the bad event, as that of a counter of errors is.
+    fn possible_update(&mut self, id: RelationId) -> Need {
         let Some(updates) = initial_state_updates(self.program, id) else { return NOTHING };
         let reason = format!("no rule ever updates `{}`", self.program.source_name(id));
         let antecedent = |rule: &Rule| Antecedent {
             probe: rule.clone(),
-            may_be_bad,
+            may_be_bad: true,
             relation: id,
             span: rule.span,
             reason: reason.clone(),

@@ -1,10 +1,8 @@
 //! Finds out whether confluence and `converge` had anything to compare.
 
 use super::antecedents::any_fact_probe;
-use super::{Depth, Subject};
-use crate::check::vacuous::rules::{
-    initial_state_updates, is_off_on_purpose, isolate_atom, switched_off_relations,
-};
+use super::{Depth, Subject, initial_state};
+use crate::check::vacuous::rules::{is_off_on_purpose, switched_off_relations};
 use classifier::classify::persistence_rule;
 use classifier::recurrence::Recurrence;
 use dedalus::program::placement::possible_locations;
@@ -40,7 +38,9 @@ pub(super) fn examine(subject: &Subject<'_>, known: Option<&Evidence>, found: &m
     let filled = Vec::from_iter(compared.iter().copied().filter(|id| !empty.contains(id)));
     if program.outputs_declared
         && !has_stated_empty_outputs
-        && let Some(untested) = unchanged_outputs(subject, &filled)
+        // Whoever states an outcome can mean that it is the initial one.
+        && filled.iter().all(|&output| program.outcome_property(output).is_none())
+        && let Some(untested) = initial_state::find(subject, Goal::Outcome, &filled, None)
         && !may_be_drained(subject, &empty, &recurrence)
     {
         found.untested.push(untested);
@@ -106,37 +106,6 @@ fn unkept_output(
         span: first_head(program, output),
         cause: None,
         help: advice_on_keeping(program, output),
-    })
-}
-
-/// Finds that these outputs stay as they start, because each rule that updates them has an atom
-/// that is never true. A rule that only its conditions stop has made a decision, so it counts.
-fn unchanged_outputs(subject: &Subject<'_>, outputs: &[RelationId]) -> Option<UntestedGoal> {
-    let program = subject.program;
-    let mut updates = Vec::new();
-    for &output in outputs {
-        // Whoever states an outcome can mean that it is the initial one.
-        if program.outcome_property(output).is_some() || subject.depth == Depth::Relations {
-            return None;
-        }
-        updates.extend(initial_state_updates(program, output)?);
-    }
-    let output = *outputs.first()?;
-    let is_never_triggered = |rule: &&Rule| {
-        let atoms =
-            rule.positive.iter().filter(|atom| !program.is_helper(program.original(atom.relation)));
-        let probes = Vec::from_iter(atoms.map(|atom| isolate_atom(program, rule, atom)));
-        subject.truths(&probes).contains(&BodyTruth::Never)
-    };
-    if !updates.iter().all(is_never_triggered) {
-        return None;
-    }
-    Some(UntestedGoal {
-        goal: Goal::Outcome,
-        reason: format!("no rule ever updates `{}`", program.relation(output).name),
-        span: updates[0].span,
-        cause: None,
-        help: "make sure that this rule can fire, with other inputs if necessary".to_string(),
     })
 }
 
@@ -208,8 +177,8 @@ pub(super) fn advice_on_keeping(program: &Program, relation: RelationId) -> Stri
 }
 
 /// Returns why a `converge` holds whatever its relation contains: there is only one replica, none
-/// can have it, or it becomes empty once no message, timer or input arrives. A table that rules
-/// happen to drain does not count, because it could keep its rows.
+/// can have it or update it, or it becomes empty once no message, timer or input arrives. A table
+/// that rules happen to drain does not count, because it could keep its rows.
 pub(super) fn trivial_convergence(subject: &Subject<'_>, index: usize) -> Option<UntestedGoal> {
     let program = subject.program;
     let property = &program.properties[index];
@@ -237,6 +206,11 @@ pub(super) fn trivial_convergence(subject: &Subject<'_>, index: usize) -> Option
     {
         let reason = format!("no node of `{role}` can have `{}`", program.relation(relation).name);
         return untested(reason, "name the role of the replicas after `among`".to_string());
+    }
+
+    let goal = Goal::Property(index);
+    if let Some(unchanged) = initial_state::find(subject, goal, &[relation], Some(&replicas)) {
+        return Some(unchanged);
     }
 
     // Async rules also implement timers and inputs.

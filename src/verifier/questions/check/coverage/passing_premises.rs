@@ -10,6 +10,7 @@
 //!
 //! That messages die down is a claim of its own, so `finally never ping;` is not untested. We
 //! object only if the premise is combined with something else, or is state that nothing carries on.
+//! Nobody expects a timer to last.
 
 use super::Subject;
 use super::outcomes::{advice_on_keeping, recurrence};
@@ -53,12 +54,22 @@ pub(super) fn find(subject: &Subject<'_>, index: usize) -> Option<UntestedGoal> 
         expansions: 0,
     };
     let PassingPremise { relation, span, should_last } = finder.of_property(property)?;
-    should_last.then(|| UntestedGoal {
+    if !should_last || program.environment.timers.contains(&relation) {
+        return None;
+    }
+
+    let name = program.source_name(relation);
+    let help = if program.is_event(relation) {
+        format!("record the event `{name}` in `history`, and let the property read that")
+    } else {
+        advice_on_keeping(program, relation) + ", or record them in `history`"
+    };
+    Some(UntestedGoal {
         goal: Goal::Property(index),
-        reason: format!("nothing keeps `{}`, so it passes anyway", program.source_name(relation)),
+        reason: format!("nothing keeps `{name}`, so it passes anyway"),
         span,
         cause: None,
-        help: advice_on_keeping(program, relation) + ", or record them in `history`",
+        help,
     })
 }
 
@@ -92,7 +103,7 @@ impl PremiseFinder<'_> {
         let is_observer = program.relation(id).observer;
         self.expansions += 1;
         if self.expansions > MAX_EXPANSIONS
-            || program.is_built_in(id)
+            || program.is_built_in(id) && program.environment.restarted != Some(id)
             || program.is_history(id)
             || !is_observer && self.recurrence.is_recurrent(id)
         {
@@ -102,9 +113,13 @@ impl PremiseFinder<'_> {
         let rules = Vec::from_iter(program.rules_deriving(id));
         let has_facts = program.given_in_any_instance().any(|(relation, _)| relation == id);
         let is_view = !has_facts && rules.iter().all(|rule| rule.kind == RuleKind::Deductive);
-        if is_view && !rules.is_empty() {
-            return least_suspicious(rules.into_iter().map(|rule| self.of_rule(rule)));
+        if is_view
+            && let Some(cause) = least_suspicious(rules.iter().map(|rule| self.of_rule(rule)))
+        {
+            return Some(cause);
         }
+
+        // An input from `may` is a view of a helper, so it is to blame itself.
         if is_observer || program.is_helper(id) {
             return None;
         }
