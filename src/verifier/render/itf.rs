@@ -4,9 +4,11 @@
 //! A trace is a sequence of states. State 0 is before the first step, and state i is after step i.
 //! A state has the node that took the step, the messages that the step received and sent, the facts
 //! of each node's latest step, and the messages in flight. An integer is written as
-//! `{"#bigint": "…"}`, a relation as a set of tuples, and a symbol as a string. If the run is about
-//! a property that reads snapshots, which are views of all nodes at one time, the facts are those
-//! of the snapshot. So the trace contains the state that violates the property.
+//! `{"#bigint": "…"}`, a relation as a set of tuples, and a symbol as a string. Tuples, sets and
+//! maps have their own forms. No field is named `from`, since `itf-py` rejects that.
+//!
+//! If the run is about a property that reads snapshots, which are views of all nodes at one time,
+//! the facts are those of the snapshot. So the trace contains the state that violates the property.
 //!
 //! `loop` names the state that follows the last one. For a run with a stem of s steps and a loop of
 //! c steps, the trace has the loop twice, and `loop` is s + c + 1. The first pass may still contain
@@ -21,6 +23,8 @@ use crate::rounds::RecordedRounds;
 use dedalus::escape;
 use dedalus::program::{Fact, LocatedFact, NodeId, Program, RelationId, Value};
 use dedalus::schedule::Delivered;
+use dedalus::value::CompoundShape;
+use itertools::Itertools;
 use semantics::StepRecord;
 use semantics::budget::Budget;
 use semantics::rounds::RoundMessage;
@@ -328,7 +332,7 @@ fn delivery_object(program: &Program, delivered: &Delivered) -> Json {
     object["copies"] = integer(delivered.copies);
     // On ordered channels, copies of a message from several senders are different.
     if let Some(from) = delivered.from {
-        object["from"] = json!(program.show_node(from));
+        object["sender"] = json!(program.show_node(from));
     }
     object
 }
@@ -342,7 +346,7 @@ fn message_object(program: &Program, message: &LocatedFact, copies: u64) -> Json
 
 fn round_message_object(program: &Program, message: &RoundMessage) -> Json {
     let mut object = fact_object(program, &message.fact);
-    object["from"] = json!(program.show_node(message.from));
+    object["sender"] = json!(program.show_node(message.from));
     object["to"] = json!(program.show_node(message.to));
     object["lost"] = json!(message.lost);
     object
@@ -353,11 +357,20 @@ fn object_of(fields: impl IntoIterator<Item = (&'static str, Json)>) -> Map<Stri
 }
 
 fn tuple(program: &Program, values: &[Value]) -> Json {
-    let encode = |value: &Value| match value.integer() {
-        Some(integer) => json!({ "#bigint": integer.to_string() }),
-        None => json!(program.symbols.text(*value)),
-    };
-    json!({ "#tup": values.iter().map(encode).collect::<Vec<_>>() })
+    json!({ "#tup": Vec::from_iter(values.iter().map(|&value| encode(program, value))) })
+}
+
+fn encode(program: &Program, value: Value) -> Json {
+    if let Some(integer) = value.integer() {
+        return json!({ "#bigint": integer.to_string() });
+    }
+    let Some(compound) = value.compound() else { return json!(program.symbols.text(value)) };
+    let parts = compound.parts().iter().map(|&part| encode(program, part));
+    match compound.shape() {
+        CompoundShape::Tuple => tuple(program, compound.parts()),
+        CompoundShape::Set => set(parts),
+        CompoundShape::Map => json!({ "#map": Vec::from_iter(parts.tuples::<(_, _)>()) }),
+    }
 }
 
 fn integer(value: u64) -> Json {

@@ -45,7 +45,10 @@ pub(crate) fn with_implied_format(
     }
 
     let Ok(Some(mut files)) = matches.try_get_raw("output_file") else { return None };
-    let format = Path::new(files.next()?).extension()?.to_str()?;
+    let file = files.next()?;
+    // This is how Apalache and Quint name their traces.
+    let is_trace = file.as_encoded_bytes().ends_with(b".itf.json");
+    let format = if is_trace { "itf" } else { Path::new(file).extension()?.to_str()? };
     let is_supported = option.get_possible_values().iter().any(|value| value.get_name() == format);
     if !is_supported {
         return None;
