@@ -14,6 +14,7 @@
 
 mod check;
 mod parse;
+pub mod version;
 
 pub use check::read;
 

@@ -101,7 +101,11 @@ fn define_names(
     }
 
     // Constants come first, because the size of a role can be one.
-    let overrides = Vec::from_iter(loaded.overrides.iter().map(String::as_str));
+    let mut overrides = Vec::from_iter(loaded.overrides.iter().map(String::as_str));
+    // A syntax error may hide the declaration of a constant, or its uses.
+    if any_fatal(&loaded.diagnostics) {
+        overrides.clear();
+    }
     let mut definitions = ConstDefinitions::collect(trees, &loaded.precedences, &overrides, errors);
     for tree in trees.iter_mut() {
         definitions.apply(tree);

@@ -80,6 +80,13 @@ impl Diagnostic {
         }
     }
 
+    /// Creates the error for a stored file that a later Watershed has written. `kind` is a noun
+    /// such as `log`, and `span` is where the file gives its version.
+    pub fn newer_format(code: Code, span: Span, kind: &str, version: u64) -> Self {
+        let message = format!("this {kind} has format {version}, which is newer than Watershed");
+        Diagnostic::at(code, span, message, "a later version").help("upgrade Watershed to read it")
+    }
+
     /// Adds a secondary label, such as "first declared here".
     #[must_use]
     pub fn with_label(mut self, span: Span, text: impl Into<String>) -> Self {

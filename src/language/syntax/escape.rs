@@ -111,7 +111,9 @@ pub fn json(text: &str) -> String {
 
 /// Returns the text as a quoted string of the DOT language.
 pub fn dot(text: &str) -> String {
-    format!("\"{}\"", lines(text).replace('\\', "\\\\").replace('"', "\\\"").replace('\n', "\\n"))
+    // Graphviz decodes entities such as `&lt;` in labels.
+    let text = lines(text).replace('&', "&amp;");
+    format!("\"{}\"", text.replace('\\', "\\\\").replace('"', "\\\"").replace('\n', "\\n"))
 }
 
 /// Returns a word that a shell reads as `text`. Hidden characters use the `$'…'` notation of Bash
@@ -155,6 +157,7 @@ mod tests {
     fn hidden_characters_are_written_as_escapes() {
         assert_eq!(line(HOSTILE), "a\\u{1b}[2Jb\\nc\\u{202e}d\\u{9b}e\\u{200b}f\\u{e0041}");
         assert_eq!(lines("p(\"ä\", 1)\nq\u{7}"), "p(\"ä\", 1)\nq\\u{7}");
+        assert_eq!(dot("&lt;"), "\"&amp;lt;\"");
         assert_eq!(line(&line(HOSTILE)), line(HOSTILE));
         assert_eq!(dot("a\"\\\n\u{202e}"), "\"a\\\"\\\\\\n\\\\u{202e}\"");
     }

@@ -25,13 +25,15 @@ pub struct LexedFile {
     pub diagnostics: Vec<Diagnostic>,
 }
 
-/// Splits `text` into tokens and comments. A byte order mark at its start is ignored.
+/// Counts as white space at the start of a line, where concatenating files leaves it.
+pub const BYTE_ORDER_MARK: char = '\u{feff}';
+
+/// Splits `text` into tokens and comments.
 pub fn lex(file: FileId, text: &str) -> LexedFile {
-    const BYTE_ORDER_MARK: &str = "\u{feff}";
     let mut lexer = Lexer {
         file,
         text,
-        offset: if text.starts_with(BYTE_ORDER_MARK) { BYTE_ORDER_MARK.len() } else { 0 },
+        offset: 0,
         newlines: None,
         lexed: LexedFile { tokens: Vec::new(), comments: Vec::new(), diagnostics: Vec::new() },
     };
@@ -178,6 +180,12 @@ impl Lexer<'_> {
                 self.offset += 1;
             }
             (b' ' | b'\t' | b'\r', _) => self.offset += 1,
+            (0x80.., _)
+                if self.newlines != Some(0)
+                    && self.text[self.offset..].starts_with(BYTE_ORDER_MARK) =>
+            {
+                self.offset += BYTE_ORDER_MARK.len_utf8();
+            }
             (b'/', b'/') => self.scan_line_comment(),
             (b'/', b'*') => self.scan_block_comment(),
             (b'"', _) => self.scan_string(),
@@ -433,9 +441,11 @@ fn invalid_character_help(rest: &str) -> &'static str {
         '≤' => "write `<=`",
         '≥' => "write `>=`",
         '≠' => "write `!=`",
-        c if c.is_whitespace() || c.is_control() => {
-            "this character is invisible; replace it with a space"
-        }
+        '−' | '–' | '—' | '‐' | '‑' => "write a plain `-`",
+        '∈' => "write `X in S`",
+        '∉' => "write `notin X in S`",
+        '\u{fb00}'..='\u{fb06}' => "this is a ligature, as PDF files have them; type its letters",
+        c if crate::escape::is_hidden(c) => "this character is invisible; replace it with a space",
         _ => "write a symbol with such characters in quotes: `\"…\"`",
     }
 }

@@ -8,6 +8,7 @@
 mod fields;
 mod parse;
 mod resolve;
+pub mod version;
 
 use dedalus::diagnostic::Diagnostic;
 use dedalus::program::Program;
@@ -17,12 +18,11 @@ use parse::{ParsedLine, SourceLine};
 use semantics::log::LoggedStep;
 use std::collections::BTreeSet;
 use syntax::ast::{Argument, Expr, ExprKind};
+use syntax::lexer::BYTE_ORDER_MARK;
 use syntax::parser;
 
 /// Reading stops once a log has this many errors.
 const MAX_ERRORS: usize = 20;
-
-const BYTE_ORDER_MARK: char = '\u{feff}';
 
 /// A parsed log, whose nodes and facts are still strings.
 #[derive(Debug)]
@@ -40,18 +40,21 @@ impl ParsedLog {
     pub fn read(name: &str, text: &str) -> Result<ParsedLog, (SourceMap, Vec<Diagnostic>)> {
         let mut sources = SourceMap::new();
         let file = sources.add(name, text);
-        let body = text.strip_prefix(BYTE_ORDER_MARK).unwrap_or(text);
 
         let mut lines = Vec::new();
         let mut errors = Vec::new();
         let mut field_checker = FieldChecker::default();
         let mut field_errors = BTreeSet::new();
-        let mut offset = text.len() - body.len();
-        for (number, untrimmed) in (1..).zip(body.split_inclusive('\n')) {
-            let text = untrimmed.trim_end();
+        let mut offset = 0;
+        for (number, untrimmed) in (1..).zip(text.split_inclusive('\n')) {
+            let end = offset + untrimmed.trim_end().len();
+            let text = untrimmed.trim_end().trim_start_matches(BYTE_ORDER_MARK);
             if !text.is_empty() {
-                let span = Span::new(file, offset, offset + text.len());
-                let line = SourceLine { number, text, span };
+                let line =
+                    SourceLine { number, text, span: Span::new(file, end - text.len(), end) };
+                if let Some(error) = version::refusal(&line) {
+                    return Err((sources, vec![error]));
+                }
                 match (field_checker.check(&line), line.parse()) {
                     // A program writes its log, so a wrong field is in many lines.
                     (Some(error), _) if !field_errors.insert(error.message.clone()) => {}

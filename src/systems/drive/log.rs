@@ -5,7 +5,7 @@ use crate::failure::{Abort, FailureKind};
 use crate::run::{RealStep, Run, RunEnd};
 use crate::trace::show_occasion;
 use crate::values::{RealFact, node_name};
-use conform::log::ParsedLog;
+use conform::log::{ParsedLog, version};
 use conform::question::{Conformance, conform};
 use conform::view::near_miss;
 use dedalus::diagnostic::{Diagnostic, codes};
@@ -32,8 +32,21 @@ const GUARANTEES: LogGuarantees = LogGuarantees {
     has_steps: true,
 };
 
-/// Returns the text of the log, and the index of the step in each line.
-pub(crate) fn write(contract: &Contract, run: &Run) -> (String, Vec<usize>) {
+/// Returns the log as a file, whose first line also has the version of the format.
+pub(crate) fn file(contract: &Contract, run: &Run) -> String {
+    let (mut lines, _) = lines(contract, run);
+    if let Some(first) = lines.first_mut() {
+        first[version::FIELD] = json!(version::CURRENT);
+    }
+    as_text(&lines)
+}
+
+fn as_text(lines: &[Json]) -> String {
+    lines.iter().map(|line| format!("{line}\n")).collect()
+}
+
+/// Returns the lines of the log, and the index of the step in each.
+fn lines(contract: &Contract, run: &Run) -> (Vec<Json>, Vec<usize>) {
     let lacks_reply = run
         .failure
         .as_ref()
@@ -48,7 +61,7 @@ pub(crate) fn write(contract: &Contract, run: &Run) -> (String, Vec<usize>) {
         }
         lines.push((line(contract, step), index));
     }
-    lines.into_iter().map(|(line, index)| (format!("{line}\n"), index)).unzip()
+    lines.into_iter().unzip()
 }
 
 fn line(contract: &Contract, step: &RealStep) -> Json {
@@ -94,7 +107,8 @@ fn line(contract: &Contract, step: &RealStep) -> Json {
 
 /// If the protocol rules cannot take a step of a run, ends it there with that failure.
 pub(crate) fn follow(contract: &Contract, run: &mut Run, budget: &Budget) -> Result<(), Abort> {
-    let (text, step_of_line) = write(contract, run);
+    let (lines, step_of_line) = lines(contract, run);
+    let text = as_text(&lines);
     let mut program = Program {
         properties: Vec::new(),
         observers: Vec::new(),

@@ -332,8 +332,7 @@ impl DriveResult {
     /// Returns the failing run, or else the last one, as a log for `conform`. Of a pair, it is the
     /// first. Returns `None` if no run was completed.
     pub fn log(&self) -> Option<String> {
-        let (text, _) = log::write(self.contract.as_ref()?, &self.findings.trial.as_ref()?.runs[0]);
-        Some(text)
+        Some(log::file(self.contract.as_ref()?, &self.findings.trial.as_ref()?.runs[0]))
     }
 
     /// Returns the trial that the answer shows. A random one that passes is of no interest.

@@ -245,6 +245,10 @@ def damaged_links_are_ignored(browser):
         page.settled()
 
 
+def newer_links_are_refused(browser):
+    Explorer(browser, link("p(#a);", version=2)).shows("#notice", "This link is newer than Watershed")
+
+
 def other_origins_are_refused(browser):
     class Site(http.server.BaseHTTPRequestHandler):
         def do_GET(self):
@@ -267,5 +271,5 @@ def other_origins_are_refused(browser):
 sys.exit(pages.main([
     edit_and_check, step_undo_and_jump, runs_of_a_verdict_and_what_must_arrive, a_link_opens_on_another_server,
     violations_load_with_their_inputs, programs_and_links_inject_nothing, damaged_links_are_ignored,
-    other_origins_are_refused, previews_equal_the_steps, the_state_and_its_columns,
+    newer_links_are_refused, other_origins_are_refused, previews_equal_the_steps, the_state_and_its_columns,
 ], sys.argv[4:]))

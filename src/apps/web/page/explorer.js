@@ -12,6 +12,8 @@ const prose = (text) => /"[^"]*`[^"]*"/.test(text) ? [text] : text.split(/`([^`]
 const paragraph = (className, text) => element("p", { className }, prose(text));
 
 const MAX_LINK_BYTES = 4 << 20;
+// A link without a version has the first.
+const LINK_VERSION = 1;
 const fields = [...$("options").querySelectorAll("[name]")];
 const options = () => Object.fromEntries(fields.filter((field) => field.value).map((field) => [field.name, field.value]));
 const valuationField = fields.find((field) => field.name === "valuation");
@@ -196,7 +198,7 @@ const refresh = (pause) => {
 let saves = 0;
 const saveLink = async () => {
   const turn = ++saves;
-  const json = new Blob([JSON.stringify({ files, following, options: options(), ...place })]);
+  const json = new Blob([JSON.stringify({ version: LINK_VERSION, files, following, options: options(), ...place })]);
   const bytes = await new Response(json.stream().pipeThrough(new CompressionStream("deflate"))).arrayBuffer();
   const text = btoa(Array.from(new Uint8Array(bytes), (byte) => String.fromCharCode(byte)).join(""));
   if (turn === saves) history.replaceState(null, "", `#${text.replaceAll("+", "-").replaceAll("/", "_").replaceAll("=", "")}`);
@@ -210,6 +212,7 @@ const readLink = async (text) => {
   const transform = (piece, stream) => ((size += piece.length) > MAX_LINK_BYTES ? stream.error() : stream.enqueue(piece));
   const json = new ReadableStream({ pull }).pipeThrough(new DecompressionStream("deflate")).pipeThrough(new TransformStream({ transform }));
   const link = await new Response(json).json();
+  if (link.version > LINK_VERSION) return { failure: "This link is newer than Watershed. Upgrade Watershed to open it." };
   const isFile = (pair) => pair.length === 2 && pair.every((part) => typeof part === "string");
   const isPlace = typeof link.schedule === "string" && Number.isSafeInteger(link.at ?? 0) && !(link.at < 0);
   const hasOptions = Object.values(link.options).every((value) => typeof value === "string");

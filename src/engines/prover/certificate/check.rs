@@ -37,6 +37,7 @@ pub fn read(
     budget: &Budget,
 ) -> Result<CertificateContents, CertificateFlaw> {
     let theory = Theory::read(task.theory);
+    let is_outdated = super::version::is_outdated(text)?;
     let sections = parse_sections(text)?;
 
     let mut contents = CertificateContents::default();
@@ -58,6 +59,7 @@ pub fn read(
         let checker = AttemptChecker {
             stated_count: prover.entries.len(),
             prover,
+            is_outdated,
             contents: &mut contents,
             claims: Vec::new(),
             uses: Vec::new(),
@@ -82,6 +84,8 @@ struct AttemptChecker<'c> {
     prover: Prover<'c>,
     /// The number of claims that the program states, which have the first numbers.
     stated_count: usize,
+    /// Whether today's definitions of axioms replace those of an [earlier version](super::version).
+    is_outdated: bool,
     contents: &'c mut CertificateContents,
     /// The claims of the attempt, in ascending order.
     claims: Vec<ClaimId>,
@@ -274,13 +278,18 @@ impl AttemptChecker<'_> {
         let first_line = commands.first().map_or(header_line, |command| command.line);
         let mut query = CertificateQuery { line: first_line, script: String::new(), assertions: 0 };
         for command in commands {
-            let Command { line, text } = *command;
+            let Command { line, mut text } = *command;
             if matches!(text, "(set-logic QF_UFLIA)" | "(check-sat)") {
                 continue;
             }
 
             match command.first_words()[..] {
                 _ if derived_lines.contains(text) => {}
+                ["define-fun", name] if self.is_outdated && sources.contains_key(name) => {
+                    let start = format!("(define-fun {name} ");
+                    let current = derived.lines().find(|line| line.starts_with(&start));
+                    text = current.expect("internal error: an axiom without a definition");
+                }
                 // A term may have a Skolem function of an axiom that the proof does not use.
                 ["declare-fun", name] if name.contains('?') && command.is_simple() => {}
                 ["define-fun", name] if command.is_abbreviation(name) => {}

@@ -33,7 +33,7 @@ pub(super) fn parse_sections(certificate: &str) -> Result<Vec<Section<'_>>, Cert
     let mut sections: Vec<Section<'_>> = Vec::new();
     let mut open_query = Vec::new();
 
-    for (line, text) in (1..).zip(certificate.lines()) {
+    for (line, text) in (1..).zip(certificate.lines().map(str::trim_end)) {
         if let Some(json) = text.strip_prefix(HEADER_PREFIX) {
             if !open_query.is_empty() {
                 return Err(misplaced(line));

@@ -3,6 +3,7 @@
 use crate::diagnostic::{Code, Diagnostic, codes};
 use crate::files::{self, File};
 use crate::source::Span;
+use encoding_rs::{DecoderResult, UTF_8};
 use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 
@@ -70,10 +71,10 @@ pub(super) enum ReadError {
     Directory,
     #[error("it is larger than 1 GiB")]
     TooLarge,
-    #[error("it is not UTF-8: the first invalid byte is at offset {offset}")]
-    NotUtf8 { offset: usize },
-    #[error("it is not text: there is a zero byte at offset {offset}")]
-    Binary { offset: usize },
+    #[error("this line is not valid {encoding}")]
+    Malformed { encoding: &'static str, line: usize },
+    #[error("it is not text, since this line has a zero byte")]
+    Binary { line: usize },
     #[error("it is a pipe or a device")]
     NotRegular,
     #[error(
@@ -99,7 +100,12 @@ impl ReadError {
     /// Describes the failure to read the file `name`. `include` is where the program names it, if
     /// it does.
     pub(super) fn diagnostic(self, name: &str, include: Option<Span>) -> Diagnostic {
-        let message = format!("cannot read `{name}`: {self}");
+        let message = match self {
+            Self::Malformed { line, .. } | Self::Binary { line } => {
+                format!("cannot read `{name}:{line}`: {self}")
+            }
+            _ => format!("cannot read `{name}`: {self}"),
+        };
         let diagnostic = match include {
             Some(span) => Diagnostic::at(self.code(), span, message, "included here"),
             None => Diagnostic::new(self.code(), message),
@@ -112,7 +118,7 @@ impl ReadError {
             Self::Unreadable(_) => codes::CANNOT_READ,
             Self::Directory => codes::IS_DIRECTORY,
             Self::TooLarge => codes::FILE_TOO_LARGE,
-            Self::NotUtf8 { .. } | Self::Binary { .. } => codes::NOT_UTF8,
+            Self::Malformed { .. } | Self::Binary { .. } => codes::NOT_UTF8,
             Self::NotRegular | Self::Isolated | Self::WrongSpelling | Self::Outside => {
                 codes::INCLUDE_REFUSED
             }
@@ -131,8 +137,8 @@ impl ReadError {
             }
             Self::Directory => "name the files in it instead",
             Self::TooLarge => "split the facts into several files",
-            Self::NotUtf8 { .. } => "convert the file to UTF-8",
-            Self::Binary { .. } => "use a file with text in UTF-8",
+            Self::Malformed { .. } => "save the file as UTF-8",
+            Self::Binary { .. } => "if this is UTF-16 without a byte order mark, save it as UTF-8",
             Self::NotRegular => "include only regular files, or name this one on the command line",
             Self::Isolated => "add the `include` to your file, and start `watershed serve` again",
             Self::WrongSpelling => "write each location with `#`, as in `put(#client, x)`",
@@ -152,24 +158,38 @@ pub(super) fn read_path(path: &Path) -> Result<String, ReadError> {
     read_all(File::open(path)?)
 }
 
-/// Reads to the end in chunks, because a pipe or a device has no known size and may never end.
+/// Reads UTF-8, or the encoding that a byte order mark names, and drops that mark. It reads in
+/// chunks, because a pipe or a device has no known size and may never end.
 pub(super) fn read_all(mut reader: impl Read) -> Result<String, ReadError> {
     const CHUNK_BYTES: u64 = 1 << 20;
-    let mut bytes = Vec::new();
+    let mut decoder = UTF_8.new_decoder();
+    let mut text = String::new();
+    let mut chunk = Vec::new();
+    let line_at = |text: &str| text.matches('\n').count() + 1;
     loop {
-        let start = bytes.len();
-        if reader.by_ref().take(CHUNK_BYTES).read_to_end(&mut bytes)? == 0 {
-            break;
+        chunk.clear();
+        let is_last = reader.by_ref().take(CHUNK_BYTES).read_to_end(&mut chunk)? == 0;
+        let room = decoder.max_utf8_buffer_length_without_replacement(chunk.len());
+        let mut decoded = String::with_capacity(room.expect("a chunk is small"));
+        let (result, _) =
+            decoder.decode_to_string_without_replacement(&chunk, &mut decoded, is_last);
+
+        // Diagnostics would quote the contents of a binary file.
+        if let Some((before, _)) = decoded.split_once('\0') {
+            return Err(ReadError::Binary { line: line_at(&(text + before)) });
         }
-        if let Some(index) = bytes[start..].iter().position(|&byte| byte == 0) {
-            return Err(ReadError::Binary { offset: start + index });
+        text += &decoded;
+        if result != DecoderResult::InputEmpty {
+            let encoding = decoder.encoding().name();
+            return Err(ReadError::Malformed { encoding, line: line_at(&text) });
         }
-        if bytes.len() as u64 > MAX_FILE_BYTES {
+        if text.len() as u64 > MAX_FILE_BYTES {
             return Err(ReadError::TooLarge);
         }
+        if is_last {
+            return Ok(text);
+        }
     }
-    String::from_utf8(bytes)
-        .map_err(|error| ReadError::NotUtf8 { offset: error.utf8_error().valid_up_to() })
 }
 
 /// Copies a text that is already in memory, unless it is larger than a file may be.

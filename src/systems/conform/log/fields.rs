@@ -31,7 +31,8 @@ impl FieldChecker {
         let fields: BTreeMap<String, &RawValue> = serde_json::from_str(line.text).ok()?;
         let (known, mut unknown): (Vec<_>, Vec<_>) =
             fields.iter().partition(|(name, _)| FIELDS.contains(&name.as_str()));
-        unknown.retain(|(name, _)| *name != COMMENT_FIELD);
+        unknown
+            .retain(|(name, _)| ![COMMENT_FIELD, super::version::FIELD].contains(&name.as_str()));
 
         for &(name, value) in &unknown {
             let similar = self.similar.entry(name.clone()).or_insert_with(|| similar_field(name));

@@ -8,6 +8,7 @@ use crate::prove::proof::ProveCase;
 use dedalus::program::Program;
 use dedalus::source::{FileId, SourceMap, Span};
 use itertools::Itertools;
+use prover::certificate::version;
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
 use verify::GoalStatus;
@@ -33,7 +34,7 @@ pub(super) const WITHOUT_QUERY: &str = "no query";
 impl ProveCase<'_> {
     /// Returns the certificate for all proved goals, in SMT-LIB.
     pub fn certificate(&self) -> String {
-        let mut text = HEADER.to_string();
+        let mut text = HEADER.to_string() + &version::current_line();
         for goal in self.found.own_answer.goals.iter() {
             let state = match self.goal_status(goal) {
                 GoalStatus::Holds(HoldsBy::Theorem(theorem)) if theorem.is_proof() => {

@@ -77,6 +77,8 @@ pub fn recheck(
         return Err(CertificateObjection::Refused(CertificateFlaw { line: None, message }));
     }
 
+    certificate::version::is_outdated(text).map_err(refuse)?;
+
     // The certificate must be about this program, and account for every goal.
     check_same_rules(&written_rules(program, sources), text).map_err(refuse)?;
     let no_goals = Goals::default();

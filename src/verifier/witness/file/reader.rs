@@ -20,9 +20,13 @@ type Raw<'a> = &'a RawValue;
 type Sender = Option<NodeId>;
 
 #[derive(Deserialize)]
-struct RawFile<'a> {
+struct RawVersion<'a> {
     #[serde(borrow, default)]
     schema: Option<Raw<'a>>,
+}
+
+#[derive(Deserialize)]
+struct RawFile<'a> {
     #[serde(borrow, default)]
     witness: Option<RawWitness<'a>>,
     #[serde(borrow, default)]
@@ -151,13 +155,14 @@ struct Reader<'a> {
 
 impl<'a> Reader<'a> {
     fn claims(mut self) -> Result<WitnessClaims, Vec<Diagnostic>> {
-        let raw: RawFile<'a> = serde_json::from_str(self.text)
-            .map_err(|error| vec![json_diagnostic(self.file, self.text, &error)])?;
-        if let Some(schema) = raw.schema
+        // The version comes first, because it decides what the other fields look like.
+        if let Ok(RawVersion { schema: Some(schema) }) = serde_json::from_str(self.text)
             && schema.get() != "1"
         {
             return Err(vec![self.unknown_version(schema)]);
         }
+        let raw: RawFile<'a> = serde_json::from_str(self.text)
+            .map_err(|error| vec![json_diagnostic(self.file, self.text, &error)])?;
 
         let witness = raw.witness.as_ref().and_then(|witness| self.witness(witness));
         let with_runs = raw.invariants.iter().filter(|invariant| invariant.has_run());
@@ -179,6 +184,10 @@ impl<'a> Reader<'a> {
     }
 
     fn unknown_version(&self, schema: Raw<'a>) -> Diagnostic {
+        if let Ok(version @ 2..) = schema.get().parse() {
+            let span = self.span(schema);
+            return Diagnostic::newer_format(codes::WITNESS_NO_JSON, span, "witness", version);
+        }
         let message = "unsupported witness format: expected `\"schema\": 1`";
         let help = "create the file again with this version of watershed: `check … --witness FILE`";
         Diagnostic::at(codes::WITNESS_NO_JSON, self.span(schema), message, "unknown version")

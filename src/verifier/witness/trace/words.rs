@@ -11,6 +11,7 @@ use super::refusal::Refusal;
 use super::steps::{Received, Run, Step};
 use super::support::Scope;
 use crate::provenance::FactPattern;
+use dedalus::escape;
 use dedalus::program::{Fact, Program, RelationId, Term, Value, VariableId};
 use dedalus::source::{SourceMap, Span};
 use itertools::Itertools;
@@ -417,6 +418,6 @@ impl RuleQuote {
         } else {
             sources.file_and_line(span)
         };
-        RuleQuote { span, line: place, text }
+        RuleQuote { span, line: escape::line(&place), text: escape::line(&text) }
     }
 }

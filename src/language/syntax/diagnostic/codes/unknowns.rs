@@ -30,8 +30,9 @@ codes! {
     NO_SOLVER = "E1204", "a question that needs a solver, in a build without one",
         "Answers for all values of unknown constants need the solver Z3, \
          but this program was built without the\n\
-         feature `z3`. Run `make setup` and build with default features, \
-         or choose values with `--valuation`.";
+         feature `z3`, or has loaded a version before 5.4. Install it with `pip` or `uv`, \
+         which include Z3, or choose\n\
+         values with `--valuation`.";
 
     NOT_SYMBOLIC = "E1205", "an option that does not support unknown inputs",
         "Unknown inputs are supported for the instance in the program itself, but not with\n\

@@ -16,7 +16,8 @@ codes! {
          right: watershed check programs/rules.ded programs/facts.ded";
 
     NOT_UTF8 = "E0603", "a file that is not text",
-        "Programs are text in UTF-8. Convert files that have another encoding.\n\n\
+        "Files are text in UTF-8, or in UTF-16 with a byte order mark. \
+         Convert those that have another encoding.\n\n\
          wrong: a file in ISO 8859-1 with the byte 0xE9\n\
          right: the same after `iconv -f ISO8859-1 -t UTF-8`";
 

@@ -132,8 +132,7 @@ impl SourceEditor<'_> {
         let (tree, _) = parser::parse(sources, file);
 
         let mut text = String::new();
-        let byte_order_mark = '\u{feff}';
-        let mut copied = original.len() - original.trim_start_matches(byte_order_mark).len();
+        let mut copied = 0;
         for item in &tree.items {
             let Some(replacement) = self.replacement(&item.kind) else { continue };
             text.push_str(&original[copied..item.span.start as usize]);
