@@ -654,3 +654,19 @@ fn unused_names_get_warnings() {
     assert_eq!(client.codes(URI), ["W0214", "W0213"]);
     assert_eq!(client.end(), Some(0));
 }
+
+#[test]
+fn a_waiting_request_is_never_answered_for_a_later_text() {
+    let text = "p(#a); q(#a); r() :- p(), q(), q();";
+    let mut client = session(text);
+    let mut parameters = on(URI, text, "p(");
+    parameters["newName"] = json!("s");
+    let id = client.ask("textDocument/rename", parameters);
+    let start = json!({ "line": 0, "character": 0 });
+    client.change(URI, json!({ "start": start, "end": start }), "q(#b); ");
+
+    // The analysis may have been quicker than the change. `p` occurs twice, and `q` more often.
+    let answer = client.answer(id);
+    let edits = answer["result"]["changes"][URI].as_array().map(Vec::len);
+    assert!(answer["error"]["code"] == -32801 || edits == Some(2), "{answer}");
+}

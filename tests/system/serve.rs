@@ -293,3 +293,12 @@ fn mistakes_have_codes() {
         );
     }
 }
+
+#[test]
+fn the_page_has_a_head_and_answers_to_each_local_name() {
+    let served = Served::new(&[]);
+    assert_eq!(served.send("HEAD / HTTP/1.1\r\nHost: HOST\r\n\r\n"), (200, String::new()));
+    for (host, status) in [("[::1]:8000", 200), ("[::1]", 200), ("localhost.example", 403)] {
+        assert_eq!(served.send(&format!("GET / HTTP/1.1\r\nHost: {host}\r\n\r\n")).0, status);
+    }
+}

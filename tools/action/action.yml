@@ -49,3 +49,4 @@ runs:
       uses: github/codeql-action/upload-sarif@v4
       with:
         sarif_file: ${{ inputs.sarif-file }}
+        category: watershed/${{ inputs.sarif-file }}

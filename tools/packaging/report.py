@@ -19,11 +19,16 @@ def escape(text, characters):
     return "".join(quote(c) if c in characters or not c.isprintable() else c for c in text)
 
 
+def text_of(result):
+    """Returns the message of a result, in which SARIF doubles each brace."""
+    return result["message"]["text"].replace("{{", "{").replace("}}", "}")
+
+
 def show(result):
     """Returns a result as one line. On GitHub, the line creates an annotation."""
     location = result["locations"][0]["physicalLocation"]
     file, line = unquote(location["artifactLocation"]["uri"]), location["region"]["startLine"]
-    level, message = result["level"], result["message"]["text"]
+    level, message = result["level"], text_of(result)
     if os.environ.get("GITHUB_ACTIONS") == "true":
         return f"::{level} file={escape(file, '%:,')},line={line}::{escape(message, '%')}"
     return escape(f"{file}:{line}: {level}: {message}", "")
@@ -44,8 +49,9 @@ def main(report, arguments):
         # Name each file as Git does, without `./`.
         for location in result.get("locations", []):
             artifact = location["physicalLocation"]["artifactLocation"]
-            artifact["uri"] = os.path.normpath(artifact["uri"])
-        print(show(result) if "locations" in result else escape(f"{result['level']}: {result['message']['text']}", ""))
+            path = unquote(artifact["uri"].removeprefix("file://"))
+            artifact["uri"] = quote(os.path.relpath(path))
+        print(show(result) if "locations" in result else escape(f"{result['level']}: {text_of(result)}", ""))
     # GitHub refuses the whole report if one result has no location.
     run["results"] = [result for result in run["results"] if "locations" in result]
     # An empty report would close all alerts, although the test failed.

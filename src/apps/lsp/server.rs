@@ -275,6 +275,7 @@ impl<W: Write> Server<W> {
                 }
             }
             "textDocument/didChange" => {
+                self.fail_waiting_requests(&file_name(document_uri(&params)))?;
                 if let Ok(params) = serde_json::from_value(params) {
                     self.change_document(params);
                 }
@@ -315,6 +316,17 @@ impl<W: Write> Server<W> {
         *document =
             Arc::new(document.changed(self.encoding, params.content_changes, self.revision));
         self.start_analysis(Changed::OpenFiles);
+    }
+
+    /// Fails the waiting requests about a file that changes, since their positions are about the
+    /// old text. The protocol lets a client ask again.
+    fn fail_waiting_requests(&mut self, name: &str) -> std::io::Result<()> {
+        let is_outdated = |request: &mut Request| file_name(document_uri(&request.params)) == name;
+        for request in Vec::from_iter(self.waiting.extract_if(.., is_outdated)) {
+            let message = "the document has changed since this request".to_string();
+            self.answer(request.id, Err((ErrorCode::ContentModified, message)))?;
+        }
+        Ok(())
     }
 
     fn cancel(&mut self, id: RequestId) -> std::io::Result<()> {

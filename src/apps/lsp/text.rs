@@ -77,9 +77,11 @@ fn saturating_u32(value: usize) -> u32 {
 /// Returns the name of the file that a URI names: the path of a `file` URI, and any other URI as it
 /// is.
 pub(crate) fn file_name(uri: &str) -> String {
-    let Some(path) = uri.strip_prefix("file://") else { return uri.to_string() };
-    // The host is empty or `localhost`.
-    let path = &path[path.find('/').unwrap_or(0)..];
+    let Some(mut path) = uri.strip_prefix("file:") else { return uri.to_string() };
+    // The host is missing, empty or `localhost` (RFC 8089).
+    if let Some(with_host) = path.strip_prefix("//") {
+        path = &with_host[with_host.find('/').unwrap_or(0)..];
+    }
     let name = percent_decode_str(path).decode_utf8_lossy().into_owned();
     // `/c:/programs` is a path on Windows.
     if cfg!(windows) { name.trim_start_matches('/').to_string() } else { name }

@@ -27,22 +27,29 @@ pub(crate) struct HttpResponse {
     /// The media type of the body.
     pub media_type: &'static str,
     pub body: Vec<u8>,
+    /// Whether only the headers are sent, as in the response to `HEAD`.
+    pub omits_body: bool,
 }
 
 impl HttpResponse {
     /// Creates a successful response.
     pub(crate) fn ok(media_type: &'static str, body: impl Into<Vec<u8>>) -> Self {
-        HttpResponse { status: "200 OK", media_type, body: body.into() }
+        HttpResponse { status: "200 OK", media_type, body: body.into(), omits_body: false }
     }
 
     /// Creates a response that says in plain text why there is no answer.
     pub(crate) fn refusal(status: &'static str, reason: &str) -> Self {
-        HttpResponse { status, media_type: "text/plain", body: reason.into() }
+        HttpResponse { status, media_type: "text/plain", body: reason.into(), omits_body: false }
+    }
+
+    /// Turns the response to `GET` into that to `HEAD`.
+    pub(crate) fn head_only(self) -> Self {
+        HttpResponse { omits_body: true, ..self }
     }
 
     /// Sends the response, and ends the connection. `policy` is the content security policy.
     pub(crate) fn send(&self, mut stream: &TcpStream, policy: &str) -> io::Result<()> {
-        let HttpResponse { status, media_type, body } = self;
+        let HttpResponse { status, media_type, body, omits_body } = self;
         let head = format!(
             "HTTP/1.1 {status}\r\nContent-Type: {media_type}; charset=utf-8\r\n\
              Content-Length: {}\r\n\
@@ -52,6 +59,7 @@ impl HttpResponse {
             body.len()
         );
         stream.set_write_timeout(Some(REQUEST_TIMEOUT))?;
+        let body = if *omits_body { &[] } else { body.as_slice() };
         stream.write_all(&[head.as_bytes(), body].concat())?;
         stream.shutdown(Shutdown::Write)?;
 

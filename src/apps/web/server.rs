@@ -77,6 +77,7 @@ impl WebServer {
 
         match (request.method.as_str(), request.path.as_str()) {
             ("GET", "/") => Ok(HttpResponse::ok("text/html", page::html())),
+            ("HEAD", "/") => Ok(HttpResponse::ok("text/html", page::html()).head_only()),
             ("POST", "/start") => Ok(HttpResponse::ok("application/json", self.start.as_str())),
             ("POST", "/ask") => {
                 let body = request.body(stream)?;
@@ -113,15 +114,19 @@ impl WebServer {
     }
 }
 
+/// The names of this machine that no other site can have.
+const LOCAL_HOSTS: [&str; 3] = ["127.0.0.1", "[::1]", "localhost"];
+
 /// Returns whether a request is for the page, or comes from the page. Any port is accepted, because
 /// an SSH tunnel may change it.
 fn is_allowed(request: &HttpRequest) -> bool {
     let host = request.header("host").unwrap_or_default();
-    let (name, port) = host.split_once(':').unwrap_or((&host, "80"));
-    let is_local = ["127.0.0.1", "localhost"].contains(&name) && port.parse::<u16>().is_ok();
+    let is_port = |text: &str| text.strip_prefix(':').is_some_and(|it| it.parse::<u16>().is_ok());
+    let mut suffixes = LOCAL_HOSTS.iter().filter_map(|name| host.strip_prefix(name));
+    let is_local = suffixes.any(|suffix| suffix.is_empty() || is_port(suffix));
     let has_valid_origin = match request.header("origin") {
         Some(origin) => origin == format!("http://{host}"),
-        None => request.method == "GET",
+        None => matches!(request.method.as_str(), "GET" | "HEAD"),
     };
     is_local && has_valid_origin
 }

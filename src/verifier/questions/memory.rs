@@ -73,16 +73,18 @@ fn cgroup_limits() -> Vec<u64> {
         // A line is `ID:CONTROLLERS:PATH`, and version 2 lists no controllers.
         let mut fields = line.splitn(3, ':').skip(1);
         let (Some(controllers), Some(path)) = (fields.next(), fields.next()) else { continue };
-        let (root, file) = match controllers {
-            "" => ("/sys/fs/cgroup", "memory.max"),
-            "memory" => ("/sys/fs/cgroup/memory", "memory.limit_in_bytes"),
+        let (root, files): (_, &[_]) = match controllers {
+            // Above `memory.high`, the kernel throttles a process almost to a halt.
+            "" => ("/sys/fs/cgroup", &["memory.max", "memory.high"]),
+            "memory" => ("/sys/fs/cgroup/memory", &["memory.limit_in_bytes"]),
             _ => continue,
         };
         // In a container, this may be a path of the host. Then only the root directory exists.
         for group in Path::new(path.trim_start_matches('/')).ancestors() {
-            let text =
-                fs::read_to_string(Path::new(root).join(group).join(file)).unwrap_or_default();
-            limits.extend(parse_limit(&text));
+            for file in files {
+                let text = fs::read_to_string(Path::new(root).join(group).join(file));
+                limits.extend(parse_limit(&text.unwrap_or_default()));
+            }
         }
     }
     limits

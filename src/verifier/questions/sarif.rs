@@ -59,13 +59,10 @@ pub fn log(diagnostics: &[DiagnosticObject], others: Vec<SarifFinding>) -> Value
     findings.extend(others);
 
     // The log lists each SARIF rule once, and results refer to it by its index.
-    let titles: BTreeMap<&str, &str> =
+    let titles: BTreeMap<&'static str, &str> =
         findings.iter().map(|finding| (finding.rule, finding.title.as_str())).collect();
     let rule_index: BTreeMap<&str, usize> = titles.keys().copied().zip(0..).collect();
-    let rules: Vec<Value> = titles
-        .iter()
-        .map(|(rule, title)| json!({ "id": rule, "shortDescription": { "text": title } }))
-        .collect();
+    let rules: Vec<Value> = titles.iter().map(|(id, title)| rule(id, title)).collect();
     let results: Vec<Value> =
         findings.iter().map(|finding| result(finding, rule_index[finding.rule])).collect();
 
@@ -82,6 +79,23 @@ pub fn log(diagnostics: &[DiagnosticObject], others: Vec<SarifFinding>) -> Value
             "results": results,
         }],
     })
+}
+
+/// Returns a SARIF `reportingDescriptor`, with the three texts that GitHub requires.
+fn rule(id: &'static str, title: &str) -> Value {
+    let explanation = Code(id).explanation().map_or(title, |(_, explanation)| explanation);
+    let first_paragraph = explanation.split("\n\n").next().unwrap_or(title).replace('\n', " ");
+    json!({
+        "id": id,
+        "shortDescription": message(title),
+        "fullDescription": message(&first_paragraph),
+        "help": message(explanation),
+    })
+}
+
+/// Returns a SARIF message. A single brace would start or end a placeholder (§3.11.5).
+fn message(text: &str) -> Value {
+    json!({ "text": text.replace('{', "{{").replace('}', "}}") })
 }
 
 fn diagnostic_finding(diagnostic: &DiagnosticObject) -> SarifFinding {
@@ -220,7 +234,7 @@ fn result(finding: &SarifFinding, rule_index: usize) -> Value {
         "ruleId": finding.rule,
         "ruleIndex": rule_index,
         "level": finding.level,
-        "message": { "text": finding.message },
+        "message": message(&finding.message),
     });
 
     let mut locations = finding.places.iter().filter_map(location);

@@ -6,6 +6,7 @@ use crate::reasons::{ExplanationGraph, ReasonTree, tree};
 use crate::style::{Style, Tone};
 use crate::trace::TraceText;
 use crate::wrap::{pad, width_of, wrap_preserving_spaces};
+use dedalus::escape;
 use itertools::Itertools;
 use witness::trace::{ShownSteps, Trace, TraceSubject};
 
@@ -27,7 +28,7 @@ const MAX_INDENTED_DEPTH: usize = 200;
 /// Returns the first line of an answer.
 pub fn headline(headline: &Headline, style: Style) -> String {
     let Headline { verdict, tone, meaning } = headline;
-    format!("{}: {meaning}\n", style.paint(*tone, verdict))
+    format!("{}: {}\n", style.paint(*tone, verdict), escape::line(meaning))
 }
 
 /// Returns the answer as text. `verbose` adds the parts marked [`PartVisibility::Verbose`], and
@@ -178,7 +179,7 @@ impl Writer {
         let max_facts = if self.verbose { usize::MAX } else { MAX_FACTS };
         let line_width = self.style.width.min(MAX_WIDTH);
         let text_width = line_width.saturating_sub(indent).max(MIN_WIDTH);
-        let lines = wrap_preserving_spaces(&text.plain(max_facts), text_width);
+        let lines = wrap_preserving_spaces(&escape::line(&text.plain(max_facts)), text_width);
 
         let line_break = format!("\n{}", " ".repeat(indent));
         self.write_line(&format!("{prefix}{}", lines.join(&line_break)));
@@ -188,7 +189,7 @@ impl Writer {
         let ReasonTree { lines, is_truncated } = tree(reasons, self.verbose);
         for line in lines {
             let indent = "  ".repeat(line.depth.min(MAX_INDENTED_DEPTH));
-            self.write_line(&format!("{indent}{}", line.text.plain(usize::MAX)));
+            self.write_line(&format!("{indent}{}", escape::line(&line.text.plain(usize::MAX))));
         }
         if is_truncated {
             self.write_line("… `-v` shows the rest");

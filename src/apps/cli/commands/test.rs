@@ -110,14 +110,16 @@ fn find_programs(arguments: &[OsString]) -> Result<Vec<PathBuf>, Box<Diagnostic>
 }
 
 /// Adds the `*.ded` files below a directory to `files`, sorted. Symbolic links to directories are
-/// not followed.
+/// not followed, and the directories of other tools are left out.
 pub fn collect_programs(directory: &Path, files: &mut Vec<PathBuf>) -> std::io::Result<()> {
     let mut pending = vec![directory.to_path_buf()];
     let mut programs = Vec::new();
     while let Some(directory) = pending.pop() {
         for path in files::entries(&directory)? {
             if path.is_dir() && !path.is_symlink() {
-                pending.push(path);
+                if !is_of_other_tool(&path) {
+                    pending.push(path);
+                }
             } else if path.extension().is_some_and(|extension| extension == "ded") {
                 programs.push(path);
             }
@@ -127,4 +129,10 @@ pub fn collect_programs(directory: &Path, files: &mut Vec<PathBuf>) -> std::io::
     programs.sort_unstable();
     files.append(&mut programs);
     Ok(())
+}
+
+/// Returns whether a directory is a Python environment or a cache, such as Cargo's `target`. These
+/// can have copies of programs, for example of the examples in our wheel.
+fn is_of_other_tool(directory: &Path) -> bool {
+    ["pyvenv.cfg", "CACHEDIR.TAG"].iter().any(|marker| directory.join(marker).exists())
 }

@@ -16,15 +16,28 @@ use std::sync::atomic::AtomicBool;
 ///
 /// If the system refuses a handler, signals end the process as usual.
 pub(super) fn listen(interrupted: &Arc<AtomicBool>, ending: &Arc<AtomicBool>) {
-    #[cfg(unix)]
-    const SIGNALS: [i32; 3] = [SIGINT, SIGTERM, signal_hook::consts::SIGHUP];
-    #[cfg(not(unix))]
-    const SIGNALS: [i32; 2] = [SIGINT, SIGTERM];
-
     let code = i32::from(Exit::Interrupted.code());
-    for signal in SIGNALS {
+    for signal in hangup().into_iter().chain([SIGINT, SIGTERM]) {
         if flag::register_conditional_shutdown(signal, code, ending.clone()).is_ok() {
             let _ = flag::register(signal, interrupted.clone());
         }
     }
+}
+
+/// Returns SIGHUP, unless the process was started with it ignored, as by `nohup`.
+#[cfg(target_os = "linux")]
+#[expect(clippy::disallowed_methods, reason = "this is not a user's file")]
+fn hangup() -> Option<i32> {
+    use signal_hook::consts::SIGHUP;
+
+    let status = std::fs::read_to_string("/proc/self/status").ok()?;
+    let mask = status.lines().find_map(|line| line.strip_prefix("SigIgn:"))?;
+    let ignored = u128::from_str_radix(mask.trim(), 16).ok()?;
+    (ignored & (1 << (SIGHUP - 1)) == 0).then_some(SIGHUP)
+}
+
+/// Other systems tell only unsafe code whether a signal is ignored, so SIGHUP keeps its effect.
+#[cfg(not(target_os = "linux"))]
+fn hangup() -> Option<i32> {
+    None
 }

@@ -5,6 +5,7 @@ use crate::session::Session;
 use crate::session::console::{Color, Verbosity, write_stderr, write_stdout};
 use crate::session::format::{Format, OutputRequest};
 use crate::session::quantity::Expected;
+use clap::ValueEnum as _;
 use clap::error::{ContextKind, ContextValue, ErrorKind};
 use dedalus::diagnostic::{self, Diagnostic, codes};
 use dedalus::escape;
@@ -20,13 +21,13 @@ use std::path::Path;
 /// output.
 pub(crate) fn print(error: &clap::Error, arguments: &[OsString], meter: MemoryMeter) -> Exit {
     if matches!(error.kind(), ErrorKind::DisplayHelp | ErrorKind::DisplayVersion) {
-        let text = render(error, Color::Auto.on_stdout());
+        let text = render(error, color(arguments).on_stdout());
         return if write_stdout(&text).is_ok() { Exit::Yes } else { Exit::Invalid };
     }
 
     let diagnostic = match invalid_quantity(error) {
         Some(diagnostic) => {
-            let use_color = Color::Auto.on_stderr();
+            let use_color = color(arguments).on_stderr();
             let diagnostics = std::slice::from_ref(&diagnostic);
             write_stderr(&diagnostic::render::render(&SourceMap::new(), diagnostics, use_color));
             diagnostic
@@ -65,7 +66,7 @@ fn render(error: &clap::Error, use_color: bool) -> String {
 
 /// Returns clap's message, with a hint for users who typed `watershed program.ded`.
 fn error_text(error: &clap::Error, arguments: &[OsString]) -> String {
-    let mut text = render(error, Color::Auto.on_stderr());
+    let mut text = render(error, color(arguments).on_stderr());
 
     // The message quotes arguments, whose control characters must not reach the terminal.
     for argument in arguments {
@@ -75,6 +76,12 @@ fn error_text(error: &clap::Error, arguments: &[OsString]) -> String {
         }
     }
 
+    if let Some(ContextValue::String(option)) = error.get(ContextKind::InvalidArg)
+        && error.kind() == ErrorKind::UnknownArgument
+        && let Some(advice) = advice_on_molly_option(option)
+    {
+        text.push_str(&format!("`{option}` is an option of Molly. {advice}.\n"));
+    }
     if let Some(ContextValue::String(name)) = error.get(ContextKind::InvalidSubcommand)
         && Path::new(name).extension().is_some_and(|extension| extension == "ded")
     {
@@ -84,23 +91,50 @@ fn error_text(error: &clap::Error, arguments: &[OsString]) -> String {
     text
 }
 
-/// Returns the last `--format` of an invalid command line, if it is JSON, or SARIF for a command
-/// that supports it.
-fn machine_readable_format(arguments: &[OsString]) -> Option<Format> {
+/// Says what takes the place of one of Molly's options that we do not have.
+fn advice_on_molly_option(option: &str) -> Option<&'static str> {
+    Some(match option {
+        "--prov-diagrams" => {
+            "For provenance, use `--why FACT`, or draw the runs with `-o page.html`"
+        }
+        "--disable-dot-rendering" => "Leave it out, since nothing is drawn unless you ask",
+        "--negative-support" => "Leave it out, since lineage always includes negation",
+        "--solver" | "--strategy" | "--use-symmetry" => {
+            "Leave it out, since there is one search, which covers all sets of faults"
+        }
+        _ => return None,
+    })
+}
+
+/// Returns the `--color` of a command line that clap has not parsed.
+fn color(arguments: &[OsString]) -> Color {
+    let given = last_value(arguments, "--color");
+    given.and_then(|value| Color::from_str(&value, false).ok()).unwrap_or(Color::Auto)
+}
+
+/// Returns the last value of a long option in a command line that clap has not parsed.
+fn last_value(arguments: &[OsString], option: &str) -> Option<String> {
     let mut last_value = None;
     let mut follows_option = false;
     for argument in arguments {
         let argument = argument.to_string_lossy();
         if follows_option {
             last_value = Some(argument.to_string());
-        } else if let Some(value) = argument.strip_prefix("--format=") {
+        } else if let Some((name, value)) = argument.split_once('=')
+            && name == option
+        {
             last_value = Some(value.to_string());
         }
-        follows_option = argument == "--format";
+        follows_option = argument == option;
     }
+    last_value
+}
 
+/// Returns the last `--format` of an invalid command line, if it is JSON, or SARIF for a command
+/// that supports it.
+fn machine_readable_format(arguments: &[OsString]) -> Option<Format> {
     let supports_sarif = arguments.iter().any(|word| word == "check" || word == "test");
-    match last_value?.as_str() {
+    match last_value(arguments, "--format")?.as_str() {
         "json" => Some(Format::Json),
         "sarif" if supports_sarif => Some(Format::Sarif),
         _ => None,

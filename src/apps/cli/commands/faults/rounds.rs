@@ -62,7 +62,7 @@ pub(super) struct RoundOptions {
     #[arg(long)]
     sweep: bool,
     /// Find all minimal counterexamples
-    #[arg(long)]
+    #[arg(long, alias = "find-all-counterexamples")]
     all: bool,
     /// Explain why this fact is in the outcome or not, in a counterexample that loses it, or else
     /// in the run without faults
