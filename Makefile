@@ -5,13 +5,18 @@ CARGO ?= cargo
 RANDOM_PROGRAMS ?= 200000
 # The seed of `test-all`, which is new each time. `make test-all SEED=N` repeats a run.
 SEED := $(strip $(shell od -An -N4 -tu4 /dev/urandom))
-RANDOMIZED = WATERSHED_FULL=1 WATERSHED_SEED=$(SEED) PROPTEST_RNG_SEED=$(SEED) WATERSHED_RANDOM=$(RANDOM_PROGRAMS)
-# What `.ci/setup` found out: without the Z3 library, cargo builds without Z3.
-OPTIONS = --locked $$(cat .z3/options)
+RANDOMIZED = WATERSHED_FULL=1 WATERSHED_SLOW=1 WATERSHED_SEED=$(SEED) PROPTEST_RNG_SEED=$(SEED) WATERSHED_RANDOM=$(RANDOM_PROGRAMS)
+# `make Z3=no …` builds without Z3, which limits `prove` to the built-in theorems.
+export Z3 ?= yes
+OPTIONS = --locked $(if $(filter no,$(Z3)),,--features z3)
+# The command alone, without the crates that only tests need.
+COMMAND = $(OPTIONS) --package watershed-cli
+# The Python files that are older than the lints are exempt from them, and tests need no types.
+PYTHON_FILES = $(filter-out $(shell cat .ci/unlinted.txt),$(shell git ls-files '*.py'))
 # The longest campaigns. `make test` checks one sample of each, and `make slow` another.
 CAMPAIGNS = what_is_proved_of mixed::tools:: declarations::each_plan \
 	keyed::random unknowns::random::all_valuations no_answer_of_a_random_program
-FUZZ = $(CARGO) run $(OPTIONS) --example fuzz --
+FUZZ = $(CARGO) run $(COMMAND) --example fuzz --
 SURVEY = python3 benchmarks/survey/survey.py
 
 # The tests start hundreds of adapters, and the wrapper of pyenv is slower than they are.
@@ -36,7 +41,7 @@ help:
 	@echo "make lint      check the formatting and the lints"
 	@echo "make bench     compare watershed with other model checkers, and update benchmarks/README.md (needs SPIN)"
 	@echo "make dist      build an archive and a Python wheel for this platform in dist/, and test them"
-	@echo "make setup     install Z3, clingo and cvc5, and list the tools that are missing"
+	@echo "make setup     install Z3, clingo and cvc5, or say what is missing"
 
 setup:
 	@.ci/setup --answer-sets
@@ -44,12 +49,12 @@ setup:
 demo:
 	@.ci/setup
 	@echo "building …"
-	@$(CARGO) build $(OPTIONS) --quiet
+	@$(CARGO) build $(COMMAND) --quiet
 	@docs/demo.sh
 
 build:
 	@.ci/setup
-	$(CARGO) build $(OPTIONS) --release
+	$(CARGO) build $(COMMAND) --release
 
 # Cargo installs the binary. It looks for the Z3 library in `lib/watershed` beside `bin`, and never in this folder.
 INSTALL_ROOT = $${CARGO_INSTALL_ROOT:-$${CARGO_HOME:-$$HOME/.cargo}}
@@ -57,21 +62,24 @@ install:
 	@.ci/setup
 	WATERSHED_DIST=1 $(CARGO) install $(OPTIONS) --path . --root "$(INSTALL_ROOT)"
 	@root="$(INSTALL_ROOT)"; mkdir -p "$$root/lib/watershed" \
-		&& { cp -P .z3/libz3.* "$$root/lib/watershed/" || [ -s .z3/options ]; } && "$$root/bin/watershed" --version
+		&& { [ "$(Z3)" = no ] || cp -P "$${Z3_LIBRARY_PATH_OVERRIDE:-.z3}"/libz3.* "$$root/lib/watershed/"; } && "$$root/bin/watershed" --version
 
 # The packages always contain Z3, so this target does not use OPTIONS.
 dist:
-	@.ci/setup
+	@Z3=yes .ci/setup
 	python3 -m venv target/packaging
 	target/packaging/bin/pip install --quiet --disable-pip-version-check --requirement tools/packaging/requirements.txt
-	WATERSHED_DIST=1 $(CARGO) build --locked --release --target-dir target
+	WATERSHED_DIST=1 $(CARGO) build --locked --release --features z3 --package watershed-cli --target-dir target
 	PATH="$(CURDIR)/target/packaging/bin:$$PATH" python3 tools/packaging/dist.py target/release/watershed
 
 lint:
-	@.ci/setup
+	@.ci/setup --linters
+	.venv/bin/ruff check $(PYTHON_FILES)
+	.venv/bin/ruff format --check $(PYTHON_FILES)
+	.venv/bin/mypy $(filter-out tests/%,$(PYTHON_FILES))
 	$(CARGO) fmt --check
 	$(CARGO) clippy $(OPTIONS) --features criterion --workspace --all-targets -- -D warnings
-	$(CARGO) check $(OPTIONS) --quiet --package watershed
+	$(CARGO) check --locked --quiet --package watershed
 	RUSTDOCFLAGS="-D warnings" $(CARGO) doc $(OPTIONS) --workspace --no-deps --quiet
 	@$(CARGO) metadata --locked --format-version 1 --manifest-path benchmarks/peers/Cargo.toml > /dev/null
 
@@ -92,7 +100,7 @@ survey-needs: build
 
 survey-quick:
 	@.ci/setup
-	$(CARGO) build $(OPTIONS)
+	$(CARGO) build $(COMMAND)
 	$(SURVEY) target/debug/watershed --quick --recheck
 
 slow:
@@ -118,13 +126,13 @@ fuzz:
 
 examples:
 	@.ci/setup
-	$(CARGO) build $(OPTIONS)
+	$(CARGO) build $(COMMAND)
 	for example in examples/drive/*/run; do \
 		PATH="$(CURDIR)/target/debug:$$PATH" $$example || exit; \
 	done
 
 test-all: lint
-	@.ci/setup --answer-sets --browser --editors
+	@.ci/setup --answer-sets --browser --editors --readers
 	@echo "seed: $(SEED)"
 	$(RANDOMIZED) $(CARGO) test $(OPTIONS) --workspace --no-fail-fast -- --include-ignored
 	$(CARGO) test $(OPTIONS) --workspace --lib

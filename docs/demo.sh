@@ -40,8 +40,8 @@ sed -n '/^nodes/,$p' "$program"
 plain "If the server does not wait for all updates, two runs end differently:"
 answers 1 check "$program" --const bug=no_wait
 
-if [ -s .z3/options ]; then
-  plain "With the wait, they do not. A proof for any cart needs Z3, which this build lacks ('make setup' says why)."
+if [ "${Z3:-yes}" = no ]; then
+  plain "With the wait, they do not. A proof for any cart needs Z3, which this build lacks."
   answers 0 check "$program" --quiet
 else
   plain "With the wait, they never do, for any clicks before the checkout:"

@@ -26,8 +26,6 @@ jobs:
         with:
           persist-credentials: false
       - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal --component clippy,rustfmt
-      - name: Require Z3
-        run: .ci/setup && test -e .z3/pinned
       - run: .ci/run
       - name: Put the new binary on the path
         run: echo "$PWD/target/debug" >> "$GITHUB_PATH"

@@ -57,7 +57,7 @@ jobs:
         with:
           path: dist
           merge-multiple: true
-      - run: sha256sum watershed-* > SHA256SUMS
+      - run: sha256sum watershed* > SHA256SUMS
         working-directory: dist
       - run: gh release create "$GITHUB_REF_NAME" --draft --verify-tag --notes-file notes.md dist/*
         env:

@@ -36,7 +36,7 @@ def costs(run):
 
 def cargo(*arguments):
     """Returns what a command prints. A benchmark that misses its target fails, but still prints its table."""
-    output = subprocess.run(["cargo", *arguments], cwd=ROOT, text=True, stdout=subprocess.PIPE).stdout
+    output = subprocess.run(["cargo", arguments[0], "--features=z3", *arguments[1:]], cwd=ROOT, text=True, stdout=subprocess.PIPE).stdout
     if not output:
         fail(f"`cargo {' '.join(arguments)}` has failed")
     return output.strip()

@@ -2,8 +2,6 @@
 //! proved.
 //!
 //! `WATERSHED_RANDOM` is the number of programs, and `WATERSHED_SEED` is the seed of the first one.
-#![cfg(feature = "z3")]
-
 mod certificates;
 mod interim;
 mod obligations;
@@ -245,6 +243,7 @@ fn parallel_seeds(default: u64) -> impl ParallelIterator<Item = u64> {
 }
 
 #[test]
+#[cfg_attr(not(feature = "z3"), ignore = "needs Z3")]
 fn no_axiom_contradicts_a_run() {
     let check = |seed| {
         let sample = sample(seed)?;
@@ -260,6 +259,7 @@ fn no_axiom_contradicts_a_run() {
 }
 
 #[test]
+#[cfg_attr(not(feature = "z3"), ignore = "needs Z3")]
 fn no_search_refutes_what_is_proved() {
     let check = |seed| {
         Some(
@@ -326,6 +326,7 @@ fn with_fixed_inputs(seed: u64) -> Option<Sample> {
 }
 
 #[test]
+#[cfg_attr(not(feature = "z3"), ignore = "needs Z3")]
 fn no_search_refutes_what_is_proved_of_fixed_inputs() {
     let check = |seed| {
         let kinds = compare(&with_fixed_inputs(seed)?, RUNS, limits(PROOF_WORK));
@@ -338,12 +339,14 @@ fn no_search_refutes_what_is_proved_of_fixed_inputs() {
 }
 
 #[test]
+#[cfg_attr(not(feature = "z3"), ignore = "needs Z3")]
 fn no_search_refutes_what_is_proved_of_replicas() {
     compare_family(replicas::sample, 1_000_000, "by a rule for fair runs", 8);
 }
 
 /// Catch-up gets all the work, and no simulation keeps a false claim from it.
 #[test]
+#[cfg_attr(not(feature = "z3"), ignore = "needs Z3")]
 fn no_search_refutes_what_is_proved_of_seals() {
     let limits = ProofLimits {
         commuting: 0,
@@ -366,6 +369,7 @@ fn no_search_refutes_what_is_proved_of_seals() {
 }
 
 #[test]
+#[cfg_attr(not(feature = "z3"), ignore = "needs Z3")]
 fn no_search_refutes_what_is_proved_of_terms_for_sets() {
     let sample =
         |seed| Sample::read(short_forms(seed).short, Default::default()).expect("a program");
@@ -373,6 +377,7 @@ fn no_search_refutes_what_is_proved_of_terms_for_sets() {
 }
 
 #[test]
+#[cfg_attr(not(feature = "z3"), ignore = "needs Z3")]
 fn no_search_refutes_what_is_proved_of_services() {
     compare_family(services::sample, 500_000, "the state settles", 10);
 }

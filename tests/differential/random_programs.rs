@@ -20,7 +20,6 @@ mod reductions;
 mod resending;
 mod restricted;
 mod spelling;
-#[cfg(feature = "z3")]
 mod unknowns;
 
 use classifier::polarity::PolarityBug;
@@ -183,8 +182,8 @@ fn what_is_proved_holds_in_small_instances() {
     tally.share("not proved, with a small instance that is not confluent").at_least(1, 5);
 }
 
-#[cfg(feature = "z3")]
 #[test]
+#[cfg_attr(not(feature = "z3"), ignore = "needs Z3")]
 fn no_values_of_unknowns_are_missed() {
     let tally = campaign(seeds::size(60, 300), random, unknowns::no_values_are_missed);
     tally.share("searched").at_least(1, 2);
@@ -218,8 +217,8 @@ fn what_temporal_polarity_accepts_is_confluent() {
     tally.share("accepted, undecided").at_most(1, 50);
 }
 
-#[cfg(feature = "z3")]
 #[test]
+#[cfg_attr(not(feature = "z3"), ignore = "needs Z3")]
 fn what_is_proved_by_meaning_is_confluent() {
     let tally = campaign(
         seeds::size(100, 200),
@@ -231,8 +230,8 @@ fn what_is_proved_by_meaning_is_confluent() {
 }
 
 /// Counts the programs of the tests for temporal polarity that can be proved, and the proofs.
-#[cfg(feature = "z3")]
 #[test]
+#[cfg_attr(not(feature = "z3"), ignore = "needs Z3")]
 fn what_is_proved_of_guarded_programs_is_confluent() {
     let tally = campaign(
         seeds::size(100, 200),

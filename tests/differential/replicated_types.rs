@@ -4,7 +4,6 @@
 //! `WATERSHED_BLESS=1 make slow` writes the table in
 //! `tests/corpus/replicated-types.md`.
 
-#[cfg(feature = "z3")]
 use classifier::Class;
 use classifier::{Analysis, analyze};
 use dedalus::program::{Fact, InitialFact, Program, RelationId, RelationKind, Value, When};
@@ -13,10 +12,8 @@ use rand::rngs::ChaCha8Rng;
 use rand::{RngExt, SeedableRng};
 use rayon::prelude::*;
 use semantics::budget::Budget;
-#[cfg(feature = "z3")]
 use semantics::replay::check_claim;
 use std::collections::BTreeSet;
-#[cfg(feature = "z3")]
 use std::fmt::Write as _;
 use std::path::PathBuf;
 use support::load::Source;
@@ -58,7 +55,6 @@ const TYPES: [(&str, &str, bool); 24] = [
 ];
 
 /// Types that have a second version with columns that merge.
-#[cfg(feature = "z3")]
 const WITH_LATTICES: [(&str, &str, &str); 9] = [
     ("max register", "crdt/max-register-in-place.ded", "lattices/max-register.ded"),
     ("min register", "crdt/min-register.ded", "lattices/min-register.ded"),
@@ -76,7 +72,6 @@ const WITH_LATTICES: [(&str, &str, &str); 9] = [
 ];
 
 /// The number of lines with rules, types, or relations that are kept.
-#[cfg(feature = "z3")]
 fn lines(file: &str) -> usize {
     let text = std::fs::read_to_string(corpus().join(file)).expect("a text");
     let counts = |line: &&str| {
@@ -87,7 +82,6 @@ fn lines(file: &str) -> usize {
 
 /// Returns what `prove` answers for a file. Those in [`TYPES`] are not proved again, because the
 /// first table checks them.
-#[cfg(feature = "z3")]
 fn answer_for(file: &str) -> &'static str {
     if let Some(&(_, _, proved)) = TYPES.iter().find(|one| one.1 == file) {
         return if proved { "proved" } else { "refused" };
@@ -101,7 +95,6 @@ fn answer_for(file: &str) -> &'static str {
 }
 
 /// Returns a table of the versions without and with columns that merge.
-#[cfg(feature = "z3")]
 fn with_lattices() -> String {
     let mut page = String::from(
         "\n## With columns that merge\n\n\
@@ -143,7 +136,6 @@ fn outcome(program: &Program, analysis: &Analysis) -> ProveResult {
 }
 
 // Some proofs need the solver.
-#[cfg(feature = "z3")]
 #[test]
 #[ignore = "slow"]
 fn the_table_says_what_prove_finds() {

@@ -1,7 +1,5 @@
 //! Compares the cases that Watershed finds for unknown inputs with an enumeration of their values,
 //! and checks typical programs.
-#![cfg(feature = "z3")]
-
 mod random;
 
 use semantics::budget::Budget;
@@ -118,6 +116,7 @@ fn by_enumeration(open: &OpenProgram) -> (BTreeSet<Verdict>, usize) {
 }
 
 #[test]
+#[cfg_attr(not(feature = "z3"), ignore = "needs Z3")]
 fn cases_say_what_the_order_types_of_three_writers_say() {
     // The rules compare the stamps, which have 13 weak orders or 6 strict ones. The three values
     // and the initial one share a column, so only the 15 ways in which they can be equal matter.
@@ -138,6 +137,7 @@ fn cases_say_what_the_order_types_of_three_writers_say() {
 }
 
 #[test]
+#[cfg_attr(not(feature = "z3"), ignore = "needs Z3")]
 fn the_first_case_that_differs_has_values_that_replay() {
     let open = open_file("writers.ded");
     let outcome = answer(&open, false);
@@ -154,6 +154,7 @@ fn the_first_case_that_differs_has_values_that_replay() {
 }
 
 #[test]
+#[cfg_attr(not(feature = "z3"), ignore = "needs Z3")]
 fn amounts_are_decided_for_all_values() {
     assert_eq!(answer(&open_file("withdrawals.ded"), true).answer.verdict, Verdict::Diffluent);
     let covered = answer(&open_file("withdrawals-covered.ded"), true).answer;
@@ -165,6 +166,7 @@ const FIRST: &str =
     kept(X)@next :- most(X), notin some(); kept(X)@next :- kept(X);";
 
 #[test]
+#[cfg_attr(not(feature = "z3"), ignore = "needs Z3")]
 fn assumptions_affect_the_verdict() {
     let with = |facts: &str| verdict_of(&format!("{FIRST} {facts}")).0;
     assert_eq!(with("put(#a, ?x)@1; put(#b, ?y)@1;"), Verdict::Diffluent);
@@ -196,6 +198,7 @@ fn assumptions_affect_the_verdict() {
 }
 
 #[test]
+#[cfg_attr(not(feature = "z3"), ignore = "needs Z3")]
 fn assumptions_that_nothing_meets_are_no_proof() {
     let open =
         open_text(&format!("{FIRST} put(#a, ?x)@1; put(#b, ?y)@1; assume ?x < ?y, ?y < ?x;"));
@@ -223,6 +226,7 @@ fn assumptions_that_nothing_meets_are_no_proof() {
 }
 
 #[test]
+#[cfg_attr(not(feature = "z3"), ignore = "needs Z3")]
 fn only_a_case_in_which_all_values_overflow_is_a_bound() {
     let text = |assumed: &str| {
         format!(
@@ -237,6 +241,7 @@ fn only_a_case_in_which_all_values_overflow_is_a_bound() {
 }
 
 #[test]
+#[cfg_attr(not(feature = "z3"), ignore = "needs Z3")]
 fn a_runtime_error_is_reported_with_the_values_that_cause_it() {
     let open = open_text("nodes a; output p; p(10 / X)@next :- q(X), notin p(_); q(#a, ?x)@1;");
     let outcome = search(
@@ -254,6 +259,7 @@ fn a_runtime_error_is_reported_with_the_values_that_cause_it() {
 }
 
 #[test]
+#[cfg_attr(not(feature = "z3"), ignore = "needs Z3")]
 fn aggregates_over_unknowns() {
     let text = |aggregate: &str, facts: &str| {
         format!(
@@ -281,6 +287,7 @@ fn aggregates_over_unknowns() {
 }
 
 #[test]
+#[cfg_attr(not(feature = "z3"), ignore = "needs Z3")]
 fn facts_that_may_be_given_are_in_the_network_if_they_are_not() {
     let open = open_text(
         "output p; p(X)@next :- q(X); p(X)@next :- p(X); maybe q(#a, 1)@1; maybe q(#b, 2)@1;",
@@ -301,6 +308,7 @@ fn facts_that_may_be_given_are_in_the_network_if_they_are_not() {
 
 /// A valuation says only once whether such a fact is given.
 #[test]
+#[cfg_attr(not(feature = "z3"), ignore = "needs Z3")]
 fn a_fact_that_is_written_twice_is_one() {
     let open = open_text(&format!("{FIRST} maybe put(#a, 1)@1; put(#b, 2)@1; maybe put(#a, 1)@1;"));
     let outcome = answer(&open, true);
@@ -315,6 +323,7 @@ fn a_fact_that_is_written_twice_is_one() {
 
 /// A relation that only has facts still exists if none of them is given.
 #[test]
+#[cfg_attr(not(feature = "z3"), ignore = "needs Z3")]
 fn relations_that_nothing_reads_may_be_empty() {
     for text in [
         "nodes a; output p, e; p(X)@next :- q(X), notin p(_); q(#a, 1); maybe e(#a, 2)@1;",
@@ -327,6 +336,7 @@ fn relations_that_nothing_reads_may_be_empty() {
 /// Observers see no facts of a node before its first step. So the negation of a static fact can be
 /// true in a snapshot.
 #[test]
+#[cfg_attr(not(feature = "z3"), ignore = "needs Z3")]
 fn observers_see_nothing_until_each_node_has_taken_a_step() {
     let text = "nodes a, b; never worse; peer(#a, b); up(#b, ?y); q(#a, ?x)@1; assume ?x == ?y;
         bad(#A, X) :- q(#A, X), peer(#A, B), notin up(#B, X); worse(#A) :- bad(#A, X), X > 8;";
@@ -334,6 +344,7 @@ fn observers_see_nothing_until_each_node_has_taken_a_step() {
 }
 
 #[test]
+#[cfg_attr(not(feature = "z3"), ignore = "needs Z3")]
 fn check_stops_at_a_divergence_and_explore_goes_on_to_a_violation() {
     let text = "nodes a, b, r; output kept; never bad; m(#r, X)@async :- put(X); some() :- kept(_); kept(X)@next :- m(X), notin some();
         kept(X)@next :- kept(X); bad() :- kept(X), X >= 5; put(#a, ?x)@1; put(#b, ?y)@1; assume ?x > 0, ?y > 0;";
@@ -373,6 +384,7 @@ fn is_allowed(open: &OpenProgram, valuation: &Valuation) -> bool {
 }
 
 #[test]
+#[cfg_attr(not(feature = "z3"), ignore = "needs Z3")]
 fn assumptions_exclude_exactly_the_valuations_that_break_them() {
     const INPUTS: &str =
         "nodes a, b; p(#a, ?x); p(#b, ?y); maybe p(#b, 2); e(#a, ?x)@1; e(#a, ?y)@2; go(#a);";
@@ -445,6 +457,7 @@ impl verify::family::CaseWatcher for InterimAnswers {
 }
 
 #[test]
+#[cfg_attr(not(feature = "z3"), ignore = "needs Z3")]
 fn an_interim_answer_keeps_its_counterexample_and_claims_nothing_about_later_cases() {
     let violation = "never now; now() :- node(_), notin z();";
     let divergence =
@@ -468,6 +481,7 @@ fn an_interim_answer_keeps_its_counterexample_and_claims_nothing_about_later_cas
 }
 
 #[test]
+#[cfg_attr(not(feature = "z3"), ignore = "needs Z3")]
 fn an_interrupted_proof_still_gets_values() {
     let open = open_text("nodes a; never bad; share(#a, ?n); assume ?n == 4; bad() :- share(3);");
     let budget = Budget::default();
@@ -480,6 +494,7 @@ fn an_interrupted_proof_still_gets_values() {
 }
 
 #[test]
+#[cfg_attr(not(feature = "z3"), ignore = "needs Z3")]
 fn a_range_with_unknown_ends_has_few_cases() {
     for (rules, expected) in [
         ("never bad() :- v(N, _), 500 in N..N + 1;", Verdict::Violated),

@@ -51,7 +51,7 @@ const SLOW: &[&str] = &[
     "test/stamped-writers.out",
 ];
 
-/// The folders whose output is the same in a build without Z3. Such a build skips the others.
+/// The folders whose output is the same in a build without Z3. Such a build ignores the others.
 const WITHOUT_SOLVER: &[&str] =
     &["check/errors/", "check/traces/", "conform/", "equiv/", "faults/", "replay/"];
 
@@ -65,9 +65,8 @@ fn main() -> ExitCode {
         let needs_solver = !WITHOUT_SOLVER.iter().any(|folder| name.starts_with(folder));
         let can_run = cfg!(unix) && (cfg!(feature = "z3") || !needs_solver);
         let is_wanted = runs_slow_files || !SLOW.contains(&name.as_str());
-        if can_run {
-            trials.push(Trial::test(name, move || check(&file)).with_ignored_flag(!is_wanted));
-        }
+        let is_ignored = !can_run || !is_wanted;
+        trials.push(Trial::test(name, move || check(&file)).with_ignored_flag(is_ignored));
     }
     libtest_mimic::run(&arguments, trials).exit_code()
 }

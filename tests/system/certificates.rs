@@ -1,7 +1,5 @@
 //! Checks that `--recheck` refuses forged certificates, and states the same theorem as `prove`.
 //! `make survey` rechecks the certificates of all proofs that we claim.
-#![cfg(feature = "z3")]
-
 use rayon::prelude::*;
 use serde_json::Value;
 use std::path::Path;
@@ -97,6 +95,7 @@ fn saved_lemmas_repeat_a_proof_without_guesses() {
 }
 
 #[test]
+#[cfg_attr(not(feature = "z3"), ignore = "needs Z3")]
 fn a_proof_by_quiescence_needs_its_measures() {
     let arguments = format!("{OUTBOX} services/lemmas/outbox.ded");
     let certificate = certificate(&arguments);
@@ -127,6 +126,7 @@ fn claims(certificate: &str) -> Vec<usize> {
 }
 
 #[test]
+#[cfg_attr(not(feature = "z3"), ignore = "needs Z3")]
 fn a_certificate_needs_each_claim_and_each_query() {
     for program in ["two-phase-commit.ded", "token-passing.ded"] {
         let text = certificate(program);
@@ -148,6 +148,7 @@ fn a_certificate_needs_each_claim_and_each_query() {
 }
 
 #[test]
+#[cfg_attr(not(feature = "z3"), ignore = "needs Z3")]
 fn a_query_asserts_only_instances_of_the_axioms() {
     let program = "two-phase-commit.ded";
     let text = certificate(program);
@@ -172,6 +173,7 @@ fn a_query_asserts_only_instances_of_the_axioms() {
 }
 
 #[test]
+#[cfg_attr(not(feature = "z3"), ignore = "needs Z3")]
 fn no_claim_depends_on_itself() {
     let scratch = directory();
     let text = "nodes a; never bad; go(#a); bad() :- go(), notin go();";
@@ -197,6 +199,7 @@ fn no_claim_depends_on_itself() {
 }
 
 #[test]
+#[cfg_attr(not(feature = "z3"), ignore = "needs Z3")]
 fn an_argument_without_a_query_is_computed_again() {
     let program = "two-phase-commit.ded";
     let text = certificate(program);
@@ -223,6 +226,7 @@ fn an_argument_without_a_query_is_computed_again() {
 }
 
 #[test]
+#[cfg_attr(not(feature = "z3"), ignore = "needs Z3")]
 fn a_certificate_belongs_to_one_program() {
     let mutant = "two-phase-commit-mutant-hasty.ded";
     let text = certificate("two-phase-commit.ded");
@@ -262,6 +266,7 @@ fn theorem_rows(text: &str) -> Vec<&str> {
 const CART: &str = "../../examples/cart.ded";
 
 #[test]
+#[cfg_attr(not(feature = "z3"), ignore = "needs Z3")]
 fn recheck_finds_the_theorem_that_prove_has_stated() {
     // The cart is serial, but its proof does not need that.
     let cases: [(&str, &str, &[&str]); _] = [
@@ -284,6 +289,7 @@ fn recheck_finds_the_theorem_that_prove_has_stated() {
 }
 
 #[test]
+#[cfg_attr(not(feature = "z3"), ignore = "needs Z3")]
 fn all_formats_list_the_same_hypotheses() {
     let scratch = directory();
     let path = scratch.path().join("proof.smt2");
@@ -312,6 +318,7 @@ fn all_formats_list_the_same_hypotheses() {
 }
 
 #[test]
+#[cfg_attr(not(feature = "z3"), ignore = "needs Z3")]
 fn the_basis_names_the_rules_of_a_proof() {
     for (program, basis) in [
         ("two-phase-commit.ded", "proof:run-axioms,catch-up"),
@@ -322,6 +329,7 @@ fn the_basis_names_the_rules_of_a_proof() {
 }
 
 #[test]
+#[cfg_attr(not(feature = "z3"), ignore = "needs Z3")]
 fn an_axiom_about_a_shared_relation_brings_its_assumption() {
     let scratch = directory();
     let text = "nodes a; never bad; assume shared p; p(#a); go(#a);

@@ -39,6 +39,5 @@ mod reproduce;
 mod runs;
 mod schemas;
 mod shorthand_semantics;
-#[cfg(feature = "z3")]
 mod unknowns;
 mod witnesses;

@@ -1,6 +1,6 @@
 //! Checks the models in `examples`, which users copy.
 
-#![cfg(all(unix, feature = "z3"))]
+#![cfg(unix)]
 
 use support::command::shell;
 use support::repository::root;

@@ -10,7 +10,6 @@ mod command;
 mod ingredients;
 
 use command::{Case, Command, Execution, ingredients, meaning, named};
-#[cfg(feature = "z3")]
 use ingredients::Role;
 use ingredients::{EXEMPT, INGREDIENTS};
 use rayon::prelude::*;
@@ -262,7 +261,6 @@ fn answers(execution: &Execution) -> BTreeMap<String, bool> {
 
 /// Returns the parts of an answer of `check` or `explore` that an ingredient with this role must
 /// change.
-#[cfg(feature = "z3")]
 fn effect(execution: &Execution, role: Role) -> String {
     let Ok(Value::Object(mut json)) = serde_json::from_str(&execution.output.stdout) else {
         return execution.output.stdout.clone();
@@ -294,8 +292,8 @@ fn each_option_of_check_is_an_ingredient_or_exempt() {
     );
 }
 
-#[cfg(feature = "z3")]
 #[test]
+#[cfg_attr(not(feature = "z3"), ignore = "needs Z3")]
 fn each_ingredient_matters() {
     let campaigns = ["explore", "check", "classify"].map(|command| Campaign::new(command, &[]));
     for (index, ingredient) in

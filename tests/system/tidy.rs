@@ -269,9 +269,9 @@ fn dependencies_among(options: &[&str], unwanted: &[&str]) -> Vec<String> {
 #[test]
 fn the_library_needs_no_command_line_server_or_paper() {
     let mut options = vec!["--package=watershed", "--edges=normal,build"];
-    if !cfg!(feature = "z3") {
-        // Cargo may not have downloaded the crates for Z3.
-        options.push("--no-default-features");
+    // Otherwise Cargo may not have downloaded the crates for Z3.
+    if cfg!(feature = "z3") {
+        options.push("--features=z3");
     }
     let front_ends = ["clap", "lsp", "lsp-server", "gen-lsp-types", "web"];
     let papers = ["blazes", "edelweiss", "ldfi", "reproduce", "saphyr-parser"];

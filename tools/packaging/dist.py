@@ -18,6 +18,8 @@ import tempfile
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
+# `watershed` on PyPI belongs to someone else.
+DISTRIBUTION = "watershed-verifier"
 MACOS = platform.system() == "Darwin"
 # The library in .ci/z3.txt needs macOS 13.3, and pip compares only major versions.
 MACOS_TAG = "macosx_14_0"
@@ -35,7 +37,8 @@ def run(*command, cwd=ROOT, env=None):
 
 def crate_licenses(packages):
     """Returns the licenses of all crates from other projects that the binary contains."""
-    tree = run("cargo", "tree", "--locked", "--edges=normal,no-proc-macro", "--prefix=none")
+    tree = run("cargo", "tree", "--locked", "--package=watershed-cli", "--features=z3",
+               "--edges=normal,no-proc-macro", "--prefix=none")
     linked = set(re.findall(r"^(\S+) v(\S+)", tree, re.MULTILINE))
     parts = ["Watershed contains the Rust standard library (MIT OR Apache-2.0), and the following crates."]
     for package in packages:
@@ -75,38 +78,53 @@ def write_tree(tree, binary, packages):
     (tree / "share/doc/watershed/LICENSE-CRATES").write_text(crate_licenses(packages), "utf-8")
 
 
+def owned_by_root(entry):
+    entry.uid = entry.gid = 0
+    entry.uname = entry.gname = "root"
+    return entry
+
+
 def write_archive(tree, output):
     """Writes the tree as a compressed archive, and returns its path."""
-
-    def owned_by_root(entry):
-        entry.uid = entry.gid = 0
-        entry.uname = entry.gname = "root"
-        return entry
-
     path = output / f"{tree.name}.tar.gz"
     with tarfile.open(path, "w:gz", compresslevel=6) as archive:
         archive.add(tree, tree.name, filter=owned_by_root)
     return path
 
 
-def write_wheel(tree, package, scratch, output):
-    """Writes the tree as a wheel, and returns its path."""
-    name = f"watershed-{package['version']}"
+def library_package(packages):
+    """Returns the crate whose version and description the packages get."""
+    return next(package for package in packages if package["name"] == "watershed")
+
+
+def distribution_stem(package):
+    """Returns the start of the name of a wheel or a source distribution."""
+    return f"{DISTRIBUTION.replace('-', '_')}-{package['version']}"
+
+
+def core_metadata(package, license_files):
+    """Returns the text of METADATA and PKG-INFO."""
+    return (
+        f"Metadata-Version: 2.4\nName: {DISTRIBUTION}\n"
+        + "Version: {version}\nSummary: {description}\n".format(**package)
+        + "".join(f"License-File: {file}\n" for file in license_files)
+        + "Description-Content-Type: text/markdown\n\n"
+        + (ROOT / "README.md").read_text("utf-8")
+    )
+
+
+def write_wheel(tree, package, scratch, output, repair=not MACOS):
+    """Writes the tree as a wheel, and returns its path. With `repair`, it is tagged for other Linux systems too."""
+    name = distribution_stem(package)
     contents = scratch / "wheel"
     shutil.copytree(tree, contents / f"{name}.data/data")
     info = contents / f"{name}.dist-info"
     shutil.copytree(tree / "share/doc/watershed", info / "licenses", ignore=shutil.ignore_patterns("*.md"))
-    (info / "METADATA").write_text(
-        "Metadata-Version: 2.4\nName: {name}\nVersion: {version}\nSummary: {description}\n".format(**package)
-        + "".join(f"License-File: {file}\n" for file in sorted(os.listdir(info / "licenses")))
-        + "Description-Content-Type: text/markdown\n\n"
-        + (ROOT / "README.md").read_text("utf-8"),
-        "utf-8",
-    )
+    (info / "METADATA").write_text(core_metadata(package, sorted(os.listdir(info / "licenses"))), "utf-8")
     tag = f"py3-none-{MACOS_TAG if MACOS else 'linux'}_{platform.machine()}"
     (info / "WHEEL").write_text(f"Wheel-Version: 1.0\nGenerator: watershed\nRoot-Is-Purelib: false\nTag: {tag}\n")
-    run("wheel", "pack", contents, "--dest-dir", output if MACOS else scratch)
-    if not MACOS:
+    run(sys.executable, "-m", "wheel", "pack", contents, "--dest-dir", scratch if repair else output)
+    if repair:
         # auditwheel computes the `manylinux` tag from the versions of the system libraries that the files need.
         run("auditwheel", "repair", scratch / f"{name}-{tag}.whl", "--wheel-dir", output)
     return next(output.glob("*.whl"))
@@ -126,8 +144,8 @@ def test_packages(archive, wheel, scratch):
 
 
 def main(binary):
-    packages = json.loads(run("cargo", "metadata", "--locked", "--format-version=1"))["packages"]
-    package = next(package for package in packages if package["name"] == "watershed")
+    packages = json.loads(run("cargo", "metadata", "--locked", "--format-version=1", "--features=z3"))["packages"]
+    package = library_package(packages)
     output = ROOT / "dist"
     shutil.rmtree(output, ignore_errors=True)
     output.mkdir()

@@ -11,4 +11,10 @@ if ! curl --fail --silent --show-error --location --retry 3 --output "$2/archive
   echo "error: cannot download $url. Use the tag of a release, or install \`watershed\` in an earlier step" >&2
   exit 2
 fi
+expected=$(curl --fail --silent --show-error --location --retry 3 "${url%/*}/SHA256SUMS" | grep -F " ${url##*/}" | cut -d ' ' -f 1) || true
+found=$(python3 -c 'import hashlib, sys; print(hashlib.sha256(sys.stdin.buffer.read()).hexdigest())' < "$2/archive.tar.gz")
+if [ "$found" != "$expected" ]; then
+  echo "error: $url does not have the checksum that the release lists in SHA256SUMS" >&2
+  exit 2
+fi
 tar -xzf "$2/archive.tar.gz" --strip-components=1 -C "$2"

@@ -43,12 +43,18 @@ use crate::session::{Session, checkpoint, logging, outputs, usage};
 use clap::{ArgMatches, FromArgMatches as _, Parser, Subcommand};
 use questions::Error;
 use std::ffi::OsString;
+use std::sync::LazyLock;
+
+/// What `--version` prints after the name.
+static VERSION: LazyLock<String> = LazyLock::new(|| {
+    format!("{} ({})", env!("CARGO_PKG_VERSION"), questions::solver::description())
+});
 
 /// Model-check and prove distributed programs written in Dedalus
 #[derive(Debug, Parser)]
 #[command(
     name = "watershed",
-    version,
+    version = VERSION.as_str(),
     max_term_width = 120,
     propagate_version = true,
     disable_version_flag = true
@@ -244,6 +250,8 @@ fn execute(
     }
     tracing::info!(version = env!("CARGO_PKG_VERSION"), "running `{}`", session.request.title);
 
+    // Some commands read their program without `Settings`, and prove the laws of its lattices.
+    questions::solver::check_version()?;
     session.outputs = outputs::output_files(definition, matches, &session.request)?;
     command.run(session)
 }

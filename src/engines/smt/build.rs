@@ -50,7 +50,8 @@ fn use_system_library() {
         }
         _ => println!(
             "cargo::error=pkg-config finds no Z3 of version {MIN_VERSION} or newer: run `make \
-             setup`, or build without Z3: `--no-default-features --features timely`"
+             setup`, name the folder of libz3 in Z3_LIBRARY_PATH_OVERRIDE, or leave out the \
+             feature `z3`"
         ),
     }
 }

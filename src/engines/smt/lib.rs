@@ -8,6 +8,7 @@
 //! | [`stack`] | Z3 on queries with a common prefix, for path conditions. |
 //! | [`script`] | Z3 on a whole script in SMT-LIB, for certificates and lattice laws. |
 //! | [`cvc5`] | A second opinion on certificates. |
+//! | [`version`] | Which Z3 was loaded. |
 //!
 //! Effort is measured in *work* instead of seconds, so that answers do not depend on the machine
 //! unless time runs out first. The unit is that of Z3's resource counter (`rlimit`), to which we
@@ -27,3 +28,4 @@ pub mod script;
 #[cfg_attr(not(feature = "z3"), allow(missing_docs))]
 pub mod stack;
 pub mod terms;
+pub mod version;

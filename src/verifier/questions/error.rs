@@ -160,7 +160,8 @@ pub(crate) fn no_solver() -> Diagnostic {
         codes::NO_SOLVER,
         "the program has unknown inputs, and this build of watershed has no solver",
     )
-    .help("give values with `--valuation`, or run `make setup` and build with the feature `z3`")
+    .help("give values with `--valuation`")
+    .help(crate::solver::HOW_TO_GET_Z3)
 }
 
 /// Returns the diagnostic for a rule that fails with a runtime error in the last step of a

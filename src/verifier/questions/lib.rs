@@ -46,6 +46,7 @@ pub mod sarif;
 pub mod series;
 mod settings;
 mod skipped;
+pub mod solver;
 pub mod tolerance;
 pub mod view;
 

@@ -67,6 +67,7 @@ impl Settings {
     /// Fails only if settings conflict. Mistakes in the program are diagnostics in the result.
     pub fn read(&self) -> Result<ReadResult, Error> {
         self.check_settings()?;
+        crate::solver::check_version()?;
         Ok(match (&self.instance, &self.valuation) {
             (Some(instance), _) => read_with_instance(&self.inputs, &self.options, instance),
             (None, Some(valuation)) => with_valuation(read(&self.inputs, &self.options), valuation),

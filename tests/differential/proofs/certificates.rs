@@ -43,6 +43,7 @@ fn replaces_polarity(seed: u64) -> bool {
 }
 
 #[test]
+#[cfg_attr(not(feature = "z3"), ignore = "needs Z3")]
 fn asking_for_queries_never_loses_or_weakens_a_proof() {
     let results: Vec<bool> = parallel_seeds(seeds::size(24, 150)).map(replaces_polarity).collect();
     let replaced = results.iter().filter(|&&is_replaced| is_replaced).count();

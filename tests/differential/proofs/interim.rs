@@ -42,6 +42,7 @@ fn interrupted(problem: &Problem<'_>, plan: Plan) -> [ProblemAnswer; 2] {
 }
 
 #[test]
+#[cfg_attr(not(feature = "z3"), ignore = "needs Z3")]
 fn an_interrupted_proof_keeps_its_proved_goals_and_its_failed_obligation() {
     let sample = Sample::read(COUNTERS.to_string(), Default::default()).expect("a program");
     let problem = Problem::new(&sample.program, &sample.analysis).for_any_inputs();
@@ -62,6 +63,7 @@ fn an_interrupted_proof_keeps_its_proved_goals_and_its_failed_obligation() {
 
 /// Catch-up allows no faults, so only quiescence can say what is missing.
 #[test]
+#[cfg_attr(not(feature = "z3"), ignore = "needs Z3")]
 fn the_first_attempt_has_an_obstacle_to_show_if_messages_can_be_lost() {
     let text = "nodes a, b; keep got; output got; item(#a, x)@1; got(#b, X)@async :- item(X);";
     let faults = FaultOptions { omissions: 1, ..FaultOptions::default() };
@@ -76,6 +78,7 @@ fn the_first_attempt_has_an_obstacle_to_show_if_messages_can_be_lost() {
 }
 
 #[test]
+#[cfg_attr(not(feature = "z3"), ignore = "needs Z3")]
 fn an_interrupted_check_keeps_its_decided_goals() {
     let text = COUNTERS.replace("never stray, apart;", "reachable started; never apart;");
     let sample = Sample::read(text, Default::default()).expect("a program");

@@ -35,6 +35,7 @@ fn check(seed: u64, tally: &mut Tally) -> Result<(), String> {
 }
 
 #[test]
+#[cfg_attr(not(feature = "z3"), ignore = "needs Z3")]
 fn no_search_refutes_what_is_proved_on_the_route() {
     let tally = each_seed(seeds::size(30, 300), check);
     tally.share("with a proof at rest").at_least(1, 20);

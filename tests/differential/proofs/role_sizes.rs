@@ -105,6 +105,7 @@ fn check_random_program(seed: u64, sizes: Sizes, tally: &mut Tally) -> Result<()
 }
 
 #[test]
+#[cfg_attr(not(feature = "z3"), ignore = "needs Z3")]
 fn proofs_of_random_programs_hold_at_each_size() {
     let count = seeds::size(40, 400);
     let tally = each_seed(count, |seed, tally| check_random_program(seed, Sizes::Vary, tally));
@@ -112,6 +113,7 @@ fn proofs_of_random_programs_hold_at_each_size() {
 }
 
 #[test]
+#[cfg_attr(not(feature = "z3"), ignore = "needs Z3")]
 fn a_frozen_size_gives_a_proof_that_fails_at_another() {
     let check = |seed| check_random_program(seed, Sizes::Frozen, &mut Tally::default());
     let complaint = (0..100).find_map(|seed| check(seed).err()).expect("a wrong proof");
@@ -177,6 +179,7 @@ fn check_file(path: &Path) -> Result<Tally, String> {
 }
 
 #[test]
+#[cfg_attr(not(feature = "z3"), ignore = "needs Z3")]
 fn proofs_of_the_corpus_hold_at_each_size() {
     let mut files = corpus_files();
     files.extend(files_below(&root().join("tests/proofs"), "ded"));

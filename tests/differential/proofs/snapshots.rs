@@ -110,6 +110,7 @@ fn has_sound_proof(sample: &Sample, seed: u64) -> bool {
 }
 
 #[test]
+#[cfg_attr(not(feature = "z3"), ignore = "needs Z3")]
 fn what_only_holds_in_the_latest_steps_is_not_proved() {
     VIOLATED.par_iter().for_each(|rules| {
         let sample = Sample { guesses: true, ..read(rules, rules.contains("restarted")) };
@@ -122,6 +123,7 @@ fn what_only_holds_in_the_latest_steps_is_not_proved() {
 }
 
 #[test]
+#[cfg_attr(not(feature = "z3"), ignore = "needs Z3")]
 fn no_run_contradicts_a_proof_about_snapshots() {
     let check = |seed| has_sound_proof(&random_sample(seed), seed);
     let results: Vec<bool> = parallel_seeds(seeds::size(24, 300)).map(check).collect();

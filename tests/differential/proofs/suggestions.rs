@@ -57,6 +57,7 @@ fn check_file(path: &Path) -> Vec<(String, usize)> {
 }
 
 #[test]
+#[cfg_attr(not(feature = "z3"), ignore = "needs Z3")]
 fn a_pasted_suggestion_excludes_the_instances_that_break_it() {
     let mut files = seeds::sample(corpus_files(), 8);
     files.extend(files_below(&root().join("tests/golden/prove/assumptions"), "ded"));

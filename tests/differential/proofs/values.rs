@@ -101,6 +101,7 @@ fn is_proved(sample: &Sample) -> bool {
 }
 
 #[test]
+#[cfg_attr(not(feature = "z3"), ignore = "needs Z3")]
 fn the_solver_allows_each_result_of_the_evaluator() {
     compare_results(|body| body % 5 == 0);
 }
@@ -148,6 +149,7 @@ fn compare_results(is_wanted: fn(usize) -> bool) {
 }
 
 #[test]
+#[cfg_attr(not(feature = "z3"), ignore = "needs Z3")]
 fn the_solver_excludes_a_wrong_result() {
     for body in ["Z = X + Y", "Z = X / 2", "Z = min(X, Y)"] {
         let text = format!("{} never wrong; wrong() :- result4(7);", rules(body, 3, 4));

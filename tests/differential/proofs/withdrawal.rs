@@ -42,6 +42,7 @@ fn withdrawal(program: &Program, wrong: &Analysis) -> String {
 }
 
 #[test]
+#[cfg_attr(not(feature = "z3"), ignore = "needs Z3")]
 fn a_proof_that_overlooks_a_fact_is_withdrawn() {
     let Sample { program, .. } = read(&case("prove/confluence/facts-without-network"));
     let mut without = program.clone();
@@ -55,6 +56,7 @@ fn a_proof_that_overlooks_a_fact_is_withdrawn() {
 }
 
 #[test]
+#[cfg_attr(not(feature = "z3"), ignore = "needs Z3")]
 fn a_proof_that_overlooks_a_counter_is_withdrawn() {
     for (name, endless, bounded) in [
         ("check/confluence/limit-is-a-symbol", "M <= L", "M <= 3"),
@@ -68,6 +70,7 @@ fn a_proof_that_overlooks_a_counter_is_withdrawn() {
 }
 
 #[test]
+#[cfg_attr(not(feature = "z3"), ignore = "needs Z3")]
 fn a_run_that_violates_a_goal_contradicts_its_proof() {
     let start =
         "nodes a, b; go(#a, 1)@1; go(#a, 2)@2; m(#b, X)@async :- go(X); last(X)@next :- m(X);
@@ -82,6 +85,7 @@ fn a_run_that_violates_a_goal_contradicts_its_proof() {
 }
 
 #[test]
+#[cfg_attr(not(feature = "z3"), ignore = "needs Z3")]
 fn counters_with_a_bound_pass_on_twenty_instances() {
     let counters = [
         "n(0)@1; n(N + 1)@next :- n(N), N < 1000; all(N) :- n(N);",
@@ -105,6 +109,7 @@ fn counters_with_a_bound_pass_on_twenty_instances() {
 }
 
 #[test]
+#[cfg_attr(not(feature = "z3"), ignore = "needs Z3")]
 fn an_audit_says_whether_a_limit_has_cut_it_short() {
     let is_cut_short = |name: &str, budget: &Budget| {
         let sample = read(&case(name));

@@ -264,6 +264,7 @@ fn agrees(claim: Verdict, truth: &Truth) -> bool {
 }
 
 #[test]
+#[cfg_attr(not(feature = "z3"), ignore = "needs Z3")]
 fn all_valuations_of_a_case_have_its_verdict() {
     let tally = each_seed(seeds::size(30, 60), |seed, tally| {
         let (text, open) = read(program(seed));
@@ -275,6 +276,7 @@ fn all_valuations_of_a_case_have_its_verdict() {
 }
 
 #[test]
+#[cfg_attr(not(feature = "z3"), ignore = "needs Z3")]
 fn the_cases_are_right_for_terms_for_sets() {
     let tally = each_seed(seeds::size(20, 60), |seed, tally| {
         let (text, open) = read(program_with_sets(seed));
@@ -284,6 +286,7 @@ fn the_cases_are_right_for_terms_for_sets() {
 }
 
 #[test]
+#[cfg_attr(not(feature = "z3"), ignore = "needs Z3")]
 fn the_cases_are_right_for_ranges_with_unknown_ends() {
     let tally = each_seed(seeds::size(20, 60), |seed, tally| {
         let (text, open) = read(program_with_ranges(seed));
@@ -293,6 +296,7 @@ fn the_cases_are_right_for_ranges_with_unknown_ends() {
 }
 
 #[test]
+#[cfg_attr(not(feature = "z3"), ignore = "needs Z3")]
 fn leaving_out_any_log_or_part_of_the_condition_is_noticed() {
     use ConditionBug::*;
     // Each bug comes with the first seed that shows it, which saves the time for the others.
@@ -322,6 +326,7 @@ fn leaving_out_any_log_or_part_of_the_condition_is_noticed() {
 }
 
 #[test]
+#[cfg_attr(not(feature = "z3"), ignore = "needs Z3")]
 fn the_cases_do_not_depend_on_the_threads() {
     for seed in seeds::range(12) {
         let (text, open) = read(program(seed));

@@ -16,7 +16,6 @@ use support::command::{
 use wait4::Wait4 as _;
 
 /// A correct program whose proof takes seconds.
-#[cfg(feature = "z3")]
 const HARD_TO_PROVE: &str = include_str!("../../proofs/replicas/cells.ded");
 
 fn many_facts(count: usize) -> String {
@@ -131,6 +130,26 @@ fn a_signal_ends_a_command_that_waits_for_input() {
     assert_eq!(json["basis"], "bound:interrupt");
 }
 
+#[cfg(target_os = "linux")]
+#[test]
+fn a_hangup_stays_ignored_under_nohup() {
+    let mut command = std::process::Command::new("nohup");
+    command.arg(binary().get_program()).args(["check", "-"]);
+    let child = command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().expect("it starts");
+
+    // The mask has a bit for each signal, from SIGHUP (1) on. SIGTERM (15) gets its handler later.
+    let has_signal = |mask: &str, signal: u32| {
+        let status = fs::read_to_string(format!("/proc/{}/status", child.id())).expect("a status");
+        let bits = status.lines().find_map(|line| line.strip_prefix(mask)).expect("a mask");
+        u128::from_str_radix(bits.trim(), 16).expect("a number") & (1 << (signal - 1)) != 0
+    };
+    eventually(|| has_signal("SigCgt:", 15));
+    assert!(has_signal("SigIgn:", 1));
+
+    signal_after(&child, "-TERM", Duration::ZERO);
+    assert_eq!(ended(child).0, Some(130));
+}
+
 /// Starts a command on a program, with pipes that nobody reads until it has ended.
 fn with_stalled_readers(directory: &Path, program: &str, arguments: &[&str]) -> Child {
     let program = file(directory, "program.ded", program);
@@ -191,8 +210,9 @@ fn a_timeout_ends_a_command_whose_output_file_is_a_pipe_without_a_reader() {
 
 /// Z3 must not handle the signal itself. It would end one question, and then continue with the
 /// next.
-#[cfg(all(unix, feature = "z3"))]
+#[cfg(unix)]
 #[test]
+#[cfg_attr(not(feature = "z3"), ignore = "needs Z3")]
 fn a_signal_ends_a_proof() {
     let directory = directory();
     let program = file(directory.path(), "hard.ded", HARD_TO_PROVE);
@@ -257,8 +277,8 @@ fn rounds_with_faults_are_limited() {
     assert_eq!(output.json()["verdict"], "inconclusive");
 }
 
-#[cfg(feature = "z3")]
 #[test]
+#[cfg_attr(not(feature = "z3"), ignore = "needs Z3")]
 fn proofs_are_limited() {
     let at_once = with_input(&["prove", "-", "--timeout", "0"], HARD_TO_PROVE);
     for output in [at_once, with_timeout("prove", HARD_TO_PROVE, &[])] {

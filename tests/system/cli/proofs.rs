@@ -116,8 +116,8 @@ fn rules_need_no_network_and_wrong_input_is_refused() {
     );
 }
 
-#[cfg(feature = "z3")]
 #[test]
+#[cfg_attr(not(feature = "z3"), ignore = "needs Z3")]
 fn state_that_is_overwritten_is_proved_if_updates_commute() {
     let file = corpus("crdt/two-phase-set-in-place.ded");
     let json = watershed(&["prove", &file, "--format", "json"]).json();
@@ -139,7 +139,6 @@ fn state_that_is_overwritten_is_proved_if_updates_commute() {
     assert_eq!(apparent["basis"], "proof:catch-up,temporal-polarity");
 }
 
-#[cfg(feature = "z3")]
 #[test]
 #[ignore = "slow"]
 fn an_obligation_that_fails_is_shown_with_a_state_and_messages() {
@@ -157,8 +156,8 @@ fn an_obligation_that_fails_is_shown_with_a_state_and_messages() {
     );
 }
 
-#[cfg(feature = "z3")]
 #[test]
+#[cfg_attr(not(feature = "z3"), ignore = "needs Z3")]
 fn a_printed_invariant_can_be_pasted_and_a_false_lemma_refutes() {
     let text = "nodes a, b; serial; fifo; never falls; table n(-> value); n(#a, 0)@1; may 2 tick();
         n(N + 1)@next :- tick(#a), n(N); m(#b, N)@async :- tick(#a), n(N);
@@ -184,8 +183,8 @@ fn a_printed_invariant_can_be_pasted_and_a_false_lemma_refutes() {
     assert_eq!(with_input(&["prove", "-", "--network", "any"], &pasted).code, Some(1));
 }
 
-#[cfg(feature = "z3")]
 #[test]
+#[cfg_attr(not(feature = "z3"), ignore = "needs Z3")]
 fn the_effort_cuts_the_route_at_the_same_lemma_on_any_number_of_threads() {
     let files = ["left-join.ded", "lemmas/left-join.ded"]
         .map(|name| format!("benchmarks/proofs/outcomes/{name}"));

@@ -10,7 +10,6 @@ const REGISTER: &str = "nodes a, s; event put; output value; put(#a, 1)@1;
     value(V)@next :- value(V), notin write(_);";
 
 /// A write above 1 is stored three steps after it arrives, which is later than the prover looks.
-#[cfg(feature = "z3")]
 const LATE: &str = "nodes a, s; event put; output big; put(#a, 1)@1;
     write(#s, V)@async :- put(#a, V);
     late(V)@next :- write(V), V > 1;
@@ -98,7 +97,6 @@ fn the_programs_own_instance_can_refute_it() {
     assert_eq!((&json["verdict"], &json["instance"]), (&"diffluent".into(), &Value::Null));
 }
 
-#[cfg(feature = "z3")]
 #[test]
 #[ignore = "slow"]
 fn an_obligation_that_fails_refutes_nothing() {
@@ -145,7 +143,6 @@ fn each_suggestion_has_an_instance_that_needs_it() {
 }
 
 /// Runs its arguments on a terminal, copies what they show, and interrupts them at an obstacle.
-#[cfg(feature = "z3")]
 const ON_TERMINAL: &str = "
 import os, pty, sys
 child, terminal = pty.fork()
@@ -157,8 +154,8 @@ while b'Ctrl-C stops it' not in shown:
 os.kill(child, 9)
 sys.stdout.buffer.write(shown)";
 
-#[cfg(feature = "z3")]
 #[test]
+#[cfg_attr(not(feature = "z3"), ignore = "needs Z3")]
 fn a_terminal_shows_the_first_obstacle_while_the_work_goes_on() {
     let output = std::process::Command::new("python3")
         .current_dir(support::repository::root())

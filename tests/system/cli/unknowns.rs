@@ -3,6 +3,7 @@
 use support::command::{corpus, directory, watershed};
 
 #[test]
+#[cfg_attr(not(feature = "z3"), ignore = "needs Z3")]
 fn an_answer_for_some_values_names_them_and_replays() {
     let file = corpus("unknown/writers.ded");
     let directory = directory();
@@ -35,6 +36,7 @@ fn an_answer_for_some_values_names_them_and_replays() {
 }
 
 #[test]
+#[cfg_attr(not(feature = "z3"), ignore = "needs Z3")]
 fn an_answer_for_all_values_has_its_cases() {
     let file = corpus("unknown/writers-unique.ded");
     let json = watershed(&["check", &file, "--format", "json"]).json();

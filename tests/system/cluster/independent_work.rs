@@ -70,8 +70,8 @@ fn the_smallest_violated_size_is_shown() {
     }
 }
 
-#[cfg(feature = "z3")]
 #[test]
+#[cfg_attr(not(feature = "z3"), ignore = "needs Z3")]
 fn cases() {
     let command = format!("{COUNTERS} {CASES}");
     assert_eq!(common_answer(&command)["verdict"], "holds");
@@ -83,7 +83,6 @@ fn cases() {
     }
 }
 
-#[cfg(feature = "z3")]
 #[test]
 #[ignore = "slow"]
 fn postponed_cases() {

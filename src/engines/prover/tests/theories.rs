@@ -1,7 +1,5 @@
 //! Checks the theories for proofs: each has a model, and the arguments that rely on a theory follow
 //! from it.
-#![cfg(feature = "z3")]
-
 use semantics::budget::Budget;
 use smt::script::{DEFAULT_WORK_LIMIT, ScriptAnswer, satisfiable};
 
@@ -23,12 +21,14 @@ fn follows(theories: &[&str], declarations: &str, claim: &str) {
 }
 
 #[test]
+#[cfg_attr(not(feature = "z3"), ignore = "needs Z3")]
 fn each_theory_has_a_model() {
     let three = "(declare-const p Element)(declare-const q Element)(assert (distinct p q bottom (join p q)))";
     assert!(matches!(ask(&[SEMILATTICE], &[three]), ScriptAnswer::Satisfiable(_)));
 }
 
 #[test]
+#[cfg_attr(not(feature = "z3"), ignore = "needs Z3")]
 fn the_laws_of_semilattices_make_an_order() {
     let given = "(declare-const x Element)(declare-const y Element)(declare-const z Element)";
     follows(&[SEMILATTICE], given, "(below x (join x y))");

@@ -138,7 +138,7 @@ fn a_replay_does_not_pass_over_a_property_that_it_cannot_evaluate() {
 }
 
 #[test]
-#[cfg(feature = "z3")]
+#[cfg_attr(not(feature = "z3"), ignore = "needs Z3")]
 fn an_answer_says_why_some_values_reach_nothing() {
     let answer = Checker::from_text("nodes a; reachable g; p(#a, ?v); g() :- p(X), X != 3;")
         .check()

@@ -46,9 +46,7 @@ fn cannot_prove(program: &Program, obstacle: ProofObstacle, goals: &[Goal]) -> D
     let too_large = format!("in a program with more than {MAX_CLAUSES} rules and initial facts");
     let use_check = "`watershed check` decides it for one network";
     let (reason, help) = match obstacle {
-        ProofObstacle::NoSolver => {
-            ("in a build without Z3", "build watershed with the feature `z3`")
-        }
+        ProofObstacle::NoSolver => ("in a build without Z3", crate::solver::HOW_TO_GET_Z3),
         ProofObstacle::TooLarge => (too_large.as_str(), use_check),
         ProofObstacle::NoInstance => (
             "without an instance that satisfies the assumptions",
