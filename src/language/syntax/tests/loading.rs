@@ -96,7 +96,7 @@ fn unreadable_files_are_reported_and_the_others_are_read() {
     let loaded = load_paths(d.path(), &["none.ded", "dir", "good.ded", "latin.ded"]);
     assert_eq!(codes(&loaded), ["E0601", "E0602", "E0603"]);
     assert_eq!(names(&loaded, d.path()), ["good.ded"]);
-    assert!(loaded.diagnostics[2].message.contains("offset 2"));
+    assert!(loaded.diagnostics[2].message.contains("latin.ded:1`: this line is not valid UTF-8"));
     assert!(
         loaded
             .diagnostics
