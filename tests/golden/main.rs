@@ -55,6 +55,9 @@ const SLOW: &[&str] = &[
 const WITHOUT_SOLVER: &[&str] =
     &["check/errors/", "check/traces/", "conform/", "equiv/", "faults/", "replay/"];
 
+/// The files in those folders that need Z3 all the same.
+const WITH_SOLVER: &[&str] = &["check/errors/drafts-from-tla.out"];
+
 fn main() -> ExitCode {
     let arguments = Arguments::from_args();
     let runs_slow_files = is_full() || arguments.filter.is_some();
@@ -62,7 +65,8 @@ fn main() -> ExitCode {
     let mut trials = vec![Trial::test("no_file_is_forgotten", no_file_is_forgotten)];
     for file in files_below(&home(), "out") {
         let name = file.strip_prefix(home()).expect("a file of this folder").display().to_string();
-        let needs_solver = !WITHOUT_SOLVER.iter().any(|folder| name.starts_with(folder));
+        let needs_solver = WITH_SOLVER.contains(&name.as_str())
+            || !WITHOUT_SOLVER.iter().any(|folder| name.starts_with(folder));
         let can_run = cfg!(unix) && (cfg!(feature = "z3") || !needs_solver);
         let is_wanted = runs_slow_files || !SLOW.contains(&name.as_str());
         let is_ignored = !can_run || !is_wanted;
@@ -109,7 +113,7 @@ fn no_file_is_forgotten() -> Result<(), Failed> {
             return Err(format!("{} has no `.out` file with commands", program.display()).into());
         }
     }
-    for name in SLOW.iter().chain(WITHOUT_SOLVER) {
+    for name in SLOW.iter().chain(WITHOUT_SOLVER).chain(WITH_SOLVER) {
         if !home().join(name).exists() {
             return Err(format!("there is no tests/golden/{name}").into());
         }

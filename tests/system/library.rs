@@ -11,6 +11,7 @@ const REGISTER: &str = "nodes c1, c2, reg; output value;
     value(V)@next :- value(V), notin overwritten();";
 
 #[test]
+#[cfg_attr(not(feature = "z3"), ignore = "needs Z3")]
 fn verdicts_and_refusals_are_those_of_the_command_line() {
     let file = tempfile::NamedTempFile::new().expect("a temporary file");
     for text in [
