@@ -39,7 +39,7 @@ pub use questions::report::Exit;
 use crate::session::console::{Color, Verbosity};
 use crate::session::format::OutputRequest;
 pub use crate::session::memory::used as used_memory;
-use crate::session::{Session, checkpoint, logging, outputs, usage};
+use crate::session::{Session, logging, outputs, usage};
 use clap::{ArgMatches, FromArgMatches as _, Parser, Subcommand};
 use questions::Error;
 use std::ffi::OsString;
@@ -258,10 +258,7 @@ fn execute(
 
 /// Prints a panic as an internal error: no input may cause one.
 pub fn report_panic(panic: &std::panic::PanicHookInfo<'_>) {
-    // A damaged checkpoint and a lost connection cause panics that are reported as diagnostics.
-    if checkpoint::is_resuming() {
-        return;
-    }
+    // A lost connection causes panics that are reported as a diagnostic.
     #[cfg(feature = "timely")]
     if cluster::is_lost_connection(std::thread::current().name(), &panic.to_string()) {
         return;

@@ -10,8 +10,7 @@
 //! file is sealed with HMAC-SHA-256. The key is derived from the executable file and the question,
 //! and is not in the file. To change a file and seal it again, one needs the code of this module,
 //! the executable file and the question. Files with a wrong seal are refused before anything is
-//! read from them. If the program panics after it has read
-//! a checkpoint, the command line reports a damaged file.
+//! read from them.
 
 mod format;
 mod stream;

@@ -12,7 +12,7 @@ mod units;
 
 use crate::commands::Exit;
 use crate::session::Session;
-use crate::session::checkpoint::{CheckpointOptions, try_resume};
+use crate::session::checkpoint::CheckpointOptions;
 use crate::session::cluster::{ClusterOptions, ProcessRole, SearchBackend, Topology, join};
 use crate::session::console::Verbosity;
 use crate::session::format::{Format, PageOptions};
@@ -335,17 +335,10 @@ impl Host for CommandHost<'_> {
             watch: show_progress,
             on_interim: Some(on_interim),
         };
-        let decide = || decide_in(problem, plan, context).map(|(answer, _)| answer);
-
-        let checkpoint_options = &request.question.checkpoint;
-        let is_resuming = checkpoints.as_ref().is_some_and(|checkpoints| !checkpoints.is_empty());
-        let answer = if is_resuming {
+        if checkpoints.as_ref().is_some_and(|checkpoints| !checkpoints.is_empty()) {
             tracing::info!("resuming the search from its checkpoint");
-            try_resume(decide)
-                .ok_or_else(|| checkpoint_options.resume_error("its contents are inconsistent"))?
-        } else {
-            decide()
-        };
+        }
+        let answer = decide_in(problem, plan, context).map(|(answer, _)| answer);
         session.report_without_span(&backend.diagnostics());
 
         if let Some(checkpoints) = &checkpoints {
@@ -355,7 +348,7 @@ impl Host for CommandHost<'_> {
             {
                 checkpoints.mark_incomplete();
             }
-            let warning = checkpoint_options.close(checkpoints)?;
+            let warning = request.question.checkpoint.close(checkpoints)?;
             session.report_without_span(warning.as_slice());
         }
         answer.map_err(|failure| Error::with_failing_run(model, &failure))

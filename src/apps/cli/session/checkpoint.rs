@@ -4,9 +4,7 @@ use crate::session::quantity;
 use dedalus::diagnostic::{Diagnostic, codes};
 use questions::Error;
 use search::checkpoint::Checkpoints;
-use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::PathBuf;
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 use verify::read::AnalyzedProgram;
 
@@ -65,7 +63,7 @@ impl CheckpointOptions {
     }
 
     /// Returns the error for a checkpoint from which a search cannot resume.
-    pub(crate) fn resume_error(&self, why: &str) -> Error {
+    fn resume_error(&self, why: &str) -> Error {
         let name = self.file_name();
         let message = format!("cannot resume from checkpoint `{name}`: {why}");
         let help = "use another file, or delete this one to start over";
@@ -88,34 +86,5 @@ impl CheckpointOptions {
         let help = "the answer is the same, but if the command is interrupted, \
                     it starts over or from an older checkpoint";
         Ok(Some(Diagnostic::new(codes::CHECKPOINT_NOT_WRITTEN, message).help(help)))
-    }
-}
-
-static RESUMING: AtomicBool = AtomicBool::new(false);
-
-/// Returns whether [`try_resume`] is running, so that the panic hook must stay silent.
-pub(crate) fn is_resuming() -> bool {
-    RESUMING.load(Ordering::Relaxed)
-}
-
-/// Calls `search`, and returns `None` if it panics.
-///
-/// A search that resumes from a damaged checkpoint may panic. This is not an internal error.
-pub(crate) fn try_resume<T>(search: impl FnOnce() -> T) -> Option<T> {
-    RESUMING.store(true, Ordering::Relaxed);
-    let answer = catch_unwind(AssertUnwindSafe(search)).ok();
-    RESUMING.store(false, Ordering::Relaxed);
-    answer
-}
-
-#[cfg(test)]
-mod tests {
-    use super::try_resume;
-
-    #[test]
-    fn a_panic_is_no_answer() {
-        assert_eq!(try_resume(|| 7), Some(7));
-        assert_eq!(try_resume(|| -> u32 { panic!("a value that does not fit") }), None);
-        assert!(!super::is_resuming());
     }
 }
