@@ -1,12 +1,13 @@
-//! Embeds the artifacts of `reproduce`, and links the binaries with the Z3 library if the feature
-//! `z3` is enabled.
+//! Embeds the artifacts of `reproduce` and a hash of the source code, and links the binaries with
+//! the Z3 library if the feature `z3` is enabled.
 #![expect(clippy::disallowed_methods, reason = "a build script is not part of the tool")]
 
+use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 use std::path::{Path, PathBuf};
 
 fn main() {
-    println!("cargo::rerun-if-changed=src/apps/cli/build.rs");
     embed_artifacts().expect("the artifacts can be read");
+    hash_sources().expect("the source code can be read");
     if std::env::var_os("CARGO_FEATURE_Z3").is_some() {
         link_z3();
     }
@@ -41,23 +42,46 @@ fn link_z3() {
 /// Generates `artifacts.rs`, a slice with the path and contents of each file that `reproduce`
 /// needs.
 fn embed_artifacts() -> std::io::Result<()> {
-    let mut pending = vec![PathBuf::from("paper-artifacts"), PathBuf::from("tests/corpus")];
-    for directory in &pending {
-        println!("cargo::rerun-if-changed={}", directory.display());
-    }
-
     let mut entries = Vec::new();
-    while let Some(path) = pending.pop() {
-        if path.is_dir() {
-            for entry in path.read_dir()? {
-                pending.push(entry?.path());
-            }
-        } else {
-            entries.push(format!("({path:?}, include_bytes!({:?})),\n", path.canonicalize()?));
-        }
+    for path in files_in(&["paper-artifacts", "tests/corpus"])? {
+        entries.push(format!("({path:?}, include_bytes!({:?})),\n", path.canonicalize()?));
     }
     entries.sort_unstable();
 
     let out = std::env::var_os("OUT_DIR").expect("cargo sets `OUT_DIR`");
     std::fs::write(Path::new(&out).join("artifacts.rs"), format!("&[{}]", entries.concat()))
+}
+
+/// Sets `WATERSHED_SOURCE_HASH`, by which the processes of a cluster tell builds of different
+/// commits apart. Unlike a hash of the binary, it is the same wherever a commit is built.
+fn hash_sources() -> std::io::Result<()> {
+    let mut hasher = DefaultHasher::new();
+    for path in files_in(&["src"])? {
+        if path.extension().is_some_and(|extension| extension == "rs") {
+            std::fs::read(path)?.hash(&mut hasher);
+        }
+    }
+    println!("cargo::rustc-env=WATERSHED_SOURCE_HASH={:016x}", hasher.finish());
+    Ok(())
+}
+
+/// Returns the files below some directories, sorted. The script runs again if one of them changes.
+fn files_in(directories: &[&str]) -> std::io::Result<Vec<PathBuf>> {
+    for directory in directories {
+        println!("cargo::rerun-if-changed={directory}");
+    }
+
+    let mut pending = Vec::from_iter(directories.iter().map(PathBuf::from));
+    let mut files = Vec::new();
+    while let Some(path) = pending.pop() {
+        if path.is_dir() {
+            for entry in path.read_dir()? {
+                pending.push(entry?.path());
+            }
+        } else if path.is_file() {
+            files.push(path);
+        }
+    }
+    files.sort_unstable();
+    Ok(files)
 }

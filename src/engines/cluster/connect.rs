@@ -50,9 +50,9 @@ pub enum ConnectError {
         /// The error of the operating system.
         error: io::Error,
     },
-    /// The address of another process cannot be resolved.
-    #[error("`{address}`, the address of process {process}, cannot be resolved: {error}")]
-    Resolve {
+    /// The address of another process is not a host with a port.
+    #[error("`{address}`, the address of process {process}, is malformed: {error}")]
+    Address {
         /// The number of the other process.
         process: usize,
         /// The address.
@@ -106,11 +106,11 @@ impl ConnectError {
             ConnectError::Listen { .. } => {
                 "in `--hostfile`, give this process an address of this machine with a free port"
             }
-            ConnectError::Resolve { .. } => {
+            ConnectError::Address { .. } => {
                 "write one address on each line of `--hostfile`, such as `machine:2101`"
             }
             ConnectError::Shape { .. } | ConnectError::Question { .. } => {
-                "start all processes with the same program and options, except `--rank`"
+                "start all processes with the same build, program and options, except `--rank`"
             }
             ConnectError::Twice { .. } => "give each process its own number with `--rank`",
             ConnectError::Secret { .. } => "copy the same secret to all machines",
@@ -433,10 +433,19 @@ fn reach(
     secret: &[u8],
     waiter: &mut Waiter<'_>,
 ) -> Result<TcpStream, ConnectError> {
-    let resolve = |error| ConnectError::Resolve { process, address: address.to_string(), error };
     loop {
         waiter.budget.check()?;
-        let resolved: Vec<_> = address.to_socket_addrs().map_err(resolve)?.collect();
+        let resolved: Vec<_> = match address.to_socket_addrs() {
+            Ok(resolved) => resolved.collect(),
+            Err(error) if error.kind() == ErrorKind::InvalidInput => {
+                return Err(ConnectError::Address { process, address: address.to_string(), error });
+            }
+            // A container often gets its name only once it has started.
+            Err(error) => {
+                waiter.pause(process, &format!("{address} ({error})"));
+                continue;
+            }
+        };
         if let Some(stream) = resolved
             .iter()
             .find_map(|address| TcpStream::connect_timeout(address, CONNECT_TIMEOUT).ok())
@@ -550,6 +559,18 @@ mod tests {
             deadline: Some(Instant::now() + Duration::from_millis(milliseconds)),
             ..Budget::default()
         }
+    }
+
+    #[test]
+    fn a_name_without_an_address_is_awaited_but_one_without_a_port_is_not() {
+        let reach = |first: &str| {
+            let mut addresses = free_addresses(3);
+            addresses[0] = first.to_string();
+            connect(&addresses, greeting(2), b"", &budget(100), &mut |_| {})
+        };
+        // This name has an empty label, so no name server is asked.
+        assert!(matches!(reach("no..host:2101"), Err(ConnectError::Bound(_))));
+        assert!(matches!(reach("localhost"), Err(ConnectError::Address { process: 0, .. })));
     }
 
     #[test]

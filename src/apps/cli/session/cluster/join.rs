@@ -122,8 +122,8 @@ pub(super) fn diagnostics(workers: &Workers, addresses: &[String]) -> Vec<Diagno
     diagnostics
 }
 
-/// Returns the FNV-1a hash of the program, the network, the outputs, the question and the version
-/// of watershed. Processes compare it to detect that they were started with different arguments.
+/// Returns the FNV-1a hash of the program, the network, the outputs, the question and the source
+/// code of watershed. Processes compare it to detect that they were started differently.
 fn fingerprint(model: &AnalyzedProgram, question: &str) -> u64 {
     const FNV_OFFSET_BASIS: u64 = 0xcbf2_9ce4_8422_2325;
     const FNV_PRIME: u64 = 0x0000_0100_0000_01b3;
@@ -131,8 +131,8 @@ fn fingerprint(model: &AnalyzedProgram, question: &str) -> u64 {
     const SEPARATOR: u8 = 0xff;
 
     let AnalyzedProgram { sources, program, .. } = model;
-    let version = env!("CARGO_PKG_VERSION");
-    let settings = format!("{version} {question} {:?} {:?}", program.nodes, program.outputs);
+    let build = env!("WATERSHED_SOURCE_HASH");
+    let settings = format!("{build} {question} {:?} {:?}", program.nodes, program.outputs);
     let texts = sources.files().map(|(_, file)| file.text.as_str());
 
     let mut hash = FNV_OFFSET_BASIS;
