@@ -28,6 +28,18 @@ pub struct Client {
     pub capabilities: Value,
 }
 
+/// Returns the capabilities of a current editor.
+pub fn full_capabilities() -> Value {
+    let action_kinds = json!({ "codeActionKind": { "valueSet": ["quickfix", "source"] } });
+    json!({ "textDocument": {
+        "hover": { "contentFormat": ["markdown", "plaintext"] },
+        "codeAction": { "codeActionLiteralSupport": action_kinds },
+        "documentSymbol": { "hierarchicalDocumentSymbolSupport": true },
+        "rename": { "prepareSupport": true },
+        "publishDiagnostics": { "relatedInformation": true },
+    } })
+}
+
 impl Client {
     /// Starts the server and a session. `capabilities` are those of the client.
     pub fn start(capabilities: Value) -> Client {

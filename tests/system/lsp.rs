@@ -2,6 +2,7 @@
 //! program.
 
 mod limits;
+mod protocol;
 
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
@@ -9,7 +10,7 @@ use std::fmt::Write as _;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
-use support::editor::{Client, at, edited, large, on};
+use support::editor::{Client, at, edited, full_capabilities, large, on};
 use support::repository::root;
 use syntax::parser::ITEM_KEYWORDS;
 
@@ -30,7 +31,7 @@ value(V)@next :- value(V), notin overwritten();
 
 /// Starts a session with one open file.
 fn session(text: &str) -> Client {
-    let mut client = Client::start(json!({}));
+    let mut client = Client::start(full_capabilities());
     client.open(URI, text);
     client
 }
@@ -378,7 +379,9 @@ fn the_code_lens_opens_the_answer() {
     let file = directory.path().join("register.ded");
     fs::write(&file, "nodes n;\n").expect("a file can be written");
     let uri = uri(&file);
-    let mut client = Client::start(json!({ "window": { "showDocument": { "support": true } } }));
+    let mut capabilities = full_capabilities();
+    capabilities["window"] = json!({ "showDocument": { "support": true } });
+    let mut client = Client::start(capabilities);
     // The text was changed and not saved.
     client.open(&uri, REGISTER);
     let lenses = client.request("textDocument/codeLens", json!({ "textDocument": { "uri": uri } }));

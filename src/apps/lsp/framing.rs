@@ -4,6 +4,9 @@
 //! The reader of `lsp_server` allocates whatever length a header claims, so one damaged header
 //! would abort the process.
 
+use lsp_server::{Message, Notification, Request, RequestId};
+use lsp_types::TextDocumentIdentifier;
+use serde::{Deserialize, Serialize};
 use std::io::{self, BufRead, ErrorKind, Read as _};
 
 /// The maximum size of a body, in bytes.
@@ -45,4 +48,34 @@ fn read_line_end(input: &mut impl BufRead) -> io::Result<String> {
         line.drain(..line.len().saturating_sub(MAX_LINE));
     }
     Ok(String::from_utf8_lossy(&line).into_owned())
+}
+
+/// What is left of a message whose parameters cannot be read.
+#[derive(Deserialize)]
+struct Envelope {
+    id: Option<RequestId>,
+    method: String,
+    #[serde(default)]
+    params: Subject,
+}
+
+#[derive(Default, Deserialize, Serialize)]
+#[serde(rename_all = "camelCase")]
+struct Subject {
+    text_document: Option<TextDocumentIdentifier>,
+}
+
+/// Parses the body of a message. Returns `None` if not even its method can be read.
+///
+/// An editor can send half of a surrogate pair, which is JSON but no text. Such a message keeps
+/// only the name of its document, so that the server can refuse it like other invalid parameters.
+pub(crate) fn parse(body: &[u8]) -> Option<Message> {
+    if let Ok(message) = serde_json::from_slice(body) {
+        return Some(message);
+    }
+    let Envelope { id, method, params } = serde_json::from_slice(body).ok()?;
+    Some(match id {
+        Some(id) => Request::new(id, method, params).into(),
+        None => Notification::new(method, params).into(),
+    })
 }

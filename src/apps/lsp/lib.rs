@@ -5,6 +5,7 @@
 //! waits for it: a thread finds the [`program`] to which each file belongs, and a [`worker`]
 //! process analyzes it within limits. The server changes no files: it sends edits to the client.
 
+mod capabilities;
 mod check;
 mod completion;
 mod diagnostics;

@@ -1,6 +1,7 @@
 //! Answers the `textDocument/…` requests, each of which asks about one open file and changes
 //! nothing.
 
+use crate::capabilities::ClientCapabilities;
 use crate::document::TextDocument;
 use crate::names::{NameKind, NameRole};
 use crate::navigation::SelectedName;
@@ -37,7 +38,7 @@ pub(crate) struct RequestContext<'a> {
     pub files: &'a [Arc<TextDocument>],
     /// The latest analysis of that program, which may be of older texts.
     pub program: Option<&'a AnalyzedProgram>,
-    pub encoding: PositionEncoding,
+    pub client: ClientCapabilities,
 }
 
 impl RequestContext<'_> {
@@ -61,8 +62,10 @@ impl RequestContext<'_> {
             "textDocument/completion" => {
                 to_json(&completion::items(self.files, self.document, self.offset(position()?)))
             }
-            "textDocument/formatting" => to_json(&formatting_edits(self.document, self.encoding)),
-            "textDocument/documentSymbol" => to_json(&symbols(self.document, self.encoding)),
+            "textDocument/formatting" => {
+                to_json(&formatting_edits(self.document, self.client.encoding))
+            }
+            "textDocument/documentSymbol" => self.symbols(),
             "textDocument/codeAction" => to_json(&self.code_actions(params)?),
             "textDocument/codeLens" => to_json(&self.code_lenses()),
             _ => return Err(unsupported(method)),
@@ -70,15 +73,15 @@ impl RequestContext<'_> {
     }
 
     fn offset(&self, position: Position) -> usize {
-        self.encoding.offset(self.document.file(), position)
+        self.client.encoding.offset(self.document.file(), position)
     }
 
     fn range(&self, bytes: std::ops::Range<usize>) -> Range {
-        self.encoding.range(self.document.file(), bytes)
+        self.client.encoding.range(self.document.file(), bytes)
     }
 
     fn name_at(&self, position: Position) -> Option<SelectedName<'_>> {
-        let occurrence = self.document.name_at(self.encoding, position)?;
+        let occurrence = self.document.name_at(self.client.encoding, position)?;
         Some(SelectedName { files: self.files, document: self.document, occurrence })
     }
 
@@ -87,7 +90,8 @@ impl RequestContext<'_> {
             Some(name) => (name.occurrence.bytes.clone(), hover::text(&name, self.program?)?),
             None => hover::keyword(self.document, self.offset(position))?,
         };
-        let contents = json!({ "kind": "markdown", "value": markdown });
+        let kind = if self.client.renders_markdown { "markdown" } else { "plaintext" };
+        let contents = json!({ "kind": kind, "value": markdown });
         Some(json!({ "contents": contents, "range": self.range(bytes) }))
     }
 
@@ -95,7 +99,10 @@ impl RequestContext<'_> {
         let Some(name) = self.name_at(position) else {
             return Vec::from_iter(self.included_file(self.offset(position)));
         };
-        name.definitions().iter().map(|definition| definition.location(self.encoding)).collect()
+        name.definitions()
+            .iter()
+            .map(|definition| definition.location(self.client.encoding))
+            .collect()
     }
 
     /// Returns the start of the file that the text includes at an offset.
@@ -105,7 +112,7 @@ impl RequestContext<'_> {
             includes.iter().find(|(bytes, _)| bytes.start <= offset && offset <= bytes.end)?;
         let suffix = path.trim_start_matches(['.', '/']);
         let file = self.files.iter().find(|file| Path::new(&file.file().name).ends_with(suffix))?;
-        Some(file.location(self.encoding, 0..0))
+        Some(file.location(self.client.encoding, 0..0))
     }
 
     fn references(&self, position: Position, params: &Value) -> Vec<Location> {
@@ -114,7 +121,7 @@ impl RequestContext<'_> {
         if params.pointer("/context/includeDeclaration") == Some(&Value::Bool(false)) {
             references.retain(|reference| reference.role() == NameRole::Used);
         }
-        references.iter().map(|reference| reference.location(self.encoding)).collect()
+        references.iter().map(|reference| reference.location(self.client.encoding)).collect()
     }
 
     fn highlights(&self, position: Position) -> Vec<Value> {
@@ -131,12 +138,15 @@ impl RequestContext<'_> {
         let Some(name) = self.name_at(params.text_document_position_params.position) else {
             return Err(refuse("there is no name here".to_string()));
         };
-        let changes = name.rename(self.encoding, &params.new_name).map_err(refuse)?;
+        let changes = name.rename(self.client.encoding, &params.new_name).map_err(refuse)?;
         Ok(json!({ "changes": changes }))
     }
 
     fn code_actions(&self, params: &Value) -> Result<Vec<Value>, RequestError> {
         let CodeActionParams { range, .. } = parse_params(params)?;
+        if !self.client.has_action_literals {
+            return Ok(vec![check_command(self.document)]);
+        }
         let only = params.pointer("/context/only").and_then(Value::as_array);
         let is_wanted =
             |kind: &str| only.is_none_or(|kinds| kinds.iter().any(|wanted| wanted == kind));
@@ -145,7 +155,7 @@ impl RequestContext<'_> {
         if is_wanted("quickfix")
             && let Some(program) = self.program
         {
-            actions = diagnostics::actions(program, self.document, self.encoding, range);
+            actions = diagnostics::actions(program, self.document, self.client.encoding, range);
         }
         // Helix and Emacs show no code lenses, so the check is an action too.
         if is_wanted("source") {
@@ -153,6 +163,18 @@ impl RequestContext<'_> {
             actions.push(json!({ "title": "Check", "kind": "source", "command": command }));
         }
         Ok(actions)
+    }
+
+    fn symbols(&self) -> String {
+        let symbols = symbols(self.document, self.client.encoding);
+        if self.client.has_document_symbols {
+            return to_json(&symbols);
+        }
+        let flat = symbols.iter().map(|Symbol { name, kind, range, .. }| {
+            let location = json!({ "uri": self.document.uri, "range": range });
+            json!({ "name": name, "kind": kind, "location": location })
+        });
+        to_json(&Vec::from_iter(flat))
     }
 
     /// Returns a "Check" button above the first item.

@@ -3,11 +3,12 @@
 //! Requests that need the analysis of the current texts wait for it, and a check is answered when
 //! it ends. All others are answered at once.
 
+use crate::capabilities::ClientCapabilities;
 use crate::check::{self, CheckPage};
 use crate::document::TextDocument;
 use crate::program::{AnalysisJob, Documents, WorkspaceAnalysis, analyze};
 use crate::requests::{CHECK, RequestContext, RequestResult, to_json, unsupported};
-use crate::text::{PositionEncoding, file_name};
+use crate::text::file_name;
 use crate::worker::AnalysisWorker;
 use crate::{diagnostics, framing};
 use dedalus::escape;
@@ -24,8 +25,8 @@ use std::sync::mpsc::{Receiver, Sender, channel};
 use std::thread::{self, JoinHandle};
 use syntax::ready_made::is_ready_made;
 
-/// The protocol's `TextDocumentSyncKind.Incremental`.
-const INCREMENTAL_SYNC: u8 = 2;
+/// The protocol's `MessageType.Error`.
+const ERROR_MESSAGE: u8 = 1;
 
 /// The protocol's `MessageType.Info`.
 const INFO_MESSAGE: u8 = 3;
@@ -56,9 +57,7 @@ struct Server<W> {
     output: W,
     /// The `watershed` command.
     executable: PathBuf,
-    encoding: PositionEncoding,
-    /// Whether the client can open a document (`window/showDocument`).
-    shows_documents: bool,
+    client: ClientCapabilities,
     documents: Documents,
     /// The number of changes that the client has reported, to open files or on disk.
     revision: u64,
@@ -103,12 +102,10 @@ pub fn serve(
         })
     });
 
-    let show_document = parameters.pointer("/capabilities/window/showDocument/support");
     let mut server = Server {
         output,
         executable,
-        encoding: negotiate_encoding(&parameters),
-        shows_documents: show_document == Some(&Value::Bool(true)),
+        client: ClientCapabilities::new(&parameters),
         documents: Documents::new(),
         revision: 0,
         jobs,
@@ -132,7 +129,7 @@ pub fn serve(
 /// Reads messages until the client closes the connection. Messages that are not valid are skipped.
 fn read_messages(mut input: impl BufRead, events: &Sender<Event>) {
     while let Ok(body) = framing::read_body(&mut input) {
-        let Ok(message) = serde_json::from_slice(&body) else { continue };
+        let Some(message) = framing::parse(&body) else { continue };
         if events.send(Event::Message(message)).is_err() {
             return;
         }
@@ -155,7 +152,7 @@ fn initialize(
         match event {
             Event::Message(Message::Request(request)) if request.method == "initialize" => {
                 let answer = json!({
-                    "capabilities": capabilities(negotiate_encoding(&request.params)),
+                    "capabilities": ClientCapabilities::new(&request.params).offer(),
                     "serverInfo": { "name": "watershed", "version": env!("CARGO_PKG_VERSION") },
                 });
                 Message::from(Response::new_ok(request.id, answer)).write(output)?;
@@ -176,33 +173,6 @@ fn initialize(
         }
     }
     Ok(None)
-}
-
-fn capabilities(encoding: PositionEncoding) -> Value {
-    json!({
-        "positionEncoding": encoding.name(),
-        "textDocumentSync": { "openClose": true, "change": INCREMENTAL_SYNC, "save": true },
-        "hoverProvider": true,
-        "definitionProvider": true,
-        "referencesProvider": true,
-        "documentHighlightProvider": true,
-        "documentSymbolProvider": true,
-        "renameProvider": { "prepareProvider": true },
-        "completionProvider": { "triggerCharacters": ["@", "(", "#"] },
-        "documentFormattingProvider": true,
-        "codeActionProvider": { "codeActionKinds": ["quickfix", "source"] },
-        "codeLensProvider": {},
-        "executeCommandProvider": { "commands": [CHECK] },
-    })
-}
-
-/// Returns UTF-8 if the client supports it, because byte offsets need no conversion.
-fn negotiate_encoding(parameters: &Value) -> PositionEncoding {
-    let supported =
-        parameters.pointer("/capabilities/general/positionEncodings").and_then(Value::as_array);
-    let supports_utf8 = supported
-        .is_some_and(|names| names.iter().any(|name| name == PositionEncoding::Utf8.name()));
-    if supports_utf8 { PositionEncoding::Utf8 } else { PositionEncoding::Utf16 }
 }
 
 /// Returns the folders that are open in the editor.
@@ -265,26 +235,22 @@ impl<W: Write> Server<W> {
 
     // Notifications.
 
-    /// Notifications get no response, so those with invalid parameters are ignored.
     fn handle_notification(&mut self, notification: Notification) -> std::io::Result<()> {
         let Notification { method, params } = notification;
+        let name = file_name(document_uri(&params));
         match method.as_str() {
-            "textDocument/didOpen" => {
-                if let Ok(params) = serde_json::from_value(params) {
-                    self.open_document(params);
-                }
-            }
+            "textDocument/didOpen" => match serde_json::from_value(params) {
+                Ok(params) => self.open_document(params),
+                Err(_) => self.lose_document(&name)?,
+            },
             "textDocument/didChange" => {
-                self.fail_waiting_requests(&file_name(document_uri(&params)))?;
-                if let Ok(params) = serde_json::from_value(params) {
-                    self.change_document(params);
+                self.fail_waiting_requests(&name)?;
+                match serde_json::from_value(params) {
+                    Ok(params) => self.change_document(params),
+                    Err(_) => self.lose_document(&name)?,
                 }
             }
-            "textDocument/didClose" => {
-                self.revision += 1;
-                self.documents.remove(&file_name(document_uri(&params)));
-                self.start_analysis(Changed::OpenFiles);
-            }
+            "textDocument/didClose" => self.close_document(&name),
             "textDocument/didSave" | "workspace/didChangeWatchedFiles" => {
                 self.revision += 1;
                 self.start_analysis(Changed::Disk);
@@ -314,8 +280,25 @@ impl<W: Write> Server<W> {
         let Some(document) = self.documents.get_mut(&file_name(uri.as_ref())) else { return };
         self.revision += 1;
         *document =
-            Arc::new(document.changed(self.encoding, params.content_changes, self.revision));
+            Arc::new(document.changed(self.client.encoding, params.content_changes, self.revision));
         self.start_analysis(Changed::OpenFiles);
+    }
+
+    fn close_document(&mut self, name: &str) {
+        self.revision += 1;
+        self.documents.remove(name);
+        self.start_analysis(Changed::OpenFiles);
+    }
+
+    /// Forgets a file whose text the server no longer knows. Edits for an older text would damage
+    /// it.
+    fn lose_document(&mut self, name: &str) -> std::io::Result<()> {
+        self.close_document(name);
+        let message = format!(
+            "watershed cannot read the editor's text of `{}`. Close the file and open it again",
+            escape::line(name)
+        );
+        self.notify("window/showMessage", json!({ "type": ERROR_MESSAGE, "message": message }))
     }
 
     /// Fails the waiting requests about a file that changes, since their positions are about the
@@ -368,10 +351,13 @@ impl<W: Write> Server<W> {
         let mut by_uri: BTreeMap<String, Vec<Diagnostic>> =
             self.published.keys().map(|uri| (uri.clone(), Vec::new())).collect();
         for program in self.analyzed.programs.values() {
-            for (uri, diagnostics) in diagnostics::by_file(program, self.encoding) {
+            for (uri, diagnostics) in diagnostics::by_file(program, self.client.encoding) {
                 // Several programs may include a file.
                 let merged = by_uri.entry(uri).or_default();
-                for diagnostic in diagnostics {
+                for mut diagnostic in diagnostics {
+                    if !self.client.has_related_information {
+                        diagnostic.related_information = None;
+                    }
                     if !merged.contains(&diagnostic) {
                         merged.push(diagnostic);
                     }
@@ -448,7 +434,7 @@ impl<W: Write> Server<W> {
             document,
             files: &self.files(name),
             program: self.analyzed.program(name).map(Arc::as_ref),
-            encoding: self.encoding,
+            client: self.client,
         };
         context.answer(method, params)
     }
@@ -492,13 +478,13 @@ impl<W: Write> Server<W> {
 
         let page = page.display().to_string();
         let uri = escape::uri(&page);
-        let message = if self.shows_documents {
+        let message = if self.client.shows_documents {
             verdict.clone()
         } else {
             format!("{verdict}. The answer is in {page}")
         };
         self.notify("window/showMessage", json!({ "type": INFO_MESSAGE, "message": message }))?;
-        if self.shows_documents {
+        if self.client.shows_documents {
             self.sent_requests += 1;
             let parameters = json!({ "uri": uri, "external": true });
             let request = Request::new(
