@@ -13,9 +13,11 @@ use sysinfo::{MemoryRefreshKind, System};
 use verify::statistics::SearchStatistics;
 
 /// Returns how many bytes of memory this process may use: the memory of the machine, or the limit
-/// of a control group if that is smaller. Returns `None` if the system does not report it.
+/// of a control group or of `ulimit` if that is smaller. Returns `None` if the system does not
+/// report it.
 pub fn memory_limit() -> Option<usize> {
-    let bytes = cgroup_limits().into_iter().chain(physical_memory()).min()?;
+    let limits = cgroup_limits().into_iter().chain(address_space_limits());
+    let bytes = limits.chain(physical_memory()).min()?;
     Some(usize::try_from(bytes).unwrap_or(usize::MAX))
 }
 
@@ -64,6 +66,25 @@ fn parse_size(text: &str, name: &str) -> Option<u64> {
     kibibytes.checked_mul(1024)
 }
 
+/// Returns how much physical memory fits within `ulimit -v` and `ulimit -d`. These also count
+/// addresses that are only reserved: by the libraries, by the stack and the C heap of each thread,
+/// and by the unused half of a vector that has just doubled.
+fn address_space_limits() -> Vec<u64> {
+    const LIBRARY_BYTES: u64 = 192 << 20;
+    const THREAD_BYTES: u64 = 72 << 20;
+    let cores = std::thread::available_parallelism().map_or(1, usize::from) as u64;
+    let reserved = LIBRARY_BYTES + (cores + 1) * THREAD_BYTES;
+
+    let table = fs::read_to_string("/proc/self/limits").unwrap_or_default();
+    let soft_limit = |name| {
+        let columns = table.lines().find_map(|line| line.strip_prefix(name))?;
+        parse_limit(columns.split_whitespace().next()?)
+    };
+    let limits = ["Max address space", "Max data size"].into_iter().filter_map(soft_limit);
+    // With many cores, most commands start far fewer threads.
+    limits.map(|bytes| (bytes.saturating_sub(reserved) / 2).max(bytes / 8)).collect()
+}
+
 /// Returns the memory limits of the control groups of this process (version 1 and 2) and of all
 /// groups above them.
 fn cgroup_limits() -> Vec<u64> {
@@ -90,8 +111,8 @@ fn cgroup_limits() -> Vec<u64> {
     limits
 }
 
-/// Parses a limit. `max` means no limit. Version 1 has a number near 2⁶³ instead, which does not
-/// change a minimum.
+/// Parses a limit. `max` and `unlimited` mean no limit. Version 1 has a number near 2⁶³ instead,
+/// which does not change a minimum.
 fn parse_limit(text: &str) -> Option<u64> {
     text.trim().parse().ok()
 }

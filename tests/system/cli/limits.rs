@@ -376,3 +376,15 @@ fn each_search_uses_most_of_the_memory_but_no_more() {
     assert!(percentages.iter().all(|used| (75..100).contains(used)), "{percentages:?}");
     assert!(percentages.iter().any(|&used| used >= 85), "{percentages:?}");
 }
+
+#[test]
+#[cfg(target_os = "linux")]
+fn the_default_memory_limit_stays_within_ulimit() {
+    let scratch = directory();
+    let values = "v(X) :- n(X); v(X + 1) :- v(X), X < 3000; p(X, Y) :- v(X), v(Y);";
+    file(scratch.path(), "pairs.ded", &format!("nodes a; output p; n(#a, 0); {values}"));
+    let command = "ulimit -v 600000; watershed explore pairs.ded --quiet --max-facts 100000000";
+    let (printed, exit) = support::command::shell(command, 0, scratch.path());
+    assert!(printed.contains("the memory limit was reached"), "{printed}");
+    assert_eq!(exit, 3);
+}
