@@ -143,7 +143,7 @@ fn a_certificate_needs_each_claim_and_each_query() {
         let weaker: Vec<&str> =
             text.lines().filter(|line| !line.starts_with("(assert counterexample")).collect();
         assert_refused(program, &weaker.join("\n"), "finds a model");
-        assert_refused(program, "", "written for a program without");
+        assert_refused(program, "", "lists no rules");
     }
 }
 

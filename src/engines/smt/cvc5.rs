@@ -2,6 +2,7 @@
 //! installed, and otherwise its Python package.
 
 use super::script::ScriptAnswer;
+use crate::terms::set_logic;
 use semantics::budget::Budget;
 use std::io::{Read as _, Write as _};
 use std::process::{Command, Stdio};
@@ -25,23 +26,30 @@ for query in sys.stdin.read().split('\\n(reset)\\n'):
 
 /// Returns an answer for each script, or `None` if cvc5 is not installed.
 ///
-/// A script consists of declarations and assertions in the logic `QF_UFLIA`. Its answer includes no
+/// A script consists of declarations and assertions without quantifiers. Its answer includes no
 /// model, and is unknown if cvc5 fails, needs more than a minute, or outlasts the budget.
 pub fn satisfiable(scripts: &[&str], budget: &Budget) -> Option<Vec<ScriptAnswer>> {
     let input: String = scripts
         .iter()
-        .map(|script| format!("(set-logic QF_UFLIA)\n{script}(check-sat)\n(reset)\n"))
+        .map(|script| format!("{}\n{script}(check-sat)\n(reset)\n", set_logic(script)))
         .collect();
     let output = run_executable(&input, budget).or_else(|| run_python_package(&input, budget))?;
 
-    let mut lines = output.lines();
+    let mut lines = output.lines().filter(|line| !line.is_empty());
     let mut answers = Vec::new();
     for _ in scripts {
-        answers.push(match lines.next().unwrap_or_default() {
+        answers.push(match lines.next().unwrap_or("it ended without an answer") {
             "unsat" => ScriptAnswer::Unsatisfiable,
             "sat" => ScriptAnswer::Satisfiable(String::new()),
             reason => ScriptAnswer::Unknown(reason.to_string()),
         });
+    }
+
+    // After an error or a crash, the answers may not be about these scripts.
+    if answers.iter().all(|answer| matches!(answer, ScriptAnswer::Unsatisfiable))
+        && let (Some(last), Some(complaint)) = (answers.last_mut(), lines.next())
+    {
+        *last = ScriptAnswer::Unknown(complaint.to_string());
     }
     Some(answers)
 }
@@ -55,8 +63,8 @@ fn run_python_package(input: &str, budget: &Budget) -> Option<String> {
     Some(output.strip_prefix("installed")?.trim_start().to_string())
 }
 
-/// Returns what a process prints until it exits or the budget runs out, or `None` if it cannot be
-/// started.
+/// Returns what a process prints until it exits or the budget runs out, and then a line with its
+/// status if it fails. Returns `None` if it cannot be started.
 fn run(command: &mut Command, input: &str, budget: &Budget) -> Option<String> {
     let mut child =
         command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::null()).spawn().ok()?;
@@ -64,7 +72,7 @@ fn run(command: &mut Command, input: &str, budget: &Budget) -> Option<String> {
     let mut stdout = child.stdout.take()?;
 
     let mut output = String::new();
-    std::thread::scope(|scope| {
+    let status = std::thread::scope(|scope| {
         // I/O errors can be ignored, because a missing answer counts as unknown.
         scope.spawn(move || stdin.write_all(input.as_bytes()));
         scope.spawn(|| stdout.read_to_string(&mut output));
@@ -73,7 +81,12 @@ fn run(command: &mut Command, input: &str, budget: &Budget) -> Option<String> {
             std::thread::sleep(Duration::from_millis(5));
         }
         let _ = child.kill();
-        let _ = child.wait();
+        child.wait()
     });
+    if let Ok(status) = status
+        && !status.success()
+    {
+        output += &format!("\nit ended with {status}");
+    }
     Some(output)
 }

@@ -318,6 +318,12 @@ impl SmtOperator {
     }
 }
 
+/// Returns the command that declares the logic of a script. `QF_UFLIA` has no `div`, not even by a
+/// constant.
+pub fn set_logic(script: &str) -> &'static str {
+    if script.contains("(div ") { "(set-logic ALL)" } else { "(set-logic QF_UFLIA)" }
+}
+
 impl fmt::Display for Sort {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {

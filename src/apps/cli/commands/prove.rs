@@ -219,6 +219,7 @@ fn recheck_certificate(
         Ok(_) => Exit::Yes,
         Err(CertificateObjection::Refused(_)) => Exit::No,
         Err(CertificateObjection::Inconclusive(bound)) => Exit::at_limit(bound),
+        Err(CertificateObjection::Undecided { .. }) => Exit::Inconclusive,
     };
     let object = RecheckObject::new(program_files, &model.program, &model.sources, result);
     Ok(session.print_answer(&RecheckAnswer { object, exit }))

@@ -279,7 +279,7 @@ impl AttemptChecker<'_> {
         let mut query = CertificateQuery { line: first_line, script: String::new(), assertions: 0 };
         for command in commands {
             let Command { line, mut text } = *command;
-            if matches!(text, "(set-logic QF_UFLIA)" | "(check-sat)") {
+            if matches!(text, "(set-logic QF_UFLIA)" | "(set-logic ALL)" | "(check-sat)") {
                 continue;
             }
 

@@ -87,7 +87,8 @@ impl Refutation {
         }
 
         let term_definitions = abbreviations.definitions;
-        format!("(set-logic QF_UFLIA)\n{preamble}{term_definitions}{assertions}(check-sat)\n")
+        let script = format!("{preamble}{term_definitions}{assertions}");
+        format!("{}\n{script}(check-sat)\n", crate::terms::set_logic(&script))
     }
 }
 

@@ -13,6 +13,7 @@ use render::document::{Document, Headline, LabeledRow, Text};
 use render::style::Tone;
 use render::words::conjoined;
 use schemars::JsonSchema;
+use semantics::budget::Bound;
 use serde::Serialize;
 
 /// The answer of `prove --recheck`.
@@ -25,8 +26,12 @@ pub struct RecheckObject {
     pub verdict: RecheckVerdict,
     /// What is wrong with the certificate, or the limit that was reached, such as `bound:solver`.
     pub reason: Option<String>,
-    /// The line of the certificate that is wrong, counted from 1.
+    /// The line of the certificate that is wrong or was not decided, counted from 1.
     pub line: Option<usize>,
+    /// The solver that failed or gave up on that line, and what it said. Otherwise, the field is
+    /// absent.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub solver_failure: Option<String>,
     /// The number of queries of an accepted certificate.
     pub queries: usize,
     /// The solvers that have refuted all of them.
@@ -69,6 +74,7 @@ impl RecheckObject {
             verdict: RecheckVerdict::Inconclusive,
             reason: None,
             line: None,
+            solver_failure: None,
             queries: 0,
             solvers: Vec::new(),
             unchecked: Vec::new(),
@@ -116,6 +122,14 @@ impl RecheckObject {
             Err(CertificateObjection::Inconclusive(bound)) => {
                 RecheckObject { reason: Some(format!("bound:{bound}")), ..object }
             }
+            Err(CertificateObjection::Undecided { solver, line, reason }) => RecheckObject {
+                reason: Some(format!("bound:{}", Bound::Solver)),
+                line: Some(line),
+                solver_failure: Some(format!(
+                    "{solver} did not decide the query in line {line}: {reason}"
+                )),
+                ..object
+            },
         }
     }
 
@@ -154,6 +168,7 @@ impl RecheckObject {
                 None => format!("the certificate does not prove this program: {reason}"),
             },
             RecheckVerdict::Inconclusive => {
+                let reason = self.solver_failure.as_deref().unwrap_or(reason);
                 format!("the certificate was not checked completely ({reason})")
             }
         };

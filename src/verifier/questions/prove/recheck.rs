@@ -35,8 +35,17 @@ const MAX_NUMBERINGS: usize = 32;
 pub enum CertificateObjection {
     /// It does not prove the goals of the program.
     Refused(CertificateFlaw),
-    /// A limit was reached, or a solver gave up.
+    /// A limit was reached.
     Inconclusive(Bound),
+    /// A solver failed or gave up.
+    Undecided {
+        /// The name of the solver.
+        solver: &'static str,
+        /// The line in which the query starts.
+        line: usize,
+        /// What the solver said.
+        reason: String,
+    },
 }
 
 /// A certificate that proves all goals of a program.
@@ -149,7 +158,14 @@ fn check_same_rules(rules: &[&str], text: &str) -> Result<(), CertificateFlaw> {
     for rule in rules {
         if !listed_rules.iter().any(|listed| is_listed_as(rule, listed)) {
             let rule = rule.split_whitespace().join(" ");
-            let message = format!("it was written for a program without `{rule}`");
+            let message = if !listed_rules.is_empty() {
+                format!("it was written for a program without `{rule}`")
+            } else if text.lines().any(|line| line.contains('\r')) {
+                "its lines end with a lone carriage return, instead of `\\n` or `\\r\\n`"
+                    .to_string()
+            } else {
+                "the file lists no rules, so it is no certificate, or is cut short".to_string()
+            };
             return Err(CertificateFlaw { line: None, message });
         }
     }
@@ -275,7 +291,7 @@ fn solve(
 /// Fails unless `solver` has answered `unsat` to the query in this line of the certificate.
 /// `answer` is `None` if the solver could not read the query.
 fn require_unsat(
-    solver: &str,
+    solver: &'static str,
     line: usize,
     answer: Option<script::ScriptAnswer>,
     budget: &Budget,
@@ -288,8 +304,9 @@ fn require_unsat(
         Some(script::ScriptAnswer::Satisfiable(_)) => {
             refuse(format!("{solver} finds a model of this query"))
         }
-        Some(script::ScriptAnswer::Unknown(_)) => {
-            Err(CertificateObjection::Inconclusive(budget.check().err().unwrap_or(Bound::Solver)))
+        Some(script::ScriptAnswer::Unknown(reason)) => {
+            budget.check().map_err(CertificateObjection::Inconclusive)?;
+            Err(CertificateObjection::Undecided { solver, line, reason })
         }
         None => refuse(format!("{solver} cannot read this query")),
     }
