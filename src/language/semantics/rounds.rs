@@ -154,7 +154,9 @@ impl RoundSimulation<'_> {
             |bound| RoundError { round: time, rule: None, error: EvalError::Stopped(bound) };
         self.budget.check().map_err(stopped)?;
         let input = self.take_input(time);
-        let result = self.evaluate(self.global.round(time), &input, time, RoundProgram::span)?;
+        let mut result =
+            self.evaluate(self.global.round(time), &input, time, RoundProgram::span)?;
+        result.derived.retain(|fact| Some(fact.relation) != self.global.crash_in_rounds);
 
         // The translation carries a message as a fact that starts with its sender and addressee.
         let mut sent = BTreeSet::new();
@@ -189,6 +191,7 @@ impl RoundSimulation<'_> {
             input.insert(unary_fact(status, program.node_value(node)));
             input.insert(unary_fact(global.network, program.node_value(node)));
         }
+        input.extend(crash_facts(program, global.crash_in_rounds, self.faults));
         input.extend(earlier_round_facts(program, global, time, &self.rounds, &self.observed));
         input
     }
@@ -208,17 +211,7 @@ impl RoundSimulation<'_> {
             input.extend(visible.cloned());
         }
 
-        // Every node knows of every crash.
-        if let Some(relation) = global.crash {
-            for crash in self.faults.crashes() {
-                let node = program.node_value(crash.node);
-                let time = Value::Int(i64::try_from(crash.time).unwrap_or(i64::MAX));
-                for &observer in &program.nodes {
-                    input.insert(Fact { relation, values: [observer, node, time].into() });
-                }
-            }
-        }
-
+        input.extend(crash_facts(program, global.crash, self.faults));
         input.extend(earlier_round_facts(program, global, now, &self.rounds, &self.observed));
         for &node in &program.nodes {
             input.insert(unary_fact(global.stepping, node));
@@ -289,6 +282,25 @@ pub fn given_facts(program: &Program, time: u64) -> BTreeSet<Fact> {
                     .iter()
                     .map(|&node| Fact { relation, values: [location, node].into() }),
             );
+        }
+    }
+    facts
+}
+
+/// Returns the facts of Molly's relation `crash`, unless that is `None`. Every node knows of every
+/// crash, in every round.
+pub fn crash_facts(
+    program: &Program,
+    relation: Option<RelationId>,
+    faults: &FaultSet,
+) -> Vec<Fact> {
+    let Some(relation) = relation else { return Vec::new() };
+    let mut facts = Vec::new();
+    for crash in faults.crashes() {
+        let node = program.node_value(crash.node);
+        let time = Value::Int(i64::try_from(crash.time).unwrap_or(i64::MAX));
+        for &observer in &program.nodes {
+            facts.push(Fact { relation, values: [observer, node, time].into() });
         }
     }
     facts

@@ -173,7 +173,8 @@ fn leading_negation(rule: &Rule) -> Option<Diagnostic> {
     if rule.positive.iter().any(|atom| atom.span.start <= first.span.start) {
         return None;
     }
-    let message = "a rule that reads other nodes or rounds cannot begin with a negated atom";
+    let message =
+        "a rule that reads other nodes, rounds or `crash` cannot begin with a negated atom";
     Some(refusal(first.span, message, "begin the body with a positive atom that names a node"))
 }
 

@@ -120,11 +120,9 @@ impl Unroller<'_> {
         let renumber = |gate: GateId| {
             new_ids[gate as usize].expect("internal error: a gate that is not settled")
         };
-        let facts = |table: &PossibleFacts| -> Vec<(Fact, GateId)> {
-            program_facts(self.program, table)
-                .map(|entry| (entry.fact.clone(), renumber(entry.gate)))
-                .collect()
-        };
+        let with_gate = |entry: &PossibleFact| (entry.fact.clone(), renumber(entry.gate));
+        let round = |table| node_facts(self.program, self.global, table).map(with_gate).collect();
+        let outcome = |table| program_facts(self.program, table).map(with_gate).collect();
         let forbidden = BTreeSet::from_iter(self.program.never_relations());
         let tables = self.rounds.iter().chain(self.snapshots.values());
         let violation_gates: BTreeSet<GateId> = tables
@@ -135,8 +133,8 @@ impl Unroller<'_> {
         UnrolledProgram {
             circuit,
             violation_gates: violation_gates.into_iter().collect(),
-            rounds: self.rounds.iter().map(facts).collect(),
-            outcome: self.snapshots.values().next_back().map(facts).unwrap_or_default(),
+            rounds: self.rounds.iter().map(round).collect(),
+            outcome: self.snapshots.values().next_back().map(outcome).unwrap_or_default(),
             error_gates: self.error_gates.into_iter().map(renumber).collect(),
         }
     }
@@ -189,6 +187,9 @@ impl Unroller<'_> {
             table.add(unary_fact(self.global.network, value), ALWAYS);
         }
 
+        if let Some(relation) = self.global.crash_in_rounds {
+            self.add_crash_facts(&mut table, relation);
+        }
         self.add_earlier_facts(&mut table, time);
         table
     }
@@ -221,7 +222,7 @@ impl Unroller<'_> {
         // Move the rounds out while reading them, because adding facts needs `&mut self`.
         let rounds = std::mem::take(&mut self.rounds);
         for (time, round) in (1..).zip(&rounds) {
-            for entry in program_facts(self.program, round) {
+            for entry in node_facts(self.program, self.global, round) {
                 if time == now {
                     self.observe_current(&mut table, entry);
                 } else if self.builder.crashes_stop_nodes() {
@@ -269,16 +270,16 @@ impl Unroller<'_> {
         }
     }
 
-    /// Adds the possible facts of Molly's relation `crash(Observer, Node, Time)`. Each snapshot has
+    /// Adds the possible facts of Molly's relation `crash(Observer, Node, Time)`. Each table has
     /// all crashes, even those of later rounds.
-    fn add_crash_facts(&mut self, snapshot: &mut PossibleFacts, relation: RelationId) {
+    fn add_crash_facts(&mut self, table: &mut PossibleFacts, relation: RelationId) {
         for node in self.program.node_ids() {
             for time in self.builder.crash_rounds() {
                 let Some(gate) = self.crash_gate(node, time) else { continue };
                 let round = Value::Int(i64::try_from(time).unwrap_or(i64::MAX));
                 for &observer in &self.program.nodes {
                     let values = [observer, self.program.node_value(node), round].into();
-                    snapshot.add(Fact { relation, values }, gate);
+                    table.add(Fact { relation, values }, gate);
                 }
             }
         }
@@ -344,4 +345,14 @@ fn program_facts<'t>(
         .entries()
         .iter()
         .filter(move |entry| !entry.is_impossible && entry.fact.relation.index() < relation_count)
+}
+
+/// Iterates over the possible facts that nodes hold in a round.
+fn node_facts<'t>(
+    program: &Program,
+    global: &RoundProgram,
+    round: &'t PossibleFacts,
+) -> impl Iterator<Item = &'t PossibleFact> {
+    let crash = global.crash_in_rounds;
+    program_facts(program, round).filter(move |entry| Some(entry.fact.relation) != crash)
 }

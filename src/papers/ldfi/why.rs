@@ -209,7 +209,7 @@ impl Explainer<'_> {
             return (LineageCause::Rule(rule.span), self.premises(&firing, when));
         }
         match when {
-            RunPoint::End if Some(fact.relation) == self.global.crash => {
+            RunPoint::End | RunPoint::Round(_) if Some(fact.relation) == self.global.crash => {
                 (LineageCause::Fault, Vec::new())
             }
             // Observer rules see the facts of the node's last step.

@@ -65,7 +65,7 @@ pub fn small_program(seed: u64) -> String {
     }
     let crash = n.of(&["", ", notin crash(X, X, _)", ", notin crash(_, X, 1)"]);
     let (pre, post) = (n.below(5), n.below(5));
-    text + &match n.below(4) {
+    text += &match n.below(4) {
         0 => format!("pre(X, V) :- p{pre}(X, V){crash}; post(X, V) :- p{post}(X, V);"),
         1 => format!("pre(V) :- p{pre}(X, V){crash}; post(V) :- p{post}(X, V);"),
         2 => format!(
@@ -74,5 +74,15 @@ pub fn small_program(seed: u64) -> String {
         _ => format!(
             "pre(V) :- p{pre}(X, V){crash}; post(V) :- p{pre}(X, V), notin bad(V); bad(V) :- p{post}(X, V), p{post}(Y, _), X < Y;"
         ),
+    };
+
+    // Some protocols detect crashes.
+    let (head, body) = (n.below(5), n.below(5));
+    text + &match n.below(8) {
+        0 => format!("p{head}(X, T)@next :- p{body}(X, _), peer(X, Y), crash(X, Y, T);"),
+        1 => format!("p{head}(Y, V)@async :- p{body}(X, V), peer(X, Y), notin crash(X, Y, 1);"),
+        2 => format!("p{head}(Y, T)@async :- crash(X, Y, T), X != Y;"),
+        3 => "p4(X, T) :- crash(X, _, T)@1;".to_string(),
+        _ => String::new(),
     }
 }

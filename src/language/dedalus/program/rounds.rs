@@ -48,7 +48,7 @@ impl Program {
     pub fn nodes_in_crash_atoms(&self) -> Vec<(Value, Span)> {
         let Some(crash) = self.crash_relation() else { return Vec::new() };
         let mut nodes = Vec::new();
-        for rule in &self.observers {
+        for rule in self.observers.iter().chain(&self.synchronous) {
             for atom in rule.positive.iter().filter(|atom| atom.relation == crash) {
                 for term in atom.terms.iter().take(2) {
                     if let Term::Constant(node) = term {

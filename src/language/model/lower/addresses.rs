@@ -24,7 +24,7 @@ mod domains;
 
 use super::facts::FactReader;
 use crate::plain::Plain;
-use crate::plain::observers::RuleRole;
+use crate::plain::observers::{RuleRole, molly_crash};
 use dedalus::program::rule::AggregateBehavior;
 use dedalus::program::{
     Atom, Condition, Destination, Expr, Head, HeadTerm, RelationId, Rule, RuleKind, Term, Value,
@@ -318,6 +318,9 @@ impl AddressSearch<'_> {
         let mut locations = Vec::from_iter(rule.location);
         if role.has_located_body() {
             locations.extend(rule.positive.iter().filter_map(|atom| atom.terms.first()));
+            // Only nodes crash.
+            let crashes = rule.positive.iter().filter(|atom| self.is_crash(atom.relation));
+            locations.extend(crashes.map(|atom| atom.terms[1]));
         }
         for location in locations {
             if let Term::Variable(variable) = location {
@@ -343,7 +346,13 @@ impl AddressSearch<'_> {
         let entry = &self.plain.relations[relation];
         let is_input_event = entry.given.are_events() && !self.derived.contains(&relation);
         let any_events = self.mode == NetworkMode::Growing { any_events: true };
-        self.plain.environment.restarted == Some(relation) || (any_events && is_input_event)
+        let is_fault =
+            self.plain.environment.restarted == Some(relation) || self.is_crash(relation);
+        is_fault || (any_events && is_input_event)
+    }
+
+    fn is_crash(&self, relation: RelationId) -> bool {
+        molly_crash(self.plain) == Some(relation)
     }
 
     /// Restricts the variables of the rule with this index to the values that an atom allows.

@@ -16,9 +16,8 @@
 //!
 //! An observer rule must be useful: a property, a lemma, `pre` or `post` must depend on it. If not,
 //! it is an error, because in most cases its `@async` was forgotten. Synchronous rounds
-//! (semantics §5) allow useless observer rules, and in Molly's spelling also protocol rules across
-//! nodes, but operational rules must not read `crash`. The time is linear in the size of the
-//! program.
+//! (semantics §5) allow useless observer rules, and in Molly's spelling also protocol rules that
+//! read other nodes or `crash`. The time is linear in the size of the program.
 
 use super::Plain;
 use super::location::{BodyLocation, FIRST_COLUMN_HELP, RemoteAtom};
@@ -40,8 +39,8 @@ pub(crate) enum RuleRole {
     Observer,
     /// Records what one step of a node had, in a relation that the protocol cannot read.
     History,
-    /// Joins across nodes or reads a given round. Allowed only with synchronous rounds, and
-    /// without `#`.
+    /// Joins across nodes, or reads a given round or `crash`. Allowed only with synchronous
+    /// rounds, and without `#`.
     Synchronous,
 }
 
@@ -310,12 +309,12 @@ fn nonlocal_access<'a>(
             return Some(NonlocalAccess::Global(atom.span, atom.relation));
         }
     }
+
+    // Synchronous rounds allow the remaining kinds, so these are tested last. Otherwise their
+    // warning would hide an error for the kind above.
     if let Some(atom) = clause.atoms().into_iter().find(|atom| Some(atom.relation) == crash) {
         return Some(NonlocalAccess::MollyCrash(atom.span));
     }
-
-    // Synchronous rounds allow the remaining kinds, so these are tested last. Otherwise their
-    // warning would hide an error for one of the kinds above.
     if let Some(remote) = &location.remote_atom {
         return Some(NonlocalAccess::OtherNode(remote));
     }
@@ -347,7 +346,7 @@ fn nonlocal_error(
         NonlocalAccess::MollyCrash(span) => {
             let message = format!("an operational rule for `{name}` reads `crash`");
             Diagnostic::at(codes::OPERATIONAL_CRASH, span, message, "a node cannot know this")
-                .help("only observer rules, such as those for `pre` and `post`, can read `crash`")
+                .help("a protocol can read `crash` only in rounds: `faults` with `pre` and `post`")
         }
         NonlocalAccess::Global(span, relation) => {
             let read = &plain.relations[relation].name;
@@ -449,7 +448,12 @@ fn across_nodes_error(
 fn synchronous_warning(location: &BodyLocation, access: NonlocalAccess<'_>) -> Option<Diagnostic> {
     let label = "works only with synchronous rounds";
     match access {
-        NonlocalAccess::MollyCrash(_) | NonlocalAccess::Global(..) => None,
+        NonlocalAccess::Global(..) => None,
+        NonlocalAccess::MollyCrash(span) => {
+            let message =
+                "an operational rule reads `crash`, and so knows of every crash in advance";
+            Some(Diagnostic::at(codes::SYNCHRONOUS_RULE, span, message, label))
+        }
         NonlocalAccess::Round(span) => {
             let message = "an operational rule reads the facts of a numbered round";
             Some(Diagnostic::at(codes::SYNCHRONOUS_RULE, span, message, label))

@@ -41,6 +41,9 @@ pub struct RoundProgram {
     pub stopped: RelationId,
     /// Molly's relation `crash(Observer, Node, Time)`, if rules read it.
     pub crash: Option<RelationId>,
+    /// The same relation, if operational rules read it. It is then an input of each round, but
+    /// no fact that a node holds.
+    pub crash_in_rounds: Option<RelationId>,
     /// The rounds in which observer rules are evaluated because an atom reads an observer relation
     /// of that round.
     pub observed_rounds: BTreeSet<u64>,
@@ -76,18 +79,22 @@ impl RoundProgram {
         operational
             .extend(program.synchronous.iter().map(|rule| translator.translate_across_nodes(rule)));
 
-        let observer_reads = round_reads(&program.observers);
-        for &(id, time) in round_reads(&operational).union(&observer_reads) {
+        let numbered_reads = &round_reads(&operational) | &round_reads(&program.observers);
+        for &(id, time) in &numbered_reads {
             let relation = program.relation(id);
             let name = format!("{}@{time}", relation.name);
             let copy = translator.add_relation(name, relation.arity + 1, relation.lattice.clone());
             translator.copies.insert((id, time), copy);
         }
-        let observed_rounds = observer_reads
+        let observed_rounds = numbered_reads
             .into_iter()
             .filter(|&(relation, _)| program.relation(relation).observer)
             .map(|(_, time)| time)
             .collect();
+        let crash = program.crash_relation();
+        let is_read_in_rounds = |crash: &RelationId| {
+            operational.iter().flat_map(Rule::reads).any(|read| read == *crash)
+        };
 
         RoundProgram {
             operational: translator.rules_by_round(&operational, &program.strata),
@@ -95,7 +102,8 @@ impl RoundProgram {
             stepping: translator.stepping,
             network: translator.network,
             stopped: translator.stopped,
-            crash: program.crash_relation(),
+            crash,
+            crash_in_rounds: crash.filter(is_read_in_rounds),
             has_global_invariants: program.has_global_invariants(),
             observed_rounds,
             arriving: translator.sent.iter().map(|(&arriving, &sent)| (sent, arriving)).collect(),

@@ -172,6 +172,17 @@ fn timers_count_down() {
 }
 
 #[test]
+fn a_protocol_knows_of_a_crash_from_the_first_round() {
+    let program = of_text(
+        r#"backup("a", "b")@1; leads(N)@next :- backup(N, P), crash(N, P, _);
+        leads(N)@next :- leads(N);"#,
+    );
+    let late = FaultSet::new([RoundFault::Crash(Crash { time: 2, node: node(&program, "b") })]);
+    assert_eq!(outcome(&program, &run_with(&program, &late), "leads"), ["leads(a)"]);
+    assert!(outcome(&program, &run_with(&program, &FaultSet::default()), "leads").is_empty());
+}
+
+#[test]
 fn crashes_are_seen_by_observers() {
     let program = of_text(
         r#"log("a", "x")@1; log(N, P)@next :- log(N, P); log("b", "x")@1;

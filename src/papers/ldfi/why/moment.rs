@@ -7,7 +7,9 @@
 use dedalus::program::{Fact, NodeId, Program};
 use semantics::rounds::global::RoundProgram;
 use semantics::rounds::specification::{CrashMode, FaultSet};
-use semantics::rounds::{SynchronousRun, earlier_round_facts, given_facts, located, unary_fact};
+use semantics::rounds::{
+    SynchronousRun, crash_facts, earlier_round_facts, given_facts, located, unary_fact,
+};
 use std::collections::BTreeSet;
 use witness::provenance::RankedMoment;
 use witness::provenance::rules::firings;
@@ -81,6 +83,7 @@ impl<'g> MomentBuilder<'_, 'g> {
             auxiliary.insert(unary_fact(status, program.node_value(node)));
             auxiliary.insert(unary_fact(global.network, program.node_value(node)));
         }
+        auxiliary.extend(crash_facts(program, global.crash_in_rounds, self.faults));
         let earlier_snapshots = &observed[..index.min(observed.len())];
         auxiliary.extend(earlier_round_facts(
             program,

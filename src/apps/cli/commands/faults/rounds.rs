@@ -295,7 +295,7 @@ fn explain(
     });
     if counterexample.is_none() && !holds_without_faults {
         let name = program.show_global_fact(&fact);
-        let message = format!("{name} is not in the outcome, even without faults");
+        let message = format!("{name} is not in the outcome of the run without faults");
         let help = "the answer explains why no rule derives it without faults; it may \
                     need more rounds (`--eot`)";
         session.report_without_span(&[Diagnostic::new(codes::WHY_NOT, message).help(help)]);

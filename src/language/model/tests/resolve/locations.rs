@@ -217,6 +217,6 @@ fn synchronous_rounds() {
     assert_eq!(program.synchronous[1].positive[0].time, Some(1));
     assert_eq!(
         findings_with("p(a, b);\nr(X)@next :- p(X, Y), crash(X, Y, T);", &options),
-        [("E0306", 2)]
+        [("W0303", 2)]
     );
 }

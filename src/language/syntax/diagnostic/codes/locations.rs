@@ -47,7 +47,8 @@ codes! {
          Because nodes cannot know this,\n\
          only observer rules may read it, not the operational rules, \
          which run at a node. The same holds for\n\
-         `crashed` and for history.\n\n\
+         `crashed` and for history. \
+         The rounds of `faults` allow `crash`, as Molly does (W0303).\n\n\
          wrong:  suspect(N, M)@next :- peer(N, M), crash(N, M, T);\n\
          right:  post(N, M) :- log(N, M), notin crash(N, N, _);";
 
@@ -136,9 +137,9 @@ codes! {
          told(#_All, M)@async :- knows(#X, M);";
 
     SYNCHRONOUS_RULE = "W0303", "a rule that works only with synchronous rounds",
-        "The rule reads several nodes, or the facts of a numbered round. \
-         With synchronous rounds, all nodes step\n\
-         together, so the rule has a meaning. In an asynchronous \
+        "The rule reads several nodes, `crash`, or the facts of a numbered round. \
+         In synchronous rounds, all nodes\n\
+         step together, so the rule has a meaning. In an asynchronous \
          network it has none, and the other commands\n\
          reject it.\n\n\
          unsure: agreed(X, V)@next :- chose(X, V), chose(Y, V), X != Y;\n\
