@@ -445,6 +445,7 @@ fn invalid_character_help(rest: &str) -> &'static str {
         '∈' => "write `X in S`",
         '∉' => "write `notin X in S`",
         '\u{fb00}'..='\u{fb06}' => "this is a ligature, as PDF files have them; type its letters",
+        '\u{1b}' => "this starts a color code of a terminal; remove the codes",
         c if crate::escape::is_hidden(c) => "this character is invisible; replace it with a space",
         _ => "write a symbol with such characters in quotes: `\"…\"`",
     }

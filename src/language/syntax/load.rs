@@ -298,7 +298,7 @@ impl<'a> Loader<'a> {
 
         if self.first_directory.is_none() {
             self.first_directory = Some(directory.clone());
-            self.readable.allow(&directory);
+            self.readable.allow_own(&directory);
         }
         match text {
             Ok(text) => self.add_with_includes(name, &directory, text, precedence),
@@ -424,7 +424,9 @@ impl<'a> Loader<'a> {
         let mut next = 0;
         while let Some((include, text)) = self.ready_made.get(next) {
             let name = ready_made::source_name(&include.value);
+            let included_at = include.span;
             self.add_file(name, Path::new(""), text.to_string(), READY_MADE_PRECEDENCE);
+            self.loaded.sources.set_included_at(included_at);
             next += 1;
         }
     }

@@ -54,6 +54,21 @@ fn saturating_u32(number: usize) -> u32 {
     u32::try_from(number).unwrap_or(u32::MAX)
 }
 
+/// Iterates over the offsets behind the line breaks of a text. As in editors, a line ends with
+/// `\n`, `\r\n` or a lone `\r`.
+pub(crate) fn line_ends(text: &str) -> impl Iterator<Item = usize> {
+    let breaks = text.match_indices(['\n', '\r']).map(|(offset, _)| offset);
+    breaks.filter(|&offset| !text[offset..].starts_with("\r\n")).map(|offset| offset + 1)
+}
+
+/// Iterates over the lines of a text as diagnostics count them, each with its line break.
+pub fn lines(text: &str) -> impl Iterator<Item = &str> {
+    let mut start = 0;
+    let ends = line_ends(text).chain([text.len()]);
+    ends.map(move |end| &text[std::mem::replace(&mut start, end)..end])
+        .filter(|line| !line.is_empty())
+}
+
 /// A loaded file.
 #[derive(Debug, Clone)]
 pub struct SourceFile {
@@ -61,6 +76,8 @@ pub struct SourceFile {
     pub name: String,
     /// The whole text.
     pub text: String,
+    /// For a ready-made file, which is not on disk, the `include` that first names it.
+    included_at: Option<Span>,
     /// The byte offset of each line.
     line_starts: Vec<u32>,
     /// Element `i` is the number of characters that start in the first `i * BLOCK_BYTES` bytes.
@@ -73,9 +90,7 @@ const BLOCK_BYTES: usize = 64;
 impl SourceFile {
     fn new(name: String, text: String) -> Self {
         let mut line_starts = vec![0];
-        for (line_break, _) in text.match_indices('\n') {
-            line_starts.push(saturating_u32(line_break + 1));
-        }
+        line_starts.extend(line_ends(&text).map(saturating_u32));
 
         let mut characters_before_block = vec![0];
         let mut characters = 0;
@@ -84,7 +99,7 @@ impl SourceFile {
             characters_before_block.push(saturating_u32(characters));
         }
 
-        SourceFile { name, text, line_starts, characters_before_block }
+        SourceFile { name, text, included_at: None, line_starts, characters_before_block }
     }
 
     /// Returns the line that contains a byte offset, counted from 0. A line includes its line
@@ -137,6 +152,22 @@ impl SourceMap {
         let id = FileId(saturating_u32(self.files.len()));
         self.files.push(SourceFile::new(name.into(), text.into()));
         id
+    }
+
+    /// Records the `include` that names the file which was added last.
+    pub(crate) fn set_included_at(&mut self, include: Span) {
+        if let Some(file) = self.files.last_mut() {
+            file.included_at = Some(include);
+        }
+    }
+
+    /// Returns the span itself if it is in the user's text. For one in a ready-made file, returns
+    /// the user's `include` that leads there.
+    pub fn in_own_text(&self, mut span: Span) -> Span {
+        while let Some(include) = self.file(span.file).included_at {
+            span = include;
+        }
+        span
     }
 
     /// Returns the file with this identifier.

@@ -12,7 +12,7 @@ pub mod version;
 
 use dedalus::diagnostic::Diagnostic;
 use dedalus::program::Program;
-use dedalus::source::{SourceMap, Span};
+use dedalus::source::{self, SourceMap, Span};
 use fields::FieldChecker;
 use parse::{ParsedLine, SourceLine};
 use semantics::log::LoggedStep;
@@ -46,7 +46,7 @@ impl ParsedLog {
         let mut field_checker = FieldChecker::default();
         let mut field_errors = BTreeSet::new();
         let mut offset = 0;
-        for (number, untrimmed) in (1..).zip(text.split_inclusive('\n')) {
+        for (number, untrimmed) in (1..).zip(source::lines(text)) {
             let end = offset + untrimmed.trim_end().len();
             let text = untrimmed.trim_end().trim_start_matches(BYTE_ORDER_MARK);
             if !text.is_empty() {

@@ -140,6 +140,12 @@ fn a_program_includes_only_regular_files_below_its_directory() {
     let made = Command::new("mkfifo").arg(at.join("own/fifo")).status();
     assert!(made.is_ok_and(|status| status.success()));
     assert_eq!(run_in(at, &["check", "own/within.ded", "-q"]).code, Some(0));
+    file(at, "lib/rules.ded", "q(X) :- p(X);");
+    file(at, "own/beside.ded", "include \"../lib/rules.ded\"; include \"facts.ded\";");
+    file(at, "own/inner/far.ded", "include \"../../lib/rules.ded\"; include \"../facts.ded\";");
+    assert_eq!(run_in(&at.join("own"), &["check", "beside.ded", "-q"]).code, Some(0));
+    let far = run_in(&at.join("own/inner"), &["check", "far.ded"]);
+    assert_eq!(far.stderr.matches("error[E0612]").count(), 1, "{far:#?}");
     for program in ["own/outside.ded", "own/linked.ded"] {
         let refused = run_in(at, &["check", program]);
         assert_eq!(refused.code, Some(2), "{refused:#?}");

@@ -160,7 +160,14 @@ impl<'a> Window<'a> {
             return Origin::path(name).line(line).char_column(column).into();
         }
 
-        Snippet::source(&source.text[self.lines.clone()])
+        // The library ends lines only at `\n`. The replacement keeps all offsets.
+        let mut text = source.text[self.lines.clone()].to_string();
+        for line in first_line..last_line {
+            let end = source.line(line).end - self.lines.start;
+            text.replace_range(end..=end, "\n");
+        }
+
+        Snippet::source(text)
             .line_start(first_line + 1)
             .path(name)
             .annotations(self.labels.iter().map(|label| self.annotation(label)))

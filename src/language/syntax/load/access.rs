@@ -2,7 +2,7 @@
 
 use crate::diagnostic::{Code, Diagnostic, codes};
 use crate::files::{self, File};
-use crate::source::Span;
+use crate::source::{Span, line_ends};
 use encoding_rs::{DecoderResult, UTF_8};
 use std::io::{self, Read};
 use std::path::{Path, PathBuf};
@@ -11,18 +11,30 @@ use std::path::{Path, PathBuf};
 pub const MAX_FILE_BYTES: u64 = 1 << 30;
 
 /// The directories whose files a program may name. It may also name `.ded` files below the current
-/// directory. Only regular files are allowed, because opening a pipe could block forever.
+/// directory, and near its own. Only regular files are allowed, because opening a pipe could block
+/// forever.
 #[derive(Debug, Clone, Default)]
-pub struct ReadableDirectories(Vec<PathBuf>);
+pub struct ReadableDirectories {
+    directories: Vec<PathBuf>,
+    /// The index of the program's own directory.
+    own: Option<usize>,
+}
 
 impl ReadableDirectories {
     /// Allows all files below `directory`.
     pub fn allow(&mut self, directory: &Path) {
-        self.0.push(if directory.as_os_str().is_empty() {
+        self.directories.push(if directory.as_os_str().is_empty() {
             PathBuf::from(".")
         } else {
             directory.to_path_buf()
         });
+    }
+
+    /// Allows all files below the program's own directory, and the `.ded` files in its parent and
+    /// its siblings. Programs for Molly have lines such as `include "../util/timeout.ded";`.
+    pub(super) fn allow_own(&mut self, directory: &Path) {
+        self.own = Some(self.directories.len());
+        self.allow(directory);
     }
 
     /// Checks whether the program may read the file `path`, which it names at `span`.
@@ -39,17 +51,22 @@ impl ReadableDirectories {
         // Compare canonical paths, so that neither `..` nor a symbolic link can escape.
         let path = files::canonicalize(path)?;
         let mut is_allowed = false;
+        let mut is_near = false;
         // Go on after a match, so that a misspelled directory is always reported.
-        for directory in &self.0 {
+        for (index, directory) in self.directories.iter().enumerate() {
             let canonical = files::canonicalize(directory).map_err(|error| {
                 ReadError::Unreadable(format!("`{}`: {error}", directory.display()))
             })?;
-            if path.starts_with(canonical) {
+            if path.starts_with(&canonical) {
                 is_allowed = true;
+            }
+            if self.own == Some(index) {
+                let mut folders = path.ancestors().skip(1).take(2);
+                is_near = folders.any(|folder| Some(folder) == canonical.parent());
             }
         }
         if !is_allowed && path.extension().is_some_and(|extension| extension == "ded") {
-            is_allowed = path.starts_with(files::canonicalize(Path::new("."))?);
+            is_allowed = path.starts_with(files::canonicalize(Path::new("."))?) || is_near;
         }
         if !is_allowed {
             return Err(ReadError::Outside);
@@ -77,9 +94,7 @@ pub(super) enum ReadError {
     Binary { line: usize },
     #[error("it is a pipe or a device")]
     NotRegular,
-    #[error(
-        "it is neither below the directory of the program nor a `.ded` file below the current one"
-    )]
+    #[error("it is outside the directory of the program")]
     Outside,
     /// An [isolated input](super::SourceInput::Isolated) includes a file that does not come with
     /// it.
@@ -165,7 +180,7 @@ pub(super) fn read_all(mut reader: impl Read) -> Result<String, ReadError> {
     let mut decoder = UTF_8.new_decoder();
     let mut text = String::new();
     let mut chunk = Vec::new();
-    let line_at = |text: &str| text.matches('\n').count() + 1;
+    let line_at = |text: &str| line_ends(text).count() + 1;
     loop {
         chunk.clear();
         let is_last = reader.by_ref().take(CHUNK_BYTES).read_to_end(&mut chunk)? == 0;

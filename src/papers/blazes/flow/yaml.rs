@@ -279,7 +279,7 @@ impl TreeSize {
 
 fn syntax_error(span: Span, reason: &str) -> Box<Diagnostic> {
     let message = format!("this is not valid YAML: {reason}");
-    let help = "indent with spaces, and write a space after the colon in `key: value`";
+    let help = "indent with plain spaces, and write one after the colon in `key: value`";
     Box::new(Diagnostic::at(codes::NOT_YAML, span, message, "not YAML from here on").help(help))
 }
 

@@ -1,7 +1,7 @@
 //! Program texts with numbered lines, to which other parts of a page link.
 
 use dedalus::escape;
-use dedalus::source::{FileId, SourceMap, Span};
+use dedalus::source::{self, FileId, SourceMap, Span};
 use maud::{Html, html};
 use std::collections::BTreeSet;
 
@@ -44,7 +44,8 @@ fn numbered_lines(
 ) -> Html {
     html! {
         pre .listing {
-            @for (number, line) in (1..).zip(text.lines()) {
+            @for (number, line) in (1..).zip(source::lines(text)) {
+                @let line = line.trim_end_matches(['\n', '\r']);
                 @let mark = mark_of(number);
                 span id=(anchor_of(number)) .line .marked[!mark.is_empty()] {
                     span .number { (mark) " " (number) }

@@ -22,7 +22,7 @@ use crate::session::options::FaultArguments;
 use clap::Parser;
 use dedalus::diagnostic::{Diagnostic, codes};
 use dedalus::program::DeliveryOrder;
-use dedalus::source::{FileId, SourceMap, Span};
+use dedalus::source::{self, FileId, SourceMap, Span};
 use model::ResolveOptions;
 use syntax::load::SourceInput;
 
@@ -97,7 +97,7 @@ pub(super) fn read(
     // Expected diagnostics wait here for the line of code that they are about.
     let mut pending = Vec::new();
     let mut offset = 0;
-    for (index, line) in sources.file(file).text.split_inclusive('\n').enumerate() {
+    for (index, line) in source::lines(&sources.file(file).text).enumerate() {
         let span = Span::new(file, offset, offset + line.trim_end().len());
         offset += line.len();
 

@@ -94,16 +94,18 @@ codes! {
 
     INCLUDE_REFUSED = "E0612", "an include that is not allowed",
         "A program may include regular files below the directory of its first file, \
-         and `.ded` files below the\n\
-         current directory, so that an untrusted program cannot \
-         read your other files. For a symbolic link, its\n\
-         target counts. `--include DIR` also allows the files below \
-         another directory. A ready-made property, such\n\
-         as `watershed/linearizable`, can be included by every \
+         so that an untrusted program\n\
+         cannot read your other files. A `.ded` file may also be below \
+         the current directory, in the parent of the\n\
+         first file's directory, or in a directory beside it. \
+         For a symbolic link, its target counts.\n\
+         `--include DIR` also allows the files below another directory. \
+         A ready-made property, such as\n\
+         `watershed/linearizable`, can be included by every \
          program that writes its locations with `#`.\n\n\
-         wrong: watershed check one.ded                    \
-         with include \"../lib/rules.ded\"; in it\n\
-         right: watershed check one.ded --include ../lib";
+         wrong: watershed check one.ded                       \
+         with include \"../../lib/rules.ded\"; in it\n\
+         right: watershed check one.ded --include ../../lib";
 
     OUTPUT_IN_USE = "E0613", "an output that would overwrite a file in use",
         "A command writes only to the files that its options name. \
