@@ -2,7 +2,9 @@
 
 #![cfg(unix)]
 
-use support::command::{directory_with_programs, shell};
+use serde_json::Value;
+use std::fs;
+use support::command::{directory_with_programs, file, shell};
 use support::repository::root;
 
 /// The variable that makes these tests fail if a reader is missing.
@@ -49,4 +51,49 @@ fn rsvg_convert_draws_a_chart_in_its_colors() {
     let (colors, _) = shell(command, 0, directory_with_programs().path());
     assert_eq!(colors.lines().next(), Some("1 g"), "the paper is white:\n{colors}");
     assert!(colors.contains("0 0.403922 0.639216 rg"), "a racing message is blue:\n{colors}");
+}
+
+/// GitHub also refuses a log in which a result has no location, or one in no file.
+#[test]
+fn sarif_follows_its_schema_and_places_each_result_in_a_file() {
+    if !is_installed("test -f target/sarif-schema.json") {
+        return;
+    }
+    let schema = fs::read_to_string(root().join("target/sarif-schema.json")).expect("the schema");
+    // Its pattern for the names of languages has a stray bracket.
+    let schema: Value = serde_json::from_str(&schema.replace("{2}]?$", "{2}$")).expect("JSON");
+    let validator = jsonschema::validator_for(&schema).expect("a valid schema");
+
+    let directory = directory_with_programs();
+    let stale_read = "nodes c;\ninclude \"watershed/linearizable\";\n\
+        begins_write(#c, k, v)@1; ends_write(#c, k, v)@2; begins_read(#c, 1, k)@3; ends_read(#c, 1, k, none)@4;";
+    file(directory.path(), "stale.ded", stale_read);
+    file(directory.path(), "typo.ded", "nodes a;\n// expect: holds\np(X) :- q(Y);");
+    let arity =
+        "// expect: holds\ninclude \"watershed/linearizable\"; nodes a; begins_write(#a, 1)@1;";
+    file(directory.path(), "arity.ded", arity);
+    for (arguments, rule, name, line) in [
+        ("check stale.ded", "violated", "stale.ded", Some(2)),
+        ("check examples/cart.ded --const bug=no_wait", "diffluent", "examples/cart.ded", None),
+        ("check examples/raft.ded --max-states 1", "inconclusive", "examples/raft.ded", Some(1)),
+        ("check typo.ded", "E0401", "typo.ded", Some(3)),
+        ("test examples/cart.ded typo.ded", "not-met", "typo.ded", None),
+        ("test examples/cart.ded arity.ded", "not-met", "arity.ded", None),
+    ] {
+        let command = format!("watershed {arguments} --format sarif 2> /dev/null");
+        let (printed, _) = shell(&command, 0, directory.path());
+        let log: Value = serde_json::from_str(&printed).expect("JSON");
+        let errors = Vec::from_iter(validator.iter_errors(&log).map(|error| error.to_string()));
+        assert!(errors.is_empty(), "{arguments}: {errors:#?}");
+
+        let results = log["runs"][0]["results"].as_array().expect("a list");
+        let place = |result: &Value| result["locations"][0]["physicalLocation"].clone();
+        for result in results {
+            assert_eq!(place(result)["artifactLocation"]["uri"], name, "{arguments}: {result}");
+        }
+        let found = results.iter().find(|result| result["ruleId"] == rule).expect(rule);
+        if let Some(line) = line {
+            assert_eq!(place(found)["region"]["startLine"], line, "{arguments}");
+        }
+    }
 }

@@ -8,6 +8,10 @@
 //! - `violated` and `unreachable`: the declaration of the property
 //! - `vacuous`: the atom, rule or declaration that its reason is about
 //! - an expectation that is not met: its line
+//! - a limit, or a diagnostic without a place: the start of the program, because GitHub refuses a
+//!   log in which a result has no location. Only an error that precedes all reading has none.
+//!
+//! A ready-made property is not on disk, so its `include` stands for it.
 
 use crate::check::CheckCase;
 use crate::check::sizes::SizeSweep;
@@ -17,11 +21,14 @@ use crate::json::{DiagnosticObject, SpanObject, TestedProgram};
 use crate::view::{advice, coverage, runs};
 use dedalus::diagnostic::Code;
 use dedalus::escape::uri;
+use dedalus::files::metadata;
 use dedalus::program::Property;
+use dedalus::source::{SourceMap, Span};
 use itertools::Itertools;
 use semantics::budget::Bound;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
+use std::path::Path;
 use verify::answer::{ReplayedDivergence, ReplayedViolation, UntestedGoal};
 use verify::{Basis, Verdict};
 use witness::trace::{RUN_NAMES, TraceChain, TraceDecision};
@@ -53,10 +60,16 @@ impl SarifFinding {
     }
 }
 
-/// Returns the log of a command: its diagnostics, and then the other findings.
-pub fn log(diagnostics: &[DiagnosticObject], others: Vec<SarifFinding>) -> Value {
+/// Returns the log of a command: its diagnostics, and then the other findings. `files` are those
+/// that the command was given.
+pub fn log(files: &[String], diagnostics: &[DiagnosticObject], others: Vec<SarifFinding>) -> Value {
     let mut findings: Vec<SarifFinding> = diagnostics.iter().map(diagnostic_finding).collect();
-    findings.extend(others);
+    for mut finding in others {
+        if finding.places.is_empty() {
+            finding.places.extend(start_of_first(files));
+        }
+        findings.push(finding);
+    }
 
     // The log lists each SARIF rule once, and results refer to it by its index.
     let titles: BTreeMap<&'static str, &str> =
@@ -78,6 +91,22 @@ pub fn log(diagnostics: &[DiagnosticObject], others: Vec<SarifFinding>) -> Value
             "columnKind": "unicodeCodePoints",
             "results": results,
         }],
+    })
+}
+
+fn place(sources: &SourceMap, span: Span) -> SpanObject {
+    SpanObject::new(sources, sources.in_own_text(span))
+}
+
+/// Returns the start of the first argument that is a file, and neither a directory nor missing.
+fn start_of_first(files: &[String]) -> Option<SpanObject> {
+    let is_file = |name: &&String| metadata(Path::new(name)).is_ok_and(|found| found.is_file());
+    Some(SpanObject {
+        file: Some(files.iter().find(is_file)?.clone()),
+        line: Some(1),
+        column: Some(1),
+        end_line: Some(1),
+        end_column: Some(1),
     })
 }
 
@@ -105,7 +134,7 @@ fn diagnostic_finding(diagnostic: &DiagnosticObject) -> SarifFinding {
         title: title.to_string(),
         level: diagnostic.severity.name(),
         message: diagnostic.message.clone(),
-        places: vec![diagnostic.place.clone()],
+        places: vec![diagnostic.own_place.clone()],
     }
 }
 
@@ -136,7 +165,7 @@ fn violation_finding(case: &CheckCase<'_>, run: &ReplayedViolation) -> SarifFind
         title: "a run violates a property of the program".to_string(),
         level: "error",
         message: format!("this run violates `{property}`: {}", run.schedule.show(case.program)),
-        places: vec![SpanObject::new(case.sources, run.property.span)],
+        places: vec![place(case.sources, run.property.span)],
     }
 }
 
@@ -147,7 +176,7 @@ fn unreachable_finding(case: &CheckCase<'_>, property: &Property) -> SarifFindin
         title: "no run shows a `reachable` property of the program".to_string(),
         level: "error",
         message: format!("`{}` is violated. {why}", case.program.show_property(property)),
-        places: vec![SpanObject::new(case.sources, property.span)],
+        places: vec![place(case.sources, property.span)],
     }
 }
 
@@ -157,7 +186,7 @@ fn vacuity_finding(case: &CheckCase<'_>, untested: &UntestedGoal) -> SarifFindin
         title: "a goal holds, but was never put to the test".to_string(),
         level: "error",
         message: coverage::untested(case.program, untested, ""),
-        places: vec![SpanObject::new(case.sources, untested.span)],
+        places: vec![place(case.sources, untested.span)],
     }
 }
 
@@ -170,16 +199,16 @@ fn divergence_finding(case: &CheckCase<'_>, witness: &ReplayedDivergence) -> Sar
     let chain = subject.chain();
     let steps = Vec::from_iter(chain.iter().flat_map(TraceChain::steps));
     let rules = steps.iter().flat_map(|(_, step)| &step.rules).rev();
-    let mut places = Vec::from_iter(rules.map(|rule| SpanObject::new(sources, rule.span)));
+    let mut places = Vec::from_iter(rules.map(|rule| place(sources, rule.span)));
     let has_rules = !places.is_empty();
     for point in &analysis.points_of_order {
         let head = program.rules[point.rule].head.relation;
         if feeds_contested[head] && !has_rules {
-            places.push(SpanObject::new(sources, point.span));
+            places.push(place(sources, point.span));
         }
     }
     if places.is_empty() {
-        places.push(SpanObject::new(sources, program.relation(contested).span));
+        places.push(place(sources, program.relation(contested).span));
     }
 
     let fact = program.show_fact(witness.fact.node, &witness.fact.fact);

@@ -131,7 +131,11 @@ impl Session {
             Format::Json => {
                 Ok(json_text(&self.new_report(answer.details(), &answer.search_statistics())))
             }
-            Format::Sarif => Ok(json_text(&sarif::log(&self.diagnostics(), answer.findings()))),
+            Format::Sarif => Ok(json_text(&sarif::log(
+                &self.request.files,
+                &self.diagnostics(),
+                answer.findings(),
+            ))),
             Format::Html => Ok(self.render_page(answer, &statistics)),
             Format::Graph => answer.graph().ok_or_else(nothing_to_draw),
             Format::Runs(index) => self.render_runs(answer, &FORMATS[index].write),
@@ -195,7 +199,8 @@ impl Session {
                 self.print_json(&report, Exit::Invalid)
             }
             Format::Sarif => {
-                self.print_json(&sarif::log(&self.diagnostics(), Vec::new()), Exit::Invalid)
+                let log = sarif::log(&self.request.files, &self.diagnostics(), Vec::new());
+                self.print_json(&log, Exit::Invalid)
             }
             _ => Exit::Invalid,
         }
@@ -222,7 +227,7 @@ fn parse_run_index(text: &str, count: usize) -> Result<usize, Box<Diagnostic>> {
 
 /// Returns a diagnostic for a web page, with a link to its line if the page shows its file.
 fn diagnostic_text(diagnostic: &DiagnosticObject, sources: Option<&SourceMap>) -> Text {
-    let DiagnosticObject { code, severity, message, place, help } = diagnostic;
+    let DiagnosticObject { code, severity, message, place, help, .. } = diagnostic;
     let link = sources.and_then(|sources| link_to_line(place, sources)).unwrap_or_default();
     let help: String = help.iter().map(|help| format!(" Help: {help}.")).collect();
     Text::from(format!("{} {code}: ", severity.name())).and(link).and(format!("{message}.{help}"))

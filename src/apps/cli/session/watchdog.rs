@@ -189,7 +189,7 @@ impl Watchdog {
             if is_stdout_reserved || output_file.is_some() { Format::Text } else { *format };
         let (text, exit) = match format {
             Format::Json => self.render_json(bound, output),
-            Format::Sarif => render_sarif(bound, output),
+            Format::Sarif => render_sarif(&self.request.files, bound, output),
             _ => self.render_text(bound, output),
         };
 
@@ -260,12 +260,12 @@ impl Watchdog {
     }
 }
 
-fn render_sarif(bound: Bound, output: &OutputState) -> (String, Exit) {
+fn render_sarif(files: &[String], bound: Bound, output: &OutputState) -> (String, Exit) {
     if let Some(latest) = output.latest.as_ref().filter(|latest| !latest.text.is_empty()) {
         return (latest.text.clone(), latest.exit);
     }
     let finding = sarif::limit_finding(bound).at_size(output.sizes.as_ref());
-    (json_text(&sarif::log(&output.diagnostics, vec![finding])), Exit::Inconclusive)
+    (json_text(&sarif::log(files, &output.diagnostics, vec![finding])), Exit::Inconclusive)
 }
 
 /// Ends the process if a write has waited for [`WRITE_TIMEOUT`] since the command became overdue.

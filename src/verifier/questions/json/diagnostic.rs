@@ -60,12 +60,21 @@ pub struct DiagnosticObject {
     pub place: SpanObject,
     /// Ways to solve the problem.
     pub help: Vec<String>,
+    /// The place for SARIF, which must be in one of the user's files.
+    #[serde(skip)]
+    pub own_place: SpanObject,
 }
 
 impl DiagnosticObject {
     /// Converts a diagnostic whose spans refer to `sources`.
     pub fn new(sources: &SourceMap, diagnostic: &Diagnostic) -> Self {
+        let start = sources.files().next().map(|(file, _)| Span::new(file, 0, 0));
+        let own_span = diagnostic.primary.as_ref().map(|label| sources.in_own_text(label.span));
         DiagnosticObject {
+            own_place: own_span
+                .or(start)
+                .map(|span| SpanObject::new(sources, span))
+                .unwrap_or_default(),
             code: diagnostic.code.0,
             severity: diagnostic.severity().into(),
             message: diagnostic.message.clone(),

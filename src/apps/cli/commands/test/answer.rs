@@ -116,9 +116,10 @@ fn program_object(report: &TestReport) -> TestedProgram {
     } else {
         Some(report.verdict.map_or(ProgramVerdict::Error, Into::into))
     };
+    let place = |span| SpanObject::new(&report.sources, report.sources.in_own_text(span));
     let failure_object = |failure: &TestFailure| FailureObject {
         message: failure.message.clone(),
-        place: failure.span.map(|span| SpanObject::new(&report.sources, span)).unwrap_or_default(),
+        place: failure.span.map(place).unwrap_or_default(),
     };
 
     TestedProgram {
