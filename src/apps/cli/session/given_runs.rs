@@ -28,7 +28,8 @@ impl GivenText {
         let name = argument.to_string_lossy().into_owned();
         if Path::new(argument).exists() || argument == "-" {
             let (_, text) = read_text(&SourceInput::from_argument(argument))?;
-            return Ok(GivenText { name, is_witness: text.trim_start().starts_with('{'), text });
+            let is_witness = name.ends_with(".json") || text.trim_start().starts_with('{');
+            return Ok(GivenText { name, text, is_witness });
         }
         if name.ends_with(".json") {
             let message = format!("there is no witness file `{name}`");
@@ -86,8 +87,13 @@ pub(crate) fn parse(
     if !is_witness {
         return read_schedule(program, name, text).map(GivenRuns::Schedule);
     }
-    adopt_restrictions(&WitnessRestrictions::read(text), &options.reading, program, session);
-    Ok(GivenRuns::Claims(Box::new(file::read(program, name, text)?)))
+    let restrictions = WitnessRestrictions::read(text);
+    let warning = dropped_restrictions_warning(&restrictions, &options.reading, program);
+    adopt_restrictions(&restrictions, &options.reading, program);
+    let claims = file::read(program, name, text)?;
+    // A file that is refused has no runs to warn about.
+    session.report_without_span(warning.as_slice());
+    Ok(GivenRuns::Claims(Box::new(claims)))
 }
 
 /// Gives `program` the restrictions and the limits on faults under which the runs of a witness file
@@ -96,10 +102,7 @@ fn adopt_restrictions(
     restrictions: &WitnessRestrictions,
     options: &ReadingOptions,
     program: &mut Program,
-    session: &mut Session,
 ) {
-    let warning = dropped_restrictions_warning(restrictions, options, program);
-    session.report_without_span(warning.as_slice());
     if options.delivery.is_none() && options.drift.is_none() {
         restrictions.apply(program);
     }
