@@ -9,6 +9,7 @@
 //! There is a folder for each command, and below `check` and `prove` one for each feature.
 //!
 //! A line that starts with `$ ` is a shell command, and any text before the first one is a comment.
+//! The exit code of a pipeline is that of its last command that fails.
 //! The commands run in a copy of their folder, with links to the project's programs. To add a
 //! test, write the program and the commands, update the file, and read what has been written.
 #![allow(clippy::disallowed_methods)]
@@ -17,7 +18,7 @@ use libtest_mimic::{Arguments, Failed, Trial};
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
-use support::command::{directory_with_programs, shell};
+use support::command::{directory_with_programs, shell, shell_with_pipefail};
 use support::golden::compare;
 use support::repository::{files_below, root};
 use support::seeds::is_full;
@@ -94,7 +95,7 @@ fn check(file: &Path) -> Result<(), Failed> {
     let comment = written.split_inclusive('\n').take_while(|line| !line.starts_with("$ "));
     let mut printed: String = comment.collect();
     for command in commands {
-        let (output, exit) = shell(command, 0, copy.path());
+        let (output, exit) = shell_with_pipefail(command, copy.path());
         printed += &format!("$ {command}\n");
         for line in output.lines() {
             printed += line.trim_end();

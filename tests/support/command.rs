@@ -162,12 +162,24 @@ pub fn strings(value: &Value) -> Vec<&str> {
 /// Runs a command in a shell. Returns its output on both streams, and its exit code. `before` is
 /// the value of `$?` for the command.
 pub fn shell(command: &str, before: i32, directory: &Path) -> (String, i32) {
+    run_shell(Command::new("sh"), command, before, directory)
+}
+
+/// Like [`shell`], but a pipeline fails if any of its commands does, so that a filter cannot hide
+/// an exit code.
+pub fn shell_with_pipefail(command: &str, directory: &Path) -> (String, i32) {
+    let mut bash = Command::new("bash");
+    bash.args(["-o", "pipefail", "-O", "xpg_echo"]);
+    run_shell(bash, command, 0, directory)
+}
+
+fn run_shell(mut shell: Command, command: &str, before: i32, directory: &Path) -> (String, i32) {
     let binary = executable();
     let mut path =
         binary.parent().expect("the binary is in a directory").as_os_str().to_os_string();
     path.push(":");
     path.push(env::var_os("PATH").unwrap_or_default());
-    let output = Command::new("sh")
+    let output = shell
         .args(["-c", &format!("exec 2>&1; (exit {before}); {command}")])
         .current_dir(directory)
         .env("PATH", path)
