@@ -1,8 +1,9 @@
+# pre-commit builds Watershed with pip, once for each revision.
 # Both hooks test all programs in `args`, because a changed file may be included by programs that did not change.
 - id: watershed-test
   name: watershed test
   description: Check Dedalus programs against their expected answers
-  language: system
+  language: python
   entry: watershed test
   args: [.]
   files: \.ded$
@@ -10,8 +11,8 @@
 - id: watershed-test-sarif
   name: watershed test (SARIF)
   description: Check Dedalus programs against their expected answers, and write the results to watershed.sarif
-  language: script
-  entry: tools/packaging/report.py watershed.sarif
+  language: python
+  entry: watershed-test-sarif watershed.sarif
   args: [.]
   files: \.ded$
   pass_filenames: false

@@ -33,14 +33,14 @@ help:
 	@echo "make test      run the tests with fixed seeds, and a sample of each slow campaign"
 	@echo "make survey    repeat each search and proof that we claim, and compare its work with the baseline"
 	@echo "make slow      run the slow tests, which make test leaves out"
-	@echo "make browser   test the web pages in a headless Chromium, which is installed if possible"
+	@echo "make browser   test the web pages in a headless Chromium, which it installs"
 	@echo "make book      render the book into target/book with mdBook, and check its links"
 	@echo "make fuzz      run each parser of user input on thousands of mutated inputs (2 minutes)"
 	@echo "make examples  install four published libraries, and drive them (needs Node.js)"
 	@echo "make test-all  run all tests with a new seed and $(RANDOM_PROGRAMS) random programs, and fuzz for a long time (hours)"
 	@echo "make lint      check the formatting and the lints"
 	@echo "make bench     compare watershed with other model checkers, and update benchmarks/README.md (needs SPIN)"
-	@echo "make dist      build an archive and a Python wheel for this platform in dist/, and test them"
+	@echo "make dist      build a source distribution, and from it an archive and a wheel, in dist/, and test them"
 	@echo "make setup     install Z3, clingo and cvc5, or say what is missing"
 
 setup:
@@ -64,13 +64,12 @@ install:
 	@root="$(INSTALL_ROOT)"; mkdir -p "$$root/lib/watershed" \
 		&& { [ "$(Z3)" = no ] || cp -P "$${Z3_LIBRARY_PATH_OVERRIDE:-.z3}"/libz3.* "$$root/lib/watershed/"; } && "$$root/bin/watershed" --version
 
-# The packages always contain Z3, so this target does not use OPTIONS.
+# The packages always contain Z3, which pip fetches when it builds the source distribution.
 dist:
-	@Z3=yes .ci/setup
+	@Z3=no .ci/setup
 	python3 -m venv target/packaging
 	target/packaging/bin/pip install --quiet --disable-pip-version-check --requirement tools/packaging/requirements.txt
-	WATERSHED_DIST=1 $(CARGO) build --locked --release --features z3 --package watershed-cli --target-dir target
-	PATH="$(CURDIR)/target/packaging/bin:$$PATH" python3 tools/packaging/dist.py target/release/watershed
+	PATH="$(CURDIR)/target/packaging/bin:$$PATH" python3 tools/packaging/dist.py
 
 lint:
 	@.ci/setup --linters

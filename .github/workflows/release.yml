@@ -1,4 +1,4 @@
-# A version tag creates a draft release with archives and wheels. A manual run on a branch only builds and tests them.
+# A version tag creates a draft release with archives, wheels and a source distribution. A manual run on a branch only builds and tests them.
 name: Release
 
 on:

@@ -35,13 +35,15 @@ def build_wheel(wheel_directory: str, config_settings: Settings = None, metadata
     metadata = json.loads(dist.run("cargo", "metadata", "--locked", "--format-version=1", "--features=z3"))
     with tempfile.TemporaryDirectory() as folder:
         scratch = Path(folder)
-        os.environ.update(Z3_LIBRARY_PATH_OVERRIDE=str(copy_z3(scratch / "z3")), WATERSHED_DIST="1")
+        z3 = copy_z3(scratch / "z3")
+        os.environ.update(Z3_LIBRARY_PATH_OVERRIDE=str(z3), WATERSHED_DIST="1")
         build = ["cargo", "build", "--locked", "--release", "--package=watershed-cli", "--features=z3"]
         subprocess.run(build, cwd=dist.ROOT, check=True)
 
         tree, output = scratch / "tree", scratch / "output"
         output.mkdir()
-        dist.write_tree(tree, Path(metadata["target_directory"], "release/watershed"), metadata["packages"])
+        binary = Path(metadata["target_directory"], "release/watershed")
+        dist.write_tree(tree, binary, z3 / LIBRARY, metadata["packages"])
         wheel = dist.write_wheel(tree, dist.library_package(metadata["packages"]), scratch, output, repair=False)
         return Path(shutil.copy(wheel, wheel_directory)).name
 

@@ -1,8 +1,8 @@
-"""Packs a binary into an archive and a Python wheel in `dist`, and tests both. `make dist` runs this script.
+"""Writes a source distribution to `dist`, builds an archive and a Python wheel from it, and tests all three.
 
-Usage: dist.py BINARY
+`make dist` runs this script. It packs the files that Git tracks.
 
-Both packages contain the same tree. The binary finds Z3 in `../lib/watershed` (build.rs), wherever the tree is. pip
+The archive and the wheel contain the same tree. The binary finds Z3 in `../lib/watershed` (build.rs), wherever the tree is. pip
 copies the tree into the root of the environment, so the installed command starts without Python.
 """
 
@@ -59,15 +59,14 @@ def crate_licenses(packages):
     return "\n\n".join(parts)
 
 
-def write_tree(tree, binary, packages):
-    """Writes the files that users install."""
-    z3 = ROOT / os.environ.get("Z3_LIBRARY_PATH_OVERRIDE", ".z3")
-    if bytes(z3) in binary.read_bytes():
-        sys.exit(f"error: {binary} loads libraries from {z3}. Build it with `make dist`")
+def write_tree(tree, binary, z3, packages):
+    """Writes the files that users install. `z3` is the library."""
+    if bytes(z3.parent) in binary.read_bytes():
+        sys.exit(f"error: {binary} loads libraries from {z3.parent}. Build it with WATERSHED_DIST=1")
     documents = ["README.md", "docs/CHANGELOG.md", "LICENSE-APACHE", "LICENSE-MIT", "tools/packaging/LICENSE-Z3"]
     contents = {
         "bin": [binary],
-        "lib/watershed": [z3 / "libz3.dylib" if MACOS else (z3 / "libz3.so").resolve()],
+        "lib/watershed": [z3],
         "share/doc/watershed": [ROOT / name for name in documents],
         "share/watershed/examples": sorted(file for file in (ROOT / "examples").iterdir() if file.is_file()),
     }
@@ -75,6 +74,7 @@ def write_tree(tree, binary, packages):
         (tree / folder).mkdir(parents=True)
         for file in files:
             shutil.copy(file, tree / folder)
+    shutil.copy(ROOT / "tools/packaging/report.py", tree / "bin/watershed-test-sarif")
     (tree / "share/doc/watershed/LICENSE-CRATES").write_text(crate_licenses(packages), "utf-8")
 
 
@@ -130,20 +130,25 @@ def write_wheel(tree, package, scratch, output, repair=not MACOS):
     return next(output.glob("*.whl"))
 
 
-def test_packages(archive, wheel, scratch):
-    """Installs each package, and proves the README's example with only the installed files."""
-    unpacked, environment = scratch / "unpacked", scratch / "environment"
-    unpacked.mkdir()
-    run("tar", "-xzf", archive, "--strip-components=1", "-C", unpacked)
+def install(package, environment, *options):
+    """Installs a package into a new virtual environment, from a folder outside the checkout."""
     run(sys.executable, "-m", "venv", environment)
-    run(environment / "bin/pip", "install", "--no-index", wheel)
-    for prefix in [unpacked, environment]:
-        store = (prefix / "share/watershed/examples/intro.ded").read_text("utf-8")
-        (scratch / "fixed.ded").write_text(store.replace(*REPAIR), "utf-8")
-        run(prefix / "bin/watershed", "prove", "fixed.ded", cwd=scratch, env={})
+    run(environment / "bin/pip", "install", "--no-cache-dir", *options, package, cwd=environment)
 
 
-def main(binary):
+def test_installation(prefix, scratch):
+    """Finds the race in the README's example and proves its repair, with only the installed files."""
+    command, example = prefix / "bin/watershed", prefix / "share/watershed/examples/intro.ded"
+    race = subprocess.run([command, "check", example], cwd=scratch, env={}, capture_output=True, encoding="utf-8")
+    if not race.stdout.startswith("diffluent"):
+        sys.exit(f"{race.stdout}{race.stderr}error: {command} does not find the race in {example}")
+    (scratch / "fixed.ded").write_text(example.read_text("utf-8").replace(*REPAIR), "utf-8")
+    run(command, "prove", "fixed.ded", cwd=scratch, env={})
+
+
+def main():
+    import backend  # It imports this module.
+
     packages = json.loads(run("cargo", "metadata", "--locked", "--format-version=1", "--features=z3"))["packages"]
     package = library_package(packages)
     output = ROOT / "dist"
@@ -151,15 +156,22 @@ def main(binary):
     output.mkdir()
     with tempfile.TemporaryDirectory() as folder:
         scratch = Path(folder)
+        built, unpacked, installed = scratch / "built", scratch / "unpacked", scratch / "installed"
+        print("compiling the source distribution, which takes ten minutes on two cores …", flush=True)
+        install(output / backend.build_sdist(str(output)), built)
+
         # install-release.sh computes the same name.
         tree = scratch / f"watershed-{package['version']}-{platform.system()}-{platform.machine()}"
-        write_tree(tree, binary, packages)
+        write_tree(tree, built / "bin/watershed", built / "lib/watershed" / backend.LIBRARY, packages)
         archive, wheel = write_archive(tree, output), write_wheel(tree, package, scratch, output)
-        test_packages(archive, wheel, scratch)
-    print(f"built and tested {archive.relative_to(ROOT)} and {wheel.relative_to(ROOT)}")
+
+        unpacked.mkdir()
+        run("tar", "-xzf", archive, "--strip-components=1", "-C", unpacked)
+        install(wheel, installed, "--no-index")
+        for prefix in [built, unpacked, installed]:
+            test_installation(prefix, scratch)
+    print("built and tested", *sorted(file.relative_to(ROOT) for file in output.iterdir()))
 
 
 if __name__ == "__main__":
-    if len(sys.argv) != 2:
-        sys.exit(__doc__)
-    main(Path(sys.argv[1]))
+    main()

@@ -3,7 +3,7 @@
 
 Usage: report.py REPORT ARGUMENT...
 
-The GitHub Action and the pre-commit hook `watershed-test-sarif` run this script.
+The GitHub Action runs this script. The packages install it as `watershed-test-sarif`, for the pre-commit hook.
 """
 
 import json
