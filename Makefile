@@ -61,7 +61,7 @@ INSTALL_ROOT = $${CARGO_INSTALL_ROOT:-$${CARGO_HOME:-$$HOME/.cargo}}
 install:
 	@.ci/setup
 	WATERSHED_DIST=1 $(CARGO) install $(OPTIONS) --path . --root "$(INSTALL_ROOT)"
-	@root="$(INSTALL_ROOT)"; mkdir -p "$$root/lib/watershed" \
+	@root="$(INSTALL_ROOT)"; mkdir -p "$$root/lib/watershed" && cp tools/packaging/report.py "$$root/bin/watershed-test-sarif" \
 		&& { [ "$(Z3)" = no ] || cp -P "$${Z3_LIBRARY_PATH_OVERRIDE:-.z3}"/libz3.* "$$root/lib/watershed/"; } && "$$root/bin/watershed" --version
 
 # The packages always contain Z3, which pip fetches when it builds the source distribution.
