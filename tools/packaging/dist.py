@@ -140,7 +140,7 @@ def test_installation(prefix, scratch):
     """Finds the race in the README's example and proves its repair, with only the installed files."""
     command, example = prefix / "bin/watershed", prefix / "share/watershed/examples/intro.ded"
     race = subprocess.run([command, "check", example], cwd=scratch, env={}, capture_output=True, encoding="utf-8")
-    if not race.stdout.startswith("diffluent"):
+    if not race.stdout.startswith("violated"):
         sys.exit(f"{race.stdout}{race.stderr}error: {command} does not find the race in {example}")
     (scratch / "fixed.ded").write_text(example.read_text("utf-8").replace(*REPAIR), "utf-8")
     run(command, "prove", "fixed.ded", cwd=scratch, env={})
