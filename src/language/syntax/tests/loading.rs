@@ -60,15 +60,15 @@ fn includes_are_read_depth_first_each_file_once_and_cycles_end() {
 #[test]
 fn an_include_is_looked_up_beside_its_file_then_beside_the_first() {
     let d = directory(&[
-        ("top/main.ded", b"include \"../lib/one.ded\";"),
+        ("far/top/main.ded", b"include \"../../lib/one.ded\";"),
         ("lib/one.ded", b"include \"both.ded\"; include \"only_top.ded\";"),
         ("lib/both.ded", b"near();"),
-        ("top/both.ded", b"far();"),
-        ("top/only_top.ded", b"top();"),
+        ("far/top/both.ded", b"far();"),
+        ("far/top/only_top.ded", b"top();"),
     ]);
-    let refused = load_paths(d.path(), &["top/main.ded"]);
-    assert_eq!(codes(&refused), ["E0612"], "`lib` is not below `top`");
-    let [main, lib] = ["top/main.ded", "lib"].map(|name| d.path().join(name));
+    let refused = load_paths(d.path(), &["far/top/main.ded"]);
+    assert_eq!(codes(&refused), ["E0612"], "`lib` is neither below nor beside `top`");
+    let [main, lib] = ["far/top/main.ded", "lib"].map(|name| d.path().join(name));
     let loaded = load(&[SourceInput::Path(main), SourceInput::Includes(lib)]);
     assert_eq!(codes(&loaded), [""; 0]);
     let texts: Vec<&str> =
