@@ -29,6 +29,15 @@ def get_requires_for_build_wheel(config_settings: Settings = None) -> list[str]:
     return re.findall(r"^z3-solver==\S+", (dist.ROOT / ".ci/z3.txt").read_text("utf-8"), re.MULTILINE)
 
 
+def prepare_metadata_for_build_wheel(metadata_directory: str, config_settings: Settings = None) -> str:
+    """Writes the metadata of the wheel, and returns the name of its folder. Without this, uv compiles twice."""
+    package = own_package()
+    folder = Path(metadata_directory, f"{dist.distribution_stem(package)}.dist-info")
+    folder.mkdir()
+    (folder / "METADATA").write_text(dist.core_metadata(package, dist.LICENSE_FILES), "utf-8")
+    return folder.name
+
+
 def build_wheel(wheel_directory: str, config_settings: Settings = None, metadata_directory: str | None = None) -> str:
     """Compiles the command, packs it with Z3, and returns the name of the wheel."""
     require_cargo()
@@ -50,9 +59,7 @@ def build_wheel(wheel_directory: str, config_settings: Settings = None, metadata
 
 def build_sdist(sdist_directory: str, config_settings: Settings = None) -> str:
     """Packs the files that Git tracks, and returns the name of the archive."""
-    require_cargo()
-    metadata = json.loads(dist.run("cargo", "metadata", "--locked", "--format-version=1", "--no-deps"))
-    package = dist.library_package(metadata["packages"])
+    package = own_package()
     stem = dist.distribution_stem(package)
     description = dist.core_metadata(package, []).encode()
 
@@ -64,6 +71,13 @@ def build_sdist(sdist_directory: str, config_settings: Settings = None) -> str:
         for name in dist.run("git", "ls-files", "-z").split("\0")[:-1]:
             archive.add(dist.ROOT / name, f"{stem}/{name}", filter=dist.owned_by_root)
     return path.name
+
+
+def own_package() -> object:
+    """Returns what Cargo says about the crate whose version and description the packages get."""
+    require_cargo()
+    metadata = json.loads(dist.run("cargo", "metadata", "--locked", "--format-version=1", "--no-deps"))
+    return dist.library_package(metadata["packages"])
 
 
 def require_cargo() -> None:

@@ -7,7 +7,6 @@ copies the tree into the root of the environment, so the installed command start
 """
 
 import json
-import os
 import platform
 import re
 import shutil
@@ -20,6 +19,7 @@ from pathlib import Path
 ROOT = Path(__file__).resolve().parents[2]
 # `watershed` on PyPI belongs to someone else.
 DISTRIBUTION = "watershed-verifier"
+LICENSE_FILES = ["LICENSE-APACHE", "LICENSE-CRATES", "LICENSE-MIT", "LICENSE-Z3"]
 MACOS = platform.system() == "Darwin"
 # The library in .ci/z3.txt needs macOS 13.3, and pip compares only major versions.
 MACOS_TAG = "macosx_14_0"
@@ -120,7 +120,7 @@ def write_wheel(tree, package, scratch, output, repair=not MACOS):
     shutil.copytree(tree, contents / f"{name}.data/data")
     info = contents / f"{name}.dist-info"
     shutil.copytree(tree / "share/doc/watershed", info / "licenses", ignore=shutil.ignore_patterns("*.md"))
-    (info / "METADATA").write_text(core_metadata(package, sorted(os.listdir(info / "licenses"))), "utf-8")
+    (info / "METADATA").write_text(core_metadata(package, LICENSE_FILES), "utf-8")
     tag = f"py3-none-{MACOS_TAG if MACOS else 'linux'}_{platform.machine()}"
     (info / "WHEEL").write_text(f"Wheel-Version: 1.0\nGenerator: watershed\nRoot-Is-Purelib: false\nTag: {tag}\n")
     run(sys.executable, "-m", "wheel", "pack", contents, "--dest-dir", scratch if repair else output)
