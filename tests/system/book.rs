@@ -149,7 +149,7 @@ fn blocks_are_of_kinds_that_are_tested() {
                 }
                 "rust" => {
                     let tests = [
-                        include_str!("../../src/verifier/watershed/tests/election.rs"),
+                        include_str!("../../src/library/watershed/tests/election.rs"),
                         include_str!("../../examples/drive/yrs/drive.rs"),
                     ];
                     assert!(
