@@ -4,19 +4,16 @@
 //! a web page there.
 
 use crate::document::TextDocument;
+use dedalus::child::{self, EndedProcess};
 use dedalus::files;
-use std::io::{Read as _, Write as _};
+use std::io::Write as _;
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command, ExitStatus, Stdio};
+use std::process::Command;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::time::Duration;
 
 /// How long a check may take.
 const TIMEOUT_SECONDS: &str = "60";
-
-/// How often to look whether the check has ended or is canceled.
-const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 // The exit codes of `watershed check`.
 const EXIT_HOLDS: i32 = 0;
@@ -64,56 +61,20 @@ fn run(
 ) -> Result<CheckPage, String> {
     let page = directory.join("answer.html");
     let root = files.first().map(|file| relative_path(files, file)).unwrap_or_default();
-    let mut child = Command::new(executable)
-        .args([
-            "check",
-            "--format",
-            "html",
-            "--timeout",
-            TIMEOUT_SECONDS,
-            "-o",
-            "answer.html",
-            "--",
-        ])
-        .arg(root)
-        .current_dir(directory)
-        .env("NO_COLOR", "1")
-        .stdin(Stdio::null())
-        .stdout(Stdio::piped())
-        .stderr(Stdio::null())
-        .spawn()
-        .map_err(|error| format!("cannot start `watershed check`: {error}"))?;
-    let status = wait(&mut child, canceled)?;
-
-    let mut output = String::new();
-    // The output is short enough for the buffer of a pipe, so the process does not wait until
-    // someone reads it.
-    if let Some(mut stdout) = child.stdout.take() {
-        let _ = stdout.read_to_string(&mut output);
-    }
+    let mut command = Command::new(executable);
+    command.args(["check", "--format=html", "--timeout", TIMEOUT_SECONDS, "-o", "answer.html"]);
+    command.arg("--").arg(root).current_dir(directory).env("NO_COLOR", "1");
+    let EndedProcess { status, was_killed, output, .. } =
+        child::run(&mut command, &[], || canceled.load(Ordering::Relaxed))
+            .map_err(|error| format!("cannot start `watershed check`: {error}"))?;
 
     match status.code() {
+        _ if was_killed => Err("the check was canceled".to_string()),
         Some(EXIT_HOLDS | EXIT_FAILS | EXIT_INCONCLUSIVE) if page.is_file() => {
             Ok(CheckPage { verdict: output.lines().next().unwrap_or_default().to_string(), page })
         }
         Some(EXIT_BAD_INPUT) => Err("the program has errors, so it cannot be checked".to_string()),
         _ => Err(format!("`watershed check` ended without an answer ({status})")),
-    }
-}
-
-/// Waits for a process to end, and kills it if the check is canceled first.
-fn wait(child: &mut Child, canceled: &AtomicBool) -> Result<ExitStatus, String> {
-    loop {
-        match child.try_wait() {
-            Ok(Some(status)) => return Ok(status),
-            Ok(None) if !canceled.load(Ordering::Relaxed) => std::thread::sleep(POLL_INTERVAL),
-            _ => {
-                // The process may have ended by itself in the meantime.
-                let _ = child.kill();
-                let _ = child.wait();
-                return Err("the check was canceled".to_string());
-            }
-        }
     }
 }
 

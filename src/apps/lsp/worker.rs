@@ -5,13 +5,14 @@
 //! [`AnalysisSummary`].
 
 use crate::hover;
+use dedalus::child::{self, EndedProcess};
 use dedalus::diagnostic::{Diagnostic, any_fatal, codes};
 use model::ResolveOptions;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
-use std::io::{self, Write as _};
+use std::io;
 use std::path::PathBuf;
-use std::process::{Command, Stdio};
+use std::process::Command;
 use std::time::Duration;
 use syntax::load::SourceInput;
 use verify::read::read_model;
@@ -61,15 +62,15 @@ impl AnalysisWorker {
     pub fn analyze(&self, request: &AnalysisRequest) -> Result<AnalysisSummary, Box<Diagnostic>> {
         let (seconds, mebibytes) = (self.timeout.as_secs_f64(), self.max_memory >> 20);
         let (why, help) = match self.run(request) {
-            Ok(output) if output.status.code() == Some(INCONCLUSIVE) => (
+            Ok(ended) if ended.status.code() == Some(INCONCLUSIVE) => (
                 format!("it needs more than {seconds} s of time or {mebibytes} MiB of memory"),
                 "make the program smaller, or start `watershed lsp` with a larger `--timeout` or \
                  `--max-memory`",
             ),
-            Ok(output) => match serde_json::from_slice(&output.stdout) {
+            Ok(ended) => match serde_json::from_str(&ended.output) {
                 Ok(summary) => return Ok(summary),
                 Err(_) => (
-                    format!("the analysis ended without a result ({})", output.status),
+                    format!("the analysis ended without a result ({})", ended.status),
                     "run `watershed classify` on the file to see why",
                 ),
             },
@@ -85,21 +86,13 @@ impl AnalysisWorker {
         ))
     }
 
-    fn run(&self, request: &AnalysisRequest) -> io::Result<std::process::Output> {
-        let text = serde_json::to_vec(request)?;
-        let mut child = Command::new(&self.executable)
-            .args(["lsp", "--analyze"])
-            .args(["--timeout", &self.timeout.as_secs_f64().to_string()])
-            .args(["--max-memory", &self.max_memory.to_string()])
-            .stdin(Stdio::piped())
-            .stdout(Stdio::piped())
-            .stderr(Stdio::null())
-            .spawn()?;
-        if let Some(mut input) = child.stdin.take() {
-            // Writing fails if the process has reached a limit, which its exit code reports.
-            let _ = input.write_all(&text);
-        }
-        child.wait_with_output()
+    fn run(&self, request: &AnalysisRequest) -> io::Result<EndedProcess> {
+        let mut command = Command::new(&self.executable);
+        command.args(["lsp", "--analyze"]);
+        command.args(["--timeout", &self.timeout.as_secs_f64().to_string()]);
+        command.args(["--max-memory", &self.max_memory.to_string()]);
+        // The process enforces its own limits.
+        child::run(&mut command, &serde_json::to_vec(request)?, || false)
     }
 }
 

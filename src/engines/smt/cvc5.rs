@@ -3,10 +3,9 @@
 
 use super::script::ScriptAnswer;
 use crate::terms::set_logic;
+use dedalus::child::{self, EndedProcess};
 use semantics::budget::Budget;
-use std::io::{Read as _, Write as _};
-use std::process::{Command, Stdio};
-use std::time::Duration;
+use std::process::Command;
 
 /// Emulates the `cvc5` command, after printing `installed`. Without the package, it prints nothing.
 const PYTHON_DRIVER: &str = "
@@ -66,26 +65,9 @@ fn run_python_package(input: &str, budget: &Budget) -> Option<String> {
 /// Returns what a process prints until it exits or the budget runs out, and then a line with its
 /// status if it fails. Returns `None` if it cannot be started.
 fn run(command: &mut Command, input: &str, budget: &Budget) -> Option<String> {
-    let mut child =
-        command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::null()).spawn().ok()?;
-    let mut stdin = child.stdin.take()?;
-    let mut stdout = child.stdout.take()?;
-
-    let mut output = String::new();
-    let status = std::thread::scope(|scope| {
-        // I/O errors can be ignored, because a missing answer counts as unknown.
-        scope.spawn(move || stdin.write_all(input.as_bytes()));
-        scope.spawn(|| stdout.read_to_string(&mut output));
-
-        while matches!(child.try_wait(), Ok(None)) && budget.check().is_ok() {
-            std::thread::sleep(Duration::from_millis(5));
-        }
-        let _ = child.kill();
-        child.wait()
-    });
-    if let Ok(status) = status
-        && !status.success()
-    {
+    let EndedProcess { status, mut output, .. } =
+        child::run(command, input.as_bytes(), || budget.check().is_err()).ok()?;
+    if !status.success() {
         output += &format!("\nit ended with {status}");
     }
     Some(output)

@@ -17,13 +17,14 @@
 //! has a `#`, the program uses Molly's *first-column spelling*, as in `vote(Node, Term)`.
 //!
 //! The crate also has a few tools for the whole workspace: [`source`] and [`diagnostic`] for
-//! positions and errors, [`files`] for file access, [`escape`] for printing untrusted text, and
-//! [`define_id!`] for typed indices.
+//! positions and errors, [`files`] for file access, [`child`] for processes, [`escape`] for
+//! printing untrusted text, and [`define_id!`] for typed indices.
 
 pub mod aggregate;
 pub mod allow;
 pub mod aspect;
 pub mod ast;
+pub mod child;
 pub mod constant;
 pub mod diagnostic;
 pub mod escape;

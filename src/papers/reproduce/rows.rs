@@ -3,16 +3,13 @@
 use crate::artifact::{Artifact, ArtifactRow};
 use crate::evidence::{Evidence, read_programs};
 use crate::judge::{RowResult, check_usage, describe_exit, is_normal_exit, judge};
+use dedalus::child;
 use dedalus::diagnostic::Diagnostic;
-use std::io::{self, PipeReader, Read as _};
 use std::path::Path;
-use std::process::{Child, Command, Stdio};
+use std::process::Command;
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
-
-/// How often we check whether a process has ended.
-const POLL_INTERVAL: Duration = Duration::from_millis(5);
 
 /// The executable that runs the commands, and its limits.
 #[derive(Debug, Clone, Copy)]
@@ -186,63 +183,20 @@ fn run_command(
     executable: &Executable<'_>,
 ) -> ProcessOutcome {
     tracing::debug!(?folder, ?arguments, "running a command");
-    match spawn(executable.file, folder, arguments, capture) {
-        Ok((child, pipe)) => wait_for(child, pipe, executable),
-        Err(error) => ProcessOutcome::NotStarted(error.to_string()),
-    }
-}
-
-/// Starts the executable `file` in `folder`, and returns the process and a pipe with its output.
-fn spawn(
-    file: &Path,
-    folder: &Path,
-    arguments: &[String],
-    capture: Capture,
-) -> io::Result<(Child, PipeReader)> {
-    let (reader, writer) = io::pipe()?;
-    let stderr = match capture {
-        Capture::Stdout => Stdio::null(),
-        Capture::StdoutAndStderr => writer.try_clone()?.into(),
-    };
-    let child = Command::new(file)
-        .args(arguments)
-        .current_dir(folder)
-        .env("NO_COLOR", "1")
-        .env_remove("CLICOLOR_FORCE")
-        .stdin(Stdio::null())
-        .stdout(writer)
-        .stderr(stderr)
-        .spawn()?;
-    Ok((child, reader))
-}
-
-/// Waits for a process. Kills it if it reaches the time limit or if the user interrupts
-/// `reproduce`.
-fn wait_for(mut child: Child, mut pipe: PipeReader, executable: &Executable<'_>) -> ProcessOutcome {
-    // Another thread reads the output, because a process with a full pipe does not end.
-    let reader = std::thread::spawn(move || {
-        let mut output = Vec::new();
-        let _ = pipe.read_to_end(&mut output);
-        String::from_utf8_lossy(&output).into_owned()
-    });
+    let mut command = Command::new(executable.file);
+    command.args(arguments).current_dir(folder).env("NO_COLOR", "1").env_remove("CLICOLOR_FORCE");
 
     let started = Instant::now();
-    let status = loop {
-        let may_continue = started.elapsed() < executable.timeout && !executable.is_interrupted();
-        match child.try_wait() {
-            Ok(Some(status)) => break Some(status),
-            Ok(None) if may_continue => std::thread::sleep(POLL_INTERVAL),
-            _ => {
-                let _ = child.kill();
-                let _ = child.wait();
-                break None;
-            }
+    let should_stop = || started.elapsed() >= executable.timeout || executable.is_interrupted();
+    match child::run(&mut command, &[], should_stop) {
+        Ok(ended) if ended.was_killed => ProcessOutcome::TimedOut,
+        Ok(ended) => {
+            let output = match capture {
+                Capture::Stdout => ended.output,
+                Capture::StdoutAndStderr => ended.errors + &ended.output,
+            };
+            ProcessOutcome::Ended { code: ended.status.code(), output }
         }
-    };
-
-    let output = reader.join().unwrap_or_default();
-    match status {
-        Some(status) => ProcessOutcome::Ended { code: status.code(), output },
-        None => ProcessOutcome::TimedOut,
+        Err(error) => ProcessOutcome::NotStarted(error.to_string()),
     }
 }
