@@ -11,6 +11,8 @@ export Z3 ?= yes
 OPTIONS = --locked $(if $(filter no,$(Z3)),,--features z3)
 # The command alone, without the crates that only tests need.
 COMMAND = $(OPTIONS) --package watershed-cli
+# The same with the features of the tests, so that both share the compiled crates.
+DEBUG_COMMAND = $(COMMAND) --features testing
 # The Python files that are older than the lints are exempt from them, and tests need no types.
 PYTHON_FILES = $(filter-out $(shell cat .ci/unlinted.txt),$(shell git ls-files '*.py'))
 # The longest campaigns. `make test` checks one sample of each, and `make slow` another.
@@ -49,7 +51,7 @@ setup:
 demo:
 	@.ci/setup
 	@echo "building …"
-	@$(CARGO) build $(COMMAND) --quiet
+	@$(CARGO) build $(DEBUG_COMMAND) --quiet
 	@docs/demo.sh
 
 build:
@@ -99,7 +101,7 @@ survey-needs: build
 
 survey-quick:
 	@.ci/setup
-	$(CARGO) build $(COMMAND)
+	$(CARGO) build $(DEBUG_COMMAND)
 	$(SURVEY) target/debug/watershed --quick --recheck
 
 slow:
@@ -125,7 +127,7 @@ fuzz:
 
 examples:
 	@.ci/setup
-	$(CARGO) build $(COMMAND)
+	$(CARGO) build $(DEBUG_COMMAND)
 	for example in examples/drive/*/run; do \
 		PATH="$(CURDIR)/target/debug:$$PATH" $$example || exit; \
 	done

@@ -2,9 +2,9 @@
 //! does not depend on other programs of the machine.
 
 use classifier::{Analysis, analyze};
-use cpu_time::ThreadTime;
 use dedalus::program::Program;
 use std::time::Duration;
+use support::clock::thread_time;
 use syntax::load::{SourceInput, load_alone};
 
 /// The processor time of each stage.
@@ -26,19 +26,19 @@ pub(crate) struct Stages {
 /// Panics if the text is not a valid program.
 pub(crate) fn classify(text: &str) -> (Program, Analysis, Stages) {
     let input = SourceInput::Text { name: "generated.ded".into(), text: text.into() };
-    let start = ThreadTime::now();
+    let start = thread_time();
     let loaded = load_alone(&input);
-    let parsed = ThreadTime::now();
+    let parsed = thread_time();
     let program = model::compile(&loaded, &Default::default()).program;
     let program = program.expect("generated programs are valid");
-    let resolved = ThreadTime::now();
+    let resolved = thread_time();
     let analysis = analyze(&program);
-    let end = ThreadTime::now();
+    let end = thread_time();
     let stages = Stages {
-        total: end.duration_since(start),
-        parse: parsed.duration_since(start),
-        resolve: resolved.duration_since(parsed),
-        analyze: end.duration_since(resolved),
+        total: end - start,
+        parse: parsed - start,
+        resolve: resolved - parsed,
+        analyze: end - resolved,
     };
     (program, analysis, stages)
 }

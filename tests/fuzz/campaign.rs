@@ -111,7 +111,7 @@ impl Campaign {
                     self.slowest.0.as_secs_f64() * 1e3,
                     self.slowest.1,
                     self.kept[1],
-                    MEMORY.max_allocated() as f64 / f64::from(1 << 20),
+                    MEMORY.peak_usage() as f64 / f64::from(1 << 20),
                     if flat { "" } else { "; MEMORY GROWS" },
                 );
             }
@@ -126,7 +126,7 @@ impl Campaign {
             .and_then(|()| self.note.write_all(input))
             .expect("the note can be written");
         self.note.set_len(input.len() as u64).expect("the note can be written");
-        let before = MEMORY.allocated();
+        let before = MEMORY.current_usage();
         let (trail, mut taken) = self.watch.time(|| self.target.run(input, &self.limits));
         self.valid += u64::from(trail.iter().any(|(what, _)| *what == "class"));
         // The time limit may not be reached in the next run, so it does not count as new.
@@ -135,7 +135,7 @@ impl Campaign {
             self.reached.extend(&trail);
         } else {
             drop(trail);
-            let kept = MEMORY.allocated() as isize - before as isize;
+            let kept = MEMORY.current_usage() as isize - before as isize;
             self.kept = self.kept.map(|sum| sum + kept);
         }
         if taken > self.slowest.0 {

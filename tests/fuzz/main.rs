@@ -16,18 +16,18 @@ mod campaign;
 mod commands;
 mod seeds;
 
-use cap::Cap;
 use clap::{Parser, ValueEnum};
 use fuzzing::target::Target;
-use std::alloc::System;
+use peak_alloc::PeakAlloc;
+use rustix::process::{Resource, Rlimit, setrlimit};
 use std::path::{Path, PathBuf};
 use std::process::{Command, ExitCode};
 
-/// The maximum number of allocated bytes. Further allocations fail, which counts as a crash.
-const MAX_BYTES: usize = 1 << 30;
+/// The maximum size of the child's data. Further allocations fail, which counts as a crash.
+const MAX_BYTES: u64 = 1 << 30;
 
 #[global_allocator]
-static MEMORY: Cap<System> = Cap::new(System, MAX_BYTES);
+static MEMORY: PeakAlloc = PeakAlloc;
 
 /// Run Watershed on mutated programs, witness files and schedules
 #[derive(Parser)]
@@ -98,6 +98,9 @@ fn main() -> ExitCode {
     };
     match &arguments.note {
         Some(note) => {
+            let limit = Some(MAX_BYTES);
+            setrlimit(Resource::Data, Rlimit { current: limit, maximum: limit }).expect("a limit");
+
             // This is a quarter of the main thread's stack. So an input fails here before it comes
             // close to an overflow there.
             let stack = std::thread::Builder::new().stack_size(2 << 20);

@@ -72,6 +72,6 @@ pub(crate) fn limits() -> Limits {
         max_states: 1000,
         timeout: Duration::from_secs(1),
         max_memory: crate::MAX_BYTES / 2,
-        memory: || crate::MEMORY.allocated(),
+        memory: || crate::MEMORY.current_usage(),
     }
 }

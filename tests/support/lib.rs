@@ -3,6 +3,7 @@
 //! Most of this crate is behind features, so that the tests of the parser compile in seconds.
 #![allow(missing_docs, clippy::disallowed_methods, clippy::print_stdout, clippy::print_stderr)]
 
+pub mod clock;
 pub mod load;
 pub mod repository;
 pub mod seeds;

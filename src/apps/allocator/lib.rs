@@ -5,7 +5,8 @@
 //! always compiled with optimization. We use mimalloc because reading and analyzing a program
 //! consists mostly of small allocations, and takes about 40 % longer with the allocator of glibc.
 
-pub use counting::{allocated, peak};
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 /// Makes the allocator hand freed pages back to the system at once. Otherwise, a table that has
 /// grown stays resident twice for a few seconds, which is enough to exceed `--max-memory`. Huge
@@ -18,44 +19,22 @@ pub fn release_promptly() {
     mimalloc::option_set(mimalloc::sys::mi_option_remap_threshold, 1024); // In KiB.
 }
 
-/// Linux reports the memory of a process, so we do not count each allocation, which would make all
-/// threads contend for one counter. These slow estimates are only needed if `/proc` is missing.
-#[cfg(target_os = "linux")]
-mod counting {
-    #[global_allocator]
-    static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
-
-    /// Returns about the number of bytes that are currently allocated.
-    pub fn allocated() -> usize {
-        statistic("\"commit_current\": ").unwrap_or(0)
-    }
-
-    /// Returns about the maximum number of bytes that were allocated at any time.
-    pub fn peak() -> usize {
-        statistic("\"commit_peak\": ").unwrap_or(0)
-    }
-
-    fn statistic(label: &str) -> Option<usize> {
-        let json = mimalloc::stats_json()?;
-        let (_, rest) = json.as_str().split_once(label)?;
-        rest.split(|next: char| !next.is_ascii_digit()).next()?.parse().ok()
-    }
+/// Returns about the number of bytes that are currently allocated.
+///
+/// This is slow, because counting each allocation would make all threads contend for one counter.
+pub fn allocated() -> usize {
+    statistic("\"commit_current\": ").unwrap_or(0)
 }
 
-#[cfg(not(target_os = "linux"))]
-mod counting {
-    #[global_allocator]
-    static ALLOCATOR: cap::Cap<mimalloc::MiMalloc> = cap::Cap::new(mimalloc::MiMalloc, usize::MAX);
+/// Returns about the maximum number of bytes that were allocated at any time.
+pub fn peak() -> usize {
+    statistic("\"commit_peak\": ").unwrap_or(0)
+}
 
-    /// Returns the number of bytes that are currently allocated.
-    pub fn allocated() -> usize {
-        ALLOCATOR.allocated()
-    }
-
-    /// Returns the maximum number of bytes that were allocated at any time.
-    pub fn peak() -> usize {
-        ALLOCATOR.max_allocated()
-    }
+fn statistic(label: &str) -> Option<usize> {
+    let json = mimalloc::stats_json()?;
+    let (_, rest) = json.as_str().split_once(label)?;
+    rest.split(|next: char| !next.is_ascii_digit()).next()?.parse().ok()
 }
 
 #[cfg(test)]

@@ -94,6 +94,7 @@ impl Domain {
     }
 
     /// Returns the places of all symbols that an unknown can be.
+    #[cfg(feature = "testing")]
     pub fn symbol_places(&self) -> std::ops::Range<i128> {
         FIRST_SYMBOL_PLACE..self.symbols.end
     }

@@ -386,6 +386,7 @@ impl Polarity {
     }
 
     /// Like [`Polarity::of`], with a deliberate bug. Only for tests.
+    #[cfg(feature = "testing")]
     pub fn mutated(
         program: &Program,
         dependencies: &Dependencies,

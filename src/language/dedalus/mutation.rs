@@ -1,14 +1,13 @@
 //! Deliberate bugs, with which the tests show that they would notice a wrong analysis or reduction.
 //!
 //! Each bug is a [`plant_bug!`](crate::plant_bug) statement of its own. A reviewer can skip these
-//! statements, because release builds behave as if they were deleted.
+//! statements, because without the feature `testing` they behave as if they were deleted.
 
-/// Returns whether a test has switched on this bug. Without debug assertions in this crate, the
-/// answer is a constant `false`, so the compiler removes the bugs from the binary that users
-/// install.
+/// Returns whether a test has switched on this bug. Without the feature `testing`, the answer is
+/// a constant `false`, so the compiler removes the bugs from all that users build.
 #[inline]
 pub fn is_planted<M: PartialEq>(mutation: Option<M>, bug: M) -> bool {
-    cfg!(debug_assertions) && mutation == Some(bug)
+    cfg!(feature = "testing") && mutation == Some(bug)
 }
 
 /// Does something wrong if `mutation`, which only tests set, is `Some(bug)`.

@@ -65,6 +65,7 @@ impl Threads {
     /// Sets the least number of transitions that is worth a thread. With a small one, tests get
     /// threads for small programs.
     #[must_use]
+    #[cfg(feature = "testing")]
     pub fn with_grain(self, grain: NonZeroUsize) -> Self {
         Threads { grain: grain.get(), ..self }
     }

@@ -16,14 +16,14 @@ use std::path::{Path, PathBuf};
 
 /// Records a call that can fail, and makes it fail if a test asks for that.
 ///
-/// In a debug build, `WATERSHED_FILE_LOG` names a log file that gets one line for each call, and
-/// `WATERSHED_FILE_FAILURE=N` makes call number N fail. Release builds ignore both variables.
+/// With the feature `testing`, `WATERSHED_FILE_LOG` names a log file that gets one line for each
+/// call, and `WATERSHED_FILE_FAILURE=N` makes call number N fail. Other builds ignore both.
 ///
 /// # Errors
 /// Returns an error that names the caller if this call has to fail.
 #[track_caller]
 fn fail_point() -> io::Result<()> {
-    if !cfg!(debug_assertions) {
+    if !cfg!(feature = "testing") {
         return Ok(());
     }
     let Some(log) = std::env::var_os("WATERSHED_FILE_LOG") else { return Ok(()) };

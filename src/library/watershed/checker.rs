@@ -196,7 +196,7 @@ impl Checker {
     }
 
     /// Stops when `allocated` returns more than `bytes`. Only the global allocator of your program
-    /// can count memory, so you have to supply this function, for example with the crate `cap`. It
+    /// can count memory, so you have to supply this function, for example from `peak_alloc`. It
     /// is called often, and should be cheap. On Linux, a search expects the spare capacity of its
     /// vectors to cost nothing, so a count that includes it can overshoot `bytes`.
     pub fn max_memory(mut self, bytes: usize, allocated: fn() -> usize) -> Self {

@@ -67,7 +67,7 @@ pub struct FlowAnalysis {
 ///
 /// let analysis = analyze(&graph);
 /// assert_eq!(analysis.labelling.worst().unwrap().name(), "Run");
-/// assert!(!analysis.plan.after.is_anomalous());
+/// assert!(analysis.plan.after.labels.iter().all(|label| !label.is_anomaly()));
 /// ```
 pub fn analyze(graph: &FlowGraph) -> FlowAnalysis {
     let labelling = infer(graph, &Coordination::declared(graph));

@@ -689,6 +689,7 @@ fn changed_property(
 ///
 /// # Errors
 /// Returns the same errors as [`reclaim`].
+#[cfg(feature = "testing")]
 pub fn reclaim_without_panic(
     program: &Program,
     analysis: &Analysis,

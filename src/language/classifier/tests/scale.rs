@@ -1,8 +1,8 @@
 //! The analyses take linear time, and long programs do not overflow the stack.
 
 use classifier::analyze;
-use cpu_time::ThreadTime;
 use std::fmt::Write as _;
+use support::clock::thread_time;
 use support::load::checked;
 use support::seeds;
 
@@ -51,9 +51,9 @@ fn time_is_linear_in_the_rules() {
         let count = checked.program.rules.len();
         let best = (0..seeds::size(3, 5))
             .map(|_| {
-                let start = ThreadTime::now();
+                let start = thread_time();
                 let analysis = analyze(&checked.program);
-                let taken = start.elapsed();
+                let taken = thread_time() - start;
                 assert_eq!(analysis.classification.reasons.len(), 3 * (rules / 5));
                 taken
             })

@@ -114,11 +114,6 @@ impl Labelling {
     pub fn worst(&self) -> Option<&StreamLabel> {
         self.labels.iter().max()
     }
-
-    /// Returns whether the contents of some stream may depend on message order.
-    pub fn is_anomalous(&self) -> bool {
-        self.labels.iter().any(StreamLabel::is_anomaly)
-    }
 }
 
 /// Labels all streams of a graph, assuming the given seals and orders.

@@ -34,6 +34,10 @@ fn label_in(text: &str, stream: &str) -> String {
     label(&graph, &analyze(&graph), stream)
 }
 
+fn is_anomalous(labelling: &blazes::flow::infer::Labelling) -> bool {
+    labelling.labels.iter().any(|label| label.is_anomaly())
+}
+
 #[test]
 fn the_oracles_of_the_paper() {
     for (file, stream, expected) in [
@@ -58,7 +62,7 @@ fn the_oracles_of_the_paper() {
         let graph = graph_of(&text);
         let answer = analyze(&graph);
         assert_eq!(label(&graph, &answer, stream), expected, "{file}, {stream}");
-        assert!(!answer.plan.after.is_anomalous(), "{file}");
+        assert!(!is_anomalous(&answer.plan.after), "{file}");
     }
 }
 
@@ -185,7 +189,7 @@ streams:
         assert_eq!(label(&graph, &answer, "there"), there, "{annotation}");
         assert_eq!(label(&graph, &answer, "back"), there, "{annotation}");
         assert_eq!(label(&graph, &answer, "sink"), sink, "{annotation}");
-        assert!(!answer.plan.after.is_anomalous(), "{annotation}: {:?}", answer.plan.strategies);
+        assert!(!is_anomalous(&answer.plan.after), "{annotation}: {:?}", answer.plan.strategies);
         assert_eq!(answer.plan.strategies.is_empty(), there == "Async", "{annotation}");
     }
 }
@@ -342,8 +346,8 @@ proptest! {
     fn every_graph_has_labels_and_a_plan_that_works((text, _) in graphs()) {
         let graph = graph_of(&text);
         let answer = analyze(&graph);
-        prop_assert!(!answer.plan.after.is_anomalous(), "{}", text);
-        prop_assert_eq!(answer.labelling.is_anomalous(), !answer.plan.strategies.is_empty(), "{}", text);
+        prop_assert!(!is_anomalous(&answer.plan.after), "{}", text);
+        prop_assert_eq!(is_anomalous(&answer.labelling), !answer.plan.strategies.is_empty(), "{}", text);
         let again = analyze(&graph_of(&text));
         prop_assert_eq!(format!("{answer:?}"), format!("{again:?}"));
     }

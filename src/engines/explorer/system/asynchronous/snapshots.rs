@@ -227,6 +227,7 @@ impl AsynchronousSystem<'_> {
 
     /// Returns all snapshots on which properties have been evaluated, so that tests can compare
     /// searches. Each lists the facts of every node, and then the history.
+    #[cfg(feature = "testing")]
     pub fn tested_snapshots(&self) -> BTreeSet<Vec<BTreeSet<Fact>>> {
         if !self.has_snapshots {
             return BTreeSet::new();
@@ -235,6 +236,7 @@ impl AsynchronousSystem<'_> {
     }
 
     /// Returns a member of [`Self::tested_snapshots`], or `None` if the snapshot is undefined.
+    #[cfg(feature = "testing")]
     fn decode_key(&self, key: &[u32]) -> Option<Vec<BTreeSet<Fact>>> {
         let (snapshot_words, later_words) = key.split_at(self.program.nodes.len());
         if snapshot_words.contains(&UNDEFINED_SNAPSHOT) {

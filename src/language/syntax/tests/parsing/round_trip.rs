@@ -2,8 +2,8 @@
 //! preserved, and no text causes a panic.
 
 use super::{parse, parse_clean, trees};
-use cpu_time::ThreadTime;
 use proptest::prelude::*;
+use support::clock::thread_time;
 use support::seeds;
 use syntax::ast::{Ast, Comment, ItemKind, Spacing};
 use syntax::lexer::lex;
@@ -269,9 +269,9 @@ fn comments_know_their_place() {
 
 /// Returns the processor time of one run of the parser, in seconds.
 fn seconds(text: &str) -> f64 {
-    let start = ThreadTime::now();
+    let start = thread_time();
     parse(text);
-    start.elapsed().as_secs_f64()
+    (thread_time() - start).as_secs_f64()
 }
 
 #[test]
