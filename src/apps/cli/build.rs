@@ -43,13 +43,32 @@ fn link_z3() {
 /// needs.
 fn embed_artifacts() -> std::io::Result<()> {
     let mut entries = Vec::new();
-    for path in files_in(&["paper-artifacts", "tests/corpus"])? {
+    for path in artifact_files()? {
         entries.push(format!("({path:?}, include_bytes!({:?})),\n", path.canonicalize()?));
     }
     entries.sort_unstable();
 
     let out = std::env::var_os("OUT_DIR").expect("cargo sets `OUT_DIR`");
     std::fs::write(Path::new(&out).join("artifacts.rs"), format!("&[{}]", entries.concat()))
+}
+
+/// Returns the files of the artifacts, and those programs of the corpus whose names they mention,
+/// directly or through another such program.
+fn artifact_files() -> std::io::Result<Vec<PathBuf>> {
+    let mut needed = files_in(&["paper-artifacts"])?;
+    let mut others = files_in(&["tests/corpus"])?;
+    let mut next = 0;
+    while let Some(path) = needed.get(next) {
+        next += 1;
+        if path.extension().is_some_and(|extension| extension != "md") {
+            let text = std::fs::read_to_string(path)?;
+            let is_mentioned = |other: &mut PathBuf| {
+                other.file_name().is_some_and(|name| text.contains(&*name.to_string_lossy()))
+            };
+            needed.extend(others.extract_if(.., is_mentioned));
+        }
+    }
+    Ok(needed)
 }
 
 /// Sets `WATERSHED_SOURCE_HASH`, by which the processes of a cluster tell builds of different
