@@ -5,7 +5,6 @@
 
 mod mixed;
 
-use cli::commands::test::collect_programs;
 use conform::log::ParsedLog;
 use conform::question::{Conformance, conform};
 use dedalus::program::{Fact, Program, RelationKind, When};
@@ -22,6 +21,7 @@ use std::process::Command;
 use support::command::{Output, watershed};
 use support::load::Source;
 use support::seeds;
+use watershed::commands::test::collect_programs;
 
 /// Returns a line for each step of a run. It has the messages that arrive, and some or all of the
 /// facts and sent messages.

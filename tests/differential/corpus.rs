@@ -5,16 +5,17 @@
 //! each program. The last two columns are for the search with reductions.
 //! `WATERSHED_FULL=1 cargo test --test differential corpus:: -- --nocapture` prints all of it.
 
-use cli::commands::test::collect_programs;
-use cli::commands::test::examine::{TestReport, test_program};
 use explorer::reduction::Reductions;
 use rayon::prelude::*;
 use semantics::budget::Budget;
 use std::path::Path;
 use support::repository::root;
 use support::seeds;
+use syntax::load::SourceInput;
 use verify::statistics::SearchStatistics;
 use verify::ultimate_models::ExhaustiveOptions;
+use watershed::commands::test::collect_programs;
+use watershed::commands::test::{TestReport, test_program};
 
 /// The programs that take longest without theorems and reductions. The sample checks only their
 /// answer with both.
@@ -76,6 +77,15 @@ struct Compared {
     failures: Vec<String>,
 }
 
+/// Returns the name of the verdict, `-` if none was asked for, or `error` if the program is invalid.
+fn verdict_name(report: &TestReport) -> &'static str {
+    match report.verdict {
+        Some(verdict) => verdict.name(),
+        None if report.rounds_only => "-",
+        None => "error",
+    }
+}
+
 fn compare(root: &Path, file: &Path) -> Compared {
     let budget = Budget { max_states: 1_000_000, ..Budget::default() };
     let name = file.strip_prefix(root).expect("a file of the corpus").display().to_string();
@@ -83,10 +93,17 @@ fn compare(root: &Path, file: &Path) -> Compared {
     let whole = ExhaustiveOptions { reductions: Reductions::NONE, ..ExhaustiveOptions::default() };
     let is_searched = seeds::is_full() || !SLOW.iter().any(|slow| root.join(slow) == file);
     let searches = is_searched.then(|| {
-        [whole, ExhaustiveOptions::default()]
-            .map(|options| test_program(file, &[], &budget, options, false))
+        [whole, ExhaustiveOptions::default()].map(|options| {
+            test_program(&SourceInput::Path(file.into()), &[], &budget, options, false)
+        })
     });
-    let answered = test_program(file, &[], &budget, ExhaustiveOptions::default(), true);
+    let answered = test_program(
+        &SourceInput::Path(file.into()),
+        &[],
+        &budget,
+        ExhaustiveOptions::default(),
+        true,
+    );
     for TestReport { expectations, failures: found, malformed: broken, .. } in
         searches.iter().flatten().chain([&answered])
     {
@@ -98,7 +115,7 @@ fn compare(root: &Path, file: &Path) -> Compared {
     let Some([explored, reduced]) = searches else {
         let class = answered.class.map_or("-", |class| class.name());
         let row =
-            [name.as_str(), class, answered.verdict_name(), "-", "-", "-", "-"].map(str::to_string);
+            [name.as_str(), class, verdict_name(&answered), "-", "-", "-", "-"].map(str::to_string);
         return Compared { row, failures };
     };
     if explored.verdict != answered.verdict {
@@ -117,7 +134,7 @@ fn compare(root: &Path, file: &Path) -> Compared {
         examined.search.as_ref().map_or_else(|| "-".to_string(), |search| of(search).to_string())
     };
     let class = explored.class.map_or("-", |class| class.name()).to_string();
-    let verdict = explored.verdict_name().to_string();
+    let verdict = verdict_name(&explored).to_string();
     let [states, transitions]: [fn(&SearchStatistics) -> usize; 2] =
         [|f| f.states, |f| f.transitions];
     let sizes = [

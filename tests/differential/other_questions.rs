@@ -68,7 +68,7 @@ fn meaning(inputs: Vec<SourceInput>, options: ResolveOptions, renders: bool) -> 
     };
     let decided =
         settings.decide_truth(&loaded, Plan::CHECK.searches_only(), &budget, &mut |_| ()).ok()?;
-    let case = decided.case(CheckCommand::Check, &[], &[]);
+    let case = decided.case(CheckCommand::Check, &[]);
     if renders {
         render(&case);
     }

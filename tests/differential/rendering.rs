@@ -24,5 +24,5 @@ pub(crate) fn render(case: &CheckCase<'_>) {
 pub(crate) fn render_answer(text: &str, program: &Program, answer: &ProblemAnswer) {
     let sources = Source::text(text).parse().sources;
     let analysis = classifier::analyze(program);
-    render(&CheckCase::new(CheckCommand::Check, &[], &[], &sources, program, &analysis, answer));
+    render(&CheckCase::new(CheckCommand::Check, &[], &sources, program, &analysis, answer));
 }

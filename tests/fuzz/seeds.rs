@@ -71,7 +71,7 @@ pub(crate) fn limits() -> Limits {
     Limits {
         max_states: 1000,
         timeout: Duration::from_secs(1),
-        max_memory: crate::MAX_BYTES / 2,
+        max_memory: crate::MAX_BYTES as usize / 2,
         memory: || crate::MEMORY.current_usage(),
     }
 }

@@ -218,7 +218,6 @@ fn paged((sources, program, analysis): (&SourceMap, &Program, &Analysis), answer
     let case = CheckCase {
         command: CheckCommand::Check,
         files: &files,
-        shell_words: &files,
         sources,
         program,
         analysis,
@@ -232,12 +231,9 @@ fn paged((sources, program, analysis): (&SourceMap, &Program, &Analysis), answer
         valuations: None,
         open: None,
     };
-    let page = page::write(
-        &view::document(&case, &Statistics::default()),
-        case.command.name(),
-        &files,
-        true,
-    );
+    let mut document = view::document(&case, &Statistics::default());
+    document.spell_next_steps(|step| Some(step.arguments.join(" ")));
+    let page = page::write(&document, case.command.name(), &files, true);
     assert!(page.ends_with("</html>\n"));
     for (element, times) in
         [("<script", 0), ("<style", 1), ("<img", 0), ("<iframe", 0), ("<link", 0)]

@@ -4,7 +4,6 @@
 
 mod independent_work;
 
-use cli::commands::test::collect_programs;
 use serde_json::Value;
 use std::io::Write as _;
 use std::net::{TcpListener, TcpStream};
@@ -17,6 +16,7 @@ use support::load::allowing_slips;
 use support::repository::root;
 use support::seeds;
 use tempfile::NamedTempFile;
+use watershed::commands::test::collect_programs;
 
 /// Returns the files of the corpus.
 fn corpus() -> Vec<PathBuf> {

@@ -87,13 +87,21 @@ fn write_table(page: &str, header: &str, table: &str) {
         .unwrap_or_else(|wrong| panic!("{wrong}"));
 }
 
+/// The lists of all commands and options that have one. The others support every construct.
+const ALL: [&Unsupported; 4] = [
+    &unsupported::ROUNDS,
+    &blazes::flow::question::UNSUPPORTED,
+    &unsupported::STRATIFIED,
+    &drive::question::UNSUPPORTED,
+];
+
 #[test]
 fn the_interface_lists_each_gap_with_its_reason() {
-    let rows = unsupported::ALL.iter().flat_map(|gap| {
-        gap.constructs.iter().map(|(constructs, reason)| {
+    let rows = ALL.iter().flat_map(|gap| {
+        gap.constructs.iter().map(|(constructs, code, reason)| {
             let names =
                 Vec::from_iter(constructs.iter().map(|construct| construct.name())).join(", ");
-            format!("| {} | {names} | {} | {reason} |\n", gap.subject, constructs[0].code().0)
+            format!("| {} | {names} | {} | {reason} |\n", gap.subject, code.0)
         })
     });
     let header = "| Command or option | Refuses | Error | Reason |\n|---|---|---|---|\n";
@@ -136,9 +144,9 @@ fn each_command_refuses_exactly_its_gaps() {
         ("conform P LOG", "", &[]),
         ("faults P", "", &[&unsupported::ROUNDS]),
         ("reclaim P", "", &[]),
-        ("drive P --runs 5 -- sh ADAPTER", "", &[&unsupported::DRIVE]),
+        ("drive P --runs 5 -- sh ADAPTER", "", &[&drive::question::UNSUPPORTED]),
         ("equiv P -- P", "", &[]),
-        ("flow GRAPH", "", &[&unsupported::FLOW]),
+        ("flow GRAPH", "", &[&blazes::flow::question::UNSUPPORTED]),
         ("run P --semantics stratified", "", &[&unsupported::STRATIFIED]),
         ("check P", "go(#a, ?v)@1;", &[]),
     ];
@@ -171,9 +179,9 @@ fn each_command_refuses_exactly_its_gaps() {
             let output = watershed(&Vec::from_iter(line.split(' ')));
             let mut lacks = gaps.iter().flat_map(|gap| gap.constructs);
             let is_right = match lacks
-                .find(|(constructs, _)| constructs.iter().any(|&one| Some(one) == construct))
+                .find(|(constructs, ..)| constructs.iter().any(|&one| Some(one) == construct))
             {
-                Some((_, reason)) => output.code == Some(2) && output.stderr.contains(reason),
+                Some((_, _, reason)) => output.code == Some(2) && output.stderr.contains(reason),
                 // The graph has no components, and the stratified model needs a program in
                 // DedalusS.
                 None if line.starts_with("flow") || line.contains("stratified") => {
@@ -219,9 +227,9 @@ fn the_book_lists_all_options_and_codes() {
         "| Option | Meaning | Commands |\n|---|---|---|\n",
         &options.into_iter().map(row).collect::<String>(),
     );
+    watershed::codes::register_all();
     let mut codes = Vec::from_iter(
-        dedalus::diagnostic::codes::TABLE
-            .iter()
+        watershed::codes::table()
             .map(|entry| format!("| {} | {} |\n", entry.code.0, cell(entry.title))),
     );
     codes.sort_unstable();

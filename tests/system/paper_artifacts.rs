@@ -17,6 +17,7 @@ use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 use support::repository::root;
 use support::seeds::{is_full, sample};
+use watershed::commands::reproduce::{ROW_COMMANDS, THREADED_COMMANDS};
 
 /// The rows that the sample leaves out, because each takes seconds.
 const SLOW: [&str; 5] = [
@@ -32,12 +33,10 @@ fn directory() -> PathBuf {
 }
 
 fn artifacts() -> Vec<Artifact> {
-    let tool = cli::commands::command();
-    let commands = cli::commands::reproduce::row_commands(&tool);
     let names = find_artifacts(&directory(), artifact_file_name(None)).expect("paper-artifacts");
     assert!(names.len() >= 5, "{names:?}");
     let read = |name: &String| {
-        read_artifact(&directory(), name, None, &commands, &mut SourceMap::new())
+        read_artifact(&directory(), name, None, ROW_COMMANDS, &mut SourceMap::new())
             .unwrap_or_else(|wrong| panic!("{name}: {wrong:#?}"))
     };
     names.iter().map(read).collect()
@@ -167,5 +166,16 @@ fn every_artifact_says_what_it_is() {
                 figure.file
             );
         }
+    }
+}
+
+#[test]
+fn the_commands_of_rows_have_the_options_that_are_added_to_them() {
+    let tool = cli::commands::command();
+    for name in ROW_COMMANDS {
+        let command = tool.find_subcommand(name).expect("a command");
+        let has = |option| command.get_arguments().any(|it| it.get_long() == Some(option));
+        assert!(has("format"), "{name}");
+        assert_eq!(has("threads"), THREADED_COMMANDS.contains(name), "{name}");
     }
 }

@@ -80,7 +80,7 @@ fn no_field_disappears_or_changes_its_type_under_the_same_number() {
     let text = std::fs::read_to_string(path).expect("a schema with this number");
     let released: Value = serde_json::from_str(&text).expect("JSON");
     assert!(fields(&released).contains_key("check.witness.fact"));
-    assert_eq!(broken_fields(&released, &cli::schema::schema().to_value()), [""; 0]);
+    assert_eq!(broken_fields(&released, &watershed::schema::schema().to_value()), [""; 0]);
 }
 
 #[test]

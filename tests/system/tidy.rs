@@ -130,6 +130,13 @@ const ABSENCES: &[Absence] = &[
         reason: "labels and rewrites follow from the rules, not from runs",
     },
     Absence {
+        of: &["language/", "engines/", "verifier/", "systems/", "papers/", "library/"],
+        // These quote a command within a diagnostic, and the rows of `reproduce` are commands.
+        except: &["commands/conform", "reproduce"],
+        absent: &["escape::shell"],
+        reason: "next steps are data, which only the command line spells",
+    },
+    Absence {
         of: &[""],
         except: &["smt/", "ldfi/sat", "blazes/coordinate/cheapest"],
         absent: &["z3::", "good_lp::", "batsat::"],
@@ -204,12 +211,17 @@ fn lines_have_at_most_100_columns() {
     );
 }
 
-/// Returns the first file of each library, binary, test, example and benchmark of the workspace.
-fn crate_roots() -> Vec<PathBuf> {
+/// Returns what Cargo knows about each package of the workspace.
+fn packages() -> Vec<Value> {
     let metadata = cargo(&["metadata", "--no-deps", "--format-version=1"]);
     let metadata: Value = serde_json::from_str(&metadata).expect("JSON");
+    metadata["packages"].as_array().expect("a list of packages").clone()
+}
+
+/// Returns the first file of each library, binary, test, example and benchmark of the workspace.
+fn crate_roots() -> Vec<PathBuf> {
     let mut roots = Vec::new();
-    for package in metadata["packages"].as_array().expect("a list of packages") {
+    for package in packages() {
         for target in package["targets"].as_array().expect("a list of targets") {
             roots.push(target["src_path"].as_str().expect("a path").into());
         }
@@ -267,16 +279,50 @@ fn dependencies_among(options: &[&str], unwanted: &[&str]) -> Vec<String> {
 }
 
 #[test]
-fn the_library_needs_no_command_line_server_or_paper() {
+fn the_library_needs_no_command_line_or_server() {
     let mut options = vec!["--package=watershed", "--edges=normal,build"];
     // Otherwise Cargo may not have downloaded the crates for Z3.
     if cfg!(feature = "z3") {
         options.push("--features=z3");
     }
     let front_ends = ["clap", "lsp", "lsp-server", "gen-lsp-types", "web"];
-    let papers = ["blazes", "edelweiss", "ldfi", "reproduce", "saphyr-parser"];
-    let findings = dependencies_among(&options, &[front_ends, papers].concat());
+    let findings = dependencies_among(&options, &front_ends);
     none("users of the library should not have to compile these packages", findings);
+}
+
+/// The folders of `src`, from the lowest.
+const LAYERS: [&str; 7] =
+    ["language", "engines", "verifier", "systems", "papers", "library", "apps"];
+
+#[test]
+fn no_folder_uses_a_higher_one_and_front_ends_use_only_the_library() {
+    let layer = |path: &Value| {
+        let below = Path::new(path.as_str()?).strip_prefix(root().join("src")).ok()?;
+        LAYERS.iter().position(|layer| below.starts_with(layer))
+    };
+    let [library, apps] = [LAYERS.len() - 2, LAYERS.len() - 1];
+
+    let (mut findings, mut count) = (Vec::new(), 0);
+    for package in packages() {
+        let Some(user) = layer(&package["targets"][0]["src_path"]) else { continue };
+        for dependency in package["dependencies"].as_array().expect("a list of dependencies") {
+            let Some(used) = layer(&dependency["path"]) else { continue };
+            count += 1;
+            if dependency["kind"] != "dev" && (used > user || (user == apps && used < library)) {
+                findings.push(format!("{} uses {}", package["name"], dependency["name"]));
+            }
+        }
+    }
+    assert!(count > 100, "only {count} dependencies");
+    none("a crate uses only lower layers, and a front end only the library", findings);
+}
+
+#[test]
+fn nothing_for_tests_is_in_what_users_build() {
+    for package in ["--package=watershed", "--package=watershed-cli"] {
+        let tree = cargo(&["tree", package, "--edges=normal,build", "--format={p} {f}"]);
+        assert!(tree.contains("dedalus") && !tree.contains("testing"), "{tree}");
+    }
 }
 
 #[test]

@@ -1,12 +1,11 @@
 //! The command line, with one file for each subcommand (docs/interface.md, *Commands*).
 //!
-//! Only this crate prints and exits. A command reads its program through a [`Session`], which
-//! collects the diagnostics, and hands it a
-//! [`Answer`](questions::report::Answer). If it returns an [`Error`] instead,
-//! [`main`] reports that.
+//! Only this crate prints and exits. A subcommand turns its arguments into a command of the library
+//! and its settings, and decides nothing. If that returns an [`Error`], [`main`] reports it.
 //!
-//! To add a command, write a file with a clap struct for its arguments and a function `run`. Then
-//! add it to [`Command`], to `Command::run`, and to `GROUPS` in `commands/definition.rs`.
+//! To add a command, first write it in the library (`watershed::commands`). Here, write a file with
+//! a clap struct for its arguments and a function `run`. Then add it to [`Command`], to
+//! `Command::run`, and to `GROUPS` in `commands/definition.rs`.
 
 mod check;
 mod classify;
@@ -14,7 +13,7 @@ mod completions;
 mod conform;
 mod coordinate;
 mod definition;
-pub(crate) mod drive;
+mod drive;
 mod equiv;
 mod expand;
 mod explain;
@@ -27,27 +26,28 @@ mod man;
 mod prove;
 mod reclaim;
 mod replay;
-pub mod reproduce;
+mod reproduce;
 mod run;
 mod serve;
-pub mod test;
+mod test;
 
 pub use definition::command;
 
-pub use questions::report::Exit;
+pub use crate::invocation::panics::report_panic;
 
-use crate::session::console::{Color, Verbosity};
-use crate::session::format::OutputRequest;
-pub use crate::session::memory::used as used_memory;
-use crate::session::{Session, logging, outputs, usage};
+use crate::invocation::console::Color;
+pub use crate::invocation::memory::used as used_memory;
+use crate::invocation::{Invocation, format, logging, outputs, usage};
 use clap::{ArgMatches, FromArgMatches as _, Parser, Subcommand};
-use questions::Error;
 use std::ffi::OsString;
 use std::sync::LazyLock;
+use watershed::Error;
+use watershed::Exit;
+use watershed::session::Verbosity;
 
 /// What `--version` prints after the name.
 static VERSION: LazyLock<String> = LazyLock::new(|| {
-    format!("{} ({})", env!("CARGO_PKG_VERSION"), questions::solver::description())
+    format!("{} ({})", env!("CARGO_PKG_VERSION"), watershed::solver::description())
 });
 
 /// Model-check and prove distributed programs written in Dedalus
@@ -155,30 +155,30 @@ impl Command {
         }
     }
 
-    fn run(&self, session: &mut Session) -> Result<Exit, Error> {
+    fn run(&self, invocation: &mut Invocation) -> Result<Exit, Error> {
         match self {
-            Command::Check(arguments) => check::run(arguments, session),
-            Command::Classify(arguments) => classify::run(arguments, session),
-            Command::Explore(arguments) => explore::run(arguments, session),
-            Command::Prove(arguments) => prove::run(arguments, session),
-            Command::Run(arguments) => run::run(arguments, session),
-            Command::Replay(arguments) => replay::run(arguments, session),
-            Command::Serve(arguments) => serve::run(arguments, session),
-            Command::Equiv(arguments) => equiv::run(arguments, session),
-            Command::Coordinate(arguments) => coordinate::run(arguments, session),
-            Command::Reclaim(arguments) => reclaim::run(arguments, session),
-            Command::Faults(arguments) => faults::run(arguments, session),
-            Command::Conform(arguments) => conform::run(arguments, session),
-            Command::Drive(arguments) => drive::run(arguments, session),
-            Command::Flow(arguments) => flow::run(arguments, session),
-            Command::Reproduce(arguments) => reproduce::run(arguments, session),
-            Command::Test(arguments) => test::run(arguments, session),
-            Command::Fmt(arguments) => fmt::run(arguments, session),
-            Command::Expand(arguments) => expand::run(arguments, session),
-            Command::Lsp(arguments) => lsp::run(arguments, session),
-            Command::Explain(arguments) => explain::run(arguments, session),
-            Command::Completions(arguments) => Ok(completions::run(arguments, session)),
-            Command::Man(arguments) => man::run(arguments, session),
+            Command::Check(arguments) => check::run(arguments, invocation),
+            Command::Classify(arguments) => classify::run(arguments, invocation),
+            Command::Explore(arguments) => explore::run(arguments, invocation),
+            Command::Prove(arguments) => prove::run(arguments, invocation),
+            Command::Run(arguments) => run::run(arguments, invocation),
+            Command::Replay(arguments) => replay::run(arguments, invocation),
+            Command::Serve(arguments) => serve::run(arguments, invocation),
+            Command::Equiv(arguments) => equiv::run(arguments, invocation),
+            Command::Coordinate(arguments) => coordinate::run(arguments, invocation),
+            Command::Reclaim(arguments) => reclaim::run(arguments, invocation),
+            Command::Faults(arguments) => faults::run(arguments, invocation),
+            Command::Conform(arguments) => conform::run(arguments, invocation),
+            Command::Drive(arguments) => drive::run(arguments, invocation),
+            Command::Flow(arguments) => flow::run(arguments, invocation),
+            Command::Reproduce(arguments) => reproduce::run(arguments, invocation),
+            Command::Test(arguments) => test::run(arguments, invocation),
+            Command::Fmt(arguments) => fmt::run(arguments, invocation),
+            Command::Expand(arguments) => expand::run(arguments, invocation),
+            Command::Lsp(arguments) => lsp::run(arguments, invocation),
+            Command::Explain(arguments) => explain::run(arguments, invocation),
+            Command::Completions(arguments) => Ok(completions::run(arguments, invocation)),
+            Command::Man(arguments) => man::run(arguments, invocation),
         }
     }
 }
@@ -203,24 +203,20 @@ pub fn main(arguments: Vec<OsString>, meter: MemoryMeter) -> Exit {
     let (name, matches) = matches.subcommand().expect("clap requires a subcommand");
     let subcommand = command.find_subcommand(name).expect("clap has parsed this subcommand");
 
-    let mut session = Session::new(cli.color, cli.verbosity(), meter);
-    session.request = OutputRequest::new(name, matches, &arguments);
+    let request = format::request(name, matches, &arguments, &cli);
+    let mut invocation = Invocation::new(request, cli.color, meter);
     // An interactive command waits for input and does not look at the flag that a signal sets, so
     // signals end it directly.
     if !cli.command.is_interactive() {
-        session.start_watchdog();
+        invocation.start_watchdog(format::is_follower(matches));
     }
 
-    let exit = match execute(&cli.command, subcommand, matches, &mut session) {
-        Ok(exit) => exit,
-        Err(error) => {
-            session.report_error(&error);
-            session.refuse(error.schedule)
-        }
-    };
-    let exit = session.output().unless_denied(exit);
+    let result = execute(&cli.command, subcommand, matches, &mut invocation);
+    let Invocation { session, terminal, .. } = invocation;
+    terminal.end_progress();
+    let exit = session.unless_denied(result.unwrap_or_else(|error| session.refuse(error)));
     // From here on, the watchdog must not print an answer of its own.
-    session.output().printed_exit = Some(exit);
+    *terminal.printed_exit() = Some(exit);
     exit
 }
 
@@ -241,34 +237,18 @@ fn execute(
     command: &Command,
     definition: &clap::Command,
     matches: &ArgMatches,
-    session: &mut Session,
+    invocation: &mut Invocation,
 ) -> Result<Exit, Error> {
     // The server takes the standard error of its workers for a crash report, so they do not log.
     let is_server_worker = matches!(command, Command::Serve(arguments) if arguments.answer);
     if !is_server_worker {
         logging::start()?;
     }
-    tracing::info!(version = env!("CARGO_PKG_VERSION"), "running `{}`", session.request.title);
+    let request = &invocation.session.request;
+    tracing::info!(version = env!("CARGO_PKG_VERSION"), "running `{}`", request.title);
 
-    // Some commands read their program without `Settings`, and prove the laws of its lattices.
-    questions::solver::check_version()?;
-    session.outputs = outputs::output_files(definition, matches, &session.request)?;
-    command.run(session)
-}
-
-/// Prints a panic as an internal error: no input may cause one.
-pub fn report_panic(panic: &std::panic::PanicHookInfo<'_>) {
-    // A lost connection causes panics that are reported as a diagnostic.
-    #[cfg(feature = "timely")]
-    if cluster::is_lost_connection(std::thread::current().name(), &panic.to_string()) {
-        return;
-    }
-
-    crate::session::plain_answer::print();
-    crate::session::console::write_stderr(&format!(
-        "watershed: internal error: {panic}\n\
-         This is a bug in watershed, not in your program. Please report it with the command line, \
-         the input files and this message (version {}).\n",
-        env!("CARGO_PKG_VERSION")
-    ));
+    // The servers prove the laws of lattices too.
+    watershed::solver::check_version()?;
+    outputs::check_files(definition, matches, request)?;
+    command.run(invocation)
 }

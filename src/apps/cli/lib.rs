@@ -2,8 +2,7 @@
 //! depend on the crate `watershed`.
 
 pub mod commands;
-pub mod schema;
-pub mod session;
+pub mod invocation;
 
 // Only benchmarks use it, but Cargo has no optional dev-dependencies.
 #[cfg(feature = "criterion")]

@@ -4,13 +4,13 @@
 //! a web page there.
 
 use crate::document::TextDocument;
-use dedalus::child::{self, EndedProcess};
-use dedalus::files;
 use std::io::Write as _;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use watershed::syntax::child::{self, EndedProcess};
+use watershed::syntax::files;
 
 /// How long a check may take.
 const TIMEOUT_SECONDS: &str = "60";

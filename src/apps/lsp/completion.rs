@@ -5,16 +5,16 @@ use crate::document::TextDocument;
 use crate::hover::signature;
 use crate::names::NameKind;
 use crate::navigation::Reference;
-use dedalus::aggregate::AggregateFunction;
-use dedalus::source::FileId;
-use dedalus::value::quote;
 use lsp_types::{CompletionItem, CompletionItemKind};
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
-use syntax::lexer::lex;
-use syntax::parser::ITEM_KEYWORDS;
-use syntax::token::TokenKind;
+use watershed::syntax::aggregate::AggregateFunction;
+use watershed::syntax::constant::quote;
+use watershed::syntax::lexer::lex;
+use watershed::syntax::parser::ITEM_KEYWORDS;
+use watershed::syntax::source::FileId;
+use watershed::syntax::token::TokenKind;
 
 /// What can stand at a position.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -53,7 +53,8 @@ pub(crate) fn items(
         CursorContext::Suffix => keywords(&["next", "async"]),
         CursorContext::Item => [keywords(&ITEM_KEYWORDS), relations(files)].concat(),
         CursorContext::Literal => {
-            let functions = suggest(CompletionItemKind::Function, syntax::ast::BUILT_IN_FUNCTIONS);
+            let functions =
+                suggest(CompletionItemKind::Function, watershed::syntax::ast::BUILT_IN_FUNCTIONS);
             [
                 relations(files),
                 keywords(&["notin", "exact", "forall", "self"]),

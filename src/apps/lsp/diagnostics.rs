@@ -3,8 +3,6 @@
 use crate::document::TextDocument;
 use crate::program::AnalyzedProgram;
 use crate::text::{PositionEncoding, byte_range};
-use dedalus::diagnostic::{Diagnostic, Severity, SpanLabel, codes};
-use dedalus::escape;
 use itertools::Itertools as _;
 use lsp_types::{
     CodeAction, CodeActionKind, DiagnosticRelatedInformation, DiagnosticSeverity,
@@ -13,7 +11,9 @@ use lsp_types::{
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::ops::Range;
-use syntax::ready_made::is_ready_made;
+use watershed::syntax::diagnostic::{Diagnostic, Severity, SpanLabel, codes};
+use watershed::syntax::escape;
+use watershed::syntax::ready_made::is_ready_made;
 
 /// Returns the diagnostics of a program by URI, also for files without any.
 pub(crate) fn by_file(

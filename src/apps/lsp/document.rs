@@ -2,13 +2,13 @@
 
 use crate::names::{NameKind, NameOccurrence, names};
 use crate::text::{PositionEncoding, byte_range};
-use dedalus::diagnostic::any_error;
-use dedalus::source::{FileId, SourceFile, SourceMap};
 use lsp_types::{Location, Position, TextDocumentContentChangeEvent};
 use std::ops::Range;
 use std::sync::OnceLock;
-use syntax::ast::ItemKind;
-use syntax::parser;
+use watershed::syntax::ast::ItemKind;
+use watershed::syntax::diagnostic::any_error;
+use watershed::syntax::parser;
+use watershed::syntax::source::{FileId, SourceFile, SourceMap};
 
 /// The maximum size of a text that the server parses itself. A larger file has diagnostics, but no
 /// names.

@@ -4,15 +4,15 @@
 //! Only items without syntax errors are in the syntax tree, so names in other items are not found.
 
 use crate::text::byte_range;
-use dedalus::source::Span;
 use std::borrow::Cow;
 use std::ops::Range;
-use syntax::ast::{
+use watershed::syntax::ast::{
     Aggregate, Argument, Ast, Atom, Clause, ClauseKind, Declaration, Expr, ExprKind, Function,
     HintLiteral, Item, ItemKind, Literal, LiteralKind, MergeType, Name, NetworkMember, Premise,
     Rule, Shorthand, Term, TermKind, Time,
 };
-use syntax::lexer::unescape;
+use watershed::syntax::lexer::unescape;
+use watershed::syntax::source::Span;
 
 /// What a name stands for. Names of different kinds are different, even if they are spelled alike.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]

@@ -3,11 +3,11 @@
 use crate::document::TextDocument;
 use crate::names::{NameKind, NameOccurrence, NameRole};
 use crate::text::PositionEncoding;
-use dedalus::value::quote;
 use lsp_types::{Location, TextEdit};
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use watershed::syntax::constant::quote;
 
 /// An occurrence of a name, with the file that contains it.
 #[derive(Debug, Clone, Copy)]

@@ -7,14 +7,14 @@
 
 use crate::document::{MAX_PARSED_BYTES, TextDocument};
 use crate::worker::{AnalysisRequest, AnalysisSummary, AnalysisWorker};
-use dedalus::diagnostic::Diagnostic;
-use dedalus::source::FileId;
-use dedalus::{escape, files};
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Component, Path, PathBuf};
 use std::sync::Arc;
 use std::sync::mpsc::Receiver;
-use syntax::load::{SourceInput, read_text};
+use watershed::syntax::diagnostic::Diagnostic;
+use watershed::syntax::load::{SourceInput, read_text};
+use watershed::syntax::source::FileId;
+use watershed::syntax::{escape, files};
 
 /// The open files, by name.
 pub(crate) type Documents = BTreeMap<String, Arc<TextDocument>>;

@@ -20,7 +20,7 @@ use std::borrow::Cow;
 use std::collections::BTreeSet;
 use std::path::Path;
 use std::sync::Arc;
-use syntax::load::{SourceInput, load_alone};
+use watershed::syntax::load::{SourceInput, load_alone};
 
 /// The command of the code lens and of the source action.
 pub(crate) const CHECK: &str = "watershed.check";

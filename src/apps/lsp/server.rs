@@ -11,7 +11,6 @@ use crate::requests::{CHECK, RequestContext, RequestResult, to_json, unsupported
 use crate::text::file_name;
 use crate::worker::AnalysisWorker;
 use crate::{diagnostics, framing};
-use dedalus::escape;
 use lsp_server::{ErrorCode, Message, Notification, Request, RequestId, Response};
 use lsp_types::{Diagnostic, DidChangeTextDocumentParams, DidOpenTextDocumentParams};
 use serde_json::{Value, json};
@@ -23,7 +22,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::{Receiver, Sender, channel};
 use std::thread::{self, JoinHandle};
-use syntax::ready_made::is_ready_made;
+use watershed::syntax::escape;
+use watershed::syntax::ready_made::is_ready_made;
 
 /// The protocol's `MessageType.Error`.
 const ERROR_MESSAGE: u8 = 1;

@@ -3,9 +3,9 @@
 //! The protocol names a position by its line and a column. Columns count UTF-16 code units, unless
 //! client and server agree on bytes. Everything else in Watershed uses byte offsets.
 
-use dedalus::source::{SourceFile, Span};
 use lsp_types::{Position, Range};
 use percent_encoding::percent_decode_str;
+use watershed::syntax::source::{SourceFile, Span};
 
 /// What a column counts.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -90,7 +90,7 @@ pub(crate) fn file_name(uri: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use dedalus::source::{FileId, SourceMap};
+    use watershed::syntax::source::{FileId, SourceMap};
 
     #[test]
     fn positions_and_offsets_are_inverse() {

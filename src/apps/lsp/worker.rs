@@ -4,18 +4,17 @@
 //! or keep it from answering. The server writes an [`AnalysisRequest`] to the process, and reads an
 //! [`AnalysisSummary`].
 
-use crate::hover;
-use dedalus::child::{self, EndedProcess};
-use dedalus::diagnostic::{Diagnostic, any_fatal, codes};
-use model::ResolveOptions;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::io;
 use std::path::PathBuf;
 use std::process::Command;
 use std::time::Duration;
-use syntax::load::SourceInput;
-use verify::read::read_model;
+use watershed::codes;
+use watershed::editor::{Description, describe};
+use watershed::syntax::child::{self, EndedProcess};
+use watershed::syntax::diagnostic::Diagnostic;
+use watershed::syntax::load::SourceInput;
 
 /// The maximum number of diagnostics of a program.
 const MAX_DIAGNOSTICS: usize = 1_000;
@@ -115,31 +114,19 @@ fn summarize(AnalysisRequest { root, texts }: &AnalysisRequest) -> AnalysisSumma
     let edited =
         edited.map(|(name, text)| SourceInput::Edited { path: name.into(), text: text.clone() });
     let inputs: Vec<SourceInput> = std::iter::once(first).chain(edited).collect();
-    let (read, model) = read_model(&inputs, &Default::default());
+    let Description { sources, relations, diagnostics } = describe(&inputs);
 
-    let files = read.sources.files().map(|(_, file)| {
+    let files = sources.files().map(|(_, file)| {
         let name = crate::program::normalize(file.name.as_ref());
         let text = if texts.contains_key(&name) { None } else { Some(file.text.clone()) };
         (name, text)
     });
-    // `read.open` is a program with unknown inputs, whose relations can be described too.
-    let analyzed = read.program.or(read.open.map(|open| (open.program, open.analysis)));
-    // A file that is only a part of a program has slips, but can be described too.
-    let analyzed = analyzed.or_else(|| {
-        let options = ResolveOptions { is_generated: true, ..ResolveOptions::default() };
-        if any_fatal(&read.diagnostics) { None } else { read_model(&inputs, &options).0.program }
-    });
-
-    // Only some commands need values for unknown inputs, and the rules may be in another file.
-    let is_about_command = |code| matches!(code, codes::VALUES_NEEDED | codes::NO_RULES);
-    let diagnostics = read.diagnostics.into_iter().filter(|it| !is_about_command(it.code));
     // Errors come first, so that warnings cannot crowd them out.
-    let (errors, warnings): (Vec<_>, Vec<_>) = diagnostics.partition(Diagnostic::is_error);
+    let (errors, warnings): (Vec<_>, Vec<_>) =
+        diagnostics.into_iter().partition(Diagnostic::is_error);
     AnalysisSummary {
         files: files.collect(),
-        relations: analyzed.map(|(program, analysis)| {
-            hover::relations(&program, &read.sources, &analysis, &model)
-        }),
+        relations,
         diagnostics: errors.into_iter().chain(warnings).take(MAX_DIAGNOSTICS).collect(),
     }
 }

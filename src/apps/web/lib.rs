@@ -1,14 +1,10 @@
 //! The page of `watershed serve`, on which people edit a program and step through its runs.
 //!
 //! The [`server`] keeps no state. Each request of the [`page`] contains the whole program and
-//! schedule, and a new process answers it. [`walk`] changes and replays the schedule with the
-//! reference evaluator.
+//! schedule, and a new process answers it. [`watershed::page`] has what that process does.
 
 mod connections;
 mod http;
-pub mod offers;
 pub mod page;
 pub mod server;
-mod state;
-pub mod walk;
 mod worker;

@@ -1,6 +1,6 @@
 //! The HTML page of `watershed serve`. It is the same for every program, and loads no other files.
 
-use render::page::{self, hash};
+use watershed::page::{self, hash};
 
 const STYLE: &str = include_str!("page/explorer.css");
 const SCRIPT: &str = include_str!("page/explorer.js");

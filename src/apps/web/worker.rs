@@ -2,12 +2,12 @@
 //! memory.
 
 use crate::http::{HttpResponse, hangs_up_within};
-use dedalus::child::{self, EndedProcess};
 use std::io;
 use std::net::TcpStream;
 use std::ops::RangeInclusive;
 use std::process::Command;
 use std::time::{Duration, Instant};
+use watershed::syntax::child::{self, EndedProcess};
 
 /// How long a process may take to stop by itself after its time limit.
 const GRACE: Duration = Duration::from_secs(5);

@@ -46,4 +46,4 @@ pub mod schedule;
 pub mod sorts;
 pub mod value;
 
-pub use syntax::{aggregate, child, define_id, diagnostic, escape, files, source};
+pub use syntax::{aggregate, child, define_codes, define_id, diagnostic, escape, files, source};

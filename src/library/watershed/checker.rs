@@ -1,13 +1,20 @@
 //! [`Checker`], the entry point of the library, and its settings.
 
+mod shorthands;
+
+use crate::commands::Command;
+use crate::session::{Host, Request, Session};
 use dedalus::program::DeliveryOrder;
 use explorer::reduction::Reductions;
 use model::ResolveOptions;
-use questions::Settings;
 use questions::limits::MAX_FAULTS;
+use questions::report::Report;
+use questions::{Error, Settings};
 use std::fmt::Display;
-use std::num::NonZeroUsize;
+use std::num::{NonZeroU16, NonZeroUsize};
 use std::path::PathBuf;
+use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 use syntax::load::SourceInput;
 
@@ -33,20 +40,94 @@ use syntax::load::SourceInput;
 #[derive(Debug, Clone)]
 #[must_use = "a checker does nothing until you ask it a question"]
 pub struct Checker {
-    pub(crate) settings: Settings,
+    settings: Settings,
+    host: Option<Arc<dyn Host>>,
+}
+
+impl From<Settings> for Checker {
+    fn from(settings: Settings) -> Self {
+        Checker { settings, host: None }
+    }
 }
 
 impl Checker {
     /// Creates a checker for the program that these files make up together.
     pub fn from_files(paths: impl IntoIterator<Item = impl Into<PathBuf>>) -> Self {
         let inputs = paths.into_iter().map(|path| SourceInput::Path(path.into())).collect();
-        Checker { settings: Settings::new(inputs, ResolveOptions::default()) }
+        Settings::new(inputs, ResolveOptions::default()).into()
     }
 
     /// Creates a checker for the text of a program, which counts as the file `program.ded` in the
     /// working directory.
     pub fn from_text(text: impl Into<String>) -> Self {
-        Checker { settings: Settings::from_text(text) }
+        Settings::from_text(text).into()
+    }
+
+    /// Asks any of the [`commands`](crate::commands). The common ones also have a method.
+    ///
+    /// ```
+    /// use watershed::Checker;
+    /// use watershed::commands::run::Run;
+    ///
+    /// let checker = Checker::from_text("nodes a; output p; keep p; p(X) :- q(X); q(#a, 1)@1;");
+    /// let report = checker.ask(Run { seed: Some(7) })?;
+    /// assert_eq!(report.ultimate_model, Some(vec!["p(#a, 1)".to_string()]));
+    /// # Ok::<(), watershed::Error>(())
+    /// ```
+    ///
+    /// # Errors
+    /// Returns an error if the program or a setting is invalid, or if a rule fails in a reachable
+    /// step.
+    ///
+    /// # Panics
+    /// Panics in a distributed search, except in process 0. The others need a [`Session`].
+    pub fn ask<C: Command>(&self, command: C) -> Result<Report<C::Details>, Error> {
+        let request = Request {
+            wants_report: true,
+            wants_interim: self.host.is_some(),
+            ..Request::new(command.name(), self.settings.names())
+        };
+        let session = Session::new(request, self.host.clone().unwrap_or_else(|| Arc::new(drop)));
+        let conclusion = session.ask(command, self.settings.clone())?;
+        Ok(conclusion.report.expect("only process 0 of a distributed search has a report"))
+    }
+
+    /// Passes the [progress](crate::Progress) of each question to a closure or another [`Host`].
+    /// This includes the answer so far.
+    pub fn watch(mut self, host: impl Host + 'static) -> Self {
+        self.host = Some(Arc::new(host));
+        self
+    }
+
+    /// Ends each question once `flag` is set, with what is known by then. As with
+    /// [`Self::timeout`], a call of the solver may have to finish first.
+    pub fn cancel_on(mut self, flag: Arc<AtomicBool>) -> Self {
+        self.settings.limits.interrupted = flag;
+        self
+    }
+
+    /// Replaces the network of the program (`--nodes`).
+    pub fn nodes(mut self, names: impl IntoIterator<Item = impl Into<String>>) -> Self {
+        self.settings.options.nodes = Some(names.into_iter().map(Into::into).collect());
+        self
+    }
+
+    /// Compares the facts of these relations instead of the declared outputs (`--compare`).
+    pub fn compare(mut self, relations: impl IntoIterator<Item = impl Into<String>>) -> Self {
+        self.settings.options.outputs = Some(relations.into_iter().map(Into::into).collect());
+        self
+    }
+
+    /// Sets whether each step receives one message at most (`--delivery`).
+    pub fn serial(mut self, enabled: bool) -> Self {
+        self.settings.options.serial = Some(enabled);
+        self
+    }
+
+    /// Lets no node get more than this many steps ahead of another (`--drift`).
+    pub fn drift(mut self, steps: NonZeroU16) -> Self {
+        self.settings.options.drift = Some(steps.get().into());
+        self
     }
 
     /// Allows the program to include files below this directory (`--include`). This is a

@@ -27,13 +27,41 @@
 //! ```
 //!
 //! Start with [`Checker`], which also sets constants, faults and limits. Each of its questions
-//! returns a [`Report`], with the fields that the command prints as JSON. The book has a longer
-//! example, under *In your Rust tests*.
+//! returns a [`Report`], with the fields that the command prints as JSON. [`Checker::ask`] takes
+//! any of the [`commands`]. The book has a longer example, under *In your Rust tests*.
+//!
+//! The command line, the language server and the page of `serve` are clients of this library too.
+//! What only such a front end needs is hidden from this documentation, and may change.
 
-mod ask;
 mod checker;
+pub mod commands;
 pub mod drive;
-mod reporter;
+pub mod session;
+
+#[doc(hidden)]
+pub mod cluster;
+#[doc(hidden)]
+pub mod codes;
+#[doc(hidden)]
+pub mod editor;
+#[doc(hidden)]
+pub mod list;
+#[doc(hidden)]
+pub mod page;
+#[doc(hidden)]
+pub mod schema;
+#[doc(hidden)]
+pub use {questions::memory, questions::solver, syntax};
+
+/// What a question is about. The methods of [`Checker`] set these fields.
+pub mod settings {
+    pub use explorer::reduction::Reductions;
+    pub use model::{FaultOptions, ResolveOptions};
+    pub use questions::Settings;
+    pub use questions::limits::{MAX_FAULTS, QuestionLimits, faulty_without_faults};
+    pub use semantics::mechanism::Mechanism;
+    pub use syntax::load::SourceInput;
+}
 
 /// The details of each kind of [`Report`].
 pub mod json {
@@ -49,5 +77,6 @@ pub use dedalus::program::DeliveryOrder;
 pub use questions::Error;
 pub use questions::keywords::{ClassName, EquivVerdict, ReplayVerdict, Survival, ToleranceVerdict};
 pub use questions::report::{Exit, Report};
+pub use session::Progress;
 pub use verify::{Scope, Verdict};
 pub use witness::decision::DecisionKind;

@@ -14,6 +14,7 @@
 //!
 //! Neither of the first two modules depends on the other.
 
+pub mod codes;
 pub mod coordinate;
 pub mod flow;
 pub mod keywords;

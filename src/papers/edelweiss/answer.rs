@@ -8,6 +8,7 @@ use questions::json::Statistics;
 use questions::report::{Answer, Exit};
 use render::document::{Document, Headline};
 use render::style::Style;
+use render::terminal;
 
 impl Answer for ReclaimCase<'_> {
     type Details = ReclaimObject;
@@ -39,7 +40,11 @@ impl Answer for ReclaimCase<'_> {
         Some(self.sources)
     }
 
-    fn text(&self, _: Style, _: bool) -> Option<String> {
-        Some(view::program(self))
+    fn text(&self, document: &Document<'_>, _: Style, _: bool) -> Option<String> {
+        let is_verbose = false;
+        Some(match self.answer.text() {
+            Some(program) => terminal::above_program(document, Some(&program), is_verbose),
+            None => terminal::print(document, Style::IN_COMMENTS, is_verbose),
+        })
     }
 }

@@ -16,18 +16,14 @@ use questions::rewrite::survival::FaultComparison;
 use questions::view;
 use questions::view::advice;
 use render::document::{Block, Document, DocumentPart, Headline, LabeledRow, PartVisibility};
-use render::style::{Style, Tone};
-use render::terminal;
+use render::style::Tone;
 use render::words::{counted, listed};
-use std::fmt::Write as _;
 
 /// An answer of `reclaim`, with the program that it is about.
 #[derive(Debug)]
 pub struct ReclaimCase<'a> {
     /// The names of the files, as given by the user.
     pub files: &'a [String],
-    /// The arguments that name the program to another command, quoted for a shell.
-    pub shell_words: &'a [String],
     /// The texts of the files.
     pub sources: &'a SourceMap,
     /// The program before.
@@ -328,7 +324,7 @@ pub fn document<'a>(case: &'a ReclaimCase<'a>) -> Document<'a> {
     if !answer.broken.is_empty() {
         let schedules: Vec<String> =
             answer.broken.iter().map(|violation| violation.schedule.show(case.program)).collect();
-        let commands = view::replay_commands(case.shell_words, None, &schedules);
+        let commands = view::replay_steps(&Default::default(), &schedules);
         let no_next_steps = &[];
         parts.push(view::next(commands, no_next_steps));
     }
@@ -414,18 +410,4 @@ fn describe_comparison(compared: &OutputCheck, success: &str, scope: &str) -> St
         }
         OutcomeComparison::Different(_) => format!("other outputs {scope}"),
     }
-}
-
-/// Returns the new program, with the answer as comments above it. If there is no new program,
-/// returns only the answer.
-pub fn program(case: &ReclaimCase<'_>) -> String {
-    let style = Style { color: false, width: 120 - "// ".len() };
-    let verbose = false;
-    let text = terminal::print(&document(case), style, verbose);
-    let Some(program) = case.answer.text() else { return text };
-    let mut commented = String::new();
-    for line in text.lines() {
-        let _ = writeln!(commented, "{}", format!("// {line}").trim_end());
-    }
-    format!("{commented}\n{program}")
 }

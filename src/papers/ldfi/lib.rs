@@ -17,6 +17,8 @@
 //! - [`view`] and [`json`] present the answer of `watershed faults`.
 
 pub mod circuit;
+pub mod codes;
+pub mod diagnostics;
 mod encoding;
 mod enumerate;
 mod hypotheses;

@@ -10,8 +10,9 @@
 //! for which we know that to make a difference, and Molly's test suite has none of them. One
 //! difference remains: our deductive rules also apply to facts whose location is no node.
 
+use crate::codes;
 use crate::{CrashMode, Specification};
-use dedalus::diagnostic::{Diagnostic, codes};
+use dedalus::diagnostic::Diagnostic;
 use dedalus::program::{
     HeadTerm, HelperKind, Program, PropertyKind, Rule, RuleKind, Spelling, Term,
 };

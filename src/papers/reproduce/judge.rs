@@ -1,9 +1,10 @@
 //! Compares the output of a command with the expected result of its row.
 
 use crate::artifact::{ArtifactRow, ExpectedResult, SourceMaterial};
+use crate::codes;
 use crate::evidence::Evidence;
 use crate::rows::ProcessOutcome;
-use dedalus::diagnostic::{Diagnostic, codes};
+use dedalus::diagnostic::Diagnostic;
 use itertools::Itertools;
 use serde_json::Value;
 use std::path::Path;

@@ -23,6 +23,7 @@
 
 mod artifact;
 mod chart;
+pub mod codes;
 mod evidence;
 pub mod json;
 mod judge;

@@ -21,6 +21,7 @@
 
 mod answer;
 mod best_first;
+pub mod codes;
 pub mod incremental;
 pub mod json;
 pub mod keywords;

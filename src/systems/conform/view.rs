@@ -12,6 +12,7 @@ use questions::json::Statistics;
 use questions::view;
 use questions::view::advice;
 use render::document::{Document, DocumentPart, Headline, LabeledRow, Text};
+use render::next_step::ProgramChanges;
 use render::style::Tone;
 use render::words::{conjoined, counted};
 use semantics::StepError;
@@ -33,9 +34,9 @@ pub struct ConformCase<'a> {
     pub log: &'a str,
     /// The text of the log.
     pub sources: &'a SourceMap,
-    /// The arguments with which `replay` would load the program and the inputs of
-    /// [`ConformAnswer::run`], quoted for a shell. `None` if no arguments can express them.
-    pub shell_words: Option<&'a [String]>,
+    /// The settings under which `replay` has the inputs of [`ConformAnswer::run`], if any can
+    /// express them.
+    pub changes: Option<ProgramChanges>,
     /// The program as the user wrote it.
     pub program: &'a Program,
     /// Which runs can explain the log.
@@ -300,9 +301,9 @@ fn next_steps<'a>(case: &ConformCase<'_>) -> DocumentPart<'a> {
         let schedule = run.schedule.show(case.program);
         let bytes = schedule.len() + run.instance.as_ref().map_or(0, String::len);
         if bytes <= MAX_COMMAND_BYTES
-            && let Some(words) = case.shell_words
+            && let Some(changes) = &case.changes
         {
-            commands = view::replay_commands(words, None, &[schedule]);
+            commands = view::replay_steps(changes, &[schedule]);
         } else {
             hints.push("`--format json` prints the run".to_string());
         }
@@ -310,8 +311,8 @@ fn next_steps<'a>(case: &ConformCase<'_>) -> DocumentPart<'a> {
     }
 
     if matches!(case.answer.result, Conformance::Refused { .. } | Conformance::Open { .. }) {
-        for (label, _) in &mut commands {
-            *label = "Replay the lines before it".to_string();
+        for command in &mut commands {
+            command.label = "Replay the lines before it".to_string();
         }
     }
     view::next(commands, &hints)

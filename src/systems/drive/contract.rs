@@ -8,9 +8,10 @@
 mod moments;
 mod ordering;
 
+use crate::codes;
 use crate::failure::Abort;
 use crate::values::{RealFact, node_name};
-use dedalus::diagnostic::{Diagnostic, codes};
+use dedalus::diagnostic::Diagnostic;
 use dedalus::graph::reachable;
 use dedalus::program::{
     FaultKind, InitialFact, Program, Property, RelationId, RelationKind, Rule, RuleKind, When,

@@ -7,6 +7,7 @@
 mod rounds;
 
 use crate::adapter::{AdapterError, Event};
+use crate::codes;
 use crate::contract::Contract;
 use crate::failure::{Abort, FailureKind, Stop};
 use crate::host::{self, Host, Report, SentMessage};
@@ -15,7 +16,7 @@ use crate::network::RealNetwork;
 use crate::run::{RealStep, Run, RunEnd};
 use crate::values::{RealFact, excerpt, node_name, node_named};
 use crate::{log, trace};
-use dedalus::diagnostic::{Diagnostic, codes};
+use dedalus::diagnostic::Diagnostic;
 use dedalus::program::{NodeId, Program};
 use itertools::Itertools as _;
 use rounds::Observation;

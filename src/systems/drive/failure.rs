@@ -2,8 +2,9 @@
 
 use crate::DriveVerdict;
 use crate::adapter::AdapterError;
+use crate::codes;
 use crate::values::excerpt;
-use dedalus::diagnostic::{Diagnostic, codes};
+use dedalus::diagnostic::Diagnostic;
 use dedalus::program::Property;
 use dedalus::source::Span;
 use render::document::LabeledRow;

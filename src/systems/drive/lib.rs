@@ -7,6 +7,7 @@
 
 // From the adapter up:
 //   adapter    the trait and its requests and replies, which are also the JSON protocol
+//   protocol   an adapter in another process
 //   values     facts that do not depend on the symbols of the model
 //   host       stores the bodies of messages, and reads replies
 //   contract   the goals, what replies must list for them, and what cannot be judged
@@ -21,6 +22,7 @@
 
 mod adapter;
 mod answer;
+pub mod codes;
 mod contract;
 mod execution;
 mod failure;
@@ -29,6 +31,7 @@ pub mod json;
 mod log;
 mod monitor;
 mod network;
+pub mod protocol;
 pub mod question;
 mod random;
 mod run;
@@ -40,7 +43,7 @@ pub mod view;
 mod witnesses;
 
 pub use adapter::{Adapter, AdapterError, Event, Message, Reply, Setup};
-pub use values::excerpt;
+use values::excerpt;
 
 questions::keywords! {
     /// The verdict of `drive`.

@@ -1,5 +1,6 @@
 //! Writes a run as a log for `conform`, and lets the protocol rules follow it.
 
+use crate::codes;
 use crate::contract::Contract;
 use crate::failure::{Abort, FailureKind};
 use crate::run::{RealStep, Run, RunEnd};
@@ -8,7 +9,7 @@ use crate::values::{RealFact, node_name};
 use conform::log::{ParsedLog, version};
 use conform::question::{Conformance, conform};
 use conform::view::near_miss;
-use dedalus::diagnostic::{Diagnostic, codes};
+use dedalus::diagnostic::Diagnostic;
 use dedalus::program::{Fault, FaultLimits, Program};
 use dedalus::schedule::ScheduledStep;
 use dedalus::source::SourceMap;

@@ -1,5 +1,6 @@
 //! Drives a real system through random or given runs, and decides the verdict.
 
+use crate::codes;
 use crate::contract::{Contract, RequestedGoals};
 use crate::execution::{Driver, IfUnavailable, RunSettings};
 use crate::failure::{Abort, Failure, FailureKind};
@@ -10,10 +11,9 @@ use crate::vacuity::{UntestedGoal, untested_goal};
 use crate::values::{RealFact, node_named};
 use crate::witnesses::{self, Claim, GivenRun};
 use crate::{Adapter, DriveVerdict, log, shrinking};
-use dedalus::diagnostic::{Diagnostic, codes};
-use dedalus::program::{
-    Fault, FaultKind, Program, Property, PropertyKind, RelationId, unsupported,
-};
+use dedalus::diagnostic::Diagnostic;
+use dedalus::program::unsupported::{Construct, Unsupported};
+use dedalus::program::{Fault, FaultKind, Program, Property, PropertyKind, RelationId};
 use dedalus::schedule::Schedule;
 use itertools::Itertools as _;
 use questions::load::LoadedProgram;
@@ -24,6 +24,17 @@ use std::collections::BTreeSet;
 use verify::read::AnalyzedProgram;
 use witness::file::WitnessClaims;
 use witness::file::driven::{DrivenRuns, DrivenStep, DrivenTrigger};
+
+/// What `drive` rejects.
+pub const UNSUPPORTED: Unsupported = Unsupported {
+    subject: "`drive`",
+    constructs: &[(
+        &[Construct::Drift],
+        codes::UNDRIVABLE,
+        "real nodes take no idle steps that could be counted",
+    )],
+    instead: "compare the durations of timers, as in `timer lease < takeover`",
+};
 
 const DEFAULT_MAX_ROUNDS: usize = 100;
 
@@ -380,7 +391,7 @@ pub fn drive(
     budget: &Budget,
     watch: &mut dyn FnMut(DriveCounts),
 ) -> Result<DriveResult, Error> {
-    if let Some(error) = unsupported::DRIVE.refusal(&model.program) {
+    if let Some(error) = UNSUPPORTED.refusal(&model.program) {
         return Err(Error::new(&model.sources, [error]));
     }
     if settings.instance.is_some()

@@ -12,7 +12,7 @@ use serde_json::{Value as Json, json};
 const MAX_QUOTED: usize = 200;
 
 /// Shortens a text from an adapter, and escapes it so that it fits on a line.
-pub fn excerpt(text: &str) -> String {
+pub(crate) fn excerpt(text: &str) -> String {
     shortened(text, MAX_QUOTED)
 }
 

@@ -11,6 +11,7 @@ use dedalus::program::PropertyKind;
 use questions::json::Statistics;
 use questions::view::{self, advice};
 use render::document::{Block, Document, DocumentPart, Headline, LabeledRow, PartVisibility};
+use render::next_step::{NextStep, ProgramChanges};
 use render::style::Tone;
 use render::words::{conjoined, counted};
 use witness::trace::Trace;
@@ -18,17 +19,13 @@ use witness::trace::Trace;
 /// The maximum number of inputs or strings in one list.
 const MAX_LISTED: usize = 6;
 
-/// A result with the command line that has led to it.
+/// A result, with the files that it has read and written.
 #[derive(Debug, Clone, Copy)]
 pub struct DriveCase<'a> {
     /// The files of the program, as the user wrote them.
     pub files: &'a [String],
-    /// The arguments that name the program, quoted for a shell.
-    pub shell_words: &'a [String],
-    /// The further options that a repetition needs, such as `--property`, also quoted.
-    pub own_options: &'a [String],
-    /// The adapter's command, quoted for a shell.
-    pub adapter: &'a str,
+    /// The settings that a witness file has added.
+    pub changes: &'a ProgramChanges,
     /// The file to which the failing run was saved.
     pub witness: Option<&'a str>,
     /// The file to which a log for `conform` was saved.
@@ -278,38 +275,41 @@ fn hint_on_failure(trial: &Trial) -> Option<&'static str> {
     }
 }
 
-/// Returns the command that takes the real system through a failing random run again.
-fn repeat_command(case: &DriveCase<'_>) -> Option<(String, String)> {
+/// Returns the step that takes the real system through a failing random run again.
+fn repeat_command(case: &DriveCase<'_>) -> Option<NextStep> {
     let DriveResult { model, question, .. } = case.result;
     let (RunSource::Random(_), Some(trial)) = (&question.source, case.result.shown()) else {
         return None;
     };
-    let arguments = [case.shell_words, case.own_options].concat();
-    let mut command = format!("watershed drive {}", arguments.join(" "));
+    let mut arguments = Vec::new();
     if let Some(rounds) = question.max_rounds {
-        command += &format!(" --max-rounds {rounds}");
+        arguments.extend(["--max-rounds".to_string(), rounds.to_string()]);
     }
     if let Some(file) = case.witness {
-        command += &format!(" --schedule {}", escape::shell(file));
+        arguments.extend(["--schedule", file].map(String::from));
     } else {
-        let follow = if question.follows { " --follow" } else { "" };
-        command += &format!(
-            "{}{follow} --seed {} --runs 1",
-            view::fault_options(&model.program),
-            trial.settings.seed
-        );
+        arguments.extend(view::fault_arguments(&model.program));
+        if question.follows {
+            arguments.push("--follow".to_string());
+        }
+        let seed = trial.settings.seed.to_string();
+        arguments.extend(["--seed", &seed, "--runs", "1"].map(String::from));
     }
-    Some(("Repeat".to_string(), format!("{command} -- {}", case.adapter)))
+    Some(case.step("Repeat", "drive", arguments))
 }
 
-/// Returns the command that compares the saved log with the model as strictly as `--follow` does.
-fn conform_command(case: &DriveCase<'_>) -> Option<(String, String)> {
+/// Returns the step that compares the saved log with the model as strictly as `--follow` does.
+fn conform_command(case: &DriveCase<'_>) -> Option<NextStep> {
     let contract = case.result.contract.as_ref().filter(|contract| contract.follows)?;
-    let command = format!(
-        "watershed conform {} {}{} --complete --ordered --logged sends,timers,steps",
-        case.shell_words.join(" "),
-        escape::shell(case.log?),
-        view::fault_options(&contract.program)
-    );
-    Some(("Compare".to_string(), command))
+    let mut arguments = vec![case.log?.to_string()];
+    arguments.extend(view::fault_arguments(&contract.program));
+    arguments.extend(["--complete", "--ordered", "--logged", "sends,timers,steps"].map(Into::into));
+    Some(case.step("Compare", "conform", arguments))
+}
+
+impl DriveCase<'_> {
+    fn step(&self, label: &str, command: &str, arguments: Vec<String>) -> NextStep {
+        let program = self.changes.clone();
+        NextStep { label: label.into(), command: vec![command.into()], program, arguments }
+    }
 }

@@ -5,6 +5,7 @@
 
 mod handlers;
 
+use crate::codes;
 use crate::contract::Contract;
 use crate::execution::{Driver, Execution, RunSettings};
 use crate::failure::{Abort, Stop};
@@ -13,7 +14,7 @@ use crate::monitor::{Monitor, Outcome};
 use crate::run::Run;
 use crate::trace::show_choice;
 use crate::values::{RealFact, node_name};
-use dedalus::diagnostic::{Diagnostic, codes};
+use dedalus::diagnostic::Diagnostic;
 use dedalus::program::{Fact, LocatedFact, NodeId, Program, Property};
 use dedalus::schedule::{Schedule, ScheduledStep};
 use handlers::{Handler, Handlers, is_idle};

@@ -19,6 +19,7 @@ use crate::check::vacuous::Vacuity;
 use classifier::Analysis;
 use dedalus::program::{Program, Property};
 use dedalus::source::SourceMap;
+use render::next_step::ProgramChanges;
 use verify::answer::ReplayedViolation;
 use verify::read::open::OpenProgram;
 use verify::valuations::SearchedCases as Cases;
@@ -56,8 +57,6 @@ pub struct CheckCase<'a> {
     pub command: CheckCommand,
     /// The files, as the user wrote them.
     pub files: &'a [String],
-    /// The arguments that pass the program to another command, quoted for a shell.
-    pub shell_words: &'a [String],
     /// The texts of the program.
     pub sources: &'a SourceMap,
     /// The program, with the instance that the runs of the answer belong to.
@@ -103,7 +102,6 @@ impl<'a> CheckCase<'a> {
     pub fn new(
         command: CheckCommand,
         files: &'a [String],
-        shell_words: &'a [String],
         sources: &'a SourceMap,
         program: &'a Program,
         analysis: &'a Analysis,
@@ -112,7 +110,6 @@ impl<'a> CheckCase<'a> {
         CheckCase {
             command,
             files,
-            shell_words,
             sources,
             program,
             analysis,
@@ -125,6 +122,21 @@ impl<'a> CheckCase<'a> {
             valuations: None,
             open: None,
             sizes: None,
+        }
+    }
+
+    /// Returns the settings under which another command reads [`Self::program`].
+    pub(crate) fn changes(&self) -> ProgramChanges {
+        let valuation = match self.valuations {
+            Some(searched) => searched.valuation(),
+            None => self.program.premises.valuation.as_ref().map(|given| given.text.as_str()),
+        };
+        let has_other_constants = self.instance.is_some() || self.sizes.is_some();
+        ProgramChanges {
+            constants: has_other_constants.then(|| self.program.given_constants.clone()),
+            instance: self.instance.map(str::to_string),
+            valuation: valuation.map(str::to_string),
+            ..ProgramChanges::default()
         }
     }
 

@@ -1,7 +1,4 @@
 //! Selects the goals that [`Settings`] name, and has `verify` decide them.
-//!
-//! The public methods and the commands all come through here, so they agree on verdicts and on
-//! which programs they reject.
 
 use crate::check::coverage::{CoveredInstances, HoldingGoals};
 use crate::check::{CheckCase, CheckCommand};
@@ -109,19 +106,13 @@ impl<'m> DecidedInstance<'m> {
         self.answer.set_coverage(holding.coverage());
     }
 
-    /// Returns the answer in the form that views take, with the given [`CheckCase::files`] and
-    /// [`CheckCase::shell_words`].
-    pub fn case<'a>(
-        &'a self,
-        command: CheckCommand,
-        files: &'a [String],
-        shell_words: &'a [String],
-    ) -> CheckCase<'a> {
+    /// Returns the answer in the form that views take, with the given [`CheckCase::files`].
+    pub fn case<'a>(&'a self, command: CheckCommand, files: &'a [String]) -> CheckCase<'a> {
         let AnalyzedProgram { sources, program, analysis } = &*self.model;
         CheckCase {
             valuations: self.valuations.as_ref(),
             open: self.open,
-            ..CheckCase::new(command, files, shell_words, sources, program, analysis, &self.answer)
+            ..CheckCase::new(command, files, sources, program, analysis, &self.answer)
         }
     }
 }

@@ -26,8 +26,6 @@ const MAX_BEHAVIORS: usize = 1 << 16;
 pub struct EquivCase {
     /// The files of each program, as the user wrote them.
     pub files: [Vec<String>; 2],
-    /// The arguments that pass each program to another command, quoted for a shell.
-    pub shell_words: [Vec<String>; 2],
     /// The two programs, in the order of the command line.
     pub sides: [AnalyzedProgram; 2],
     /// The relations that are left out because only one program derives them.
@@ -53,7 +51,7 @@ pub fn load(sides: [&Settings; 2]) -> Result<[LoadedProgram; 2], Error> {
 }
 
 impl EquivCase {
-    /// Compares two programs within the limits of `settings`. The caller can fill in `shell_words`.
+    /// Compares two programs within the limits of `settings`.
     ///
     /// # Errors
     /// Fails if the programs have no nodes, if their inputs or outputs do not match, or if a rule
@@ -84,8 +82,7 @@ impl EquivCase {
 
         let files = ["the first program", "the second program"].map(|name| vec![name.to_string()]);
         let vacuity = vacuity::examine(&sides, &unmatched, &compared);
-        let shell_words = Default::default();
-        Ok(EquivCase { files, shell_words, sides, unmatched, compared, vacuity })
+        Ok(EquivCase { files, sides, unmatched, compared, vacuity })
     }
 
     /// Returns the first word of the answer.

@@ -1,8 +1,7 @@
-//! The questions that the command line and the library ask about a program.
+//! The questions that the commands of the library ask about a program.
 //!
-//! Both fill in [`Settings`], and go through the same two stages: [`load`] and [`decide`]. A
-//! command adds only what needs a process of its own, such as signals, checkpoints and other
-//! machines.
+//! Each starts from [`Settings`], and goes through the same two stages: [`load`] and [`decide`]. A
+//! command adds interim answers, saved files, checkpoints and other machines.
 
 // From a program to an answer:
 //   settings   `Settings`: a program with its constants, faults and limits

@@ -6,6 +6,8 @@ use model::FaultOptions;
 use semantics::budget::Budget;
 use semantics::threads::Threads;
 use std::num::NonZeroUsize;
+use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
 use std::time::{Duration, Instant};
 use verify::ultimate_models::ExhaustiveOptions;
 
@@ -38,6 +40,8 @@ pub struct QuestionLimits {
     pub reductions: Reductions,
     /// The number of threads, by default one for each processor.
     pub threads: Option<NonZeroUsize>,
+    /// The flag with which another thread or a signal ends the question.
+    pub interrupted: Arc<AtomicBool>,
 }
 
 impl QuestionLimits {
@@ -54,6 +58,7 @@ impl QuestionLimits {
             // A time that the clock cannot represent is no limit.
             deadline: self.timeout.and_then(|timeout| start.checked_add(timeout)),
             threads: Threads::new(self.threads.unwrap_or_else(Threads::available).min(MAX_THREADS)),
+            interrupted: self.interrupted.clone(),
             ..default
         }
     }
@@ -66,10 +71,14 @@ impl QuestionLimits {
     }
 }
 
+/// Returns whether a run can have any fault.
+pub fn allows_faults(faults: &FaultOptions) -> bool {
+    faults.omissions + faults.crashes + faults.restarts + faults.duplications > 0
+}
+
 /// Returns an error if nodes are named as faulty although no faults are allowed.
 pub fn faulty_without_faults(faults: &FaultOptions) -> Option<Diagnostic> {
-    let total = faults.omissions + faults.crashes + faults.restarts + faults.duplications;
-    if faults.nodes.is_none() || total > 0 {
+    if faults.nodes.is_none() || allows_faults(faults) {
         return None;
     }
     let message = "`--faulty` says which nodes can fail, but no option allows faults";

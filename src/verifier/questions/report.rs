@@ -2,8 +2,7 @@
 //!
 //! An answer still refers to its program and its runs, so that their explanation, which can take
 //! seconds, is only computed if a format shows it. A report owns its data. The library returns it,
-//! `--format json` serializes it, and the command line keeps the latest one in case a limit ends
-//! the process.
+//! `--format json` serializes it, and a session keeps the latest one as its interim answer.
 //!
 //! # Adding a field
 //!
@@ -140,7 +139,7 @@ pub trait Answer {
     }
 
     /// Returns a text that replaces the document in a terminal, such as a rewritten program.
-    fn text(&self, _style: Style, _is_verbose: bool) -> Option<String> {
+    fn text(&self, _document: &Document<'_>, _style: Style, _is_verbose: bool) -> Option<String> {
         None
     }
 

@@ -135,7 +135,7 @@ impl DecidedInstance<'_> {
 
     /// Returns the warnings that `check` adds to this answer, such as rules that never fire.
     pub fn warnings(&self, settings: &Settings, budget: &Budget) -> Vec<Diagnostic> {
-        let mut case = self.case(CheckCommand::Check, &[], &[]);
+        let mut case = self.case(CheckCommand::Check, &[]);
         let is_verbose = false;
         let vacuity = vacuous::examine(&case, settings.limits.reductions, is_verbose, budget);
         case.vacuity = Some(&vacuity);

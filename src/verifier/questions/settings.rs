@@ -53,6 +53,25 @@ impl Settings {
         }
     }
 
+    /// Returns the names of the program's files, without those that they include.
+    pub fn names(&self) -> Vec<String> {
+        let mut names = Vec::new();
+        for input in &self.inputs {
+            match input {
+                SourceInput::Path(path) => names.push(path.display().to_string()),
+                SourceInput::Stdin => names.push("<stdin>".to_string()),
+                SourceInput::Text { name, .. } => names.push(name.clone()),
+                SourceInput::Isolated { name, following, .. } => {
+                    names.extend([name].into_iter().chain(following).cloned());
+                }
+                SourceInput::Includes(_)
+                | SourceInput::Constant(_)
+                | SourceInput::Edited { .. } => {}
+            }
+        }
+        names
+    }
+
     /// Like [`Self::new`], for a program in a text, without faults.
     pub fn from_text(text: impl Into<String>) -> Self {
         let input = SourceInput::Text { name: "program.ded".to_string(), text: text.into() };

@@ -17,13 +17,13 @@ use crate::check::CheckCase;
 use crate::check::view::named_violations;
 use crate::json::Statistics;
 use classifier::Theorem;
-use dedalus::escape;
 use dedalus::program::{
     DeliveryOrder, FaultKind, FaultLimits, Feature, Program, Property, RelationId,
 };
 use explorer::reduction::Savings;
 use itertools::Itertools;
 use render::document::{Block, DocumentPart, LabeledRow, PartVisibility, Text};
+use render::next_step::{NextStep, ProgramChanges};
 use render::terminal::NEXT;
 use render::words::{counted, listed, show_bytes};
 use verify::Goal;
@@ -233,25 +233,9 @@ pub(crate) fn basis_rows(theorems: &[Theorem], proviso: &str) -> Vec<LabeledRow>
     labeled("basis", lines.into_iter().map(Text::from)).collect()
 }
 
-/// Returns `(label, command)` pairs that replay schedules. `shell_words` name the program.
-///
-/// If a schedule is too long for a command line, the first command saves it to a file, by rerunning
-/// `finder`, the subcommand that found it. Without a `finder`, schedules are always printed.
-pub fn replay_commands(
-    shell_words: &[String],
-    finder: Option<&str>,
-    schedules: &[String],
-) -> Vec<(String, String)> {
-    let program = shell_words.join(" ");
-    if let Some(finder) = finder
-        && schedules.iter().any(|schedule| schedule.len() > MAX_SCHEDULE)
-    {
-        let save = format!("watershed {finder} {program} --witness witness.json");
-        let replay = format!("watershed replay {program} --schedule witness.json");
-        return vec![("Save the runs".to_string(), save), ("Replay".to_string(), replay)];
-    }
-
-    let mut commands = Vec::new();
+/// Returns the steps that replay schedules.
+pub fn replay_steps(program: &ProgramChanges, schedules: &[String]) -> Vec<NextStep> {
+    let mut steps = Vec::new();
     for (index, schedule) in schedules.iter().enumerate() {
         let label = match schedules.len() {
             1 => "Replay".to_string(),
@@ -259,36 +243,56 @@ pub fn replay_commands(
             2 => "Replay run B".to_string(),
             _ => format!("Replay run {}", index + 1),
         };
-        let command = format!("watershed replay {program} --schedule {}", escape::shell(schedule));
-        commands.push((label, command));
+        steps.push(NextStep::replay(label, program, schedule));
     }
-    commands
+    steps
 }
 
-/// Returns the options that allow the faults of a program, each after a space, such as
-/// ` --omissions 1 --faulty a`.
-pub fn fault_options(program: &Program) -> String {
+/// Like [`replay_steps`], unless a schedule is too long to show. The first step then saves the runs
+/// to a file, by repeating the `command` that found them.
+pub fn replay_or_save_steps(
+    command: Vec<String>,
+    program: &ProgramChanges,
+    schedules: &[String],
+) -> Vec<NextStep> {
+    const FILE: &str = "witness.json";
+    if schedules.iter().all(|schedule| schedule.len() <= MAX_SCHEDULE) {
+        return replay_steps(program, schedules);
+    }
+    let save = NextStep {
+        label: "Save the runs".to_string(),
+        command,
+        program: program.clone(),
+        arguments: vec!["--witness".to_string(), FILE.to_string()],
+    };
+    vec![save, NextStep::replay("Replay", program, FILE)]
+}
+
+/// Returns the arguments that allow the faults of a program, such as `--omissions`, `1`.
+pub fn fault_arguments(program: &Program) -> Vec<String> {
     let FaultLimits { omissions, crashes, restarts, duplications, ref nodes, .. } = program.faults;
     let limits = [
-        ("omissions", omissions),
-        ("crashes", crashes),
-        ("restarts", restarts),
-        ("duplications", duplications),
+        ("--omissions", omissions),
+        ("--crashes", crashes),
+        ("--restarts", restarts),
+        ("--duplications", duplications),
     ];
-    let given = limits.into_iter().filter(|&(_, limit)| limit > 0);
-    let mut options: String = given.map(|(name, limit)| format!(" --{name} {limit}")).collect();
+    let mut arguments = Vec::new();
+    for (option, limit) in limits.into_iter().filter(|&(_, limit)| limit > 0) {
+        arguments.extend([option.to_string(), limit.to_string()]);
+    }
     if let Some(nodes) = nodes {
         let names: Vec<String> = nodes.iter().map(|&node| program.show_node(node)).collect();
-        options.push_str(&format!(" --faulty {}", escape::shell(&names.join(","))));
+        arguments.extend(["--faulty".to_string(), names.join(",")]);
     }
-    options
+    arguments
 }
 
 /// Returns the last part of an answer: commands to copy, and what to try next.
-pub fn next<'a>(commands: Vec<(String, String)>, steps: &[String]) -> DocumentPart<'a> {
+pub fn next<'a>(commands: Vec<NextStep>, steps: &[String]) -> DocumentPart<'a> {
     let mut blocks = Vec::new();
     if !commands.is_empty() {
-        blocks.push(Block::Commands(commands));
+        blocks.push(Block::NextSteps(commands));
     }
     match steps {
         [] => {}
@@ -303,7 +307,7 @@ pub fn next<'a>(commands: Vec<(String, String)>, steps: &[String]) -> DocumentPa
 
 /// Returns the part with the commands that replay runs. These repeat the steps of a trace in
 /// another notation, so they need `--verbose`.
-pub fn replays<'a>(commands: Vec<(String, String)>) -> DocumentPart<'a> {
+pub fn replays<'a>(commands: Vec<NextStep>) -> DocumentPart<'a> {
     next(commands, &[]).with_visibility(PartVisibility::Verbose)
 }
 

@@ -4,6 +4,7 @@
 //! [`crate::page`] writes it as a web page. All text may contain names from the user's program: the
 //! writers escape it.
 
+use crate::next_step::NextStep;
 use crate::reasons::ExplanationGraph;
 use crate::rounds::RecordedRounds;
 use crate::style::Tone;
@@ -125,7 +126,9 @@ pub enum Block<'a> {
     List(Vec<Text>),
     /// Lines that a reader may copy, such as facts.
     Code(Vec<String>),
-    /// Pairs of a label and a shell command that the reader may want to run.
+    /// What the reader may want to run. No writer shows it before [`Document::spell_next_steps`].
+    NextSteps(Vec<NextStep>),
+    /// Pairs of a label and a command that the reader can copy.
     Commands(Vec<(String, String)>),
     /// One asynchronous run or two, with their explanation.
     Trace(witness::trace::TraceSubject<'a>),

@@ -16,6 +16,7 @@
 pub mod document;
 pub mod formats;
 mod itf;
+pub mod next_step;
 pub mod page;
 pub mod picture;
 pub mod reasons;

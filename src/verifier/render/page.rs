@@ -184,6 +184,7 @@ impl Writer {
                     @if lines.len() > MAX_FACTS { "and " (lines.len() - MAX_FACTS) " more\n" }
                 }
             },
+            Block::NextSteps(_) => html! {},
             Block::Commands(commands) => html! {
                 @for (label, command) in commands {
                     p .note { (label) }

@@ -27,6 +27,9 @@ pub enum Tone {
 }
 
 impl Style {
+    /// The style of a text whose lines become comments of a program.
+    pub const IN_COMMENTS: Style = Style { color: false, width: 120 - "// ".len() };
+
     /// Returns a style without escape sequences, 100 columns wide.
     pub const fn plain() -> Style {
         Style { color: false, width: 100 }

@@ -60,6 +60,19 @@ pub fn print(document: &Document<'_>, style: Style, verbose: bool) -> String {
     writer.output
 }
 
+/// Returns a document as comments, followed by the text of a program.
+pub fn above_program(document: &Document<'_>, program: Option<&str>, verbose: bool) -> String {
+    let mut text = String::new();
+    for line in print(document, Style::IN_COMMENTS, verbose).lines() {
+        text += format!("// {line}").trim_end();
+        text += "\n";
+    }
+    if let Some(program) = program {
+        text += &format!("\n{program}");
+    }
+    text
+}
+
 /// Returns some parts as text, for commands that print their answer incrementally.
 pub fn parts(parts: &[DocumentPart<'_>], style: Style, verbose: bool) -> String {
     let mut writer = Writer { style, verbose, output: String::new() };
@@ -126,6 +139,7 @@ impl Writer {
             Block::Tree(reasons) => self.write_tree(reasons),
             Block::Table(header, rows) => self.write_table(header, rows),
             Block::LinkedTable(..)
+            | Block::NextSteps(_)
             | Block::Folded(..)
             | Block::Chart { .. }
             | Block::Program(..)

@@ -21,7 +21,7 @@ use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet, BinaryHeap};
 use support::load::Source;
 use support::seeds;
-use web::offers::{offers, step_receiving};
+use watershed::page::offers::{offers, step_receiving};
 
 /// The maximum number of steps that the plain search tries.
 const MAX_STEPS: usize = 2_500;

@@ -67,7 +67,7 @@ impl<'p> Stepper<'p> {
 #[test]
 fn parts_of_the_steps_of_the_corpus_have_the_same_results() {
     let (mut files, mut compared) = (Vec::new(), 0);
-    cli::commands::test::collect_programs(Path::new("tests/corpus"), &mut files)
+    watershed::commands::test::collect_programs(Path::new("tests/corpus"), &mut files)
         .expect("the corpus can be read");
     for file in files {
         let Some((program, _)) = Source::file(&file).read().program else {

@@ -4,7 +4,6 @@
 
 use super::restricted::{Extra, with};
 use super::{answers, random};
-use cli::commands::test::collect_programs;
 use dedalus::program::{DeliveryOrder, Program};
 use explorer::driver::SharedStore;
 use explorer::reduction::Reductions;
@@ -22,6 +21,7 @@ use support::seeds;
 use verify::knowledge::KnownStatus;
 use verify::scheduler::{SchedulerContext, Storage};
 use verify::ultimate_models::{ExhaustiveOptions, OutcomeDetail, explore_instance_in};
+use watershed::commands::test::collect_programs;
 
 /// Returns an error that shows the first difference of two texts.
 fn same(expected: &str, found: &str, setting: &str) -> Result<(), String> {

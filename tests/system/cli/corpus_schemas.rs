@@ -3,7 +3,6 @@
 //! reached a limit has the same schema. `make test` takes one program in 17.
 
 use super::schemas::{errors, strict};
-use cli::commands::test::collect_programs;
 use jsonschema::Validator;
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
@@ -12,6 +11,7 @@ use std::sync::Mutex;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use support::command::{corpus, directory, watershed};
 use support::seeds;
+use watershed::commands::test::collect_programs;
 
 /// Commands with limits. `F` stands for the program, and `W` for a witness file if `check` has
 /// written one.

@@ -1,11 +1,11 @@
 //! Commands that help to edit programs and to install the tool: `fmt`, `explain`, `completions` and
 //! `man`.
 
-use dedalus::diagnostic::codes::{Code, CodeEntry, TABLE};
 use std::fs;
 use std::io::Write as _;
 use std::path::Path;
 use std::process::{Command, Stdio};
+use watershed::codes::{self, Code, CodeEntry};
 
 /// Runs the binary. Returns standard output, standard error and the exit code.
 fn call(arguments: &[&str], input: &str) -> (String, String, i32) {
@@ -111,15 +111,17 @@ fn fmt_keeps_links_and_permissions() {
 
 #[test]
 fn explain_knows_every_code_and_lists_them() {
+    codes::register_all();
+    let table = Vec::from_iter(codes::table());
     let (list, _, exit) = call(&["explain"], "");
-    assert_eq!((list.lines().count(), exit), (TABLE.len(), 0));
-    let CodeEntry { code: Code(code), title, explanation, .. } = TABLE[0];
+    assert_eq!((list.lines().count(), exit), (table.len(), 0));
+    let CodeEntry { code: Code(code), title, explanation, .. } = *table[0];
     let (text, _, exit) = call(&["explain", &code.to_lowercase()], "");
     assert_eq!((text, exit), (format!("{code}: {title}\n\n{explanation}\n"), 0));
 
     let (json, _, _) = call(&["explain", "--format", "json"], "");
     let json: serde_json::Value = serde_json::from_str(&json).expect("JSON");
-    assert_eq!(json["codes"].as_array().map(Vec::len), Some(TABLE.len()));
+    assert_eq!(json["codes"].as_array().map(Vec::len), Some(table.len()));
     assert_eq!(
         (&json["codes"][0]["code"], &json["codes"][0]["severity"]),
         (&code.into(), &"error".into())

@@ -91,7 +91,8 @@ fn an_output_never_replaces_a_file_that_the_command_reads() {
 #[test]
 fn every_argument_that_names_a_file_is_an_input_or_an_output() {
     let tool = cli::commands::command();
-    let known = [&cli::session::outputs::INPUTS[..], &cli::session::outputs::OUTPUTS].concat();
+    let known =
+        [&cli::invocation::outputs::INPUTS[..], &cli::invocation::outputs::OUTPUTS].concat();
     let mut seen = std::collections::BTreeSet::new();
     for command in tool.get_subcommands() {
         for argument in command.get_arguments() {

@@ -13,8 +13,9 @@ use support::seeds;
 #[test]
 fn the_schema_of_the_repository_is_that_of_the_types() {
     let kept = root().join("docs/schema.json");
-    let text =
-        serde_json::to_string_pretty(&cli::schema::schema()).expect("a schema is JSON") + "\n";
+    let text = serde_json::to_string_pretty(&watershed::schema::schema())
+        .expect("a schema is JSON")
+        + "\n";
     assert_file(&kept, &text);
 }
 
@@ -24,7 +25,7 @@ pub(super) fn validator(name: &str) -> Validator {
 
 fn schema(name: &str) -> Value {
     let name = if name == "explore" { "check" } else { name };
-    let mut all = cli::schema::schema();
+    let mut all = watershed::schema::schema();
     all.insert("anyOf".to_string(), serde_json::json!([{ "$ref": format!("#/$defs/{name}") }]));
     all.to_value()
 }

@@ -1,15 +1,14 @@
-//! `watershed classify`: the smallest sublanguage that contains a program, with the reasons why it
-//! is not smaller.
+//! The arguments of `watershed classify`.
 
-use crate::commands::Exit;
-use crate::session::Session;
-use crate::session::console::Verbosity;
-use crate::session::format::Format;
-use crate::session::limits::ResourceOptions;
-use crate::session::options::ProgramOptions;
-use questions::Error;
-use questions::classify::ClassifyAnswer;
+use crate::invocation::Invocation;
+use crate::invocation::format;
+use crate::invocation::limits::ResourceOptions;
+use crate::invocation::options::ProgramOptions;
 use std::path::PathBuf;
+use watershed::Error;
+use watershed::Exit;
+use watershed::commands::classify::Classify;
+use watershed::session::Format;
 
 /// The arguments of `watershed classify`.
 #[derive(Debug, clap::Args)]
@@ -18,7 +17,7 @@ pub struct ClassifyArguments {
     program: ProgramOptions,
     /// Output format
     #[arg(long, default_value = "text")]
-    #[arg(value_parser = Format::parser([Format::Html, Format::Graph]))]
+    #[arg(value_parser = format::parser([Format::Html, Format::Graph]))]
     format: Format,
     /// Write the answer to this file, such as `page.html`
     #[arg(short, long, value_name = "FILE")]
@@ -28,23 +27,9 @@ pub struct ClassifyArguments {
 }
 
 /// Runs `watershed classify`.
-pub(super) fn run(arguments: &ClassifyArguments, session: &mut Session) -> Result<Exit, Error> {
-    arguments.resources.enforce(session);
-
-    // The class does not depend on the values of unknown inputs.
-    let subject = session.settings(&arguments.program).load()?;
-    let model = session.accept(subject)?.model;
-
-    // These warnings can fill several screens, so the summary only counts them.
-    let is_summary = arguments.format == Format::Text && session.verbosity == Verbosity::Normal;
-    let mut warnings = model.analysis.warnings(&model.program);
-    warnings.retain(|warning| !is_summary || session.request.denies(warning.code));
-    session.report(&model.sources, &warnings);
-
-    let is_verbose = session.verbosity == Verbosity::Verbose;
-    Ok(session.print_answer(&ClassifyAnswer {
-        files: arguments.program.names(),
-        model,
-        is_verbose,
-    }))
+pub(super) fn run(
+    arguments: &ClassifyArguments,
+    invocation: &mut Invocation,
+) -> Result<Exit, Error> {
+    invocation.ask(Classify, invocation.settings(&arguments.program, arguments.resources.limits()))
 }

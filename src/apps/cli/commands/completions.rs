@@ -1,9 +1,9 @@
 //! `watershed completions`: a script with which a shell completes this command line.
 
-use crate::commands::Exit;
-use crate::session::Session;
+use crate::invocation::Invocation;
 use clap::Args;
 use clap_complete::{Shell, generate};
+use watershed::Exit;
 
 /// The arguments of `watershed completions`.
 #[derive(Debug, Clone, Args)]
@@ -16,8 +16,8 @@ pub struct CompletionsArguments {
 }
 
 /// Runs `watershed completions`.
-pub(super) fn run(arguments: &CompletionsArguments, session: &mut Session) -> Exit {
+pub(super) fn run(arguments: &CompletionsArguments, invocation: &mut Invocation) -> Exit {
     let mut script = Vec::new();
     generate(arguments.shell, &mut super::command(), "watershed", &mut script);
-    session.print_verbatim(&String::from_utf8_lossy(&script), Exit::Yes)
+    invocation.session.print(&String::from_utf8_lossy(&script), Exit::Yes)
 }

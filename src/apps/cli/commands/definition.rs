@@ -3,8 +3,8 @@
 
 use crate::commands::Cli;
 use clap::{Arg, ArgAction, CommandFactory as _};
-use dedalus::diagnostic::codes;
 use std::ffi::OsString;
+use watershed::codes;
 
 /// The commands by their use, in the order of `watershed --help`. It omits `completions` and `man`,
 /// which are for packagers.
@@ -145,9 +145,9 @@ fn version_option() -> Arg {
         .display_order(1000)
 }
 
-/// Returns the option `--deny`, which [`OutputRequest`](crate::session::format::OutputRequest)
-/// reads.
+/// Returns the option `--deny`, which [`request`](crate::invocation::format::request) reads.
 fn deny_option() -> Arg {
+    codes::register_all();
     let parse = |word: &str| {
         if word == "warnings" || codes::lint(word).is_some() {
             Ok(word.to_string())

@@ -3,31 +3,24 @@
 //! This is the only place that starts an adapter, and it takes the command from nowhere but its own
 //! arguments.
 
-mod pipes;
-mod process;
-pub(crate) mod protocol;
-
-use crate::commands::Exit;
-use crate::session::Session;
-use crate::session::console::Verbosity;
-use crate::session::format::PageOptions;
-use crate::session::given_runs::{self, GivenRuns, GivenText};
-use crate::session::limits::StepLimitOptions;
-use crate::session::options::{FaultArguments, ProgramOptions};
-use crate::session::quantity;
-use dedalus::diagnostic::{Diagnostic, codes};
-use dedalus::escape;
-use drive::json::witness_file;
-use drive::question::{DriveQuestion, RunSource, drive, load};
-use drive::view::DriveCase;
-use itertools::Itertools as _;
-use protocol::ProcessAdapter;
-use questions::report::Answer;
-use questions::{Error, Settings};
+use crate::invocation::Invocation;
+use crate::invocation::format::PageOptions;
+use crate::invocation::limits::StepLimitOptions;
+use crate::invocation::options::{FaultArguments, ProgramOptions};
+use crate::invocation::quantity;
+use crate::invocation::spelling::Spelling;
 use std::ffi::OsString;
 use std::num::NonZeroUsize;
 use std::path::PathBuf;
 use std::time::Duration;
+use watershed::Error;
+use watershed::Exit;
+use watershed::codes;
+use watershed::commands::drive::Drive;
+use watershed::commands::given_runs::GivenRuns;
+use watershed::drive::{ProcessAdapter, Runs};
+use watershed::session::Verbosity;
+use watershed::syntax::diagnostic::Diagnostic;
 
 const DEFAULT_RUNS: usize = 100;
 const DEFAULT_STEP_TIMEOUT: Duration = Duration::from_secs(10);
@@ -92,86 +85,49 @@ pub struct DriveArguments {
 }
 
 /// Runs `watershed drive`.
-pub(crate) fn run(arguments: &DriveArguments, session: &mut Session) -> Result<Exit, Error> {
+pub(super) fn run(arguments: &DriveArguments, invocation: &mut Invocation) -> Result<Exit, Error> {
     Error::if_any(usage_errors(arguments))?;
-    let DriveArguments { seed, step_timeout, .. } = *arguments;
-    let limits = arguments.limits.limits();
-    let count = arguments.runs.map_or(DEFAULT_RUNS, NonZeroUsize::get);
-    let max_rounds = arguments.max_rounds.map(NonZeroUsize::get);
+    let program = arguments.faults.apply(&arguments.program)?;
+    let mut settings = invocation.settings(&program, arguments.limits.limits());
+    settings.properties.clone_from(&arguments.property);
+    // The time limit includes the wait for a pipe.
+    invocation.session.budget(&settings.limits);
 
-    let budget = session.budget(&limits);
-    let given = arguments.schedule.as_ref().map(GivenText::read).transpose()?;
-    let options = match &given {
-        Some(given) => given_runs::program_options(&arguments.program, given),
-        None => arguments.faults.apply(&arguments.program)?,
+    let mut runs = match &arguments.schedule {
+        Some(argument) => Runs::given(GivenRuns::read(argument)?),
+        None => Runs::random(arguments.runs.map_or(DEFAULT_RUNS, NonZeroUsize::get)),
     };
-
-    let settings =
-        Settings { properties: arguments.property.clone(), ..session.settings(&options) };
-    let mut model = session.accept(load(&settings)?)?.into_runnable_model()?;
-    let source = match &given {
-        None => RunSource::Random(count),
-        Some(given) => {
-            given_runs::require_declared_order(&arguments.program, given, &model.program)?;
-            match given_runs::parse(&arguments.program, given, &mut model.program, session)? {
-                GivenRuns::Schedule(schedule) => RunSource::Schedule(schedule),
-                GivenRuns::Claims(claims) => RunSource::Witness(claims),
-            }
-        }
-    };
-    let question = DriveQuestion {
-        source,
-        seed: seed.map(|seed| seed as u64),
-        follows: arguments.follow,
-        max_rounds,
-    };
-
-    let shows_log = session.verbosity == Verbosity::Verbose;
-    let mut adapter = ProcessAdapter::new(
-        &arguments.adapter,
-        step_timeout.unwrap_or(DEFAULT_STEP_TIMEOUT),
-        shows_log,
-        &budget,
-    );
-    let mut line = session.progress_line();
-    let result = drive(&settings, model, question, &mut adapter, &budget, &mut |counts| {
-        line.update_runs(counts.runs, counts.steps)
-    })?;
-    drop(line);
-    session.report_without_span(&result.warnings());
-
-    let mut witness = None;
-    if let Some(path) = &arguments.witness
-        && let Some(file) = witness_file(&settings, &result)
-        && session.write_file(path, &file.to_json())
-    {
-        witness = path.to_str();
+    if let Some(seed) = arguments.seed {
+        runs = runs.seed(seed as u64);
     }
-    let mut log = None;
-    if let Some(path) = &arguments.save_log
-        && let Some(text) = result.log()
-        && session.write_file(path, &text)
-    {
-        log = path.to_str();
+    if let Some(rounds) = arguments.max_rounds {
+        runs = runs.max_rounds(rounds.get());
+    }
+    if arguments.follow {
+        runs = runs.follow();
     }
 
-    let mut own_options = Vec::from_iter(
-        arguments.property.iter().map(|name| format!("--property {}", escape::shell(name))),
+    let adapter = &mut ProcessAdapter::new(
+        arguments.adapter.clone(),
+        arguments.step_timeout.unwrap_or(DEFAULT_STEP_TIMEOUT),
+        invocation.session.request.verbosity == Verbosity::Verbose,
+        &settings.limits,
     );
-    own_options.extend(step_timeout.map(|limit| format!("--step-timeout {}", limit.as_secs_f64())));
-    let adapter =
-        arguments.adapter.iter().map(|word| escape::shell(&word.to_string_lossy())).join(" ");
-    let case = DriveCase {
-        files: &options.names(),
-        shell_words: &options.shell_words(),
-        own_options: &own_options,
-        log,
-        adapter: &adapter,
-        witness,
-        result: &result,
-    };
-    session.set_verdict(&case, case.exit());
-    Ok(session.print_answer(&case))
+    note_for_repetition(arguments, &mut invocation.terminal.spelling());
+    let (witness, log) = (arguments.witness.clone(), arguments.save_log.clone());
+    invocation.ask(Drive { adapter, runs: &runs, witness, log }, settings)
+}
+
+/// Keeps the arguments that a command needs in order to repeat a run.
+fn note_for_repetition(arguments: &DriveArguments, spelling: &mut Spelling) {
+    for name in &arguments.property {
+        spelling.drive_options.extend(["--property".to_string(), name.clone()]);
+    }
+    if let Some(limit) = arguments.step_timeout {
+        spelling.drive_options.extend(["--step-timeout".into(), limit.as_secs_f64().to_string()]);
+    }
+    spelling.adapter.push("--".to_string());
+    spelling.adapter.extend(arguments.adapter.iter().map(|word| word.to_string_lossy().into()));
 }
 
 /// Refuses the options that would have no effect.

@@ -1,16 +1,16 @@
-//! `watershed equiv P… -- Q…`: whether two programs have the same outcomes for the same inputs.
+//! The arguments of `watershed equiv`.
 
-use crate::commands::Exit;
-use crate::session::Session;
-use crate::session::format::PageOptions;
-use crate::session::limits::LimitOptions;
-use crate::session::options::{ProgramOptions, ReadingOptions};
-use dedalus::diagnostic::{Diagnostic, codes};
-use questions::equiv::question::{EquivRequirement, unlimited_inputs};
-use questions::equiv::{self, EquivCase};
-use questions::{Error, Settings};
+use crate::invocation::Invocation;
+use crate::invocation::format::PageOptions;
+use crate::invocation::limits::LimitOptions;
+use crate::invocation::options::{ProgramOptions, ReadingOptions};
 use std::ffi::{OsStr, OsString};
 use std::path::Path;
+use watershed::Error;
+use watershed::Exit;
+use watershed::codes;
+use watershed::commands::equiv::Equiv;
+use watershed::syntax::diagnostic::Diagnostic;
 
 /// The arguments of `watershed equiv`.
 #[derive(Debug, clap::Args)]
@@ -42,37 +42,18 @@ pub struct EquivArguments {
 }
 
 /// Runs `watershed equiv`.
-pub(super) fn run(arguments: &EquivArguments, session: &mut Session) -> Result<Exit, Error> {
+pub(super) fn run(arguments: &EquivArguments, invocation: &mut Invocation) -> Result<Exit, Error> {
     Error::if_any(arguments.second.iter().filter_map(|word| misplaced_option(word)).collect())?;
 
-    let mut programs = [&arguments.first, &arguments.second].map(|files| ProgramOptions {
-        files: files.clone(),
-        compare: arguments.compare.clone(),
-        reading: arguments.reading.clone(),
+    let [settings, other] = [&arguments.first, &arguments.second].map(|files| {
+        let program = ProgramOptions {
+            files: files.clone(),
+            compare: arguments.compare.clone(),
+            reading: arguments.reading.clone(),
+        };
+        invocation.settings(&program, arguments.limits.limits())
     });
-    let limits = arguments.limits.limits();
-    let budget = session.budget(&limits);
-
-    let settings = programs
-        .each_ref()
-        .map(|program| Settings { limits: limits.clone(), ..session.settings(program) });
-    let [first, second] = equiv::load(settings.each_ref())?;
-    let subjects = [session.accept(first)?, session.accept(second)?];
-
-    let requirement =
-        if arguments.refines { EquivRequirement::Refines } else { EquivRequirement::Same };
-    let mut case =
-        EquivCase::decide(&settings[0], subjects, requirement, &budget, &mut session.progress())?;
-
-    // For `replay`, `--compare` asks for confluence, which needs limits on the inputs.
-    if !unlimited_inputs(&case.sides).is_empty() {
-        for program in &mut programs {
-            program.compare = None;
-        }
-    }
-    case.files = programs.each_ref().map(ProgramOptions::names);
-    case.shell_words = programs.each_ref().map(ProgramOptions::shell_words);
-    Ok(session.print_answer(&case))
+    invocation.ask(Equiv { other, refines: arguments.refines }, settings)
 }
 
 /// Returns an error for an option after `--`, where all words are files. Returns `None` if there is

@@ -1,15 +1,13 @@
-//! `watershed expand`: prints the plain program that shorthands stand for.
+//! The arguments of `watershed expand`.
 
-use crate::commands::Exit;
-use crate::session::Session;
-use crate::session::limits::ResourceOptions;
-use crate::session::options::{ProgramOptions, ReadingOptions};
-use questions::Error;
-use questions::load::LoadedProgram;
-use questions::rewrite::print_expanded;
+use crate::invocation::Invocation;
+use crate::invocation::limits::ResourceOptions;
+use crate::invocation::options::{ProgramOptions, ReadingOptions};
 use std::ffi::OsString;
 use std::path::PathBuf;
-use verify::read::{AnalyzedProgram, read_model};
+use watershed::Error;
+use watershed::Exit;
+use watershed::commands::expand::Expand;
 
 /// The arguments of `watershed expand`.
 #[derive(Debug, Clone, clap::Args)]
@@ -30,23 +28,10 @@ pub struct ExpandArguments {
     resources: ResourceOptions,
 }
 
-/// Runs `watershed expand`. All files become one program without includes.
-pub(super) fn run(arguments: &ExpandArguments, session: &mut Session) -> Result<Exit, Error> {
-    arguments.resources.enforce(session);
-
-    let ExpandArguments { files, nodes, constants, include, .. } = arguments.clone();
+/// Runs `watershed expand`.
+pub(super) fn run(arguments: &ExpandArguments, invocation: &mut Invocation) -> Result<Exit, Error> {
+    let ExpandArguments { files, nodes, constants, include, resources } = arguments.clone();
     let reading = ReadingOptions { nodes, constants, include, ..ReadingOptions::default() };
-    let options = ProgramOptions { files, compare: None, reading };
-    let (read, model) = read_model(&options.inputs(), &options.resolve_options());
-    // Unknown inputs are printed as they are.
-    let LoadedProgram { model: AnalyzedProgram { sources, program, .. }, warnings, .. } =
-        LoadedProgram::new(read)?;
-
-    // This command prints only the warnings that `--deny` turns into failures.
-    let denied: Vec<_> =
-        warnings.into_iter().filter(|diagnostic| session.request.denies(diagnostic.code)).collect();
-    session.report(&sources, &denied);
-
-    let text = print_expanded(&program, &model);
-    Ok(session.print_verbatim(&text, Exit::Yes))
+    let program = ProgramOptions { files, compare: None, reading };
+    invocation.ask(Expand, invocation.settings(&program, resources.limits()))
 }

@@ -1,12 +1,11 @@
-//! `watershed explore`: all ultimate models of an instance, by exhaustive search.
+//! The arguments of `watershed explore`.
 
-use crate::commands::Exit;
-use crate::commands::check::{CheckRequest, QuestionOptions};
-use crate::session::Session;
-use crate::session::options::ProgramOptions;
-use questions::Error;
-use questions::check::CheckCommand;
-use verify::Plan;
+use crate::commands::check::QuestionOptions;
+use crate::invocation::Invocation;
+use crate::invocation::options::ProgramOptions;
+use watershed::Error;
+use watershed::Exit;
+use watershed::commands::check::Check;
 
 /// The arguments of `watershed explore`.
 #[derive(Debug, clap::Args)]
@@ -18,8 +17,10 @@ pub struct ExploreArguments {
 }
 
 /// Runs `watershed explore`.
-pub(super) fn run(arguments: &ExploreArguments, session: &mut Session) -> Result<Exit, Error> {
-    let ExploreArguments { program, question } = arguments;
-    CheckRequest::new(CheckCommand::Explore, program, question, Plan::EXPLORE, session)?
-        .run(session)
+pub(super) fn run(
+    arguments: &ExploreArguments,
+    invocation: &mut Invocation,
+) -> Result<Exit, Error> {
+    let (check, settings) = arguments.question.read(&arguments.program, invocation)?;
+    invocation.ask(Check { explores: true, ..check }, settings)
 }

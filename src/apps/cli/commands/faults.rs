@@ -1,30 +1,18 @@
-//! `watershed faults`: which faults a program survives.
-//!
-//! Usually, the answer is a [table](questions::tolerance) of goals by kinds of fault. A program
-//! with `pre` and `post` runs in Molly's synchronous [`rounds`] instead.
+//! The arguments of `watershed faults`.
 
-mod diagnostics;
-mod rounds;
+mod round_options;
 
-use crate::commands::Exit;
-use crate::session::Session;
-use crate::session::console::Verbosity;
-use crate::session::format::PageOptions;
-use crate::session::limits::CaseLimitOptions;
-use crate::session::options::{FaultArguments, ProgramOptions};
-use model::Model;
-use questions::keywords::ToleranceVerdict;
-use questions::series::SeriesUpdate;
-use questions::tolerance::tabulate;
-use questions::tolerance::view::ToleranceCase;
-use questions::{Error, Settings};
-use rounds::RoundOptions;
-use semantics::budget::Budget;
-use syntax::ast::Shorthand;
-use syntax::ast::all_items;
-use syntax::ast::{Declaration, ItemKind};
-use syntax::load::{load, pin_sources};
-use verify::scheduler::SUDDEN_LIMITS;
+use crate::invocation::Invocation;
+use crate::invocation::format::PageOptions;
+use crate::invocation::limits::CaseLimitOptions;
+use crate::invocation::options::{FaultArguments, ProgramOptions};
+use round_options::RoundOptions;
+use watershed::Error;
+use watershed::Exit;
+use watershed::commands::faults::FaultTable;
+use watershed::commands::rounds::asks_for_rounds;
+use watershed::session::Verbosity;
+use watershed::settings::FaultOptions;
 
 /// The arguments of `watershed faults`.
 #[derive(Debug, clap::Args)]
@@ -59,95 +47,28 @@ pub struct FaultsArguments {
     limits: CaseLimitOptions,
 }
 
-impl FaultsArguments {
-    /// Returns whether the goal of `pre` and `post` is asked for, if the program has it.
-    fn selects_specification(&self) -> bool {
-        self.property.is_empty() || self.property.iter().any(|it| rounds::names_specification(it))
-    }
-}
-
 /// Replaces the help for a kind of fault, whose default differs from that of `check`.
 fn describe(option: clap::Arg, faults: &str) -> clap::Arg {
     option.help(format!("Maximum number of {faults}")).long_help(None)
 }
 
 /// Runs `watershed faults`.
-pub(super) fn run(arguments: &FaultsArguments, session: &mut Session) -> Result<Exit, Error> {
-    let limits = arguments.limits.limits();
-    let budget = session.budget(&limits);
-    let mut settings = Settings { limits, ..session.settings(&arguments.program) };
-    if arguments.rounds != RoundOptions::default() {
-        return rounds::run(arguments, settings, &budget, session);
-    }
-
-    let loaded = load(&settings.inputs);
-    if loaded.has_unreadable_file() {
-        return Err((loaded.sources, loaded.diagnostics).into());
-    }
-    pin_sources(&mut settings.inputs, &loaded.sources);
-
-    if arguments.selects_specification()
-        && is_written_for_rounds(&Model::resolve(&loaded, &settings.options))
-    {
-        rounds::run(arguments, settings, &budget, session)
-    } else {
-        run_table(arguments, settings, &budget, session)
-    }
-}
-
-/// A program with only one of `pre` and `post` has probably misspelled the other, unless it has
-/// goals of its own.
-fn is_written_for_rounds(model: &Model) -> bool {
-    let [has_pre, has_post] = ["pre", "post"].map(|name| model.has_relation(name));
-    let has_goals = all_items(&model.parsed).any(|item| match &item.kind {
-        ItemKind::Declaration(
-            Declaration::Output(_)
-            | Declaration::Outcomes(_)
-            | Declaration::Property(..)
-            | Declaration::Converge(..),
-        ) => true,
-        ItemKind::Rule(rule) => matches!(rule.shorthand, Some(Shorthand::Property(_))),
-        _ => false,
-    });
-    if has_goals { has_pre && has_post } else { has_pre || has_post }
-}
-
-fn run_table(
-    arguments: &FaultsArguments,
-    mut settings: Settings,
-    budget: &Budget,
-    session: &mut Session,
-) -> Result<Exit, Error> {
-    settings.options.faults = arguments.faults.limits_or(1)?;
+pub(super) fn run(arguments: &FaultsArguments, invocation: &mut Invocation) -> Result<Exit, Error> {
+    let mut settings = invocation.settings(&arguments.program, arguments.limits.limits());
     settings.properties.clone_from(&arguments.property);
-    let subject = session.accept(settings.load()?)?;
-
-    let files = &arguments.program.names();
-    let shell_words = &arguments.program.shell_words();
-    let shows_traces = session.verbosity == Verbosity::Verbose;
-
-    let mut show_progress = session.progress();
-    let table = tabulate(&settings, subject, budget, &mut |update| match update {
-        SeriesUpdate::Progress(progress) => show_progress(progress),
-        SeriesUpdate::Started(faults, table) => {
-            session.output().open_goals = Some(format!("the runs with {faults}"));
-            set_fallback(&ToleranceCase { files, shell_words, shows_traces, table }, session);
-        }
-    })?;
-    drop(show_progress);
-
-    session.report(&table.model.sources, &table.warnings);
-    Ok(session.print_answer(&ToleranceCase { files, shell_words, shows_traces, table: &table }))
-}
-
-/// Hands the table so far to the watchdog, which prints it if it has to end the command.
-fn set_fallback(case: &ToleranceCase<'_>, session: &Session) {
-    if case.table.verdict() == ToleranceVerdict::Counterexample {
-        session.set_fallback(&ToleranceCase { table: &case.table.stopped_at(None), ..*case });
-        return;
+    if arguments.rounds == RoundOptions::default() && !asks_for_rounds(&mut settings)? {
+        settings.options.faults = arguments.faults.limits_or(1);
+        let shows_traces = invocation.session.request.verbosity == Verbosity::Verbose;
+        return invocation.ask(FaultTable { shows_traces }, settings);
     }
-    for bound in SUDDEN_LIMITS {
-        let table = &case.table.stopped_at(Some(bound));
-        session.set_partial_fallback(&ToleranceCase { table, ..*case }, bound);
-    }
+
+    // Rounds refuse the options for these faults, even with the number 0.
+    let given = &arguments.faults;
+    settings.options.faults = FaultOptions {
+        omissions: given.omissions.is_some().into(),
+        restarts: given.restarts.is_some().into(),
+        duplications: given.duplications.is_some().into(),
+        ..given.limits_or(0)
+    };
+    invocation.ask(arguments.rounds.command(), settings)
 }

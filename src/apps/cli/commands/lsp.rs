@@ -1,14 +1,15 @@
 //! `watershed lsp`: the language server for editors.
 
-use crate::commands::Exit;
-use crate::session::Session;
-use crate::session::limits::WorkerLimitOptions;
+use crate::invocation::Invocation;
+use crate::invocation::limits::WorkerLimitOptions;
 use clap::Args;
-use dedalus::diagnostic::{Diagnostic, codes};
 use lsp::worker;
 use lsp::worker::AnalysisWorker;
-use questions::Error;
 use std::io::{BufReader, IsTerminal as _};
+use watershed::Error;
+use watershed::Exit;
+use watershed::codes;
+use watershed::syntax::diagnostic::Diagnostic;
 
 /// The arguments of `watershed lsp`.
 #[derive(Debug, Clone, Args)]
@@ -25,19 +26,20 @@ pub struct LspArguments {
 
 /// Runs `watershed lsp` until the editor ends the session.
 #[expect(clippy::disallowed_methods, reason = "the editor reads standard output")]
-pub(super) fn run(arguments: &LspArguments, session: &mut Session) -> Result<Exit, Error> {
+pub(super) fn run(arguments: &LspArguments, invocation: &mut Invocation) -> Result<Exit, Error> {
     if arguments.analyze {
         // This tells the watchdog the limits.
-        session.budget(&arguments.limits.limits());
+        invocation.session.budget(&invocation.limit(arguments.limits.limits()));
         let Ok(analysis) = worker::answer(&mut std::io::stdin()) else {
             return Ok(Exit::Invalid);
         };
-        return Ok(session.print_verbatim(&analysis, Exit::Yes));
+        return Ok(invocation.session.print(&analysis, Exit::Yes));
     }
 
     if std::io::stdin().is_terminal() {
-        session.print_note(
-            "Editors start this command. It reads messages of the Language Server Protocol.\n",
+        invocation.session.note(
+            "Editors start this command. It reads messages of the Language Server Protocol.\n"
+                .into(),
         );
     }
     let io_error =

@@ -1,12 +1,13 @@
 //! `watershed man`: the manual page of the tool or of a command, from the same definitions as
 //! `--help`.
 
-use crate::commands::Exit;
-use crate::session::Session;
+use crate::invocation::Invocation;
 use clap::Args;
 use clap_mangen::Man;
-use dedalus::diagnostic::{Diagnostic, codes};
-use questions::Error;
+use watershed::Error;
+use watershed::Exit;
+use watershed::codes;
+use watershed::syntax::diagnostic::Diagnostic;
 
 /// The arguments of `watershed man`.
 #[derive(Debug, Clone, Args)]
@@ -18,7 +19,7 @@ pub struct ManArguments {
 }
 
 /// Runs `watershed man`.
-pub(super) fn run(arguments: &ManArguments, session: &mut Session) -> Result<Exit, Error> {
+pub(super) fn run(arguments: &ManArguments, invocation: &mut Invocation) -> Result<Exit, Error> {
     let mut tool = super::command();
     tool.build();
     let command = match &arguments.command {
@@ -30,7 +31,7 @@ pub(super) fn run(arguments: &ManArguments, session: &mut Session) -> Result<Exi
 
     let mut page = Vec::new();
     Man::new(command).render(&mut page).expect("writing to memory does not fail");
-    Ok(session.print_verbatim(&String::from_utf8_lossy(&page), Exit::Yes))
+    Ok(invocation.session.print(&String::from_utf8_lossy(&page), Exit::Yes))
 }
 
 fn unknown_command(tool: &clap::Command, name: &str) -> Diagnostic {

@@ -6,20 +6,21 @@
 
 pub(super) mod answer;
 
-use crate::commands::Exit;
-use crate::session::Session;
-use crate::session::limits::WorkerLimitOptions;
-use crate::session::options::{FaultArguments, ProgramOptions, ReadingOptions};
+use crate::invocation::Invocation;
+use crate::invocation::limits::WorkerLimitOptions;
+use crate::invocation::options::{FaultArguments, ProgramOptions, ReadingOptions};
 use clap::Args;
-use dedalus::diagnostic::{Diagnostic, codes};
-use questions::Error;
 use serde_json::json;
 use std::ffi::OsString;
 use std::io::{self, IsTerminal as _};
 use std::net::{Ipv4Addr, TcpListener};
 use std::process::{Command, Stdio};
-use syntax::load::{SourceInput, load};
-use syntax::ready_made::is_ready_made;
+use watershed::Error;
+use watershed::Exit;
+use watershed::codes;
+use watershed::syntax::diagnostic::Diagnostic;
+use watershed::syntax::load::{SourceInput, load};
+use watershed::syntax::ready_made::is_ready_made;
 use web::page::EXAMPLE;
 use web::server::WebServer;
 
@@ -50,22 +51,23 @@ pub struct ServeArguments {
 }
 
 /// Runs `watershed serve` until a signal ends it.
-pub(super) fn run(arguments: &ServeArguments, session: &mut Session) -> Result<Exit, Error> {
+pub(super) fn run(arguments: &ServeArguments, invocation: &mut Invocation) -> Result<Exit, Error> {
     let ServeArguments { port, limits, .. } = arguments;
-    let budget = session.budget(&limits.limits());
     let limit_options = limits.arguments();
     if arguments.answer {
-        return Ok(answer::run(&limit_options, &budget, session));
+        // The limits include the wait for the request.
+        invocation.session.budget(&invocation.limit(limits.limits()));
+        return Ok(answer::run(&limit_options, invocation));
     }
 
     let ServeArguments { files, compare, reading, faults, .. } = arguments.clone();
     let program = faults.apply(&ProgramOptions { files, compare, reading })?;
     let start = json!({
         "files": read_files(&program)?,
-        "following": program.names().get(1..).unwrap_or_default(),
+        "following": program.settings().names().get(1..).unwrap_or_default(),
         "options": page_options(arguments),
     });
-    serve(arguments, start.to_string(), &limit_options, session).map_err(|error| {
+    serve(arguments, start.to_string(), &limit_options, invocation).map_err(|error| {
         let message = format!("cannot serve on 127.0.0.1:{port}: {error}");
         let help = "use another port, or `--port 0` for any free port";
         Diagnostic::new(codes::CANNOT_SERVE, message).help(help).into()
@@ -98,7 +100,7 @@ fn read_files(program: &ProgramOptions) -> Result<Vec<(String, String)>, Error> 
     if program.files.is_empty() {
         return Ok(vec![("example.ded".to_string(), EXAMPLE.to_string())]);
     }
-    let mut inputs = program.inputs();
+    let mut inputs = program.settings().inputs;
     inputs.retain(|input| !matches!(input, SourceInput::Constant(_)));
     let loaded = load(&inputs);
 
@@ -117,7 +119,7 @@ fn serve(
     arguments: &ServeArguments,
     start: String,
     limit_options: &[String],
-    session: &mut Session,
+    invocation: &mut Invocation,
 ) -> io::Result<Exit> {
     let worker_arguments = ["serve", "--answer", "--color=never"]
         .into_iter()
@@ -131,11 +133,11 @@ fn serve(
     let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, arguments.port))?;
     let address = format!("http://{}/", listener.local_addr()?);
 
-    let exit = session.print(&format!("{address}\n"), Exit::Yes);
+    let exit = invocation.session.print(&format!("{address}\n"), Exit::Yes);
     if exit != Exit::Yes {
         return Ok(exit);
     }
-    session.print_note("Open this address in your browser. Ctrl-C stops the server.\n");
+    invocation.session.note("Open this address in your browser. Ctrl-C stops the server.\n".into());
     if !arguments.no_open && io::stdout().is_terminal() {
         open_browser(&address);
     }

@@ -1,28 +1,15 @@
-//! `watershed test`: checks programs against the answers that they state in comments.
-//!
-//! Each file is a program of its own, together with the files that it includes. Directories are
-//! searched for `*.ded` files. The programs in a directory may include each other.
+//! The arguments of `watershed test`.
 
-mod answer;
-mod checked;
-pub mod examine;
-mod expectation;
-mod faults;
-
-use crate::commands::Exit;
-use crate::session::Session;
-use crate::session::format::Format;
-use crate::session::limits::CaseLimitOptions;
-use answer::TestAnswer;
-use dedalus::diagnostic::{Diagnostic, codes};
-use dedalus::files;
-use examine::test_program;
-use questions::Error;
-use semantics::budget::Bound;
+use crate::invocation::Invocation;
+use crate::invocation::format;
+use crate::invocation::limits::CaseLimitOptions;
+use crate::invocation::options::ProgramOptions;
 use std::ffi::OsString;
-use std::path::{Path, PathBuf};
-use std::time::Instant;
-use syntax::load::SourceInput;
+use watershed::Error;
+use watershed::Exit;
+use watershed::commands::test::Test;
+use watershed::session::Format;
+use watershed::settings::Settings;
 
 /// The arguments of `watershed test`.
 #[derive(Debug, clap::Args)]
@@ -36,7 +23,7 @@ pub struct TestArguments {
     #[arg(required = true, value_name = "FILE")]
     files: Vec<OsString>,
     /// Output format
-    #[arg(long, default_value = "text", value_parser = Format::parser([Format::Sarif]))]
+    #[arg(long, default_value = "text", value_parser = format::parser([Format::Sarif]))]
     format: Format,
     #[command(flatten)]
     limits: CaseLimitOptions,
@@ -46,93 +33,8 @@ pub struct TestArguments {
 }
 
 /// Runs `watershed test`.
-pub fn run(arguments: &TestArguments, session: &mut Session) -> Result<Exit, Error> {
-    let limits = arguments.limits.limits();
-    let files = find_programs(&arguments.files)?;
-    let directories = arguments.files.iter().map(PathBuf::from).filter(|path| path.is_dir());
-    let includes: Vec<SourceInput> = directories.map(SourceInput::Includes).collect();
-
-    let names = arguments.files.iter().map(|file| file.to_string_lossy().into_owned()).collect();
-    let mut answer = TestAnswer { names, ..TestAnswer::default() };
-    for file in &files {
-        tracing::debug!(?file, "testing a program");
-        // Each program gets the whole time limit.
-        let budget = session.budget_from(&limits, Instant::now());
-        let report =
-            test_program(file, &includes, &budget, limits.search_options(), !arguments.no_theorems);
-        session.report(&report.sources, &report.malformed);
-        session.report(&report.sources, &report.warnings);
-        answer.add(&report);
-
-        if report.bound == Some(Bound::Interrupt) {
-            answer.overriding_exit = Some(Exit::Interrupted);
-            break;
-        }
-        if !report.malformed.is_empty() {
-            answer.overriding_exit = Some(Exit::Invalid);
-        }
-    }
-
-    let expects_nothing = answer.programs.iter().all(|program| program.expectations == 0);
-    if answer.overriding_exit.is_none() && expects_nothing {
-        // If a program has errors, the table lists them, and that is explanation enough.
-        if answer.programs.iter().all(|program| program.failures.is_empty()) {
-            session.report_without_span(&[nothing_expected()]);
-        }
-        answer.overriding_exit = Some(Exit::Invalid);
-    }
-    Ok(session.print_answer(&answer))
-}
-
-fn nothing_expected() -> Diagnostic {
-    Diagnostic::new(codes::NOTHING_EXPECTED, "none of the programs states an expected answer")
-        .help("add a comment with the expected answer to the program: `// expect: confluent`")
-}
-
-/// Returns the programs to test. The programs of a directory are sorted by name.
-fn find_programs(arguments: &[OsString]) -> Result<Vec<PathBuf>, Box<Diagnostic>> {
-    let mut files = Vec::new();
-    for argument in arguments {
-        let path = Path::new(argument);
-        if path.is_dir() {
-            collect_programs(path, &mut files).map_err(|error| {
-                let message = format!("cannot read the directory `{}`: {error}", path.display());
-                Box::new(Diagnostic::new(codes::CANNOT_READ, message))
-            })?;
-        } else if argument == "-" || path.exists() {
-            files.push(path.to_path_buf());
-        } else {
-            let message = format!("there is no program or directory `{}`", path.display());
-            return Err(Box::new(Diagnostic::new(codes::CANNOT_READ, message)));
-        }
-    }
-    Ok(files)
-}
-
-/// Adds the `*.ded` files below a directory to `files`, sorted. Symbolic links to directories are
-/// not followed, and the directories of other tools are left out.
-pub fn collect_programs(directory: &Path, files: &mut Vec<PathBuf>) -> std::io::Result<()> {
-    let mut pending = vec![directory.to_path_buf()];
-    let mut programs = Vec::new();
-    while let Some(directory) = pending.pop() {
-        for path in files::entries(&directory)? {
-            if path.is_dir() && !path.is_symlink() {
-                if !is_of_other_tool(&path) {
-                    pending.push(path);
-                }
-            } else if path.extension().is_some_and(|extension| extension == "ded") {
-                programs.push(path);
-            }
-        }
-    }
-
-    programs.sort_unstable();
-    files.append(&mut programs);
-    Ok(())
-}
-
-/// Returns whether a directory is a Python environment or a cache, such as Cargo's `target`. These
-/// can have copies of programs, for example of the examples in our wheel.
-fn is_of_other_tool(directory: &Path) -> bool {
-    ["pyvenv.cfg", "CACHEDIR.TAG"].iter().any(|marker| directory.join(marker).exists())
+pub(super) fn run(arguments: &TestArguments, invocation: &mut Invocation) -> Result<Exit, Error> {
+    let files = ProgramOptions::of_files(arguments.files.clone());
+    let settings = invocation.settings(&files, arguments.limits.limits());
+    invocation.ask(Test, Settings { theorems: !arguments.no_theorems, ..settings })
 }

@@ -1,12 +1,12 @@
 //! What each command does not support, and why.
 //!
 //! A command refuses a program that uses a construct in its [`Unsupported`] list, because ignoring
-//! the construct would change the answer. The table in `docs/interface.md` is generated from
-//! [`ALL`], and a test runs each command with each [`Construct`].
+//! the construct would change the answer. A test generates the table in `docs/interface.md` from
+//! these lists, and runs each command with each [`Construct`].
 
 use super::Program;
 use super::environment::EnvironmentKeyword;
-use crate::diagnostic::{Diagnostic, codes};
+use crate::diagnostic::{Code, Diagnostic, codes};
 use crate::source::Span;
 
 /// A part of the language that some command does not support.
@@ -29,15 +29,6 @@ impl Construct {
             Construct::Drift => "`drift`".to_string(),
         }
     }
-
-    /// Returns the code of the error.
-    pub fn code(self) -> codes::Code {
-        match self {
-            Construct::Word(_) => codes::UNSUPPORTED_WORD,
-            Construct::Serial => codes::FAULT_PARAMETERS,
-            Construct::Drift => codes::UNDRIVABLE,
-        }
-    }
 }
 
 /// What a command or an option does not support.
@@ -45,8 +36,8 @@ impl Construct {
 pub struct Unsupported {
     /// The command or the option, as the subject of a sentence.
     pub subject: &'static str,
-    /// Groups of constructs that it rejects, each with the reason.
-    pub constructs: &'static [(&'static [Construct], &'static str)],
+    /// Groups of constructs that it rejects, each with the code of the error and the reason.
+    pub constructs: &'static [(&'static [Construct], Code, &'static str)],
     /// What to do instead.
     pub instead: &'static str,
 }
@@ -61,13 +52,14 @@ impl Unsupported {
 
     /// Returns `None` if the construct is supported.
     fn error_for(&self, construct: Construct, span: Option<Span>) -> Option<Diagnostic> {
-        let (_, reason) = self.constructs.iter().find(|(group, _)| group.contains(&construct))?;
+        let &(_, code, reason) =
+            self.constructs.iter().find(|(group, ..)| group.contains(&construct))?;
         let message = format!("{} does not support {}", self.subject, construct.name());
         let error = match span {
-            Some(span) => Diagnostic::at(construct.code(), span, message, "not supported here"),
-            None => Diagnostic::new(construct.code(), message),
+            Some(span) => Diagnostic::at(code, span, message, "not supported here"),
+            None => Diagnostic::new(code, message),
         };
-        Some(error.help(*reason).help(self.instead))
+        Some(error.help(reason).help(self.instead))
     }
 }
 
@@ -93,33 +85,31 @@ const HISTORY: Construct = Construct::Word(EnvironmentKeyword::History);
 const REACHABLE: Construct = Construct::Word(EnvironmentKeyword::Reachable);
 const RESTARTED: Construct = Construct::Word(EnvironmentKeyword::Restarted);
 const CRASHED: Construct = Construct::Word(EnvironmentKeyword::Crashed);
-const WORDS: &[Construct] = &[TIMER, MAY, MUST, HISTORY, REACHABLE, RESTARTED, CRASHED];
+
+/// All words that describe the environment of a protocol.
+pub const WORDS: &[Construct] = &[TIMER, MAY, MUST, HISTORY, REACHABLE, RESTARTED, CRASHED];
 
 /// What `faults` rejects in synchronous rounds.
 pub const ROUNDS: Unsupported = Unsupported {
     subject: "`faults` with `pre` and `post`",
     constructs: &[
-        (&[Construct::Serial], "each round delivers all of the previous round's messages at once"),
+        (
+            &[Construct::Serial],
+            codes::FAULT_PARAMETERS,
+            "each round delivers all of the previous round's messages at once",
+        ),
         (
             &[TIMER, MAY, MUST, RESTARTED],
+            codes::UNSUPPORTED_WORD,
             "synchronous runs differ only in message loss and crashes",
         ),
         (
             &[HISTORY, REACHABLE, CRASHED],
+            codes::UNSUPPORTED_WORD,
             "a specification for rounds reads `r(X)@k` and `crash` instead, and has no `#`",
         ),
     ],
     instead: "write the specification as `finally` properties, for which `faults` needs no rounds",
-};
-
-/// What `flow` rejects if it derives its graph from a program.
-pub const FLOW: Unsupported = Unsupported {
-    subject: "`flow`",
-    constructs: &[(
-        WORDS,
-        "the labels of Blazes describe streams of messages, without timers, faults or properties",
-    )],
-    instead: "annotate the components in the YAML file, or use `coordinate`",
 };
 
 /// What `run --semantics stratified` rejects.
@@ -127,17 +117,8 @@ pub const STRATIFIED: Unsupported = Unsupported {
     subject: "`run --semantics stratified`",
     constructs: &[(
         &[TIMER, MAY, MUST],
+        codes::UNSUPPORTED_WORD,
         "the stratified model has no steps in which a timer could fire or an input could arrive",
     )],
     instead: "run the program without `--semantics`",
 };
-
-/// What `drive` rejects.
-pub const DRIVE: Unsupported = Unsupported {
-    subject: "`drive`",
-    constructs: &[(&[Construct::Drift], "real nodes take no idle steps that could be counted")],
-    instead: "compare the durations of timers, as in `timer lease < takeover`",
-};
-
-/// The lists of all commands and options that have one. The others support every construct.
-pub const ALL: &[&Unsupported] = &[&ROUNDS, &FLOW, &STRATIFIED, &DRIVE];

@@ -10,21 +10,18 @@
 //! | 03 | `locations.rs` | locations |
 //! | 04 | `rules.rs` | unbound variables, time and stratification |
 //! | 05 | `network.rs` | facts and the network |
-//! | 06 | `usage.rs` | options, files, checkpoints, and searches on several machines |
+//! | 06 | `usage.rs` | options and files |
 //! | 07 | `runs.rs` | schedules, witnesses, and what a search reveals about a program |
 //! | 08 | `runtime.rs` | runtime errors |
 //! | 09 | `faults.rs` | fault injection |
-//! | 10 | `flow.rs` | the component graphs of `flow` |
 //! | 12 | `unknowns.rs` | unknown inputs |
-//! | 14 | `coordination.rs` | coordination |
-//! | 15 | `artifacts.rs` | the published results that `reproduce` checks |
-//! | 16 | `pictures.rs` | pictures and traces of runs |
 //! | 17 | `lattices.rs` | lattices |
 //! | 18 | `shorthands.rs` | keys, seals, tables and other shorthands |
-//! | 19 | `logs.rs` | real systems: logs and adapters |
-//! | 20 | `serving.rs` | the web page of `serve` |
 //! | 21 | `environment.rs` | timers, inputs, history, observers and roles |
 //! | 22 | `premises.rs` | assumptions and lemmas |
+//!
+//! The papers' tools, `conform`, `drive` and the library define their codes themselves, so that a
+//! new message there rebuilds nothing here. The library [`register`]s them.
 //!
 //! # Adding a code
 //!
@@ -40,75 +37,72 @@
 //!
 //!    Only `\n` starts a new line of output, whereas a `\` at the end of a line just continues the
 //!    literal. Write `unsure:` and `sure:` if the first example may be intended. An error that
-//!    replaces a warning names it after its own code, as in `"E0210" | "W0201"`.
+//!    replaces a warning names it after its own code, as in `"E0210" | "W0201"`. A warning that
+//!    cannot change what an answer means ends with `, remark`.
 //! 2. Report it with [`Diagnostic::at`](super::Diagnostic::at) and `codes::DECLARED_TWICE`. If a
-//!    warning cannot change what an answer means, add it to [`REMARKS`]. If a program with an
-//!    error still has a meaning, add that error to [`SLIPS`].
+//!    program with an error still has a meaning, add that error to [`SLIPS`].
 //! 3. Test it. For the subjects 02 to 05 and 18, and for syntax errors, this crate's tests already
 //!    check that the first example gets the code and the second does not. Other codes need a test
 //!    of their own.
-//! 4. Regenerate the list of codes in `docs/reference.md` from [`TABLE`], with
+//! 4. Regenerate the list of codes in `docs/reference.md` from [`table`], with
 //!    `WATERSHED_BLESS=1 cargo test --test system the_book_lists`.
 //!
 //! A new subject also needs a `mod`, a `pub use`, and a line in [`SUBJECTS`].
 
 use super::Severity;
 use serde::{Deserialize, Deserializer, Serialize};
+use std::sync::OnceLock;
 
 /// Defines a constant for each entry, and lists the entries in `ENTRIES`.
-macro_rules! codes {
-    ($($name:ident = $code:literal $(| $retired:literal)*, $title:literal, $text:literal;)*) => {
+#[macro_export]
+macro_rules! define_codes {
+    ($visibility:vis const ENTRIES; $(
+        $name:ident = $code:literal $(| $retired:literal)*, $title:literal, $text:literal
+        $(, $kind:ident)?;
+    )*) => {
         $(
             #[doc = $title]
-            pub const $name: super::Code = super::Code($code);
+            pub const $name: $crate::diagnostic::Code = $crate::diagnostic::Code($code);
         )*
 
-        pub(super) const ENTRIES: &[super::CodeEntry] = &[$(super::CodeEntry {
-            code: super::Code($code),
-            retired: &[$($retired),*],
-            title: $title,
-            explanation: $text,
-        }),*];
+        /// The codes of this module.
+        $visibility const ENTRIES: &[$crate::diagnostic::codes::CodeEntry] = &[$(
+            $crate::diagnostic::codes::CodeEntry {
+                code: $name,
+                retired: &[$($retired),*],
+                title: $title,
+                explanation: $text,
+                is_remark: !stringify!($($kind)?).is_empty(),
+            }
+        ),*];
     };
 }
 
-mod artifacts;
-mod coordination;
 mod environment;
 mod faults;
-mod flow;
 mod lattices;
 mod locations;
-mod logs;
 mod names;
 mod network;
-mod pictures;
 mod premises;
 mod rules;
 mod runs;
 mod runtime;
-mod serving;
 mod shorthands;
 mod syntax;
 mod unknowns;
 mod usage;
 
-pub use artifacts::*;
-pub use coordination::*;
 pub use environment::*;
 pub use faults::*;
-pub use flow::*;
 pub use lattices::*;
 pub use locations::*;
-pub use logs::*;
 pub use names::*;
 pub use network::*;
-pub use pictures::*;
 pub use premises::*;
 pub use rules::*;
 pub use runs::*;
 pub use runtime::*;
-pub use serving::*;
 pub use shorthands::*;
 pub use syntax::*;
 pub use unknowns::*;
@@ -132,9 +126,9 @@ impl Code {
     }
 
     /// Returns whether a diagnostic with this code is printed even if the user asks for the verdict
-    /// only. This holds for all but the [`REMARKS`].
+    /// only. This holds for all but [remarks](CodeEntry::is_remark).
     pub fn is_essential(self) -> bool {
-        !REMARKS.contains(&self)
+        !entry(self.0).is_some_and(|entry| entry.is_remark)
     }
 
     /// Returns whether this is a *slip*: an error in a program that has a meaning, although hardly
@@ -181,8 +175,8 @@ pub fn lint(text: &str) -> Option<Code> {
 
 fn entry(text: &str) -> Option<&'static CodeEntry> {
     let is_named = |name: &&str| name.eq_ignore_ascii_case(text);
-    let current = TABLE.iter().find(|entry| is_named(&entry.code.0));
-    current.or_else(|| TABLE.iter().find(|entry| entry.retired.iter().any(is_named)))
+    let current = table().find(|entry| is_named(&entry.code.0));
+    current.or_else(|| table().find(|entry| entry.retired.iter().any(is_named)))
 }
 
 /// The [slips](Code::is_slip). They do not stop lowering, and `model` decides at its end which of
@@ -209,27 +203,6 @@ pub const SLIPS: &[Code] = &[
     IDLE_SWITCH_VALUE,
 ];
 
-/// The warnings that cannot change what an answer means, because they are about its cost, its
-/// presentation or the style of the program. `--quiet` hides only these.
-const REMARKS: &[Code] = &[
-    ALLOWS_NOTHING,
-    SYNCHRONOUS_RULE,
-    SUFFIX_IN_BODY,
-    DECLARED_TWICE,
-    NOT_DISTRIBUTED,
-    NEVER_QUIET,
-    SENT_FOR_EVER,
-    INFINITE_STEP,
-    INFINITE_STATES,
-    WHY_NOT,
-    SEAL_WITHOUT_EFFECT,
-    RESULTS_DIFFER,
-    NOTHING_TO_DRAW,
-    NO_RUN,
-    CANNOT_PROVE,
-    NOT_TRANSLATED,
-];
-
 /// A code with what `watershed explain` says about it.
 #[derive(Debug, Clone, Copy)]
 pub struct CodeEntry {
@@ -242,6 +215,9 @@ pub struct CodeEntry {
     pub title: &'static str,
     /// The explanation, which ends with two examples.
     pub explanation: &'static str,
+    /// Whether this is a warning that cannot change what an answer means, because it is about its
+    /// cost, its presentation or the style of the program. `--quiet` hides only these.
+    pub is_remark: bool,
 }
 
 const SUBJECTS: &[&[CodeEntry]] = &[
@@ -254,40 +230,23 @@ const SUBJECTS: &[&[CodeEntry]] = &[
     runs::ENTRIES,
     runtime::ENTRIES,
     faults::ENTRIES,
-    flow::ENTRIES,
     unknowns::ENTRIES,
-    coordination::ENTRIES,
-    artifacts::ENTRIES,
-    pictures::ENTRIES,
     lattices::ENTRIES,
     shorthands::ENTRIES,
-    logs::ENTRIES,
-    serving::ENTRIES,
     environment::ENTRIES,
     premises::ENTRIES,
 ];
 
-/// All codes, grouped by subject.
-pub const TABLE: &[CodeEntry] = &{
-    // This is `SUBJECTS.concat()`, but a constant can use neither that nor `for`.
-    let mut table = [SUBJECTS[0][0]; count_entries(SUBJECTS)];
-    let mut filled = 0;
-    let mut subject = 0;
-    while subject < SUBJECTS.len() {
-        let mut entry = 0;
-        while entry < SUBJECTS[subject].len() {
-            table[filled] = SUBJECTS[subject][entry];
-            filled += 1;
-            entry += 1;
-        }
-        subject += 1;
-    }
-    table
-};
+/// The codes that the crates above this one define.
+static REGISTERED: OnceLock<&[&[CodeEntry]]> = OnceLock::new();
 
-const fn count_entries(subjects: &[&[CodeEntry]]) -> usize {
-    match subjects {
-        [] => 0,
-        [first, rest @ ..] => first.len() + count_entries(rest),
-    }
+/// Adds the codes of other crates to the [`table`]. Only the first call has an effect.
+pub fn register(subjects: &'static [&'static [CodeEntry]]) {
+    REGISTERED.get_or_init(|| subjects);
+}
+
+/// Iterates over all codes, grouped by subject.
+pub fn table() -> impl Iterator<Item = &'static CodeEntry> {
+    let registered = REGISTERED.get().copied().unwrap_or_default();
+    SUBJECTS.iter().chain(registered).copied().flatten()
 }

@@ -21,8 +21,6 @@ use verify::Verdict;
 /// The result of the search for a rewrite, with the program that it is about.
 #[derive(Debug)]
 pub struct CoordinateCase<'a> {
-    /// The arguments that name the program to another command, quoted for a shell.
-    pub shell_words: &'a [String],
     /// The texts of the files.
     pub sources: &'a SourceMap,
     /// The program without a plan.

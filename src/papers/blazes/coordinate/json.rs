@@ -178,7 +178,7 @@ impl CoordinateObject {
             text: answer.text.clone(),
         };
 
-        if let Some(case) = answer.rewrites(&[]) {
+        if let Some(case) = answer.rewrites() {
             object.add_rewrites(&case);
         }
         if let Some(searched) = &answer.declarations {

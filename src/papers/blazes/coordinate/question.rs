@@ -10,10 +10,11 @@ use super::{
     CoordinateAnswer, Coordinated, PlanCriteria, PlanResult, PlanRobustness, Prices,
     check_full_rewrite, check_robustness, check_without_plan, find_rewrite,
 };
+use crate::codes;
 use crate::keywords::CoordinateVerdict;
 use classifier::Class;
 use classifier::safety::Instability;
-use dedalus::diagnostic::{Diagnostic, codes};
+use dedalus::diagnostic::Diagnostic;
 use dedalus::program::{Feature, Program};
 use dedalus::schedule::parse::parse_fact;
 use explorer::reduction::Reductions;
@@ -102,7 +103,7 @@ impl Coordination {
         if !self.coverage.untested.is_empty() {
             return CoordinateVerdict::Vacuous;
         }
-        let of_rewrites = self.rewrites(&[]).map(|case| case.verdict());
+        let of_rewrites = self.rewrites().map(|case| case.verdict());
         match (self.declarations.as_ref().map(|answer| &answer.result), of_rewrites) {
             (_, Some(verdict @ (CoordinateVerdict::Found | CoordinateVerdict::Unneeded))) => {
                 verdict
@@ -128,12 +129,11 @@ impl Coordination {
         }
     }
 
-    /// Returns the search for a rewrite, if there was one. `shell_words` name the program.
-    pub fn rewrites<'a>(&'a self, shell_words: &'a [String]) -> Option<CoordinateCase<'a>> {
+    /// Returns the search for a rewrite, if there was one.
+    pub fn rewrites(&self) -> Option<CoordinateCase<'_>> {
         let Rewrites { program, answered, full, robustness, fragile_plan } =
             self.rewrites.as_deref()?;
         Some(CoordinateCase {
-            shell_words,
             sources: &self.model.sources,
             program,
             class: self.model.analysis.classification.class,
@@ -380,7 +380,7 @@ impl Coordination {
         let before = rewrites.answered.before.clone();
         self.rewrites = Some(Arc::new(rewrites));
 
-        let chosen = self.rewrites(&[]).and_then(|case| case.chosen());
+        let chosen = self.rewrites().and_then(|case| case.chosen());
         self.text = chosen.map(|chosen| chosen.trial.text.clone());
         if self.verdict() == CoordinateVerdict::Unneeded {
             self.text =

@@ -188,15 +188,8 @@ pub(super) fn check_plan(
 
     // The stratified model is what the program means, whichever rules it leaves idle.
     if trial.failure.is_none() && !matches!(aim, Aim::Stratified(_)) {
-        let case = CheckCase::new(
-            CheckCommand::Check,
-            &[],
-            &[],
-            &read.sources,
-            &program,
-            &analysis,
-            &answer,
-        );
+        let case =
+            CheckCase::new(CheckCommand::Check, &[], &read.sources, &program, &analysis, &answer);
         trial.failure = disabled_protocol(subject.program, &case, budget, options);
     }
     if trial.failure.is_none() {

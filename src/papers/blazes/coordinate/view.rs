@@ -1,4 +1,4 @@
-//! The answer of `coordinate`: a document, and the program with the document as comments above it.
+//! The answer of `coordinate`, as a document.
 
 pub(super) mod declarations;
 mod rewrites;
@@ -8,33 +8,18 @@ use crate::keywords::CoordinateVerdict;
 use questions::rewrite::new_lines;
 use questions::view::{self, coverage};
 use render::document::{Block, Document, DocumentPart, Headline, PartVisibility};
-use render::style::{Style, Tone};
-use render::terminal;
-use std::fmt::Write as _;
+use render::style::Tone;
 use verify::read::AnalyzedProgram;
-
-/// Returns the program that the answer recommends, with the answer as comments above it.
-pub fn program(answer: &Coordination, shell_words: &[String], is_verbose: bool) -> String {
-    let style = Style { color: false, width: 120 - "// ".len() };
-    let mut text = String::new();
-    for line in terminal::print(&document(answer, shell_words), style, is_verbose).lines() {
-        let _ = writeln!(text, "{}", format!("// {line}").trim_end());
-    }
-    if let Some(program) = &answer.text {
-        let _ = write!(text, "\n{program}");
-    }
-    text
-}
 
 /// Returns the answer. Its web page also shows the program, with and without the plan.
 ///
 /// # Panics
 /// Panics if no kind of plan has been tried yet.
-pub fn document<'a>(answer: &'a Coordination, shell_words: &'a [String]) -> Document<'a> {
+pub fn document(answer: &Coordination) -> Document<'_> {
     let has_rewritten = answer.text.is_some() && answer.plan().is_none();
     let mut document = match &answer.declarations {
-        Some(searched) if !has_rewritten => declarations::document(answer, searched, shell_words),
-        _ => rewrites::document(&answer.rewrites(shell_words).expect("a search for a plan")),
+        Some(searched) if !has_rewritten => declarations::document(answer, searched),
+        _ => rewrites::document(&answer.rewrites().expect("a search for a plan")),
     };
 
     let AnalyzedProgram { sources, program, .. } = &*answer.model;

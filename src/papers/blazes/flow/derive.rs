@@ -27,6 +27,7 @@ mod paths;
 pub(crate) mod races;
 mod replication;
 
+use crate::codes;
 use crate::flow::graph::{FlowComponent, FlowGraph, Port, Stream};
 use crate::flow::infer::{Coordination, infer};
 use crate::flow::read::program::ProgramDescription;
@@ -36,7 +37,7 @@ use crate::flow::yaml::clipped;
 use annotate::annotated_paths;
 use classifier::Analysis;
 use columns::{StreamColumns, name_columns};
-use dedalus::diagnostic::{Diagnostic, any_error, codes};
+use dedalus::diagnostic::{Diagnostic, any_error};
 use dedalus::program::{NodeId, Program, RelationId, RuleId};
 use dedalus::source::{FileId, Span};
 use owners::{Ownership, StreamRelation};

@@ -35,7 +35,7 @@ impl StreamLabel {
     }
 
     /// Returns whether the contents may depend on message order.
-    pub(crate) fn is_anomaly(&self) -> bool {
+    pub fn is_anomaly(&self) -> bool {
         *self > StreamLabel::Async
     }
 

@@ -13,15 +13,28 @@ mod load;
 
 pub use load::{DescribedGraph, LoadedFlow, WhiteBox, read};
 
+use crate::codes;
 use crate::flow::contents::{
     ContentsQuery, ExploredContents, ReplicaMismatch, StreamDeterminism, compare_replicas, contents,
 };
 use crate::flow::{FlowAnalysis, FlowGraph, Stream, analyze};
-use dedalus::diagnostic::{Diagnostic, codes};
+use dedalus::diagnostic::Diagnostic;
+use dedalus::program::unsupported::{Unsupported, WORDS};
 use search::explore::SearchProgress;
 use semantics::budget::{Bound, Budget};
 use verify::statistics::SearchStatistics;
 use verify::{Plan, RuntimeFailure};
+
+/// What `flow` rejects if it derives its graph from a program.
+pub const UNSUPPORTED: Unsupported = Unsupported {
+    subject: "`flow`",
+    constructs: &[(
+        WORDS,
+        codes::UNSUPPORTED_WORD,
+        "the labels of Blazes describe streams of messages, without timers, faults or properties",
+    )],
+    instead: "annotate the components in the YAML file, or use `coordinate`",
+};
 
 /// The result of exploring one stream.
 #[derive(Debug, Clone)]

@@ -16,13 +16,14 @@ pub mod program;
 pub(super) mod shape;
 mod wiring;
 
+use crate::codes;
 use crate::flow::graph::{FlowGraph, InjectiveDependency, show_columns};
 use crate::flow::infer::{Coordination, InferenceRule, Labelling, infer};
 use crate::flow::label::StreamLabel;
 use crate::flow::yaml;
 use crate::flow::yaml::YamlNode;
 use component::{COMPONENT_HELP, read_component};
-use dedalus::diagnostic::{Diagnostic, any_error, codes};
+use dedalus::diagnostic::{Diagnostic, any_error};
 use dedalus::source::{SourceMap, Span};
 use shape::{Spellings, YamlEntry, YamlReader};
 use syntax::load::{SourceInput, read_text};

@@ -99,8 +99,7 @@ pub fn document<'a>(
         parts.push(view::rows("assumptions", rows.collect()));
     }
 
-    let no_next_steps = &[];
-    parts.push(view::next(evidence.replay_commands, no_next_steps));
+    parts.push(DocumentPart::new("next", evidence.replays));
     Document { headline: headline(graph, examined), parts, ..Document::default() }
 }
 

@@ -4,7 +4,8 @@
 //! This file builds the tree from the events, and enforces limits on size, depth and repetition. So
 //! no file can use more time or memory than these limits allow.
 
-use dedalus::diagnostic::{Diagnostic, codes};
+use crate::codes;
+use dedalus::diagnostic::Diagnostic;
 use dedalus::source::{FileId, SourceMap, Span};
 use itertools::Itertools;
 use saphyr_parser::{Event, Marker, Parser, ScalarStyle};

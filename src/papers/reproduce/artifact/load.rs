@@ -8,7 +8,8 @@ use super::{
     artifact_file_name,
 };
 use crate::chart::{MAX_COORDINATE, is_coordinate};
-use dedalus::diagnostic::{Diagnostic, codes};
+use crate::codes;
+use dedalus::diagnostic::Diagnostic;
 use dedalus::source::{FileId, SourceMap, Span};
 use serde::Deserialize;
 use std::collections::BTreeSet;

@@ -4,8 +4,9 @@
 //! `receiver`. So a similar name is a misspelling only if its value would also fit the known field.
 
 use super::parse::SourceLine;
+use crate::codes;
+use dedalus::diagnostic::Diagnostic;
 use dedalus::diagnostic::typos::nearest;
-use dedalus::diagnostic::{Diagnostic, codes};
 use itertools::Itertools;
 use serde_json::value::RawValue;
 use std::collections::BTreeMap;

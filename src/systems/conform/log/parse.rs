@@ -1,7 +1,8 @@
 //! Parses the JSON of one line of a log, and keeps the span of each string for later diagnostics.
 
+use crate::codes;
 use crate::notation::fact_from_json;
-use dedalus::diagnostic::{Diagnostic, codes};
+use dedalus::diagnostic::Diagnostic;
 use dedalus::source::Span;
 use itertools::Itertools;
 use semantics::log::LoggedFault;

@@ -5,7 +5,8 @@
 
 use super::MAX_ERRORS;
 use super::parse::{LoggedString, Notation, ParsedLine};
-use dedalus::diagnostic::{Diagnostic, codes};
+use crate::codes;
+use dedalus::diagnostic::Diagnostic;
 use dedalus::program::{Fact, LocatedFact, NodeId, Program, RelationKind, Spelling};
 use dedalus::schedule::parse;
 use semantics::log::{ExactState, LoggedStep};

@@ -1,7 +1,8 @@
 //! The version of the format of logs. A log that names none has the first.
 
 use super::parse::SourceLine;
-use dedalus::diagnostic::{Diagnostic, codes};
+use crate::codes;
+use dedalus::diagnostic::Diagnostic;
 use serde_json::Value as Json;
 
 /// The field in which any line can give the version. Real logs have fields such as `version` of

@@ -18,8 +18,9 @@
 //! event then cuts the model's handler short, but not the real one.
 
 use super::{Origin, Origins};
+use crate::codes;
 use crate::failure::Abort;
-use dedalus::diagnostic::{Diagnostic, codes};
+use dedalus::diagnostic::Diagnostic;
 use dedalus::graph::reachable;
 use dedalus::program::{
     DeliveryOrder, FaultKind, Program, Property, PropertyKind, RelationId, RelationKind, Rule,

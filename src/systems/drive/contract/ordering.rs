@@ -1,9 +1,10 @@
 //! Finds the columns whose values a rule may order. A string that the model does not mention has no
 //! place in the order of its symbols ([`crate::values::Vocabulary`]), so it is an error there.
 
+use crate::codes;
 use crate::failure::Abort;
 use crate::values::{RealFact, excerpt};
-use dedalus::diagnostic::{Diagnostic, codes};
+use dedalus::diagnostic::Diagnostic;
 use dedalus::function::Function;
 use dedalus::lattice::Lattice;
 use dedalus::program::rule::AggregateFunction;

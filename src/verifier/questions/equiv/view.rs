@@ -9,6 +9,7 @@ use dedalus::escape;
 use dedalus::program::Feature;
 use itertools::Itertools;
 use render::document::{Document, DocumentPart, Headline, LabeledRow, Text};
+use render::next_step::ProgramChanges;
 use render::style::Tone;
 use render::words::{conjoined, counted, show_facts};
 use witness::trace::{RecordedRun, TraceSubject};
@@ -220,7 +221,13 @@ fn difference_parts<'a>(
     rows.extend(comparison_rows(case));
 
     let schedule = difference.schedule.show(program);
-    let commands = view::replay_commands(&case.shell_words[difference.side], None, &[schedule]);
+    let changes = ProgramChanges {
+        is_second: difference.side == 1,
+        // For `replay`, `--compare` asks for confluence, which needs limits on the inputs.
+        drops_compared: !super::question::unlimited_inputs(&case.sides).is_empty(),
+        ..ProgramChanges::default()
+    };
+    let commands = view::replay_steps(&changes, &[schedule]);
     let no_suggestions = &[];
     vec![
         view::runs::part(trace(case, difference)),

@@ -26,9 +26,6 @@ use verify::{Basis, Goal, GoalStatus, Verdict};
 pub struct ProveCase<'a> {
     /// The names of the files, as the user wrote them.
     pub files: &'a [String],
-    /// The arguments that name the program in another command, quoted for a shell. They include the
-    /// small instance that refutes the program, if there is one.
-    pub shell_words: &'a [String],
     /// The values of the unknown inputs in the program's own instance, as a text for `--valuation`.
     pub valuation: Option<&'a str>,
     /// The source texts of the program.
@@ -52,7 +49,7 @@ impl<'a> ProveCase<'a> {
     /// Returns the instance that the answer is about: a small one if it refutes a goal, and
     /// otherwise the program's own instance.
     pub fn case(&self) -> CheckCase<'a> {
-        let ProveCase { files, shell_words, .. } = *self;
+        let files = self.files;
         let answer = self.found.answer();
         match self.refuting_instance() {
             Some(family::RefutingCase { text, read, .. }) => {
@@ -62,7 +59,6 @@ impl<'a> ProveCase<'a> {
                     ..CheckCase::new(
                         CheckCommand::Prove,
                         files,
-                        shell_words,
                         &read.sources,
                         program,
                         analysis,
@@ -73,7 +69,6 @@ impl<'a> ProveCase<'a> {
             None => CheckCase::new(
                 CheckCommand::Prove,
                 files,
-                shell_words,
                 self.sources,
                 self.program,
                 self.analysis,

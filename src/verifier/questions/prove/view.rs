@@ -216,7 +216,7 @@ pub fn document<'a>(proof: &ProveCase<'a>, statistics: &Statistics) -> Document<
     parts.extend(view::jobs(program, &result.own_answer.jobs));
     let listing = Block::Program(sources, Vec::new());
     parts.push(DocumentPart::new("program", vec![listing]).with_visibility(PartVisibility::OnPage));
-    parts.push(view::replays(view::replay_commands(case.shell_words, None, &schedules)));
+    parts.push(view::replays(view::replay_steps(&case.changes(), &schedules)));
     let mut steps = next::steps(proof);
     steps.extend(view::advice_on_saving(&case));
     parts.push(view::next(Vec::new(), &steps));

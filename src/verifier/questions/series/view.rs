@@ -2,7 +2,7 @@
 
 use super::{Counterexample, CounterexampleRuns};
 use crate::view::{self, runs};
-use dedalus::escape;
+use render::next_step::{NextStep, ProgramChanges};
 use schemars::JsonSchema;
 use serde::Serialize;
 use witness::file::DecisionObject;
@@ -45,15 +45,11 @@ impl Counterexample {
         }
     }
 
-    /// Returns labeled commands that replay the runs on the program that `shell_words` name.
-    pub fn replay_commands(&self, shell_words: &[String]) -> Vec<(String, String)> {
-        let mut words = shell_words.to_vec();
-        if let Some(valuation) = self.valuation()
-            && !words.iter().any(|word| word == "--valuation")
-        {
-            words.extend(["--valuation".to_string(), escape::shell(valuation)]);
-        }
-        view::replay_commands(&words, None, &self.schedules())
+    /// Returns the steps that replay the runs, on the program with these further `declarations`.
+    pub fn replay_steps(&self, declarations: Option<String>) -> Vec<NextStep> {
+        let valuation = self.valuation().map(str::to_string);
+        let changes = ProgramChanges { valuation, declarations, ..ProgramChanges::default() };
+        view::replay_steps(&changes, &self.schedules())
     }
 
     fn schedules(&self) -> Vec<String> {

@@ -17,8 +17,6 @@ use verify::Goal;
 pub struct ToleranceCase<'a> {
     /// The files, as the user wrote them.
     pub files: &'a [String],
-    /// The arguments that pass the program to another command, quoted for a shell.
-    pub shell_words: &'a [String],
     /// Whether a terminal shows the traces, as a page always does.
     pub shows_traces: bool,
     /// The answer.
@@ -112,7 +110,7 @@ pub fn document<'a>(case: &ToleranceCase<'a>, statistics: &Statistics) -> Docume
 
     let shown = if case.shows_traces { PartVisibility::Always } else { PartVisibility::OnPage };
     for (_, failure) in failures(table) {
-        let commands = Block::Commands(failure.replay_commands(case.shell_words));
+        let commands = Block::NextSteps(failure.replay_steps(None));
         let cause = Block::Text(format!("{}.", describe(failure)).into());
         parts.push(DocumentPart::new("runs", vec![cause]));
         let evidence = vec![Block::Trace(failure.trace()), commands];
@@ -217,10 +215,8 @@ fn next_steps(case: &ToleranceCase<'_>) -> Vec<String> {
     let mut steps = Vec::new();
     match case.table.verdict() {
         ToleranceVerdict::Certified if case.table.columns.len() > 2 => {
-            steps.push(format!(
-                "`watershed check{}` combines the faults",
-                view::fault_options(program)
-            ));
+            let options = view::fault_arguments(program).join(" ");
+            steps.push(format!("`watershed check {options}` combines the faults"));
         }
         ToleranceVerdict::Counterexample => {
             if !case.shows_traces {

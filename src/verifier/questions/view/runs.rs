@@ -6,6 +6,7 @@ use classifier::Analysis;
 use dedalus::program::{Program, PropertyKind};
 use dedalus::source::SourceMap;
 use render::document::{Block, Document, DocumentPart, Headline, LabeledRow, PartVisibility};
+use render::next_step::NextStep;
 use semantics::LassoRun;
 use semantics::violation::Violation;
 use verify::answer::{ReplayedDivergence, ReplayedViolation};
@@ -96,8 +97,8 @@ pub struct RequestedRuns<'a> {
     pub runs: Vec<TraceSubject<'a>>,
     /// What is known about the runs.
     pub rows: Vec<LabeledRow>,
-    /// `(label, command)` pairs that replay the runs.
-    pub commands: Vec<(String, String)>,
+    /// The steps that replay the runs.
+    pub commands: Vec<NextStep>,
     /// The texts of the program.
     pub sources: &'a SourceMap,
     /// The analysis of the program.

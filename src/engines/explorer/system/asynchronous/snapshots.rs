@@ -12,12 +12,13 @@ use super::AsynchronousSystem;
 use super::layout::adversary_index;
 use crate::eval::observers::ObserverEvaluator;
 use crate::system::local::{EMPTY_SNAPSHOT, UNDEFINED_SNAPSHOT};
-use dedalus::program::{Fact, Feature, NodeId, Program, PropertyKind};
+use dedalus::program::{Feature, NodeId, Program, PropertyKind};
 use rustc_hash::FxHashMap;
 use search::system::{SystemOutcomes as _, TransitionError};
 use search::words::equal;
 use semantics::snapshot::VisibleNodes;
-use std::collections::BTreeSet;
+#[cfg(feature = "testing")]
+use {dedalus::program::Fact, std::collections::BTreeSet};
 
 /// The properties that each snapshot contradicts, by [`AsynchronousSystem::snapshot_key`].
 #[derive(Debug, Clone, Default)]
@@ -206,6 +207,7 @@ impl AsynchronousSystem<'_> {
         Ok(observers.evaluate()?)
     }
 
+    #[cfg(feature = "testing")]
     fn decode_snapshot_words(&self, words: &[u32]) -> Vec<BTreeSet<Fact>> {
         words.iter().map(|&word| self.steps.to_fact_set(self.steps.snapshot_facts(word))).collect()
     }

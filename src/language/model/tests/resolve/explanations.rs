@@ -2,7 +2,7 @@
 //! right one does not.
 
 use super::reading::findings_with;
-use dedalus::diagnostic::codes::{Code, CodeEntry, TABLE};
+use dedalus::diagnostic::codes::{Code, CodeEntry, table};
 use model::ResolveOptions;
 use support::load::Source;
 use support::seeds::is_full;
@@ -24,9 +24,9 @@ fn example(text: &str, headings: [&str; 2]) -> Option<String> {
 
 #[test]
 fn examples_show_what_they_say() {
-    assert!(TABLE.iter().any(|entry| entry.code.0 == SLOW), "there is no code {SLOW}");
+    assert!(table().any(|entry| entry.code.0 == SLOW), "there is no code {SLOW}");
     let mut tried = 0;
-    for &CodeEntry { code: Code(code), explanation: text, .. } in TABLE {
+    for &CodeEntry { code: Code(code), explanation: text, .. } in table() {
         // The examples of some codes are command lines. Other tests cover these codes:
         // `mistakes::networks` and those of the command line.
         let of_commands = ["E0506", "E0507", "E0509", "W0506", "W0508", "W0509"];

@@ -2,7 +2,9 @@
 //!
 //! The [parent module](super) explains how to add one.
 
-codes! {
+crate::define_codes! {
+    pub(super) const ENTRIES;
+
     WRONG_TIMER = "E2101", "a relation that cannot be a timer",
         "A timer is set by an `@async` rule and canceled by a `delete` \
          rule with `@next`. It has no lattice column.\n\n\
@@ -182,7 +184,8 @@ codes! {
         "`reachable r;` is violated if no run has a fact of r. \
          No single run shows that, so `--why` and\n\
          `--witness` have nothing to explain or save. \
-         The answer names a rule on the way to r that never fires.";
+         The answer names a rule on the way to r that never fires.",
+        remark;
 
     HIDDEN_BY_RESTART = "W2133", "a property that may not see a restart",
         "An invariant compares a relation with a copy that the protocol keeps. A restart resets \

@@ -2,7 +2,9 @@
 //!
 //! The [parent module](super) explains how to add one.
 
-codes! {
+crate::define_codes! {
+    pub(super) const ENTRIES;
+
     FAULT_PARAMETERS = "E0901", "invalid fault parameters",
         "Rounds are numbered from 1 to EOT (`--eot`). \
          Messages that are sent in rounds before EFF (`--eff`) may be\n\
@@ -18,13 +20,6 @@ codes! {
          one must not be `reachable`.\n\n\
          wrong:  log(M, P)@async :- log(N, P), peer(N, M);\n\
          right:  the same with   pre(P) :- log(N, P);   post(P) :- log(a, P), log(b, P);";
-
-    MISMATCHED_NODE = "E0903", "a network that does not fit a program for synchronous rounds",
-        "`--nodes` names a node that the program does not mention and leaves out one that it does, \
-         or `crash` names\n\
-         a node outside the declared network. One of the names is probably misspelled.\n\n\
-         wrong:  watershed faults --nodes a,b,cc program.ded\n\
-         right:  watershed faults --nodes a,b,c program.ded";
 
     UNCLEAR_IN_ROUNDS = "E0904", "a rule without a clear meaning in synchronous rounds",
         "In rounds, a rule may read other nodes and earlier rounds, so that Molly's programs run. \
@@ -43,20 +38,4 @@ codes! {
          so select the others with `--property` or `--compare`.\n\n\
          wrong:  watershed faults program.ded   with `pre`, `post` and `converge log;`\n\
          right:  watershed faults --property post program.ded";
-
-    BAD_WITHOUT_FAULTS = "W0902" | "W0901", "a specification that is violated without faults",
-        "Some `pre` tuple is not a `post` tuple, \
-         although no message is lost and no node crashes. Often, the\n\
-         protocol needs more rounds. Otherwise, `pre` demands too much.\n\n\
-         unsure: watershed faults --eot 2 program.ded\n\
-         sure:   watershed faults --eot 5 program.ded";
-
-    WHY_NOT = "W0903", "a fact after `--why` that is in no outcome",
-        "The fact is not in the outcome of the run without faults, \
-         and no counterexample loses it. So the answer\n\
-         explains why no rule derives it without faults. \
-         A column may be misspelled, or the fact may need more\n\
-         rounds.\n\n\
-         unsure: watershed faults --why 'post(d, hello)' retry.ded   where d is no peer\n\
-         sure:   watershed faults --why 'post(b, hello)' retry.ded";
 }

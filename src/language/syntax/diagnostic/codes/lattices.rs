@@ -2,7 +2,9 @@
 //!
 //! The [parent module](super) explains how to add one.
 
-codes! {
+crate::define_codes! {
+    pub(super) const ENTRIES;
+
     NOT_MONOTONE = "E1701", "a non-monotonic use of a lattice value",
         "The last column of a lattice relation can grow while a step is evaluated. \
          Because a plain atom may read an\n\

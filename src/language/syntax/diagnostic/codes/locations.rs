@@ -2,7 +2,9 @@
 //!
 //! The [parent module](super) explains how to add one.
 
-codes! {
+crate::define_codes! {
+    pub(super) const ENTRIES;
+
     BODY_ACROSS_NODES = "E0301", "a rule body at more than one node",
         "A node knows only its own facts, so all atoms in the \
          body of a rule are at one location, including\n\
@@ -144,5 +146,6 @@ codes! {
          reject it.\n\n\
          unsure: agreed(X, V)@next :- chose(X, V), chose(Y, V), X != Y;\n\
          sure:   heard(Y, V)@async :- chose(X, V), peer(X, Y);   \
-         agreed(X, V)@next :- chose(X, V), heard(X, V);";
+         agreed(X, V)@next :- chose(X, V), heard(X, V);",
+        remark;
 }

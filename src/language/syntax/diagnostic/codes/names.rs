@@ -2,7 +2,9 @@
 //!
 //! The [parent module](super) explains how to add one.
 
-codes! {
+crate::define_codes! {
+    pub(super) const ENTRIES;
+
     NUMBER_OF_COLUMNS = "E0201", "a relation with different numbers of columns",
         "All atoms of a relation have the same number of columns. \
          A location with `#` does not count as a column.\n\n\
@@ -143,7 +145,8 @@ codes! {
          takes one or more codes, and then optionally a reason. An error can be allowed only if\n\
          the program has a meaning in spite of it.\n\n\
          wrong:  p(#a);   q() :- p();   // allow: dead rules\n\
-         right:  p(#a);   q() :- p();   // allow: W0707 (needs five nodes)";
+         right:  p(#a);   q() :- p();   // allow: W0707 (needs five nodes)",
+        remark;
 
     UNREAD_HEAD = "W0213", "a derived relation that nothing reads",
         "No property, output or rule for another relation reads this relation. \

@@ -2,7 +2,9 @@
 //!
 //! The [parent module](super) explains how to add one.
 
-codes! {
+crate::define_codes! {
+    pub(super) const ENTRIES;
+
     VARIABLE_IN_FACT = "E0501", "a variable in a fact",
         "A fact has only constants. Names that start with an \
          upper-case letter or `_` are variables.\n\n\
@@ -137,7 +139,8 @@ codes! {
     DECLARED_TWICE = "W0502", "a node declared twice",
         "The second declaration has no effect.\n\n\
          wrong:  nodes a, b, a;\n\
-         right:  nodes a, b;";
+         right:  nodes a, b;",
+        remark;
 
     FACT_OUTSIDE_IGNORED = "W0504", "a fact at a node outside the network is ignored",
         "With synchronous rounds, `--nodes` often selects a part of the network. \

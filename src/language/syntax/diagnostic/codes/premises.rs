@@ -2,7 +2,9 @@
 //!
 //! The [parent module](super) explains how to add one.
 
-codes! {
+crate::define_codes! {
+    pub(super) const ENTRIES;
+
     WRONG_ASSUMPTION = "E2201", "an assumption that is not about inputs",
         "An assumption restricts the instances. `assume never` reads inputs, \
          and what deductive rules derive from static\n\
@@ -46,13 +48,15 @@ codes! {
          can crash, or any goal if a recursion may never end. `prove` says so before it starts, \
          and then only looks for a\n\
          counterexample to such a goal. Use `check` to \
-         decide it for one network, and `prove --property` to select the other goals.";
+         decide it for one network, and `prove --property` to select the other goals.",
+        remark;
 
     NOT_TRANSLATED = "W2208", "a rule that the prover leaves out",
         "The prover has no formula for this rule, fact or assumption. \
          It lets the relation in the head have any facts instead, or\n\
          does without the assumption. A proof that succeeds anyway is valid, \
-         but one that needs this item cannot succeed.";
+         but one that needs this item cannot succeed.",
+        remark;
 
     LEMMA_BESIDE_TIMELY = "E2212", "a lemma that could change which runs are timely",
         "To test a lemma about whole runs, a search lets each node remember the facts that the \

@@ -2,7 +2,9 @@
 //!
 //! The [parent module](super) explains how to add one.
 
-codes! {
+crate::define_codes! {
+    pub(super) const ENTRIES;
+
     UNSAFE_VARIABLE = "E0401", "an unbound variable",
         "Each variable in a head, in a comparison or in a negated \
          atom must be bound: it is also an argument of a\n\
@@ -71,5 +73,6 @@ codes! {
     SUFFIX_IN_BODY = "W0401", "`@next` or `@async` on a body atom",
         "The suffix says when the head of a rule is true. After a body atom, it is ignored.\n\n\
          wrong:  told(#Y, M)@async :- knows(#X, M)@async, peer(#X, Y);\n\
-         right:  told(#Y, M)@async :- knows(#X, M), peer(#X, Y);";
+         right:  told(#Y, M)@async :- knows(#X, M), peer(#X, Y);",
+        remark;
 }

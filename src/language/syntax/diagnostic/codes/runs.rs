@@ -2,7 +2,9 @@
 //!
 //! The [parent module](super) explains how to add one.
 
-codes! {
+crate::define_codes! {
+    pub(super) const ENTRIES;
+
     UNKNOWN_NODE_IN_SCHEDULE = "E0701", "a schedule with a node outside the network",
         "Each step of a schedule names a node of the network. \
          The network is the one that the program declares, or\n\
@@ -146,7 +148,8 @@ codes! {
          in the rule. A program that never stabilizes has a meaning, \
          but a search takes longer.\n\n\
          unstable: flip(Y, X)@next :- flip(X, Y);\n\
-         stable: flipped(Y, X)@next :- flip(X, Y);   flipped(X, Y)@next :- flipped(X, Y);";
+         stable: flipped(Y, X)@next :- flip(X, Y);   flipped(X, Y)@next :- flipped(X, Y);",
+        remark;
 
     SENT_FOR_EVER = "W0702", "a message that may be sent forever and is not persisted",
         "The body of an `@async` rule may be true in infinitely many steps, \
@@ -157,7 +160,8 @@ codes! {
          Persist the message relation, or\n\
          send the message in response to an event, a timer or an input.\n\n\
          unstable: on(#a);   ping(#S)@async :- on(#C), server(#C, S);\n\
-         stable: the same with ping()@next :- ping();";
+         stable: the same with ping()@next :- ping();",
+        remark;
 
     INFINITE_STEP = "W0703", "one local step may derive infinitely many facts",
         "A rule computes a new value from an old one, \
@@ -166,7 +170,8 @@ codes! {
          one local step derives facts without end, until it\n\
          reaches `--max-facts`.\n\n\
          infinite: p(N + 1) :- p(N);\n\
-         finite: p(N + 1) :- p(N), N < 100;";
+         finite: p(N + 1) :- p(N), N < 100;",
+        remark;
 
     INFINITE_STATES = "W0704", "there may be infinitely many states",
         "A rule computes a new value from an old one on a cycle through \
@@ -176,7 +181,8 @@ codes! {
          `check` and `explore` print this warning only if the search did not finish. \
          Bound the value in the rule.\n\n\
          infinite: clock(N + 1)@next :- clock(N);\n\
-         finite: clock(N + 1)@next :- clock(N), N < 100;";
+         finite: clock(N + 1)@next :- clock(N), N < 100;",
+        remark;
 
     UNTESTED_GOAL = "vacuous" | "W0706" | "W0711" | "W0712" | "W2109" | "W2132",
         "a goal that holds, but was never put to the test",

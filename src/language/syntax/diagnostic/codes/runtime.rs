@@ -2,7 +2,9 @@
 //!
 //! The [parent module](super) explains how to add one.
 
-codes! {
+crate::define_codes! {
+    pub(super) const ENTRIES;
+
     DIVISION_BY_ZERO = "E0801", "a division by zero",
         "In a reachable step, a rule divides by zero, \
          or computes a remainder by zero. The report names the rule\n\

@@ -2,7 +2,9 @@
 //!
 //! The [parent module](super) explains how to add one.
 
-codes! {
+crate::define_codes! {
+    pub(super) const ENTRIES;
+
     NOT_DECLARED = "E1801", "a shorthand for a relation that the program does not have",
         "`key`, `seal`, `keep` and `converge` name relations of the program, \
          and `among` names a role. `delete` removes\n\

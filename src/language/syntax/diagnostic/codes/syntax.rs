@@ -2,7 +2,9 @@
 //!
 //! The [parent module](super) explains how to add one.
 
-codes! {
+crate::define_codes! {
+    pub(super) const ENTRIES;
+
     UNEXPECTED_CHARACTER = "E0101", "an invalid character",
         "The language has no token that starts with this character. \
          Write symbols with such characters in quotes,\n\

@@ -2,7 +2,9 @@
 //!
 //! The [parent module](super) explains how to add one.
 
-codes! {
+crate::define_codes! {
+    pub(super) const ENTRIES;
+
     MISPLACED_UNKNOWN = "E1201", "a misplaced unknown constant",
         "An unknown constant `?v` is the whole value of a column in a fact. \
          It cannot be a location or a member of a role, because the\n\

@@ -222,7 +222,7 @@ impl DeclarationSearch<'_, '_> {
             self.answer.warnings = decided.warnings(settings, self.budget);
         } else {
             let change = ProgramChange {
-                case: &decided.case(CheckCommand::Check, &[], &[]),
+                case: &decided.case(CheckCommand::Check, &[]),
                 before: &self.instances(decided, &self.candidates.declared),
                 after: &self.instances(decided, selection),
                 reductions: settings.limits.reductions,

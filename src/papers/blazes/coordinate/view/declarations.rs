@@ -5,7 +5,6 @@ use crate::coordinate::answer::CoordinateCase;
 use crate::coordinate::declarations::{
     DeclarationAnswer, DeclarationPlan, DeclarationResult, Objection, RejectedDeclarations,
 };
-use dedalus::escape;
 use dedalus::program::FaultKind;
 use dedalus::program::guarantee::Guarantee;
 use dedalus::schedule::Schedule;
@@ -26,23 +25,17 @@ const MAX_GOALS: usize = 8;
 const MAX_OBJECTIONS: usize = 2;
 
 /// Returns the answer, without the texts of the programs.
-pub(crate) fn document<'a>(
-    answer: &Coordination,
-    searched: &'a DeclarationAnswer,
-    shell_words: &[String],
-) -> Document<'a> {
+pub(crate) fn document<'a>(answer: &Coordination, searched: &'a DeclarationAnswer) -> Document<'a> {
     let mut parts = vec![view::rows("answer", rows(answer, searched))];
     match &searched.result {
         DeclarationResult::Works(plan) | DeclarationResult::Open(plan, _) => {
             for declaration in &plan.declarations {
                 let Some(excluded) = &declaration.excludes else { continue };
                 let condition = format!("Without `{}`", declaration.text);
-                parts.push(objection_part(&condition, excluded, shell_words));
+                parts.push(objection_part(&condition, excluded));
             }
         }
-        DeclarationResult::Impossible(conflict) => {
-            parts.extend(conflict_parts(conflict, shell_words))
-        }
+        DeclarationResult::Impossible(conflict) => parts.extend(conflict_parts(conflict)),
     }
 
     parts.extend(rejected_plans(searched));
@@ -142,7 +135,7 @@ fn rows(answer: &Coordination, searched: &DeclarationAnswer) -> Vec<LabeledRow> 
         }
     }
 
-    if let Some(case) = answer.rewrites(&[]) {
+    if let Some(case) = answer.rewrites() {
         rows.push(rewrites_row(&case));
     }
     rows.extend(view::network(&answer.model.program));
@@ -164,10 +157,7 @@ fn rewrites_row(case: &CoordinateCase<'_>) -> LabeledRow {
     LabeledRow::new("rewrites", text)
 }
 
-fn conflict_parts<'a>(
-    conflict: &'a [Arc<RejectedDeclarations>],
-    shell_words: &[String],
-) -> Vec<DocumentPart<'a>> {
+fn conflict_parts<'a>(conflict: &'a [Arc<RejectedDeclarations>]) -> Vec<DocumentPart<'a>> {
     let mut parts = Vec::new();
     let mut kinds = Vec::new();
     for rejected in conflict {
@@ -175,7 +165,7 @@ fn conflict_parts<'a>(
             [_] => "With any of these guarantees".to_string(),
             _ => with_plan(&rejected.plan),
         };
-        let mut part = objection_part(&condition, rejected, shell_words);
+        let mut part = objection_part(&condition, rejected);
 
         let kind = std::mem::discriminant(&rejected.objection);
         if kinds.iter().filter(|&&earlier| earlier == kind).count() >= MAX_OBJECTIONS {
@@ -202,11 +192,7 @@ fn with_plan(plan: &DeclarationPlan) -> String {
 }
 
 /// Shows what goes wrong under a `condition` such as "Without `timely;`".
-fn objection_part<'a>(
-    condition: &str,
-    rejected: &'a RejectedDeclarations,
-    shell_words: &[String],
-) -> DocumentPart<'a> {
+fn objection_part<'a>(condition: &str, rejected: &'a RejectedDeclarations) -> DocumentPart<'a> {
     let race = match &rejected.objection {
         Objection::Refuted(counterexample) => counterexample.race(),
         _ => String::new(),
@@ -217,24 +203,13 @@ fn objection_part<'a>(
         // A run with more restrictions is also one of the user's program, unlike one with more on
         // disk, so those declarations come as a second file.
         let durable = durable_declarations(&rejected.plan);
-        let mut commands = counterexample.replay_commands(shell_words);
-        if !durable.is_empty() {
-            let echo = format!("echo {}", escape::shell(&durable));
-            let reads_stdin = shell_words.iter().any(|word| word == "-");
-            for (_, command) in &mut commands {
-                *command = if reads_stdin {
-                    format!("(cat; echo; {echo}) | {command}")
-                } else {
-                    format!("{echo} | {command} -")
-                };
-            }
-        }
+        let commands = counterexample.replay_steps((!durable.is_empty()).then_some(durable));
 
         let mut trace = counterexample.trace();
         if let [only] = &mut trace.runs[..] {
             only.title.clear();
         }
-        blocks.extend([Block::Trace(trace), Block::Commands(commands)]);
+        blocks.extend([Block::Trace(trace), Block::NextSteps(commands)]);
     }
     DocumentPart::new("runs", blocks)
 }

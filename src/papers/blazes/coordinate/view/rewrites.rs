@@ -206,7 +206,8 @@ fn diverging_runs<'a>(case: &CoordinateCase<'a>) -> Vec<DocumentPart<'a>> {
     let schedules =
         witness.schedules.each_ref().map(|schedule: &Schedule| schedule.show(case.program));
     let pictures = Block::Trace(runs::divergence(case.program, case.sources, witness));
-    let commands = view::replay_commands(case.shell_words, Some("check"), &schedules);
+    let commands =
+        view::replay_or_save_steps(vec!["check".to_string()], &Default::default(), &schedules);
     let page = DocumentPart::new("runs", vec![pictures])
         .heading("Two runs of the program without the plan")
         .with_visibility(PartVisibility::OnPage);

@@ -4,11 +4,12 @@
 //! `click(#N, Id, Campaign)@async :- …` gives `id` and `campaign`. A column without a name of its
 //! own gets its number, counted from 1.
 
+use crate::codes;
 use crate::flow::derive::owners::StreamRelation;
 use crate::flow::read::program::{ProgramDescription, StreamAnnotation};
 use crate::flow::read::shape::suggestion_or;
 use crate::flow::yaml::clipped;
-use dedalus::diagnostic::{Diagnostic, codes};
+use dedalus::diagnostic::Diagnostic;
 use dedalus::program::{Expr, HeadTerm, Program, Relation, RelationId, Rule, Term};
 use dedalus::source::Span;
 use std::collections::{BTreeMap, BTreeSet};

@@ -13,11 +13,12 @@
 //! - It leaves the system: it is declared as an output. If no outputs are declared, it leaves if
 //!   nothing reads it.
 
+use crate::codes;
 use crate::flow::read::program::ProgramDescription;
 use crate::flow::read::shape::suggestion_or;
 use crate::flow::yaml::clipped;
 use classifier::Analysis;
-use dedalus::diagnostic::{Diagnostic, codes};
+use dedalus::diagnostic::Diagnostic;
 use dedalus::program::{Program, RelationId, RuleId, RuleKind};
 use dedalus::source::Span;
 use std::collections::{BTreeMap, BTreeSet};

@@ -1,11 +1,12 @@
 //! Loads a description and, if it names a program, derives the graph from that program.
 
+use crate::codes;
 use crate::flow::derive::races::strict_polarity;
 use crate::flow::read::program::{ProgramDescription, read_description};
 use crate::flow::{self, DerivedGraph, FlowGraph, ParsedDescription, derive};
 use classifier::Analysis;
-use dedalus::diagnostic::{Diagnostic, any_error, codes};
-use dedalus::program::{Program, unsupported};
+use dedalus::diagnostic::{Diagnostic, any_error};
+use dedalus::program::Program;
 use dedalus::source::{SourceMap, Span};
 use model::ResolveOptions;
 use std::path::{Path, PathBuf};
@@ -107,7 +108,7 @@ fn load_white_box(
 
     let mut inputs: Vec<SourceInput> = files.iter().cloned().map(SourceInput::Path).collect();
     inputs.extend(directories.into_iter().map(SourceInput::Includes));
-    let options = ResolveOptions { gap: Some(&unsupported::FLOW), ..Default::default() };
+    let options = ResolveOptions { gap: Some(&super::UNSUPPORTED), ..Default::default() };
     let loaded = read_program(&inputs, &options);
     let mut sources = loaded.sources;
     let mut diagnostics = loaded.diagnostics;

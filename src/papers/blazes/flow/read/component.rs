@@ -1,10 +1,10 @@
 //! Reads a component whose paths the user has annotated. Its interfaces are not declared: they are
 //! whatever its paths name in `from` and `to`.
 
+use crate::codes;
 use crate::flow::graph::{Annotation, ComponentPath, FlowComponent, PathGate};
 use crate::flow::read::shape::{REPLICATED, Spellings, YamlFields, YamlReader};
 use crate::flow::yaml::{YamlNode, clipped};
-use dedalus::diagnostic::codes;
 use dedalus::source::Span;
 use std::collections::BTreeMap;
 

@@ -1,12 +1,13 @@
 //! Reads descriptions that name a program. Each component is a set of rules of the program.
 //! [`mod@crate::flow::derive`] derives the streams and paths.
 
+use crate::codes;
 use crate::flow::graph::{ColumnSet, InjectiveDependency};
 use crate::flow::read::shape::{REPLICATED, SEAL, Spellings, YamlEntry, YamlFields, YamlReader};
 use crate::flow::read::{TOP_HELP, read_dependencies};
 use crate::flow::yaml;
 use crate::flow::yaml::{YamlNode, YamlValue};
-use dedalus::diagnostic::{Diagnostic, codes};
+use dedalus::diagnostic::Diagnostic;
 use dedalus::source::{FileId, SourceMap, Span};
 
 /// The description of a program's components.

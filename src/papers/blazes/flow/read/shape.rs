@@ -1,10 +1,11 @@
 //! Reads values with an expected structure from YAML. A value with another structure is reported,
 //! and reading continues.
 
+use crate::codes;
 use crate::flow::graph::ColumnSet;
 use crate::flow::yaml::{YamlNode, YamlValue, clipped};
 use dedalus::diagnostic::typos::nearest;
-use dedalus::diagnostic::{Code, Diagnostic, any_error, codes};
+use dedalus::diagnostic::{Code, Diagnostic, any_error};
 use dedalus::escape::is_hidden;
 use dedalus::source::Span;
 use itertools::Itertools;

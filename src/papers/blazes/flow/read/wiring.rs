@@ -3,13 +3,13 @@
 //! A stream such as `words: { from: Split.out, to: Count.in }` names its ends. If no stream does,
 //! as in the paper's format, then interfaces with the same name are connected.
 
+use crate::codes;
 use crate::flow::graph::{ColumnSet, FlowComponent, FlowGraph, Port, Stream};
 use crate::flow::read::component::PortSpans;
 use crate::flow::read::shape::{
     REPLICATED, SEAL, Spellings, YamlFields, YamlReader, suggestion_or,
 };
 use crate::flow::yaml::{YamlNode, YamlValue, clipped};
-use dedalus::diagnostic::codes;
 use dedalus::source::Span;
 use std::collections::BTreeMap;
 

@@ -5,13 +5,12 @@ use crate::flow::contents::{
     ContentsComparison, ContentsDifference, ReplicaMismatch, StreamDeterminism,
 };
 use crate::flow::question::{DescribedGraph, FlowAnswer, StreamEvidence};
-use dedalus::escape;
 use dedalus::program::Program;
 use dedalus::source::SourceMap;
-use itertools::Itertools;
 use questions::view;
 use questions::view::advice;
-use render::document::{DocumentPart, LabeledRow};
+use render::document::{Block, DocumentPart, LabeledRow};
+use render::next_step::{NextStep, ProgramChanges};
 use semantics::budget::Bound;
 use std::path::PathBuf;
 use verify::Basis;
@@ -22,8 +21,8 @@ const SYNTACTIC_ONLY: &str = "the label rests on syntactic analysis alone";
 #[derive(Default)]
 pub(super) struct EvidenceView<'a> {
     pub parts: Vec<DocumentPart<'a>>,
-    /// A caption and a shell command for each run that the parts mention.
-    pub replay_commands: Vec<(String, String)>,
+    /// How to replay each run that the parts mention.
+    pub replays: Vec<Block<'a>>,
 }
 
 /// Returns the evidence for all labels, which is empty for a graph without a program.
@@ -74,7 +73,7 @@ pub(super) fn evidence_view<'a>(
 
     let mut parts = vec![view::rows("contents", rows).heading("In the runs of the program")];
     parts.extend(traces);
-    EvidenceView { parts, replay_commands: runs.replay_commands(&white_box.files) }
+    EvidenceView { parts, replays: runs.replays(&white_box.files) }
 }
 
 /// The distinct runs that the answer mentions. Several streams often differ in the same two runs.
@@ -93,18 +92,19 @@ impl NumberedRuns {
         self.schedules.len()
     }
 
-    fn replay_commands(&self, files: &[PathBuf]) -> Vec<(String, String)> {
-        let files = files.iter().map(|file| escape::shell(&file.to_string_lossy())).join(" ");
-        let mut commands = Vec::new();
+    fn replays<'a>(&self, files: &[PathBuf]) -> Vec<Block<'a>> {
+        let program = ProgramChanges { files: Some(files.to_vec()), ..ProgramChanges::default() };
+        let mut blocks = Vec::new();
         for (number, schedule) in (1..).zip(&self.schedules) {
-            let command = if schedule.len() > view::MAX_SCHEDULE {
-                "the schedule is too long for a command: `--format json` has it".to_string()
+            let label = format!("Replay run {number}");
+            blocks.push(if schedule.len() > view::MAX_SCHEDULE {
+                let why = "the schedule is too long for a command: `--format json` has it";
+                Block::Text(format!("{label}: {why}").into())
             } else {
-                format!("watershed replay {files} --schedule {}", escape::shell(schedule))
-            };
-            commands.push((format!("Replay run {number}"), command));
+                Block::NextSteps(vec![NextStep::replay(label, &program, schedule)])
+            });
         }
-        commands
+        blocks
     }
 }
 

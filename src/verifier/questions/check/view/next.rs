@@ -6,6 +6,7 @@ use classifier::Class;
 use dedalus::program::{Fault, InitialFact, Program, Promise, When};
 use itertools::Itertools;
 use render::document::DocumentPart;
+use render::next_step::NextStep;
 use render::words::counted;
 use verify::answer::ReplayedViolation;
 use verify::{Basis, Goal, GoalStatus, Scope, Verdict};
@@ -28,7 +29,7 @@ pub(super) fn parts<'a>(case: &CheckCase<'_>) -> [DocumentPart<'a>; 2] {
 }
 
 /// Returns labeled commands that replay the runs about properties, or else those of a divergence.
-fn replay_commands(case: &CheckCase<'_>) -> Vec<(String, String)> {
+fn replay_commands(case: &CheckCase<'_>) -> Vec<NextStep> {
     let CheckCase { program, answer, .. } = *case;
     let property_runs = answer.property_runs();
     let schedules: Vec<String> = if !property_runs.is_empty() {
@@ -39,10 +40,10 @@ fn replay_commands(case: &CheckCase<'_>) -> Vec<(String, String)> {
         return Vec::new();
     };
 
-    let finder = format!("{}{}", case.command.name(), view::fault_options(program));
-    let mut commands = view::replay_commands(case.shell_words, Some(&finder), &schedules);
+    let finder = [vec![case.command.name().to_string()], view::fault_arguments(program)].concat();
+    let mut commands = view::replay_or_save_steps(finder, &case.changes(), &schedules);
     // The name of its property identifies a run better than "run A" does.
-    for ((label, _), run) in commands.iter_mut().zip(property_runs) {
+    for (NextStep { label, .. }, run) in commands.iter_mut().zip(property_runs) {
         if label.starts_with("Replay run") {
             *label = format!("Replay {}", program.show_property(&run.property));
         }
