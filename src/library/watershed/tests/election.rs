@@ -52,3 +52,29 @@ fn a_voter_that_restarts_votes_twice() -> Result<(), Error> {
     assert!(!replay.runs[0].violations.is_empty());
     Ok(())
 }
+
+use watershed::commands::coordinate::Coordinate;
+
+#[test]
+fn a_durable_vote_survives_a_restart() -> Result<(), Error> {
+    let plan = election().restarts(1).faulty(["voter"]).ask(Coordinate::default())?;
+    assert!(plan.to_string().contains("durable voted;"), "{plan}");
+    Ok(())
+}
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use watershed::Progress;
+
+#[test]
+fn a_long_check_can_be_canceled() -> Result<(), Error> {
+    let stop = Arc::new(AtomicBool::new(false));
+    let checker = election().constant("n", 12).theorems(false).reductions(false);
+    let checker = checker.cancel_on(stop.clone()).watch(move |progress| {
+        if matches!(progress, Progress::Search(search) if search.states > 100) {
+            stop.store(true, Ordering::Relaxed);
+        }
+    });
+    assert_eq!(checker.check()?.basis, "bound:interrupt");
+    Ok(())
+}
